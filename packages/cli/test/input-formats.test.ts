@@ -88,6 +88,12 @@ test.each<[string, Flags, unknown, unknown]>([
   ['{"value":{"b64":"dGVhcw"}}', json, undefined, "teas"],
   ['id,7\n"Ash, Inc","two\r\n""lines"""', { ...csv, "key-column": "id" }, "Ash, Inc", '{"id":"Ash, Inc","7":"two\\r\\n\\"lines\\""}'],
   ["sep=;\na,b;c\n1,50;007", csv, undefined, '{"a,b":"1,50","c":"007"}'],
+  ['size ",item\n12",a 12" pizza', csv, undefined, String.raw`{"size \"":"12\"","item":"a 12\" pizza"}`],
+  ['a::b\r\n"""x"" y"::"""z"""\r\n', { ...csv, delimiter: "::" }, undefined, String.raw`{"a":"\"x\" y","b":"\"z\""}`],
+  ['a\tb\n"Best" tea\t"x', { ...csv, "literal-quotes": true }, undefined, String.raw`{"a":"\"Best\" tea","b":"\"x"}`],
+  ["Shop,Total\ns1,5", { ...csv, "key-column": "shop", "value-column": "TOTAL" }, "s1", "5"],
+  ["ID,id\n1,2", { ...csv, "key-column": "id", "value-column": "ID" }, "2", "1"],
+  ['{"Shop":"s1"}', { ...json, "key-column": "shop" }, "s1", '{"Shop":"s1"}'],
   ["€\t茶\n", { ...csv, columns: "a,b" }, undefined, '{"a":"€","b":"茶"}'],
 ])("%j with %j is one record", async (content, flags, key, value) => {
   expect(await read(content, flags)).toMatchObject({ keys: [key], values: [value], error: undefined });
@@ -100,6 +106,10 @@ test.each<[string, string | Buffer, Flags, unknown[]]>([
   ["empty record", "a\n\n", {}, ["a", ""]],
   ["stored whole", '{"value":3,"unit":"kg"}\n{"value":4}', json, ['{"value":3,"unit":"kg"}', '{"value":4}']],
   ["another partition", '{"key":7.0,"value":1}', json, ["1"]],
+  ['"topic" or "offset" is not stored', '{"topic":"attic/temp","value":18}', json, ["18"]],
+  ['"topic" or "offset" is not stored', '{"offset":-3,"value":18}', json, ["18"]],
+  ["line 2): a quoted cell spans lines", 'a\tb\r\n1\t"x\r\n2\ty"\r\n3\tz', { ...csv, "value-column": "b" }, ["x\r\n2\ty", "z"]],
+  ["looks like a title", "# Sales, May\na,b\n", csv, ['{"# Sales":"a","May":"b"}']],
   ["null is stored", '{"key":"a"}', json, [null]],
   ["taken as the header", "a,1\nb,2", csv, ['{"a":"b","1":"2"}']],
   ["white space", "a, b\n1, 2", csv, ['{"a":"1","b":" 2"}']],
@@ -121,7 +131,7 @@ test.each<[RegExp, string | Buffer, Flags, number]>([
   [/^1: .*twice/, '{"value":1,"value":2}', json, 0],
   [/^1: .*surrogate/, '{"value":"\\ud83d"}', json, 0],
   [/^1: headers are pairs/, '{"headers":[["a"]]}', json, 0],
-  [/^1: timestamp is a number, not "now"/, '{"value":1,"timestamp":"now"}', json, 0],
+  [/^1: timestamp must be a whole number.* not "now"/, '{"value":1,"timestamp":"now"}', json, 0],
   [/^1: invalid UTF-8/, latin1('{"value":"ü"}'), json, 0],
   [/^3: invalid UTF-8/, latin1("a\n1\nü\n2\n"), csv, 1],
   [/^4: the row has 1 field/, 'a,b\r\n1,"x\r\ny"\r\n2\r\n', csv, 1],
@@ -130,11 +140,32 @@ test.each<[RegExp, string | Buffer, Flags, number]>([
   [/^2: .*--skip-lines/, "Orders,\na,b\n1,2\n", csv, 0],
   [/^1: .*two columns named "a"/, "a,a\n1,2\n", csv, 0],
   [/^1: .*no column "id"/, "a,b\n1,2\n", { ...csv, "key-column": "id" }, 0],
+  [/^1: .*no column "Id"/, "id,ID\n1,2\n", { ...csv, "key-column": "Id" }, 0],
   [/^3: .*--delimiter/, "sql\nBEGIN\nSELECT 1;\n", csv, 1],
+  [/^4: .*--skip-lines 3 /, "Sales\nby shop\n\na;b\n1;2\n", csv, 0],
+  [/^3: .*--skip-lines 2 /, "Sales,,\nby shop,,\na,b,c\n1,2,3\n", csv, 0],
+  [/^3: .*--skip-lines 2 /, "From,May\nTo,June\na,b,c\n1,2,3\n", csv, 0],
+  [/^3: .*; correct or delete the row$/, "a,b\n1,2\n3,4,5\n6,7\n", csv, 1],
+  [/^3: .*text follows a closing quote/, 'a,b\n1,2\n3,"a "big" one"\n', csv, 1],
+  [/^2: .*text follows a closing quote/, 'a,b\n1,"x\n2,"y"\n', csv, 0],
+  [/^1: delayMs must be/, '{"value":1,"delayMs":"1m"}', json, 0],
+  [/^1: headers are pairs/, '{"headers":[{"key":"a","value":"b","type":"text"}]}', json, 0],
   [/^1: the delimiter could be/, "a,b;c\n", csv, 0],
 ])("stops with %s", async (message, content, flags, count) => {
   const { error, records } = await read(content, flags);
   expect([error, records.length]).toEqual([expect.stringMatching(message), count]);
+});
+
+test.each<[string, Flags]>([
+  ['{"topic":"t","partition":0,"offset":7,"value":1}', json],
+  ['a,b\n1,"two\nlines"\n', csv],
+])("%j gets no warning", async (content, flags) => {
+  expect(await read(content, flags)).toMatchObject({ records: [{}], error: undefined, warnings: "" });
+});
+
+test("headers may be objects with a key or name and a value", async () => {
+  const { records } = await read('{"value":1,"headers":[{"key":"a","value":"x"},{"value":null,"name":"b"}]}', json);
+  expect(records[0]!.headers).toEqual(Object.entries({ a: "x", b: null }));
 });
 
 test("truncated gzip is an error, and its partial line is no record", async () => {

@@ -5,7 +5,9 @@ import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import fc from "fast-check";
 import { expect, test, vi } from "vitest";
+import type { ProduceFlags } from "../src/produce/reader.ts";
 import { parseResume, ResumeTracker } from "../src/produce/resume.ts";
+import { withCheck } from "../src/produce/resume-check.ts";
 import { closedAddress, folder, varve, watch } from "./in-process.ts";
 
 const cli = (line: string) => varve(...line.split(" "));
@@ -116,6 +118,100 @@ test("any series of failed runs stores each record once, and each partition in o
     expect(log.filter((at) => partitions[at] === 0)).toEqual(all.filter((at) => partitions[at] === 0));
   });
   fc.assert(property, { numRuns: 500 });
+});
+
+const rows = (count: number) => numbers(count).map((value) => `${value},x`);
+
+test("nothing is stored from a title, and the advice stores every row once", async () => {
+  await cli("topic create titled");
+  const lines = ["# Stock", "# All shops", "id,item", ...rows(3)];
+  const { code, err } = await produce("titled -i csv", lines);
+  expect([code, err.includes("--resume"), await stored("titled")]).toEqual([1, false, []]);
+  await produce(`titled -i csv --value-column id ${/--skip-lines \d+/.exec(err)![0]}`, lines);
+  expect(await stored("titled")).toEqual(numbers(3));
+});
+
+const accented = Buffer.from("é", "latin1");
+const envelopes = '{"value":1}\n{"value":2}\n';
+const longColumn = `id\n${numbers(40).join("\n")}\n`;
+
+test.each<[string, string, string | Buffer, { flag: string } | { edited: string }, number]>([
+  ["field-count", "-i csv", "id,a\n1,x\n2,x,y\n3,x", { edited: "id,a\n1,x\n2,x\n3,x" }, 3],
+  ["deleted-row", "-i csv", "id,a\n1,x\nend\n2,x", { edited: "id,a\n1,x\n2,x" }, 2],
+  ["open-quote", "-i csv", 'id,a\n1,x\n2,"x\n3,x', { edited: 'id,a\n1,x\n2,"x"\n3,x' }, 3],
+  ["delimiter", "-i csv", `${longColumn}41;\n42`, { flag: "--delimiter ," }, 42],
+  ["encoding", "-i csv", Buffer.concat([Buffer.from("id,a\n1,x\n2,"), accented]), { flag: "--encoding windows-1252" }, 2],
+  ["long-line", "--line-bytes-max 5", "1\n2 and more\n3", { flag: "--line-bytes-max 50" }, 3],
+  ["plain-value", "-i json", `${envelopes}{"value":3,"unit":"g"}\n4`, { flag: "-i json-value" }, 4],
+  ["no-partition", "-i json", `${envelopes}{"value":3,"partition":9}`, { flag: "--repartition" }, 3],
+  ["two-arrays", "-i json", "[1,\n2]\n[3]", { edited: "[1,\n2,3]" }, 3],
+])("following the advice after stored records loses and repeats none (%s)", async (topic, flags, content, fix, count) => {
+  await cli(`topic create ${topic}`);
+  const file = join(folder, "input");
+  writeFileSync(file, content);
+  const { code, err } = await cli(`produce ${topic} ${file} ${flags}`);
+  expect(code).toBe(6);
+  expect(err).not.toMatch(/--skip-lines|--columns|-i text/);
+  if ("edited" in fix) writeFileSync(file, fix.edited);
+  else expect(err).toContain(fix.flag.split(" ")[0]);
+  expect(await cli(`produce ${topic} ${file} ${flags} ${advice(err)}${"flag" in fix ? ` ${fix.flag}` : ""}`)).toMatchObject({ code: 0 });
+  expect((await stored(topic)).map((value) => /\d+/.exec(value)![0])).toEqual(numbers(count));
+});
+
+test("a token is rejected under flags that renumber the records, and a plain number is accepted", async () => {
+  await cli("topic create renumbered");
+  const { err, out } = await produce("renumbered -i csv --value-column id --format json", ["id,item", "1,x", "2"]);
+  expect(JSON.parse(out)).toMatchObject({ resume: "2", checkedResume: advice(err).split(" ")[1] });
+  const lines = ["id,item", ...rows(3)];
+  for (const flags of ["-i csv --skip-lines 1", "-i csv --columns a,b", "-i csv --literal-quotes", "-i text"])
+    expect(await produce(`renumbered ${flags} ${advice(err)}`, lines)).toMatchObject({
+      code: 2,
+      err: expect.stringContaining("other flags"),
+    });
+  const resumed = await produce("renumbered -i csv --value-column id --skip-lines 1 --resume 2", ["Stock", ...lines]);
+  expect(resumed).toMatchObject({ code: 0, err: expect.stringContaining("counts records after --skip-lines") });
+  expect(await stored("renumbered")).toEqual(numbers(3));
+});
+
+test("a token that names partitions is rejected under flags that move records between them", async () => {
+  await cli("topic create moved -p 2");
+  const flags = { input: "text", "skip-lines": 0, "literal-quotes": false, repartition: false, partition: 1 } as ProduceFlags;
+  const token = withCheck("4,p1:2,of2", flags);
+  expect(await produce(`moved -p 0 --resume ${token}`, numbers(4))).toMatchObject({ code: 2 });
+  for (const accepted of [token, "4,p1:2,of2"]) await produce(`moved -p 1 --resume ${accepted}`, numbers(4));
+  expect((await stored("moved")).join("")).toBe("234234");
+});
+
+test("the first rows of CSV on a live pipe are stored while it stays open", async () => {
+  await cli("topic create live");
+  const stdin = new PassThrough();
+  using _ = fakeStdin(stdin);
+  const running = cli("produce live -i csv --value-column id");
+  stdin.write("id,item\n1,x\n2,unfinished");
+  await expect.poll(() => stored("live"), patience).toEqual(["1"]);
+  stdin.write("\n3\n4,unfinished");
+  expect(await running).toMatchObject({ code: 6 });
+});
+
+test.each([
+  ["list.json", '[\n{"a":1}\n]', "-i json reads"],
+  ["list", '[\n{"a":1}\n]', "-i json reads"],
+  ["table.CSV", "a,b\n1,2", "-i csv reads"],
+])("%s without -i is stored as lines, with a warning that -i text removes", async (name, content, warning) => {
+  await cli(`topic create ${name}`);
+  const file = join(folder, name);
+  writeFileSync(file, content);
+  expect(await cli(`produce ${name} ${file}`)).toMatchObject({ code: 0, err: expect.stringMatching(`${warning}.*\n.*stores them again`) });
+  expect(await stored(name)).toEqual(content.split("\n"));
+  expect(await cli(`produce ${name} ${file} -q -i text`)).toMatchObject({ code: 0, err: "" });
+});
+
+test("an envelope's delayMs makes a delayed job, and overrides --delay", async () => {
+  await cli("topic create later");
+  await produce("later -i json --delay 1s", [{ key: "k", value: "call", delayMs: 3_600_000 }]);
+  const { key, value, headers, timestamp } = JSON.parse((await stored("later --format json"))[0]!);
+  expect([key, value, headers[0][0]]).toEqual(["k", "call", "varve.deliver.at"]);
+  expect(headers[0][1] - timestamp).toBeGreaterThan(3_000_000);
 });
 
 test("a timestamp in seconds gets a warning, also with --quiet", async () => {

@@ -36,6 +36,20 @@ test("an envelope's other fields are kept, and its partition ignored on request"
   expect(await parse(body, { repartition: true })).toMatchObject([{ partition: undefined }]);
 });
 
+test.each([
+  ['{"topic":"attic/temp","value":18}', 1],
+  ['{"offset":-3,"value":18}', 1],
+  ['{"topic":"t","partition":0,"offset":7,"value":18}', 0],
+])("a topic or offset outside an export gets a warning: %s", async (body, count) => {
+  const warnings: string[] = [];
+  expect(await stored(body, "value", { onWarning: (warning) => warnings.push(warning) })).toEqual(["18"]);
+  expect(warnings).toHaveLength(count);
+});
+
+test("headers may be objects with a key and a value", async () => {
+  expect(await parse('{"value":1,"headers":[{"key":"a","value":"x"}]}')).toMatchObject([{ headers: [["a", "x"]] }]);
+});
+
 test("plain input stores each JSON text whole", async () => {
   expect(await stored('{"value":21.50,"unit":"C"}\n"a"\n7', "value", { isPlain: true })).toEqual([
     '{"value":21.50,"unit":"C"}',

@@ -26,6 +26,15 @@ export {
 export { crc32c, crc32cInScript, joinedCrc32c } from "./crc32c.ts";
 export { consumerRatioMax, decompressedBytesMax, decompressedFreeBytes, decompressedRatioMax } from "./decompressed-size.ts";
 export * from "./header.ts";
+export {
+  type EnvelopeField,
+  type EnvelopeMembers,
+  type EnvelopeOptions,
+  envelopeFields,
+  isEnvelope,
+  readEnvelope,
+  toEnvelopeField,
+} from "./json/envelope.ts";
 export { toField, toHeaders, toKey } from "./json/fields.ts";
 export { compact, excerpt, membersOf, unquote } from "./json/source.ts";
 export { batchHeaderBytes, batchLengthOffsetBytes, checksummedAt } from "./layout.ts";

@@ -12,6 +12,7 @@ import type { Headers } from "../produce/input-record.ts";
 import type { Outcome } from "../produce/outcome.ts";
 import { readerFor } from "../produce/reader.ts";
 import { parseResume, ResumeTracker } from "../produce/resume.ts";
+import { isRecordNumber, withCheck, withoutCheck } from "../produce/resume-check.ts";
 import { TopicRules } from "../produce/topic-rules.ts";
 import { Upload } from "../produce/upload.ts";
 import { Warnings } from "../produce/warnings.ts";
@@ -24,12 +25,15 @@ type Flags = typeof formatFlags & typeof connectionFlags & typeof produceFlags;
 const chunkBytes = 262_144;
 
 export async function run(invocation: Invocation<Flags>): Promise<number> {
-  const { args, flags, output, say, signal } = invocation;
+  const { args, flags, sources, output, say, signal } = invocation;
   const [topic, file = "-"] = args as [string, string?];
   const warnings = new Warnings();
-  const read = readerFor(flags, warnings);
+  const read = readerFor(flags, warnings, sources.has("input") ? undefined : file);
   const headers = parseHeaders(flags.header);
-  const remainder = parseResume(flags.resume ?? "1");
+  const token = withoutCheck(flags.resume ?? "1", flags);
+  const remainder = parseResume(token);
+  if (token === flags.resume && token !== "1" && (flags["skip-lines"] > 0 || flags.columns !== undefined))
+    say(`varve: warning: --resume ${token} counts records after --skip-lines and --columns; rows are lost if the earlier run had others`);
   if (flags.repartition && flags.partition !== undefined) throw new UsageError(["give either --repartition or --partition"]);
   if (flags.input.startsWith("json") && flags["key-separator"] !== undefined) say("varve: warning: JSON input ignores --key-separator");
   if (file !== "-") await rejectDirectory(file);
@@ -48,10 +52,13 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
     const resume = signal.aborted || problem !== undefined ? tracker.token() : null;
     if (!flags.quiet) say(`${progress.describe(outcome)}${outcome.where()}`);
     for (const warning of warnings.describe(flags.quiet)) say(`varve: warning: ${warning}`);
+    if (resume === null && records > 0 && warnings.suggestsFlags) say("       The records are stored; another run stores them again.");
     if (flags.format === "json") {
       const seconds = Number(progress.seconds.toFixed(3));
       const error = signal.aborted ? null : (problem ?? null);
-      output.json({ topic, records, bytes, seconds, failed, unknown, error, partitions, resume, warnings: warnings.describe(false) });
+      // Scripts may calculate with a `resume` that is a number, so the check has a field of its own.
+      const tokens = { resume, checkedResume: resume === null ? null : withCheck(resume, flags) };
+      output.json({ topic, records, bytes, seconds, failed, unknown, error, partitions, ...tokens, warnings: warnings.describe(false) });
     }
     return resume === null ? exitCodes.ok.code : reportStop(outcome, resume, invocation);
   });
@@ -68,7 +75,9 @@ function reportStop({ records, failed, unknown, problem }: Outcome, resume: stri
   if (unknown > 0) say(`       ${unknown} got no response and may be stored too; sending them again can duplicate them.`);
   if (flags.acks === "none") say("       With --acks none, a record counts as stored once it is sent.");
   const steps = `${cause === undefined ? "" : "fix the cause and "}repeat the command`;
-  if (resume !== "1") say(`       To continue, ${steps} on the whole input with --resume ${resume}`);
+  if (resume !== "1") say(`       To continue, ${steps} on the whole input with --resume ${withCheck(resume, flags)}`);
+  if (!isRecordNumber(resume))
+    say("       Partitions stopped at different records, so do not add or delete records, or change their keys.");
   if (cause === undefined) return exitCodes.interrupted.code;
   if (cause.code !== undefined) adviseOnDenials([cause.code], say);
   return records > 0 ? exitCodes.partial.code : cause.exitCode;

@@ -69,6 +69,12 @@ export const serverFlags = {
     about: "A YAML or JSON file of settings, with keys such as node.id",
   },
   pretty: { kind: "switch", about: "Write readable log lines instead of JSON, even if standard error is not a terminal" },
+  "ready-url-file": {
+    kind: "text",
+    value: "file",
+    isPath: true,
+    about: "Write the URL of /readyz to this file once the node has started, for a health check that cannot see its settings",
+  },
 } as const;
 serverFlags satisfies FlagTable;
 
@@ -196,6 +202,7 @@ export const produceFlags = {
   "value-column": { kind: "text", value: "name", about: "The CSV column that holds the value; by default, the row as a JSON object" },
   columns: { kind: "text", value: "name,…", about: "The column names of CSV that has no header" },
   delimiter: { kind: "text", value: "text", about: "The CSV delimiter; comma, semicolon, tab and pipe are detected" },
+  "literal-quotes": { kind: "switch", about: "Read quotes in CSV as ordinary text, as tab-separated files often need" },
   key: { kind: "text", short: "k", value: "key", about: "The key of every record" },
   "key-separator": {
     kind: "text",

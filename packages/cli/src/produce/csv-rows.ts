@@ -9,6 +9,16 @@ export interface Row {
   readonly line: number;
   readonly inputBytes: number;
   readonly cells: readonly string[];
+  /** The row has several cells, but no delimiter was named and the first row had none. */
+  readonly isSplitByGuess: boolean;
+  /** The row spans lines, and each of them would be a whole row if quotes were text. */
+  readonly mayBeSeveral: boolean;
+}
+
+export interface Dialect {
+  /** Undefined to detect it. */
+  readonly delimiter: string | undefined;
+  readonly hasQuoting: boolean;
 }
 
 const delimiters = [",", ";", "\t", "|"];
@@ -17,38 +27,47 @@ const preamble = /^(?:"?sep=(.)"?\r?\n)?(?:[ \t\r,;|]*\n)*/;
 /** The parser holds back a few bytes at the end of a chunk. */
 const lookaheadBytes = 16;
 const quoteHint = ", or is a quote not closed?";
-const unknownDelimiter =
-  "the row has a comma, semicolon, tab or pipe and the first row has none; --skip-lines skips a title, --delimiter sets the delimiter";
-const problems: Readonly<Record<string, string>> = {
-  CSV_QUOTE_NOT_CLOSED: "a quote is not closed",
-  CSV_INVALID_CLOSING_QUOTE: 'text follows a closing quote; a quote inside a field is written as ""',
-  INVALID_OPENING_QUOTE: 'a quote is not at the start of its field; quote the whole field and write inner quotes as ""',
-};
+const textAfterQuote = 'invalid CSV: text follows a closing quote; quote the whole field and write inner quotes as ""';
 
 /** Yields the rows of each chunk, up to the first invalid one. @throws {InputError} */
-export async function* readRows(source: Source, delimiter: string | undefined): AsyncIterable<readonly Row[]> {
+export async function* readRows(source: Source, { delimiter, hasQuoting }: Dialect): AsyncIterable<readonly Row[]> {
   const { recordBytesMax } = source;
-  const [head, chunks] = await peek(source.chunks, (bytes) => firstRowOf(bytes).endsWith("\n"));
+  const [head, chunks] = await peek(source.chunks, (bytes) => firstRowOf(bytes, hasQuoting).endsWith("\n"));
   const [skipped, declared] = preamble.exec(head.toString())!;
   let line = source.firstLine + lineFeedsIn(skipped);
   let fedBytes = 0;
   let rowStart = 0;
   const rows: Row[] = [];
   const chosen = delimiter ?? declared;
-  const candidates = chosen === undefined ? detectDelimiter(firstRowOf(head), line) : [chosen];
+  const candidates = chosen === undefined ? detectDelimiter(firstRowOf(head, hasQuoting), line) : [chosen];
+  // The parser's raw text has only the first byte of each delimiter.
+  const rawDelimiter = Buffer.from(candidates[0]!).toString("latin1", 0, 1);
   const parser = new Parser({
     delimiter: candidates.map((candidate) => Buffer.from(candidate)),
     record_delimiter: ["\r\n", "\n", "\r"],
     // Keeps the bytes, so that invalid UTF-8 is reported and not replaced.
     encoding: "latin1",
     relax_column_count: true,
-    on_record(cells: string[], { bytes }) {
+    quote: hasQuoting ? '"' : false,
+    // A quote inside an unquoted field is text, as in 12" pizza.
+    relax_quotes: true,
+    raw: true,
+    on_record(parsed: unknown, { bytes }) {
+      const { record: cells, raw } = parsed as { record: string[]; raw: string };
       if (bytes - rowStart > recordBytesMax) throw tooLong(line, recordBytesMax, quoteHint);
-      if (candidates.length > 1 && cells.length > 1) throw new InputError(line, unknownDelimiter);
-      rows.push({ line, inputBytes: bytes - rowStart, cells: cells.map((cell) => toUtf8(cell, line)) });
-      rowStart = bytes;
+      if (hasQuoting && hasTextAfterQuote(cells, raw)) throw new InputError(line, textAfterQuote);
       // The parser's own count takes a quoted CRLF for two lines.
-      line += cells.reduce((count, cell) => count + lineFeedsIn(cell), 1);
+      const lineCount = cells.reduce((count, cell) => count + lineFeedsIn(cell), 1);
+      rows.push({
+        line,
+        inputBytes: bytes - rowStart,
+        cells: cells.map((cell) => toUtf8(cell, line)),
+        isSplitByGuess: candidates.length > 1 && cells.length > 1,
+        mayBeSeveral:
+          lineCount > 1 && raw.split(/[\r\n]+/).every((text) => text === "" || text.split(rawDelimiter).length === cells.length),
+      });
+      rowStart = bytes;
+      line += lineCount;
       return null;
     },
   });
@@ -59,7 +78,11 @@ export async function* readRows(source: Source, delimiter: string | undefined): 
     const error = await new Promise<Error | null | undefined>(write);
     yield rows.splice(0);
     if (error instanceof InputError) throw error;
-    if (error) throw new InputError(line, `invalid CSV: ${problems[(error as CsvError).code] ?? error.message}`);
+    if (error)
+      throw new InputError(
+        line,
+        `invalid CSV: ${(error as CsvError).code === "CSV_QUOTE_NOT_CLOSED" ? "a quote is not closed" : error.message}`,
+      );
   }
 
   for await (const chunk of skipLines(chunks, lineFeedsIn(skipped))) {
@@ -71,13 +94,25 @@ export async function* readRows(source: Source, delimiter: string | undefined): 
   yield* feed((done) => parser.end(done));
 }
 
-/** The first row after the preamble, without its quoted text. */
-function firstRowOf(head: Buffer): string {
-  const unquoted = head
-    .toString()
-    .replace(preamble, "")
-    .replaceAll(/"[^"]*"?/g, "");
-  return /^[^\n]*\n?/.exec(unquoted)![0];
+/**
+ * With `relax_quotes` the parser also accepts `"a"b`, and keeps its quotes. That form is usually a
+ * quoted field whose inner quotes were not doubled, so its end is unknown.
+ */
+function hasTextAfterQuote(cells: readonly string[], raw: string): boolean {
+  if (!cells.some((cell) => cell[0] === '"')) return false;
+  let at = 0;
+  for (const cell of cells) {
+    const written = raw[at] === '"' ? `"${cell.replaceAll('"', '""')}"` : cell;
+    if (!raw.startsWith(written, at)) return true;
+    at += written.length + 1;
+  }
+  return false;
+}
+
+/** The first row after the preamble, without its quoted fields. */
+function firstRowOf(head: Buffer, hasQuoting: boolean): string {
+  const text = head.toString().replace(preamble, "");
+  return /^[^\n]*\n?/.exec(hasQuoting ? text.replaceAll(/(?<=^|[,;\t|])(?:"[^"]*"?)+/g, "") : text)![0];
 }
 
 function detectDelimiter(row: string, line: number): string[] {

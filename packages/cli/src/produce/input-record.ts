@@ -13,9 +13,11 @@ export interface InputRecord {
   /** Undefined leaves it to --key. */
   readonly key: Field | undefined;
   readonly value: Field;
-  readonly headers?: Headers;
+  readonly headers?: Headers | undefined;
   readonly timestamp?: number | undefined;
   readonly partition?: number | undefined;
+  /** Undefined leaves it to --delay. */
+  readonly delayMs?: number | undefined;
 }
 
 /** One lazy iterable per chunk, which avoids a promise per record. Exhaust each before the next. */

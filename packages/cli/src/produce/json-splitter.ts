@@ -11,7 +11,9 @@ export interface JsonText {
 }
 
 const [lineFeed, quote, comma, backslash, openBracket, closeBracket, openBrace, closeBrace] = [10, 34, 44, 92, 91, 93, 123, 125];
-const severalArrays = "more input follows the JSON array; if each line is a value, use -i text";
+const linesOfArrays = "more input follows the JSON array; if each line is a value, use -i text";
+/** The array's elements are stored by then, and another format would number the records differently. */
+const afterArray = "more input follows the JSON array; move it into the array";
 
 export class JsonSplitter {
   readonly #bytesMax: number;
@@ -37,7 +39,7 @@ export class JsonSplitter {
   *split(chunk: Buffer): Iterable<JsonText> {
     // Reject lines of arrays before the elements of the first one are stored.
     if (this.#layout === "unknown" && /^\s*\[.*\]\r?\n\s*\[/.test(chunk.toString("latin1")))
-      throw new InputError(this.#line, severalArrays);
+      throw new InputError(this.#line, linesOfArrays);
     for (let at = 0; at < chunk.length; ) {
       if (this.#startLine === undefined && this.#skips(chunk[at]!)) {
         at += 1;
@@ -71,7 +73,7 @@ export class JsonSplitter {
     this.#skippedBytes = byte === lineFeed ? 0 : this.#skippedBytes + 1;
     if (this.#skippedBytes > this.#bytesMax) throw tooLong(this.#line, this.#bytesMax);
     if (byte === lineFeed || byte === 32 || byte === 13 || byte === 9) return true;
-    if (this.#layout === "ended") throw new InputError(this.#line, severalArrays);
+    if (this.#layout === "ended") throw new InputError(this.#line, afterArray);
     if (this.#layout === "unknown") {
       this.#layout = byte === openBracket ? "array" : "lines";
       return byte === openBracket;

@@ -18,13 +18,19 @@ const formatsOfFlag: readonly (readonly [keyof ProduceFlags, readonly ProduceFla
   ["value-column", ["csv"]],
   ["columns", ["csv"]],
   ["delimiter", ["csv"]],
+  ["literal-quotes", ["csv"]],
   ["encoding", ["text", "csv", "json", "json-value"]],
 ];
 
-/** @throws {UsageError} */
-export function readerFor(flags: ProduceFlags, warnings: Warnings): (bytes: AsyncIterable<Buffer>) => InputRecords {
+/**
+ * @param undeclared the input's path, or `-`, if the user named no format.
+ * @throws {UsageError}
+ */
+export function readerFor(flags: ProduceFlags, warnings: Warnings, undeclared?: string): (bytes: AsyncIterable<Buffer>) => InputRecords {
   const { input, "key-column": keyColumn, "skip-lines": skipped } = flags;
-  const misplaced = formatsOfFlag.filter(([name, formats]) => flags[name] !== undefined && !formats.includes(input));
+  const misplaced = formatsOfFlag.filter(
+    ([name, formats]) => flags[name] !== undefined && flags[name] !== false && !formats.includes(input),
+  );
   if (misplaced.length > 0) throw new UsageError(misplaced.map(([name, formats]) => `--${name} needs --input ${formats.join(" or ")}`));
   const separator = flags["key-separator"] === undefined ? undefined : separatorBytes(flags["key-separator"]);
   if (separator !== undefined && input === "csv") throw new UsageError(["-i csv takes --key-column and --delimiter, not --key-separator"]);
@@ -38,9 +44,16 @@ export function readerFor(flags: ProduceFlags, warnings: Warnings): (bytes: Asyn
     if (input === "csv") {
       const { readCsv } = await import("./csv.ts");
       const delimiter = flags.delimiter?.replaceAll("\\t", "\t");
-      yield* readCsv(source, { delimiter, columns: flags.columns?.split(","), keyColumn, valueColumn: flags["value-column"] }, warnings);
-    } else if (isExact || input === "text") yield* readText(source, { isExact, separator }, warnings);
-    else yield* readJson(source, { isPlain: input === "json-value" || keyColumn !== undefined, keyColumn }, warnings);
+      const options = { delimiter, hasQuoting: !flags["literal-quotes"], columns: flags.columns?.split(",") };
+      yield* readCsv(source, { ...options, keyColumn, valueColumn: flags["value-column"] }, warnings);
+    } else if (isExact || input === "text") {
+      const extension = /\.(jsonl?|ndjson|[ct]sv)(?:\.gz)?$/i.exec(undeclared ?? "")?.[1];
+      if (extension !== undefined) warnings.add(/json/i.test(extension) ? "jsonAsText" : "csvAsText", source.firstLine);
+      yield* readText(source, { isExact, isDefault: undeclared !== undefined && extension === undefined, separator }, warnings);
+    } else {
+      const ignoresPartition = flags.repartition || flags.partition !== undefined;
+      yield* readJson(source, { isPlain: input === "json-value" || keyColumn !== undefined, keyColumn, ignoresPartition }, warnings);
+    }
   };
 }
 

@@ -9,17 +9,21 @@ import type { Warnings } from "./warnings.ts";
 const lineFeed = 10;
 const carriageReturn = 13;
 const quote = 34;
+/** The first line of a JSON array of objects, a pretty-printed object, or envelopes. */
+const jsonStart = /^\s*(?:[[{]\s*$|\[\s*\{\s*(?:"|$)|\{"topic":"[^"]*","partition":\d+,"offset":)/;
 
 export interface TextOptions {
   /** Keeps line ends and byte order marks. */
   readonly isExact: boolean;
+  /** No format was named, so the input may be JSON. */
+  readonly isDefault: boolean;
   /** Between key and value. */
   readonly separator: Buffer | undefined;
 }
 
 export async function* readText(
   { chunks, firstLine, recordBytesMax }: Source,
-  { isExact, separator }: TextOptions,
+  { isExact, isDefault, separator }: TextOptions,
   warnings: Warnings,
 ): InputRecords {
   const fragments = new Fragments();
@@ -43,6 +47,7 @@ export async function* readText(
   function toRecord(bytes: Buffer, isClean: boolean): InputRecord {
     line += 1;
     const text = isExact ? bytes : strip(bytes, isClean);
+    if (isDefault && line === firstLine && jsonStart.test(text.toString("latin1", 0, 512))) warnings.add("jsonAsText", line);
     const at = needle === undefined ? -1 : text.indexOf(needle);
     if (at < 0) {
       if (needle !== undefined && text.length > 0) warnings.add("noSeparator", line);

@@ -65,6 +65,8 @@ export class Upload {
       else if (error instanceof ClusterError) this.outcome.addFailed(error, this.#line);
       else throw error;
     } finally {
+      // A reader that looks ahead may still be waiting for input.
+      this.#failure.abort();
       await this.#drain();
     }
   }
@@ -84,13 +86,14 @@ export class Upload {
     signal.throwIfAborted();
     for (const record of records) {
       this.#line = record.line;
-      const partition = flags.repartition ? undefined : (flags.partition ?? record.partition);
+      const partition = flags.partition ?? record.partition;
       if (partition !== undefined && !this.#rules.hasPartition(partition)) {
         // It may have been added since the command started.
         this.#rules = await TopicRules.load(varve, topic, signal);
         this.#rules.checkPartition(partition);
       }
-      const wait = this.#post(flags.delay === undefined ? record : await this.#delayed(record, flags.delay), partition);
+      const delayMs = record.delayMs ?? flags.delay;
+      const wait = this.#post(delayMs === undefined ? record : await this.#delayed(record, delayMs), partition);
       if (wait === undefined) continue;
       await wait;
       signal.throwIfAborted();

@@ -3,6 +3,8 @@
 import { counted } from "../terminal/table.ts";
 
 const messages = {
+  jsonAsText: "the input looks like JSON, but each line is stored as text; -i json reads JSON, and -i text confirms lines",
+  csvAsText: "the input looks like CSV, but each line is stored as text, even a header; -i csv reads CSV, and -i text confirms lines",
   noSeparator: "no key separator, so the whole line is the value",
   quoted: "--key-separator does not interpret quotes; -i csv does",
   notUtf8: "not UTF-8, stored unchanged; --encoding converts text",
@@ -11,9 +13,13 @@ const messages = {
   emptyKey: "the key column is empty, so the record has no key of its own",
   paddedCell: "a cell starts or ends with white space, which is kept",
   notData: "stored as a record, although it looks like a row of units or totals",
-  numericHeader: "taken as the header although it holds a number; --columns reads a file without a header",
+  numericHeader: "taken as the header and not stored, although it holds a number; --columns reads a file without a header",
+  titleHeader: "taken as the header although it looks like a title or a comment; --skip-lines skips those",
+  swallowedRows: "a quoted cell spans lines that look like rows, and they are stored as one record; --literal-quotes reads quotes as text",
   repeatedHeader: "a repetition of the header is skipped",
   notEnvelope: 'stored whole despite its "key" or "value", because the first record is not an envelope; -i json-value confirms that',
+  droppedField:
+    'the envelope\'s "topic" or "offset" is not stored, and it does not look like an export; -i json-value stores whole objects',
   noValue: 'the envelope has no "value", so null is stored; -i json-value stores whole objects',
   keySpelling: "the key is stored as written (1.0 is not 1); earlier versions normalized it and may have chosen another partition",
   seconds: "the timestamp is in 1970, older than any usual retention; timestamps are milliseconds, not seconds",
@@ -32,6 +38,11 @@ export class Warnings {
     const seen = this.#seen.get(kind);
     if (seen === undefined) this.#seen.set(kind, { firstLine: line, count: 1 });
     else seen.count += 1;
+  }
+
+  /** Whether a warning suggests other flags, and so invites a second run. */
+  get suggestsFlags(): boolean {
+    return [...this.#seen.keys()].some((kind) => / --?[a-z]/.test(messages[kind]));
   }
 
   describe(isQuiet: boolean): readonly string[] {

@@ -1,8 +1,17 @@
 // Parses the records of a produce request: one JSON text, several in a row, or one array of them.
-// The rules are those of `varve produce -i json`, except that doubtful input is an error.
+// Envelopes follow the rules of `varve produce -i json`, in their strict form.
 
 import { ClusterError } from "@varve/model";
-import { compact, excerpt, toField, toHeaders, toKey, unquote } from "@varve/record";
+import {
+  compact,
+  type EnvelopeField,
+  type EnvelopeMembers,
+  type EnvelopeOptions,
+  envelopeFields,
+  readEnvelope,
+  toEnvelopeField,
+  unquote,
+} from "@varve/record";
 import { type Clock, TimeSlicer } from "@varve/runtime";
 import { produceRecordsMax, recordHeadersMax } from "../limits.ts";
 import { ascii, endOfInput, JsonScanner, spells } from "./json-scanner.ts";
@@ -14,13 +23,13 @@ export interface JsonInputOptions {
   readonly isPlain?: boolean | undefined;
   /** Ignores the envelopes' partitions. */
   readonly repartition?: boolean | undefined;
+  /** Called for each record that is accepted but may not mean what its sender intended. */
+  readonly onWarning?: ((warning: string) => void) | undefined;
 }
 
-/** `topic` and `offset` are ignored, so that an export can be sent again. */
-const fields = ["key", "value", "headers", "timestamp", "partition", "delayMs", "topic", "offset"] as const;
-const [keyField, valueField, headersField, timestampField, partitionField, delayField] = [0, 1, 2, 3, 4, 5];
 const nullStart = "n".charCodeAt(0);
 const plainHint = "with input=json-value, any JSON is stored whole";
+const droppedFieldWarning = `topic and offset are not stored, and the record does not look like an export; ${plainHint}`;
 /** The clock is read once per this many bytes. */
 const sliceBytes = 65_536;
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
@@ -58,16 +67,18 @@ export async function parseJsonRecords(bytes: Uint8Array, clock: Clock, options:
   return records;
 }
 
-class RecordReader {
+/** Is also the members of the current envelope, so that reading one allocates only its record. */
+class RecordReader implements EnvelopeMembers {
   readonly #bytes: Uint8Array;
   readonly #scanner: JsonScanner;
-  readonly #options: JsonInputOptions;
+  readonly #isPlain: boolean;
+  readonly #envelopeOptions: EnvelopeOptions;
   /** The default timestamp, which saves the producer a clock read per record. */
   readonly #nowMs: number;
   /** Where each field's JSON starts and ends in the current envelope. */
-  readonly #starts = new Int32Array(fields.length);
-  readonly #ends = new Int32Array(fields.length);
-  /** Bit sets over `fields`. */
+  readonly #starts = new Int32Array(envelopeFields.length);
+  readonly #ends = new Int32Array(envelopeFields.length);
+  /** Bit sets over `envelopeFields`. */
   #present = 0;
   #escaped = 0;
   #spansLines = false;
@@ -76,11 +87,28 @@ class RecordReader {
     this.#nowMs = nowMs;
     this.#bytes = bytes;
     this.#scanner = scanner;
-    this.#options = options;
+    this.#isPlain = options.isPlain ?? false;
+    const onDroppedField = () => options.onWarning?.(droppedFieldWarning);
+    this.#envelopeOptions = { isStrict: true, ignoresPartition: options.repartition ?? false, onDroppedField };
   }
 
   read(): GatewayRecord {
-    return this.#options.isPlain ? this.#readValue() : this.#readEnvelope();
+    return this.#isPlain ? this.#readValue() : this.#readEnvelope();
+  }
+
+  has(field: EnvelopeField): boolean {
+    return (this.#present & (1 << envelopeFields.indexOf(field))) !== 0;
+  }
+
+  source(field: EnvelopeField): string {
+    const index = envelopeFields.indexOf(field);
+    const source = decoder.decode(this.#bytes.subarray(this.#starts[index], this.#ends[index]));
+    return this.#spansLines ? compact(source) : source;
+  }
+
+  verbatim(field: "key" | "value"): Uint8Array | undefined {
+    const index = envelopeFields.indexOf(field);
+    return this.#plainText(index) ?? (field === "value" ? this.#plainJson(index) : undefined);
   }
 
   #readValue(): GatewayRecord {
@@ -109,15 +137,13 @@ class RecordReader {
       scanner.expect(ascii.closeBrace, ", or }");
     }
     this.#spansLines = scanner.lineFeeds > lineFeeds;
-    if (!this.#has(valueField)) throw invalid('it has no "value"; write "value":null for a tombstone');
-    return {
-      key: this.#has(keyField) ? (this.#plainText(keyField) ?? toKey(this.#source(keyField))) : null,
-      value: this.#plainText(valueField) ?? this.#plainJson() ?? toField(this.#source(valueField)),
-      headers: this.#headers(),
-      timestamp: this.#integer(timestampField, -1) ?? this.#nowMs,
-      partition: this.#options.repartition ? undefined : this.#integer(partitionField, 0),
-      delayMs: this.#integer(delayField, 0),
-    };
+    const record = readEnvelope(this, this.#envelopeOptions);
+    const headerCount = record.headers?.length ?? 0;
+    if (headerCount > recordHeadersMax)
+      throw new ClusterError("INVALID_RECORD", `it has ${headerCount} headers, the limit is ${recordHeadersMax}`);
+    record.key ??= null;
+    record.timestamp ??= this.#nowMs;
+    return record;
   }
 
   #readMember(): void {
@@ -125,8 +151,7 @@ class RecordReader {
     scanner.peek();
     const nameAt = scanner.at;
     scanner.string();
-    const field = this.#fieldNamed(nameAt, scanner.at);
-    if (this.#has(field)) throw invalid(`the field "${fields[field]}" appears twice`);
+    const field = envelopeFields.indexOf(toEnvelopeField(this.#name(nameAt, scanner.at), this, plainHint));
     scanner.expect(ascii.colon, ":");
     scanner.peek();
     const { at, escapes } = scanner;
@@ -137,19 +162,10 @@ class RecordReader {
     if (scanner.escapes > escapes) this.#escaped |= 1 << field;
   }
 
-  #fieldNamed(start: number, end: number): number {
-    for (let field = 0; field < fields.length; field += 1) {
-      const name = fields[field]!;
-      if (name.length === end - start - 2 && spells(this.#bytes, start + 1, name)) return field;
-    }
-    const name = unquote(decoder.decode(this.#bytes.subarray(start, end)));
-    const field = (fields as readonly string[]).indexOf(name);
-    if (field >= 0) return field;
-    throw invalid(`${excerpt(name)} is not one of ${fields.slice(0, delayField + 1).join(", ")} (${plainHint})`);
-  }
-
-  #has(field: number): boolean {
-    return (this.#present & (1 << field)) !== 0;
+  /** Decodes only names that are unknown or have escapes. */
+  #name(start: number, end: number): string {
+    for (const name of envelopeFields) if (name.length === end - start - 2 && spells(this.#bytes, start + 1, name)) return name;
+    return unquote(decoder.decode(this.#bytes.subarray(start, end)));
   }
 
   /** The bytes of a string without escapes. */
@@ -160,38 +176,13 @@ class RecordReader {
   }
 
   /** The value's bytes, if `toField` would return its source. */
-  #plainJson(): Uint8Array | undefined {
+  #plainJson(field: number): Uint8Array | undefined {
     const bytes = this.#bytes;
-    const start = this.#starts[valueField]!;
+    const start = this.#starts[field]!;
     const first = bytes[start];
     let name = start + 1;
     while (bytes[name]! <= 32) name += 1;
     if (this.#spansLines || first === ascii.quote || first === nullStart || spells(bytes, name, '"b64"')) return undefined;
-    return bytes.subarray(start, this.#ends[valueField]);
+    return bytes.subarray(start, this.#ends[field]);
   }
-
-  #source(field: number): string {
-    const source = decoder.decode(this.#bytes.subarray(this.#starts[field], this.#ends[field]));
-    return this.#spansLines ? compact(source) : source;
-  }
-
-  #headers(): GatewayRecord["headers"] {
-    if (!this.#has(headersField)) return undefined;
-    const headers = toHeaders(this.#source(headersField));
-    if (headers.length > recordHeadersMax) throw invalid(`it has ${headers.length} headers, the limit is ${recordHeadersMax}`);
-    return headers;
-  }
-
-  #integer(field: number, min: number): number | undefined {
-    const source = this.#has(field) ? this.#source(field) : "null";
-    if (source === "null") return undefined;
-    const number = /^[-\d]/.test(source) ? Number(source) : Number.NaN;
-    if (Number.isSafeInteger(number) && number >= min) return number;
-    const unit = field === partitionField ? "" : " of milliseconds";
-    throw invalid(`${fields[field]} must be a whole number${unit}, 0 or more, not ${source.slice(0, 60)}`);
-  }
-}
-
-function invalid(problem: string): ClusterError {
-  return new ClusterError("INVALID_RECORD", problem);
 }

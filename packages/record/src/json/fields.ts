@@ -25,10 +25,18 @@ export function toHeaders(source: string): readonly (readonly [name: string, val
   if (source === "null") return [];
   if (source[0] === "{") return membersOf(source).map(([name, value]) => [name, toField(value)]);
   return (source[0] === "[" ? partsOf(source) : [source]).map((pair) => {
-    const parts = pair[0] === "[" ? partsOf(pair) : [];
+    const parts = pair[0] === "[" ? partsOf(pair) : headerObjectParts(pair);
     if (parts.length === 2 && parts[0]![0] === '"') return [toText(parts[0]!), toField(parts[1]!)];
-    throw new ClusterError("INVALID_RECORD", 'headers are pairs, as in [["tenant","a"]], or an object');
+    throw new ClusterError("INVALID_RECORD", 'headers are pairs, as in [["tenant","a"]] or [{"key":"tenant","value":"a"}], or an object');
   });
+}
+
+/** The name and value of `{"key":…,"value":…}` or `{"name":…,"value":…}`. Other JSON has none. */
+function headerObjectParts(source: string): readonly string[] {
+  const members = membersOf(source);
+  const name = members.find(([member]) => member === "key" || member === "name");
+  const value = members.find(([member]) => member === "value");
+  return members.length === 2 && name !== undefined && value !== undefined ? [name[1], value[1]] : [];
 }
 
 function toText(source: string): string {

@@ -1,0 +1,14 @@
+// Finds the column or field that a flag names.
+
+/** The index of the last exact match, else of the only name that differs in case, padding or Unicode form, else -1. */
+export function indexOfName(names: readonly string[], wanted: string): number {
+  const exact = names.lastIndexOf(wanted);
+  if (exact >= 0) return exact;
+  const folded = names.map(fold);
+  const first = folded.indexOf(fold(wanted));
+  return first === folded.lastIndexOf(fold(wanted)) ? first : -1;
+}
+
+function fold(name: string): string {
+  return name.trim().normalize().toLowerCase();
+}
