@@ -33,9 +33,32 @@ test.each([
   ['not "1.000"', "num.partitions: 1.000\n"],
   ["line 2: invalid UTF-8", Buffer.from("node.id: 1\nbroker.rack: Zürich\n", "latin1")],
   ["holds no settings", "node.id=1\n"],
+  ["line 2 is key=value, as in a properties file", "# Node\nnode.id = 1\nlistener=127.0.0.1:0\n"],
+  ["line 2 is key=value", "node.id: 1\nlog.level=warn\n"],
+  ['line 3: "node.id" is set twice', "node.id: 1\n\nnode.id: 2\n"],
+  ['line 1: "*.example.com" names no anchor', "gateway.allowed.hosts: *.example.com\n"],
   ["has nested settings", "node:\n  id: 1\n"],
 ])("the server exits with 78: %s", async (message, content) => {
   expect(await varve("server", "-c", save(content))).toMatchObject({ code: 78, err: expect.stringContaining(message) });
+});
+
+test("aliases and lists are read", async () => {
+  const values = await readSettingsFile(save("broker.host: &h 01\nbroker.rack: *h\nsuper.users: &u [*h, 2.0]\nlistener: *u\n"));
+  expect([...values.values()]).toEqual(["01", "01", ["01", "2.0"], ["01", "2.0"]]);
+});
+
+test("nested, invalid and unknown settings are reported together", async () => {
+  const { err } = await varve("server", "-c", save("node:\n  id: 1\nnum.partitions: many\ncolour: red\n"));
+  expect(err).toMatch(/node has nested settings.*\n.*not "many"\n.*"colour" is not a setting/);
+});
+
+test.each([
+  [100, "and 80 more errors"],
+  [50_000, "50000 keys, of which 50000 are not settings"],
+])("of %i unknown keys, the first few are named and the rest counted", async (length, count) => {
+  const { code, err } = await varve("server", "-c", save(Array.from({ length }, (_, at) => `k${at}: v\n`).join("")));
+  expect([code, err]).toEqual([78, expect.stringMatching(`"k0" is not a setting[^]*${count}`)]);
+  expect(err.split("\n").length).toBeLessThan(25);
 });
 
 const environment = new Map([["HOME", "/home/ada"]]);

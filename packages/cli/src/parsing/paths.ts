@@ -9,7 +9,7 @@ export interface PathContext {
   readonly say: (line: string) => void;
 }
 
-const reference = /^~(?=$|[/\\])|^\$(\w+)|\$\{([^}]*)\}/g;
+const reference = /^~(?=$|[/\\])|^\$(\w+)|\$\{([^}]{0,255})\}/g;
 
 /**
  * Expands `${NAME}`, and a leading `~` or `$NAME`.

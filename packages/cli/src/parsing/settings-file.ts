@@ -1,30 +1,57 @@
 // Reads the server's settings from a YAML or JSON file.
 
 import { createReadStream } from "node:fs";
+import process from "node:process";
 import { buffer } from "node:stream/consumers";
 import { serverConfigTable, type Table } from "@varve/model";
-import { parse } from "yaml";
+import { excerpt } from "@varve/record";
+import { isAlias, isMap, isNode, isScalar, isSeq, type Pair, parseDocument, type Scalar } from "yaml";
 import { UsageError } from "../definition/command.ts";
 import { rejectDirectory } from "../process/failure.ts";
 import { encodingOf, foreignFormatOf } from "./encodings.ts";
 
 const fileBytesMax = 1_048_576;
+/** Several times the number of settings. */
+const keysMax = 1_000;
 
-/** @throws {UsageError} if the file is not a flat map of settings. */
+/**
+ * Leaves unknown keys and invalid values to the config loader, which reports them together. A nested value is `{}`.
+ * @throws {UsageError} if the file is not a map.
+ */
 export async function readSettingsFile(path: string): Promise<ReadonlyMap<string, unknown>> {
   const text = await readText(path);
-  const typed = parseMap(path, text, "core");
-  const written = parseMap(path, text, "failsafe");
+  rejectLongMap(path, text);
+  const invalid = (node: unknown, problem: string) =>
+    new UsageError([`${path}, line ${lineAt(text, isNode(node) ? node.range![0] : 0)}: ${problem}`]);
+  // The library searches the whole document for each alias.
+  const anchors = new Map<string, unknown>();
+  const resolve = (node: unknown): unknown => {
+    if (isAlias(node)) {
+      if (anchors.has(node.source)) return anchors.get(node.source);
+      throw invalid(node, `${excerpt(`*${node.source}`)} names no anchor; quote a value that starts with *`);
+    }
+    if (isNode(node) && node.anchor !== undefined) anchors.set(node.anchor, node);
+    return node;
+  };
+
   const values = new Map<string, unknown>();
-  for (const [key, value] of Object.entries(typed)) {
-    if ([value].flat().some((item) => typeof item === "object" && item !== null))
-      throw new UsageError([`${path}: ${key} has nested settings; use full dotted keys, as in "node.id: 2"`]);
-    const type = (serverConfigTable as Table)[key]?.type;
-    // YAML would read the rack 01 as 1, and a thousand written as 1.000 too.
-    const isVerbatim = type === "text" || type === "list" || /^\d+\.000$/.test(String(written[key]));
-    values.set(key, value === null ? "" : isVerbatim ? written[key] : value);
+  for (const pair of parsePairs(path, text)) {
+    const key = String(resolve(pair.key));
+    if (values.has(key)) throw invalid(pair.key, `${excerpt(key)} is set twice`);
+    const node = resolve(pair.value);
+    // An unknown key needs no value, so aliases cannot multiply a long list.
+    const items = isSeq(node) && (Object.hasOwn(serverConfigTable, key) || node === pair.value) ? node.items.map(resolve) : [node];
+    if (node === null || (isScalar(node) && node.value === null)) values.set(key, "");
+    else if (!items.every((item) => isScalar(item))) values.set(key, {});
+    else values.set(key, isSeq(node) ? items.map((item) => settingValue(key, item)) : settingValue(key, items[0]!));
   }
   return values;
+}
+
+function settingValue(key: string, { value, source = "" }: Scalar): unknown {
+  const type = (serverConfigTable as Table)[key]?.type;
+  // YAML would read the rack 01 as 1, and a thousand written as 1.000 too.
+  return type === "text" || type === "list" || /^\d+\.000$/.test(source) ? source : value;
 }
 
 async function readText(path: string): Promise<string> {
@@ -38,14 +65,33 @@ async function readText(path: string): Promise<string> {
   return lines.join("\n");
 }
 
-function parseMap(path: string, text: string, schema: "core" | "failsafe"): Readonly<Record<string, unknown>> {
-  let content: unknown;
-  try {
-    content = parse(text, { schema, logLevel: schema === "core" ? "warn" : "error" }) ?? {};
-  } catch (error) {
-    throw new UsageError([`${path} is neither YAML nor JSON: ${(error as Error).message.split("\n")[0]}`]);
+/** Parsing a megabyte of YAML takes seconds, so a file that is plainly something else is rejected first. */
+function rejectLongMap(path: string, text: string): void {
+  const keys = text.match(/^[\w.-]+(?=:\s)/gm) ?? [];
+  if (keys.length <= keysMax) return;
+  const unknown = keys.filter((key) => !Object.hasOwn(serverConfigTable, key));
+  throw new UsageError([
+    ...unknown.slice(0, 5).map((key) => `${path}: ${excerpt(key)} is not a setting`),
+    `${path} has ${keys.length} keys, of which ${unknown.length} are not settings; is it the right file?`,
+  ]);
+}
+
+function parsePairs(path: string, text: string): readonly Pair[] {
+  // The library's check for repeated keys takes quadratic time.
+  const { contents, errors, warnings } = parseDocument(text, { schema: "core", uniqueKeys: false, prettyErrors: false });
+  if (warnings[0] !== undefined) process.emitWarning(`${path}, line ${lineAt(text, warnings[0].pos[0])}: ${warnings[0].message}`);
+  const [error] = errors;
+  if (error === undefined && isMap(contents)) return contents.items;
+  if (error === undefined && (contents === null || (isScalar(contents) && contents.value === null))) return [];
+  const assignment = /^[ \t]*[\w.-]+[ \t]*=/m.exec(text);
+  if (assignment !== null) {
+    const cause = `line ${lineAt(text, assignment.index)} is key=value, as in a properties file`;
+    throw new UsageError([`${path} holds no settings in YAML: ${cause}; write "node.id: 2" for node.id=2`]);
   }
-  if (schema === "core" && (typeof content !== "object" || Array.isArray(content)))
-    throw new UsageError([`${path} holds no settings: write one per line, as in "node.id: 2"`]);
-  return content as Record<string, unknown>;
+  if (error === undefined) throw new UsageError([`${path} holds no settings: write one per line, as in "node.id: 2"`]);
+  throw new UsageError([`${path} is neither YAML nor JSON: ${error.message} at line ${lineAt(text, error.pos[0])}`]);
+}
+
+function lineAt(text: string, index: number): number {
+  return text.slice(0, index).split("\n").length;
 }
