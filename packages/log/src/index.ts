@@ -1,7 +1,7 @@
 // Local partition storage: segments, indexes, the journal, recovery, retention and compaction.
 
 export { HighWatermarkCheckpoint } from "./directory/high-watermark-checkpoint.ts";
-export { DataDirectoryError, type DataDirectoryProblem } from "./directory/identity.ts";
+export { DataDirectoryError, type DataDirectoryProblem, identityFile } from "./directory/identity.ts";
 export * from "./log.ts";
 export { openLogStore } from "./store/open-store.ts";
 export type { LogPorts } from "./store/store.ts";

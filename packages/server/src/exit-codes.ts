@@ -17,7 +17,7 @@ export const exitCodes = {
     about: "The disk is full. After a restart the node waits for free space and recovers all acknowledged records.",
   },
   corrupt: { code: 76, about: "Stored data that the node needs in order to run is corrupt." },
-  config: { code: 78, about: "The configuration has errors; all of them were printed." },
+  config: { code: 78, about: "The configuration has errors." },
   interrupted: { code: 130, about: "Interrupted a second time, without waiting for the shutdown." },
 } as const;
 

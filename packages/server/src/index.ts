@@ -2,7 +2,14 @@
 
 export { type RunningServer, type ServerHooks, startServer } from "./compose.ts";
 export { ConfigError } from "./config/config-error.ts";
-export { type ConfigSources, environmentName, flagName, type LoadedConfig, loadServerConfig } from "./config/load.ts";
+export {
+  type ConfigSources,
+  defaultDataDirVariable,
+  environmentName,
+  flagName,
+  type LoadedConfig,
+  loadServerConfig,
+} from "./config/load.ts";
 export { type ExitReason, exitCodes } from "./exit-codes.ts";
 export type { HttpListener, Observed, ReadinessCheck } from "./observed.ts";
 export type { SecurityPorts } from "./server-ports.ts";

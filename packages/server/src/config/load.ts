@@ -1,5 +1,5 @@
 // Loads the server config and reports all problems at once. Precedence: flags, environment, file,
-// defaults.
+// the deployment's default data directory, defaults.
 
 import { defaults, type Property, parseValue, printValue, type ServerConfig, type ServerConfigKey, serverConfigTable } from "@varve/model";
 import { listenerProblems } from "./listeners.ts";
@@ -16,11 +16,19 @@ export interface ConfigSources {
 }
 
 export type LoadedConfig =
-  | { readonly kind: "ok"; readonly config: ServerConfig; readonly sourceOf: ReadonlyMap<ServerConfigKey, string> }
+  | {
+      readonly kind: "ok";
+      readonly config: ServerConfig;
+      readonly sourceOf: ReadonlyMap<ServerConfigKey, string>;
+      readonly warnings: readonly string[];
+    }
   | { readonly kind: "problems"; readonly problems: readonly string[] };
 
+/** Sets `data.dir` unless anything else does. The container image uses it, so that a config file can override it. */
+export const defaultDataDirVariable = "VARVE_DEFAULT_DATA_DIR";
+
 /** Variables meant for the client, the launcher, the tests or deploy/compose.yaml. */
-const otherVariables = /^VARVE_(?:BOOTSTRAP|CONFIG|FORMAT|TIMEOUT|TEST_.*|UP_.*|IMAGE|(?:KAFKA_|GATEWAY_)?PORT_[1-3])$/;
+const otherVariables = /^VARVE_(?:BOOTSTRAP|CONFIG|DEFAULT_DATA_DIR|FORMAT|TIMEOUT|TEST_.*|UP_.*|IMAGE|(?:KAFKA_|GATEWAY_)?PORT_[1-3])$/;
 /** The client's credentials. */
 const loginVariables = /^VARVE_(?:PROFILE|PROFILES_FILE|TLS(?:_CA|_CERT|_KEY|_SERVER_NAME)?|USER|MECHANISM|(?:PASSWORD|TOKEN)(?:_FILE)?)$/;
 /**
@@ -45,15 +53,26 @@ export function loadServerConfig(sources: ConfigSources): LoadedConfig {
   const values: Record<string, unknown> = { ...defaults(serverConfigTable) };
   const sourceOf = new Map<ServerConfigKey, string>();
   const problems: string[] = [];
+  const warnings: string[] = [];
   const set = (key: string, text: string, source: string) => {
     if (!isKey(key)) return problems.push(`${source}: ${JSON.stringify(key)} is not a setting; \`varve server --help\` lists them`);
     const parsed = parseValue(key, serverConfigTable[key] as Property, text);
     if ("problem" in parsed) return problems.push(`${source}: ${parsed.problem}`);
+    const { file } = sources;
+    // Variables are often set out of sight, by an image or a service manager.
+    if (source.startsWith("environment") && file?.values.has(key) && printValue(values[key]) !== printValue(parsed.value))
+      warnings.push(`${source} overrides ${key} in ${file.name}`);
     values[key] = parsed.value;
     sourceOf.set(key, source);
   };
 
-  for (const [key, value] of sources.file?.values ?? []) set(key, printValue(value), sources.file!.name);
+  const defaultDataDir = sources.environment.get(defaultDataDirVariable);
+  if (defaultDataDir) set("data.dir", defaultDataDir, defaultDataDirVariable);
+  for (const [key, value] of sources.file?.values ?? []) {
+    const { name } = sources.file!;
+    if (typeof value !== "object" || value === null || Array.isArray(value)) set(key, printValue(value), name);
+    else problems.push(`${name}: ${key} has nested settings; use full dotted keys, as in "node.id: 2"`);
+  }
   const keyOfVariable = new Map(Object.keys(serverConfigTable).map((key) => [environmentName(key), key]));
   for (const [name, text] of sources.environment) {
     if (!name.startsWith("VARVE_") || otherVariables.test(name) || loginVariables.test(name) || serviceLink.test(`${name}=${text}`))
@@ -66,7 +85,7 @@ export function loadServerConfig(sources: ConfigSources): LoadedConfig {
 
   const config = values as ServerConfig;
   problems.push(...listenerProblems(config), ...clusterProblems(config), ...securityProblems(config));
-  return problems.length > 0 ? { kind: "problems", problems } : { kind: "ok", config, sourceOf };
+  return problems.length > 0 ? { kind: "problems", problems } : { kind: "ok", config, sourceOf, warnings };
 }
 
 function isKey(key: string): key is ServerConfigKey {
