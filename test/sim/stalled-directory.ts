@@ -2,7 +2,7 @@
 // checks that no other partition is affected.
 
 import { type PartitionId, partitionKey } from "@varve/model";
-import type { Random } from "@varve/sim";
+import type { Random, World } from "@varve/sim";
 import { loseLog } from "./faults/lost-data.ts";
 import { whyUnhealthy } from "./health.ts";
 import type { Simulation } from "./simulation.ts";
@@ -13,6 +13,8 @@ const share = 0.15;
 const stallMs = 60_000;
 /** Time allowed for the restart and for all other partitions to become healthy. */
 const othersMsMax = 20_000;
+/** Recovery lists the missing logs here, before it does anything else about them. */
+const lostLogsFile = "lost-partitions";
 
 /** Requires a healthy cluster. */
 export async function stallOneDirectory(sim: Simulation): Promise<void> {
@@ -24,13 +26,26 @@ export async function stallOneDirectory(sim: Simulation): Promise<void> {
   const victim = isLost ? loseLog({ ...sim.faultContext, random }) : someReplica(sim, random);
   if (victim === undefined) return;
   const { server, key } = victim;
-  world.trace.count(`still-folder.${isLost ? "lost" : scope}`);
+  const deadlineMs = world.nowMs + othersMsMax;
+  world.trace.count(`stalled-directory.${isLost ? await recoverDeletedLog(world, server) : scope}`);
   server.node.disk.stallDirectory(key, stallMs, scope);
   const endMs = world.nowMs + stallMs;
   const isStalled = (id: PartitionId) => partitionKey(id) === key;
   const missing = () => whyUnhealthy(observer, (id) => sim.isCorrupt(id), isStalled);
-  await sim.pollUntil(`healthy except for ${key} on ${server.name}`, missing, othersMsMax);
+  await sim.pollUntil(`healthy except for ${key} on ${server.name}`, missing, deadlineMs - world.nowMs);
   await world.runUntil(() => world.nowMs >= endMs);
+}
+
+/**
+ * Runs a restarting server until it has dealt with a deleted partition directory. A log that was
+ * never synced is restored from the journal, and startup waits for that, as for any log that it
+ * recovers. Any other log is lost, and startup must not wait for its replacement.
+ * @throws {SimulationError} if the server does neither in time.
+ */
+export async function recoverDeletedLog(world: World, server: SupervisedServer): Promise<"lost" | "restored"> {
+  const isLost = () => server.node.disk.root.get(lostLogsFile) !== undefined;
+  await world.runUntil(() => isLost() || server.isUp, othersMsMax);
+  return isLost() ? "lost" : "restored";
 }
 
 function someReplica({ servers }: Simulation, random: Random): { readonly server: SupervisedServer; readonly key: string } | undefined {
