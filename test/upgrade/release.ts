@@ -1,4 +1,4 @@
-// The last release before feature levels, extracted from git history and run from source.
+// Earlier releases, extracted from git history and run from source.
 
 import { execFileSync, spawnSync } from "node:child_process";
 import { mkdirSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
@@ -6,7 +6,10 @@ import { dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { connect } from "@varve/client";
 
+/** The last release before feature levels. */
 export const releaseCommit = "c6a998ebc99a3aedb5c9489dee567d2399af0078";
+/** The release at feature level 4, with groups, access control, transactions and queues. */
+export const level4ReleaseCommit = "d695f719d9a8e9daef225e6a0dc58d97d7eec037";
 const root = join(import.meta.dirname, "../..");
 
 export interface Release {
@@ -16,14 +19,14 @@ export interface Release {
 }
 
 /** False in a shallow clone or a source archive. */
-export function hasRelease(): boolean {
-  return spawnSync("git", ["cat-file", "-e", `${releaseCommit}^{tree}`], { cwd: root }).status === 0;
+export function hasRelease(commit = releaseCommit): boolean {
+  return spawnSync("git", ["cat-file", "-e", `${commit}^{tree}`], { cwd: root }).status === 0;
 }
 
 /** Third-party dependencies are linked from this checkout, so no registry is needed. */
-export async function extractRelease(directory: string): Promise<Release> {
+export async function extractRelease(directory: string, commit = releaseCommit): Promise<Release> {
   const archive = join(directory, "release.tar");
-  execFileSync("git", ["archive", "-o", archive, releaseCommit, "package.json", "tsconfig.json", "packages", "proto"], { cwd: root });
+  execFileSync("git", ["archive", "-o", archive, commit, "package.json", "tsconfig.json", "packages", "proto"], { cwd: root });
   execFileSync("tar", ["-xf", archive, "-C", directory]);
   const packages = join(directory, "packages");
   for (const name of readdirSync(packages)) {

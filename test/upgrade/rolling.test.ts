@@ -1,4 +1,4 @@
-// Rolls a cluster of the previous release to this tree, node by node, under load from the old SDK.
+// Rolls a cluster of the release before feature levels to this tree, node by node, under load from the old SDK.
 // Nodes 1 and 2 have both roles, node 3 is a controller only, node 4 a broker only.
 
 import { execFile } from "node:child_process";
@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { connect, type Varve } from "@varve/client";
-import { failureOf } from "@varve/model";
+import { failureOf, supportedFeatureLevels } from "@varve/model";
 import { expect, onTestFinished, test } from "vitest";
 import { kafkaBrokers, kafkaSend } from "../cli/kafka-client.ts";
 import { bareEnvironment, varve as currentCli } from "../cli/server-process.ts";
@@ -16,6 +16,7 @@ import { extractRelease, hasRelease, releaseCommit } from "./release.ts";
 import { freeAddresses, VersionedNode } from "./versioned-node.ts";
 
 const roles = ["broker,controller", "broker,controller", "controller", "broker", "broker"];
+const highestLevel = supportedFeatureLevels.max;
 const patiently = { timeout: 60_000, interval: 200 };
 const compact = { "cleanup.policy": "compact" };
 const quickCleaner = { "log-cleaner-backoff-ms": 200 };
@@ -99,7 +100,7 @@ test("a rolling upgrade loses no record and enables compaction, groups and Kafka
   expect(await metrics(2)).toContain("varve_feature_level 1\n");
   await expect(kafkaBrokers(address(4, "kafka"))).rejects.toThrow(/connection/i);
   await restart(1, currentCli);
-  for (const id of [1, 2, 3, 4]) await expect.poll(() => metrics(id), patiently).toContain("varve_feature_level 4\n");
+  for (const id of [1, 2, 3, 4]) await expect.poll(() => metrics(id), patiently).toContain(`varve_feature_level ${highestLevel}\n`);
 
   // Broker 4 registered with an old controller, and broker 2 at level 1. Neither has restarted since.
   const kafkaAddresses = [1, 2, 4].map((id) => address(id, "kafka"));
@@ -113,7 +114,7 @@ test("a rolling upgrade loses no record and enables compaction, groups and Kafka
   await expect.poll(async () => (await readAll(old, "table")).size, patiently).toBeLessThan(10);
 
   // The old version can neither join with a new directory nor open an upgraded one.
-  await expect(node(5).start(release.cli)).rejects.toThrow("feature level 4, but broker 5 supports only level 1");
+  await expect(node(5).start(release.cli)).rejects.toThrow(`feature level ${highestLevel}, but broker 5 supports only level 1`);
   await expect(restart(4, release.cli)).rejects.toThrow(/exit code 73: .*data directory has format 2/s);
   await restart(4, currentCli);
   await node(3).stop("SIGTERM");
@@ -131,7 +132,7 @@ test("a rolling upgrade loses no record and enables compaction, groups and Kafka
   await oldCli("cluster", "health", "--wait");
   expect((await oldCli("topic", "ls")).stdout).toContain("table");
 
-  expect(await current.admin.describeHealth()).toMatchObject({ featureLevel: 4 });
+  expect(await current.admin.describeHealth()).toMatchObject({ featureLevel: highestLevel });
   const consumed = await Array.fromAsync(current.consume("load", { group: "billing", from: "earliest", until: "end" }), (record) =>
     record.text(),
   );
