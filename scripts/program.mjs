@@ -7,7 +7,11 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, statSync,
 import { join } from "node:path";
 
 /** The entry point of each bundled command. */
-export const bundledSources = { start: "examples/demo/start.ts", varve: "packages/cli/src/main.ts" };
+export const bundledSources = {
+  start: "examples/demo/start.ts",
+  "demo-worker": "examples/demo/checksum-worker.ts",
+  varve: "packages/cli/src/main.ts",
+};
 
 /** fdatasync, reads of cold segments, zlib and DNS share this pool; libuv's four let one slow disk starve the rest. */
 const threadpoolThreads = 8;
@@ -54,7 +58,7 @@ export function stampBundle(root, fingerprint, folder) {
 }
 
 /**
- * @param command `start` or `varve`.
+ * @param command a key of `bundledSources`.
  * @returns a `Program`; see program.d.mts.
  */
 export function programOf(root, command) {

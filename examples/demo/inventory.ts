@@ -68,7 +68,7 @@ async function entryOf(modules: string, { key, path }: PackageFile): Promise<Inv
   return { key, value: JSON.stringify({ path: path.slice(modules.length + 1), size, sha256 }), bytes: size };
 }
 
-async function hashStream(path: string): Promise<string> {
+export async function hashStream(path: string): Promise<string> {
   const sum = createHash("sha256");
   for await (const chunk of createReadStream(path, { highWaterMark: wholeFileBytesMax })) sum.update(chunk as Buffer);
   return sum.digest("hex");

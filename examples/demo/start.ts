@@ -1,5 +1,6 @@
 // `npm start`: writes real input to a three-node cluster while a leader is killed, reads it with a
-// consumer group while a member is killed, and replays it into a second topic. Each step is checked.
+// consumer group while a member is killed, replays it into a second topic, and runs a queue whose
+// worker is killed. Each step is checked.
 // In a terminal the cluster stays up until Ctrl-C and keeps its data in .data; elsewhere it uses a
 // temporary directory and exits.
 
@@ -27,6 +28,7 @@ import { ConsumerPair, groupId } from "./consumer-pair.ts";
 import { bold, dim, isTerminal, partitionList, report, say, watch } from "./demo-report.ts";
 import { inventory } from "./inventory.ts";
 import { LeaderLoss } from "./leader-loss.ts";
+import { queueGroupId, showQueue } from "./queue-takeover.ts";
 import { Sums } from "./sums.ts";
 
 const brokers = 3;
@@ -224,7 +226,8 @@ async function showReplay(varve: Varve, sinceMs: number, signal: AbortSignal): P
 async function demonstrate(cluster: LocalCluster, signal: AbortSignal): Promise<boolean> {
   const { bootstrap, security } = cluster;
   const sinceMs = Date.now();
-  const varve = await connect(bootstrap, { ...(await cluster.credentials(signal)), signal });
+  const credentials = await cluster.credentials(signal);
+  const varve = await connect(bootstrap, { ...credentials, signal });
   const starts = await prepareTopic(varve);
   const program = { file: process.execPath, ...programOf(root, "varve") };
   const connectionFlags = ["--bootstrap", bootstrap, ...(security === undefined ? [] : adminFlags(security))];
@@ -243,8 +246,9 @@ async function demonstrate(cluster: LocalCluster, signal: AbortSignal): Promise<
     await consumers.stop();
   }
   const isEqual = await showReplay(varve, sinceMs, signal);
+  const isDone = await showQueue(varve, { root, bootstrap, credentials, replicationFactor: brokers, signal });
   await varve.close();
-  return isEqual;
+  return isEqual && isDone;
 }
 
 function printNextSteps({ bootstrap, kafkaBootstrap, gatewayUrl, supervisor, security }: LocalCluster): void {
@@ -254,6 +258,7 @@ function printNextSteps({ bootstrap, kafkaBootstrap, gatewayUrl, supervisor, sec
   say(`    npm run -s varve -- topic desc ${topic}${to}`);
   say(`    npm run -s varve -- consume ${topic} --count 3 --format json${to}`);
   say(`    npm run -s varve -- group why ${groupId}${to}`);
+  say(`    npm run -s varve -- queue desc ${queueGroupId}${to}`);
   say(`    npm run -s varve -- topic create notes${to} && echo hello | npm run -s varve -- produce notes${to}`);
   if (kafkaBootstrap !== undefined) say(`    ${kcat} -C -t ${topic} -c 3    # or any Kafka client`);
   if (gatewayUrl !== undefined) say(`    ${curlExample(gatewayUrl, topic, security)}`);

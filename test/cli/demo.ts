@@ -4,12 +4,13 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { expect } from "vitest";
+import { programOf } from "../../scripts/program.mjs";
 import { bareEnvironment } from "./server-process.ts";
 
 /** Checks every step of the report, and returns it. */
 export async function runDemo(environment: Readonly<Record<string, string>> = {}): Promise<string> {
-  const start = join(import.meta.dirname, "../../examples/demo/start.ts");
-  const child = spawn(process.execPath, [start], { stdio: ["ignore", "pipe", "pipe"], env: { ...bareEnvironment(), ...environment } });
+  const { args } = programOf(join(import.meta.dirname, "../.."), "start");
+  const child = spawn(process.execPath, args, { stdio: ["ignore", "pipe", "pipe"], env: { ...bareEnvironment(), ...environment } });
   let [out, err] = ["", ""];
   child.stdout.on("data", (piece: Buffer) => {
     out += piece.toString();
@@ -32,6 +33,13 @@ export async function runDemo(environment: Readonly<Record<string, string>> = {}
   expect(out).toContain(`consumed  all ${total} records`);
   expect(out).toContain(`replayed  ${total} records into inventory.copy`);
   expect(out).toContain("diff      empty: 0 missing, 0 extra, 0 changed, 0 reordered");
+  expect(out).toContain("queued    300 jobs");
+  expect(out).toContain("killed    worker A by SIGKILL in the middle of its jobs");
+  const counts = /worked +all 300 jobs, every result correct: A did (\d+), B (\d+), of which (\d+) were redelivered/.exec(out);
+  expect(counts, out).not.toBeNull();
+  const [byA, byB, redelivered] = counts!.slice(1).map(Number) as [number, number, number];
+  expect(Math.min(byA, byB, redelivered)).toBeGreaterThan(0);
+  expect(byA + byB).toBeGreaterThanOrEqual(300);
   expect(out).toContain("stopped; everything is synced");
   // Escape sequences are for terminals.
   expect(out).not.toContain("\u001b");

@@ -4,7 +4,7 @@ import { existsSync } from "node:fs";
 import { expect, test } from "vitest";
 import { runDemo } from "./demo.ts";
 
-test("the demo survives a killed leader and a killed consumer, replays the topic, and removes its data", async () => {
+test("the demo survives a killed leader, consumer and queue worker, replays the topic, and removes its data", async () => {
   const [, directory] = /data in (\S+)/.exec(await runDemo())!;
   expect(existsSync(directory!)).toBe(false);
 });
