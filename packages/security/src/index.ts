@@ -8,3 +8,4 @@ export { type Credentials, type SaslClient, saslClient } from "./login/client.ts
 export type { VerifyToken } from "./login/exchange.ts";
 export { credentialOfSaltedPassword, deriveCredential } from "./login/scram-keys.ts";
 export { openGatekeeper } from "./open-gatekeeper.ts";
+export { TokenBucket } from "./token-bucket.ts";

@@ -15,6 +15,16 @@ export const verifiedTokenMs = 60_000;
 /** How long the token from a gRPC login can open new streams. */
 export const sessionTokenMs = 3_600_000;
 
+/** The keys that sign JWTs are loaded again after this long. */
+export const jwksRefreshMs = 600_000;
+/** The same after a failed load. Tokens that name unknown keys also cause at most one load in this time. */
+export const jwksRetryMs = 10_000;
+/** Keys that cannot be refreshed stay in use for this long after their last load. */
+export const jwksAgeMsMax = 86_400_000;
+/** One request for the keys, and its response. */
+export const jwksRequestMsMax = 5_000;
+export const jwksBytesMax = 1_048_576;
+
 /** The response to a failed login waits this long. Source: Kafka's connection.failed.authentication.delay.ms. */
 export const failedLoginDelayMs = 100;
 /** Failed logins for one user from one address. Further attempts are rejected without a check. */

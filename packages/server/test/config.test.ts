@@ -169,6 +169,7 @@ test("no two settings share a variable or a flag", () => {
 const tls = { "tls.cert.file": "node.crt", "tls.key.file": "node.key" };
 const secure = { ...tls, "access.control": "enforce", "super.users": "User:admin" };
 const jwks = "sasl.oauthbearer.jwks.endpoint.url";
+const jwksCa = "sasl.oauthbearer.jwks.endpoint.ca.file";
 const claims = { "sasl.oauthbearer.expected.issuer": "idp", "sasl.oauthbearer.expected.audience": "varve" };
 
 test.each([
@@ -183,6 +184,8 @@ test.each([
   ["super users without access control", { "super.users": "admin" }, ["has no effect"]],
   ["keys without expected claims", { ...secure, [jwks]: "https://idp.test/keys" }, ["expected.issuer", "expected.audience"]],
   ["keys over plain HTTP", { ...secure, ...claims, [jwks]: "http://idp.test/keys" }, ["must be an https:"]],
+  ["a CA for keys in a file", { ...secure, ...claims, [jwks]: "file:///jwks.json", [jwksCa]: "ca.crt" }, ["only to an https: URL"]],
+  ["a CA without keys", { ...secure, [jwksCa]: "ca.crt" }, [`needs ${jwks}`]],
   ["keys in a file", { ...secure, ...claims, [jwks]: "file:///etc/varve/jwks.json" }, []],
 ])("security settings: %s", (_, flags, expected) => {
   expect(problems({ flags })).toEqual(expected.map((text) => expect.stringContaining(text)));

@@ -74,6 +74,12 @@ export const securityConfigTable = {
     restart: true,
     about: "https: or file: URL of the public keys that sign JWTs.",
   },
+  "sasl.oauthbearer.jwks.endpoint.ca.file": {
+    type: "text",
+    default: "",
+    restart: true,
+    about: "PEM certificates of the CAs to trust for an https: JWKS URL. If empty, Node's CAs are trusted.",
+  },
   "sasl.oauthbearer.expected.issuer": {
     type: "text",
     default: "",
@@ -84,7 +90,13 @@ export const securityConfigTable = {
     type: "list",
     default: [],
     restart: true,
-    about: "A JWT's aud claim must include one of these. Required with a JWKS URL.",
+    about: "A JWT's audience claim must include one of these. Required with a JWKS URL.",
+  },
+  "sasl.oauthbearer.audience.claim.name": {
+    type: "text",
+    default: "aud",
+    restart: true,
+    about: "The JWT claim that holds the audience. For tokens without aud, name another, such as client_id.",
   },
   "sasl.oauthbearer.sub.claim.name": { type: "text", default: "sub", restart: true, about: "The JWT claim that holds the user name." },
   "audit.log.file": {

@@ -1,71 +1,68 @@
 // Verifies JWTs against a JWKS, from a URL or a file.
 
-import { readFile } from "node:fs/promises";
 import { ClusterError } from "@varve/model";
-import type { Logger } from "@varve/runtime";
-import type { JWTVerifyGetKey } from "jose";
+import type { JSONWebKeySet } from "jose";
 import { loginFailure } from "../login/encoding.ts";
 import type { VerifyToken } from "../login/exchange.ts";
+import { readJwks } from "./jwks-source.ts";
+import { SigningKeys, type SigningKeysOptions } from "./signing-keys.ts";
 
-export interface JwtOptions {
+export interface JwtOptions extends Omit<SigningKeysOptions, "load"> {
   /** `https:`, `http:` or `file:`. */
   readonly jwksUrl: string;
+  /** Returns the PEM text of the CAs to trust for the URL, instead of Node's. Called for each request. */
+  readonly readCa?: (() => Promise<string>) | undefined;
   readonly issuer: string;
   readonly audience: readonly string[];
+  /** The claim that must include one of `audience`. */
+  readonly audienceClaim: string;
   /** The claim that holds the user name. */
   readonly userClaim: string;
-  readonly logger: Logger;
 }
 
 /** Only public-key algorithms, so neither `none` nor an HMAC keyed with the public key passes. */
 const algorithms = ["RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA", "Ed25519"];
 /** Source: Kafka's sasl.oauthbearer.clock.skew.seconds. */
 const clockSkewSeconds = 30;
-/** Keys are loaded again when they are this old, and after `cooldownMs` if a token names an unknown one. */
-const keysMaxAgeMs = 600_000;
-const cooldownMs = 10_000;
-const fetchTimeoutMs = 5_000;
 
 /**
- * A URL is first fetched when a token arrives, so that a broker can start while its provider is down.
+ * A URL is fetched in the background, so that a broker can start while its provider is down.
  * @throws {Error} if a file cannot be read as a JWKS.
  */
-export async function jwtVerifier({ jwksUrl, issuer, audience, userClaim, logger }: JwtOptions): Promise<VerifyToken> {
-  const { createRemoteJWKSet, customFetch, errors, jwtVerify } = await import("jose");
-  const url = new URL(jwksUrl);
-  const isFile = url.protocol === "file:";
-  const keys = createRemoteJWKSet(url, {
-    cacheMaxAge: keysMaxAgeMs,
-    cooldownDuration: cooldownMs,
-    timeoutDuration: fetchTimeoutMs,
-    ...(isFile && { [customFetch]: async () => new Response(await readFile(url, "utf8")) }),
-  });
-  if (isFile) await keys.reload();
-
-  let failedAtMs = Number.NEGATIVE_INFINITY;
-  const unavailable = () => new ClusterError("BROKER_NOT_AVAILABLE", "the broker cannot load the keys that sign tokens; see its log");
-  const findKey: JWTVerifyGetKey = async (header, token) => {
-    if (!keys.fresh && performance.now() - failedAtMs < cooldownMs) throw unavailable();
-    try {
-      return await keys(header, token);
-    } catch (error) {
-      if (error instanceof errors.JWKSNoMatchingKey || error instanceof errors.JWKSMultipleMatchingKeys) throw error;
-      failedAtMs = performance.now();
-      logger.warn("cannot load sasl.oauthbearer.jwks.endpoint.url", { error: error as Error });
-      throw unavailable();
-    }
-  };
+export async function jwtVerifier(options: JwtOptions): Promise<VerifyToken> {
+  const { issuer, audience, audienceClaim, userClaim, readCa } = options;
+  const { createLocalJWKSet, errors, jwtVerify } = await import("jose");
+  const url = new URL(options.jwksUrl);
+  const load = async () => createLocalJWKSet(parseJson(await readJwks(url, await readCa?.())));
+  const keys = new SigningKeys({ ...options, load }, url.protocol === "file:" ? await load() : undefined);
+  const checks = { algorithms, issuer, clockTolerance: clockSkewSeconds, requiredClaims: ["exp"] };
 
   return async (token) => {
-    const options = { algorithms, issuer, audience: [...audience], clockTolerance: clockSkewSeconds, requiredClaims: ["exp"] };
-    const { payload } = await jwtVerify(token, findKey, options).catch((error: Error) => {
+    const { payload } = await jwtVerify(token, keys.find, checks).catch((error: Error) => {
       if (error instanceof ClusterError) throw error;
-      throw loginFailure(
-        error instanceof errors.JWTExpired ? "the token has expired" : `the token is not valid: ${error.message.slice(0, 200)}`,
-      );
+      throw error instanceof errors.JWTExpired ? loginFailure("the token has expired") : invalidToken(error.message.slice(0, 200));
     });
-    const user = payload[userClaim];
-    if (typeof user !== "string") throw loginFailure(`the token is not valid: it has no "${userClaim}" claim with a user name`);
+    const { [audienceClaim]: intended, [userClaim]: user } = payload;
+    if (intended === undefined) {
+      throw invalidToken(`it has no "${audienceClaim}" claim; the broker's sasl.oauthbearer.audience.claim.name can select another`);
+    }
+    if (!audience.some((name) => (Array.isArray(intended) ? intended.includes(name) : intended === name))) {
+      throw invalidToken(`its "${audienceClaim}" claim names no expected audience`);
+    }
+    if (typeof user !== "string") throw invalidToken(`it has no "${userClaim}" claim with a user name`);
     return { user, expiresMs: Math.min(Math.floor((payload.exp! + clockSkewSeconds) * 1_000), Number.MAX_SAFE_INTEGER) };
   };
+}
+
+/** `createLocalJWKSet` checks the shape. */
+function parseJson(text: string): JSONWebKeySet {
+  try {
+    return JSON.parse(text.trim()) as JSONWebKeySet;
+  } catch {
+    throw new Error("the key set is not JSON");
+  }
+}
+
+function invalidToken(problem: string): ClusterError {
+  return loginFailure(`the token is not valid: ${problem}`);
 }

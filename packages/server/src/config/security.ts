@@ -16,6 +16,7 @@ export function securityProblems(config: ServerConfig): readonly string[] {
 }
 
 const jwksKey = "sasl.oauthbearer.jwks.endpoint.url";
+const jwksCaKey = "sasl.oauthbearer.jwks.endpoint.ca.file";
 
 /** If the first setting is given, the second must be too. */
 const dependencies: readonly (readonly [ServerConfigKey, ServerConfigKey])[] = [
@@ -28,7 +29,7 @@ const dependencies: readonly (readonly [ServerConfigKey, ServerConfigKey])[] = [
   ["tls.cluster.key.file", "tls.cluster.cert.file"],
   [jwksKey, "tls.cert.file"],
   [jwksKey, "sasl.oauthbearer.expected.issuer"],
-  [jwksKey, "sasl.oauthbearer.expected.audience"],
+  [jwksCaKey, jwksKey],
 ];
 
 function* dependencyProblems(config: ServerConfig): Generator<string> {
@@ -61,4 +62,10 @@ function* jwksProblems(config: ServerConfig): Generator<string> {
   const isLocal = url?.protocol === "http:" && isLoopback(url.hostname.replace(/^\[|\]$/g, ""));
   if (url?.protocol !== "https:" && url?.protocol !== "file:" && !isLocal)
     yield `${jwksKey} must be an https: or file: URL, or http: on loopback`;
+  else if (url?.protocol !== "https:" && config[jwksCaKey] !== "") yield `${jwksCaKey} applies only to an https: URL`;
+  const claimKey = "sasl.oauthbearer.audience.claim.name";
+  if (config["sasl.oauthbearer.expected.audience"].length === 0) {
+    yield `${jwksKey} needs sasl.oauthbearer.expected.audience; for tokens without an aud claim, also set ${claimKey}`;
+  }
+  if (config[claimKey] === "") yield `${claimKey} must not be empty`;
 }

@@ -7,6 +7,7 @@ import { nodeHashing, nodeLogger } from "@varve/runtime/node";
 import { jwtVerifier } from "@varve/security/node";
 import { ConfigError } from "../config/config-error.ts";
 import type { SecurityPorts } from "../server-ports.ts";
+import { parseCertificates } from "./certificate-checks.ts";
 import { readSettingFile } from "./setting-file.ts";
 import { TlsFiles, tlsPollMs } from "./tls-files.ts";
 
@@ -19,14 +20,14 @@ interface Observers {
 const rejectionLogIntervalMs = 10_000;
 
 /**
- * @param stopped ends the reloading of the tls files.
+ * @param stopped ends the reloading of the tls files and the JWKS.
  * @throws {ConfigError}
  */
 export async function loadSecurityPorts(config: ServerConfig, observers: Observers, stopped: AbortSignal): Promise<SecurityPorts> {
   return {
     hashing: nodeHashing,
     superUserPassword: await readPassword(config["super.user.password.file"]),
-    verifyToken: await loadTokenVerifier(config, observers.logger),
+    verifyToken: await loadTokenVerifier(config, observers, stopped),
     auditLogger: openAuditFile(config["audit.log.file"]),
     tls: config["tls.cert.file"] === "" ? undefined : await loadTls(config, observers, stopped),
   };
@@ -40,18 +41,31 @@ async function readPassword(path: string): Promise<string | undefined> {
   return password;
 }
 
-async function loadTokenVerifier(config: ServerConfig, logger: Logger): Promise<SecurityPorts["verifyToken"]> {
+async function loadTokenVerifier(config: ServerConfig, observers: Observers, signal: AbortSignal): Promise<SecurityPorts["verifyToken"]> {
   const key = "sasl.oauthbearer.jwks.endpoint.url";
   if (config[key] === "") return undefined;
+  const caKey = "sasl.oauthbearer.jwks.endpoint.ca.file";
+  const readCa = config[caKey] === "" ? undefined : () => readCertificates(caKey, config[caKey]);
+  // An unusable file stops the start, although an unreachable URL does not.
+  await readCa?.();
   return jwtVerifier({
+    ...observers,
+    signal,
     jwksUrl: config[key],
+    readCa,
     issuer: config["sasl.oauthbearer.expected.issuer"],
     audience: config["sasl.oauthbearer.expected.audience"],
+    audienceClaim: config["sasl.oauthbearer.audience.claim.name"],
     userClaim: config["sasl.oauthbearer.sub.claim.name"],
-    logger,
   }).catch((cause: Error) => {
     throw new ConfigError(`cannot load ${key} ${config[key]}: ${cause.message}`, { cause });
   });
+}
+
+async function readCertificates(key: string, path: string): Promise<string> {
+  const text = await readSettingFile(key, path);
+  parseCertificates({ label: `${key} ${path}`, text });
+  return text;
 }
 
 function openAuditFile(path: string): Logger | undefined {
