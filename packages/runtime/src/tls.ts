@@ -2,10 +2,12 @@
 
 /** PEM text. */
 export interface TlsMaterial {
-  /** The CAs that the peer's certificate must lead to. A client without it trusts Node's CAs. */
+  /** The CAs that the peer's certificate must lead to, roots or intermediates. A client without it trusts Node's CAs. */
   readonly ca?: string | undefined;
   readonly cert?: string | undefined;
   readonly key?: string | undefined;
+  /** Decrypts `key`. */
+  readonly passphrase?: string | undefined;
 }
 
 /** A certificate that has been verified against a trusted CA. */

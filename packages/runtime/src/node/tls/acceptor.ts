@@ -6,7 +6,7 @@ import type { Server, TLSSocket } from "node:tls";
 import { formatAddress } from "../../address.ts";
 import { type ConnectionSecurity, plaintextConnection, type ServerTls, type TlsMaterial } from "../../tls.ts";
 import { describeVerifyError, toPeerCertificate } from "./certificate.ts";
-import { contextOptions, loadTls, opensslReason, tcpSocketOf } from "./context.ts";
+import { allowPartialTrustChain, contextOptions, loadTls, opensslReason, tcpSocketOf } from "./context.ts";
 
 /** A connection that has not completed its handshake after this long is closed. */
 export const tlsHandshakeMsMax = 10_000;
@@ -117,6 +117,7 @@ class Acceptor implements TlsAcceptor {
       // `#verify` rejects instead, because Node would not say why.
       rejectUnauthorized: false,
     });
+    if (material.ca !== undefined) allowPartialTrustChain(server);
     server.on("secureConnection", (socket) => this.#verify(socket.on("error", ignoreError)));
     server.on("tlsClientError", (error, socket) => {
       const reason = opensslReason(error);

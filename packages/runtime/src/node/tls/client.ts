@@ -81,9 +81,8 @@ function contextOf(tls: ClientTls): SecureContext {
     contexts.set(material, context);
     return context;
   } catch (error) {
-    throw new TlsHandshakeError(
-      `cannot load the client's certificate and key: ${opensslReason(error as Error) ?? (error as Error).message}`,
-    );
+    const reason = opensslReason(error as Error) ?? (error as Error).message;
+    throw new TlsHandshakeError(`cannot load the client's certificate and key: ${reason.replace("bad decrypt", "wrong passphrase")}`);
   }
 }
 
