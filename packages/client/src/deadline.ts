@@ -19,7 +19,7 @@ export async function withDeadline<T>(
   const abort = () => controller.abort(signal?.reason);
   signal?.addEventListener("abort", abort, { once: true });
   const timer = clock.setTimer(timeoutMs, () => {
-    controller.abort(new ClusterError("REQUEST_TIMED_OUT", `${what}: timed out after ${timeoutMs} ms`));
+    controller.abort(new ClusterError("REQUEST_TIMED_OUT", `${what}: timed out after ${Math.round(timeoutMs)} ms`));
   });
   try {
     return await work(controller.signal);

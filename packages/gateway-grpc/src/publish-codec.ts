@@ -8,6 +8,7 @@ import { type Clock, TimeSlicer } from "@varve/runtime";
 import { WireReader } from "@varve/transport-grpc";
 import protobuf from "protobufjs/minimal.js";
 import { publishHeadersMax, publishRecordsMax } from "./limits.ts";
+import { namedMessage } from "./named-status.ts";
 import { lengthTag, varintTag } from "./tags.ts";
 
 export interface PublishRequest {
@@ -106,7 +107,7 @@ export function encodePublishResponse(deliveries: readonly Delivery[]): Uint8Arr
       failed += 1;
       writer.uint32(lengthTag(3)).fork();
       writer.uint32(varintTag(1)).int32(errorTable[delivery.code].code);
-      writer.uint32(lengthTag(2)).string(`${delivery.code}: ${delivery.message}`.slice(0, errorCharactersMax));
+      writer.uint32(lengthTag(2)).string(namedMessage(delivery).slice(0, errorCharactersMax));
       writer.ldelim();
       writer.uint32(varintTag(4)).bool(delivery.outcome === "unknown");
     } else if (delivery.offset !== undefined) {

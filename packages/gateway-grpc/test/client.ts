@@ -9,8 +9,8 @@ const Records = grpc.makeClientConstructor(service, "Records");
 export class RecordsClient {
   readonly stub: InstanceType<typeof Records>;
 
-  constructor(address: string) {
-    this.stub = new Records(address, grpc.credentials.createInsecure());
+  constructor(address: string, options: grpc.ChannelOptions = {}) {
+    this.stub = new Records(address, grpc.credentials.createInsecure(), options);
   }
 
   publish(topic: string, records: readonly object[]) {

@@ -1,7 +1,7 @@
 // What Publish responds when records fail after they were sent.
 
 import { DeliveryError } from "@varve/client";
-import { errorTable, toOffset } from "@varve/model";
+import { errorTable, relayAddress, toOffset } from "@varve/model";
 import { loadPackageDefinition } from "@varve/proto";
 import { expect, test } from "vitest";
 import { responseTo } from "../src/publish.ts";
@@ -20,6 +20,13 @@ test("each record has its own result if any was stored", () => {
       { partition: 2, error: { message: expect.stringMatching(/^REQUEST_TIMED_OUT: .*no ack/) }, outcomeUnknown: true },
     ],
   });
+});
+
+test("errors name a node by its id, since its relay address is no real one", () => {
+  const lost = new DeliveryError("NETWORK_EXCEPTION", `${relayAddress(2)} cannot be reached`, { topic: "orders", outcome: "refused" });
+  const message = expect.stringContaining("node 2 cannot be reached");
+  expect(responseTo([lost])).toMatchObject({ message });
+  expect(Publish.responseDeserialize(responseTo([stored, lost])).results[1].error).toMatchObject({ message });
 });
 
 test("the call fails if every record did, and says whether any may be stored", () => {

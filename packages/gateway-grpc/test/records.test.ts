@@ -184,3 +184,20 @@ test("Publish draws on the broker's request memory, and gives it back", async ()
   for (const offset of [0, 1, 2, 3].map((call) => call * publishRecordsMax))
     expect((await caller.publish("tight", Array(publishRecordsMax).fill({}))).results[0]).toMatchObject({ offset });
 });
+
+test("only a record above a client's receive limit exceeds that limit, and raising it gets the client past", async () => {
+  await varve.admin.createTopics([{ name: "large", partitions: 1, config: { "max.message.bytes": "6000000" } }]);
+  await client.publish("large", recordsOf("a".repeat(2_500_000), "b".repeat(2_500_000)));
+  await client.publish("large", recordsOf("c".repeat(5_000_000)));
+  const request = { topics: ["large"], start: "start" };
+  expect(await client.read({ ...request, limit: 2 })).toHaveLength(2);
+  await expect(client.read({ ...request, limit: 3 })).rejects.toMatchObject({ code: status.RESOURCE_EXHAUSTED });
+  using raised = new RecordsClient(cluster.bootstrap[0]!, { "grpc.max_receive_message_length": -1 });
+  expect((await raised.read({ ...request, limit: 3 })).map(({ value }) => value.length)).toEqual([2_500_000, 2_500_000, 5_000_000]);
+});
+
+test("the status of an invalid filter keeps its cause, and fits the 8 KiB of trailers that clients accept", async () => {
+  const failure = await client.read({ topics: ["spread"], filter: `value.name == "${"語".repeat(900)}" &&` }).catch((error) => error);
+  expect(failure).toMatchObject({ code: status.INVALID_ARGUMENT, details: expect.stringMatching(/invalid filter: Unexpected token/) });
+  expect(encodeURI(failure.details).length).toBeLessThanOrEqual(4_096);
+});

@@ -10,9 +10,7 @@ const tlsFailureTrailer = "varve-tls-failure";
 const names = Object.keys(statusNumbers) as readonly StatusName[];
 
 export function toTrailers({ status, message, error, isTlsFailure }: StreamStatus): OutgoingHttpHeaders {
-  // encodeURI throws on half a surrogate pair.
-  const text = encodeURI(message.slice(0, statusMessageCharactersMax).toWellFormed());
-  const trailers: OutgoingHttpHeaders = { "grpc-status": statusNumbers[status], "grpc-message": text };
+  const trailers: OutgoingHttpHeaders = { "grpc-status": statusNumbers[status], "grpc-message": encoded(message) };
   if (error !== undefined) trailers[errorTrailer] = error;
   if (isTlsFailure) trailers[tlsFailureTrailer] = "1";
   return trailers;
@@ -34,6 +32,17 @@ export function toStatus(code: number, message: string, trailer: (name: string) 
 
 export function tlsFailure(message: string): StreamStatus {
   return { status: "UNAUTHENTICATED", error: "SASL_AUTHENTICATION_FAILED", isTlsFailure: true, message };
+}
+
+/** Percent-encodes the message, and truncates the result between two characters. */
+function encoded(message: string): string {
+  // encodeURI throws on half a surrogate pair.
+  const text = encodeURI(message.slice(0, statusMessageCharactersMax).toWellFormed());
+  if (text.length <= statusMessageCharactersMax) return text;
+  let end = statusMessageCharactersMax;
+  // Steps back out of an escape, and over UTF-8's continuation bytes.
+  while (text[end - 1] === "%" || text[end - 2] === "%" || /^%[89AB]/.test(text.slice(end, end + 2))) end -= 1;
+  return text.slice(0, end);
 }
 
 function decoded(text: string): string {
