@@ -5,8 +5,9 @@ import { type ClientHttp2Session, type ClientHttp2Stream, connect as connectHttp
 import { connect as connectTcp } from "node:net";
 import { gzipSync } from "node:zlib";
 import * as grpc from "@grpc/grpc-js";
-import { fetchMethod, produceMethod } from "@varve/proto";
+import { fetchMethod, gatewayMethods, healthMethods, produceMethod, securityMethods } from "@varve/proto";
 import { expect, test } from "vitest";
+import { sessionMethods } from "../../packages/transport-grpc/src/methods.ts";
 import { callNaively, encodeNaively, onNaiveClients, recordNaively } from "../compat/naive-client.ts";
 import { platformatic } from "../compat/outside-codecs.ts";
 import { eventually, onRealServer } from "../compat/real-server.ts";
@@ -147,7 +148,33 @@ test("garbage, wrong lengths and unknown encodings fail only their own stream", 
     }),
   ));
 
-test("a thousand random messages across all methods are rejected or have no effect", () =>
+/** Every method that the client listener serves. The other services of the .proto files belong to the cluster listener. */
+const allMethods: readonly string[] = [
+  ...sessionMethods(),
+  ...Object.values(gatewayMethods),
+  ...[securityMethods.Login, healthMethods.Check, healthMethods.Watch].map(({ path }) => path),
+];
+
+test("all methods reject an undecodable message as INVALID_ARGUMENT", () =>
+  besideAGoodClient((address) =>
+    withHttp2(address, async (session) => {
+      const undecodable = [Buffer.alloc(20, 0xff), Buffer.of(0x0a, 0x7f, 1), Buffer.of(0x0f)];
+      const statuses: Record<string, readonly string[]> = {};
+      for (const path of allMethods)
+        statuses[path] = await Promise.all(undecodable.map((bytes) => send(session, path, frame(bytes), "half-close")));
+      expect(statuses).toEqual(Object.fromEntries(allMethods.map((path) => [path, undecodable.map(() => "INVALID_ARGUMENT")])));
+    }),
+  ));
+
+/** What a message may get that decodes but names nothing. INTERNAL, UNKNOWN and no status at all are never right. */
+function expectedStatuses(path: string): readonly string[] {
+  const common = ["OK", "INVALID_ARGUMENT", "NOT_FOUND", "FAILED_PRECONDITION"];
+  if (path === securityMethods.Login.path) return ["INVALID_ARGUMENT", "UNAUTHENTICATED"];
+  // The coordinators' topics do not exist yet.
+  return /^\/varve\.v1\.(Groups|Transactions|Queues)\//.test(path) ? [...common, "UNAVAILABLE"] : common;
+}
+
+test("random messages to all methods get a fitting status, and have no effect", () =>
   besideAGoodClient((address) =>
     withHttp2(address, async (session) => {
       let state = 7;
@@ -155,17 +182,24 @@ test("a thousand random messages across all methods are rejected or have no effe
         state = (Math.imul(state, 1_103_515_245) + 12_345) >>> 0;
         return Math.floor((state / 2 ** 32) * below);
       };
-      const paths = [
-        produceMethod,
-        fetchMethod,
-        ...["CreateTopics", "AlterConfigs", "ListOffsets"].map((name) => `/varve.v1.Admin/${name}`),
-      ];
-      for (let round = 0; round < 1_000; round += 10) {
-        const sent = Array.from({ length: 10 }, () => {
-          const bytes = Uint8Array.from({ length: draw(60) }, () => draw(256));
-          return send(session, paths[draw(paths.length)]!, frame(bytes), "half-close");
-        });
-        await Promise.all(sent);
+      const drawBytes = (lengthMax: number) => Array.from({ length: draw(lengthMax) }, () => draw(256));
+      // Noise rarely decodes, so half of the messages consist of well-formed varint and bytes fields.
+      const drawField = () => {
+        const [tag, bytes] = [(1 + draw(6)) << 3, drawBytes(20)];
+        return draw(2) === 0 ? [tag, draw(128)] : [tag | 2, bytes.length, ...bytes];
+      };
+      // A health watch that decodes never ends.
+      for (const path of allMethods.filter((method) => method !== healthMethods.Watch.path)) {
+        const messages = Array.from({ length: 20 }, (_, at) =>
+          at % 2 === 0 ? drawBytes(60) : Array.from({ length: draw(4) }, drawField).flat(),
+        );
+        const statuses = [];
+        for (const bytes of messages) statuses.push(await send(session, path, frame(Uint8Array.from(bytes)), "half-close"));
+        expect(statuses, path).toContain("INVALID_ARGUMENT");
+        expect(
+          statuses.filter((status) => !expectedStatuses(path).includes(status)),
+          path,
+        ).toEqual([]);
       }
     }),
   ));
