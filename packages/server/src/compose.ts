@@ -22,6 +22,7 @@ import type { HttpListener, Observed } from "./observed.ts";
 import { peerApi } from "./peer-api.ts";
 import { readinessChecks } from "./readiness.ts";
 import { RelayEndpoint } from "./relay/endpoint.ts";
+import { reportSlowRecovery } from "./report-slow-recovery.ts";
 import type { ServerPorts } from "./server-ports.ts";
 import type { ServerView } from "./server-view.ts";
 import { brokerOptions, controllerOptions, logStoreOptions, quorumOptions } from "./settings.ts";
@@ -108,7 +109,8 @@ async function start(
     hooks.fatal(error instanceof DiskError && error.kind === "no-space" ? "diskFull" : "diskFailed", error);
   const access = components.add(createAccessControl(config, ports), closeComponent);
   await waitForDiskSpace(ports, config["disk.free.bytes"], signal);
-  const logs = components.add(await openLogStore(ports, logStoreOptions(config, onStorageFailure), signal), (store) => store.close());
+  const opening = openLogStore(ports, logStoreOptions(config, onStorageFailure), signal);
+  const logs = components.add(await reportSlowRecovery(ports, opening), (store) => store.close());
   const { clusterId, nodeId } = logs.identity;
   const reachedAt = config["advertised.cluster.listener"] || config["cluster.listener"];
   const identity: PeerIdentity = { clusterId, nodeId, incarnation: uuidToText(entropy.bytes(16)), address: reachedAt };

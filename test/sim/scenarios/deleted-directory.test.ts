@@ -53,19 +53,24 @@ test.each([
   });
 });
 
-test("startup waits for a stalled restore from the journal, and keeps the log's records", async () => {
+test("startup waits for a stalled restore from the journal, says so, and keeps the log's records", async () => {
   await inSmallCluster(1, 3, async (cluster) => {
     const { world, serverErrors } = cluster;
     const { server, disk, key } = await deleteDirectory(cluster, 0);
     disk.stallDirectory(key, stallMs, "all");
     await world.runFor(stallMs / 2);
     expect(server.isStarting).toBe(true);
+    const warnings = () => server.node.logBook.text().match(/still opening the logs/g)?.length ?? 0;
+    expect(warnings()).toBeGreaterThan(1);
 
     await world.runUntil(() => server.isUp, stallMs);
     const replica = [...server.view!.broker!.partitions()].find(({ id }) => partitionKey(id) === key);
     expect(replica?.log.logEnd).toBe(values.length);
     expect(server.node.logBook.text()).toContain("restored the directories of new partitions");
+    const warningsAtStart = warnings();
     await cluster.awaitHealthy();
+    await world.runFor(stallMs / 2);
+    expect(warnings()).toBe(warningsAtStart);
     expect(serverErrors).toEqual([]);
   });
 });
