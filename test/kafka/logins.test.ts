@@ -155,8 +155,35 @@ test("re-authentication extends a session, which otherwise ends with its token",
     await pass(19_000);
     expect(await write(client)).toBe("NONE");
     await pass(1500);
+    await expect(write(client)).rejects.toThrow("closed");
     await expectClosed(client, "the login has expired");
     expect((await login(await connect(), scram("alice"))).sessionLifetimeMs).toBe(0);
+  }));
+
+test("an idle connection outlives its token, logs in again and keeps its share session", () =>
+  simulate(async ({ connect, bearer, pass, broker }) => {
+    const client = await connect(bearer("carol", 30_000));
+    const shareFetch = async (shareSessionEpoch: number) =>
+      codeOf(await client.call(schemas.ShareFetch, 1, { groupId: "mail", memberId: "m", shareSessionEpoch }));
+    expect(await shareFetch(0)).toBe("NONE");
+    await pass(180_000);
+    expect((await login(client, bearer("carol", 30_000))).code).toBe("NONE");
+    await pass(5000);
+    expect([await shareFetch(1), broker.releasedMembers]).toEqual(["NONE", []]);
+  }));
+
+test("an expired connection can only log in, and is closed once it has been idle too long", () =>
+  simulate(async ({ connect, bearer, pass, expectClosed, broker }) => {
+    const token = bearer("carol", 10_000);
+    const [small, large, probing, stale, idle] = await Promise.all(Array.from({ length: 5 }, () => connect(token)));
+    await pass(60_000);
+    for (const request of [() => write(small), () => write(large, 200_000), () => probing.call(ApiVersions, 3, {})]) {
+      await expect(request()).rejects.toThrow("closed");
+    }
+    await expectClosed(probing, "the login has expired");
+    expect([(await login(stale, token)).code, broker.writes, idle.isOpen]).toEqual(["SASL_AUTHENTICATION_FAILED", [], true]);
+    await pass(600_000);
+    expect(idle.isOpen).toBe(false);
   }));
 
 test("re-authentication must keep the user and the mechanism", () =>

@@ -62,7 +62,7 @@ async function start(world, { mode = "enforce", limits = {} }) {
   const access = new AccessControl({ ...ports, config, hashing: blockingHashing, auditLogger: { info() {}, warn() {} }, verifyToken });
   const state = { users, quotas: new Map(), addedAcls: [], removedAcls: [] };
   access.update(state);
-  const broker = { ackDelayMs: 0, writes: [] as { timeMs: number; bytes: number }[] };
+  const broker = { ackDelayMs: 0, releasedMembers: [] as string[], writes: [] as { timeMs: number; bytes: number }[] };
   const fetched = batchOf(10_000);
   const api = {
     findTopic: () => ({ name: "orders", topicId, partitionCount: 1 }),
@@ -77,7 +77,7 @@ async function start(world, { mode = "enforce", limits = {} }) {
       return [{ kind: "batches", highWatermark: 1 << 30, logStart: 0, chunks }];
     },
   };
-  const guarded = access.gatekeeper({ api });
+  const guarded = access.gatekeeper({ api, queues: { releaseMember: (_, memberId) => broker.releasedMembers.push(memberId) } });
   /** What TLS reports for the next connections. */
   const security = { isTls: true, certificate: undefined };
   const gatekeeper = { accept: (connection, drop) => guarded.accept({ ...connection, ...security }, drop) };

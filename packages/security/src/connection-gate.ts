@@ -134,7 +134,9 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
 
   review(): void {
     const { clock } = this.#host;
+    const renewable = this.#connection.checksExpiry === true ? [...this.#sessions.keys()].at(-1) : undefined;
     for (const [key, { identity }] of this.#sessions) {
+      if (key === renewable && identity.mechanism === "OAUTHBEARER") continue;
       const cause = this.#invalidity(identity);
       if (cause !== undefined) this.#end(key, cause);
     }

@@ -11,6 +11,11 @@ export interface ClientConnection extends ConnectionSecurity {
   readonly address: string;
   /** The client is on this machine, so it may send a password or token without TLS. */
   readonly isLoopback?: boolean | undefined;
+  /**
+   * The transport checks `Session.expiresMs` before each request. The latest session then does not end
+   * with its token, so that an idle client can still log in again (KIP-368).
+   */
+  readonly checksExpiry?: boolean | undefined;
   /** The caller that a node of this cluster has authenticated. Must never come from a client. */
   readonly relayed?: Principal | undefined;
 }

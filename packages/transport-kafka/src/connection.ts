@@ -61,7 +61,7 @@ export class Connection implements TcpEvents {
     const { clock } = host.services;
     const fail = (cause: string) => this.#fail("login", cause);
     const gate = host.gatekeeper.accept(
-      { ...socket.security, protocol: "kafka", address: socket.remoteAddress },
+      { ...socket.security, protocol: "kafka", address: socket.remoteAddress, checksExpiry: true },
       (cause) => {
         fail(cause);
         if (!this.#login.isAuthenticated) this.destroy();

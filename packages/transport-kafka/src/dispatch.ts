@@ -22,6 +22,7 @@ export async function dispatch(
 ): Promise<readonly Uint8Array[]> {
   const handler = handlers.get(apiKey);
   if (handler === undefined) throw new ProtocolError(`API key ${apiKey} is not supported`);
+  if (apiKey === ApiVersions.key) login.requireUnexpired();
   const { schema, versions = schema.versions } = handler;
   const min = Math.max(versions.min, schema.versions.min);
   if (version < min || version > versions.max) {

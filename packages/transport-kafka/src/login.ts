@@ -1,5 +1,6 @@
 // One connection's login: a SASL exchange, or the implicit session if another request comes first.
-// Every failure closes the connection after its response.
+// Every failure closes the connection after its response. A connection whose token has expired stays
+// open, and keeps its share sessions, until it sends a request that is not part of a login (KIP-368).
 
 import { ClusterError, principalOf, type SaslMechanism } from "@varve/model";
 import type { Clock } from "@varve/runtime";
@@ -63,6 +64,7 @@ export class ConnectionLogin {
    * @throws {ClusterError}
    */
   session(): Session<ClientServices> {
+    this.requireUnexpired();
     if (this.#session !== undefined && this.#exchange === undefined) return this.#session;
     try {
       if (this.#exchange !== undefined) throw illegalState("the client sent another request in the middle of its login");
@@ -71,6 +73,13 @@ export class ConnectionLogin {
       const isMissing = this.#exchange === undefined && !this.isAuthenticated;
       throw this.#reject(error, isMissing ? "; check the client's security.protocol and sasl.mechanism" : "");
     }
+  }
+
+  /** @throws {ClusterError} SASL_AUTHENTICATION_FAILED */
+  requireUnexpired(): void {
+    const expiresMs = this.#session?.expiresMs;
+    if (expiresMs === undefined || this.#clock.wallMs() < expiresMs) return;
+    throw this.#reject(new ClusterError("SASL_AUTHENTICATION_FAILED", "the login has expired"));
   }
 
   /** @throws {ClusterError} ILLEGAL_SASL_STATE or UNSUPPORTED_SASL_MECHANISM */
