@@ -131,6 +131,16 @@ groups:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors"
           description: Raise LimitNOFILE or lower open.files.
 
+  - name: varve-coordinators
+    rules:
+      - alert: VarveTransactionalIdsNearLimit
+        expr: varve_transactional_ids_fill_ratio > 0.8
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: A transaction shard on {{ $labels.instance }} holds {{ $value | humanizePercentage }} of its limit of ids
+          description: At the limit the longest idle ids are evicted, and their producers must initialize again. Reuse ids, or lower transactional.id.expiration.ms.
+
   - name: varve-security
     rules:
       - alert: VarveCertificateExpiresSoon

@@ -32,6 +32,11 @@ export interface InitTransactionsRequest {
   readonly timeoutMs: number;
   /** Set by a running producer that needs a new epoch and must not fence its own successor (KIP-360). */
   readonly current: ProducerIdentity | undefined;
+  /**
+   * A random value that one producer sends in all its requests. Without `current`, a request with the key
+   * of the id's holder changes nothing, not even the timeout, and returns the holder's identity.
+   */
+  readonly producerKey?: string | undefined;
 }
 
 export interface EndTransactionRequest extends TransactionalProducer {

@@ -24,6 +24,8 @@ export const featureLevels = {
   queues: 4,
   /** Retention by age asks the queue coordinators first, and keeps unfinished jobs. */
   queueRetention: 5,
+  /** Producer keys in the records of the transaction topic. */
+  producerKeys: 5,
 } as const;
 
 /** Both bounds are inclusive. */

@@ -5275,6 +5275,12 @@ export interface InitTransactionsRequestInput {
    * Set by a running producer that needs a new epoch and must not fence its own successor.
    */
   current?: ProducerIdentityInput | null | undefined;
+  /**
+   * Optional: a random value of at most 64 characters that one producer sends in all its requests.
+   * Without `current`, a request with the key of the id's holder changes nothing and returns the
+   * holder's identity, so a delayed attempt cannot fence its own producer.
+   */
+  producerKey?: string | undefined;
 }
 
 export interface InitTransactionsRequest {
@@ -5287,6 +5293,12 @@ export interface InitTransactionsRequest {
    * Set by a running producer that needs a new epoch and must not fence its own successor.
    */
   current: ProducerIdentity | null;
+  /**
+   * Optional: a random value of at most 64 characters that one producer sends in all its requests.
+   * Without `current`, a request with the key of the id's holder changes nothing and returns the
+   * holder's identity, so a delayed attempt cannot fence its own producer.
+   */
+  producerKey: string;
 }
 
 export interface InitTransactionsResponseInput {

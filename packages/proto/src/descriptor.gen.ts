@@ -4807,6 +4807,10 @@ export const descriptor: object = {
                 "current": {
                   "type": "ProducerIdentity",
                   "id": 3
+                },
+                "producerKey": {
+                  "type": "string",
+                  "id": 4
                 }
               }
             },

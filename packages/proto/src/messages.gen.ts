@@ -30873,6 +30873,7 @@ this[ks[i]] = p[ks[i]];
 InitTransactionsRequest.prototype.transactionalId = "";
 InitTransactionsRequest.prototype.timeoutMs = 0;
 InitTransactionsRequest.prototype.current = null;
+InitTransactionsRequest.prototype.producerKey = "";
 InitTransactionsRequest.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -30886,6 +30887,8 @@ if (m.timeoutMs != null && Object.hasOwnProperty.call(m, "timeoutMs"))
 w.uint32(16).int32(m.timeoutMs);
 if (m.current != null && Object.hasOwnProperty.call(m, "current"))
 $root.varve.v1.ProducerIdentity.encode(m.current, w.uint32(26).fork(), q + 1).ldelim();
+if (m.producerKey != null && Object.hasOwnProperty.call(m, "producerKey"))
+w.uint32(34).string(m.producerKey);
 return w;
 };
 InitTransactionsRequest.decode = function decode(r, l, e, n) {
@@ -30911,6 +30914,10 @@ break;
 }
 case 3: {
 m.current = $root.varve.v1.ProducerIdentity.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 4: {
+m.producerKey = r.string();
 break;
 }
 default:
@@ -30941,6 +30948,9 @@ if (!$util.isObject(d.current))
 throw TypeError(".varve.v1.InitTransactionsRequest.current: object expected");
 m.current = $root.varve.v1.ProducerIdentity.fromObject(d.current, n + 1);
 }
+if (d.producerKey != null) {
+m.producerKey = String(d.producerKey);
+}
 return m;
 };
 InitTransactionsRequest.toObject = function toObject(m, o, q) {
@@ -30955,6 +30965,7 @@ if (o.defaults) {
 d.transactionalId = "";
 d.timeoutMs = 0;
 d.current = null;
+d.producerKey = "";
 }
 if (m.transactionalId != null && Object.hasOwnProperty.call(m, "transactionalId")) {
 d.transactionalId = m.transactionalId;
@@ -30964,6 +30975,9 @@ d.timeoutMs = m.timeoutMs;
 }
 if (m.current != null && Object.hasOwnProperty.call(m, "current")) {
 d.current = $root.varve.v1.ProducerIdentity.toObject(m.current, o, q + 1);
+}
+if (m.producerKey != null && Object.hasOwnProperty.call(m, "producerKey")) {
+d.producerKey = m.producerKey;
 }
 return d;
 };

@@ -4,7 +4,7 @@ import { type StoredRecord, schema } from "@varve/coordinator";
 import { ClusterError } from "@varve/model";
 import { activeOf, isCompleting, type Phase, type TransactionEntry, type TransactionRecord } from "./state.ts";
 
-const { array, int8, int32, keyString, keyStruct, long, struct, tagged, topicId } = schema;
+const { array, int8, int32, keyString, keyStruct, long, string, struct, tagged, topicId } = schema;
 
 /** Kafka's record has type 0 and another layout; its tools skip other types. */
 const recordType = 1000;
@@ -24,6 +24,7 @@ const valueSchema = struct({
   active: tagged(1, struct({ writer: identity, startTimeMs: long, topics: array(struct({ topicId, partitions: array(int32) })) })),
   markerEpoch: tagged(2, int32),
   ended: tagged(3, struct({ writer: identity, isCommit: int8, response: identity })),
+  producerKey: tagged(4, string),
 });
 type Stored = ReturnType<typeof valueSchema.read>;
 
@@ -60,10 +61,11 @@ function toStored(entry: TransactionEntry): Stored {
 }
 
 function fromStored(stored: Stored): TransactionEntry {
-  const { producer, previous, timeoutMs, updateTimeMs, transactionNumber, ended } = stored;
+  const { producer, previous, producerKey, timeoutMs, updateTimeMs, transactionNumber, ended } = stored;
   return {
     producer,
     previous,
+    producerKey,
     timeoutMs,
     updateTimeMs,
     transactionNumber,

@@ -31,6 +31,8 @@ export interface TransactionEntry {
   readonly producer: ProducerIdentity;
   /** The same client's identity before the last bump, which it may not have learned of (KIP-360). */
   readonly previous: ProducerIdentity | undefined;
+  /** Identifies the client that took the id last; see `InitTransactionsRequest`. */
+  readonly producerKey: string | undefined;
   readonly timeoutMs: number;
   readonly updateTimeMs: number;
   /** Of the latest transaction. */
@@ -49,19 +51,23 @@ export interface Transactions {
   readonly entries: Map<string, TransactionEntry>;
   /** The transactional ids with an active transaction, by the producer id in its batches. */
   readonly active: Map<number, string>;
+  /** The other transactional ids, least recently written first. */
+  readonly idle: Set<string>;
 }
 
 export function initial(): Transactions {
-  return { entries: new Map(), active: new Map() };
+  return { entries: new Map(), active: new Map(), idle: new Set() };
 }
 
-export function replay({ entries, active }: Transactions, { transactionalId, value }: TransactionRecord): void {
+export function replay({ entries, active, idle }: Transactions, { transactionalId, value }: TransactionRecord): void {
   const before = activeOf(entries.get(transactionalId));
   if (before !== undefined) active.delete(before.writer.producerId);
   if (value === undefined) entries.delete(transactionalId);
   else entries.set(transactionalId, value);
   const after = activeOf(value);
+  idle.delete(transactionalId);
   if (after !== undefined) active.set(after.writer.producerId, transactionalId);
+  else if (value !== undefined) idle.add(transactionalId);
 }
 
 export function activeOf(entry: TransactionEntry | undefined): (ActiveTransaction & { readonly state: TransactionState }) | undefined {

@@ -36,6 +36,7 @@ export interface TransactionShardOptions extends CoordinatorPorts, DriverOptions
   /** @throws {ClusterError} */
   allocateProducerId(): Promise<number>;
   topicNameOf(topicId: TopicId): string | undefined;
+  onEvicted(transactionalId: string): void;
 }
 
 type Decide<Response> = (entry: TransactionEntry | undefined, context: DecisionContext) => Transition<Response>;
@@ -68,6 +69,11 @@ export class TransactionShard {
     return this.#store.state.entries.size;
   }
 
+  /** For metrics: the ids as a fraction of their limit. */
+  get fillRatio(): number {
+    return this.idCount / transactionalIdsPerShardMax;
+  }
+
   /** For metrics: when each incomplete transaction began. */
   startTimesMs(): number[] {
     const { active, entries } = this.#store.state;
@@ -82,7 +88,7 @@ export class TransactionShard {
       .map((transactionalId) => describe(state, transactionalId, this.#options.topicNameOf));
   }
 
-  async init(request: InitTransactionsRequest): Promise<ProducerIdentity> {
+  async init(request: InitTransactionsRequest, signal: AbortSignal): Promise<ProducerIdentity> {
     const { transactionalId, timeoutMs } = request;
     const { timeoutMsMax } = this.#options;
     if (!Number.isInteger(timeoutMs) || timeoutMs < 1 || timeoutMs > timeoutMsMax) {
@@ -91,11 +97,13 @@ export class TransactionShard {
     }
     const { entries } = this.#store.state;
     const decide: Decide<ProducerIdentity> = (entry, context) => {
-      if (entry !== undefined || entries.size < transactionalIdsPerShardMax) return init(entry, request, context);
-      const message = `a partition of the transaction topic holds at most ${transactionalIdsPerShardMax} transactional ids; reuse ids`;
-      throw new ClusterError("POLICY_VIOLATION", `${message} or lower transactional.id.expiration.ms`);
+      const transition = init(entry, request, context);
+      if (entry === undefined && entries.size >= transactionalIdsPerShardMax) this.#evictLongestIdle();
+      return transition;
     };
     const spareProducerId = mayNeedProducerId(entries.get(transactionalId)) ? await this.#options.allocateProducerId() : undefined;
+    // A client that has given up on this attempt may have succeeded with another.
+    signal.throwIfAborted();
     const producer = await this.#execute(transactionalId, decide, { spareProducerId });
     await this.#driver.completion(transactionalId, completionWaitMsMax);
     await this.#store.read(() => requireNotCompleting(entries.get(transactionalId)));
@@ -179,6 +187,17 @@ export class TransactionShard {
     }
     await (mayBeStale && transition.entry === before ? this.#store.committed() : this.#write(transactionalId, transition.entry));
     return transition.response;
+  }
+
+  /** To its producer, an evicted id looks expired. @throws {ClusterError} POLICY_VIOLATION if no id is idle. */
+  #evictLongestIdle(): void {
+    const [transactionalId] = this.#store.state.idle;
+    if (transactionalId === undefined) {
+      const message = `a partition of the transaction topic holds at most ${transactionalIdsPerShardMax} transactional ids`;
+      throw new ClusterError("POLICY_VIOLATION", `${message}, and each has an open transaction`);
+    }
+    this.#store.accept([{ transactionalId, value: undefined }]);
+    this.#options.onEvicted(transactionalId);
   }
 
   #write(transactionalId: string, value: TransactionEntry | undefined): Promise<void> {

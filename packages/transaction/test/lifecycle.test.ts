@@ -123,7 +123,8 @@ test(
       Array.from({ length: transactionalIdsPerShardMax - 1 }, (_, at) => `id${at}`),
       0,
     );
-    expect(await codeOf(rig.init(undefined, "new"))).toBe("POLICY_VIOLATION");
+    expect(await codeOf(rig.init(undefined, "new"))).toBe("ok");
+    expect([rig.shard.idCount, rig.evicted.length]).toEqual([transactionalIdsPerShardMax, 1]);
     expect(await codeOf(rig.init())).toBe("ok");
     expect(await rig.shard.list("")).toMatchObject({ more: true });
   }),

@@ -8,6 +8,7 @@ import { TransactionShard } from "../src/index.ts";
 
 export const timeoutMs = 10_000;
 export const idExpirationMs = 100_000;
+const neverAborted = new AbortController().signal;
 const topicId = uuidToText(new Uint8Array(16).fill(7));
 export const partitionsOf = (...numbers) => numbers.map((partition) => ({ topicId, partition }));
 /** "ok", or the error code. */
@@ -21,6 +22,7 @@ class Rig {
   batches = [];
   /** The marker orders that shards have started. */
   markers = [];
+  evicted = [];
   /** While set, markers do not commit. */
   stall = undefined;
   /** While set, appends neither commit nor fail, as on a deposed leader. */
@@ -66,11 +68,12 @@ class Rig {
       },
       onCompleted() {},
       onTimeout() {},
+      onEvicted: (transactionalId) => this.evicted.push(transactionalId),
     });
   }
 
-  init(current = undefined, transactionalId = "id") {
-    return this.shard.init({ transactionalId, timeoutMs, current });
+  init(current = undefined, transactionalId = "id", producerKey = undefined) {
+    return this.shard.init({ transactionalId, timeoutMs, current, producerKey }, neverAborted);
   }
 
   add(producer, ...numbers) {

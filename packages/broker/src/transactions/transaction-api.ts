@@ -4,7 +4,15 @@ import type { BrokerTransactionApi, TransactionalProducer, TransactionalWrite } 
 import { partitionForId } from "@varve/coordinator";
 import type { CommitTransaction, GroupShard } from "@varve/group";
 import { topicByName } from "@varve/metadata";
-import { ClusterError, type ListenerId, offsetsTopicName, type PartitionId, validateGroupId, validateTransactionalId } from "@varve/model";
+import {
+  ClusterError,
+  featureLevels,
+  type ListenerId,
+  offsetsTopicName,
+  type PartitionId,
+  validateGroupId,
+  validateTransactionalId,
+} from "@varve/model";
 import type { BrokerContext } from "../context.ts";
 import { rejectInternal } from "../coordinators/internal-topic.ts";
 import { loadedShard } from "../coordinators/loaded-shard.ts";
@@ -55,7 +63,11 @@ export function transactionApi({ context, coordinator, groups, peers }: Transact
       validateTransactionalId(transactionalId);
       return coordinator.find(transactionalId, listener);
     },
-    initTransactions: async (request, signal) => (await shardOf(clock, coordinator, request.transactionalId, signal)).init(request),
+    async initTransactions(request, signal) {
+      const shard = await shardOf(clock, coordinator, request.transactionalId, signal);
+      const canStoreKey = metadata.image.featureLevel >= featureLevels.producerKeys;
+      return shard.init(canStoreKey ? request : { ...request, producerKey: undefined }, signal);
+    },
     endTransaction: async (request, signal) => (await shardOf(clock, coordinator, request.transactionalId, signal)).end(request),
     abortTransaction: async (transactionalId, signal) =>
       (await shardOf(clock, coordinator, transactionalId, signal)).abort(transactionalId),

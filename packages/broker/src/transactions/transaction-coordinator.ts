@@ -30,6 +30,10 @@ export function transactionCoordinator(
     labels: ["outcome"],
   });
   const timeouts = metrics.counter({ name: "varve_transaction_timeouts_total", help: "Transactions aborted because they timed out." });
+  const evictions = metrics.counter({
+    name: "varve_transactional_ids_evicted_total",
+    help: "Idle transactional ids that were evicted from a full partition of the transaction topic.",
+  });
 
   async function allocateId(): Promise<number> {
     try {
@@ -60,6 +64,7 @@ export function transactionCoordinator(
         topicNameOf: (topicId) => metadata.image.topics.get(topicId)?.name,
         writeMarkers: (order, signal) => sender.send(order, coordinatorEpoch, signal),
         onCompleted: (outcome) => completed.add(1, { outcome }),
+        onEvicted: () => evictions.add(1),
         onTimeout(transactionalId, timeoutMs) {
           timeouts.add(1);
           logger.info("transaction timed out", { transactionalId, timeoutMs });
@@ -79,6 +84,10 @@ export function transactionCoordinator(
     const incomplete = host.shards().flatMap((shard) => shard.incompleteSince(nowMs - longTransactionMs));
     return transactionFindings(incomplete, nowMs);
   });
+  metrics.gauge(
+    { name: "varve_transactional_ids_fill_ratio", help: "Transactional ids in this broker's fullest shard, as a fraction of the limit." },
+    () => Math.max(0, ...host.shards().map((shard) => shard.fillRatio)),
+  );
   return host;
 }
 

@@ -2,7 +2,7 @@
 // that begin and end transactions (KIP-890). Calls must not overlap.
 
 import type { ProducerIdentity, TransactionApi, TransactionOutcome } from "@varve/api";
-import { ClusterError, type ErrorCode } from "@varve/model";
+import { ClusterError, type ErrorCode, uuidToText } from "@varve/model";
 import type { ClientContext } from "../client-context.ts";
 import type { CoordinatorCalls } from "../coordinator-calls.ts";
 import { abortedByCoordinatorError, CommitUnknownError, hasCode } from "./errors.ts";
@@ -29,6 +29,10 @@ export interface TransactionContext extends ClientContext {
 export class TransactionalId {
   readonly name: string;
   readonly #context: TransactionContext;
+  /** Keeps a delayed attempt of the first request from fencing this producer. */
+  readonly #producerKey: string;
+  /** The timeouts of the requests that were sent before there was an identity. */
+  readonly #firstTimeoutsMs = new Set<number>();
   #identity: ProducerIdentity | undefined;
   /** Set while `#identity` is known to be current and no request has used it. */
   #unused: { readonly timeoutMs: number; readonly sinceMs: number } | undefined;
@@ -38,6 +42,7 @@ export class TransactionalId {
   constructor(context: TransactionContext, name: string) {
     this.#context = context;
     this.name = name;
+    this.#producerKey = uuidToText(context.ports.entropy.bytes(16));
   }
 
   /** Set for good once another producer has taken the id. */
@@ -53,10 +58,13 @@ export class TransactionalId {
     if (this.#fenced !== undefined) throw this.#fenced;
     const nowMs = this.#context.ports.clock.monotonicMs();
     if (this.#unused?.timeoutMs === timeoutMs && nowMs - this.#unused.sinceMs < idleMsMax) return this.#identity!;
-    this.#unused = undefined;
-    this.#timeoutMs = timeoutMs;
-    const request = { transactionalId: this.name, timeoutMs, current: this.#identity };
-    return this.#call("initializing", (transactions, within) => transactions.initTransactions(request, within), signal);
+    if (this.#identity === undefined) {
+      this.#firstTimeoutsMs.add(timeoutMs);
+      const identity = await this.#init(timeoutMs, signal);
+      // The coordinator keeps the timeout of whichever first request reached it first.
+      if (this.#firstTimeoutsMs.size === 1) return identity;
+    }
+    return this.#init(timeoutMs, signal);
   }
 
   /** Whether the coordinator may know of an open transaction. */
@@ -95,6 +103,13 @@ export class TransactionalId {
   async abort(signal: AbortSignal): Promise<void> {
     if (this.#fenced !== undefined) return;
     await this.#call("aborting", (transactions, within) => this.#end(transactions, "abort", within), signal).catch(() => {});
+  }
+
+  #init(timeoutMs: number, signal: AbortSignal): Promise<ProducerIdentity> {
+    this.#unused = undefined;
+    this.#timeoutMs = timeoutMs;
+    const request = { transactionalId: this.name, timeoutMs, current: this.#identity, producerKey: this.#producerKey };
+    return this.#call("initializing", (transactions, within) => transactions.initTransactions(request, within), signal);
   }
 
   #end(transactions: TransactionApi, outcome: TransactionOutcome, signal: AbortSignal): Promise<ProducerIdentity> {

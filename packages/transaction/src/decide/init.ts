@@ -8,14 +8,22 @@ import { abortByCoordinator } from "./end.ts";
 /** The producer can start a transaction only after any active one has completed. */
 export function init(
   entry: TransactionEntry | undefined,
-  { transactionalId, timeoutMs, current }: InitTransactionsRequest,
+  { transactionalId, timeoutMs, current, producerKey }: InitTransactionsRequest,
   context: DecisionContext,
 ): Transition<ProducerIdentity> {
   const changes = { timeoutMs, updateTimeMs: context.nowMs };
   if (entry === undefined) {
     const producer = newProducer(context);
     const phase = { state: "Empty" } as const;
-    return { entry: { ...changes, producer, previous: undefined, transactionNumber: 0, phase, ended: undefined }, response: producer };
+    // If the id expired or was evicted, `previous` lets its producer repeat this request.
+    return {
+      entry: { ...changes, producer, previous: current, producerKey, transactionNumber: 0, phase, ended: undefined },
+      response: producer,
+    };
+  }
+  if (current === undefined && producerKey !== undefined && producerKey === entry.producerKey) {
+    // A retry, or a delayed attempt. The producer may have moved on, and a bump would fence it.
+    return { entry, response: entry.producer };
   }
   const isOngoing = entry.phase.state === "Ongoing";
   // The client missed a bump: a timeout aborted its transaction, or a response was lost.
@@ -25,7 +33,14 @@ export function init(
   const producer = usable(missedBump ? entry.producer : bumped(entry.producer), context);
   const { phase } = abortByCoordinator(entry, context.nowMs);
   return {
-    entry: { ...entry, ...changes, producer, previous: current, phase: "writer" in phase ? phase : { state: "Empty" } },
+    entry: {
+      ...entry,
+      ...changes,
+      producer,
+      previous: current,
+      producerKey: producerKey ?? (current && entry.producerKey),
+      phase: "writer" in phase ? phase : { state: "Empty" },
+    },
     response: producer,
   };
 }

@@ -18,7 +18,7 @@ import { type Operation, operation } from "../admin/operation.ts";
 import { fromOutcome, fromPartitionId, invalidRequest, toOutcome, toPartitionId } from "../admin/values.ts";
 import { fromCommitRequest, toCommitRequest } from "../groups/operations.ts";
 import { atLeast } from "../groups/values.ts";
-import { toProducer, toProtocol, toSummary, toTransactionalId, toTransactionOutcome } from "./values.ts";
+import { toProducer, toProducerKey, toProtocol, toSummary, toTransactionalId, toTransactionOutcome } from "./values.ts";
 
 type TransactionOperation<Request, Result> = Operation<TransactionApi, Request, Result>;
 
@@ -31,10 +31,11 @@ export const findTransactionCoordinator: TransactionOperation<string, Coordinato
 });
 
 export const initTransactions: TransactionOperation<InitTransactionsRequest, ProducerIdentity> = operation(methods.InitTransactions, {
-  toRequest: ({ transactionalId, timeoutMs, current }) => ({
+  toRequest: ({ transactionalId, timeoutMs, current, producerKey }) => ({
     transactionalId: toTransactionalId(transactionalId),
     timeoutMs,
     current: current === null ? undefined : toProducer(current),
+    producerKey: toProducerKey(producerKey),
   }),
   // A larger timeout would wrap around to one that the coordinator might accept.
   fromRequest: (request) => ({ ...request, timeoutMs: Math.min(request.timeoutMs, 0x7fff_ffff) }),

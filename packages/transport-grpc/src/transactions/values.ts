@@ -9,6 +9,8 @@ import { atLeast } from "../groups/values.ts";
 /** A record batch stores the epoch as an int16. */
 const producerEpochMax = 32_767;
 
+const producerKeyLengthMax = 64;
+
 export function toTransactionalId(id: string): string {
   validateTransactionalId(id);
   return id;
@@ -41,4 +43,9 @@ export function toSummary(message: contract.TransactionSummary | null): Transact
     state: state as TransactionState,
     startTimeMs: startTimeMs === undefined ? undefined : toSafeInteger(startTimeMs, "start_time_ms"),
   };
+}
+
+export function toProducerKey(key: string): string | undefined {
+  if (key.length > producerKeyLengthMax) throw invalidRequest(`a producer key has at most ${producerKeyLengthMax} characters`);
+  return key === "" ? undefined : key;
 }
