@@ -141,6 +141,14 @@ groups:
           summary: A transaction shard on {{ $labels.instance }} holds {{ $value | humanizePercentage }} of its limit of ids
           description: At the limit the longest idle ids are evicted, and their producers must initialize again. Reuse ids, or lower transactional.id.expiration.ms.
 
+      - alert: VarveGroupsNearLimit
+        expr: varve_groups_fill_ratio > 0.8
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: A group shard on {{ $labels.instance }} holds {{ $value | humanizePercentage }} of its limit of groups
+          description: Groups with members or offsets are never evicted, so new groups may soon fail. Delete unused groups, or lower offsets.retention.minutes.
+
   - name: varve-security
     rules:
       - alert: VarveCertificateExpiresSoon

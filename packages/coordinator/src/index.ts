@@ -4,3 +4,4 @@ export { partitionForId } from "./partition-for-id.ts";
 export { type CoordinatorPorts, commitTimeoutMs, ReplicatedState } from "./replicated-state.ts";
 export * as schema from "./schema.ts";
 export type { CoordinatorLog, Decision, StateMachine, StoredRecord } from "./state-machine.ts";
+export { StepQueue } from "./step-queue.ts";

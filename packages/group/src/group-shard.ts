@@ -34,7 +34,8 @@ import { commitOffsets } from "./decide/commit-offsets.ts";
 import type { DecisionContext } from "./decide/context.ts";
 import { deleteGroup, deleteNamedOffsets, deleteOffsets, expireOffsets } from "./decide/delete.ts";
 import { superseding } from "./decide/pending-offsets.ts";
-import { leavingMembersMax, pendingOffsetsWaitMsMax } from "./limits.ts";
+import { evictIfFull } from "./group-eviction.ts";
+import { groupsPerShardMax, leavingMembersMax, pendingOffsetsWaitMsMax } from "./limits.ts";
 import { Membership, retryBackoffMs } from "./membership.ts";
 import { type CommitTransaction, OffsetTransactions } from "./offset-transactions.ts";
 import { hasPendingOffsets, listGroups, namedOffsetsOf, offsetsOf } from "./queries.ts";
@@ -79,6 +80,11 @@ export class GroupShard {
 
   get groupCount(): number {
     return this.#store.state.size;
+  }
+
+  /** For metrics: the groups as a fraction of their limit. */
+  get fillRatio(): number {
+    return this.groupCount / groupsPerShardMax;
   }
 
   heartbeat(request: GroupHeartbeatRequest, connection: AbortSignal): Promise<GroupHeartbeatResponse> {
@@ -132,7 +138,7 @@ export class GroupShard {
     if (members.length > leavingMembersMax)
       throw new ClusterError("INVALID_REQUEST", `at most ${leavingMembersMax} members can leave at once`);
     const group = this.#store.state.get(groupId);
-    const outcomes = group?.members.size ? this.#membership.remove(group, members) : this.#classic.leave(groupId, members);
+    const outcomes = group?.members.size ? await this.#membership.remove(groupId, members) : this.#classic.leave(groupId, members);
     await this.#store.committed();
     return outcomes;
   }
@@ -190,11 +196,12 @@ export class GroupShard {
     return { nowMs: clock.wallMs(), topics, groupSizeMax, offsetsRetentionMs };
   }
 
-  #commit(
+  async #commit(
     groupId: string,
     transaction: CommitTransaction | undefined,
     decide: (groups: Groups) => Decision<OffsetRecord, Outcome<void>[]>,
   ): Promise<Outcome<void>[]> {
+    evictIfFull(this.#store, groupId, this.#options.topics);
     if (transaction !== undefined) return this.transactions.commit(groupId, transaction, decide);
     return this.#store.execute((groups) => {
       const { records, response } = decide(groups);

@@ -1,7 +1,9 @@
 // Bounds on the state that clients can create in a group coordinator.
 
-/** Groups in one partition of the offsets topic. */
+/** Groups in one partition of the offsets topic. A further one evicts the longest idle group without members or offsets. */
 export const groupsPerShardMax = 25_000;
+/** From this many members, the joins and leaves that arrive together share a rebalance. */
+export const largeGroupSizeMin = 16;
 /** Topics that one group subscribes to. */
 export const groupTopicsMax = 5_000;
 export const patternLengthMax = 1_000;
@@ -18,6 +20,8 @@ export const timeoutMsMax = 2_147_483_647;
 export const classicGroupBytesMax = 3_900_000;
 /** Member metadata and assignments of all classic groups in one partition of the offsets topic. */
 export const classicShardBytesMax = 33_554_432;
+/** A classic group may grow to this size until all groups together have twice `classicShardBytesMax`. */
+export const classicGroupShareBytes = 65_536;
 /** Protocols that one classic member offers. */
 export const classicProtocolsMax = 32;
 /** Partitions of one topic that are decoded from a classic member's assignment. */

@@ -12,22 +12,25 @@ import {
   type Rebalance,
   staticLeaveEpoch,
 } from "@varve/api";
-import type { ReplicatedState } from "@varve/coordinator";
-import { ClusterError, failureOf } from "@varve/model";
+import { type ReplicatedState, StepQueue } from "@varve/coordinator";
+import { ClusterError } from "@varve/model";
 import type { Clock } from "@varve/runtime";
+import { changeMembers, type MemberChange } from "./decide/change-members.ts";
 import { consumerResponse, resumeStaticMember, toHeartbeat } from "./decide/consumer-heartbeat.ts";
 import type { DecisionContext } from "./decide/context.ts";
-import { admit } from "./decide/join.ts";
-import { type ExpiryCause, expireMember, leave, removeMember } from "./decide/leave.ts";
+import { admit, hasSameSubscription } from "./decide/join.ts";
+import { type ExpiryCause, leave, removalByExpiry, removalByLeave, removalByOperator, remove } from "./decide/leave.ts";
 import { refreshTopics } from "./decide/rebalance.ts";
 import { reconcile } from "./decide/reconcile.ts";
 import { repairMembership } from "./decide/repair.ts";
 import { requireSubscription, validateHeartbeat } from "./decide/validate.ts";
+import { evictIfFull } from "./group-eviction.ts";
+import { MemberChanges } from "./member-changes.ts";
 import { outcomeOf } from "./outcome.ts";
 import { assignedTopics } from "./queries.ts";
 import type { GroupRecord } from "./records/record.ts";
 import { Session } from "./session.ts";
-import { type Group, type Groups, groupOfMember } from "./state.ts";
+import { existingGroup, type Group, type Groups, groupOfMember } from "./state.ts";
 
 /** Backoff for background writes while the offsets topic is not writable. */
 export const retryBackoffMs = 1_000;
@@ -43,8 +46,9 @@ export class Membership {
   readonly #options: MembershipOptions;
   /** By group id, then member id. Mirrors the members of the accepted state. */
   readonly #sessions = new Map<string, Map<string, Session>>();
-  /** Groups whose held heartbeats are about to be reconsidered. */
-  readonly #changed = new Set<string>();
+  readonly #changes: MemberChanges;
+  /** Groups whose held heartbeats are being reconsidered, and whether another pass is due. */
+  readonly #passes = new Map<string, boolean>();
 
   /**
    * Every loaded member gets a full session timeout to find this coordinator.
@@ -53,6 +57,11 @@ export class Membership {
   constructor(options: MembershipOptions) {
     this.#options = options;
     const { state, signal } = options.store;
+    this.#changes = new MemberChanges(options.clock, state, (group, changes) => {
+      const { records, response } = changeMembers(group, changes, options.context());
+      this.#accept(group.groupId, records);
+      return response;
+    });
     for (const group of state.values()) this.#accept(group.groupId, repairMembership(group, options.context()));
     for (const { groupId, members } of state.values()) for (const memberId of members.keys()) this.#syncSession(groupId, memberId);
     signal.addEventListener("abort", () => {
@@ -65,7 +74,9 @@ export class Membership {
   async heartbeat(request: GroupHeartbeatRequest, connection: AbortSignal): Promise<GroupHeartbeatResponse> {
     validateHeartbeat(request);
     if (request.settings !== undefined) requireSubscription(request.settings);
-    return this.#whenCommitted(request.memberEpoch < joinEpoch ? this.#leave(request) : this.#poll(request, connection));
+    return this.#whenCommitted(
+      request.memberEpoch < joinEpoch ? this.#leave(request) : this.#schedule(request, () => this.#poll(request, connection)),
+    );
   }
 
   /** As `CoordinatorApi.consumerHeartbeat`, for a request that has a member id. */
@@ -73,16 +84,27 @@ export class Membership {
     const { groupId, memberId, memberEpoch } = request;
     const heartbeat = toHeartbeat(this.#options.store.state.get(groupId), request);
     validateHeartbeat(heartbeat);
-    if (memberEpoch >= joinEpoch) return this.#whenCommitted(this.#pollConsumer(request, heartbeat, connection));
+    if (memberEpoch >= joinEpoch) return this.#whenCommitted(this.#schedule(heartbeat, () => this.#pollConsumer(request, connection)));
     await this.#whenCommitted(this.#leave(heartbeat));
     return { memberId, memberEpoch, heartbeatIntervalMs: 0, assignment: undefined };
   }
 
   /** Removes members at an operator's request. The caller waits for the commit. */
-  remove(group: Group, members: readonly LeavingMember[]): Outcome<void>[] {
+  remove(groupId: string, members: readonly LeavingMember[]): Promise<Outcome<void>[]> {
     const { store, context } = this.#options;
     store.requireWritable();
-    return members.map((member) => outcomeOf(() => this.#accept(group.groupId, removeMember(group, member, context()))));
+    const removeOne = (member: LeavingMember) =>
+      this.#changes.submit(groupId, {
+        memberId: member.memberId || undefined,
+        describe: (group) => removalByOperator(group, member),
+        finish: async (isApplied) =>
+          outcomeOf(() => {
+            if (isApplied) return;
+            const group = existingGroup(store.state, groupId);
+            this.#accept(groupId, remove(group, removalByOperator(group, member), context()));
+          }),
+      });
+    return Promise.all(members.map(removeOne));
   }
 
   async #whenCommitted<Response extends { readonly assignment: unknown }>(pending: Promise<Response>): Promise<Response> {
@@ -104,8 +126,22 @@ export class Membership {
 
   async #leave(request: GroupHeartbeatRequest): Promise<GroupHeartbeatResponse> {
     const { store, context } = this.#options;
-    this.#accept(request.groupId, leave(store.state, request, context()));
+    await this.#changes.submit(request.groupId, {
+      memberId: request.memberId,
+      describe: (group) => removalByLeave(group, request),
+      finish: async (isApplied) => this.#accept(request.groupId, isApplied ? [] : leave(store.state, request, context())),
+    });
     return { memberEpoch: request.memberEpoch, assignmentVersion: request.assignmentVersion, assignment: [] };
+  }
+
+  /** A heartbeat that may start a rebalance waits for its turn. Any other is served at once. */
+  #schedule<Response>(request: GroupHeartbeatRequest, serve: () => Promise<Response>): Promise<Response> {
+    const { groupId, memberId, memberEpoch, assignmentVersion, settings } = request;
+    const stored = this.#options.store.state.get(groupId)?.members.get(memberId);
+    const isJoin = memberEpoch === joinEpoch;
+    if (settings === undefined || (!isJoin && (stored === undefined || hasSameSubscription(stored, settings)))) return serve();
+    const addition: MemberChange | undefined = isJoin && assignmentVersion === 0 ? { memberId, settings } : undefined;
+    return this.#changes.submit(groupId, { memberId, describe: () => addition, finish: serve });
   }
 
   async #poll(request: GroupHeartbeatRequest, connection: AbortSignal): Promise<GroupHeartbeatResponse> {
@@ -121,13 +157,10 @@ export class Membership {
     return responseTo(request, store.state);
   }
 
-  async #pollConsumer(
-    request: ConsumerHeartbeatRequest,
-    heartbeat: GroupHeartbeatRequest,
-    connection: AbortSignal,
-  ): Promise<ConsumerHeartbeatResponse> {
+  async #pollConsumer(request: ConsumerHeartbeatRequest, connection: AbortSignal): Promise<ConsumerHeartbeatResponse> {
     const { state } = this.#options.store;
     const { groupId } = request;
+    const heartbeat = toHeartbeat(state.get(groupId), request);
     this.#accept(groupId, resumeStaticMember(state.get(groupId), heartbeat));
     this.#apply(heartbeat, connection);
     const group = state.get(groupId)!;
@@ -142,6 +175,7 @@ export class Membership {
     const { store, context } = this.#options;
     const { groupId, memberId } = request;
     store.signal.throwIfAborted();
+    if (request.memberEpoch === joinEpoch) evictIfFull(store, groupId, context().topics);
     const sessionOf = (id: string) => this.#sessions.get(groupId)!.get(id)!;
     const isPresumedDead = (id: string) => sessionOf(id).isPresumedDead;
     this.#accept(groupId, admit(store.state, request, isPresumedDead, context()));
@@ -157,15 +191,19 @@ export class Membership {
   }
 
   #accept(groupId: string, records: readonly GroupRecord[]): void {
-    const { store, clock, onRebalance } = this.#options;
+    this.#write(groupId, records);
+    if (records.length === 0) return;
+    if (!this.#passes.has(groupId)) this.#options.clock.defer(() => this.#reconcileHeld(groupId));
+    this.#passes.set(groupId, true);
+  }
+
+  #write(groupId: string, records: readonly GroupRecord[]): void {
+    const { store, onRebalance } = this.#options;
     store.accept(records);
     for (const record of records) {
       if (record.kind === "current") this.#syncSession(groupId, record.memberId);
       if (record.kind === "group") onRebalance(groupId, record.value!.rebalances.at(-1)!);
     }
-    if (records.length === 0 || this.#changed.has(groupId)) return;
-    this.#changed.add(groupId);
-    clock.defer(() => this.#reconcileHeld(groupId));
   }
 
   /** Creates, updates or closes a session after the member's current assignment changed. */
@@ -189,29 +227,42 @@ export class Membership {
   }
 
   #reconcileHeld(groupId: string): void {
+    const { clock, store } = this.#options;
+    const steps = StepQueue.of(clock);
+    this.#passes.set(groupId, false);
     for (const session of this.#sessions.get(groupId)?.values() ?? []) {
-      const request = session.heldRequest;
-      if (request === undefined) continue;
-      try {
-        this.#accept(groupId, reconcile(this.#options.store.state.get(groupId)!, request));
-      } catch (error) {
-        failureOf(error);
+      if (session.heldRequest === undefined) continue;
+      steps.push(() => {
+        const request = session.heldRequest;
+        if (request === undefined) return;
+        // A held heartbeat acks no new revocation, so this frees nothing that needs another pass.
+        const written = outcomeOf(() => this.#write(groupId, reconcile(store.state.get(groupId)!, request)));
         // The member's next heartbeat retries.
-        session.release();
-      }
+        if (written.kind === "failed") session.release();
+      });
     }
-    // A held heartbeat acks no new revocation, so this pass freed nothing that needs another.
-    this.#changed.delete(groupId);
+    steps.push(() => {
+      if (this.#passes.get(groupId)) clock.defer(() => this.#reconcileHeld(groupId));
+      else this.#passes.delete(groupId);
+    });
   }
 
   #expire(groupId: string, memberId: string, cause: ExpiryCause): void {
     const { store, context } = this.#options;
-    try {
-      this.#accept(groupId, expireMember(store.state.get(groupId)!, memberId, cause, context()));
-    } catch (error) {
-      failureOf(error);
-      this.#sessions.get(groupId)?.get(memberId)?.setDeadline(cause, retryBackoffMs);
-    }
+    const sessionOf = () => this.#sessions.get(groupId)?.get(memberId);
+    const session = sessionOf()!;
+    // The member may leave, or come back, while its removal waits.
+    const isDue = () => sessionOf() === session && (cause === "rebalance-timeout" || session.isPresumedDead);
+    void this.#changes.submit(groupId, {
+      memberId,
+      describe: (group) => (isDue() ? removalByExpiry(group, memberId, cause) : undefined),
+      finish: async () => {
+        if (!isDue()) return;
+        const group = store.state.get(groupId)!;
+        const removed = outcomeOf(() => this.#accept(groupId, remove(group, removalByExpiry(group, memberId, cause), context())));
+        if (removed.kind === "failed" && isDue()) session.setDeadline(cause, retryBackoffMs);
+      },
+    });
   }
 }
 

@@ -3,10 +3,9 @@
 import type { Outcome } from "@varve/api";
 import { failureOf } from "@varve/model";
 
-export function outcomeOf(action: () => void): Outcome<void> {
+export function outcomeOf<Value>(action: () => Value): Outcome<Value> {
   try {
-    action();
-    return { kind: "ok", value: undefined };
+    return { kind: "ok", value: action() };
   } catch (error) {
     return { kind: "failed", failure: failureOf(error) };
   }

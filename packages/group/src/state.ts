@@ -38,6 +38,7 @@ export interface Group {
   readonly pending: Map<string, PendingOffset>;
 }
 
+/** Least recently rebalanced first. */
 export type Groups = Map<string, Group>;
 
 export function offsetKey(topicName: string, partition: number): string {
@@ -107,6 +108,7 @@ export function replay(groups: Groups, record: GroupRecord): void {
       break;
     case "group":
       group.metadata = record.value;
+      groups.delete(record.groupId);
       break;
     case "topics":
       group.topics = new Map(record.value?.map((topic) => [topic.topicId, topic]));

@@ -16,8 +16,8 @@ class Member {
   assignmentVersion = 0;
   assignment = [];
 
-  constructor(rig, memberId, settings) {
-    Object.assign(this, { rig, memberId, settings: { ...defaults, ...settings } });
+  constructor(rig, memberId, settings, groupId) {
+    Object.assign(this, { rig, groupId, memberId, settings: { ...defaults, ...settings } });
   }
 
   get partitions() {
@@ -26,7 +26,7 @@ class Member {
 
   request() {
     const { memberId, memberEpoch, assignmentVersion, settings, assignment: owned } = this;
-    return { groupId: "g", memberId, memberEpoch, assignmentVersion, settings, owned, waitMs: 0 };
+    return { groupId: this.groupId, memberId, memberEpoch, assignmentVersion, settings, owned, waitMs: 0 };
   }
 
   send(request) {
@@ -65,12 +65,20 @@ class Rig {
     return sleep(this.clock, ms);
   }
 
-  async failOver() {
+  async failOver(changedLimits) {
     this.shard?.close("deposed");
     const topics = new TopicCatalog(() => this.image);
     const limits = { groupSizeMax: 8, offsetsRetentionMs: retentionMs, expiryIntervalMs: 10_000 };
     const uniqueId = () => String(++this.idsIssued);
-    this.shard = await GroupShard.load(this.log, { clock: this.clock, compression, topics, ...limits, uniqueId, onRebalance() {} });
+    this.shard = await GroupShard.load(this.log, {
+      clock: this.clock,
+      compression,
+      topics,
+      ...limits,
+      ...changedLimits,
+      uniqueId,
+      onRebalance() {},
+    });
     this.shard.topicsChanged();
   }
 
@@ -87,8 +95,8 @@ class Rig {
     return this.pass(1);
   }
 
-  async join(memberId, settings) {
-    const member = new Member(this, memberId, settings);
+  async join(memberId, settings, groupId = "g") {
+    const member = new Member(this, memberId, settings, groupId);
     await member.heartbeat();
     return member;
   }

@@ -29,6 +29,10 @@ export function groupCoordinator(context: BrokerContext, logger: Logger, metrics
   metrics.gauge({ name: "varve_groups", help: "Consumer groups that this broker coordinates." }, () =>
     host.shards().reduce((sum, shard) => sum + shard.groupCount, 0),
   );
+  metrics.gauge(
+    { name: "varve_groups_fill_ratio", help: "Consumer groups in this broker's fullest shard, as a fraction of the limit." },
+    () => Math.max(0, ...host.shards().map((shard) => shard.fillRatio)),
+  );
   let idCount = 0;
   const shardOptions: GroupShardOptions = {
     ...options,

@@ -1,7 +1,7 @@
 // The sticky uniform assignor. Members keep what they have, unowned partitions go to the least
 // loaded subscriber, and then partitions move only as far as balance requires.
 
-import { partitionKey, type TopicId } from "@varve/model";
+import type { TopicId } from "@varve/model";
 import type { Assignor, AssignorMember } from "./assignor.ts";
 
 interface Load {
@@ -11,32 +11,67 @@ interface Load {
   count: number;
 }
 
-type Subscribers = ReadonlyMap<TopicId, readonly Load[]>;
+/** The members that subscribe to one topic. */
+class Candidates {
+  readonly loads: readonly Load[];
+  /** No load is below `#floor`, and those before `#at` are above it. A search resumes from there. */
+  #floor = 0;
+  #at = 0;
+
+  constructor(loads: readonly Load[]) {
+    this.loads = loads;
+  }
+
+  /** The first of the least loaded. */
+  get leastLoaded(): Load {
+    const { loads } = this;
+    while (this.#at < loads.length && loads[this.#at]!.count > this.#floor) this.#at += 1;
+    if (this.#at < loads.length) return loads[this.#at]!;
+    const least = loads.reduce((found, load) => (load.count < found.count ? load : found));
+    this.#floor = least.count;
+    this.#at = loads.indexOf(least);
+    return least;
+  }
+
+  /** Call when a subscriber's load has fallen to `count`. */
+  lowered(count: number): void {
+    if (count > this.#floor) return;
+    this.#floor = count;
+    this.#at = 0;
+  }
+}
+
+type Subscribers = ReadonlyMap<TopicId, Candidates>;
 
 export const uniform: Assignor = (members, partitionCounts) => {
   const loads = members.map((member): Load => ({ member, partitions: new Map(), count: 0 }));
-  const subscribers = new Map([...partitionCounts.keys()].map((id) => [id, loads.filter(({ member }) => member.topics.has(id))]));
+  const subscribers = new Map(
+    [...partitionCounts.keys()].map((id) => [id, new Candidates(loads.filter(({ member }) => member.topics.has(id)))]),
+  );
 
-  const kept = new Set<string>();
+  const kept = new Map([...partitionCounts].map(([topicId, count]) => [topicId, new Uint8Array(count)]));
   for (const load of loads) {
     for (const id of load.member.previous) {
       if (!load.member.topics.has(id.topicId) || id.partition >= partitionCounts.get(id.topicId)!) continue;
       add(load, id.topicId, id.partition);
-      kept.add(partitionKey(id));
+      kept.get(id.topicId)![id.partition] = 1;
     }
   }
 
   // Topics with few subscribers leave the least choice, so they go first.
-  for (const [topicId, candidates] of [...subscribers].sort(([, a], [, b]) => a.length - b.length)) {
-    for (let partition = 0; candidates.length > 0 && partition < partitionCounts.get(topicId)!; partition += 1) {
-      if (!kept.has(partitionKey({ topicId, partition }))) add(leastLoaded(candidates), topicId, partition);
+  for (const [topicId, candidates] of [...subscribers].sort(([, a], [, b]) => a.loads.length - b.loads.length)) {
+    for (let partition = 0; candidates.loads.length > 0 && partition < partitionCounts.get(topicId)!; partition += 1) {
+      if (kept.get(topicId)![partition] === 0) add(candidates.leastLoaded, topicId, partition);
     }
   }
 
   const unbalanced = new Set(loads);
   while (unbalanced.size > 0) {
-    const donor = [...unbalanced].reduce((most, load) => (load.count > most.count ? load : most));
-    for (const load of relieve(donor, subscribers)) unbalanced.delete(load);
+    // A receiver stays below its donor, so one pass finds every member with the highest load.
+    const highest = [...unbalanced].reduce((most, { count }) => Math.max(most, count), 0);
+    for (const donor of unbalanced) {
+      if (donor.count === highest) for (const load of relieve(donor, subscribers)) unbalanced.delete(load);
+    }
   }
 
   return new Map(
@@ -60,22 +95,19 @@ function relieve(donor: Load, subscribers: Subscribers): Iterable<Load> {
       if (searched.has(topicId)) continue;
       searched.add(topicId);
       const candidates = subscribers.get(topicId)!;
-      const receiver = leastLoaded(candidates);
+      const receiver = candidates.leastLoaded;
       if (receiver.count + 2 <= donor.count) {
         move(from, receiver, topicId);
         for (let to = from, step = reached.get(to); step !== undefined; to = step.from, step = reached.get(to)) {
           move(step.from, to, step.topicId);
         }
+        for (const id of donor.member.topics) subscribers.get(id)?.lowered(donor.count);
         return [];
       }
-      for (const load of candidates) if (!reached.has(load)) reached.set(load, { from, topicId });
+      for (const load of candidates.loads) if (!reached.has(load)) reached.set(load, { from, topicId });
     }
   }
   return reached.keys();
-}
-
-function leastLoaded(loads: readonly Load[]): Load {
-  return loads.reduce((least, load) => (load.count < least.count ? load : least));
 }
 
 function add(load: Load, topicId: TopicId, partition: number): void {

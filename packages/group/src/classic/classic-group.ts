@@ -36,7 +36,8 @@ import {
   sizeOf,
   storedMember,
 } from "./member.ts";
-import { hasSameProtocols, hasSameTopics, selectProtocol } from "./protocols.ts";
+import { hasSameProtocolNames, hasSameProtocols, hasSameTopics, selectProtocol } from "./protocols.ts";
+import { Roster } from "./roster.ts";
 
 /** Lets members that start together share the first generation. */
 const initialRebalanceDelayMs = 100;
@@ -44,22 +45,26 @@ const initialRebalanceDelayMs = 100;
 export interface ClassicGroupOptions {
   readonly clock: Pick<Clock, "wallMs" | "monotonicMs">;
   readonly groupSizeMax: number;
-  /** How much the classic groups of the shard may still grow. */
-  readonly freeBytes: () => number;
+  /** How much the shard lets a group of this size grow. */
+  readonly freeBytes: (sizeBytes: number) => number;
   readonly onRebalance: (groupId: string, rebalance: Rebalance) => void;
 }
 
 export class ClassicGroup {
   readonly groupId: string;
   readonly #options: ClassicGroupOptions;
-  readonly #members = new Map<string, ClassicMember>();
+  readonly #members = new Roster();
   readonly #history: RebalanceHistory;
   #state: ClassicGroupState;
   #generation: number;
   #protocolType: string;
   #protocolName: string;
   #leaderId: string;
-  #memberBytes = 0;
+  #assignmentBytes = 0;
+  /** Members whose join is parked. */
+  #joiningCount = 0;
+  /** Cached; undefined once it may be too late. */
+  #deadlineMs: number | undefined;
   /** When the wait for joins, or for syncs, began. */
   #phaseStartMs: number;
   #isInitialDelay = false;
@@ -89,24 +94,30 @@ export class ClassicGroup {
     return [...this.#members.values()];
   }
 
-  get sizeBytes(): number {
-    return this.members.reduce((sum, { assignment }) => sum + assignment.length, this.#memberBytes);
+  get size(): number {
+    return this.#members.size;
   }
 
-  /** The monotonic time of the next timeout. Heartbeats only postpone it. */
+  get sizeBytes(): number {
+    return this.#members.sizeBytes + this.#assignmentBytes;
+  }
+
+  /** A monotonic time no later than the next timeout. Heartbeats only postpone it. */
   get deadlineMs(): number {
-    return Math.min(this.#phaseDeadlineMs(), ...this.members.map(sessionDeadlineMs));
+    this.#deadlineMs ??= Math.min(this.#phaseDeadlineMs(), ...this.members.map(sessionDeadlineMs));
+    return this.#deadlineMs;
   }
 
   /** @param newId set if the sender is not a member yet. */
   join(request: JoinGroupRequest, newId: string | undefined): Promise<JoinedGroup> {
-    const previous = newId === undefined ? this.#find(request) : this.#holderOf(request.instanceId);
+    const previous = newId === undefined ? this.#find(request) : this.#members.holderOf(request.instanceId);
     const member = joiningMember(newId ?? request.memberId, request, previous, this.#nowMs);
-    const protocolName = this.#checkJoin(request.protocolType, member, previous);
+    this.#checkJoin(request.protocolType, member, previous);
     const leaderId = this.#leaderId;
     if (previous !== undefined) this.#delete(previous, newId === undefined ? rebalanceInProgress() : fenced(previous));
     if (previous?.memberId === leaderId) this.#leaderId = member.memberId;
     this.#add(member);
+    if (previous !== undefined) this.#afterDeparture(previous);
     this.#protocolType = request.protocolType;
     // The next coordinator would otherwise fence the replacement of a static member.
     if (previous !== undefined && newId !== undefined) this.#isDirty = true;
@@ -116,7 +127,7 @@ export class ClassicGroup {
       this.#rebalance("member-joined", member, "joined");
     } else if (!hasSameTopics(this.#protocolType, previous, member)) {
       this.#rebalance("subscription-changed", member, "changed its subscription");
-    } else if (newId !== undefined && this.#state === "Stable" && protocolName === this.#protocolName) {
+    } else if (newId !== undefined && this.#state === "Stable" && this.#keepsProtocol(previous, member)) {
       const joined = this.#joined(member);
       // An older client must not learn that it leads, or it would compute an assignment in vain.
       const role = request.canSkipAssignment ? { skipAssignment: member.memberId === this.#leaderId } : { leaderId, members: [] };
@@ -128,6 +139,8 @@ export class ClassicGroup {
     }
     member.join = Promise.withResolvers();
     const { promise } = member.join;
+    // While only static members were absent, the phase had no deadline.
+    if (++this.#joiningCount === 1) this.#deadlineMs = undefined;
     this.#completeJoinIfReady();
     return promise;
   }
@@ -160,13 +173,14 @@ export class ClassicGroup {
   }
 
   leave(leaving: LeavingMember): void {
-    const member = (leaving.memberId === "" ? this.#holderOf(leaving.instanceId) : undefined) ?? this.#find(leaving);
+    const member = (leaving.memberId === "" ? this.#members.holderOf(leaving.instanceId) : undefined) ?? this.#find(leaving);
     this.#evict(member, "member-left", leaving.reason ? `left: ${leaving.reason}` : "left");
     this.#completeJoinIfReady();
   }
 
   /** Applies the timeouts that are due. */
   expire(): void {
+    this.#deadlineMs = undefined;
     for (const member of this.members) {
       if (sessionDeadlineMs(member) <= this.#nowMs)
         this.#evict(member, "session-timeout", `sent no heartbeat for ${member.sessionTimeoutMs} ms`);
@@ -200,14 +214,10 @@ export class ClassicGroup {
     return this.#options.clock.monotonicMs();
   }
 
-  #holderOf(instanceId: string | undefined): ClassicMember | undefined {
-    return instanceId === undefined ? undefined : this.members.find((member) => member.instanceId === instanceId);
-  }
-
   #find(sender: MemberIdentity): ClassicMember {
     const member = this.#members.get(sender.memberId);
     if (member !== undefined && (sender.instanceId === undefined || sender.instanceId === member.instanceId)) return member;
-    throw this.#holderOf(sender.instanceId) === undefined ? unknownMember(this.groupId, sender.memberId) : fenced(sender);
+    throw this.#members.holderOf(sender.instanceId) === undefined ? unknownMember(this.groupId, sender.memberId) : fenced(sender);
   }
 
   /** Finds a member of the current generation and renews its session. */
@@ -220,24 +230,25 @@ export class ClassicGroup {
     return member;
   }
 
-  /** @returns the protocol that the group would select with this member. */
-  #checkJoin(protocolType: string, member: ClassicMember, previous: ClassicMember | undefined): string {
+  #checkJoin(protocolType: string, member: ClassicMember, previous: ClassicMember | undefined): void {
     const name = `group ${JSON.stringify(this.groupId)}`;
     if (this.#state !== "Empty" && protocolType !== this.#protocolType) {
       throw new ClusterError("INCONSISTENT_GROUP_PROTOCOL", `${name} has the protocol type ${this.#protocolType}, not ${protocolType}`);
     }
-    const protocolName = selectProtocol([...this.members.filter((other) => other !== previous), member]);
-    if (protocolName === undefined) {
+    if (!this.#members.sharesProtocol(member, previous)) {
       throw new ClusterError("INCONSISTENT_GROUP_PROTOCOL", `the client has no assignor that all members of ${name} support`);
     }
     if (previous === undefined && this.#members.size >= this.#options.groupSizeMax) {
       throw new ClusterError("GROUP_MAX_SIZE_REACHED", `${name} already has ${this.#members.size} members`);
     }
     const growth = sizeOf(member) - (previous === undefined ? 0 : sizeOf(previous));
-    if (growth > Math.min(classicGroupBytesMax - this.#memberBytes, this.#options.freeBytes())) {
+    if (growth > Math.min(classicGroupBytesMax - this.#members.sizeBytes, this.#options.freeBytes(this.sizeBytes))) {
       throw new ClusterError("GROUP_MAX_SIZE_REACHED", `${name} has no capacity for ${growth} more bytes of member metadata`);
     }
-    return protocolName;
+  }
+
+  #keepsProtocol(previous: ClassicMember, member: ClassicMember): boolean {
+    return hasSameProtocolNames(previous, member) || selectProtocol(this.members) === this.#protocolName;
   }
 
   /** An unchanged join repeats a lost response, except that a stable group's leader uses it to reassign. */
@@ -247,18 +258,26 @@ export class ClassicGroup {
   }
 
   #add(member: ClassicMember): void {
-    this.#members.set(member.memberId, member);
-    this.#memberBytes += sizeOf(member);
+    this.#members.add(member);
+    this.#assignmentBytes += member.assignment.length;
+    if (this.#deadlineMs !== undefined) this.#deadlineMs = Math.min(this.#deadlineMs, sessionDeadlineMs(member));
   }
 
   #delete(member: ClassicMember, error: ClusterError): void {
+    if (member.join !== undefined) this.#joiningCount -= 1;
     rejectParked(member, error);
-    this.#members.delete(member.memberId);
-    this.#memberBytes -= sizeOf(member);
+    this.#members.delete(member);
+    this.#assignmentBytes -= member.assignment.length;
+  }
+
+  /** The phase ends sooner if the member had the longest rebalance timeout. */
+  #afterDeparture({ rebalanceTimeoutMs }: ClassicMember): void {
+    if (!this.#members.hasRebalanceTimeout(rebalanceTimeoutMs)) this.#deadlineMs = undefined;
   }
 
   #evict(member: ClassicMember, cause: RebalanceCause, what: string): void {
     this.#delete(member, unknownMember(this.groupId, member.memberId));
+    this.#afterDeparture(member);
     this.#rebalance(cause, member, what);
   }
 
@@ -281,6 +300,7 @@ export class ClassicGroup {
     this.#isInitialDelay = this.#state === "Empty";
     this.#state = state;
     this.#phaseStartMs = this.#nowMs;
+    this.#deadlineMs = undefined;
     this.#isDirty = true;
   }
 
@@ -302,18 +322,19 @@ export class ClassicGroup {
     for (const member of late) {
       this.#evict(member, "rebalance-timeout", `did not ${isPreparing ? "rejoin" : "sync"} within ${member.rebalanceTimeoutMs} ms`);
     }
-    if (this.members.some(({ join }) => join !== undefined)) this.#completeJoin();
+    if (this.#joiningCount > 0) this.#completeJoin();
   }
 
   #completeJoinIfReady(): void {
     if (this.#state !== "PreparingRebalance" || (this.#isInitialDelay && this.#members.size > 0)) return;
-    if (this.members.every(({ join }) => join !== undefined)) this.#completeJoin();
+    if (this.#joiningCount === this.#members.size) this.#completeJoin();
   }
 
   #completeJoin(): void {
     const { members } = this;
     const joined = members.filter(({ join }) => join !== undefined);
     this.#generation += 1;
+    this.#joiningCount = 0;
     this.#protocolName = selectProtocol(members) ?? "";
     if (!joined.some(({ memberId }) => memberId === this.#leaderId)) this.#leaderId = joined[0]?.memberId ?? "";
     this.#startPhase(members.length === 0 ? "Empty" : "CompletingRebalance");
@@ -328,13 +349,14 @@ export class ClassicGroup {
 
   #assign(assignments: SyncGroupRequest["assignments"]): void {
     const bytes = assignments.reduce((sum, { assignment }) => sum + assignment.length, 0);
-    const bytesMax = Math.min(classicGroupBytesMax, this.sizeBytes - this.#memberBytes + this.#options.freeBytes());
+    const bytesMax = Math.min(classicGroupBytesMax, this.#assignmentBytes + this.#options.freeBytes(this.sizeBytes));
     if (bytes > bytesMax) throw new ClusterError("MESSAGE_TOO_LARGE", `the assignments have ${bytes} bytes, the limit is ${bytesMax}`);
     const byMember = new Map(assignments.map(({ memberId, assignment }) => [memberId, assignment]));
     let movedPartitions = 0;
     for (const member of this.members) {
       const assignment = new Uint8Array(byMember.get(member.memberId) ?? noBytes);
       movedPartitions += countGained(this.#protocolType, member.assignment, assignment);
+      this.#assignmentBytes += assignment.length - member.assignment.length;
       member.assignment = assignment;
       if (member.sync === undefined) continue;
       member.sync.resolve(this.#synced(member));
@@ -343,6 +365,7 @@ export class ClassicGroup {
     }
     this.#history.finish(movedPartitions);
     this.#state = "Stable";
+    this.#deadlineMs = undefined;
     this.#isDirty = true;
   }
 

@@ -13,21 +13,25 @@ import type {
   SyncGroupRequest,
   SyncGroupResponse,
 } from "@varve/api";
-import type { ReplicatedState } from "@varve/coordinator";
+import { type ReplicatedState, StepQueue } from "@varve/coordinator";
 import { ClusterError, failureOf } from "@varve/model";
-import type { Clock, Timer } from "@varve/runtime";
+import { type Clock, sleep, type Timer } from "@varve/runtime";
 import { storableClientId, validateJoin } from "../decide/validate.ts";
-import { classicShardBytesMax, pendingMembersMax } from "../limits.ts";
+import { evictIfFull } from "../group-eviction.ts";
+import { classicGroupShareBytes, classicShardBytesMax, largeGroupSizeMin, pendingMembersMax } from "../limits.ts";
+import { collectMsOf } from "../member-changes.ts";
 import { retryBackoffMs } from "../membership.ts";
 import { outcomeOf } from "../outcome.ts";
 import type { GroupRecord } from "../records/record.ts";
 import { type Groups, groupOrNew, hasClassicMembers, unknownMember } from "../state.ts";
+import type { TopicCatalog } from "../topic-catalog.ts";
 import { ClassicGroup, type ClassicGroupOptions } from "./classic-group.ts";
 import { rejectParked } from "./member.ts";
 
 export interface ClassicMembershipOptions extends Omit<ClassicGroupOptions, "freeBytes"> {
   readonly clock: Clock;
   readonly store: ReplicatedState<Groups, GroupRecord>;
+  readonly topics: TopicCatalog;
   /** Never repeats a value, on any coordinator. */
   readonly uniqueId: () => string;
 }
@@ -40,7 +44,11 @@ export class ClassicMembership {
   #sizeBytes = 0;
 
   constructor(options: ClassicMembershipOptions) {
-    this.#options = { ...options, freeBytes: () => Math.max(0, classicShardBytesMax - this.#sizeBytes) };
+    const freeBytes = (groupBytes: number) => {
+      const withinShare = Math.min(classicGroupShareBytes - groupBytes, 2 * classicShardBytesMax - this.#sizeBytes);
+      return Math.max(0, classicShardBytesMax - this.#sizeBytes, withinShare);
+    };
+    this.#options = { ...options, freeBytes };
     const { state, signal } = options.store;
     for (const group of state.values()) if (hasClassicMembers(group)) this.#host(new ClassicGroup(group, this.#options));
     signal.addEventListener("abort", () => {
@@ -59,8 +67,9 @@ export class ClassicMembership {
   join(request: JoinGroupRequest, signal: AbortSignal): Promise<JoinGroupResponse> {
     return this.#respond<JoinGroupResponse>(signal, async () => {
       validateJoin(request);
-      const { store, uniqueId } = this.#options;
+      const { store, topics, uniqueId } = this.#options;
       const { groupId, memberId, instanceId, clientId } = request;
+      evictIfFull(store, groupId, topics);
       const stored = groupOrNew(store.state, groupId);
       if (stored.members.size > 0) {
         const message = `group ${JSON.stringify(groupId)} has members that use the consumer protocol (KIP-848); stop them first`;
@@ -75,7 +84,9 @@ export class ClassicMembership {
         newId = memberId;
       }
       const group = this.get(groupId) ?? new ClassicGroup(stored, this.#options);
-      return this.#change(group, () => group.join(request, newId));
+      const join = () => group.join(request, newId);
+      const mayReplaceMember = instanceId !== undefined && newId !== undefined && group.state === "Stable";
+      return mayReplaceMember && group.size >= largeGroupSizeMin ? this.#changeWithSharedWrite(group, join) : this.#change(group, join);
     });
   }
 
@@ -130,7 +141,7 @@ export class ClassicMembership {
     const { promise, resolve, reject } = Promise.withResolvers<Response>();
     const abort = () => reject(signal.reason);
     signal.addEventListener("abort", abort);
-    request().then(resolve, reject);
+    StepQueue.of(this.#options.clock).run(request).then(resolve, reject);
     try {
       return await promise;
     } finally {
@@ -141,17 +152,31 @@ export class ClassicMembership {
 
   /** A group cannot roll back, so it changes only while the store accepts writes. */
   #change<Result>(group: ClassicGroup, change: () => Result): Result {
-    const { store } = this.#options;
+    this.#options.store.requireWritable();
+    const result = change();
+    this.#host(group);
+    this.#write(group);
+    return result;
+  }
+
+  /** Each write holds the whole group, so static members that restart together share one. */
+  async #changeWithSharedWrite<Result>(group: ClassicGroup, change: () => Promise<Result>): Promise<Result> {
+    const { store, clock } = this.#options;
     store.requireWritable();
     const result = change();
     this.#host(group);
+    const written = sleep(clock, collectMsOf(group.size)).then(() => this.#write(group));
+    return (await Promise.all([result, written]))[0];
+  }
+
+  #write(group: ClassicGroup): void {
+    const { store } = this.#options;
     try {
       store.accept(group.takeRecords());
     } catch (error) {
       // Closing fails every response that depends on the change.
       store.close(failureOf(error).message);
     }
-    return result;
   }
 
   /** Updates the group's timer and memory account, and drops the group once it is empty. */

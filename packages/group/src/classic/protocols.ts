@@ -18,11 +18,14 @@ export function selectProtocol(members: readonly ClassicMember[]): string | unde
   return [...votes.keys()].sort().reduce((best, next) => (votes.get(next)! > votes.get(best)! ? next : best));
 }
 
-export function hasSameProtocols({ protocols: before }: ClassicMember, { protocols: after }: ClassicMember): boolean {
+export function hasSameProtocolNames({ protocols: before }: ClassicMember, { protocols: after }: ClassicMember): boolean {
+  return before.length === after.length && before.every(({ name }, at) => name === after[at]!.name);
+}
+
+export function hasSameProtocols(before: ClassicMember, after: ClassicMember): boolean {
   const isSame = (one: Uint8Array, other: Uint8Array) => one.length === other.length && one.every((byte, at) => byte === other[at]);
   return (
-    before.length === after.length &&
-    before.every(({ name, metadata }, at) => name === after[at]!.name && isSame(metadata, after[at]!.metadata))
+    hasSameProtocolNames(before, after) && before.protocols.every(({ metadata }, at) => isSame(metadata, after.protocols[at]!.metadata))
   );
 }
 

@@ -80,7 +80,7 @@ function replaceStaticMember(
   ];
 }
 
-function newMemberRecords(groupId: string, memberId: string, settings: MemberSettings, epoch: number): GroupRecord[] {
+export function newMemberRecords(groupId: string, memberId: string, settings: MemberSettings, epoch: number): GroupRecord[] {
   return [
     { kind: "member", groupId, memberId, value: settings },
     { kind: "current", groupId, memberId, value: { epoch, joinedInEpoch: epoch, version: 1, assigned: [], revoking: [] } },
@@ -92,13 +92,17 @@ function updateSettings(group: Group, memberId: string, settings: MemberSettings
   if (before.instanceId !== settings.instanceId) throw new ClusterError("INVALID_REQUEST", "a member cannot change its instance id");
   const differs = (...keys: (keyof MemberSettings)[]) => keys.some((key) => before[key] !== settings[key]);
   const record: GroupRecord = { kind: "member", groupId: group.groupId, memberId, value: settings };
-  const oldNames = new Set(before.topicNames);
-  const hasSameNames = oldNames.size === new Set(settings.topicNames).size && settings.topicNames.every((name) => oldNames.has(name));
-  if (differs("topicPattern", "assignor") || !hasSameNames) {
+  if (!hasSameSubscription(before, settings)) {
     const detail = `${memberLabel(memberId, settings)} changed its subscription`;
     return [record, ...rebalance(group, withMember(group, memberId, settings, context), "subscription-changed", detail, context)];
   }
   return differs("clientId", "clientHost", "rackId", "sessionTimeoutMs", "rebalanceTimeoutMs", "disconnectTimeoutMs") ? [record] : [];
+}
+
+export function hasSameSubscription(before: MemberSettings, after: MemberSettings): boolean {
+  if (before.topicPattern !== after.topicPattern || before.assignor !== after.assignor) return false;
+  const oldNames = new Set(before.topicNames);
+  return oldNames.size === new Set(after.topicNames).size && after.topicNames.every((name) => oldNames.has(name));
 }
 
 function withMember(group: Group, memberId: string, settings: MemberSettings, context: DecisionContext): Map<string, MemberSettings> {

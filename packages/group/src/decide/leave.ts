@@ -9,41 +9,54 @@ import { rebalance } from "./rebalance.ts";
 
 export type ExpiryCause = Extract<RebalanceCause, "session-timeout" | "rebalance-timeout" | "member-disconnected">;
 
+/** A member of the group that is to be removed, and the entry for the rebalance history. */
+export interface Removal {
+  readonly memberId: string;
+  readonly cause: RebalanceCause;
+  readonly detail: string;
+}
+
+/** Undefined if the group does not know the member, or a static member keeps its place. */
+export function removalByLeave(group: Group, { memberId, memberEpoch, reason }: GroupHeartbeatRequest): Removal | undefined {
+  const settings = group.members.get(memberId);
+  if (settings === undefined || (memberEpoch === staticLeaveEpoch && settings.instanceId !== undefined)) return undefined;
+  return removalOf(group, memberId, "member-left", reason ? `left: ${reason}` : "left");
+}
+
 /** Idempotent: leaving a group that does not know the member succeeds. */
 export function leave(groups: Groups, request: GroupHeartbeatRequest, context: DecisionContext): GroupRecord[] {
-  const { groupId, memberId, memberEpoch, reason } = request;
+  const { groupId, memberId } = request;
   const group = groups.get(groupId);
-  const settings = group?.members.get(memberId);
-  if (group === undefined || settings === undefined) return [];
-  if (memberEpoch !== staticLeaveEpoch || settings.instanceId === undefined) {
-    return remove(group, memberId, "member-left", reason ? `left: ${reason}` : "left", context);
-  }
+  if (group === undefined || !group.members.has(memberId)) return [];
+  const removal = removalByLeave(group, request);
+  if (removal !== undefined) return remove(group, removal, context);
   // The target reserves its partitions. It holds none, so a rebalance need not wait for its return.
   const value = { ...group.current.get(memberId)!, epoch: staticLeaveEpoch, assigned: [], revoking: [] };
   return [{ kind: "current", groupId, memberId, value }];
 }
 
-/** Removes the member that an operator names. @throws {ClusterError} UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID */
-export function removeMember(group: Group, { memberId, instanceId, reason }: LeavingMember, context: DecisionContext): GroupRecord[] {
+/** The member that an operator names. @throws {ClusterError} UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID */
+export function removalByOperator(group: Group, { memberId, instanceId, reason }: LeavingMember): Removal {
   const found = instanceId === undefined ? memberId : holderOf(group, instanceId);
   if (found === undefined || !group.members.has(found)) throw unknownMember(group.groupId, instanceId ?? memberId);
   if (memberId !== "" && memberId !== found) throw new ClusterError("FENCED_INSTANCE_ID", `the instance id belongs to member ${found}`);
-  return remove(group, found, "member-left", reason ? `was removed: ${reason}` : "was removed", context);
+  return removalOf(group, found, "member-left", reason ? `was removed: ${reason}` : "was removed");
 }
 
 /** The id of the member that has this instance id. */
 export function holderOf({ members }: Group, instanceId: string): string | undefined {
-  return [...members.keys()].find((memberId) => members.get(memberId)!.instanceId === instanceId);
+  for (const [memberId, settings] of members) if (settings.instanceId === instanceId) return memberId;
+  return undefined;
 }
 
-export function expireMember(group: Group, memberId: string, cause: ExpiryCause, context: DecisionContext): GroupRecord[] {
+export function removalByExpiry(group: Group, memberId: string, cause: ExpiryCause): Removal {
   const settings = group.members.get(memberId)!;
   const details: Record<ExpiryCause, string> = {
     "session-timeout": `sent no heartbeat for ${settings.sessionTimeoutMs} ms`,
     "rebalance-timeout": `did not give up its revoked partitions within ${settings.rebalanceTimeoutMs} ms`,
     "member-disconnected": `lost its connection and did not reconnect within ${settings.disconnectTimeoutMs} ms`,
   };
-  return remove(group, memberId, cause, details[cause], context);
+  return removalOf(group, memberId, cause, details[cause]);
 }
 
 export function memberTombstones(groupId: string, memberId: string): GroupRecord[] {
@@ -56,9 +69,12 @@ export function memberLabel(memberId: string, { instanceId, clientId }: Pick<Mem
   return name === "" ? `member ${memberId}` : `member ${memberId} (${name})`;
 }
 
-function remove(group: Group, memberId: string, cause: RebalanceCause, what: string, context: DecisionContext): GroupRecord[] {
+export function remove(group: Group, { memberId, cause, detail }: Removal, context: DecisionContext): GroupRecord[] {
   const members = new Map(group.members);
   members.delete(memberId);
-  const detail = `${memberLabel(memberId, group.members.get(memberId)!)} ${what}`;
   return [...memberTombstones(group.groupId, memberId), ...rebalance(group, members, cause, detail, context)];
+}
+
+function removalOf(group: Group, memberId: string, cause: RebalanceCause, what: string): Removal {
+  return { memberId, cause, detail: `${memberLabel(memberId, group.members.get(memberId)!)} ${what}` };
 }

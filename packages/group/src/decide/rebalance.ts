@@ -1,6 +1,7 @@
 // Starts a new group epoch: runs the assignor and records the new target assignment.
 
 import type { AssignorName, MemberSettings, Rebalance, RebalanceCause } from "@varve/api";
+import type { TopicId } from "@varve/model";
 import { isSameSet, without } from "../assignment.ts";
 import type { Assignor } from "../assignors/assignor.ts";
 import { range } from "../assignors/range.ts";
@@ -9,7 +10,7 @@ import { rebalanceDetailLengthMax, rebalanceHistoryMax } from "../limits.ts";
 import type { GroupRecord } from "../records/record.ts";
 import type { Group } from "../state.ts";
 import type { DecisionContext } from "./context.ts";
-import { isSubscribed, nextTopics, topicChanges, topicIdsOf } from "./subscribed-topics.ts";
+import { isSubscribed, nextTopics, subscriptionKey, topicChanges, topicIdsOf } from "./subscribed-topics.ts";
 
 export const assignors: Readonly<Record<AssignorName, Assignor>> = { uniform, range };
 
@@ -39,10 +40,16 @@ export function rebalance(
   }
 
   const partitionCounts = new Map(topics.filter(isSubscribed).map((topic) => [topic.topicId, topic.partitionCount]));
+  const resolved = new Map<string, ReadonlySet<TopicId>>();
+  const topicsOf = (settings: MemberSettings) => {
+    const key = subscriptionKey(settings);
+    if (!resolved.has(key)) resolved.set(key, new Set([...topicIdsOf([settings], context)].filter((id) => partitionCounts.has(id))));
+    return resolved.get(key)!;
+  };
   const subscribers = [...members].map(([memberId, settings]) => ({
     memberId,
     instanceId: settings.instanceId,
-    topics: new Set([...topicIdsOf([settings], context)].filter((id) => partitionCounts.has(id))),
+    topics: topicsOf(settings),
     previous: group.targets.get(memberId) ?? [],
   }));
   let movedPartitions = 0;

@@ -8,9 +8,18 @@ import type { Group } from "../state.ts";
 import type { Subscription } from "../topic-catalog.ts";
 import type { DecisionContext } from "./context.ts";
 
+const keys = new WeakMap<Subscription, string>();
+
+/** Equal for equal subscriptions, which most members of a group have, so that each is resolved once. */
+export function subscriptionKey(subscription: Subscription): string {
+  if (!keys.has(subscription)) keys.set(subscription, JSON.stringify([subscription.topicPattern, subscription.topicNames]));
+  return keys.get(subscription)!;
+}
+
 export function topicIdsOf(members: Iterable<Subscription>, { topics }: DecisionContext): Set<TopicId> {
   const ids = new Set<TopicId>();
-  for (const settings of members) for (const { topicId } of topics.resolve(settings)) ids.add(topicId);
+  for (const [settings] of Map.groupBy(members, subscriptionKey).values())
+    for (const { topicId } of topics.resolve(settings!)) ids.add(topicId);
   return ids;
 }
 
