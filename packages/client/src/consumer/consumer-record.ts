@@ -4,6 +4,16 @@ import type { Offset } from "@varve/model";
 import type { RecordHeader } from "@varve/record";
 
 const decoder = new TextDecoder();
+const strictDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+
+/** Text if the bytes are valid UTF-8, otherwise base64, as in `varve consume --format json`. */
+export type FieldJson = string | { readonly b64: string } | null;
+
+export interface RecordJson extends Pick<ConsumerRecord, "topic" | "partition" | "offset" | "timestamp"> {
+  readonly key: FieldJson;
+  readonly value: FieldJson;
+  readonly headers: readonly { readonly key: string; readonly value: FieldJson }[];
+}
 
 export class ConsumerRecord {
   readonly topic: string;
@@ -67,4 +77,46 @@ export class ConsumerRecord {
     const value = this.headers.find((header) => header.key === key)?.value;
     return value === undefined || value === null ? undefined : decoder.decode(value);
   }
+
+  /** What `JSON.stringify` writes: the record's fields, with text in place of bytes. */
+  toJSON(): RecordJson {
+    return withFields(this, (bytes) => textOf(bytes) ?? { b64: base64Of(bytes) });
+  }
+
+  static {
+    // What `console.log` shows in Node.
+    Object.defineProperty(ConsumerRecord.prototype, Symbol.for("nodejs.util.inspect.custom"), {
+      value(this: ConsumerRecord, depth: number, options: object, inspect: (value: unknown, options: object) => string): string {
+        const { name } = this.constructor;
+        if (depth < 0) return `[${name}]`;
+        return `${name} ${inspect(
+          withFields(this, (bytes) => textOf(bytes) ?? bytes),
+          { ...options, depth: 3 },
+        )}`;
+      },
+    });
+  }
+}
+
+/** A plain copy, which keeps the fields of a subclass. */
+function withFields<Field>(record: ConsumerRecord, convert: (bytes: Uint8Array) => Field) {
+  const field = (bytes: Uint8Array | null) => bytes && convert(bytes);
+  const headers = record.headers.map(({ key, value }) => ({ key, value: field(value) }));
+  return { ...record, key: field(record.key), value: field(record.value), headers };
+}
+
+function textOf(bytes: Uint8Array): string | undefined {
+  try {
+    return strictDecoder.decode(bytes);
+  } catch {
+    return undefined;
+  }
+}
+
+function base64Of(bytes: Uint8Array): string {
+  // Bounds the arguments of one call.
+  const step = 8_192;
+  let latin1 = "";
+  for (let at = 0; at < bytes.length; at += step) latin1 += String.fromCharCode(...bytes.subarray(at, at + step));
+  return btoa(latin1);
 }
