@@ -4,9 +4,8 @@
 import { connect } from "../packages/client/src/index.ts";
 
 await using varve = await connect(process.env.VARVE_BOOTSTRAP ?? "127.0.0.1:7070");
-// A new topic and group for each run.
-const name = `notifications-${Date.now()}`;
-await varve.admin.createTopic({ name, partitions: 3 });
+const name = "notifications";
+await varve.admin.createTopic({ name, partitions: 3, ifNotExists: true });
 
 await varve.send(name, { key: "ada@example.com", value: "your trial ends soon" }, { delayMs: 1_000 });
 await varve.send(name, [
@@ -29,7 +28,7 @@ const worker = varve.work(name, options, async (job) => {
 });
 await worker;
 
-for await (const letter of varve.consume(`dlq.${name}`, { from: "earliest" })) {
+for await (const letter of varve.consume(`dlq.${name}`, { group: "postmaster", from: "earliest", commit: "before" })) {
   console.log(`dead letter to ${letter.keyText()}: ${letter.header("varve.dlq.error")}`);
   break;
 }

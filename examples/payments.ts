@@ -4,9 +4,8 @@
 import { connect } from "../packages/client/src/index.ts";
 
 await using varve = await connect(process.env.VARVE_BOOTSTRAP ?? "127.0.0.1:7070");
-// New topics for each run.
-const [ledger, receipts] = [`ledger-${Date.now()}`, `receipts-${Date.now()}`];
-for (const name of [ledger, receipts]) await varve.admin.createTopic({ name, partitions: 3 });
+const [ledger, receipts] = ["ledger", "receipts"];
+for (const name of [ledger, receipts]) await varve.admin.createTopic({ name, partitions: 3, ifNotExists: true });
 
 /** Readers see both entries or neither, although they may be in different partitions. */
 function transfer(from: string, to: string, amount: number): Promise<void> {
@@ -24,7 +23,7 @@ await transfer("grace", "alan", 12);
 // Each receipt commits together with the offset of its ledger entry, so a crash neither loses nor
 // repeats one. A service would keep running; this pipeline stops after the four entries.
 const seen = new Set<string>();
-const pipeline = varve.pipeline({ id: receipts, from: ledger }, async (entry, tx) => {
+const pipeline = varve.pipeline({ id: receipts, topics: ledger }, async (entry, tx) => {
   const amount = Number(entry.text());
   if (amount > 0) await tx.send(receipts, { key: entry.key, value: `${entry.keyText()} received ${amount}` });
   if (seen.add(`${entry.partition}:${entry.offset}`).size === 4) pipeline.close();
@@ -32,7 +31,7 @@ const pipeline = varve.pipeline({ id: receipts, from: ledger }, async (entry, tx
 await pipeline;
 
 let printed = 0;
-for await (const receipt of varve.consume(receipts, { from: "earliest" })) {
+for await (const receipt of varve.consume(receipts, { group: "printer", from: "earliest", commit: "before" })) {
   console.log(receipt.text());
   if (++printed === 2) break;
 }

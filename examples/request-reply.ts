@@ -4,9 +4,8 @@
 import { connect, RemoteError } from "../packages/client/src/index.ts";
 
 await using varve = await connect(process.env.VARVE_BOOTSTRAP ?? "127.0.0.1:7070");
-// A new topic for each run.
-const topic = `prices-${Date.now()}`;
-await varve.admin.createTopic({ name: topic, partitions: 3 });
+const topic = "prices";
+await varve.admin.createTopic({ name: topic, partitions: 3, ifNotExists: true });
 
 const prices = new Map([
   ["tea", 4],

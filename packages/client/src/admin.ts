@@ -16,14 +16,15 @@ import type {
   TopicDescription,
   TopicSummary,
 } from "@varve/api";
-import { ClusterError, type NodeId, type Offset, type PartitionId } from "@varve/model";
+import { ClusterError, type LogPlaceInput, type NodeId, type Offset, type PartitionId } from "@varve/model";
 import type { CallOptions } from "./call-options.ts";
 import type { ClientContext } from "./client-context.ts";
 import type { Connection } from "./connections.ts";
+import { resolvePlace } from "./consumer/places.ts";
 import { withDeadline } from "./deadline.ts";
 import { GroupAdmin } from "./group-admin/group-admin.ts";
 import { callLeaders, type LeaderCall, type TopicPartition } from "./leader-calls.ts";
-import { listPositions, type PartitionOffset, type Position } from "./list-positions.ts";
+import { listPositions, type PartitionOffset } from "./list-positions.ts";
 import { QueueAdmin } from "./queue-admin/queue-admin.ts";
 import { SecurityAdmin } from "./security-admin/security-admin.ts";
 import { TransactionAdmin } from "./transaction-admin.ts";
@@ -42,6 +43,13 @@ export interface TopicSpec {
   readonly replicationFactor?: number | undefined;
   /** Topic settings: Kafka's keys, plus `durability`. */
   readonly config?: Readonly<Record<string, string | number | boolean>> | undefined;
+  /** If the topic exists, returns it unchanged instead of failing with TOPIC_ALREADY_EXISTS. */
+  readonly ifNotExists?: boolean | undefined;
+}
+
+export interface CreateTopicOptions extends ChangeOptions {
+  /** The default of each topic's `ifNotExists`. */
+  readonly ifNotExists?: boolean | undefined;
 }
 
 export interface ConfigChanges {
@@ -120,20 +128,24 @@ export class Admin {
   }
 
   /** @throws {ClusterError} TOPIC_ALREADY_EXISTS, INVALID_TOPIC_EXCEPTION, INVALID_PARTITIONS, INVALID_CONFIG, … */
-  async createTopic(topic: TopicSpec, options: ChangeOptions = {}): Promise<TopicSummary> {
+  async createTopic(topic: TopicSpec, options: CreateTopicOptions = {}): Promise<TopicSummary> {
     return unwrap((await this.createTopics([topic], options))[0]!);
   }
 
   /** @returns one outcome per topic, in request order. */
-  async createTopics(topics: readonly TopicSpec[], options: ChangeOptions = {}): Promise<readonly Outcome<TopicSummary>[]> {
-    for (const topic of topics) this.#context.unknownOptions.check("createTopic", topic);
+  async createTopics(topics: readonly TopicSpec[], options: CreateTopicOptions = {}): Promise<readonly Outcome<TopicSummary>[]> {
+    for (const topic of topics) {
+      if (typeof topic === "string") throw new ClusterError("INVALID_CONFIG", `a topic to create is an object, as in { name: "${topic}" }`);
+      this.#context.unknownOptions.check("createTopic", topic);
+    }
     const newTopics: readonly NewTopic[] = topics.map(({ name, partitions, replicationFactor, config }) => ({
       name,
       partitionCount: partitions,
       replicationFactor,
       config: configMap(config),
     }));
-    this.#context.unknownOptions.check("admin", options);
+    const { ifNotExists, ...changeOptions } = options;
+    this.#context.unknownOptions.check("admin", changeOptions);
     const { validateOnly = false, signal } = options;
     const outcomes = await this.#context.brokers.change(
       "creating topics",
@@ -141,7 +153,23 @@ export class Admin {
       signal,
     );
     for (const { name } of topics) this.#context.metadata.invalidate(name);
-    return outcomes;
+    const existing = topics.filter((topic, at) => {
+      const outcome = outcomes[at]!;
+      return (topic.ifNotExists ?? ifNotExists) && outcome.kind === "failed" && outcome.failure.code === "TOPIC_ALREADY_EXISTS";
+    });
+    if (existing.length === 0) return outcomes;
+    const summaries = await this.#summarize(existing, signal);
+    return outcomes.map((outcome, at) => summaries.get(topics[at]!) ?? outcome);
+  }
+
+  async #summarize(topics: readonly TopicSpec[], signal: AbortSignal | undefined): Promise<Map<TopicSpec, Outcome<TopicSummary>>> {
+    const names = topics.map(({ name }) => name);
+    // A topic that another client has just created may not have reached this client's broker yet.
+    await Promise.allSettled(names.map((name) => this.#context.metadata.resolve(name, signal)));
+    const described = await this.describeTopics(names, { signal });
+    return new Map(
+      described.map((outcome, at) => [topics[at]!, outcome.kind === "ok" ? { kind: "ok", value: summaryOf(outcome.value) } : outcome]),
+    );
   }
 
   /** @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION. */
@@ -229,9 +257,12 @@ export class Admin {
    */
   async listOffsets(
     topic: string,
-    position: Position,
+    place: Exclude<LogPlaceInput, { readonly offset: number } | `@${number}`>,
     options: CallOptions & { readonly partitions?: readonly number[] | undefined; readonly isolation?: Isolation | undefined } = {},
   ): Promise<readonly PartitionOffset[]> {
+    const position = resolvePlace(this.#context, "the position", place);
+    if (typeof position === "object" && "offset" in position)
+      throw new ClusterError("INVALID_CONFIG", "listOffsets takes the start, the end or a time, not an offset");
     const partitions = options.partitions ?? [...(await this.#context.metadata.resolveFresh(topic, options.signal)).partitions.keys()];
     return listPositions(
       this.#context,
@@ -348,6 +379,10 @@ export class Admin {
 function unwrap<T>(outcome: Outcome<T>): T {
   if (outcome.kind === "ok") return outcome.value;
   throw new ClusterError(outcome.failure.code, outcome.failure.message);
+}
+
+function summaryOf({ name, topicId, partitions }: TopicDescription): TopicSummary {
+  return { name, topicId, partitionCount: partitions.length, replicationFactor: partitions[0]!.replicas.length };
 }
 
 function configMap(config: TopicSpec["config"]): ReadonlyMap<string, string> {

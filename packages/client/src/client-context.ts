@@ -19,7 +19,9 @@ export type OptionPlace =
   | "auth"
   | "producer"
   | "send"
+  | "producer.send"
   | "record"
+  | "reply"
   | "consume"
   | "assignment"
   | "group consume"
@@ -40,6 +42,8 @@ export type OptionPlace =
 export interface OptionChecker {
   /** Warns of options that the SDK ignores. */
   check(place: OptionPlace, given: object | undefined): void;
+  /** Warns of a likely mistake in an option, once per text. */
+  warnOnce(message: string): void;
 }
 
 export interface ClientContext {

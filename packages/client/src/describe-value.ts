@@ -3,7 +3,13 @@
 export function describeValue(value: unknown): string {
   if (typeof value === "string") return `the string ${JSON.stringify(value.slice(0, 100))}`;
   if (typeof value === "bigint") return `the bigint ${value}n`;
-  if (Object.prototype.toString.call(value) === "[object Date]") return "a Date";
+  if (isDate(value)) return "a Date";
+  if (value instanceof Uint8Array) return "a Uint8Array";
   if (Array.isArray(value)) return "an array";
   return typeof value === "object" && value !== null ? "an object" : String(value);
+}
+
+/** Unlike `instanceof`, also true under Jest and fake timers, which replace the global class. */
+export function isDate(value: unknown): value is Date {
+  return Object.prototype.toString.call(value) === "[object Date]";
 }

@@ -30,13 +30,24 @@ export type {
   TransactionState,
   TransactionSummary,
 } from "@varve/api";
-export { ClusterError, type Codec, type ErrorCode, type Failure, type Offset, type TopicId, toOffset } from "@varve/model";
+export {
+  ClusterError,
+  type Codec,
+  type ErrorCode,
+  type Failure,
+  type LogPlaceInput,
+  type Offset,
+  resolveLogPlace,
+  type TopicId,
+  toOffset,
+} from "@varve/model";
 export type { RecordField, RecordHeader } from "@varve/record";
 export { ConnectionQuotaError, TlsError } from "@varve/transport-grpc";
 export {
   Admin,
   type ChangeOptions,
   type ConfigChanges,
+  type CreateTopicOptions,
   type PartitionMove,
   type RecordsBefore,
   type ReplicaOffsets,
@@ -49,7 +60,7 @@ export type { AuthOptions, ConnectOptions, PasswordAuth, TlsOptions, TokenAuth }
 export { ConsumedBatch, type RecordView } from "./consumer/consumed-batch.ts";
 export { Consumer } from "./consumer/consumer.ts";
 export type { Assignment, ConsumerOptions, Until } from "./consumer/consumer-options.ts";
-export { ConsumerRecord } from "./consumer/consumer-record.ts";
+export { ConsumerRecord, type FieldJson, type RecordJson } from "./consumer/consumer-record.ts";
 export type { Place } from "./consumer/locator.ts";
 export {
   ChangeError,

@@ -6,13 +6,15 @@ import type { CallOptions } from "./call-options.ts";
 import type { OptionChecker, OptionPlace } from "./client-context.ts";
 import type { AuthOptions, ConnectOptions, TlsOptions } from "./connect-options.ts";
 import type { Assignment, ConsumerOptions } from "./consumer/consumer-options.ts";
+import { describeValue } from "./describe-value.ts";
 import type { GroupConsumerOptions } from "./group/group-options.ts";
 import { connectBounds, consumerBounds, groupBounds, producerBounds, retryBounds, runBounds } from "./options.ts";
-import type { ProducerOptions } from "./producer/producer-options.ts";
+import type { ProducerOptions, SendOptions } from "./producer/producer-options.ts";
 import type { ProducerRecord } from "./producer/producer-record.ts";
 import {
   type DelayOptions,
   type JobRetryOptions,
+  type Reply,
   type RequestOptions,
   type ServeOptions,
   type WorkOptions,
@@ -28,7 +30,9 @@ interface OptionsByPlace {
   auth: AuthOptions;
   producer: ProducerOptions;
   send: VarveSendOptions;
+  "producer.send": SendOptions;
   record: ProducerRecord;
+  reply: Extract<Reply, { value: unknown }>;
   consume: ConsumerOptions & { group?: undefined };
   assignment: Assignment;
   "group consume": GroupConsumerOptions;
@@ -65,6 +69,8 @@ const known: { readonly [Place in OptionPlace]: Record<keyof OptionsByPlace[Plac
   auth: names("username", "password", "mechanism", "token"),
   producer: { ...names("acks", "compression", "idempotent", "stopOnError", "extendOnProgress"), ...producerBounds },
   send: names("acks", "compression", "signal", "delayMs", "deliverAt"),
+  "producer.send": names("signal", "delayMs", "deliverAt"),
+  reply: names("value", "headers"),
   record: names("key", "value", "headers", "timestamp", "partition"),
   consume: { ...reading, ...names("partitions") },
   assignment: names("topic", "partition", "from"),
@@ -78,7 +84,7 @@ const known: { readonly [Place in OptionPlace]: Record<keyof OptionsByPlace[Plac
   delayed: names("delayMs", "deliverAt", "signal"),
   transaction: transactionOptionNames,
   pipeline: pipelineOptionNames,
-  createTopic: names("name", "partitions", "replicationFactor", "config"),
+  createTopic: names("name", "partitions", "replicationFactor", "config", "ifNotExists"),
   alterConfigs: names("set", "unset"),
   deleteRecords: names("partition", "before"),
   admin: names("validateOnly", "signal"),
@@ -107,6 +113,7 @@ const suggestions: ReadonlyMap<string, string> = new Map([
   ["dryrun", "validateOnly"],
 ]);
 
+const replyAdvice = "a reply has only a value and headers; use JSON.stringify to send an object";
 const warningsMax = 100;
 
 export class UnknownOptions implements OptionChecker {
@@ -119,15 +126,24 @@ export class UnknownOptions implements OptionChecker {
 
   /** Warns once for each place and name. */
   check(place: OptionPlace, given: object | undefined): void {
+    if (typeof given === "string") return this.warnOnce(`${place}: ${describeValue(given)} is ignored; options are an object`);
     for (const name in given) {
       if (name in known[place] || (given as Record<string, unknown>)[name] === undefined) continue;
       // A consumed record may be sent on as it is.
       if (place === "record" && "offset" in given) return;
-      const problem = `${place}: unknown option ${JSON.stringify(name)} is ignored`;
-      if (this.#warned.has(problem) || this.#warned.size === warningsMax) continue;
-      this.#warned.add(problem);
-      this.#warn(`${problem}; ${advice(name, Object.keys(known[place]))}`);
+      const problem = `${place}: unknown ${place === "reply" ? "field" : "option"} ${JSON.stringify(name)} is ignored`;
+      if (this.#isNew(problem)) this.#warn(`${problem}; ${place === "reply" ? replyAdvice : advice(name, Object.keys(known[place]))}`);
     }
+  }
+
+  warnOnce(message: string): void {
+    if (this.#isNew(message)) this.#warn(message);
+  }
+
+  #isNew(problem: string): boolean {
+    if (this.#warned.has(problem) || this.#warned.size === warningsMax) return false;
+    this.#warned.add(problem);
+    return true;
   }
 }
 

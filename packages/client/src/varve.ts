@@ -35,7 +35,7 @@ import type { GroupRun, RecordHandler, RunOptions } from "./run/run-options.ts";
 import type { Pipeline, PipelineHandler, PipelineOptions, TransactionBody, TransactionOptions } from "./transaction/options.ts";
 import { Transactions } from "./transaction/transactions.ts";
 
-export interface VarveSendOptions extends SendOptions, DelayOptions {
+export interface VarveSendOptions extends SendOptions {
   /** See `ProducerOptions.acks`. Default "all". */
   readonly acks?: Acks | undefined;
   readonly compression?: Codec | undefined;
@@ -54,8 +54,6 @@ export class Varve implements AsyncDisposable {
   readonly #members = new Set<Member>();
   readonly #transactions: Transactions;
   readonly #queues: Queues;
-  /** Delayed sends that wait for their retention check. */
-  readonly #delaying = new Set<Promise<unknown>>();
   #areProducersClosed = false;
   #closing: Promise<void> | undefined;
 
@@ -76,36 +74,31 @@ export class Varve implements AsyncDisposable {
    */
   send(topic: string, record: ProducerRecord, options?: VarveSendOptions): Promise<Receipt>;
   send(topic: string, records: readonly ProducerRecord[], options?: VarveSendOptions): Promise<readonly Receipt[]>;
+  // The compiler reports a mismatch against the last overload, and this one points at the wrong field.
+  send(
+    topic: string,
+    records: ProducerRecord | readonly ProducerRecord[],
+    options?: VarveSendOptions,
+  ): Promise<Receipt | readonly Receipt[]>;
   async send(
     topic: string,
     records: ProducerRecord | readonly ProducerRecord[],
     options: VarveSendOptions = {},
   ): Promise<Receipt | readonly Receipt[]> {
     this.#context.unknownOptions.check("send", options);
-    const { acks = "all", compression = "none", delayMs, deliverAt, ...rest } = options;
+    const { acks = "all", compression = "none", signal, delayMs, deliverAt } = options;
     const key = `${acks} ${compression}`;
-    let producer = this.#senders.get(key);
-    if (producer === undefined) {
-      producer = this.producer({ acks, compression });
-      this.#senders.set(key, producer);
-    }
-    const sender = producer;
-    const send = (record: ProducerRecord) => {
-      if (delayMs === undefined && deliverAt === undefined) return sender.send(topic, record, rest);
-      const delaying = this.#queues.delays.apply(topic, record, options, rest.signal);
-      const forget = () => this.#delaying.delete(delaying);
-      this.#delaying.add(delaying);
-      delaying.then(forget, forget);
-      return delaying.then((delayed) => sender.send(topic, delayed, rest));
-    };
+    const producer = this.#senders.get(key) ?? this.producer({ acks, compression });
+    this.#senders.set(key, producer);
+    const send = (record: ProducerRecord) => producer.send(topic, record, { signal, delayMs, deliverAt });
     return isSeveral(records) ? Promise.all(records.map(send)) : send(records);
   }
 
   /**
-   * Returns a copy of the record that queues deliver later, to send with a producer or in a transaction.
+   * Returns a copy of the record that queues deliver later, for calls without delay options, such as `post`.
    *
    * ```ts
-   * await tx.send("reminders", await varve.delayed("reminders", record, { delayMs: 60_000 }));
+   * producer.post("reminders", await varve.delayed("reminders", record, { delayMs: 60_000 }));
    * ```
    * @throws {ClusterError} INVALID_REQUEST if the topic's retention could delete it before it is due.
    */
@@ -141,11 +134,14 @@ export class Varve implements AsyncDisposable {
   consume(what: string | readonly string[] | readonly Assignment[], options?: ConsumerOptions): Consumer;
   consume(what: Subscription | readonly Assignment[], options: ConsumerOptions | GroupConsumerOptions = {}): Consumer | GroupConsumer {
     if (this.#closing !== undefined) throw closedError();
+    if (typeof options !== "object" || options === null)
+      throw new ClusterError("INVALID_CONFIG", 'consume takes topics and an options object, as in consume("orders", { group: "billing" })');
     const hasGroup = "group" in options && options.group !== undefined;
     this.#context.unknownOptions.check(hasGroup ? "group consume" : "consume", options);
     if (hasGroup) return new GroupConsumer(this.#context, what as Subscription, options, this.#members);
     if (what instanceof RegExp) throw new ClusterError("INVALID_CONFIG", "a topic pattern needs the group option");
     for (const item of what) if (typeof item !== "string") this.#context.unknownOptions.check("assignment", item);
+    if (readsNothing(what, options)) this.#context.unknownOptions.warnOnce(emptyRangeWarning);
     const consumer = new Consumer(this.#context, what, options, (closed) => this.#consumers.delete(closed));
     this.#consumers.add(consumer);
     return consumer;
@@ -236,7 +232,7 @@ export class Varve implements AsyncDisposable {
    * input's offsets. See docs/transactions.md.
    *
    * ```ts
-   * await varve.pipeline({ id: "billing", from: "orders" }, (order, tx) => tx.send("invoices", invoiceOf(order)));
+   * await varve.pipeline({ id: "billing", topics: "orders" }, (order, tx) => tx.send("invoices", invoiceOf(order)));
    * ```
    */
   pipeline(options: PipelineOptions, handler: PipelineHandler): Pipeline {
@@ -263,7 +259,6 @@ export class Varve implements AsyncDisposable {
     // Handlers that are finishing may still send.
     if (this.#members.size + this.#queues.workers.size > 0) await this.#closeMembers(options.signal);
     this.#queues.requester.close();
-    if (this.#delaying.size > 0) await abandonable(Promise.allSettled(this.#delaying), options.signal).catch(() => {});
     await this.#transactions.close(options);
     this.#areProducersClosed = true;
     const ended = await Promise.allSettled([...this.#producers].map((producer) => producer.close(options)));
@@ -286,6 +281,14 @@ export class Varve implements AsyncDisposable {
     this.#producers.delete(producer);
     for (const [key, sender] of this.#senders) if (sender === producer) this.#senders.delete(key);
   }
+}
+
+const emptyRangeWarning =
+  'consume: until is the end of the log, where reading also starts by default, so nothing is read; add from: "earliest"';
+
+function readsNothing(what: string | readonly (string | Assignment)[], { from, until }: ConsumerOptions): boolean {
+  if (from !== undefined || (until !== "end" && until !== "latest" && until !== "now")) return false;
+  return [what].flat().every((item) => typeof item === "string" || item.from === undefined);
 }
 
 function isSeveral(records: ProducerRecord | readonly ProducerRecord[]): records is readonly ProducerRecord[] {

@@ -92,19 +92,20 @@ test("reading to the end includes partitions added since the metadata was cached
 test("an invalid position is rejected with the valid choices", () =>
   withBroker(async ({ cluster, run, varve }) => {
     cluster.create("orders");
-    const from = 'expected "earliest", "latest", { offset } or { timestamp } in milliseconds';
+    const others = '{ offset } or "@42", { timestamp } in milliseconds or an ISO time, { agoMs } or "-2h"';
+    const from = `expected "earliest" or "start", "latest" or "end", ${others}`;
     const refusals: readonly [object, string][] = [
       [{ from: "begining" }, `from is the string "begining"; ${from}`],
       [{ from: { timestamp: new Date(0) } }, `from is { timestamp: a Date }; ${from}`],
-      [{ until: "latest" }, 'until is the string "latest"; expected "never", "end", { offset } or { timestamp } in milliseconds'],
+      [{ until: "last" }, `until is the string "last"; expected "never", "end" or "latest", ${others}`],
     ];
     for (const [options, message] of refusals)
       expect(() => varve.consume("orders", options)).toThrowError(expect.objectContaining({ code: "INVALID_CONFIG", message }));
     expect(() => varve.consume([{ topic: "orders", partition: 0, from: { offset: -1 } }])).toThrowError(RangeError);
     const consumer = varve.consume("orders", { from: "earliest" });
     await run(consumer.ready());
-    expect(await rejection(consumer.seek(0, "end" as "latest"))).toMatchObject({
-      message: `the seek position is the string "end"; ${from}`,
+    expect(await rejection(consumer.seek(0, "last" as "latest"))).toMatchObject({
+      message: `the seek position is the string "last"; ${from}`,
     });
     consumer.close();
   }));

@@ -1,8 +1,28 @@
-// Parses positions in a log, as the command line and the gateways take them.
+// Parses positions in a log, as the SDK, replay, the command line and the gateways take them.
 
 import { parseDuration } from "./config/units.ts";
 
 export type LogPlace = "earliest" | "latest" | { readonly offset: number } | { readonly timestamp: number };
+
+/** The text forms of `parseLogPlace`, such as "start", "@42", "-2h" and "2026-05-01T12:00:00Z". */
+export type LogPlaceText = "start" | "end" | "now" | `@${number}` | `-${string}` | `${number}-${string}`;
+
+/** What programs may write for a position. `agoMs` counts back from the time of the call. */
+export type LogPlaceInput = LogPlace | LogPlaceText | { readonly agoMs: number };
+
+/**
+ * Rewrites text and `{ agoMs }` as a `LogPlace`.
+ * @returns anything else unchanged, including invalid input, for the caller to validate.
+ */
+export function resolveLogPlace<Input>(input: Input, nowMs: number): LogPlace | Exclude<Input, LogPlaceInput> {
+  if (typeof input === "string") {
+    const parsed = parseLogPlace("a position", input, nowMs);
+    if ("place" in parsed) return parsed.place;
+  }
+  const agoMs = (input as { readonly agoMs?: number } | undefined)?.agoMs;
+  if (typeof agoMs === "number" && agoMs >= 0) return { timestamp: Math.max(0, Math.floor(nowMs - agoMs)) };
+  return input as LogPlace;
+}
 
 const dateTime =
   /^(\d{4})-(\d\d)-(\d\d)(?:[T ](\d\d):(\d\d)(?::(\d\d)(?:\.(\d+))?)?)?(?: ?(?:Z|UTC|GMT)|(?<=:.*) ?([+-])(\d\d)(?::?(\d\d))?)?$/i;

@@ -1,6 +1,6 @@
 // Resolves a selection's bounds to offsets. It reads a group's offsets and never joins or commits.
 
-import type { Isolation, TopicDescription, TopicId } from "@varve/client";
+import { type Isolation, type Place, resolveLogPlace, type TopicDescription, type TopicId } from "@varve/client";
 import type { Context } from "./context.ts";
 import { ReplayError } from "./error.ts";
 import type { Bound, Selection } from "./spec.ts";
@@ -102,17 +102,19 @@ function selectPartitions({ topic, partitions }: Selection, description: TopicDe
   return all.filter((partition) => partitions.includes(partition));
 }
 
-type AbsoluteBound = Exclude<Bound, { readonly agoMs: number }>;
+type AbsoluteBound = Place | { readonly group: string };
 
-function absolute(name: string, bound: Bound, nowMs: number): AbsoluteBound {
+function absolute(name: string, given: Bound, nowMs: number): AbsoluteBound {
+  const bound = resolveLogPlace(given, nowMs);
   if (bound === "earliest" || bound === "latest") return bound;
   if (typeof bound === "object") {
     if ("group" in bound) return bound;
-    const value = "agoMs" in bound ? bound.agoMs : "offset" in bound ? bound.offset : bound.timestamp;
-    if (Number.isSafeInteger(value) && value >= 0) return "agoMs" in bound ? { timestamp: Math.max(0, nowMs - value) } : bound;
+    const value = "offset" in bound ? bound.offset : bound.timestamp;
+    if (Number.isSafeInteger(value) && value >= 0) return bound;
   }
-  const forms = '"earliest", "latest", { group }, or { offset }, { timestamp } or { agoMs } with a non-negative integer';
-  throw new ReplayError("invalid", `${name} must be ${forms}, not ${JSON.stringify(bound)}`);
+  const forms =
+    '"earliest", "latest", text such as "-2h", { group }, or { offset }, { timestamp } or { agoMs } with a non-negative integer';
+  throw new ReplayError("invalid", `${name} must be ${forms}, not ${JSON.stringify(given)}`);
 }
 
 /** NaN, which fails every comparison, if the bound is not a time. */

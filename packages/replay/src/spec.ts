@@ -1,10 +1,10 @@
 // What a caller asks of a replay, and the checks that need no cluster.
 
-import type { Codec, ConsumerRecord, Isolation, Place } from "@varve/client";
+import type { Codec, ConsumerRecord, Isolation, LogPlaceInput } from "@varve/client";
 import { ReplayError } from "./error.ts";
 
-/** One end of a range. `agoMs` counts back from the first run; `group` is its committed offsets. */
-export type Bound = Place | { readonly agoMs: number } | { readonly group: string };
+/** One end of a range. A relative time counts back from the first run; `group` is its committed offsets. */
+export type Bound = LogPlaceInput | { readonly group: string };
 
 /** Records of one topic. */
 export interface Selection {

@@ -33,7 +33,7 @@ test("a delay beyond the retention is rejected before sending", () =>
 
 test("a malformed delay or a missing topic is rejected", () =>
   scenario({}, async ({ varve }) => {
-    for (const options of [{ delayMs: -1 }, { delayMs: 0.5 }, { deliverAt: Number.NaN }, { delayMs: 1, deliverAt: 1 }])
+    for (const options of [{ delayMs: -1 }, { delayMs: Number.POSITIVE_INFINITY }, { deliverAt: Number.NaN }, { delayMs: 1, deliverAt: 1 }])
       await expect(varve.send("jobs", { value: "a" }, options)).rejects.toMatchObject({ code: "INVALID_CONFIG" });
     await expect(varve.send("typo", { value: "a" }, { delayMs: 1 })).rejects.toMatchObject({ code: "UNKNOWN_TOPIC_OR_PARTITION" });
   }));

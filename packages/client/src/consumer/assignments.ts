@@ -5,13 +5,30 @@ import type { Backoff } from "../backoff.ts";
 import type { ClientContext } from "../client-context.ts";
 import type { TopicPartition } from "../leader-calls.ts";
 import type { Assignment, ConsumerOptions } from "./consumer-options.ts";
-import { type PlacedPartition, retryIndefinitely } from "./locator.ts";
+import { type Place, type PlacedPartition, retryIndefinitely } from "./locator.ts";
+import { type Resolved, resolvePlace } from "./places.ts";
+
+export interface ResolvedAssignment extends TopicPartition {
+  readonly from: Place | undefined;
+}
 
 export interface Assigned {
   /** Never empty. */
   readonly partitions: readonly PlacedPartition[];
   /** Topics whose new partitions are picked up automatically. */
   readonly followed: readonly string[];
+}
+
+/** @throws as `resolvePlace`. */
+export function resolveAssignments(
+  context: ClientContext,
+  what: readonly (string | Assignment)[],
+): readonly (string | ResolvedAssignment)[] {
+  return Array.from(what, (item) => {
+    if (typeof item === "string") return item;
+    const { topic, partition, from } = item;
+    return { topic, partition, from: from === undefined ? undefined : resolvePlace(context, "from", from) };
+  });
 }
 
 /**
@@ -21,8 +38,8 @@ export interface Assigned {
 export async function assign(
   context: ClientContext,
   backoff: Backoff,
-  what: readonly string[] | readonly Assignment[],
-  { from = "latest", partitions: requested, until = "never" }: ConsumerOptions,
+  what: readonly (string | ResolvedAssignment)[],
+  { from, partitions: requested, until }: Resolved<ConsumerOptions>,
   signal: AbortSignal,
 ): Promise<Assigned> {
   const partitions: PlacedPartition[] = [];

@@ -1,15 +1,14 @@
-// Consumer options, and validation of start and end positions.
+// Consumer options.
 
 import type { Isolation } from "@varve/api";
-import { ClusterError, type Offset, toOffset } from "@varve/model";
+import { ClusterError, type LogPlaceInput, type Offset } from "@varve/model";
 import { describeValue } from "../describe-value.ts";
 import type { DamagedRecordsError } from "../errors.ts";
 import type { TopicPartition } from "../leader-calls.ts";
-import type { Place } from "./locator.ts";
 
 /** A partition to read. Its `from` overrides the consumer's. */
 export interface Assignment extends TopicPartition {
-  readonly from?: Place | undefined;
+  readonly from?: LogPlaceInput | undefined;
 }
 
 /** Where reading stops: never, at the initial end of the log, or before an offset or timestamp. */
@@ -17,10 +16,10 @@ export type Until = "never" | "end" | { readonly offset: Offset | number } | { r
 
 /** The ranges of the numeric options are in `consumerBounds`. */
 export interface ConsumerOptions {
-  /** Where to start. Default "latest": only new records. */
-  readonly from?: Place | undefined;
+  /** Where to start. Default "latest": only new records. Also takes "start", "end", "@42", "-2h" and ISO times. */
+  readonly from?: LogPlaceInput | undefined;
   /** Where to stop. Default "never". */
-  readonly until?: Until | undefined;
+  readonly until?: Until | LogPlaceInput | undefined;
   /**
    * "read-committed" (default) drops aborted records, and treats the start of the oldest open
    * transaction as the end of the log. "read-uncommitted" delivers records of any transaction.
@@ -53,30 +52,4 @@ export interface ConsumerOptions {
 export function isolationOf({ isolation = "read-committed" }: ConsumerOptions): Isolation {
   if (isolation === "read-committed" || isolation === "read-uncommitted") return isolation;
   throw new ClusterError("INVALID_CONFIG", `isolation is ${describeValue(isolation)}; expected "read-committed" or "read-uncommitted"`);
-}
-
-/** @throws as `checkPlace`. */
-export function checkPlaces(what: readonly string[] | readonly Assignment[], { from = "latest", until = "never" }: ConsumerOptions): void {
-  checkPlace("from", from);
-  checkPlace("until", until, ["never", "end"]);
-  for (const item of what) if (typeof item !== "string" && item.from !== undefined) checkPlace("from", item.from);
-}
-
-/**
- * @param name names the option in the error.
- * @throws {ClusterError} INVALID_CONFIG for a malformed position.
- * @throws {RangeError} for an invalid offset.
- */
-export function checkPlace(name: string, place: Place | Until, words: readonly string[] = ["earliest", "latest"]): void {
-  if (words.includes(place as string)) return;
-  const isObject = typeof place === "object" && place !== null;
-  if (isObject && "offset" in place) {
-    if (typeof place.offset !== "number")
-      throw new RangeError(`${name}: the offset is ${describeValue(place.offset)}; it must be a number`);
-    toOffset(place.offset);
-  } else if (!isObject || !Number.isSafeInteger(place.timestamp)) {
-    const given = isObject && "timestamp" in place ? `{ timestamp: ${describeValue(place.timestamp)} }` : describeValue(place);
-    const places = `${words.map((word) => `"${word}"`).join(", ")}, { offset } or { timestamp } in milliseconds`;
-    throw new ClusterError("INVALID_CONFIG", `${name} is ${given}; expected ${places}`);
-  }
 }

@@ -1,6 +1,6 @@
 // The public API of a consumer without a group. The work is done in partition-reader.ts.
 
-import { ClusterError, type Offset } from "@varve/model";
+import { ClusterError, type LogPlaceInput, type Offset } from "@varve/model";
 import type { CallOptions } from "../call-options.ts";
 import type { ClientContext } from "../client-context.ts";
 import { abandonable } from "../deadline.ts";
@@ -9,13 +9,14 @@ import { findPartition } from "./assignments.ts";
 import type { ConsumedBatch } from "./consumed-batch.ts";
 import type { Assignment, ConsumerOptions } from "./consumer-options.ts";
 import type { ConsumerRecord } from "./consumer-record.ts";
-import type { Place } from "./locator.ts";
 import { PartitionReader } from "./partition-reader.ts";
+import { resolveSeek } from "./places.ts";
 import type { PartitionPosition } from "./position.ts";
 import { BatchStream, RecordStream } from "./record-stream.ts";
 
 /** Reads partitions without a group. It commits no offsets. */
 export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable {
+  readonly #context: ClientContext;
   readonly #reader: PartitionReader;
 
   /** Made by `varve.consume`. @throws {ClusterError} INVALID_CONFIG. */
@@ -25,6 +26,7 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
     options: ConsumerOptions,
     onClosed: (consumer: Consumer) => void,
   ) {
+    this.#context = context;
     this.#reader = new PartitionReader(context, typeof what === "string" ? [what] : what, options, () => onClosed(this));
   }
 
@@ -97,8 +99,8 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
    * Moves the partition's position. Resolves when the target offset is known.
    * @param options the signal aborts the wait, not the seek.
    */
-  async seek(partition: number | TopicPartition, place: Place | number, options: CallOptions = {}): Promise<void> {
-    const arrived = this.#reader.seek(this.#position(partition), typeof place === "number" ? { offset: place } : place);
+  async seek(partition: number | TopicPartition, place: LogPlaceInput | number, options: CallOptions = {}): Promise<void> {
+    const arrived = this.#reader.seek(this.#position(partition), resolveSeek(this.#context, place));
     await abandonable(arrived, options.signal);
   }
 

@@ -10,14 +10,15 @@ import { DamagedRecordsError } from "../errors.ts";
 import type { TopicPartition } from "../leader-calls.ts";
 import { consumerBounds, withDefaults } from "../options.ts";
 import { RetryState } from "../retry-state.ts";
-import { assign, byLeader } from "./assignments.ts";
+import { assign, byLeader, type ResolvedAssignment, resolveAssignments } from "./assignments.ts";
 import type { CheckedBatches } from "./checked-batches.ts";
 import { ConsumedBatch } from "./consumed-batch.ts";
-import { type Assignment, type ConsumerOptions, checkPlace, checkPlaces, isolationOf } from "./consumer-options.ts";
+import { type Assignment, type ConsumerOptions, isolationOf } from "./consumer-options.ts";
 import { DeliveryQueue, type Ending } from "./delivery-queue.ts";
 import type { LogRange, ResponseLease } from "./fetch-outcomes.ts";
 import { Fetcher } from "./fetcher.ts";
 import { type Located, locate, type Place, type PlacedPartition } from "./locator.ts";
+import { type Resolved, resolveRange } from "./places.ts";
 import { PartitionPosition } from "./position.ts";
 import type { BatchSource } from "./record-stream.ts";
 
@@ -47,7 +48,7 @@ export class PartitionReader implements BatchSource {
   /** Resolves when all start offsets are known. */
   readonly started: Promise<void>;
   readonly #context: ClientContext;
-  readonly #options: ConsumerOptions;
+  readonly #options: Resolved<ConsumerOptions>;
   readonly #isolation: Isolation;
   readonly #group: GroupControl | undefined;
   readonly #backoff: Backoff;
@@ -73,12 +74,12 @@ export class PartitionReader implements BatchSource {
     onClosed: () => void,
   ) {
     this.#context = context;
-    this.#options = options;
+    this.#options = resolveRange(context, options);
     this.#isolation = isolationOf(options);
     this.#onClosed = onClosed;
     const settings = withDefaults(consumerBounds, options);
     this.#group = "reset" in what ? what : undefined;
-    checkPlaces("reset" in what ? [] : what, options);
+    const items = "reset" in what ? undefined : resolveAssignments(context, what);
     this.#backoff = new Backoff(context.ports.entropy, context.retryBackoffMs, context.retryBackoffMsMax);
     this.#fetcher = new Fetcher(context, settings, this.#backoff, {
       positions: this.positions,
@@ -91,7 +92,7 @@ export class PartitionReader implements BatchSource {
     });
     this.#stopListening = context.metadata.onLookUp((names) => this.#onMetadata(names));
     options.signal?.addEventListener("abort", this.#abort, { once: true });
-    this.started = "reset" in what ? Promise.resolve() : this.#start(what);
+    this.started = items === undefined ? Promise.resolve() : this.#start(items);
     // The error surfaces in the application's loop.
     this.started.catch((error: unknown) => this.#end({ kind: "failed", error }));
     if (options.signal?.aborted) this.#abort();
@@ -138,7 +139,6 @@ export class PartitionReader implements BatchSource {
   }
 
   async seek(position: PartitionPosition, place: Place): Promise<void> {
-    checkPlace("the seek position", place);
     this.#queue.drop(position);
     this.#fetcher.wake();
     if (typeof place === "object" && "offset" in place) {
@@ -197,7 +197,7 @@ export class PartitionReader implements BatchSource {
     this.#suspend();
   }
 
-  async #start(what: readonly string[] | readonly Assignment[]): Promise<void> {
+  async #start(what: readonly (string | ResolvedAssignment)[]): Promise<void> {
     const { partitions, followed } = await assign(this.#context, this.#backoff, what, this.#options, this.#ending.signal);
     const starts = partitions.map(
       (item): Start => ({ ...item, isolation: this.#isolation, position: this.#newPosition(item.topic, item.partition) }),
@@ -214,7 +214,7 @@ export class PartitionReader implements BatchSource {
   }
 
   async #initPositions(starts: readonly Start[]): Promise<void> {
-    const { until = "never" } = this.#options;
+    const { until } = this.#options;
     const begins = await locate(this.#context, this.#backoff, starts, this.#ending.signal);
     if (until !== "never") {
       const ends = starts.map((item) => ({ ...item, place: until === "end" ? ("latest" as const) : until }));
@@ -375,7 +375,7 @@ export class PartitionReader implements BatchSource {
 
   /** The topic was recreated, so the old offsets are meaningless. */
   #recreated(position: PartitionPosition): void {
-    const { onOutOfRange = "throw", until = "never" } = this.#options;
+    const { onOutOfRange = "throw", until } = this.#options;
     this.#queue.drop(position);
     position.restartAt(position.next);
     position.topicId = undefined;

@@ -1,6 +1,7 @@
 // `varve.admin.groups`: inspects, moves and deletes consumer groups.
 
 import type { GroupDescription, GroupSummary } from "@varve/api";
+import { type LogPlaceInput, resolveLogPlace } from "@varve/model";
 import type { CallOptions } from "../call-options.ts";
 import type { ClientContext } from "../client-context.ts";
 import type { CoordinatorCall } from "../coordinator-calls.ts";
@@ -47,8 +48,8 @@ export class GroupAdmin {
    * @throws {ClusterError} INVALID_CONFIG, GROUP_ID_NOT_FOUND, UNKNOWN_TOPIC_OR_PARTITION;
    * OFFSET_OUT_OF_RANGE for an explicit offset past the end.
    */
-  planSeek(groupId: string, to: SeekTarget, options: SeekOptions = {}): Promise<SeekPlan> {
-    return planSeek(this.#context, groupId, to, options);
+  planSeek(groupId: string, to: SeekTarget | LogPlaceInput, options: SeekOptions = {}): Promise<SeekPlan> {
+    return planSeek(this.#context, groupId, resolveLogPlace(to, this.#context.ports.clock.wallMs()), options);
   }
 
   /**
@@ -68,7 +69,7 @@ export class GroupAdmin {
   }
 
   /** `planSeek`, then `applySeek`. @returns the applied plan. */
-  async seek(groupId: string, to: SeekTarget, options: SeekOptions = {}): Promise<SeekPlan> {
+  async seek(groupId: string, to: SeekTarget | LogPlaceInput, options: SeekOptions = {}): Promise<SeekPlan> {
     const plan = await this.planSeek(groupId, to, options);
     await this.applySeek(plan, options);
     return plan;

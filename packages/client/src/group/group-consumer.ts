@@ -1,13 +1,12 @@
 // The public API of a group member that is read with `for await`.
 
-import { ClusterError, type Offset, offsetMetadataBytesMax, toOffset } from "@varve/model";
+import { ClusterError, type LogPlaceInput, type Offset, offsetMetadataBytesMax, toOffset } from "@varve/model";
 import type { CallOptions } from "../call-options.ts";
 import type { ClientContext } from "../client-context.ts";
 import { findPartition } from "../consumer/assignments.ts";
 import { ConsumedBatch } from "../consumer/consumed-batch.ts";
-import { checkPlace } from "../consumer/consumer-options.ts";
 import { ConsumerRecord } from "../consumer/consumer-record.ts";
-import type { Place } from "../consumer/locator.ts";
+import { resolveSeek } from "../consumer/places.ts";
 import { abandonable } from "../deadline.ts";
 import type { TopicPartition } from "../leader-calls.ts";
 import { byBatch, byRecord, type Granularity, GroupLoop } from "./group-loop.ts";
@@ -123,9 +122,8 @@ export class GroupConsumer implements AsyncIterable<ConsumerRecord>, AsyncDispos
   }
 
   /** Continues an assigned partition at `place`, which is committed like any other progress. */
-  async seek(partition: number | TopicPartition, place: Place | number, options: CallOptions = {}): Promise<void> {
-    const target = typeof place === "number" ? { offset: place } : place;
-    checkPlace("the seek position", target);
+  async seek(partition: number | TopicPartition, place: LogPlaceInput | number, options: CallOptions = {}): Promise<void> {
+    const target = resolveSeek(this.#member.context, place);
     const owned = findPartition(this.#member.partitions, partition);
     await abandonable(this.#member.ownership!.seek(owned, target), options.signal);
   }

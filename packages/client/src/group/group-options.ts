@@ -1,9 +1,8 @@
 // Options of a group member, and their translation into the settings sent to the coordinator.
 
 import type { AssignorName, MemberSettings } from "@varve/api";
-import { ClusterError, type Offset, validateGroupId, validateTopicName } from "@varve/model";
+import { ClusterError, type LogPlaceInput, type Offset, validateGroupId, validateTopicName } from "@varve/model";
 import type { ConsumerOptions } from "../consumer/consumer-options.ts";
-import type { Place } from "../consumer/locator.ts";
 import type { TopicPartition } from "../leader-calls.ts";
 import type { groupBounds, Values } from "../options.ts";
 
@@ -31,7 +30,7 @@ export type RebalanceCallback = (partitions: readonly TopicPartition[], member: 
 export interface GroupOptions extends Omit<ConsumerOptions, "partitions"> {
   readonly group: string;
   /** Where to start in partitions without a committed offset. Default "latest". */
-  readonly from?: Place | undefined;
+  readonly from?: LogPlaceInput | undefined;
   /** By default an offset that retention has passed resets to "earliest", and any other throws. */
   readonly onOutOfRange?: ConsumerOptions["onOutOfRange"];
   /** Aborts the handlers' signals and closes the member, which then throws the signal's reason. */

@@ -9,6 +9,7 @@ import type { ClientContext } from "../client-context.ts";
 import type { ConsumedBatch } from "../consumer/consumed-batch.ts";
 import { retryIndefinitely } from "../consumer/locator.ts";
 import { type GroupControl, PartitionReader } from "../consumer/partition-reader.ts";
+import { type Resolved, resolveRange } from "../consumer/places.ts";
 import { abandonable, withGrace } from "../deadline.ts";
 import { ProcessingTimeoutError } from "../errors.ts";
 import { groupBounds, withDefaults } from "../options.ts";
@@ -31,7 +32,7 @@ export interface AssignedBatch {
 
 export class Member implements OwnershipHost {
   readonly context: ClientContext;
-  readonly options: GroupConsumerOptions;
+  readonly options: Resolved<GroupConsumerOptions>;
   readonly settings: MemberSettings;
   readonly timeouts: GroupTimeouts;
   readonly reader: PartitionReader;
@@ -62,13 +63,13 @@ export class Member implements OwnershipHost {
     prepare?: (signal: AbortSignal) => Promise<void>,
   ) {
     this.context = context;
-    this.options = options;
+    this.options = resolveRange(context, options);
     this.timeouts = withDefaults(groupBounds, options);
     this.settings = memberSettings(topics, options, this.timeouts);
     const control: GroupControl = {
       reset: ({ topic, partition, fetchFrom: from }, to) => void this.notify(() => options.onReset?.({ topic, partition, from, to })),
     };
-    this.reader = new PartitionReader(context, control, { ...options, signal: undefined }, () => {});
+    this.reader = new PartitionReader(context, control, { ...this.options, signal: undefined }, () => {});
     members.add(this);
     this.closed = this.#run(prepare).finally(() => members.delete(this));
     this.closed.then(this.#ready.resolve, this.#ready.reject);
@@ -206,7 +207,7 @@ export class Member implements OwnershipHost {
 
   /** Resolves when the member has reached its `until` position; never, if it has none. */
   async #untilEnd(ownership: Ownership, signal: AbortSignal): Promise<void> {
-    if ((this.options.until ?? "never") === "never") return new Promise(() => {});
+    if (this.options.until === "never") return new Promise(() => {});
     while (!(await ownership.hasReachedEnd())) await sleep(this.context.ports.clock, endCheckMs, signal);
   }
 }

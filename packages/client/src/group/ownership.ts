@@ -6,6 +6,7 @@ import { ClusterError, type Offset, type PartitionId, partitionKey } from "@varv
 import type { ClientContext } from "../client-context.ts";
 import type { Place } from "../consumer/locator.ts";
 import type { PartitionReader } from "../consumer/partition-reader.ts";
+import type { Resolved } from "../consumer/places.ts";
 import { abandonable, withDeadline, withGrace } from "../deadline.ts";
 import { ProcessingTimeoutError } from "../errors.ts";
 import type { TopicPartition } from "../leader-calls.ts";
@@ -23,7 +24,7 @@ const finalCommitMs = 10_000;
 /** What outlives a session. */
 export interface OwnershipHost {
   readonly context: ClientContext;
-  readonly options: GroupConsumerOptions;
+  readonly options: Resolved<GroupConsumerOptions>;
   readonly settings: MemberSettings;
   readonly timeouts: GroupTimeouts;
   readonly reader: PartitionReader;

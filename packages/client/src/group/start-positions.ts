@@ -7,6 +7,7 @@ import { isTransient } from "../brokers.ts";
 import type { ClientContext } from "../client-context.ts";
 import { byLeader } from "../consumer/assignments.ts";
 import { locate, type Place } from "../consumer/locator.ts";
+import type { Resolved } from "../consumer/places.ts";
 import { withDeadline } from "../deadline.ts";
 import type { Committer } from "./committer.ts";
 import type { GroupOptions } from "./group-options.ts";
@@ -15,7 +16,7 @@ import type { Session } from "./session.ts";
 
 export interface StartContext {
   readonly context: ClientContext;
-  readonly options: GroupOptions;
+  readonly options: Resolved<GroupOptions>;
   readonly session: Session;
   readonly committer: Committer;
   /** Called once `partition.next` is known and records may be delivered. */
@@ -55,7 +56,7 @@ async function locateWithRetry(start: StartContext, partitions: readonly OwnedPa
 }
 
 async function locateOnce(start: StartContext, partitions: readonly OwnedPartition[]): Promise<void> {
-  const { from = "latest", until = "never" } = start.options;
+  const { from, until } = start.options;
   const fresh = partitions.filter(({ next }) => next === undefined);
   const offsets = await lookUp(start, fresh, ({ isAdded }) => (isAdded ? "earliest" : from));
   const checkpoints = offsets.map((offset) => ({ offset, leaderEpoch: undefined, metadata: "" }));

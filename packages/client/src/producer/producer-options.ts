@@ -2,6 +2,7 @@
 
 import type { Acks } from "@varve/api";
 import type { Codec } from "@varve/model";
+import type { DelayOptions } from "../queue/delay.ts";
 
 /** The ranges of the numeric options are in `producerBounds`. */
 export interface ProducerOptions {
@@ -59,7 +60,7 @@ export interface ProducerOptions {
   readonly inFlightMax?: number | undefined;
 }
 
-export interface SendOptions {
+export interface SendOptions extends DelayOptions {
   /** Aborts the wait. A record that is already buffered may still be written. */
   readonly signal?: AbortSignal | undefined;
 }

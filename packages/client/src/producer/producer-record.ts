@@ -19,6 +19,13 @@ export interface ProducerRecord {
   readonly partition?: number | undefined;
 }
 
+/** @throws {ClusterError} INVALID_RECORD if an untyped caller passed something else, such as the bare value. */
+export function checkIsRecord(record: unknown): void {
+  if (typeof record === "object" && record !== null && !Array.isArray(record) && !(record instanceof Uint8Array)) return;
+  const call = 'pass the topic and then one object, as in send("orders", { value: "text" })';
+  throw new ClusterError("INVALID_RECORD", `the record is ${describeValue(record)}; ${call}`);
+}
+
 /** @throws {ClusterError} INVALID_RECORD unless key and value are each a string, bytes or null. */
 export function checkFields(key: unknown, value: unknown): void {
   if (!isField(key)) throw badField("key", key);
@@ -41,6 +48,7 @@ export function checkNumbers({ partition, timestamp }: ProducerRecord): void {
  * @throws {ClusterError} as `checkFields`.
  */
 export function copyOf(record: ProducerRecord): ProducerRecord {
+  checkIsRecord(record);
   const { headers, key = null, value } = record;
   checkFields(key, value);
   const copied = headers && headerFields(headers).map((header) => [header.key, ownField(header.value)] as const);

@@ -7,6 +7,7 @@ import type { ClientContext } from "../client-context.ts";
 import { abandonable } from "../deadline.ts";
 import type { DeliveryError } from "../errors.ts";
 import { producerBounds, type Values, withDefaults } from "../options.ts";
+import { Delays } from "../queue/delay.ts";
 import { Accumulator } from "./accumulator.ts";
 import type { BatchQueue } from "./batch-queue.ts";
 import { BufferWaiters, type WaitingSend } from "./buffer-waiters.ts";
@@ -14,7 +15,7 @@ import { BuilderPool } from "./builder-pool.ts";
 import type { Receipt, Settled } from "./pending-batch.ts";
 import { ProducerId } from "./producer-id.ts";
 import type { ProducerOptions, SendOptions, WaitOptions } from "./producer-options.ts";
-import { copyOf, type ProducerRecord } from "./producer-record.ts";
+import { checkIsRecord, copyOf, type ProducerRecord } from "./producer-record.ts";
 import { Sender } from "./sender.ts";
 import { unplacedError } from "./settlement.ts";
 import type { TransactionLink } from "./transaction-link.ts";
@@ -34,6 +35,7 @@ export class Producer implements AsyncDisposable {
   readonly #ending = new AbortController();
   readonly #onClosed: (producer: Producer) => void;
   #state: State = { kind: "open" };
+  #delays: Delays | undefined;
   /** The first failure of a record posted without a callback, for the next `flush` to throw. */
   #unreported: DeliveryError | undefined;
   /** See `QueueOptions`. */
@@ -136,15 +138,43 @@ export class Producer implements AsyncDisposable {
   }
 
   /**
-   * Sends a record. Records for the same partition are stored in call order.
+   * Sends a record. Records for the same partition are stored in call order, except that one with
+   * `delayMs` or `deliverAt` first waits for a check of the topic's retention.
    * @returns its partition and offset, once it is acknowledged according to `acks`.
    * @throws {DeliveryError} whose `outcome` says whether the record may be stored; {ClusterError}
    * such as INVALID_RECORD if it fails validation; the signal's reason.
    */
   send(topic: string, record: ProducerRecord, options: SendOptions = {}): Promise<Receipt> {
-    const { signal } = options;
+    const { signal, delayMs, deliverAt } = options;
+    this.#context.unknownOptions.check("producer.send", options);
+    if (delayMs !== undefined || deliverAt !== undefined) return this.#sendDelayed(topic, record, options);
+    return this.#send(topic, record, signal);
+  }
+
+  /** A flush or close that starts during the retention check waits for the record. */
+  async #sendDelayed(topic: string, record: ProducerRecord, options: SendOptions): Promise<Receipt> {
+    this.#assertOpen();
+    const { flushes } = this.#accumulator;
+    const { generation } = flushes;
+    this.#delays ??= new Delays(this.#context);
+    this.#accumulator.register(topic);
+    flushes.enter(generation);
+    try {
+      const delayed = await this.#delays.apply(topic, record, options, options.signal);
+      if (this.#ending.signal.aborted) throw this.#ending.signal.reason;
+      return this.#send(topic, delayed, options.signal, generation);
+    } catch (error) {
+      this.#accumulator.stop(topic, toFailure(error));
+      throw error;
+    } finally {
+      flushes.leave(generation);
+    }
+  }
+
+  /** @param acceptedIn the flush generation of a record that was accepted earlier, while the producer was open. */
+  #send(topic: string, record: ProducerRecord, signal: AbortSignal | undefined, acceptedIn?: number): Promise<Receipt> {
     return new Promise((resolve, reject) => {
-      this.#assertOpen();
+      if (acceptedIn === undefined) this.#assertOpen();
       signal?.throwIfAborted();
       let waiting: WaitingSend | undefined;
       const abort = () => {
@@ -159,7 +189,7 @@ export class Producer implements AsyncDisposable {
         if (receipt === undefined) reject(error);
         else resolve(receipt);
       };
-      const { generation } = this.#accumulator.flushes;
+      const generation = acceptedIn ?? this.#accumulator.flushes.generation;
       if (this.#accumulator.hasSpace && !this.#waiters.hasSends) {
         this.#add(topic, record, settled, generation);
       } else {
@@ -179,6 +209,8 @@ export class Producer implements AsyncDisposable {
    */
   post(topic: string, record: ProducerRecord, settled?: Settled): boolean {
     this.#assertOpen();
+    if (settled && typeof settled !== "function")
+      throw new ClusterError("INVALID_CONFIG", "post takes a callback as its third argument; for options such as delayMs, use send");
     const accumulator = this.#accumulator;
     if (!accumulator.hasSpace || this.#waiters.hasSends) {
       throw new ClusterError("THROTTLING_QUOTA_EXCEEDED", `topic ${topic}: the buffer is full; await ready() when post() returns false`);
@@ -247,9 +279,10 @@ export class Producer implements AsyncDisposable {
 
   #add(topic: string, record: ProducerRecord, settled: Settled | undefined, generation: number): void {
     const wasEmpty = this.#accumulator.usedBytes === 0;
-    // Only the first record of a burst, to keep the check off the hot path.
-    if (wasEmpty) this.#context.unknownOptions.check("record", record);
     try {
+      if (record?.value === undefined) checkIsRecord(record);
+      // Only the first record of a burst, to keep the check off the hot path.
+      if (wasEmpty) this.#context.unknownOptions.check("record", record);
       this.#accumulator.add(topic, record, settled, generation);
     } catch (error) {
       this.#accumulator.stop(topic, toFailure(error));

@@ -3,7 +3,7 @@
 import { ClusterError, queueHeaders } from "@varve/model";
 import type { ClientContext } from "../client-context.ts";
 import { abandonable } from "../deadline.ts";
-import { describeValue } from "../describe-value.ts";
+import { describeValue, isDate } from "../describe-value.ts";
 import { topicsMax } from "../metadata-cache.ts";
 import type { ProducerRecord } from "../producer/producer-record.ts";
 import { withHeaders } from "./with-headers.ts";
@@ -11,13 +11,17 @@ import { withHeaders } from "./with-headers.ts";
 const refreshMs = 10_000;
 /** Producing does not need the describe-configs permission, and every denial is audited. */
 const deniedRefreshMs = 600_000;
+/** 1973. As seconds, every date up to the year 5000 is below it. */
+const plausibleTimeMsMin = 100_000_000_000;
+const implausibleTime =
+  "deliverAt is a time before 1974, so the job is due at once; pass a Date or Unix time in milliseconds, not seconds, or use delayMs";
 
 /** Give one of the two. Only queues wait; other consumers see the record at once. */
 export interface DelayOptions {
-  /** No queue delivers the record for this long. */
+  /** No queue delivers the record for this long. A fraction is rounded up. */
   readonly delayMs?: number | undefined;
-  /** No queue delivers the record before this time, in milliseconds since the Unix epoch. */
-  readonly deliverAt?: number | undefined;
+  /** No queue delivers the record before this time. A number is in milliseconds since the Unix epoch. */
+  readonly deliverAt?: number | Date | undefined;
 }
 
 interface Retention {
@@ -39,6 +43,7 @@ export class Delays {
   async apply(topic: string, record: ProducerRecord, options: DelayOptions, signal: AbortSignal | undefined): Promise<ProducerRecord> {
     const nowMs = this.#context.ports.clock.wallMs();
     const dueMs = dueTimeOf(options, nowMs);
+    if (dueMs > 0 && dueMs < plausibleTimeMsMin && nowMs >= plausibleTimeMsMin) this.#context.unknownOptions.warnOnce(implausibleTime);
     const delayed = withHeaders(record, { [queueHeaders.deliverAt]: String(dueMs) });
     // Retention counts from the record's timestamp.
     const ageMs = dueMs - Math.min(nowMs, record.timestamp ?? nowMs);
@@ -46,7 +51,8 @@ export class Delays {
     if (ageMs >= retentionMs) retentionMs = await abandonable(this.#retentionMs(topic, true), signal);
     if (ageMs < retentionMs) return delayed;
     const problem = `the record is due after ${ageMs} ms, but topic ${topic} has retention.ms=${retentionMs}`;
-    throw new ClusterError("INVALID_REQUEST", `${problem}; shorten the delay or raise the retention`);
+    const clock = options.deliverAt === undefined ? "" : ` (deliverAt is ${dueMs}, and the client's clock shows ${nowMs})`;
+    throw new ClusterError("INVALID_REQUEST", `${problem}; shorten the delay or raise the retention${clock}`);
   }
 
   #retentionMs(topic: string, isFresh: boolean): Promise<number> {
@@ -86,14 +92,14 @@ export class Delays {
 function dueTimeOf({ delayMs, deliverAt }: DelayOptions, nowMs: number): number {
   if ((delayMs === undefined) === (deliverAt === undefined)) throw new ClusterError("INVALID_CONFIG", "give either delayMs or deliverAt");
   if (delayMs !== undefined) return checkDelayMs("delayMs", delayMs) + nowMs;
-  return checkDelayMs("deliverAt", deliverAt!);
+  return checkDelayMs("deliverAt", isDate(deliverAt) ? deliverAt.getTime() : deliverAt!);
 }
 
 /** The range of `Date`. */
 const timeMsMax = 8_640_000_000_000_000;
 
-/** @throws {ClusterError} INVALID_CONFIG */
+/** @returns the value, rounded up so that no job is early. @throws {ClusterError} INVALID_CONFIG */
 export function checkDelayMs(name: string, value: number): number {
-  if (Number.isInteger(value) && value >= 0 && value <= timeMsMax) return value;
-  throw new ClusterError("INVALID_CONFIG", `${name} is ${describeValue(value)}; it must be a whole number of milliseconds, 0 or more`);
+  if (typeof value === "number" && value >= 0 && value <= timeMsMax) return Math.ceil(value);
+  throw new ClusterError("INVALID_CONFIG", `${name} is ${describeValue(value)}; it must be a number of milliseconds, 0 or more`);
 }

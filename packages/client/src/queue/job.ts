@@ -43,7 +43,7 @@ export class Job extends ConsumerRecord {
 
   /** Counts a failed attempt. The job is delivered again, or dead-lettered if it has none left. */
   async release({ delayMs, cause = "released by the worker" }: ReleaseOptions = {}): Promise<void> {
-    if (delayMs !== undefined) checkDelayMs("delayMs", delayMs);
+    if (delayMs !== undefined) delayMs = checkDelayMs("delayMs", delayMs);
     await this.#lock.acknowledge({ kind: "release", delayMs, cause: causeText(cause) });
   }
 

@@ -66,10 +66,11 @@ export class QueueWorker {
   /** @throws {ClusterError} for invalid options. */
   constructor({ context, topics, options, workers, isLoop, newGroup, prepare }: QueueWorkerOptions) {
     const { clock, entropy } = context.ports;
-    const { group: groupId, from = "earliest" } = options;
+    const { group: groupId, from: start = "earliest" } = options;
     if (typeof groupId !== "string") throw new ClusterError("INVALID_CONFIG", "the group option must be the name of a share group");
     validateGroupId(groupId);
-    checkChoice("from", from, ["earliest", "latest"]);
+    checkChoice("from", start, ["earliest", "latest", "start", "end"]);
+    const from = start === "latest" || start === "end" ? "latest" : "earliest";
     this.#topics = topicNames(topics);
     const settings = new GroupSettings(context, this.#topics, options, newGroup);
     this.context = context;

@@ -72,7 +72,7 @@ export class RequestServer {
     };
     let reply: ProducerRecord;
     try {
-      reply = recordOf((await this.#handler(job, context)) ?? null);
+      reply = this.#recordOf((await this.#handler(job, context)) ?? null);
     } catch (error) {
       return fail(error);
     }
@@ -85,17 +85,18 @@ export class RequestServer {
     }
   }
 
+  /** @throws {ClusterError} INVALID_RECORD */
+  #recordOf(reply: Reply): ProducerRecord {
+    if (typeof reply !== "object" || reply === null || !("value" in reply)) return copyOf({ value: reply });
+    this.#context.unknownOptions.check("reply", reply);
+    return copyOf({ value: reply.value, headers: reply.headers });
+  }
+
   async #hasPartition(partition: number, signal: AbortSignal): Promise<boolean> {
     const { metadata } = this.#context;
     if (partition in (await metadata.resolve(this.#replyTopic, signal)).partitions) return true;
     return partition in (await metadata.resolveFresh(this.#replyTopic, signal)).partitions;
   }
-}
-
-/** @throws {ClusterError} INVALID_RECORD */
-function recordOf(reply: Reply): ProducerRecord {
-  if (typeof reply === "object" && reply !== null && "value" in reply) return copyOf({ value: reply.value, headers: reply.headers });
-  return copyOf({ value: reply });
 }
 
 function wholeNumber(text: string | undefined): number | undefined {

@@ -34,7 +34,7 @@ export interface WorkOptions {
   /** The most jobs that are locked before a handler is free for them. Slow jobs use less. Default 500. */
   readonly prefetch?: number | undefined;
   /** Where the group starts in a topic that is new to it. Default "earliest". */
-  readonly from?: "earliest" | "latest" | undefined;
+  readonly from?: "earliest" | "latest" | "start" | "end" | undefined;
   /** How long the jobs of a dead worker stay locked. A live worker renews its locks. Default 30,000. */
   readonly lockMs?: number | undefined;
   /** With "key", the jobs of one key run one at a time, in order. Default "none". */

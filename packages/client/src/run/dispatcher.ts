@@ -3,13 +3,13 @@
 
 import { ClusterError } from "@varve/model";
 import { Backoff } from "../backoff.ts";
-import type { CallOptions } from "../call-options.ts";
 import type { ClientContext } from "../client-context.ts";
 import { checkChoice, type GroupConsumerOptions, type Subscription } from "../group/group-options.ts";
 import { Member } from "../group/member.ts";
 import type { OwnedPartition } from "../group/owned-partition.ts";
 import { retryBounds, runBounds, type Values, withDefaults } from "../options.ts";
 import { DeadLetterTopic } from "./dead-letter-topic.ts";
+import { toGroupRun } from "./group-run.ts";
 import { PartitionQueue, type Task } from "./partition-queue.ts";
 import type { GroupRun, RecordHandler, RunOptions } from "./run-options.ts";
 import { Worker, type WorkerOptions } from "./worker.ts";
@@ -36,10 +36,7 @@ export function startRun(
   const backoff = new Backoff(context.ports.entropy, backoffMs, Math.max(backoffMs, backoffMsMax));
   const deadLetters = deadLetter === undefined ? undefined : new DeadLetterTopic(context, deadLetter, group, topics);
   const member = new Member(context, topics, options, members, async (signal) => deadLetters?.createIfMissing(signal));
-  return Object.assign(new Dispatcher({ member, options, handler, attempts, backoff, deadLetters }, limits).run(), {
-    ready: ({ signal }: CallOptions = {}) => member.ready(signal),
-    close: () => member.close(),
-  });
+  return toGroupRun(member, new Dispatcher({ member, options, handler, attempts, backoff, deadLetters }, limits).run());
 }
 
 class Dispatcher {

@@ -5,6 +5,7 @@ import { producerBounds } from "../options.ts";
 import type { Receipt, Settled } from "../producer/pending-batch.ts";
 import type { Producer } from "../producer/producer.ts";
 import type { ProducerRecord } from "../producer/producer-record.ts";
+import type { DelayOptions } from "../queue/delay.ts";
 import type { Transaction } from "./options.ts";
 import type { TransactionalId } from "./transactional-id.ts";
 
@@ -34,18 +35,18 @@ export class OpenTransaction implements Transaction {
     return this.#producer.bufferedBytes < producerBounds.bufferBytes.default;
   }
 
-  send(topic: string, record: ProducerRecord): Promise<Receipt>;
-  send(topic: string, records: readonly ProducerRecord[]): Promise<readonly Receipt[]>;
-  send(topic: string, records: ProducerRecord | readonly ProducerRecord[]): Promise<Receipt | readonly Receipt[]>;
-  send(topic: string, records: ProducerRecord | readonly ProducerRecord[]): Promise<Receipt | readonly Receipt[]> {
+  send(topic: string, record: ProducerRecord, options?: DelayOptions): Promise<Receipt>;
+  send(topic: string, records: readonly ProducerRecord[], options?: DelayOptions): Promise<readonly Receipt[]>;
+  send(topic: string, records: ProducerRecord | readonly ProducerRecord[], options?: DelayOptions): Promise<Receipt | readonly Receipt[]>;
+  send(topic: string, records: ProducerRecord | readonly ProducerRecord[], options?: DelayOptions): Promise<Receipt | readonly Receipt[]> {
     if (this.#state !== "open") return this.#rejected();
     const producer = this.#producer;
     // The coordinator rejects the commit of a transaction without writes.
     if (!Array.isArray(records) || records.length > 0) this.#id.markUsed();
     this.#unsettledSends += 1;
     const sent: Promise<Receipt | readonly Receipt[]> = Array.isArray(records)
-      ? Promise.all(Array.from(records, (record) => producer.send(topic, record)))
-      : producer.send(topic, records as ProducerRecord);
+      ? Promise.all(Array.from(records, (record) => producer.send(topic, record, options)))
+      : producer.send(topic, records as ProducerRecord, options);
     // The transaction reports a failure, so the caller may ignore the promise.
     sent.then(this.#sendSettled, this.#sendFailed);
     return sent;
@@ -55,7 +56,7 @@ export class OpenTransaction implements Transaction {
     if (this.#state !== "open") throw this.#whyClosed();
     this.#id.markUsed();
     try {
-      return this.#producer.post(topic, record, settled && this.#reporting(settled));
+      return this.#producer.post(topic, record, typeof settled === "function" ? this.#reporting(settled) : settled);
     } catch (error) {
       this.fail(error);
       throw error;

@@ -1,12 +1,12 @@
 // The public types, defaults and bounds of `transaction` and `pipeline`.
 
-import type { Codec } from "@varve/model";
+import type { Codec, LogPlaceInput } from "@varve/model";
 import type { ConsumerRecord } from "../consumer/consumer-record.ts";
-import type { Place } from "../consumer/locator.ts";
 import type { GroupOptions, Subscription } from "../group/group-options.ts";
 import { type BoundsTable, consumerBounds, groupBounds } from "../options.ts";
 import type { Receipt, Settled } from "../producer/pending-batch.ts";
 import type { ProducerRecord } from "../producer/producer-record.ts";
+import type { DelayOptions } from "../queue/delay.ts";
 import type { GroupRun } from "../run/run-options.ts";
 
 /** An open transaction. Any record that fails aborts it, whether or not the caller awaits the failure. */
@@ -17,8 +17,9 @@ export interface Transaction {
    * Resolves when the records are stored, though not yet committed. The commit waits for every send.
    * @throws as `Producer.send`; the cause of an earlier failure; INVALID_TXN_STATE after the end.
    */
-  send(topic: string, record: ProducerRecord): Promise<Receipt>;
-  send(topic: string, records: readonly ProducerRecord[]): Promise<readonly Receipt[]>;
+  send(topic: string, record: ProducerRecord, options?: DelayOptions): Promise<Receipt>;
+  send(topic: string, records: readonly ProducerRecord[], options?: DelayOptions): Promise<readonly Receipt[]>;
+  send(topic: string, records: ProducerRecord | readonly ProducerRecord[], options?: DelayOptions): Promise<Receipt | readonly Receipt[]>;
   /**
    * As `Producer.post`: buffers a record without creating a promise.
    * @returns false if the buffer is now full; await `ready` before posting again.
@@ -52,7 +53,7 @@ export interface PipelineTransaction {
    * Buffers the records, and resolves when the buffer has space for more. It does not wait for an
    * ack, which would cost a round trip for each input record; the commit does.
    */
-  send(topic: string, records: ProducerRecord | readonly ProducerRecord[]): Promise<void>;
+  send(topic: string, records: ProducerRecord | readonly ProducerRecord[], options?: DelayOptions): Promise<void>;
 }
 
 /** Called for one record at a time, and again for the records of an aborted transaction. */
@@ -63,9 +64,14 @@ export interface PipelineOptions extends Omit<GroupOptions, "group" | "from"> {
   /** The consumer group. Pipelines with the same id share the input's partitions. */
   readonly id: string;
   /** The input topics. */
-  readonly from: Subscription;
-  /** Where to start in partitions without a committed offset. Default "earliest". */
-  readonly start?: Place | undefined;
+  readonly topics?: Subscription | undefined;
+  /**
+   * With `topics`: where to start in partitions without a committed offset. Default "earliest".
+   * Without `topics`: the input topics.
+   */
+  readonly from?: LogPlaceInput | Subscription | undefined;
+  /** Where to start if `from` names the input topics. */
+  readonly start?: LogPlaceInput | undefined;
   /** Limits one transaction, and so how long a crashed instance blocks readers. Default 10,000. */
   readonly timeoutMs?: number | undefined;
   /** How long a transaction takes in records; at most half of timeoutMs. Default 100. */
@@ -117,6 +123,7 @@ export const transactionOptionNames: Record<keyof TransactionOptions, unknown> =
 
 export const pipelineOptionNames: Record<keyof PipelineOptions, unknown> = {
   id: true,
+  topics: true,
   from: true,
   start: true,
   until: true,

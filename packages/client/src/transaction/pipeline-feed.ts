@@ -135,9 +135,9 @@ export class PipelineFeed {
 function viewOf(tx: OpenTransaction): PipelineTransaction {
   return {
     signal: tx.signal,
-    send: (topic, records) => {
+    send: (topic, records, options) => {
       // Outside an open transaction, `ready` rejects as `send` would.
-      if (tx.isOpen) void tx.send(topic, records);
+      if (tx.isOpen) void tx.send(topic, records, options);
       return tx.isOpen && tx.hasSpace ? hasSpace : tx.ready();
     },
   };

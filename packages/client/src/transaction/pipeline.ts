@@ -4,8 +4,6 @@
 import { ClusterError, codecs, transactionalIdLengthMax } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import { Backoff } from "../backoff.ts";
-import type { CallOptions } from "../call-options.ts";
-import { checkPlace } from "../consumer/consumer-options.ts";
 import { retryIndefinitely } from "../consumer/locator.ts";
 import { abandonable, withDeadline } from "../deadline.ts";
 import { HandlerError } from "../errors.ts";
@@ -13,10 +11,12 @@ import { checkChoice } from "../group/group-options.ts";
 import { Member } from "../group/member.ts";
 import { isFencing } from "../group/session.ts";
 import { type Values, withDefaults } from "../options.ts";
+import { toGroupRun } from "../run/group-run.ts";
 import { CommitUnknownError, isRepeatable } from "./errors.ts";
 import { type Pipeline, type PipelineHandler, type PipelineOptions, pipelineBounds } from "./options.ts";
 import { PipelineFeed } from "./pipeline-feed.ts";
 import { PipelineInputs } from "./pipeline-inputs.ts";
+import { explainMissingTopic, pipelineUsage, sourceOf } from "./pipeline-source.ts";
 import type { TransactionContext } from "./transactional-id.ts";
 import { generatedId, generatedSuffixLength, TransactionalProducer } from "./transactional-producer.ts";
 
@@ -35,21 +35,15 @@ export function startPipeline(
   members: Set<Member>,
 ): Pipeline {
   const runner = new PipelineRunner(context, options, checkOptions(options, handler), handler, members);
-  return Object.assign(runner.run(), {
-    ready: ({ signal }: CallOptions = {}) => runner.member.ready(signal),
-    close: () => runner.member.close(),
-  });
+  return toGroupRun(runner.member, runner.run(), (error) => explainMissingTopic(options, error));
 }
 
 function checkOptions(options: PipelineOptions, handler: PipelineHandler): Limits {
-  if (typeof handler !== "function" || typeof options?.id !== "string" || options.from === undefined) {
-    throw new ClusterError("INVALID_CONFIG", 'pipeline takes options such as { id: "billing", from: "orders" }, and a handler function');
-  }
+  if (typeof handler !== "function" || typeof options?.id !== "string") throw new ClusterError("INVALID_CONFIG", pipelineUsage);
   if (options.id.length > pipelineIdLengthMax) {
     throw new ClusterError("INVALID_CONFIG", `a pipeline's id has at most ${pipelineIdLengthMax} characters, not ${options.id.length}`);
   }
   checkChoice("compression", options.compression, codecs);
-  checkPlace("start", options.start ?? "earliest");
   const { timeoutMs } = withDefaults(pipelineBounds, options);
   const commitIntervalMs = options.commitIntervalMs ?? Math.min(pipelineBounds.commitIntervalMs.default, Math.floor(timeoutMs / 2));
   if (commitIntervalMs > timeoutMs / 2) {
@@ -72,13 +66,13 @@ class PipelineRunner {
   #handlerTimeouts = 0;
 
   constructor(context: TransactionContext, options: PipelineOptions, limits: Limits, handler: PipelineHandler, members: Set<Member>) {
-    const { id, from, start = "earliest" } = options;
+    const { topics, from } = sourceOf(context, options);
     this.#context = context;
     this.#options = options;
     this.#limits = limits;
     this.#backoff = new Backoff(context.ports.entropy, context.retryBackoffMs, context.retryBackoffMsMax);
     this.#producer = this.#newProducer();
-    this.member = new Member(context, from, { ...options, group: id, from: start, commit: "manual" }, members, async (signal) => {
+    this.member = new Member(context, topics, { ...options, group: options.id, from, commit: "manual" }, members, async (signal) => {
       await retryIndefinitely(context, this.#backoff, signal, () => this.#producer.initialize(limits.timeoutMs, signal));
     });
     this.#feed = new PipelineFeed(this.member, handler, limits);
