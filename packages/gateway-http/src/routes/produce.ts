@@ -63,19 +63,20 @@ export function produceRoute(app: FastifyInstance, { gateway, memory }: AppConte
     { schema, config: { readsBody: true } },
     async ({ caller, params: { topic }, query, raw }, reply) => {
       using reservation = memory.reserve();
-      let warning = "";
+      const warnings = new Set<string>();
+      const onWarning = (warning: string) => warnings.add(warning);
       // As a chain, so that no variable keeps the body or the records alive while the acks are awaited.
       const deliveries = await readBody(raw, recordsBodyBytesMax, reservation)
-        .then((body) => parseJsonRecords(body, clock, { isPlain: query.input === "json-value", repartition: query.repartition }))
+        .then((body) => parseJsonRecords(body, clock, { isPlain: query.input === "json-value", repartition: query.repartition, onWarning }))
         .then((records) => {
           reservation.grow(records.length * recordOverheadBytes);
-          if (records.some(isDated1970)) warning = `,"warning":"${secondsWarning}"`;
+          if (records.some(isDated1970)) warnings.add(secondsWarning);
           return produceRecords(gateway, caller, topic, records);
         });
       const receipts = receiptsJson(deliveries);
       stored.add(deliveries.length);
       reply.type("application/json");
-      return `{"topic":"${topic}","records":${receipts}${warning}}\n`;
+      return `{"topic":"${topic}","records":${receipts}${warningMember(warnings)}}\n`;
     },
   );
 }
@@ -88,6 +89,11 @@ export function receiptsJson(deliveries: readonly Delivery[]): string {
     receipts += `${receipts && ","}{"partition":${delivery.partition},"offset":${delivery.offset ?? null}}`;
   }
   return `[${receipts}]`;
+}
+
+/** `,"warning":"…"`, or nothing. */
+export function warningMember(warnings: ReadonlySet<string>): string {
+  return warnings.size === 0 ? "" : `,"warning":${JSON.stringify([...warnings].join(". "))}`;
 }
 
 function isDated1970({ timestamp = -1 }: GatewayRecord): boolean {

@@ -6,12 +6,13 @@ import { type Delivery, type GatewayRecord, parseJsonRecords, produceRecords, Re
 import type { Caller } from "../access/caller.ts";
 import type { AppContext } from "../context.ts";
 import type { Reservation } from "../memory-budget.ts";
-import { receiptsJson, recordOverheadBytes } from "../routes/produce.ts";
+import { receiptsJson, recordOverheadBytes, warningMember } from "../routes/produce.ts";
 import type { ProduceMessage } from "./socket-messages.ts";
 
 interface Pending extends PromiseWithResolvers<readonly Delivery[]> {
   readonly source: string;
   readonly reservation: Reservation;
+  readonly warnings: Set<string>;
   records: readonly GatewayRecord[];
 }
 
@@ -27,17 +28,17 @@ export class SocketProducer {
   }
 
   /**
-   * @returns the JSON of the receipts, once all records are durable.
+   * @returns the JSON of the receipts, followed by any `warning` member of the ack, once all records are durable.
    * @throws {ClusterError} as the REST route does.
    */
   async produce({ topic, records: source }: ProduceMessage): Promise<string> {
     using reservation = this.#context.memory.reserve();
     reservation.grow(2 * source.length);
-    const pending = { ...Promise.withResolvers<readonly Delivery[]>(), source, reservation, records: [] };
+    const pending = { ...Promise.withResolvers<readonly Delivery[]>(), source, reservation, warnings: new Set<string>(), records: [] };
     const queue = this.#queues.get(topic);
     if (queue === undefined) void this.#drain(topic, [pending]);
     else queue.push(pending);
-    return receiptsJson(await pending.promise);
+    return receiptsJson(await pending.promise) + warningMember(pending.warnings);
   }
 
   async #drain(topic: string, queue: Pending[]): Promise<void> {
@@ -51,7 +52,8 @@ export class SocketProducer {
     const valid: Pending[] = [];
     for (const message of messages) {
       try {
-        message.records = await parseJsonRecords(Buffer.from(message.source), this.#context.gateway.ports.clock);
+        const onWarning = (warning: string) => message.warnings.add(warning);
+        message.records = await parseJsonRecords(Buffer.from(message.source), this.#context.gateway.ports.clock, { onWarning });
         message.reservation.grow(message.records.length * recordOverheadBytes);
         valid.push(message);
       } catch (error) {
