@@ -37,6 +37,7 @@ test.each([
   ["line 2 is key=value", "node.id: 1\nlog.level=warn\n"],
   ['line 3: "node.id" is set twice', "node.id: 1\n\nnode.id: 2\n"],
   ['line 1: "*.example.com" names no anchor', "gateway.allowed.hosts: *.example.com\n"],
+  ["is already used by listener", "listener: 127.0.0.1:7\nkafka.listener: 127.0.0.1:7\n"],
   ["has nested settings", "node:\n  id: 1\n"],
 ])("the server exits with 78: %s", async (message, content) => {
   expect(await varve("server", "-c", save(content))).toMatchObject({ code: 78, err: expect.stringContaining(message) });

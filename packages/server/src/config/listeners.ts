@@ -17,15 +17,17 @@ function* boundProblems(config: ServerConfig): Generator<string> {
     ...(config["gateway.listener"] === "" ? [] : [["gateway.listener", config["gateway.listener"]] as const]),
   ];
   const missing = config.insecure ? undefined : missingSecurity(config);
-  for (const [at, [key, address]] of listeners.entries()) {
+  const owners = new Map<string, string>();
+  for (const [key, address] of listeners) {
     const host = hostOf(address);
     if (host === undefined) yield malformed(key, address);
     else if (missing !== undefined && !isLoopback(host)) {
       yield `${key} ${address} is not loopback, so it needs ${missing}, or else --insecure (VARVE_INSECURE=true)`;
     } else if ((key === "kafka.listener" || key === "gateway.listener") && !address.endsWith(":0")) {
-      const owner = listeners.slice(0, at).find(([, other]) => other === address);
-      if (owner !== undefined) yield `${key} ${address} is already used by ${owner[0]}: each listener needs its own port`;
+      const owner = owners.get(address);
+      if (owner !== undefined) yield `${key} ${address} is already used by ${owner}: each listener needs its own port`;
     }
+    if (!owners.has(address)) owners.set(address, key);
   }
   if (config.listener.length === 0 && config.roles.includes("broker")) yield "listener is empty: a broker needs at least one";
   const { length } = config["kafka.listener"];
