@@ -110,6 +110,8 @@ test.each<[string, string | Buffer, Flags, unknown[]]>([
   ['"topic" or "offset" is not stored', '{"offset":-3,"value":18}', json, ["18"]],
   ["line 2): a quoted cell spans lines", 'a\tb\r\n1\t"x\r\n2\ty"\r\n3\tz', { ...csv, "value-column": "b" }, ["x\r\n2\ty", "z"]],
   ["looks like a title", "# Sales, May\na,b\n", csv, ['{"# Sales":"a","May":"b"}']],
+  ["line 1): taken as the header although it looks like a title", "Guests\n\nname\n", csv, ['{"Guests":"name"}']],
+  ["looks like a title", "```csv\nname\n", csv, ['{"```csv":"name"}']],
   ["null is stored", '{"key":"a"}', json, [null]],
   ["taken as the header", "a,1\nb,2", csv, ['{"a":"b","1":"2"}']],
   ["white space", "a, b\n1, 2", csv, ['{"a":"1","b":" 2"}']],

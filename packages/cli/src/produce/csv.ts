@@ -31,10 +31,11 @@ export async function* readCsv(source: Source, options: CsvOptions, warnings: Wa
         rejectTitle(rows.slice(0, lookaheadRows).filter((other) => !other.cells.every(isBlank)));
         header = new Header(cells, line, options);
         if (cells.some((cell) => /^\s*-?\d[\d.,:/-]*$/.test(cell))) warnings.add("numericHeader", line);
-        else if (/^(#|\/\/)\s+\S|:\s/.test(cells[0]!)) warnings.add("titleHeader", line);
+        else if (/^(#|\/\/)\s+\S|^```|:\s/.test(cells[0]!)) warnings.add("titleHeader", line);
       } else if (header.isRepeatedBy(cells)) warnings.add("repeatedHeader", line);
       else {
         if (!header.fits(row)) throw header.mismatch(row, hasRecords);
+        if (!hasRecords) header.warnOfGap(row, warnings);
         hasRecords = true;
         yield header.toRecord(row, warnings);
       }
@@ -101,6 +102,11 @@ class Header {
       : `the row has ${counted(cells.length, "field")} and the header ${excerpt(this.#names.join(", "))} has ${this.#names.length}`;
     const rowHint = isSplitByGuess ? "quote the cell, or name another delimiter with --delimiter" : "correct or delete the row";
     return new InputError(line, `${problem}; ${isAfterRecords ? rowHint : headerHint}`);
+  }
+
+  /** Only the blank line after it tells a title from the header of a single column. */
+  warnOfGap(first: Row, warnings: Warnings): void {
+    if (this.#names.length === 1 && this.#line !== undefined && first.line > this.#line + 1) warnings.add("titleHeader", this.#line);
   }
 
   toRecord({ cells, line, inputBytes, mayBeSeveral }: Row, warnings: Warnings): InputRecord {
