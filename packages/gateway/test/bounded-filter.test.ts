@@ -12,6 +12,7 @@ const order = record({ id: "ab-12", items: [{ count: 2, tags: ["new"] }] });
 test.each([
   'has(value.id) && value.id.startsWith("ab") && value.?refund.orValue(0) == 0',
   'value.id.matches("^[a-z]{2}-\\\\d+$")',
+  String.raw`"C:\\path".matches(r"\\path")`,
   'value.items.exists(item, item.count > partition && item.tags.all(tag, tag in ["new", "used"]))',
   'text.contains("ab-") && string(value.items[0].tags[0]) in value.items[0].tags && !(key in value.items) && value.id in ["ab-12"]',
 ])("%s is accepted", async (expression) => {
@@ -39,6 +40,7 @@ test.each([
   ["text.matches(key)", "string literal"],
   ['text.matches("(abc){1000}")', "repeat counts"],
   ['text.matches("\\\\pL")', "Unicode class"],
+  [String.raw`text.matches(r"\\\pL")`, "Unicode class"],
 ])("a bad or costly filter is rejected (%#)", async (expression, message) => {
   await expect(compileBoundedFilter(expression)).rejects.toMatchObject({
     code: "INVALID_REQUEST",

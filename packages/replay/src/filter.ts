@@ -1,6 +1,6 @@
 // Record filters written in CEL (Common Expression Language). The library loads on first use.
 
-import type { Environment } from "@marcbachmann/cel-js";
+import type { ASTNode, Environment } from "@marcbachmann/cel-js";
 import { ClusterError, type RecordView } from "@varve/client";
 import { useRe2 } from "./filter-regex.ts";
 
@@ -32,13 +32,18 @@ const variableTypes = {
   timestamp: "int",
 } as const;
 
+/** An environment takes far more memory than an expression, so filters share one. */
+let sharedEnvironment: Promise<Environment> | undefined;
+
 /**
  * @param recordBytesMax a record with a larger key, value and headers counts as a failure.
  * @throws {ClusterError} INVALID_CONFIG for bad syntax, an unknown name or a non-boolean result.
  */
 export async function compileFilter(expression: string, recordBytesMax?: number): Promise<RecordFilter> {
-  const environment = await loadEnvironment();
-  const redirectMatches = expression.includes("matches") ? await useRe2(environment) : undefined;
+  sharedEnvironment ??= loadEnvironment();
+  const mayMatch = expression.includes("matches");
+  const environment = mayMatch ? (await sharedEnvironment).clone() : await sharedEnvironment;
+  const redirectMatches = mayMatch ? await useRe2(environment) : undefined;
   const { error, type } = environment.check(expression);
   if (error !== undefined) {
     const hint = error.code === "unknown_variable" ? `\nA filter can use ${Object.keys(variableTypes).join(", ")}.` : "";
@@ -49,6 +54,7 @@ export async function compileFilter(expression: string, recordBytesMax?: number)
   }
   const evaluate = environment.parse(expression);
   redirectMatches?.(evaluate.ast);
+  redirectAsciiCalls(evaluate.ast);
   const failures: FilterFailures = { notJson: 0, missingField: 0, otherError: 0 };
   let first: string | undefined;
   return {
@@ -92,7 +98,28 @@ async function loadEnvironment(): Promise<Environment> {
       environment.registerOperator(`${operands}: double`, (left, right) => apply(Number(left), Number(right)));
     }
   }
+  // The library orders numbers of different types, but tests their equality only if one is `dyn`.
+  for (const operands of ["double == int", "double == uint", "int == uint"]) environment.registerOperator(operands, isSameNumber);
+  for (const [name, convert] of asciiFunctions) environment.registerFunction(`string.${name}Only(): string`, convert);
   return environment;
+}
+
+/** `<=` compares a number with a bigint exactly. */
+function isSameNumber(left: number | bigint, right: number | bigint): boolean {
+  return left <= right && left >= right;
+}
+
+const nonAscii = /[^\0-\x7f]/;
+const asciiFunctions: ReadonlyMap<string, (text: string) => string> = new Map([
+  ["lowerAscii", (text: string) => (nonAscii.test(text) ? text.replace(/[A-Z]+/g, (run) => run.toLowerCase()) : text.toLowerCase())],
+  ["upperAscii", (text: string) => (nonAscii.test(text) ? text.replace(/[a-z]+/g, (run) => run.toUpperCase()) : text.toUpperCase())],
+]);
+
+/** The library's own functions change all of Unicode, and cannot be replaced. */
+function redirectAsciiCalls(node: ASTNode): void {
+  if (node.op === "value") return;
+  for (const child of [node.args].flat(2)) if (typeof child === "object") redirectAsciiCalls(child);
+  if (node.op === "rcall" && asciiFunctions.has(node.args[0])) node.args[0] += "Only";
 }
 
 const arithmetic: Readonly<Record<string, (left: number, right: number) => number>> = {

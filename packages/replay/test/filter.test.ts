@@ -16,6 +16,11 @@ test.each([
   ["value.total > 100", '{"total":100}', false],
   ["value.total == 100 && value.total in [1, 100]", '{"total":100}', true],
   ["value.total * 2 + 1 == 7 && value.total % 2 == 1 && 6 / value.total == 2", '{"total":3}', true],
+  ["double(value.n) == 7 && 7 == double(value.n) && double(value.n) != 8 && uint(value.n) == 7", '{"n":"7"}', true],
+  ["double(value.n) == 7 || int(value.n) == 7.5", '{"n":7.5}', false],
+  ["!(value.n in value.list) && 2 in value.list && value.m in value.list", '{"n":1,"m":2,"list":[0,"1",true,2]}', true],
+  ['text.upperAscii() == "MüLLER ß" && "MÜLLER".lowerAscii() == "mÜller" && key.upperAscii() == "C42"', "Müller ß", true],
+  ['value.exists(name, name.upperAscii().matches("^Mü"))', '["mü"]', true],
   ["value.id == 9007199254740993", '{"id":9007199254740993}', true],
   ["value.id == 9007199254740992", '{"id":9007199254740993}', false],
   [
