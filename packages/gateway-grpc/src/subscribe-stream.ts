@@ -1,7 +1,7 @@
 // Records.Subscribe: writes a gateway subscription to a stream, under HTTP/2's flow control.
 
-import type { Gateway, StreamEvent, Subscription } from "@varve/gateway";
-import { ClusterError } from "@varve/model";
+import { type Gateway, holderOf, type StreamEvent, type Subscription } from "@varve/gateway";
+import { ClusterError, hostOf } from "@varve/model";
 import type { IncomingStream, StreamStatus } from "@varve/runtime";
 import {
   drainingStatus,
@@ -81,9 +81,10 @@ export class SubscribeStream implements ServedStream {
   }
 
   async #subscribe(bytes: Uint8Array): Promise<void> {
-    const { context, gateway, session } = this.#options;
+    const { context, gateway, session, stream } = this.#options;
     const { limit, asBytes, ...query } = decodeSubscribeRequest(bytes, context.clock.wallMs());
-    const subscription = await gateway.subscriptions.open(session, query, this.#abort.signal);
+    const holder = holderOf(session.principal, hostOf(stream.peer));
+    const subscription = await gateway.subscriptions.open({ ...session, holder }, query, this.#abort.signal);
     context.metrics.requests.add(1, labels);
     this.#subscription = subscription;
     const isWritable = () => this.#blockedMs === undefined;

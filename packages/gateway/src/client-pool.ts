@@ -3,6 +3,7 @@
 import { ClusterError, type Producer, type Varve } from "@varve/client";
 import type { Clock, Timer } from "@varve/runtime";
 import type { Principal } from "@varve/security";
+import { FairPool, holderOf } from "./fairness/fair-pool.ts";
 import { gatewayClientIdleMs, gatewayClientsMax, gatewayDeliveryMs } from "./limits.ts";
 
 /** Keeps a client open until it is disposed. Other callers with the same principal share the client. */
@@ -30,6 +31,7 @@ export class ClientPool {
   readonly #connect: (principal: Principal) => Promise<Varve>;
   readonly #clientsMax: number;
   readonly #clients = new Map<string, PooledClient>();
+  readonly #leased: FairPool;
   #sweep: Timer | undefined;
   #isClosed = false;
 
@@ -37,6 +39,7 @@ export class ClientPool {
     this.#clock = clock;
     this.#connect = connect;
     this.#clientsMax = clientsMax;
+    this.#leased = new FairPool("clients for callers", clientsMax);
   }
 
   get size(): number {
@@ -48,11 +51,13 @@ export class ClientPool {
     const { user, mechanism, userId = "", host, protocol } = principal;
     // Only the user name can contain a space.
     const key = principal.isSharedReader ? "shared reader" : `${protocol} ${mechanism} ${userId} ${host} ${user}`;
+    const share = this.#leased.share(holderOf(principal), key);
     const client = this.#clients.get(key) ?? this.#add(key, principal);
     client.leases += 1;
     try {
-      return new Lease(await client.connecting, client, this.#clock);
+      return new Lease(await client.connecting, client, this.#clock, share);
     } catch (error) {
+      share[Symbol.dispose]();
       if (this.#clients.get(key) === client) this.#clients.delete(key);
       throw error;
     }
@@ -67,13 +72,7 @@ export class ClientPool {
   #add(key: string, principal: Principal): PooledClient {
     if (this.#clients.size >= this.#clientsMax) {
       const [oldest] = this.#idle().sort(([, one], [, other]) => one.releasedMs - other.releasedMs);
-      if (oldest === undefined) {
-        throw new ClusterError(
-          "THROTTLING_QUOTA_EXCEEDED",
-          `this node is serving ${this.#clientsMax} different callers, which is the limit`,
-        );
-      }
-      void this.#remove(oldest[0]);
+      if (oldest !== undefined) void this.#remove(oldest[0]);
     }
     const client = { connecting: this.#connect(principal), producer: undefined, leases: 0, releasedMs: 0 };
     this.#clients.set(key, client);
@@ -106,9 +105,11 @@ class Lease implements ClientLease {
   readonly varve: Varve;
   readonly #client: PooledClient;
   readonly #clock: Clock;
+  readonly #share: Disposable;
   #isReleased = false;
 
-  constructor(varve: Varve, client: PooledClient, clock: Clock) {
+  constructor(varve: Varve, client: PooledClient, clock: Clock, share: Disposable) {
+    this.#share = share;
     this.varve = varve;
     this.#client = client;
     this.#clock = clock;
@@ -128,6 +129,7 @@ class Lease implements ClientLease {
   [Symbol.dispose](): void {
     if (this.#isReleased) return;
     this.#isReleased = true;
+    this.#share[Symbol.dispose]();
     this.#client.leases -= 1;
     this.#client.releasedMs = this.#clock.monotonicMs();
   }

@@ -65,7 +65,7 @@ export class Gateway {
   /**
    * The brokers apply the principal's ACLs and quotas to the client. They do not know when its login
    * expires, so release the lease when its session ends.
-   * @throws {ClusterError} THROTTLING_QUOTA_EXCEEDED if all clients are in use; as `connect`.
+   * @throws {ClusterError} THROTTLING_QUOTA_EXCEEDED if the caller's share of the clients is in use; as `connect`.
    */
   acquire(principal: Principal): Promise<ClientLease> {
     return this.#pool.acquire(principal);

@@ -1,6 +1,9 @@
 // The limits that all gateway protocols share. See docs/limits.md.
 
-/** SDK clients per node, one for each user and address. One more closes the longest idle, or is rejected. */
+/** A node-wide pool has this much more than its limit, as a reserve for the users and addresses that hold little of it. */
+export const poolReserveShare = 0.5;
+
+/** SDK clients per node, one for each user and address. One more closes the longest idle, or needs the reserve. */
 export const gatewayClientsMax = 1_024;
 /** An unused client is closed after this long. */
 export const gatewayClientIdleMs = 60_000;
@@ -29,6 +32,8 @@ export const scanMsMax = 1_000;
 export const filterLengthMax = 2_000;
 /** Operators, calls, names and literals in a filter. */
 export const filterTermsMax = 100;
+/** A filter with at most this many terms, and no loop or pattern, is simple: any number of subscribers may each have their own. */
+export const simpleFilterTermsMax = 20;
 /** Uses of `+` in a filter, each of which may copy a part of the record. */
 export const filterAdditionsMax = 8;
 /** Characters of a filter's regular expressions, with their repeats written out. */

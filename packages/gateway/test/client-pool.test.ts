@@ -45,15 +45,22 @@ test("a client is shared only by the same user from the same host", async () => 
   expect(clients.map((client) => clients.indexOf(client))).toEqual([0, 0, 2, 3, 4]);
 });
 
-test("a full pool closes the longest idle client, and rejects a caller only if all are leased", async () => {
+test("a full pool closes the longest idle client, and rejects a caller only if its share is leased", async () => {
   const { acquire, closed, pass } = rig(2);
   const [ann, bo] = [await acquire("ann"), await acquire("bo")];
-  await expect(acquire("cy")).rejects.toMatchObject({ code: "THROTTLING_QUOTA_EXCEEDED" });
+  await expect(acquire("ann", { host: "10.0.0.2" })).rejects.toMatchObject({ code: "THROTTLING_QUOTA_EXCEEDED" });
   bo[Symbol.dispose]();
   await pass(1);
   ann[Symbol.dispose]();
   await acquire("cy");
   expect(closed).toEqual(["bo"]);
+});
+
+test("a user with many addresses leaves clients for other users", async () => {
+  const { acquire } = rig(4);
+  const results = await Promise.allSettled([1, 2, 3, 4, 5].map((at) => acquire("ann", { host: `10.0.0.${at}` })));
+  expect(results.map(({ status }) => status)).toEqual([...Array(4).fill("fulfilled"), "rejected"]);
+  expect((await acquire("bo")).varve).toBeDefined();
 });
 
 test("an idle client is closed, and one with another lease is not", async () => {

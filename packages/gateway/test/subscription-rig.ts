@@ -20,6 +20,7 @@ export interface Listener {
 }
 
 interface ListenOptions {
+  readonly user?: string;
   readonly credit?: number;
   /** May change later; call `aclsChanged` then. */
   readonly denied?: ReadonlySet<string>;
@@ -69,13 +70,14 @@ export async function startRig(options: { readonly brokers?: number; readonly ca
   }
 
   async function listen(query: Partial<SubscriptionQuery>, listenOptions: ListenOptions = {}): Promise<Listener> {
-    let { credit = Number.POSITIVE_INFINITY, denied = new Set(), fetchQuota = noQuota } = listenOptions;
+    let { user = "ann", credit = Number.POSITIVE_INFINITY, denied = new Set(), fetchQuota = noQuota } = listenOptions;
     const permissions: Subscriber["permissions"] = {
       allows: (_, { name }) => !denied.has(name),
       check: (_, { name }) => (denied.has(name) ? { code: "TOPIC_AUTHORIZATION_FAILED", message: "denied" } : undefined),
     };
     const ending = new AbortController();
-    const opening = subscriptions.open({ permissions, fetchQuota }, { topics: ["orders"], start: "latest", ...query }, ending.signal);
+    const subscriber: Subscriber = { principal: { user, mechanism: "PLAIN", host: "10.0.0.1", protocol: "http" }, permissions, fetchQuota };
+    const opening = subscriptions.open(subscriber, { topics: ["orders"], start: "latest", ...query }, ending.signal);
     const subscription = await cluster.run(opening);
     const listener: Listener = {
       records: [],

@@ -1,6 +1,6 @@
 // Compiles a caller's CEL filter, but only if its cost is linear in the size of a record.
 
-import type { ASTNode } from "@marcbachmann/cel-js";
+import type { ASTNode, Environment } from "@marcbachmann/cel-js";
 import { ClusterError } from "@varve/model";
 import { compileFilter, type RecordFilter } from "@varve/replay";
 import {
@@ -10,6 +10,7 @@ import {
   filterRegexSizeMax,
   filterSubstringLengthMax,
   filterTermsMax,
+  simpleFilterTermsMax,
 } from "../limits.ts";
 
 const loops = ["exists", "all", "exists_one", "filter"];
@@ -23,31 +24,40 @@ const recordVariables = ["key", "value", "text", "headers"];
 const scalarVariables = ["key", "text", "partition", "offset", "timestamp"];
 const conversions = ["string", "int", "uint", "double", "bool"];
 
+export interface BoundedFilter extends RecordFilter {
+  /** It has few terms, and no loop or pattern, so it takes little memory. */
+  readonly isSimple: boolean;
+}
+
+let parser: Promise<Environment> | undefined;
+
 /** @throws {ClusterError} INVALID_REQUEST if the filter is invalid or could be costly. */
-export async function compileBoundedFilter(expression: string): Promise<RecordFilter> {
+export async function compileBoundedFilter(expression: string): Promise<BoundedFilter> {
   if (expression.length > filterLengthMax) throw costly(`it has ${expression.length} characters, the limit is ${filterLengthMax}`);
-  const { Environment } = await import("@marcbachmann/cel-js");
+  parser ??= import("@marcbachmann/cel-js").then((cel) => new cel.Environment({ enableOptionalTypes: true }));
+  const environment = await parser;
   const check = new CostCheck();
   try {
-    check.visit(new Environment({ enableOptionalTypes: true }).parse(expression).ast, []);
+    check.visit(environment.parse(expression).ast, []);
   } catch (error) {
     throw error instanceof ClusterError ? error : new ClusterError("INVALID_REQUEST", `invalid filter: ${(error as Error).message}`);
   }
-  return compileFilter(expression, check.hasLoop ? filterLoopBytesMax : undefined).catch((error: Error) => {
+  const filter = await compileFilter(expression, check.hasLoop ? filterLoopBytesMax : undefined).catch((error: Error) => {
     throw new ClusterError("INVALID_REQUEST", error.message);
   });
+  return { ...filter, isSimple: !check.hasLoop && check.terms <= simpleFilterTermsMax };
 }
 
 class CostCheck {
   /** It runs a loop or a regular expression, which take many steps per byte. */
   hasLoop = false;
-  #terms = 0;
+  terms = 0;
   #additions = 0;
   #regexSize = 0;
 
   /** @param items the variables of the enclosing loops, innermost last. */
   visit(node: ASTNode, items: readonly string[]): void {
-    if (++this.#terms > filterTermsMax) throw costly(`it has more than ${filterTermsMax} terms`);
+    if (++this.terms > filterTermsMax) throw costly(`it has more than ${filterTermsMax} terms`);
     if (node.op === "value") return;
     if (node.op === "id") return checkVariable(node.args, items);
     if (node.op === "+" && ++this.#additions > filterAdditionsMax) throw costly(`it uses + more than ${filterAdditionsMax} times`);
@@ -72,8 +82,8 @@ class CostCheck {
 
   #checkPattern(node: ASTNode | undefined): void {
     if (node?.op !== "value" || typeof node.args !== "string") throw costly("the pattern of matches must be a string literal");
-    // Wide Unicode classes take up to a second to compile.
-    if (/\\p|\\x\{|-[^ -~]/i.test(node.args)) throw costly("its pattern has a Unicode class or range");
+    // Wide Unicode classes take up to a second to compile. An escaped backslash starts no class.
+    if (/\\p|\\x\{|-[^ -~]/i.test(node.args.replaceAll("\\\\", "_"))) throw costly("its pattern has a Unicode class or range");
     this.hasLoop = true;
     this.#regexSize += expandedSize(node.args);
     if (this.#regexSize > filterRegexSizeMax) throw costly("its patterns are too long, or their repeat counts too large");

@@ -1,7 +1,9 @@
-// Reads older records into the cache for subscribers that lag, a few reads at a time and in turn.
+// Serves subscribers that lag, a few requests at a time and in turn: reads older records into the
+// cache, and checks that cached ones have not been deleted.
 
 import { ClusterError } from "@varve/model";
 import { type Clock, type Counter, sleep } from "@varve/runtime";
+import { FairQueue } from "../fairness/fair-queue.ts";
 import type { ChunkCache, FeedPartition } from "./chunk-cache.ts";
 import type { Feed } from "./feed.ts";
 import { catchUpReadsMax } from "./limits.ts";
@@ -10,11 +12,17 @@ import { isTransient } from "./topic-reader.ts";
 /** Called once. Without an error, look in the cache and ask again if the offset is not there. */
 export type CaughtUp = (error?: unknown) => void;
 
-interface Read {
+export interface CatchUpRequest {
   readonly feed: Feed;
   readonly partition: FeedPartition;
-  readonly offset: number;
+  /** Where to read. "start" updates `FeedPartition.start` instead. */
+  readonly offset: number | "start";
+}
+
+interface Read extends CatchUpRequest {
+  readonly key: string;
   readonly callbacks: CaughtUp[];
+  isStarted: boolean;
 }
 
 /** After this long a read gives up its turn, so that an offline partition does not block the others. */
@@ -27,8 +35,9 @@ export class CatchUpReads {
   readonly #started: Counter;
   /** Waiting and running. Subscribers at the same offset share one. */
   readonly #reads = new Map<string, Read>();
-  /** Oldest first. */
-  readonly #waiting = new Set<string>();
+  /** A shared read is queued for each of its holders, and runs in the first of their turns. */
+  readonly #waiting = new FairQueue<Read>();
+  #workers = 0;
 
   constructor(clock: Clock, cache: ChunkCache, started: Counter) {
     this.#clock = clock;
@@ -36,36 +45,36 @@ export class CatchUpReads {
     this.#started = started;
   }
 
-  request(feed: Feed, partition: FeedPartition, offset: number, callback: CaughtUp): void {
-    const key = `${feed.reader.topicId} ${partition.partition} ${offset}`;
-    const shared = this.#reads.get(key);
-    if (shared !== undefined) return void shared.callbacks.push(callback);
-    this.#reads.set(key, { feed, partition, offset, callbacks: [callback] });
-    this.#waiting.add(key);
-    if (this.#reads.size - this.#waiting.size < catchUpReadsMax) void this.#work();
+  request(holder: string, request: CatchUpRequest, callback: CaughtUp): void {
+    const key = `${request.feed.reader.topicId} ${request.partition.partition} ${request.offset}`;
+    const read = this.#reads.get(key) ?? { ...request, key, callbacks: [], isStarted: false };
+    this.#reads.set(key, read);
+    read.callbacks.push(callback);
+    if (read.isStarted) return;
+    this.#waiting.add(holder, read);
+    if (this.#workers < catchUpReadsMax) void this.#work();
   }
 
   async #work(): Promise<void> {
-    for (const key of this.#waiting) {
-      this.#waiting.delete(key);
-      const read = this.#reads.get(key)!;
+    this.#workers += 1;
+    for (const read of this.#waiting.drain()) {
+      if (read.isStarted) continue;
+      read.isStarted = true;
       const error = await this.#attempt(read);
-      this.#reads.delete(key);
+      this.#reads.delete(read.key);
       for (const callback of read.callbacks) callback(error);
     }
+    this.#workers -= 1;
   }
 
   /** @returns an error that a retry would not fix. */
   async #attempt({ feed, partition, offset }: Read): Promise<unknown> {
-    if (feed.isClosed || partition.chunkAt(offset) !== undefined) return undefined;
-    this.#started.add(1);
+    if (feed.isClosed || (offset !== "start" && partition.chunkAt(offset) !== undefined)) return undefined;
     const deadline = new AbortController();
     const timer = this.#clock.setTimer(readMsMax, () => deadline.abort(new ClusterError("REQUEST_TIMED_OUT", "the read timed out")));
     try {
-      for await (const { chunk } of feed.reader.read(new Map([[partition.partition, offset]]), deadline.signal)) {
-        this.#cache.add(partition, chunk);
-        break;
-      }
+      if (offset === "start") await this.#checkStart(feed, partition, deadline.signal);
+      else await this.#read(feed, partition, offset, deadline.signal);
     } catch (error) {
       if (!isTransient(error)) return error;
       await sleep(this.#clock, retryMs);
@@ -73,5 +82,17 @@ export class CatchUpReads {
       timer.cancel();
     }
     return undefined;
+  }
+
+  async #read({ reader }: Feed, partition: FeedPartition, offset: number, signal: AbortSignal): Promise<void> {
+    this.#started.add(1);
+    for await (const { chunk } of reader.read(new Map([[partition.partition, offset]]), signal)) return this.#cache.add(partition, chunk);
+  }
+
+  async #checkStart({ reader }: Feed, partition: FeedPartition, signal: AbortSignal): Promise<void> {
+    const beganMs = this.#clock.monotonicMs();
+    const [start = 0] = await reader.list("earliest", [partition.partition], signal);
+    partition.start = Math.max(partition.start, start);
+    partition.startCheckedMs = beganMs;
   }
 }

@@ -11,6 +11,10 @@ export class FeedPartition {
   head: number;
   /** The highest last stable offset seen. */
   end: number;
+  /** The highest log start seen. Cached records before it have been deleted. */
+  start = 0;
+  /** When the last successful lookup of `start` began. Monotonic. */
+  startCheckedMs: number = Number.NEGATIVE_INFINITY;
   /** Ordered by `from`. They may overlap. */
   readonly chunks: Chunk[] = [];
 

@@ -23,6 +23,8 @@ export class Chunk {
   readonly records: SharedRecord[] = [];
   /** The memory that the chunk keeps alive. */
   bytes: number = recordObjectBytes;
+  /** When the records arrived from the log, or earlier. Monotonic. */
+  fetchedMs: number = Number.POSITIVE_INFINITY;
   /** The total of the cache that holds the chunk. */
   account: { bytes: number } | undefined;
 

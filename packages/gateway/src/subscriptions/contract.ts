@@ -4,7 +4,10 @@ import type { LogPlace } from "@varve/model";
 import type { Session } from "@varve/security";
 import type { SharedRecord } from "./chunk.ts";
 
-export type Subscriber = Pick<Session<unknown>, "permissions" | "fetchQuota">;
+export interface Subscriber extends Pick<Session<unknown>, "principal" | "permissions" | "fetchQuota"> {
+  /** From `holderOf`. Give it if you know the address, which the principal lacks while access control is off. */
+  readonly holder?: string;
+}
 
 export interface SubscriptionQuery {
   /** Names, and patterns in which `*` matches any characters. */

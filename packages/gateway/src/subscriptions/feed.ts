@@ -150,7 +150,7 @@ export class Feed {
         this.#onDemand = resolve;
       });
       this.#onDemand = undefined;
-      // The consumer's prefetched records expire like cached ones, since they may have been deleted.
+      // The consumer's prefetched records expire like cached ones, since compaction may have removed them.
       if (this.#clock.monotonicMs() - pausedMs >= streamCacheMs) return;
     }
   }

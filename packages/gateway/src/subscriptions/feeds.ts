@@ -1,9 +1,9 @@
 // The feeds of a node's subscribed topics, and what they share: one client, the caches and the metadata.
 
 import type { TopicId, Varve } from "@varve/client";
-import { ClusterError } from "@varve/model";
 import type { Principal } from "@varve/security";
 import type { ClientLease } from "../client-pool.ts";
+import { FairPool } from "../fairness/fair-pool.ts";
 import type { Gateway, GatewayOptions, KnownTopic } from "../gateway.ts";
 import { CatchUpReads } from "./catch-up.ts";
 import { ChunkCache } from "./chunk-cache.ts";
@@ -18,6 +18,10 @@ export interface FeedsOptions extends Pick<GatewayOptions, "topicOf" | "catalog"
   readonly cacheBytes?: number | undefined;
 }
 
+export interface FeedLease extends Disposable {
+  readonly feed: Feed;
+}
+
 /** A subscriber's own client would let its quota or a revoked ACL stall all the others. */
 const sharedReader: Principal = { user: "(shared reader)", mechanism: "certificate", host: "", protocol: "http", isSharedReader: true };
 
@@ -28,6 +32,7 @@ export class Feeds {
   readonly #liveCache: ChunkCache;
   readonly #catchUpCache: ChunkCache;
   readonly #feeds = new Map<TopicId, Feed>();
+  readonly #pool = new FairPool("streamed topics", subscribedTopicsMax);
   /** The names that each pattern matches, until the next `refresh`. */
   readonly #matches = new Map<string, readonly string[]>();
   #catalog: ReturnType<GatewayOptions["catalog"]> | undefined;
@@ -63,23 +68,25 @@ export class Feeds {
     return names;
   }
 
-  /**
-   * Decrement the feed's `users` when done with it.
-   * @throws {ClusterError} THROTTLING_QUOTA_EXCEEDED
-   */
-  use(name: string, { topicId, partitionCount }: KnownTopic): Feed {
+  /** @throws {ClusterError} THROTTLING_QUOTA_EXCEEDED */
+  use(holder: string, name: string, { topicId, partitionCount }: KnownTopic): FeedLease {
+    const share = this.#pool.share(holder, topicId);
     let feed = this.#feeds.get(topicId);
     if (feed === undefined || feed.isClosed) {
-      if (this.#feeds.size >= subscribedTopicsMax) {
-        throw new ClusterError("THROTTLING_QUOTA_EXCEEDED", `this node streams ${subscribedTopicsMax} topics, which is the limit`);
-      }
+      if (this.#feeds.size >= subscribedTopicsMax) this.#closeUnused();
       const reader = new TopicReader(name, topicId, () => this.#client());
       feed = new Feed(reader, partitionCount, this.#options.gateway.ports.clock, this.#liveCache);
       this.#feeds.set(topicId, feed);
     }
     this.#grow(feed, partitionCount);
     feed.users += 1;
-    return feed;
+    return {
+      feed,
+      [Symbol.dispose]() {
+        feed.users -= 1;
+        share[Symbol.dispose]();
+      },
+    };
   }
 
   /**
@@ -93,13 +100,10 @@ export class Feeds {
     this.#matches.clear();
     for (const [topicId, feed] of this.#feeds) {
       const topic = this.topicOf(feed.reader.topic);
-      if (topic?.topicId !== topicId || feed.users === 0 || feed.isClosed) {
-        feed.close();
-        this.#feeds.delete(topicId);
-      } else {
-        this.#grow(feed, topic.partitionCount);
-      }
+      if (topic?.topicId === topicId) this.#grow(feed, topic.partitionCount);
+      else feed.close();
     }
+    this.#closeUnused();
     this.#liveCache.trim();
     this.#catchUpCache.trim();
     const hasGrown = this.#hasGrown;
@@ -116,6 +120,14 @@ export class Feeds {
     this.#catchUpCache.clear();
     this.#lease?.then((lease) => lease[Symbol.dispose]()).catch(() => {});
     this.#lease = undefined;
+  }
+
+  #closeUnused(): void {
+    for (const [topicId, feed] of this.#feeds) {
+      if (feed.users > 0 && !feed.isClosed) continue;
+      feed.close();
+      this.#feeds.delete(topicId);
+    }
   }
 
   #grow(feed: Feed, partitionCount: number): void {

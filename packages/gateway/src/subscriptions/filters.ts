@@ -1,31 +1,35 @@
 // Shares compiled filters between the subscriptions that use the same expression.
 
-import { ClusterError } from "@varve/model";
 import type { RecordFilter } from "@varve/replay";
-import { compileBoundedFilter } from "../reading/bounded-filter.ts";
+import { FairPool } from "../fairness/fair-pool.ts";
+import { type BoundedFilter, compileBoundedFilter } from "../reading/bounded-filter.ts";
 import { subscriptionFiltersMax } from "./limits.ts";
 
 export interface FilterLease extends Disposable {
-  /** Rejects as `compileBoundedFilter` does. */
-  readonly compiled: Promise<RecordFilter>;
+  readonly filter: RecordFilter;
 }
 
 export class SharedFilters {
-  readonly #filters = new Map<string, { readonly compiled: Promise<RecordFilter>; users: number }>();
+  readonly #filters = new Map<string, { readonly compiled: Promise<BoundedFilter>; users: number }>();
+  readonly #complex = new FairPool("complex filters", subscriptionFiltersMax);
 
-  /** @throws {ClusterError} THROTTLING_QUOTA_EXCEEDED */
-  use(expression: string): FilterLease {
-    if (!this.#filters.has(expression) && this.#filters.size >= subscriptionFiltersMax) {
-      throw new ClusterError("THROTTLING_QUOTA_EXCEEDED", `this node runs ${subscriptionFiltersMax} different filters, which is the limit`);
-    }
+  /** @throws {ClusterError} THROTTLING_QUOTA_EXCEEDED; as `compileBoundedFilter`. */
+  async use(holder: string, expression: string): Promise<FilterLease> {
     const shared = this.#filters.get(expression) ?? { compiled: compileBoundedFilter(expression), users: 0 };
     this.#filters.set(expression, shared);
     shared.users += 1;
-    return {
-      compiled: shared.compiled,
-      [Symbol.dispose]: () => {
-        if (--shared.users === 0) this.#filters.delete(expression);
-      },
+    let share: Disposable | undefined;
+    const release = () => {
+      share?.[Symbol.dispose]();
+      if (--shared.users === 0) this.#filters.delete(expression);
     };
+    try {
+      const filter = await shared.compiled;
+      if (!filter.isSimple) share = this.#complex.share(holder, expression);
+      return { filter, [Symbol.dispose]: release };
+    } catch (error) {
+      release();
+      throw error;
+    }
   }
 }

@@ -1,10 +1,10 @@
 // The limits of live subscriptions. See docs/limits.md.
 
-/** Subscriptions per node. */
+/** Subscriptions per node. This and the next two limits have a reserve; see `poolReserveShare`. */
 export const subscriptionsMax = 20_000;
 /** Topics per node that have subscribers. */
 export const subscribedTopicsMax = 500;
-/** Different filters per node that subscribers use. */
+/** Different filters per node that subscribers use, apart from simple ones. */
 export const subscriptionFiltersMax = 1_000;
 /** Names and patterns in one subscription, and also the topics that they match. */
 export const subscriptionTopicsMax = 256;
@@ -22,5 +22,7 @@ export const streamKeepaliveMs = 15_000;
 export const streamCacheBytesMax = 33_554_432;
 /** A record leaves the cache after this long. */
 export const streamCacheMs = 10_000;
+/** A cached record is sent only if the log was seen to hold it at most this long before the subscriber asked for it. */
+export const streamCacheTrustMs = 100;
 /** Reads at a time for subscribers whose next record is not in the cache. */
 export const catchUpReadsMax = 8;

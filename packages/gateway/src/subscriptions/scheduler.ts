@@ -1,6 +1,7 @@
 // Gives each subscription that has work one short step in turn, in time slices.
 
 import { type Clock, stepBudgetMs } from "@varve/runtime";
+import { FairQueue } from "../fairness/fair-queue.ts";
 
 export interface Task {
   /** Must not throw. Schedule the task again if it has more work. */
@@ -9,16 +10,15 @@ export interface Task {
 
 export class Scheduler {
   readonly #clock: Clock;
-  /** In the order of their turns. */
-  readonly #due = new Set<Task>();
+  readonly #due = new FairQueue<Task>();
   #isScheduled = false;
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  schedule(task: Task): void {
-    this.#due.add(task);
+  schedule(holder: string, task: Task): void {
+    this.#due.add(holder, task);
     this.#defer();
   }
 
@@ -30,10 +30,9 @@ export class Scheduler {
 
   #run(): void {
     const endMs = this.#clock.monotonicMs() + stepBudgetMs;
-    // One step each at most, so that the transports write before a task runs again.
+    // Only as many steps as there are tasks, so that the transports get to write in between.
     let steps = this.#due.size;
-    for (const task of this.#due) {
-      this.#due.delete(task);
+    for (const task of this.#due.drain()) {
       task.step();
       if (--steps === 0 || this.#clock.monotonicMs() >= endMs) break;
     }

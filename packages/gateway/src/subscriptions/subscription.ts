@@ -4,11 +4,11 @@
 import type { RecordFilter } from "@varve/replay";
 import type { Clock, Timer } from "@varve/runtime";
 import type { RateQuota } from "@varve/security";
-import type { CatchUpReads } from "./catch-up.ts";
+import type { CatchUpReads, CatchUpRequest } from "./catch-up.ts";
 import type { SharedRecord } from "./chunk.ts";
 import type { FeedPartition } from "./chunk-cache.ts";
 import type { GapReason, StreamEvent, StreamSink } from "./contract.ts";
-import { streamEventBytesMax, streamKeepaliveMs } from "./limits.ts";
+import { streamCacheTrustMs, streamEventBytesMax, streamKeepaliveMs } from "./limits.ts";
 import type { Sampler } from "./sampler.ts";
 import type { Scheduler } from "./scheduler.ts";
 import { cursorTemplate, encodeStreamCursor } from "./stream-cursor.ts";
@@ -48,6 +48,12 @@ export class Subscription {
   #isReconcileDue = true;
   #isSkipDue = false;
   #isCatchingUp = false;
+  /** Since when the subscriber has wanted its next step. */
+  #dueMs: number | undefined;
+  /** It is new, or has run out of credit. */
+  #wasPaused = true;
+  /** When it last began to ask for records. It gets none that were deleted before then. */
+  #askedMs = Number.NEGATIVE_INFINITY;
   /** Runs while the quota or the sample rate is used up. */
   #delay: Timer | undefined;
 
@@ -63,7 +69,8 @@ export class Subscription {
   }
 
   resume(): void {
-    this.#host.scheduler.schedule(this);
+    this.#dueMs ??= this.#host.clock.monotonicMs();
+    this.#host.scheduler.schedule(this.#options.tracks.holder, this);
   }
 
   /** Idempotent. */
@@ -85,12 +92,15 @@ export class Subscription {
 
   /** The scheduler calls this. */
   step(): void {
+    const dueMs = this.#dueMs ?? this.#host.clock.monotonicMs();
+    this.#dueMs = undefined;
     try {
       if (this.#isWritable && this.#isPositionDue) this.#send({ kind: "position" });
       if (this.#isWritable && this.#isReconcileDue) this.#reconcile();
       if (this.#delay !== undefined) return;
       if (this.#isWritable && this.#isSkipDue) this.#skipAhead();
-      if (this.#isWritable && this.#sink!.credit > 0) this.#advance();
+      if (this.#sink?.credit === 0) this.#wasPaused = true;
+      else if (this.#isWritable) this.#advance(dueMs);
     } catch (error) {
       this.end(error);
     }
@@ -118,25 +128,42 @@ export class Subscription {
   }
 
   /** Serves the next partition that has cached records, or else waits for the feeds. */
-  #advance(): void {
+  #advance(dueMs: number): void {
     const { tracks, quota } = this.#options;
     const delayMs = quota.delayMs();
     // A short wait lets a raised quota take effect.
     if (delayMs > 0) return this.#wait(Math.min(delayMs, progressMs));
+    const trustedMs = this.#trustedSince(dueMs);
+    let isChecking = false;
     for (const [track, partition] of this.#inTurn()) {
       const offset = track.offsets[partition.partition]!;
-      if (partition.chunkAt(offset) !== undefined) {
-        if (tracks.allows(track.name)) this.#deliver(track, partition);
+      const chunk = partition.chunkAt(offset);
+      if (chunk === undefined) {
+        if (offset > partition.head) track.feed!.want(partition, offset);
+        else if (offset < partition.head) this.#catchUp(track, partition, offset);
+      } else if (Math.max(chunk.fetchedMs, partition.startCheckedMs) < trustedMs) {
+        isChecking = true;
+        this.#catchUp(track, partition, "start");
+      } else {
+        if (tracks.isReadable(track)) this.#deliver(track, partition);
         else this.#isReconcileDue = true;
         return this.resume();
       }
-      if (offset > partition.head) track.feed!.want(partition, offset);
-      else if (offset < partition.head && !this.#isCatchingUp) this.#catchUp(track, partition, offset);
     }
+    // A check must count however long it takes, or a slow one would be repeated forever.
+    if (isChecking) this.#dueMs = dueMs;
     for (const { feed } of tracks.all) {
       if (feed?.failure !== undefined) throw feed.failure;
       feed?.wait(this);
     }
+  }
+
+  /** The time since which the log must have been seen to hold a cached record. */
+  #trustedSince(dueMs: number): number {
+    // The condition spares a subscriber with little credit a check for every grant.
+    if (this.#wasPaused && dueMs - this.#askedMs >= streamCacheTrustMs) this.#askedMs = dueMs;
+    this.#wasPaused = false;
+    return Math.max(this.#askedMs, dueMs - streamCacheTrustMs);
   }
 
   /** Each partition once, starting after the one that was served last. */
@@ -163,6 +190,7 @@ export class Subscription {
     let offset = track.offsets[partition]!;
     let chunk = source.chunkAt(offset);
     this.#endTurn(track, source);
+    if (offset < source.start) return this.#skip(track, partition, source.start, "retention");
     if (chunk?.gap !== undefined) return this.#skip(track, partition, chunk.next, chunk.gap);
     const recordsMax = Math.min(this.#sink!.credit, sampler?.allowance(this.#host.clock.monotonicMs()) ?? Number.POSITIVE_INFINITY);
     const records: SharedRecord[] = [];
@@ -212,13 +240,16 @@ export class Subscription {
     this.#send({ kind: "gap", topic: name, partition, from, to, reason });
   }
 
-  #catchUp(track: Track, partition: FeedPartition, offset: number): void {
+  #catchUp(track: Track, partition: FeedPartition, offset: CatchUpRequest["offset"]): void {
+    if (this.#isCatchingUp) return;
     this.#isCatchingUp = true;
-    this.#host.catchUp.request(track.feed!, partition, offset, (error) => {
+    const checkedMs = partition.startCheckedMs;
+    this.#host.catchUp.request(this.#options.tracks.holder, { feed: track.feed!, partition, offset }, (error) => {
       this.#isCatchingUp = false;
       if (error !== undefined) return this.end(error);
       // After a failed read, other partitions go first.
-      if (partition.chunkAt(offset) === undefined && track.feed !== undefined) this.#endTurn(track, partition);
+      const hasFailed = offset === "start" ? partition.startCheckedMs === checkedMs : partition.chunkAt(offset) === undefined;
+      if (hasFailed && track.feed !== undefined) this.#endTurn(track, partition);
       this.resume();
     });
   }

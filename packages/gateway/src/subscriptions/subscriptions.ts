@@ -2,6 +2,7 @@
 
 import { ClusterError } from "@varve/model";
 import type { Timer } from "@varve/runtime";
+import { FairPool, holderOf } from "../fairness/fair-pool.ts";
 import type { Subscriber, SubscriptionQuery } from "./contract.ts";
 import { Feeds, type FeedsOptions } from "./feeds.ts";
 import { type FilterLease, SharedFilters } from "./filters.ts";
@@ -22,7 +23,7 @@ export class Subscriptions {
   readonly #filters = new SharedFilters();
   readonly #open = new Set<Subscription>();
   /** Includes those that are still looking up their start. */
-  #count = 0;
+  readonly #pool = new FairPool("subscriptions", subscriptionsMax);
   #tick: Timer | undefined;
   #isClosed = false;
 
@@ -55,30 +56,28 @@ export class Subscriptions {
    */
   async open(subscriber: Subscriber, query: SubscriptionQuery, signal: AbortSignal): Promise<Subscription> {
     const { sample, filter: expression = "" } = query;
+    const { holder = holderOf(subscriber.principal), fetchQuota: quota } = subscriber;
     this.#checkOpen(signal);
-    if (this.#count >= subscriptionsMax) {
-      throw new ClusterError("THROTTLING_QUOTA_EXCEEDED", `this node has ${subscriptionsMax} subscriptions, which is the limit`);
-    }
     if (sample !== undefined && !(sample >= 1)) throw new ClusterError("INVALID_REQUEST", "sample must be at least 1 record per second");
-    const tracks = new Tracks(new TopicSelector(query.topics), this.#feeds, subscriber.permissions);
-    const lease: FilterLease | undefined = expression.trim() === "" ? undefined : this.#filters.use(expression);
+    const tracks = new Tracks(new TopicSelector(query.topics), this.#feeds, subscriber.permissions, holder);
+    const share = this.#pool.lease(holder);
+    let lease: FilterLease | undefined;
     let subscription: Subscription | undefined;
     const abort = () => subscription?.end(signal.reason);
     const release = () => {
       signal.removeEventListener("abort", abort);
       this.#open.delete(subscription!);
-      this.#count -= 1;
+      share[Symbol.dispose]();
       tracks.close();
       lease?.[Symbol.dispose]();
     };
-    this.#count += 1;
     this.#scheduleTick();
     try {
-      const filter = await lease?.compiled;
+      if (expression.trim() !== "") lease = await this.#filters.use(holder, expression);
       await locateStart(tracks, this.#feeds, query);
       this.#checkOpen(signal);
       const sampler = sample === undefined ? undefined : new Sampler(sample, this.#host.clock.monotonicMs());
-      subscription = new Subscription(this.#host, { tracks, quota: subscriber.fetchQuota, filter, sampler, release });
+      subscription = new Subscription(this.#host, { tracks, quota, filter: lease?.filter, sampler, release });
     } catch (error) {
       release();
       if (this.#isClosed) this.#feeds.clear();
@@ -104,7 +103,7 @@ export class Subscriptions {
   #scheduleTick(): void {
     this.#tick ??= this.#host.clock.setTimer(tickMs, () => {
       this.#tick = undefined;
-      if (this.#count === 0) return this.#feeds.clear();
+      if (this.#pool.total === 0) return this.#feeds.clear();
       const hasChanged = this.#feeds.refresh();
       const nowMs = this.#host.clock.monotonicMs();
       for (const subscription of this.#open) subscription.tick(nowMs, hasChanged);

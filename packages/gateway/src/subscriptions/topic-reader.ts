@@ -45,11 +45,24 @@ export class TopicReader {
     await using consumer = varve.consume(assignments, { ...fetchOptions, signal });
     await consumer.ready();
     opened?.(consumer);
+    const { clock } = varve.raw.ports;
+    let fetchedMs = clock.monotonicMs();
+    // A batch that is there without a wait was prefetched, so it may be as old as the one before it.
+    const take = async () => {
+      let hasWaited = false;
+      clock.defer(() => {
+        hasWaited = true;
+      });
+      const batch = await consumer.take();
+      if (hasWaited) fetchedMs = clock.monotonicMs();
+      return batch;
+    };
     try {
-      let batch = await consumer.take();
+      let batch = await take();
       await this.#checkIncarnation(varve, signal);
-      for (; batch !== undefined; batch = await consumer.take()) {
-        for await (const chunk of chunksOf(batch, varve.raw.ports.clock)) {
+      for (; batch !== undefined; batch = await take()) {
+        for await (const chunk of chunksOf(batch, clock)) {
+          chunk.fetchedMs = fetchedMs;
           yield { partition: batch.partition, chunk };
           if (chunk.gap !== undefined) return;
         }

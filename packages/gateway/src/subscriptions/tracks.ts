@@ -13,17 +13,21 @@ import { checkCursorSize, type TopicPosition } from "./stream-cursor.ts";
 export interface Track extends TopicPosition {
   /** Undefined while the subscriber may not read the topic. The position is kept in case it may again. */
   feed: Feed | undefined;
+  /** Keeps `feed` open. */
+  lease?: Disposable | undefined;
   /** The subscriber has been told that it may not read the topic. */
   isDenied: boolean;
 }
 
 export class Tracks {
   readonly selector: TopicSelector;
+  readonly holder: string;
   readonly all: Track[] = [];
   readonly #feeds: Feeds;
   readonly #permissions: Permissions;
 
-  constructor(selector: TopicSelector, feeds: Feeds, permissions: Permissions) {
+  constructor(selector: TopicSelector, feeds: Feeds, permissions: Permissions, holder: string) {
+    this.holder = holder;
     this.selector = selector;
     this.#feeds = feeds;
     this.#permissions = permissions;
@@ -31,6 +35,11 @@ export class Tracks {
 
   allows(name: string): boolean {
     return this.#permissions.allows("read", { type: "topic", name });
+  }
+
+  /** Whether the subscriber may read the topic, and it has not been deleted. */
+  isReadable({ name, feed }: Track): boolean {
+    return this.allows(name) && this.#feeds.topicOf(name)?.topicId === feed?.reader.topicId;
   }
 
   /** Audits a denial. @throws {ClusterError} if the subscription names the topic and may not read it. */
@@ -110,7 +119,10 @@ export class Tracks {
     const { offsets, isWholeTopic } = track;
     if (isWholeTopic) for (let partition = 0; partition < topic.partitionCount; partition += 1) offsets[partition] ??= 0;
     if (track.feed === undefined || isWholeTopic) checkCursorSize(this.all);
-    track.feed ??= this.#feeds.use(track.name, topic);
+    if (track.feed === undefined) {
+      const lease = this.#feeds.use(this.holder, track.name, topic);
+      [track.feed, track.lease] = [lease.feed, lease];
+    }
     track.isDenied = false;
   }
 }
@@ -127,6 +139,6 @@ export function goneError(name: string, successor: KnownTopic | undefined): Clus
 }
 
 function detach(track: Track): void {
-  if (track.feed !== undefined) track.feed.users -= 1;
-  track.feed = undefined;
+  track.lease?.[Symbol.dispose]();
+  [track.feed, track.lease] = [undefined, undefined];
 }

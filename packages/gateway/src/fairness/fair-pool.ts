@@ -1,0 +1,122 @@
+// Shares a node-wide limit between callers, so that none of them can use it up.
+
+import { ClusterError } from "@varve/model";
+import type { Principal } from "@varve/security";
+import { poolReserveShare } from "../limits.ts";
+
+/** Who a share belongs to: the user, or without a login the address. It appears in errors. */
+export function holderOf({ user, mechanism, host }: Pick<Principal, "user" | "mechanism" | "host">, address: string = host): string {
+  return mechanism !== "none" ? `user ${user}` : address === "" ? "the anonymous user" : `address ${address}`;
+}
+
+/** Its advice blames the caller only if the caller holds much of the pool. */
+export class PoolError extends ClusterError {
+  override readonly name = "PoolError";
+  readonly #advice: string;
+
+  constructor(message: string, advice: string) {
+    super("THROTTLING_QUOTA_EXCEEDED", message);
+    this.#advice = advice;
+  }
+
+  override get help(): string {
+    return this.#advice;
+  }
+}
+
+/**
+ * Any holder may use the pool up to `max`. Beyond that lies a reserve, from which a holder gets more
+ * only while it would hold no more than is free. So the holder that filled the pool gets none of the
+ * reserve, and each later one leaves about half of the rest.
+ */
+export class FairPool {
+  /** What all holders have together. A shared unit counts once. */
+  total = 0;
+  readonly #what: string;
+  readonly #max: number;
+  readonly #capacity: number;
+  readonly #held = new Map<string, number>();
+  /** For each shared unit, how many times each holder uses it. */
+  readonly #shared = new Map<string, Map<string, number>>();
+
+  /** @param what a plural, as in "streamed topics". */
+  constructor(what: string, max: number) {
+    this.#what = what;
+    this.#max = max;
+    this.#capacity = max + Math.ceil(max * poolReserveShare);
+  }
+
+  #heldBy(holder: string): number {
+    return this.#held.get(holder) ?? 0;
+  }
+
+  /**
+   * Pair it with `release`.
+   * @param max replaces the pool's own, to keep a part of it from this call.
+   * @throws {PoolError}
+   */
+  take(holder: string, amount: number, max: number = this.#max): void {
+    if (this.total + amount > max && this.#heldBy(holder) + amount > this.#capacity - this.total) throw this.#errorFor(holder);
+    this.total += amount;
+    add(this.#held, holder, amount);
+  }
+
+  release(holder: string, amount: number): void {
+    this.total -= amount;
+    add(this.#held, holder, -amount);
+  }
+
+  /** Takes one unit. @throws {PoolError} */
+  lease(holder: string): Disposable {
+    this.take(holder, 1);
+    return once(() => this.release(holder, 1));
+  }
+
+  /** Takes the unit that all users of `key` share. @throws {PoolError} */
+  share(holder: string, key: string): Disposable {
+    const users = this.#shared.get(key) ?? new Map<string, number>();
+    if (users.size === 0) this.take(holder, 1);
+    else if (!users.has(holder)) {
+      // Joining is free, but the holder would keep the unit after the others have left.
+      if (this.#heldBy(holder) >= this.#max) throw this.#errorFor(holder);
+      add(this.#held, holder, 1);
+    }
+    this.#shared.set(key, users.set(holder, (users.get(holder) ?? 0) + 1));
+    return once(() => {
+      if (add(users, holder, -1) > 0) return;
+      add(this.#held, holder, -1);
+      if (users.size > 0) return;
+      this.#shared.delete(key);
+      this.total -= 1;
+    });
+  }
+
+  #errorFor(holder: string): PoolError {
+    const held = this.#heldBy(holder);
+    const usage = `${held} of the ${this.total} in use`;
+    if (held * 4 < this.total) {
+      const message = `other callers have used up this node's ${this.#what}; ${holder} has ${usage}`;
+      return new PoolError(message, "Retry shortly, or use another node.");
+    }
+    const message = `${holder} has used up its share of this node's ${this.#what}, with ${usage}`;
+    return new PoolError(message, "Retry with fewer or smaller requests at a time, or spread them over more nodes.");
+  }
+}
+
+/** Removes an entry that falls to zero. @returns the new count. */
+function add(counts: Map<string, number>, key: string, amount: number): number {
+  const count = (counts.get(key) ?? 0) + amount;
+  if (count === 0) counts.delete(key);
+  else counts.set(key, count);
+  return count;
+}
+
+function once(release: () => void): Disposable {
+  let isReleased = false;
+  return {
+    [Symbol.dispose]() {
+      if (!isReleased) release();
+      isReleased = true;
+    },
+  };
+}
