@@ -96,7 +96,7 @@ export class ProcessingTimeoutError extends Error {
   }
 }
 
-/** `run` could neither handle a record nor dead-letter it. The record is not committed. */
+/** `run` or a pipeline could neither handle a record nor dead-letter it. The record is not committed. */
 export class HandlerError extends Error {
   override readonly name = "HandlerError";
   readonly topic: string;

@@ -158,7 +158,6 @@ export class Varve implements AsyncDisposable {
   run(topics: Subscription, options: RunOptions, handler: RecordHandler): GroupRun {
     if (this.#closing !== undefined) throw closedError();
     this.#context.unknownOptions.check("run", options);
-    this.#context.unknownOptions.check("retry", options?.retry);
     return startRun(this.#context, topics, options, handler, this.#members);
   }
 

@@ -66,7 +66,7 @@ test("a handler's error aborts the transaction and ends the pipeline", () =>
       await cluster.pass(5);
       if (record.offset === 6) throw boom;
     });
-    expect(await errorOf(failing)).toBe(boom);
+    expect(await errorOf(failing)).toMatchObject({ name: "HandlerError", topic: "orders", partition: 0, offset: 6, cause: boom });
     expect([await read("out"), await committed()]).toEqual([values(0, 0, 4), [4]]);
   }));
 

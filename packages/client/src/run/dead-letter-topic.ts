@@ -1,4 +1,4 @@
-// Writes records that `run` has given up on to a dead-letter topic, with their origin in headers.
+// The topic for records that `run` or a pipeline has given up on, with their origin in headers.
 
 import {
   ClusterError,
@@ -11,9 +11,12 @@ import {
 import type { ClientContext } from "../client-context.ts";
 import type { ConsumerRecord } from "../consumer/consumer-record.ts";
 import { createTopicIfMissing } from "../create-topic.ts";
+import { describeFailure } from "../describe-failure.ts";
+import { HandlerError } from "../errors.ts";
 import type { Subscription } from "../group/group-options.ts";
 import { producerBounds } from "../options.ts";
 import { Producer } from "../producer/producer.ts";
+import type { ProducerRecord } from "../producer/producer-record.ts";
 
 /** A record that just fitted its source topic must still fit with the added headers. */
 const batchBytesMax = Math.min(producerBounds.batchBytesMax.max, topicConfigTable["max.message.bytes"].max);
@@ -43,9 +46,19 @@ export class DeadLetterTopic {
     return createTopicIfMissing(this.#context, spec, "the dead-letter topic needs the write permission", signal);
   }
 
-  /** Resolves when all in-sync replicas have the record. */
+  /** Resolves when all in-sync replicas have the dead letter. @throws {HandlerError} */
   async send(record: ConsumerRecord, error: unknown, attempts: number): Promise<void> {
+    try {
+      this.#producer ??= new Producer(this.#context, { batchBytesMax }, () => {});
+      await this.#producer.send(this.name, this.letterOf(record, error, attempts));
+    } catch (cause) {
+      throw this.writeError(record, cause);
+    }
+  }
+
+  letterOf(record: ConsumerRecord, error: unknown, attempts: number): ProducerRecord {
     const { topic, partition, offset, timestamp, key, value } = record;
+    const stack = describeFailure(error);
     const origin = {
       topic,
       partition,
@@ -54,6 +67,7 @@ export class DeadLetterTopic {
       group: this.#group,
       attempts,
       error: toFailure(error).message.slice(0, deadLetterCauseLengthMax),
+      ...(stack !== undefined && { stack }),
     };
     const headers = [
       // A dead letter that was replayed and fails again gets its origin replaced.
@@ -62,8 +76,11 @@ export class DeadLetterTopic {
         .map((header) => [header.key, header.value] as const),
       ...Object.entries(origin).map(([name, field]) => [deadLetterHeaderPrefix + name, String(field)] as const),
     ];
-    this.#producer ??= new Producer(this.#context, { batchBytesMax }, () => {});
-    await this.#producer.send(this.name, { key, value, headers });
+    return { key, value, headers };
+  }
+
+  writeError(record: ConsumerRecord, cause: unknown): HandlerError {
+    return new HandlerError(record, `cannot write to the dead-letter topic ${this.name}`, cause);
   }
 
   /** Drops unsent records. Their source records are not committed, so they are delivered again. */

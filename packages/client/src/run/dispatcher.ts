@@ -2,13 +2,12 @@
 // bounded number of workers, taking the partitions in turn.
 
 import { ClusterError } from "@varve/model";
-import { Backoff } from "../backoff.ts";
 import type { ClientContext } from "../client-context.ts";
 import { checkChoice, type GroupConsumerOptions, type Subscription } from "../group/group-options.ts";
 import { Member } from "../group/member.ts";
 import type { OwnedPartition } from "../group/owned-partition.ts";
-import { retryBounds, runBounds, type Values, withDefaults } from "../options.ts";
-import { DeadLetterTopic } from "./dead-letter-topic.ts";
+import { runBounds, type Values, withDefaults } from "../options.ts";
+import { FailurePolicy } from "./failure-policy.ts";
 import { toGroupRun } from "./group-run.ts";
 import { PartitionQueue, type Task } from "./partition-queue.ts";
 import type { GroupRun, RecordHandler, RunOptions } from "./run-options.ts";
@@ -23,20 +22,12 @@ export function startRun(
   members: Set<Member>,
 ): GroupRun {
   if (typeof handler !== "function") throw new ClusterError("INVALID_CONFIG", "run takes topics, options and a handler function");
-  const { group, deadLetter, retry = {} } = options;
-  if (typeof retry !== "object") throw new ClusterError("INVALID_CONFIG", "retry must be an object, such as { attempts: 5 }");
   checkChoice("orderBy", options.orderBy, ["partition", "key"]);
   checkChoice("commit", (options as GroupConsumerOptions).commit, ["after"]);
   const limits = withDefaults(runBounds, options);
-  const isEndless = retry.attempts === Number.POSITIVE_INFINITY;
-  const { attempts, backoffMs, backoffMsMax } = withDefaults(
-    retryBounds,
-    isEndless ? { ...retry, attempts: retryBounds.attempts.max } : retry,
-  );
-  const backoff = new Backoff(context.ports.entropy, backoffMs, Math.max(backoffMs, backoffMsMax));
-  const deadLetters = deadLetter === undefined ? undefined : new DeadLetterTopic(context, deadLetter, group, topics);
-  const member = new Member(context, topics, options, members, async (signal) => deadLetters?.createIfMissing(signal));
-  return toGroupRun(member, new Dispatcher({ member, options, handler, attempts, backoff, deadLetters }, limits).run());
+  const policy = new FailurePolicy(context, options.group, topics, options);
+  const member = new Member(context, topics, options, members, async (signal) => policy.deadLetters?.createIfMissing(signal));
+  return toGroupRun(member, new Dispatcher({ member, options, handler, policy }, limits).run());
 }
 
 class Dispatcher {
@@ -65,7 +56,7 @@ class Dispatcher {
       await this.#member.closed;
     } finally {
       for (const worker of this.#workers) worker.dispose();
-      await this.#shared.deadLetters?.close();
+      await this.#shared.policy.deadLetters?.close();
     }
   }
 

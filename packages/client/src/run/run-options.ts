@@ -16,17 +16,21 @@ export interface RetryOptions {
   readonly when?: ((error: unknown) => boolean) | undefined;
 }
 
+/** What happens when a handler throws. */
+export interface FailureOptions {
+  readonly retry?: RetryOptions | undefined;
+  /** The topic for records whose last attempt failed. Without it such a record ends the run with a `HandlerError`. */
+  readonly deadLetter?: string | undefined;
+  /** Called after every failed attempt. Without it, the first failure causes a warning. */
+  readonly onError?: ((error: unknown, record: ConsumerRecord, attempt: number) => void) | undefined;
+}
+
 /** The ranges of the numeric options are in `runBounds`. */
-export interface RunOptions extends GroupOptions {
+export interface RunOptions extends GroupOptions, FailureOptions {
   /** Records handled at once, over all partitions. Default 1. */
   readonly concurrency?: number | undefined;
   /** Which records are handled one at a time and in order. Default "partition". */
   readonly orderBy?: "partition" | "key" | undefined;
-  readonly retry?: RetryOptions | undefined;
-  /** The topic for records whose last attempt failed. Without it such a record ends the run. */
-  readonly deadLetter?: string | undefined;
-  /** Called after every failed attempt. */
-  readonly onError?: ((error: unknown, record: ConsumerRecord, attempt: number) => void) | undefined;
   /** Limit for fetched batches that wait for a handler, and again for decoded records. Default 32 MiB. */
   readonly bufferBytes?: number | undefined;
 }

@@ -1,22 +1,19 @@
 // Handles one record at a time for `run`: attempts, their time limit, backoff and dead-lettering.
 
 import { sleep } from "@varve/runtime";
-import type { Backoff } from "../backoff.ts";
 import type { ConsumerRecord } from "../consumer/consumer-record.ts";
-import { HandlerError, ProcessingTimeoutError } from "../errors.ts";
+import { ProcessingTimeoutError } from "../errors.ts";
 import type { Member } from "../group/member.ts";
 import type { OwnedPartition } from "../group/owned-partition.ts";
 import { Watchdog } from "../group/watchdog.ts";
-import type { DeadLetterTopic } from "./dead-letter-topic.ts";
+import type { FailurePolicy } from "./failure-policy.ts";
 import type { HandlerContext, RecordHandler, RunOptions } from "./run-options.ts";
 
 export interface WorkerOptions {
   readonly member: Member;
   readonly options: RunOptions;
   readonly handler: RecordHandler;
-  readonly attempts: number;
-  readonly backoff: Backoff;
-  readonly deadLetters: DeadLetterTopic | undefined;
+  readonly policy: FailurePolicy;
 }
 
 /** Node creates a controller's signal on first use, which costs more than the rest of a dispatch. */
@@ -59,7 +56,7 @@ export class Worker {
    * @throws {HandlerError}
    */
   async handle(record: ConsumerRecord, partition: OwnedPartition): Promise<boolean> {
-    const { member, options, handler, attempts, backoff } = this.#shared;
+    const { member, handler, policy } = this.#shared;
     const { clock } = member.context.ports;
     for (let attempt = 1; ; attempt += 1) {
       while (clock.monotonicMs() >= member.yieldAtMs) await member.yield();
@@ -79,13 +76,13 @@ export class Worker {
       }
       // The abort probably caused the error. The next owner starts over with this record.
       if (partition.signal.aborted) return false;
-      void member.notify(() => options.onError?.(error, record, attempt));
+      policy.report(member, error, record, attempt);
       if (partition.signal.aborted) return false;
-      if (attempt >= attempts || options.retry?.when?.(error) === false) {
-        await this.#giveUp(record, error, attempt);
+      if (policy.nextStep(error, record, attempt) === "dead-letter") {
+        await policy.deadLetters!.send(record, error, attempt);
         return true;
       }
-      await sleep(clock, backoff.delayMs(attempt), AbortSignal.any([partition.signal, member.closing])).catch(() => {});
+      await sleep(clock, policy.backoff.delayMs(attempt), AbortSignal.any([partition.signal, member.closing])).catch(() => {});
     }
   }
 
@@ -96,16 +93,6 @@ export class Worker {
 
   dispose(): void {
     this.#watchdog.dispose();
-  }
-
-  async #giveUp(record: ConsumerRecord, error: unknown, attempts: number): Promise<void> {
-    const { deadLetters } = this.#shared;
-    if (deadLetters === undefined) throw new HandlerError(record, `the handler failed on attempt ${attempts}`, error);
-    try {
-      await deadLetters.send(record, error, attempts);
-    } catch (cause) {
-      throw new HandlerError(record, `cannot write to the dead-letter topic ${deadLetters.name}`, cause);
-    }
   }
 
   #timedOut(running: Running): void {

@@ -7,7 +7,7 @@ import { type BoundsTable, consumerBounds, groupBounds } from "../options.ts";
 import type { Receipt, Settled } from "../producer/pending-batch.ts";
 import type { ProducerRecord } from "../producer/producer-record.ts";
 import type { DelayOptions } from "../queue/delay.ts";
-import type { GroupRun } from "../run/run-options.ts";
+import type { FailureOptions, GroupRun } from "../run/run-options.ts";
 
 /** An open transaction. Any record that fails aborts it, whether or not the caller awaits the failure. */
 export interface Transaction {
@@ -59,8 +59,12 @@ export interface PipelineTransaction {
 /** Called for one record at a time, and again for the records of an aborted transaction. */
 export type PipelineHandler = (record: ConsumerRecord, tx: PipelineTransaction) => unknown;
 
-/** The ranges of the numeric options are in `pipelineBounds`, `groupBounds` and `consumerBounds`. */
-export interface PipelineOptions extends Omit<GroupOptions, "group" | "from"> {
+/**
+ * Without `retry` and `deadLetter`, a record gets one attempt. Dead letters are written in the
+ * transaction, and nothing that a failed attempt has sent is committed.
+ * The ranges of the numeric options are in `pipelineBounds`, `groupBounds` and `consumerBounds`.
+ */
+export interface PipelineOptions extends Omit<GroupOptions, "group" | "from">, FailureOptions {
   /** The consumer group. Pipelines with the same id share the input's partitions. */
   readonly id: string;
   /** The input topics. */
@@ -133,6 +137,9 @@ export const pipelineOptionNames: Record<keyof PipelineOptions, unknown> = {
   assignor: true,
   instanceId: true,
   clientId: true,
+  retry: true,
+  deadLetter: true,
+  onError: true,
   onAbort: true,
   onAssigned: true,
   onRevoked: true,

@@ -1,39 +1,39 @@
 // Passes a pipeline's fetched records to its handler, and decides when a transaction has enough.
 
 import type { Offset } from "@varve/model";
+import { sleep } from "@varve/runtime";
 import type { ConsumerRecord } from "../consumer/consumer-record.ts";
 import type { AssignedBatch, Member } from "../group/member.ts";
 import type { Values } from "../options.ts";
 import { TransactionTimeoutError } from "./errors.ts";
 import type { OpenTransaction } from "./open-transaction.ts";
-import type { PipelineHandler, PipelineTransaction, pipelineBounds } from "./options.ts";
+import type { pipelineBounds } from "./options.ts";
+import type { AttemptResult, PipelineAttempts } from "./pipeline-attempts.ts";
 import type { PipelineInputs } from "./pipeline-inputs.ts";
 
 /** A batch may span several transactions. */
 interface OpenBatch extends AssignedBatch {
   readonly records: Iterator<ConsumerRecord>;
   readonly seekCount: number;
+  /** Taken from `records`, and waiting for its next attempt. */
+  unfinished: ConsumerRecord | undefined;
 }
-
-const hasSpace: Promise<void> = Promise.resolve();
 
 export class PipelineFeed {
   /** The record of the handler call in progress. */
   inHand: ConsumerRecord | undefined;
   /** The record that was in hand when the current transaction timed out. */
   timedOut: ConsumerRecord | undefined;
-  /** The handler has thrown while its transaction could still commit. */
-  hasHandlerFailed = false;
   readonly #member: Member;
-  readonly #handler: PipelineHandler;
+  readonly #attempts: PipelineAttempts;
   readonly #limits: Values<typeof pipelineBounds>;
   #open: OpenBatch | undefined;
   /** When the previous transaction stopped taking records (monotonic). */
   #lastEndMs = Number.NEGATIVE_INFINITY;
 
-  constructor(member: Member, handler: PipelineHandler, limits: Values<typeof pipelineBounds>) {
+  constructor(member: Member, attempts: PipelineAttempts, limits: Values<typeof pipelineBounds>) {
     this.#member = member;
-    this.#handler = handler;
+    this.#attempts = attempts;
     this.#limits = limits;
   }
 
@@ -43,7 +43,7 @@ export class PipelineFeed {
       const taken = await this.#member.take(signal);
       if (taken === undefined) return false;
       if (!this.#member.reader.isCurrent(taken.batch)) continue;
-      this.#open = { ...taken, records: taken.batch[Symbol.iterator](), seekCount: taken.partition.seekCount };
+      this.#open = { ...taken, records: taken.batch[Symbol.iterator](), seekCount: taken.partition.seekCount, unfinished: undefined };
     }
     return true;
   }
@@ -65,7 +65,7 @@ export class PipelineFeed {
     const { clock } = member.context.ports;
     const { commitIntervalMs, commitRecordsMax } = this.#limits;
     const endMs = clock.monotonicMs() + commitIntervalMs;
-    const handlerTx = viewOf(tx);
+    this.#attempts.begin(tx);
     const onAbort = () => {
       this.timedOut = tx.signal.reason instanceof TransactionTimeoutError ? this.inHand : undefined;
       inputs.end();
@@ -81,11 +81,24 @@ export class PipelineFeed {
         await member.yield();
       } else if (!tx.hasSpace) {
         await tx.ready();
-      } else if (await this.#handleNext(open, tx, handlerTx, inputs)) {
-        count += 1;
+      } else {
+        const result = await this.#handleNext(open, inputs, nowMs);
+        if (result === "backoff" || result === "commit") break;
+        if (result !== "exhausted") count += 1;
       }
     }
     this.#lastEndMs = clock.monotonicMs();
+  }
+
+  /** Waits until a failed record is due again. No transaction is open meanwhile, so readers are not blocked. */
+  async awaitBackoff(): Promise<void> {
+    const { clock } = this.#member.context.ports;
+    for (let open = this.#current; open?.unfinished !== undefined; open = this.#current) {
+      const leftMs = this.#attempts.retryAtMs(open.partition, open.unfinished) - clock.monotonicMs();
+      const ended = AbortSignal.any([open.partition.signal, this.#member.closing]);
+      if (leftMs <= 0 || ended.aborted) return;
+      await sleep(clock, Math.ceil(leftMs), ended).catch(() => {});
+    }
   }
 
   get #current(): OpenBatch | undefined {
@@ -93,30 +106,32 @@ export class PipelineFeed {
     return open?.partition.state === "active" && open.partition.seekCount === open.seekCount ? open : undefined;
   }
 
-  /** @returns false if the batch has no record left. */
-  async #handleNext(open: OpenBatch, tx: OpenTransaction, handlerTx: PipelineTransaction, inputs: PipelineInputs): Promise<boolean> {
+  /** @returns "exhausted" if the batch has no record left, and "backoff" if its next record is not due. */
+  async #handleNext(open: OpenBatch, inputs: PipelineInputs, nowMs: number): Promise<AttemptResult | "exhausted" | "backoff"> {
     const progress = inputs.add(open.partition);
-    const { done, value: record } = open.records.next();
-    if (done) {
-      // Markers, aborted records and compaction leave a gap after the last record.
+    open.unfinished ??= open.records.next().value as ConsumerRecord | undefined;
+    const record = open.unfinished;
+    if (record === undefined) {
+      // Markers, aborted records, compaction and redriven copies leave a gap after the last record.
       progress.offset = open.batch.nextOffset;
       progress.leaderEpoch = open.batch.leaderEpoch;
       this.#open = undefined;
-      return false;
+      return "exhausted";
     }
+    if (nowMs < this.#attempts.retryAtMs(open.partition, record)) return "backoff";
+    let result: AttemptResult;
     this.inHand = record;
     try {
-      await this.#handler(record, handlerTx);
-    } catch (error) {
-      this.hasHandlerFailed = !tx.signal.aborted;
-      throw error;
+      result = await this.#attempts.attempt(open.partition, record);
     } finally {
       this.inHand = undefined;
     }
+    if (result === "again") return result;
+    open.unfinished = undefined;
     progress.offset = (record.offset + 1) as Offset;
     progress.leaderEpoch = record.leaderEpoch;
     if (progress.offset === open.batch.nextOffset) this.#open = undefined;
-    return true;
+    return result;
   }
 
   async #waitUntil(timeMs: number, signal: AbortSignal): Promise<boolean> {
@@ -130,15 +145,4 @@ export class PipelineFeed {
     signal.removeEventListener("abort", stop);
     return hasInput;
   }
-}
-
-function viewOf(tx: OpenTransaction): PipelineTransaction {
-  return {
-    signal: tx.signal,
-    send: (topic, records, options) => {
-      // Outside an open transaction, `ready` rejects as `send` would.
-      if (tx.isOpen) void tx.send(topic, records, options);
-      return tx.isOpen && tx.hasSpace ? hasSpace : tx.ready();
-    },
-  };
 }

@@ -11,9 +11,11 @@ import { checkChoice } from "../group/group-options.ts";
 import { Member } from "../group/member.ts";
 import { isFencing } from "../group/session.ts";
 import { type Values, withDefaults } from "../options.ts";
+import { FailurePolicy } from "../run/failure-policy.ts";
 import { toGroupRun } from "../run/group-run.ts";
 import { CommitUnknownError, isRepeatable } from "./errors.ts";
 import { type Pipeline, type PipelineHandler, type PipelineOptions, pipelineBounds } from "./options.ts";
+import { PipelineAttempts } from "./pipeline-attempts.ts";
 import { PipelineFeed } from "./pipeline-feed.ts";
 import { PipelineInputs } from "./pipeline-inputs.ts";
 import { explainMissingTopic, pipelineUsage, sourceOf } from "./pipeline-source.ts";
@@ -58,6 +60,7 @@ class PipelineRunner {
   readonly #options: PipelineOptions;
   readonly #limits: Limits;
   readonly #backoff: Backoff;
+  readonly #attempts: PipelineAttempts;
   readonly #feed: PipelineFeed;
   /** Each instance has an id of its own. The group fences an instance that has lost its partitions. */
   #producer: TransactionalProducer;
@@ -67,15 +70,19 @@ class PipelineRunner {
 
   constructor(context: TransactionContext, options: PipelineOptions, limits: Limits, handler: PipelineHandler, members: Set<Member>) {
     const { topics, from } = sourceOf(context, options);
+    const { deadLetter, retry = deadLetter === undefined ? { attempts: 1 } : {}, onError } = options;
+    const policy = new FailurePolicy(context, options.id, topics, { retry, deadLetter, onError });
     this.#context = context;
     this.#options = options;
     this.#limits = limits;
     this.#backoff = new Backoff(context.ports.entropy, context.retryBackoffMs, context.retryBackoffMsMax);
     this.#producer = this.#newProducer();
     this.member = new Member(context, topics, { ...options, group: options.id, from, commit: "manual" }, members, async (signal) => {
+      await policy.deadLetters?.createIfMissing(signal);
       await retryIndefinitely(context, this.#backoff, signal, () => this.#producer.initialize(limits.timeoutMs, signal));
     });
-    this.#feed = new PipelineFeed(this.member, handler, limits);
+    this.#attempts = new PipelineAttempts(this.member, handler, policy);
+    this.#feed = new PipelineFeed(this.member, this.#attempts, limits);
   }
 
   async run(): Promise<void> {
@@ -89,6 +96,7 @@ class PipelineRunner {
       }
       inputs.release();
       if (this.#failures > 0) await sleep(this.#context.ports.clock, this.#backoff.delayMs(this.#failures), member.closing).catch(() => {});
+      await this.#feed.awaitBackoff();
     }
     this.#producer.release();
     await member.closed;
@@ -99,6 +107,7 @@ class PipelineRunner {
     const { member } = this;
     const feed = this.#feed;
     if (!feed.begin(inputs)) return;
+    this.#attempts.reset();
     let filling: Promise<void> = Promise.resolve();
     try {
       await this.#producer.run({
@@ -111,7 +120,10 @@ class PipelineRunner {
     } catch (error) {
       await this.#awaitHandler(filling, error);
       await this.#producer.idle;
-      if (member.closing.aborted || feed.hasHandlerFailed || !(isRepeatable(error) || isFencing(error))) throw error;
+      const { afterAbort, deadLetterError } = this.#attempts;
+      if (afterAbort === "rewind" && member.closing.aborted) return;
+      if (afterAbort === "end" || member.closing.aborted) throw error;
+      if (afterAbort === undefined && !(isRepeatable(error) || isFencing(error))) throw deadLetterError ?? error;
       return this.#recover(inputs, error);
     }
     this.#failures = 0;

@@ -1,0 +1,117 @@
+// Makes one attempt at a pipeline's record, and remembers failed attempts across transactions.
+
+import type { ConsumerRecord } from "../consumer/consumer-record.ts";
+import { DeliveryError, HandlerError } from "../errors.ts";
+import type { Member } from "../group/member.ts";
+import type { OwnedPartition } from "../group/owned-partition.ts";
+import type { FailurePolicy } from "../run/failure-policy.ts";
+import { directView, StagedOutput } from "./handler-transaction.ts";
+import type { OpenTransaction } from "./open-transaction.ts";
+import type { PipelineHandler, PipelineTransaction } from "./options.ts";
+
+/**
+ * - finished: the record's output or its dead letter is in the transaction.
+ * - commit: the same, and the transaction must end here. The record has aborted an earlier one,
+ *   and would do so again after every later abort.
+ * - again: the record needs another call, from `retryAtMs` on.
+ */
+export type AttemptResult = "finished" | "commit" | "again";
+
+interface FailedRecord {
+  readonly attempts: number;
+  readonly error: unknown;
+  readonly next: "retry" | "dead-letter";
+  /** Monotonic. */
+  readonly retryAtMs: number;
+  readonly hasAborted: boolean;
+}
+
+export class PipelineAttempts {
+  /** Set if a failed attempt has aborted the current transaction: whether the pipeline ends or rewinds. */
+  afterAbort: "end" | "rewind" | undefined;
+  /** Names the record whose dead letter has failed the current transaction. */
+  deadLetterError: HandlerError | undefined;
+  readonly #member: Member;
+  readonly #handler: PipelineHandler;
+  readonly #policy: FailurePolicy;
+  /** Unfinished records by offset. A partition's next owner starts their attempts over. */
+  readonly #failed = new WeakMap<OwnedPartition, Map<number, FailedRecord>>();
+  #tx!: OpenTransaction;
+  #view!: PipelineTransaction;
+
+  constructor(member: Member, handler: PipelineHandler, policy: FailurePolicy) {
+    this.#member = member;
+    this.#handler = handler;
+    this.#policy = policy;
+  }
+
+  /** Sets the transaction of the following attempts. */
+  begin(tx: OpenTransaction): void {
+    this.#tx = tx;
+    this.#view = directView(tx);
+  }
+
+  /** Forgets why the previous transaction aborted. */
+  reset(): void {
+    this.afterAbort = undefined;
+    this.deadLetterError = undefined;
+  }
+
+  /** Monotonic. The record must not be attempted earlier. */
+  retryAtMs(partition: OwnedPartition, record: ConsumerRecord): number {
+    return this.#failed.get(partition)?.get(record.offset)?.retryAtMs ?? Number.NEGATIVE_INFINITY;
+  }
+
+  /** @throws an error that must abort the transaction. */
+  async attempt(partition: OwnedPartition, record: ConsumerRecord): Promise<AttemptResult> {
+    const tx = this.#tx;
+    const earlier = this.#failed.get(partition)?.get(record.offset);
+    if (earlier?.next === "dead-letter") {
+      this.#deadLetter(record, earlier);
+    } else {
+      const output = this.#policy.isFailFast ? undefined : new StagedOutput(this.#view);
+      try {
+        await this.#handler(record, output?.view ?? this.#view);
+      } catch (error) {
+        const isClean = output?.discard() === true;
+        // The abort probably caused the error, so it costs no attempt.
+        if (tx.signal.aborted) throw error;
+        this.#countFailure(partition, record, error, isClean, earlier);
+        return "again";
+      }
+      output?.release();
+    }
+    if (earlier !== undefined) this.#failed.get(partition)!.delete(record.offset);
+    return earlier?.hasAborted ? "commit" : "finished";
+  }
+
+  /** @param isClean whether the transaction holds none of the failed attempt's output. */
+  #countFailure(
+    partition: OwnedPartition,
+    record: ConsumerRecord,
+    error: unknown,
+    isClean: boolean,
+    earlier: FailedRecord | undefined,
+  ): void {
+    const attempts = (earlier?.attempts ?? 0) + 1;
+    this.#policy.report(this.#member, error, record, attempts);
+    // In force if `nextStep` throws.
+    this.afterAbort = "end";
+    const next = this.#policy.nextStep(error, record, attempts);
+    this.afterAbort = isClean ? undefined : "rewind";
+    const retryAtMs = this.#member.context.ports.clock.monotonicMs() + (next === "retry" ? this.#policy.backoff.delayMs(attempts) : 0);
+    const ofPartition = this.#failed.get(partition) ?? new Map<number, FailedRecord>();
+    ofPartition.set(record.offset, { attempts, error, next, retryAtMs, hasAborted: !isClean || earlier?.hasAborted === true });
+    this.#failed.set(partition, ofPartition);
+    if (!isClean) throw new HandlerError(record, `attempt ${attempts} failed after part of its output was written`, error);
+  }
+
+  #deadLetter(record: ConsumerRecord, { error, attempts }: FailedRecord): void {
+    const tx = this.#tx;
+    const deadLetters = this.#policy.deadLetters!;
+    tx.send(deadLetters.name, deadLetters.letterOf(record, error, attempts)).catch((cause: unknown) => {
+      if (cause instanceof DeliveryError && cause === tx.signal.reason && cause.topic === deadLetters.name)
+        this.deadLetterError ??= deadLetters.writeError(record, cause);
+    });
+  }
+}
