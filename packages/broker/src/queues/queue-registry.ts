@@ -44,6 +44,14 @@ export class QueueRegistry {
     });
   }
 
+  /** The wall time at which a loaded queue next changes without a request. */
+  get nextDeadlineMs(): number | undefined {
+    const now = instant(this.#context.broker.clock);
+    let idleMs = Number.POSITIVE_INFINITY;
+    for (const { queue } of this.#entries.values()) idleMs = Math.min(idleMs, queue?.jobs.idleMs(now) ?? idleMs);
+    return Number.isFinite(idleMs) ? now.wallMs + idleMs : undefined;
+  }
+
   ofGroup(groupId: string): LoadedQueue[] {
     return [...(this.#byGroup.get(groupId) ?? [])].flatMap(({ queue }) => queue ?? []);
   }
