@@ -18,15 +18,19 @@ import {
   type WorldFaults,
 } from "@varve/sim";
 import { loadGrpcNetwork } from "@varve/transport-grpc";
+import { FastForward, shortTimerMsMax } from "./fast-forward.ts";
 import { Gateway } from "./gateway.ts";
 import { TestNode } from "./node.ts";
 import { configOf, hostOf, insideAddress, type NodeSettings } from "./node-config.ts";
-import { type Pace, realPace, virtualPace, Wakeup } from "./pace.ts";
+import { delay, type Pace, realPace, virtualPace, Wakeup } from "./pace.ts";
 import { realTimers } from "./real-timers.ts";
+import { StallWarning } from "./stall-warning.ts";
 import { TcpGateway } from "./tcp-gateway.ts";
 import type { ClusterOptions, TestCluster } from "./test-cluster.ts";
 
 const nodesMax = 9;
+/** The range of `Date`. */
+const timeMsMax = 8_640_000_000_000_000;
 const metadataPollMs = 5;
 /** All clients share one simulated host. */
 const clientHost = "client";
@@ -58,6 +62,8 @@ export async function startCluster(options: ClusterOptions = {}): Promise<TestCl
   if (kafka && (config?.["feature.level.max"] ?? Number.POSITIVE_INFINITY) < featureLevels.namedListeners) {
     throw new RangeError(`kafka: true needs a feature.level.max of at least ${featureLevels.namedListeners}`);
   }
+  if (!(Number(options.startTime ?? 0) >= 0 && Number(options.startTime ?? 0) <= timeMsMax))
+    throw new RangeError(`startTime is a Date or milliseconds since the Unix epoch, not ${options.startTime}`);
   const problem = superUser && userNameProblem(superUser.username);
   if (problem !== undefined) throw new RangeError(`superUser: ${problem}`);
   if (superUser && (config?.["feature.level.max"] ?? Number.POSITIVE_INFINITY) < featureLevels.security) {
@@ -92,6 +98,10 @@ class ClusterInProcess implements TestCluster {
   readonly #kafkaBootstrap: string[] = [];
   readonly #nodes: readonly TestNode[];
   readonly #clients = new Set<Varve>();
+  readonly #startMs: number;
+  /** Both are undefined with the real clock. */
+  readonly #fastForward: FastForward | undefined;
+  readonly #stallWarning: StallWarning | undefined;
   #pace: Pace;
   #bootstrap: readonly string[] = [];
   readonly #failures: Error[] = [];
@@ -100,21 +110,28 @@ class ClusterInProcess implements TestCluster {
   #ending: Promise<void> | undefined;
 
   constructor(options: ClusterOptions, real: RealResources) {
-    const { brokers = 3, clock = "real", seed = 1, kafka = false, http = false, superUser } = options;
+    const { brokers = 3, clock = "real", seed = 1, kafka = false, http = false, superUser, fastForward = true } = options;
     const config: NodeSettings = {
       ...(superUser && { "access.control": "enforce", "super.users": [principalOf(superUser.username)] }),
       ...options.config,
     };
     this.#options = options;
     this.#real = real;
+    this.#startMs = Number(options.startTime ?? (clock === "virtual" ? simulationStartMs : Date.now()));
+    this.#stallWarning = clock === "virtual" ? new StallWarning() : undefined;
     this.#world = createWorld({
       seed,
       compression: nodeCompression,
       faults: lowLatency,
       turn: () => new Promise((resolve) => realTimers.setImmediate(resolve)),
       failed: (host, error) => this.#fail(host, error),
-      planned: () => this.#wakeup.notify(),
+      planned: () => {
+        this.#wakeup.notify();
+        this.#stallWarning?.noteWork();
+      },
     });
+    const nextQueueDeadlineInMs = () => Math.min(...this.#nodes.map((node) => node.nextQueueDeadlineMs)) - this.now();
+    this.#fastForward = clock === "virtual" && fastForward ? new FastForward(this.#world, nextQueueDeadlineInMs) : undefined;
     const isInMemory = real.directory === undefined && real.network === undefined;
     // An in-memory cluster always boots in virtual time, which is faster.
     this.#pace = isInMemory ? virtualPace(this.#world) : realPace(this.#world, this.#wakeup);
@@ -133,6 +150,7 @@ class ClusterInProcess implements TestCluster {
         directory: real.directory,
         gateway: this.#gateway,
         security: { hashing: blockingHashing, superUserPassword: superUser?.password },
+        clockOf: (nodeClock) => this.#fastForward?.serverClock(nodeClock) ?? nodeClock,
         failed: (error) => this.#fail(hostOf(node), error),
       });
     });
@@ -167,10 +185,13 @@ class ClusterInProcess implements TestCluster {
   async connect(options: Omit<ConnectOptions, "ports"> = {}): Promise<Varve> {
     this.#assertNotDisposed();
     const { ports } = this.#world.node(clientHost);
+    const clock = this.#fastForward?.clientClock(ports.clock) ?? ports.clock;
+    // Metadata ages in monotonic time, so it must expire before a jump.
+    const metadataMaxAgeMs = this.#fastForward && shortTimerMsMax;
     const varve = await this.run(
       connect(
         this.#nodes.map((_, at) => insideAddress(at + 1)),
-        { auth: this.#options.superUser, ...options, ports: { ...ports, hashing: blockingHashing } },
+        { auth: this.#options.superUser, metadataMaxAgeMs, ...options, ports: { ...ports, clock, hashing: blockingHashing } },
       ),
     );
     this.#clients.add(varve);
@@ -201,6 +222,7 @@ class ClusterInProcess implements TestCluster {
 
   pause(node: number, durationMs: number): void {
     this.#node(node).machine.pause(durationMs);
+    this.#fastForward?.holdFor(durationMs);
   }
 
   partition(...groups: readonly (readonly number[])[]): void {
@@ -214,11 +236,15 @@ class ClusterInProcess implements TestCluster {
 
   async run<Value>(promise: Promise<Value>): Promise<Value> {
     this.#assertNotDisposed();
-    return this.#pace.run(Promise.race([promise, this.#failed.promise]));
+    return this.#advanceUntil(Promise.race([promise, this.#failed.promise]));
   }
 
   pass(durationMs: number): Promise<void> {
-    return this.#pace.pass(durationMs);
+    return this.#advanceUntil(this.#fastForward?.delay(durationMs) ?? delay(this.#world, durationMs));
+  }
+
+  now(): number {
+    return this.#world.node(clientHost).clock.wallMs;
   }
 
   log(node: number): string {
@@ -228,6 +254,12 @@ class ClusterInProcess implements TestCluster {
   [Symbol.asyncDispose](): Promise<void> {
     this.#ending ??= this.#end();
     return this.#ending;
+  }
+
+  #advanceUntil<Value>(promise: Promise<Value>): Promise<Value> {
+    this.#fastForward?.noteActivity();
+    const advancing = this.#pace.run(promise);
+    return this.#stallWarning?.during(advancing, () => this.#clients.size > 0 && this.#ending === undefined) ?? advancing;
   }
 
   async #end(): Promise<void> {
@@ -241,6 +273,7 @@ class ClusterInProcess implements TestCluster {
     const { directory } = this.#real;
     if (directory !== undefined) await rm(directory, { recursive: true, force: true });
     this.#world[Symbol.dispose]();
+    this.#stallWarning?.cancel();
     if (this.#failures.length > 1) throw new AggregateError(this.#failures, this.#failures[0]!.message);
     if (this.#failures.length > 0) throw this.#failures[0];
   }
@@ -255,10 +288,10 @@ class ClusterInProcess implements TestCluster {
     for (const varve of [...this.#clients]) varve.close({ signal: AbortSignal.abort(failure) }).catch(() => {});
   }
 
-  /** Creates a host; call once per name. A virtual clock starts at a fixed date. */
+  /** Creates a host; call once per name. */
   #machine(host: string): SimNode {
     const machine = this.#world.node(host);
-    if (this.#options.clock !== "virtual") machine.clock.jump(Date.now() - simulationStartMs);
+    machine.clock.jump(this.#startMs - simulationStartMs);
     return machine;
   }
 

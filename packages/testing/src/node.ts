@@ -4,7 +4,7 @@
 import { join } from "node:path";
 import { Gateway as ClientGateway } from "@varve/gateway";
 import type { ServerConfig } from "@varve/model";
-import type { Disk, MessageNetwork, OpenKeyValueStore } from "@varve/runtime";
+import type { Clock, Disk, MessageNetwork, OpenKeyValueStore } from "@varve/runtime";
 import { type RunningServer, type SecurityPorts, startServer } from "@varve/server";
 import type { Death, SimNode } from "@varve/sim";
 import { serveKafka } from "@varve/transport-kafka";
@@ -22,6 +22,8 @@ export interface NodeOptions {
   /** Undefined without real ports. */
   readonly gateway: Gateway | undefined;
   readonly security: SecurityPorts;
+  /** Adapts the clock of each incarnation. */
+  readonly clockOf: (clock: Clock) => Clock;
   /** Called with an error that would crash a real process. */
   readonly failed: (error: unknown) => void;
 }
@@ -67,6 +69,13 @@ export class TestNode {
     return (this.#incarnation?.running?.view.broker?.metadata.image.users.size ?? 0) > 0;
   }
 
+  /** When a delayed job in this node's queues is next due, in wall time. Infinite if there is none. */
+  get nextQueueDeadlineMs(): number {
+    const seconds =
+      this.isAlive && this.machine.alive ? this.machine.ports.metrics.value("varve_queue_next_deadline_timestamp_seconds") : 0;
+    return seconds === 0 ? Number.POSITIVE_INFINITY : seconds * 1_000;
+  }
+
   /** Gives each Kafka listener a real address, which the node advertises. Call once, before `start`. */
   async exposeKafka(gateway: TcpGateway): Promise<readonly string[]> {
     this.#kafkaGateway = gateway;
@@ -93,6 +102,7 @@ export class TestNode {
     const hooks = { fatal: (_: unknown, error: Error) => failed(error), serveGateway: this.http.prepare };
     const serverPorts = {
       ...ports,
+      clock: this.#options.clockOf(ports.clock),
       disk: storage.disk,
       openStore: storage.openStore,
       loadNetwork: async () => network,

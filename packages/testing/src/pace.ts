@@ -13,8 +13,6 @@ const pollMsMax = 10;
 export interface Pace {
   /** Advances time until `promise` settles. */
   run<Value>(promise: Promise<Value>): Promise<Value>;
-  /** Advances time by `durationMs`. */
-  pass(durationMs: number): Promise<void>;
   /** Resolves when no more events will run. */
   stop(): Promise<void>;
 }
@@ -40,7 +38,7 @@ export class Wakeup {
   }
 }
 
-/** Time advances only during `run` and `pass`. */
+/** Time advances only during `run`. */
 export function virtualPace(world: World): Pace {
   let waiting = 0;
   let loop: Promise<void> | undefined;
@@ -60,7 +58,6 @@ export function virtualPace(world: World): Pace {
   };
   return {
     run,
-    pass: (durationMs) => run(delay(world, durationMs)),
     async stop() {
       waiting = 0;
       await loop?.catch(() => {});
@@ -77,7 +74,6 @@ export function realPace(world: World, wakeup: Wakeup): Pace {
   const run = <Value>(promise: Promise<Value>): Promise<Value> => Promise.race([promise, loop.then(() => promise)]);
   return {
     run,
-    pass: (durationMs) => run(delay(world, durationMs)),
     stop() {
       isStopped = true;
       wakeup.notify();
@@ -99,7 +95,7 @@ async function followRealClock(world: World, wakeup: Wakeup, isStopped: () => bo
   }
 }
 
-function delay(world: World, durationMs: number): Promise<void> {
+export function delay(world: World, durationMs: number): Promise<void> {
   return new Promise((resolve) => {
     world.after(durationMs, resolve);
   });

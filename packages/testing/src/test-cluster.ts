@@ -11,6 +11,16 @@ export interface ClusterOptions {
    * cluster, as in `run` and `pass`, and skips idle time.
    */
   readonly clock?: Clock | undefined;
+  /**
+   * The cluster's date at its start, as a `Date` or in milliseconds since the Unix epoch. Defaults to
+   * 2026-01-01 with a virtual clock, and otherwise to now.
+   */
+  readonly startTime?: number | Date | undefined;
+  /**
+   * Whether a virtual clock jumps over idle stretches of a long wait, without simulating their
+   * heartbeats. Default true. See docs/testing.md.
+   */
+  readonly fastForward?: boolean | undefined;
   /** "memory" (default), or "folder" for a temporary directory that is removed with the cluster. */
   readonly disk?: "memory" | "folder" | undefined;
   /** Also listens on free ports of 127.0.0.1, for external clients. See `TestCluster.bootstrap`. */
@@ -63,6 +73,8 @@ export interface TestCluster extends AsyncDisposable {
   run<Value>(promise: Promise<Value>): Promise<Value>;
   /** Waits for `durationMs` of cluster time. */
   pass(durationMs: number): Promise<void>;
+  /** The cluster's time in milliseconds since the Unix epoch. With a virtual clock, use it instead of `Date.now()`. */
+  now(): number;
   /** The node's last 1,000 log lines, across restarts. */
   log(node: number): string;
   /**

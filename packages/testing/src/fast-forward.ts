@@ -1,0 +1,158 @@
+// Jumps over long idle stretches of virtual time. An idle cluster still exchanges millions of
+// heartbeats and polls a day, which would take minutes to simulate.
+//
+// A jump resembles suspending every machine at once: wall clocks advance and monotonic clocks do
+// not, so no session or lock expires. Due times, retention and other expiries use wall time.
+
+import type { Clock, Timer } from "@varve/runtime";
+import type { ScheduledEvent, World } from "@varve/sim";
+
+/** Timers up to this long are heartbeats, polls and request timeouts, which a jump leaves alone. */
+export const shortTimerMsMax = 60_000;
+/** A `pass` up to this long is simulated in full. Also the limit for the first of a series of jumps. */
+const exactPassMsMax = 600_000;
+/** Simulated between jumps and before a deadline. Outlasts the log cleaner's default backoff. */
+const awakeMs = 16_000;
+
+/** A timer that jumps bring closer. */
+interface LongTimer {
+  /** In `elapsedMs`. */
+  readonly dueMs: number;
+  readonly start: (delayMs: number) => Timer;
+  running: Timer;
+}
+
+export class FastForward {
+  readonly #world: World;
+  readonly #nextQueueDeadlineInMs: () => number;
+  /** The servers' housekeeping. What falls due within a jump runs once, after it. */
+  readonly #serverTimers = new Set<LongTimer>();
+  /** No jump crosses the end of a `pass`. */
+  readonly #passes = new Set<LongTimer>();
+  /** Pending timers that must run in monotonic time. */
+  #holds = 0;
+  #skippedMs = 0;
+  #activeMs = 0;
+  #diskWrites = 0;
+  #check: ScheduledEvent | undefined;
+
+  /** @param nextQueueDeadlineInMs the time until a delayed job is due; infinite if there is none. */
+  constructor(world: World, nextQueueDeadlineInMs: () => number) {
+    this.#world = world;
+    this.#nextQueueDeadlineInMs = nextQueueDeadlineInMs;
+  }
+
+  get #elapsedMs(): number {
+    return this.#world.nowMs + this.#skippedMs;
+  }
+
+  /** The test has done something, so every short timer must run before the next jump. */
+  noteActivity(): void {
+    this.#activeMs = this.#elapsedMs;
+    this.#check ??= this.#scheduleCheck();
+  }
+
+  /** Resolves after `durationMs`, including jumps. */
+  delay(durationMs: number): Promise<void> {
+    return new Promise((resolve) => {
+      const end = () => {
+        this.noteActivity();
+        resolve();
+      };
+      const setTimer = (delayMs: number, callback: () => void) => this.#world.after(delayMs, callback);
+      if (durationMs <= exactPassMsMax) this.#hold(setTimer, durationMs, end);
+      else this.#track(this.#passes, setTimer, durationMs, end);
+    });
+  }
+
+  /** Allows no jump for `durationMs`. */
+  holdFor(durationMs: number): void {
+    const setTimer = (delayMs: number, callback: () => void) => this.#world.scheduler.afterInOrder(delayMs, callback);
+    this.#hold(setTimer, durationMs, () => this.noteActivity());
+  }
+
+  serverClock(clock: Clock): Clock {
+    return withLongTimers(clock, (delayMs, callback) => this.#track(this.#serverTimers, clock.setTimer.bind(clock), delayMs, callback));
+  }
+
+  /** A client's long timer is a backoff or time limit that the application chose, so it prevents jumps. */
+  clientClock(clock: Clock): Clock {
+    return withLongTimers(clock, (delayMs, callback) => this.#hold(clock.setTimer.bind(clock), delayMs, callback));
+  }
+
+  #hold(setTimer: Clock["setTimer"], delayMs: number, callback: () => void): Timer {
+    let isPending = true;
+    const release = () => {
+      if (isPending) this.#holds -= 1;
+      isPending = false;
+    };
+    this.#holds += 1;
+    const timer = setTimer(delayMs, () => {
+      release();
+      callback();
+    });
+    return {
+      cancel() {
+        release();
+        timer.cancel();
+      },
+    };
+  }
+
+  #track(timers: Set<LongTimer>, setTimer: Clock["setTimer"], delayMs: number, callback: () => void): Timer {
+    const start = (leftMs: number) =>
+      setTimer(leftMs, () => {
+        timers.delete(timer);
+        callback();
+      });
+    const timer: LongTimer = { dueMs: this.#elapsedMs + delayMs, start, running: start(delayMs) };
+    timers.add(timer);
+    return {
+      cancel() {
+        timers.delete(timer);
+        timer.running.cancel();
+      },
+    };
+  }
+
+  #scheduleCheck(): ScheduledEvent {
+    const { scheduler } = this.#world;
+    return scheduler.afterInOrder(awakeMs, () => {
+      this.#jumpIfIdle();
+      // A world without other events must still report that it is stuck.
+      this.#check = scheduler.nextMs === undefined ? undefined : this.#scheduleCheck();
+    });
+  }
+
+  #jumpIfIdle(): void {
+    const nowMs = this.#elapsedMs;
+    const diskWrites = this.#world.trace.counts.get("disk.write") ?? 0;
+    if (diskWrites !== this.#diskWrites) this.#activeMs = nowMs;
+    this.#diskWrites = diskWrites;
+    const idleMs = nowMs - this.#activeMs;
+    if (this.#holds > 0 || idleMs <= shortTimerMsMax) return;
+    let freeMs = this.#nextQueueDeadlineInMs();
+    for (const { dueMs } of this.#passes) freeMs = Math.min(freeMs, dueMs - nowMs);
+    if (!Number.isFinite(freeMs) || freeMs <= 2 * awakeMs) return;
+    // Jumps grow with the idle time, so that work with several stages, like compaction, gets its turns.
+    this.#jump(Math.floor(Math.min(freeMs - awakeMs, Math.max(exactPassMsMax, idleMs))));
+  }
+
+  #jump(byMs: number): void {
+    this.#skippedMs += byMs;
+    for (const { clock } of this.#world.nodes) clock.jump(byMs);
+    for (const timer of [...this.#serverTimers, ...this.#passes]) {
+      timer.running.cancel();
+      timer.running = timer.start(Math.max(0, timer.dueMs - this.#elapsedMs));
+    }
+  }
+}
+
+function withLongTimers(clock: Clock, setLongTimer: Clock["setTimer"]): Clock {
+  return {
+    wallMs: () => clock.wallMs(),
+    monotonicMs: () => clock.monotonicMs(),
+    defer: (callback) => clock.defer(callback),
+    setTimer: (delayMs, callback) => (delayMs > shortTimerMsMax ? setLongTimer(delayMs, callback) : clock.setTimer(delayMs, callback)),
+  };
+}
