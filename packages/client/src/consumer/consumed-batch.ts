@@ -2,7 +2,7 @@
 // false record counts and decompression bombs surface during iteration.
 
 import type { AbortedTransaction } from "@varve/api";
-import { ClusterError, type Compression, codecs, type Offset } from "@varve/model";
+import { ClusterError, type Compression, codecs, type Offset, queueHeaders, type TopicId } from "@varve/model";
 import {
   attributesOf,
   baseOffsetOf,
@@ -11,9 +11,11 @@ import {
   consumerRatioMax,
   lastOffsetOf,
   leaderEpochOf,
+  type RecordHeader,
   RecordReader,
 } from "@varve/record";
 import { DamagedRecordsError } from "../errors.ts";
+import { isRedrivenCopy } from "../queue/redrive-mark.ts";
 import { epochAt } from "./checked-batches.ts";
 import { ConsumerRecord } from "./consumer-record.ts";
 
@@ -36,6 +38,8 @@ export interface ConsumedBatchFields {
   readonly bytes: Uint8Array;
   /** The transactions whose batches in `bytes` are hidden. */
   readonly aborted?: readonly AbortedTransaction[] | undefined;
+  /** Set for a group member, which skips the copies that a redrive wrote to this topic for one queue. */
+  readonly skipRedrivenIn?: TopicId | undefined;
   readonly compression: Compression;
   readonly onDamage: OnDamage;
 }
@@ -70,7 +74,7 @@ export class ConsumedBatch implements Iterable<ConsumerRecord> {
 
   /**
    * The encoded batches, back to back, without markers and hidden aborted batches. They may hold
-   * records outside `from` and `nextOffset`.
+   * records outside `from` and `nextOffset`, and redriven copies that a group skips.
    */
   get bytes(): Uint8Array {
     this.#visibleBytes ??= visibleBatches(this.#fields);
@@ -123,7 +127,7 @@ export class ConsumedBatch implements Iterable<ConsumerRecord> {
         const { offset, timestamp, key, value } = cursor.reader;
         return {
           done: false,
-          value: new ConsumerRecord(topic, partition, offset as Offset, timestamp, key, value, cursor.reader.headers(), cursor.leaderEpoch),
+          value: new ConsumerRecord(topic, partition, offset as Offset, timestamp, key, value, cursor.headers(), cursor.leaderEpoch),
         };
       },
     };
@@ -159,6 +163,9 @@ class RecordCursor {
   #isOpen = false;
   /** The first unread offset. */
   #first = 0;
+  /** The last headers that were decoded, and the offset of their record. */
+  #headers: readonly RecordHeader[] = [];
+  #headersOffset = -1;
 
   constructor(fields: ConsumedBatchFields) {
     this.#fields = fields;
@@ -174,7 +181,7 @@ class RecordCursor {
         while (this.reader.next()) {
           const { offset } = this.reader;
           this.#first = offset + 1;
-          if (offset >= from && offset < nextOffset) return true;
+          if (offset >= from && offset < nextOffset && (this.reader.headerCount < 2 || !this.#isSkipped())) return true;
         }
       } catch (error) {
         // A codec that this process cannot load is not corruption.
@@ -183,6 +190,23 @@ class RecordCursor {
       }
       this.#isOpen = false;
     }
+  }
+
+  /** The current record's headers, decoded at most once. */
+  headers(): readonly RecordHeader[] {
+    return this.#headersOffset === this.reader.offset ? this.#headers : this.reader.headers();
+  }
+
+  /** A redrive's mark takes two headers. */
+  #isSkipped(): boolean {
+    const { skipRedrivenIn } = this.#fields;
+    if (skipRedrivenIn === undefined) return false;
+    const { reader } = this;
+    const headers = reader.headers();
+    this.#headers = headers;
+    this.#headersOffset = reader.offset;
+    const mayBeCopy = headers.some(({ key }) => key === queueHeaders.onlyGroupScope);
+    return mayBeCopy && isRedrivenCopy({ key: reader.key, value: reader.value, headers }, skipRedrivenIn);
   }
 
   #hasKnownCodec(): boolean {

@@ -245,6 +245,7 @@ export class PartitionReader implements BatchSource {
       logStart: logStart!,
       bytes: batches.bytes,
       aborted,
+      skipRedrivenIn: this.#group && position.topicId,
       compression: this.#context.ports.compression,
       onDamage: (error) => {
         if (!this.#shouldSkip(error)) throw error;
