@@ -1,6 +1,7 @@
 // Implements `BrokerApi` for one listener by routing each call to a handler or the controller.
 
 import type { BrokerApi, NewTopic } from "@varve/api";
+import type { WriteClass } from "@varve/log";
 import { ClusterError, type ListenerId } from "@varve/model";
 import type { BrokerContext } from "./context.ts";
 import { checkInternalConfig, internalTopicFailure, isInternal, rejectInternal } from "./coordinators/internal-topic.ts";
@@ -17,6 +18,7 @@ import { removeBroker } from "./handlers/remove-broker.ts";
 import { describeCluster, describeConfigs, describeTopics, findTopic, listTopics } from "./handlers/topics.ts";
 import { describeTraffic } from "./handlers/traffic.ts";
 import type { WriteGate } from "./transactions/write-gate.ts";
+import { classOfNewTopic } from "./write-class.ts";
 
 /** @param listener selects the broker addresses to advertise to these clients. */
 export function clientApi(context: BrokerContext, gate: WriteGate, listener: ListenerId): BrokerApi {
@@ -31,7 +33,7 @@ export function clientApi(context: BrokerContext, gate: WriteGate, listener: Lis
     findTopic: (topic) => findTopic(context, topic),
     describeConfigs: async (topicName) => describeConfigs(context, topicName),
     createTopics: async (topics, validateOnly, signal) => {
-      rejectIfDiskFull(context);
+      for (const { name } of topics) rejectIfDiskFull(context, classOfNewTopic(name));
       const { image } = metadata;
       const isReserved = ({ name }: NewTopic) => isInternal(image, name);
       const outcomes = [
@@ -45,7 +47,7 @@ export function clientApi(context: BrokerContext, gate: WriteGate, listener: Lis
     },
     deleteTopics: (topics, signal) => link.deleteTopics(topics, signal),
     createPartitions: async (name, target, validateOnly, signal) => {
-      rejectIfDiskFull(context);
+      rejectIfDiskFull(context, "user");
       rejectInternal(metadata.image, name);
       return link.createPartitions(name, target, validateOnly, signal);
     },
@@ -72,7 +74,7 @@ export function clientApi(context: BrokerContext, gate: WriteGate, listener: Lis
  * Rejects new partitions if the only broker's disk is full.
  * @throws {ClusterError} KAFKA_STORAGE_ERROR
  */
-function rejectIfDiskFull({ logs, metadata }: BrokerContext): void {
-  const { writeRejection } = logs;
-  if (writeRejection !== undefined && metadata.image.brokers.size <= 1) throw new ClusterError(writeRejection.code, writeRejection.message);
+function rejectIfDiskFull({ logs, metadata }: BrokerContext, writeClass: WriteClass): void {
+  const rejection = logs.rejectionOf(writeClass);
+  if (rejection !== undefined && metadata.image.brokers.size <= 1) throw new ClusterError(rejection.code, rejection.message);
 }

@@ -5,6 +5,14 @@ import type { CorruptionError, Failure, Generation, NodeId, Offset, PartitionId,
 import type { JournalTuning } from "./journal/tuning.ts";
 import type { AbortedRange } from "./transactions/abort-list.ts";
 
+/**
+ * How far a write may go below `diskFreeBytesMin`.
+ * - "user": not at all.
+ * - "overflow": dead letters, and records that a leader has accepted. They share a byte budget.
+ * - "state": commits, acks and transaction markers, without which no backlog can drain.
+ */
+export type WriteClass = "user" | "overflow" | "state";
+
 export type AppendResult =
   | { readonly kind: "appended"; readonly baseOffset: Offset; readonly lastOffset: Offset; readonly appendTimeMs: number }
   /** A retry of the batch at these offsets, which may not be durable yet. */
@@ -95,15 +103,16 @@ export interface PartitionLog {
    * @param batch has passed `checkProducedBatch`, or is a transaction marker. The log takes
    * ownership; do not modify it afterwards.
    * @param leaderEpoch at least the log's latest epoch.
+   * @param writeClass default "user".
    */
-  appendAsLeader(batch: Uint8Array, leaderEpoch: number, nowMs: number): AppendResult;
+  appendAsLeader(batch: Uint8Array, leaderEpoch: number, nowMs: number, writeClass?: WriteClass): AppendResult;
 
   /**
    * Appends batches stamped by the leader, and takes ownership of them.
    * @throws {ClusterError} CORRUPT_MESSAGE unless they are valid, start at `logEnd` and do not
    * lower the epoch.
    */
-  appendAsFollower(batches: Uint8Array): void;
+  appendAsFollower(batches: Uint8Array, writeClass?: WriteClass): void;
 
   /**
    * Returns a promise only for disk reads, which verify each batch's header and CRC.
@@ -221,13 +230,15 @@ export interface LogStore {
    * Creates an empty log. Durable when it resolves.
    * @throws {ClusterError} if it exists.
    */
-  create(id: PartitionId, topicName: string, config: TopicConfig): Promise<PartitionLog>;
+  create(id: PartitionId, topicName: string, config: TopicConfig, writeClass?: WriteClass): Promise<PartitionLog>;
   /** Deletes the log permanently. Its appends, reads and waiters fail with UNKNOWN_TOPIC_ID. */
   drop(id: PartitionId): Promise<void>;
   /** Like `drop`, but moves the files to the quarantine directory for inspection. */
   quarantine(id: PartitionId): Promise<void>;
-  /** Set while all appends are rejected because the disk is nearly full. Clears automatically. */
+  /** Set while user writes are rejected because the disk is nearly full. Clears automatically. */
   readonly writeRejection: Failure | undefined;
+  /** `writeRejection`, unless the reserve has space left for this class. */
+  rejectionOf(writeClass: WriteClass): Failure | undefined;
   /** The error message, if a write failed for lack of file descriptors in the last few seconds. */
   readonly descriptorShortage?: string | undefined;
   /** Set while fsyncs are abnormally slow. Clears automatically. */

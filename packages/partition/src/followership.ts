@@ -4,7 +4,7 @@
 import type { ReplicaCleaning } from "@varve/log";
 import type { NodeId, Offset, PartitionId, TopicConfig } from "@varve/model";
 import { invariant, partitionKey } from "@varve/model";
-import { baseOffsetOf } from "@varve/record";
+import { attributesOf, baseOffsetOf, batchHeaderBytes, batchSize, isControl } from "@varve/record";
 import { type Divergence, type FollowerPosition, type Truncation, truncationFor } from "./divergence.ts";
 import type { ReplicaEnds } from "./high-watermark.ts";
 import type { Replica, RetryBackoff } from "./replica.ts";
@@ -18,11 +18,13 @@ export class Followership {
   readonly leader: NodeId;
   readonly leaderEpoch: number;
   readonly #replica: Replica;
+  readonly #isInternal: boolean;
   #config: TopicConfig;
   #onSecured: (() => void) | undefined;
   #isEnded = false;
 
-  constructor(replica: Replica, state: FollowerState, config: TopicConfig) {
+  constructor(replica: Replica, state: FollowerState, config: TopicConfig, isInternal: boolean) {
+    this.#isInternal = isInternal;
     this.#replica = replica;
     this.leader = state.leader;
     this.leaderEpoch = state.leaderEpoch;
@@ -83,7 +85,7 @@ export class Followership {
   /** Appends the leader's batches. The caller must have just checked for capacity. */
   append(batches: Uint8Array): void {
     invariant(!this.#isEnded, () => `${partitionKey(this.id)}: an append of epoch ${this.leaderEpoch} after it ended`);
-    this.#replica.log.appendAsFollower(batches);
+    this.#replica.log.appendAsFollower(batches, this.#isInternal || areMarkers(batches) ? "state" : "overflow");
     if (this.#config.durability === "replicated") this.#onSecured?.();
   }
 
@@ -119,4 +121,12 @@ export class Followership {
     this.#replica.log.onDurable(undefined);
     this.#onSecured = undefined;
   }
+}
+
+/** @param batches not validated yet. */
+function areMarkers(batches: Uint8Array): boolean {
+  for (let at = 0; at + batchHeaderBytes <= batches.length; at += Math.max(batchHeaderBytes, batchSize(batches, at))) {
+    if (!isControl(attributesOf(batches, at))) return false;
+  }
+  return true;
 }

@@ -1,7 +1,7 @@
 // The leader role for one epoch: appends, advances the high watermark and completes waiting writes.
 // Each epoch gets a new instance, which is inert after `resign`.
 
-import type { AppendResult, PartitionLog, ReplicaCleaning } from "@varve/log";
+import type { AppendResult, PartitionLog, ReplicaCleaning, WriteClass } from "@varve/log";
 import { effectiveMinInSync } from "@varve/metadata";
 import type { Failure, NodeId, Offset, TopicConfig } from "@varve/model";
 import { invariant, offsetZero, partitionKey } from "@varve/model";
@@ -183,9 +183,9 @@ export class Leadership {
   }
 
   /** As `PartitionLog.appendAsLeader`, in this epoch. */
-  append(batch: Uint8Array, nowMs: number): AppendResult {
+  append(batch: Uint8Array, nowMs: number, writeClass?: WriteClass): AppendResult {
     invariant(this.#resigned === undefined, () => `an append in epoch ${this.leaderEpoch} after the leadership ended`);
-    const result = this.#log.appendAsLeader(batch, this.leaderEpoch, nowMs);
+    const result = this.#log.appendAsLeader(batch, this.leaderEpoch, nowMs, writeClass);
     if (result.kind !== "appended") return result;
     for (const listener of this.#listeners) listener.appended(batch, result.baseOffset, (result.lastOffset + 1) as Offset);
     if (this.#config.durability === "replicated") this.#advanceHighWatermark();

@@ -2,7 +2,7 @@
 
 import type { CommittedReadResult, PartitionLog, ReadResult } from "@varve/log";
 import type { Failure, Offset, PartitionId, TopicConfig } from "@varve/model";
-import { invariant, partitionKey } from "@varve/model";
+import { internalTopicNames, invariant, partitionKey } from "@varve/model";
 import type { ProduceBounds } from "@varve/record";
 import { type FollowerState, Followership } from "./followership.ts";
 import { type LeaderState, Leadership } from "./leadership.ts";
@@ -130,7 +130,7 @@ export class Partition {
     this.#transitionTo(idle, state.leaderEpoch);
     this.#replica.startEpoch();
     // The log has a single durability listener, so the old role must end first.
-    const followership = new Followership(this.#replica, state, this.#config);
+    const followership = new Followership(this.#replica, state, this.#config, internalTopicNames.includes(this.topicName));
     this.#role = { kind: "follower", followership };
     return followership;
   }

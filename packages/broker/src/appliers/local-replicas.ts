@@ -9,6 +9,7 @@ import { Partition } from "@varve/partition";
 import type { Clock, Logger, Timer } from "@varve/runtime";
 import { TimeSlicer } from "@varve/runtime";
 import type { Partitions } from "../partitions.ts";
+import { classOfNewTopic } from "../write-class.ts";
 import { stateOf } from "./affected-partitions.ts";
 import { PartitionTaskQueue } from "./partition-task-queue.ts";
 
@@ -158,7 +159,7 @@ export class LocalReplicas {
     else if (!this.#isAssigned(id) || this.#obsolete.has(partitionKey(id))) return this.#removals.add(id);
     if (!this.#isAssigned(id)) return;
     this.#removals.cancel(id);
-    const log = found ?? (await logs.create(id, topic.name, topic.config));
+    const log = found ?? (await logs.create(id, topic.name, topic.config, classOfNewTopic(topic.name)));
     if (found !== undefined) await found.configure(topic.config);
     // The metadata may have changed during the I/O. A config change queues the partition again.
     const newest = image().topics.get(id.topicId);

@@ -32,7 +32,7 @@ export function coordinatorLog(
 
   return {
     get unwritable() {
-      return check() ?? link.orphaned ?? logs.writeRejection ?? leadership.tooFewInSync;
+      return check() ?? link.orphaned ?? logs.rejectionOf("state") ?? belowMinInSync(partition, leadership);
     },
 
     async *readAll() {
@@ -60,11 +60,18 @@ export function coordinatorLog(
       };
       const turn = partition.whenWritable(batch.length, () => {
         if (check() !== undefined) return done(failure);
-        const result = leadership.append(batch, clock.wallMs());
+        const result = leadership.append(batch, clock.wallMs(), "state");
         if (result.kind === "refused") fail(result.failure);
         else leadership.whenCommitted((result.lastOffset + 1) as Offset, done);
       });
       if (turn.kind === "refused") fail({ code: "THROTTLING_QUOTA_EXCEEDED", message: "too many appends are waiting for the disk" });
     },
   };
+}
+
+/** Names the internal partition, since the client's own topics may accept writes. */
+export function belowMinInSync({ topicName, id }: Partition, { tooFewInSync }: Leadership): Failure | undefined {
+  if (tooFewInSync === undefined) return undefined;
+  const advice = `start the brokers that are down, or run \`varve topic alter ${topicName} --set min.insync.replicas=1\``;
+  return { ...tooFewInSync, message: `${topicName}-${id.partition} is below min.insync.replicas (${tooFewInSync.message}); ${advice}` };
 }

@@ -9,7 +9,7 @@ import type { Leadership, Partition } from "@varve/partition";
 import { type Logger, sleep, type Timer } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import type { AppliedMetadata } from "../metadata/applied-metadata.ts";
-import { coordinatorLog } from "./coordinator-log.ts";
+import { belowMinInSync, coordinatorLog } from "./coordinator-log.ts";
 import { createStateTopic, missingReplicas, type StateTopic, stateTopicOf } from "./state-topic.ts";
 
 export interface HostedShard {
@@ -32,8 +32,8 @@ export interface ShardSource<Shard> {
 const retryBackoffMs = 2_000;
 
 type Slot<Shard> =
-  | { readonly kind: "loaded"; readonly shard: Shard }
-  | { readonly kind: "loading"; readonly leadership: Leadership }
+  | { readonly kind: "loaded"; readonly shard: Shard; readonly log: CoordinatorLog }
+  | { readonly kind: "loading"; readonly partition: Partition; readonly leadership: Leadership }
   | { readonly kind: "failed"; readonly reason: string };
 
 export class ShardHost<Shard extends HostedShard> {
@@ -88,9 +88,15 @@ export class ShardHost<Shard extends HostedShard> {
     if (slot?.kind === "loaded") return slot.shard;
     const name = `${this.#source.topic.name}-${partition}`;
     if (slot === undefined) throw new ClusterError("NOT_COORDINATOR", `broker ${this.#context.nodeId} does not lead ${name}`);
-    const reason = slot.kind === "failed" ? slot.reason : slot.leadership.tooFewInSync?.message;
+    const reason = slot.kind === "failed" ? slot.reason : belowMinInSync(slot.partition, slot.leadership)?.message;
     if (reason === undefined) throw new ClusterError("COORDINATOR_LOAD_IN_PROGRESS", `${name} is loading`);
     throw new ClusterError("COORDINATOR_NOT_AVAILABLE", `${name} cannot be loaded: ${reason}`);
+  }
+
+  /** Why the partition's loaded shard cannot write at present, if it cannot. */
+  writeProblem(partition: number): string | undefined {
+    const slot = this.#ensureSlot(partition);
+    return slot?.kind === "loaded" ? slot.log.unwritable?.message : undefined;
   }
 
   isLoading(partition: number): boolean {
@@ -177,13 +183,14 @@ export class ShardHost<Shard extends HostedShard> {
       shard?.close(reason);
     };
     const stopListening = leadership.listen({ appended() {}, watermarksMoved() {}, ended });
-    this.#slots.set(partition, { kind: "loading", leadership });
+    this.#slots.set(partition, { kind: "loading", partition, leadership });
     try {
-      shard = await this.#source.load(coordinatorLog(this.#context, partition, leadership, signal), fields);
+      const log = coordinatorLog(this.#context, partition, leadership, signal);
+      shard = await this.#source.load(log, fields);
       signal.throwIfAborted();
       const closed = shard.signal;
       closed.throwIfAborted();
-      this.#slots.set(partition, { kind: "loaded", shard });
+      this.#slots.set(partition, { kind: "loaded", shard, log });
       shard.topicsChanged?.();
       if (count(shard) > 0) this.#logger.info(`loaded ${entries}`, { ...fields, [entries]: count(shard) });
       await new Promise<void>((resolve) => closed.addEventListener("abort", () => resolve()));

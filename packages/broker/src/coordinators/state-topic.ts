@@ -43,7 +43,7 @@ export async function createStateTopic(
   const replicationFactor = Math.min(options.replicationFactor, brokers.size);
   const topic = { name, partitionCount: options.partitionCount, replicationFactor, config };
   const failure =
-    (brokers.size === 1 ? logs.writeRejection : undefined) ??
+    (brokers.size === 1 ? logs.rejectionOf("state") : undefined) ??
     (await link
       .createTopics([topic], false, signal)
       .then(([outcome]) => (outcome?.kind === "failed" ? outcome.failure : undefined), failureOf));

@@ -2,6 +2,7 @@
 // A producer's batches are appended or queued synchronously, so log order matches call order.
 
 import type { Acks, ProduceEntry, ProduceRequest, ProduceResult } from "@varve/api";
+import type { WriteClass } from "@varve/log";
 import type { Failure, Offset } from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
 import { attributesOf, checkProducedBatch, isTransactional, producerEpochOf, producerIdOf } from "@varve/record";
@@ -9,6 +10,7 @@ import type { BrokerContext } from "../context.ts";
 import { internalTopicFailure, isInternal } from "../coordinators/internal-topic.ts";
 import type { PendingRequest } from "../request-deadlines.ts";
 import type { GatedBatch, WriteGate } from "../transactions/write-gate.ts";
+import { classOfBatch } from "../write-class.ts";
 
 /** A last check, made with the leadership that is about to append. */
 type AppendCheck = (partition: Partition, leadership: Leadership) => Failure | undefined;
@@ -135,10 +137,15 @@ function validate(context: BrokerContext, acks: Acks, entry: ProduceEntry): Fail
   const tooFew = acks === "all" ? led.leadership.tooFewInSync : undefined;
   const failure =
     context.link.orphaned ??
-    context.logs.writeRejection ??
     tooFew ??
-    checkProducedBatch(entry.batch, led.partition.batchBounds, context.clock.wallMs(), context.compression);
+    checkProducedBatch(entry.batch, led.partition.batchBounds, context.clock.wallMs(), context.compression) ??
+    context.logs.rejectionOf(writeClassOf(context, entry));
   return failure ?? led;
+}
+
+/** Opens the batch only while the disk is nearly full. */
+function writeClassOf({ logs, compression }: BrokerContext, { batch }: ProduceEntry): WriteClass {
+  return logs.writeRejection === undefined ? "user" : classOfBatch(batch, compression);
 }
 
 function append(
@@ -155,7 +162,7 @@ function append(
   const { leadership, partition } = led;
   const failure = (acks === "all" ? leadership.tooFewInSync : undefined) ?? check?.(partition, leadership);
   if (failure !== undefined) return pending.fail(index, failure);
-  const result = leadership.append(entry.batch, context.clock.wallMs());
+  const result = leadership.append(entry.batch, context.clock.wallMs(), writeClassOf(context, entry));
   if (result.kind === "refused") return pending.fail(index, result.failure);
   if (result.kind === "appended") {
     context.metrics.producedRecords.add(result.lastOffset - result.baseOffset + 1);

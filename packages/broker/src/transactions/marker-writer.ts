@@ -135,7 +135,7 @@ export class MarkerWriter {
     const { clock, compression } = this.#context;
     const timestampMs = clock.wallMs();
     const batch = buildEndTransactionMarker(marker, { baseOffset: 0, leaderEpoch: leadership.leaderEpoch, timestampMs }, compression);
-    const result = leadership.append(batch, timestampMs);
+    const result = leadership.append(batch, timestampMs, "state");
     return result.kind === "refused" ? result.failure : undefined;
   }
 

@@ -115,7 +115,10 @@ export function clusterRoutes(app: FastifyInstance): void {
 function describe(health: ClusterHealth) {
   const { clusterId, featureLevel = 1, controllerId = null, partitionCount, leaderless, underReplicated, belowMinInSync } = health;
   const problems = healthProblems(health);
-  const isUnavailable = controllerId === null || leaderless.count + belowMinInSync.count > 0;
+  // One full broker among several hands its leaderships over.
+  const fullDisks = health.findings?.filter(({ kind }) => kind === "disk-full").length ?? 0;
+  const areAllFull = fullDisks > 0 && fullDisks >= health.brokers.filter(({ isFenced }) => !isFenced).length;
+  const isUnavailable = controllerId === null || areAllFull || leaderless.count + belowMinInSync.count > 0;
   return {
     clusterId,
     featureLevel,

@@ -18,6 +18,7 @@ import type {
   ProducerState,
   ReadResult,
   ReplicaCleaning,
+  WriteClass,
 } from "../log.ts";
 import type { LogPosition } from "../segments/position.ts";
 import type { SegmentedLog } from "../segments/segmented-log.ts";
@@ -119,8 +120,8 @@ export class JournaledLog implements PartitionLog {
     return this.#ignoreClusterError(this.#handleDiskErrors(() => this.segments.makeWritable()));
   }
 
-  appendAsLeader(batch: Uint8Array, leaderEpoch: number, nowMs: number): AppendResult {
-    const rejection = this.#rejection();
+  appendAsLeader(batch: Uint8Array, leaderEpoch: number, nowMs: number, writeClass: WriteClass = "user"): AppendResult {
+    const rejection = this.#rejection(writeClass);
     if (rejection !== undefined) return { kind: "refused", failure: rejection };
     const check = this.segments.checkProducer(batch, this.#options.clock.monotonicMs());
     if (check.kind !== "new") return check;
@@ -130,18 +131,18 @@ export class JournaledLog implements PartitionLog {
     if (baseOffset + lastOffsetDeltaOf(batch, 0) >= Number.MAX_SAFE_INTEGER) return { kind: "refused", failure: this.#offsetOverflow() };
     stampBatch(batch, 0, baseOffset, leaderEpoch);
     if (this.#config["message.timestamp.type"] === "LogAppendTime") stampLogAppendTime(batch, 0, nowMs, this.#options.compression);
-    const failure = this.#write(batch);
+    const failure = this.#write(batch, writeClass);
     if (failure !== undefined) return { kind: "refused", failure };
     return { kind: "appended", baseOffset, lastOffset: (this.segments.logEnd - 1) as Offset, appendTimeMs: nowMs };
   }
 
-  appendAsFollower(received: Uint8Array): void {
-    const rejection = this.#rejection();
+  appendAsFollower(received: Uint8Array, writeClass: WriteClass = "user"): void {
+    const rejection = this.#rejection(writeClass);
     if (rejection !== undefined) throw new ClusterError(rejection.code, rejection.message);
     const { logEnd, latestEpoch } = this.segments;
     const batches = trimLeadingGap(received, logEnd, this.#options.compression);
     checkStamped(batches, { name: partitionKey(this.id), end: logEnd, epoch: latestEpoch?.epoch ?? -1 }, this.#options.compression);
-    const failure = this.#write(batches);
+    const failure = this.#write(batches, writeClass);
     if (failure !== undefined) throw new ClusterError(failure.code, failure.message);
   }
 
@@ -395,9 +396,9 @@ export class JournaledLog implements PartitionLog {
     }
   }
 
-  #rejection(): Failure | undefined {
+  #rejection(writeClass: WriteClass): Failure | undefined {
     if (this.#offline !== undefined) return this.#offline;
-    if (this.#blockedBy === undefined) return this.#options.rejection();
+    if (this.#blockedBy === undefined) return this.#options.rejection(writeClass);
     if (this.#truncator.isUnapplied) return { code: "KAFKA_STORAGE_ERROR", message: this.#unfinishedMessage };
     const why = this.#blockedBy.kind === "no-space" ? "the disk is full" : this.#blockedBy.message;
     return { code: "KAFKA_STORAGE_ERROR", message: `${partitionKey(this.id)}: ${why}; appends resume once that is resolved` };
@@ -422,7 +423,7 @@ export class JournaledLog implements PartitionLog {
   }
 
   /** Writes to the segment first, so that no frame is journaled for a failed append. */
-  #write(batches: Uint8Array): Failure | undefined {
+  #write(batches: Uint8Array, writeClass: WriteClass): Failure | undefined {
     if (!this.#locks.end.isFree) throw new InvariantError(`${partitionKey(this.id)}: append during a change to the log end`);
     const { segments } = this;
     const { activeBase: segmentBase, logEnd } = segments;
@@ -433,7 +434,7 @@ export class JournaledLog implements PartitionLog {
       return this.#writeFailed(error);
     }
     this.#options.journal.append(this.partition, segmentBase, batches);
-    this.#options.onAppended(batches.length);
+    this.#options.onAppended(batches.length, writeClass);
     if (!this.partition.isJournaled) this.#flushes.appended(segments.logEnd - logEnd, this.#config);
     return undefined;
   }
@@ -444,7 +445,7 @@ export class JournaledLog implements PartitionLog {
       return { code: "KAFKA_STORAGE_ERROR", message: `${partitionKey(this.id)}: ${error.message}` };
     }
     this.#blockAppends(error);
-    return this.#rejection()!;
+    return this.#rejection("user")!;
   }
 
   #blockAppends(error: DiskError): void {

@@ -4,6 +4,7 @@ import type { Compression, Failure, Offset, PartitionId, TopicConfig } from "@va
 import type { Clock, DiskError } from "@varve/runtime";
 import type { RecoveryPoint } from "../journal/frame.ts";
 import type { Journal } from "../journal/journal.ts";
+import type { WriteClass } from "../log.ts";
 import type { SegmentedLog } from "../segments/segmented-log.ts";
 
 export interface JournaledLogOptions {
@@ -16,9 +17,9 @@ export interface JournaledLogOptions {
   readonly start: { readonly offset: Offset; readonly lsn: number };
   readonly clock: Clock;
   readonly compression: Compression;
-  /** Why the store is rejecting all appends, if it is. */
-  readonly rejection: () => Failure | undefined;
-  readonly onAppended: (bytes: number) => void;
+  /** Why the store is rejecting such appends, if it is. */
+  readonly rejection: (writeClass: WriteClass) => Failure | undefined;
+  readonly onAppended: (bytes: number, writeClass: WriteClass) => void;
   /** An append or change failed. Call `resumeWrites` when a retry may succeed. */
   readonly onTransientError: (error: DiskError) => void;
   /** Reports a fatal disk error. */

@@ -1,8 +1,10 @@
 // Monitors free disk space, rejecting appends before the disk fills and resuming them afterwards.
+// Meanwhile the writes that let a backlog drain use a reserve: part of the space that is left.
 // Its timer also drives retries after other transient disk errors, which do not block other logs.
 
 import type { Failure } from "@varve/model";
 import type { Clock, Disk, DiskError, Logger, Timer } from "@varve/runtime";
+import type { WriteClass } from "../log.ts";
 
 /** The polling interval while appends are rejected or a retry is pending. */
 export const spacePollMs = 1_000;
@@ -10,6 +12,11 @@ export const spacePollMs = 1_000;
 const appendedShare = 8;
 /** Appends resume at this multiple of `freeBytesMin`. */
 const resumeFactor = 1.5;
+/**
+ * The reserve is `freeBytesMin`, up to this. Overflow writes may add a quarter of it, while half of it
+ * is free. State writes leave the last quarter, for metadata, segment rolls and a restart.
+ */
+export const reserveBytesMax = 268_435_456;
 
 /** How long a lack of file descriptors is reported after it was last seen. */
 const shortageReportMs = 10_000;
@@ -27,10 +34,15 @@ export interface SpaceMonitorOptions {
 export class SpaceMonitor {
   readonly #options: SpaceMonitorOptions;
   #rejection: Failure | undefined;
-  /** A write hit a transient error other than a full disk. */
+  /** A write hit a transient error. */
   #mustRetry = false;
   #shortage: { readonly message: string; readonly untilMs: number } | undefined;
   #appendedBytes = 0;
+  /** The last measurement, less what was appended since it began. */
+  #freeBytes = 0;
+  /** Appended as "overflow" since user writes were last accepted. */
+  #overflowBytes = 0;
+  #totalBytes = 0;
   #isChecking = false;
   #timer: Timer | undefined;
   #isClosed = false;
@@ -39,9 +51,17 @@ export class SpaceMonitor {
     this.#options = options;
   }
 
-  /** Why appends are being rejected, if they are. */
+  /** Why user writes are being rejected, if they are. */
   get rejection(): Failure | undefined {
     return this.#rejection;
+  }
+
+  /** See `LogStore.rejectionOf`. */
+  rejectionOf(writeClass: WriteClass): Failure | undefined {
+    if (this.#rejection === undefined || writeClass === "user") return this.#rejection;
+    const quarter = Math.min(this.#options.freeBytesMin, reserveBytesMax) / 4;
+    const fits = writeClass === "state" ? this.#freeBytes > quarter : this.#freeBytes > 2 * quarter && this.#overflowBytes < quarter;
+    return fits ? undefined : this.#rejection;
   }
 
   /** See `LogStore.descriptorShortage`. */
@@ -54,7 +74,10 @@ export class SpaceMonitor {
     if (kind === "too-many-files") this.#shortage = { message, untilMs: this.#options.clock.monotonicMs() + shortageReportMs };
   }
 
-  appended(bytes: number): void {
+  appended(bytes: number, writeClass: WriteClass): void {
+    this.#totalBytes += bytes;
+    this.#freeBytes -= bytes;
+    if (writeClass === "overflow" && this.#rejection !== undefined) this.#overflowBytes += bytes;
     this.#appendedBytes += bytes;
     if (this.#appendedBytes * appendedShare < this.#options.freeBytesMin) return;
     this.#appendedBytes = 0;
@@ -63,21 +86,25 @@ export class SpaceMonitor {
 
   /** Schedules a retry and, if the disk is full, starts rejecting appends. */
   onTransientError(error: DiskError): void {
-    if (error.kind === "no-space") return this.#rejectAppends(0);
-    this.noteShortage(error);
     this.#mustRetry = true;
+    if (error.kind === "no-space") {
+      this.#freeBytes = 0;
+      return this.#rejectAppends(0);
+    }
+    this.noteShortage(error);
     this.#poll();
   }
 
   /** Measures free space, and rejects or resumes appends accordingly. */
   async check(): Promise<void> {
+    const totalBefore = this.#totalBytes;
     const { freeBytes } = await this.#options.disk.space();
     if (this.#isClosed) return;
     const { freeBytesMin } = this.#options;
-    if (freeBytes < freeBytesMin) this.#rejectAppends(freeBytes);
-    else if (this.#rejection === undefined) this.#retry();
-    else if (freeBytes >= freeBytesMin * resumeFactor) this.#resumeAppends(freeBytes);
-    else this.#poll();
+    this.#freeBytes = freeBytes - (this.#totalBytes - totalBefore);
+    if (this.#rejection !== undefined && freeBytes >= freeBytesMin * resumeFactor) return this.#resumeAppends(freeBytes);
+    if (this.#rejection !== undefined || freeBytes < freeBytesMin) this.#rejectAppends(freeBytes);
+    if (this.rejectionOf("state") === undefined) this.#retry();
   }
 
   close(): void {
@@ -115,6 +142,7 @@ export class SpaceMonitor {
 
   #resumeAppends(freeBytes: number): void {
     this.#rejection = undefined;
+    this.#overflowBytes = 0;
     this.#mustRetry = false;
     this.#options.logger.info("disk space is available again; resuming appends", { freeBytes });
     this.#options.onRetry();

@@ -20,7 +20,7 @@ import { quarantineReplicated } from "../directory/quarantine.ts";
 import { isTransient, settleUnlessFatal } from "../io/disk-errors.ts";
 import { Journal } from "../journal/journal.ts";
 import { defaultTuning } from "../journal/tuning.ts";
-import type { LogStore, LogStoreIdentity, LogStoreOptions, PartitionLog } from "../log.ts";
+import type { LogStore, LogStoreIdentity, LogStoreOptions, PartitionLog, WriteClass } from "../log.ts";
 import { JournaledLog } from "../partition-log/journaled-log.ts";
 import { clearLostLogs } from "../recovery/lost-logs.ts";
 import type { Recovery } from "../recovery/recovery.ts";
@@ -64,6 +64,8 @@ export interface OpenedDirectory {
 export const closesAtOnceMax = 8;
 /** Backoff after a deletion hits a transient disk error. */
 const dropRetryMs = 1_000;
+/** About what the directory and files of an empty log occupy. */
+const emptyLogBytes = 16_384;
 
 export class JournaledLogStore implements LogStore {
   readonly identity: LogStoreIdentity;
@@ -194,10 +196,10 @@ export class JournaledLogStore implements LogStore {
     return this.#changing.has(key) ? undefined : this.#logs.get(key);
   }
 
-  create(id: PartitionId, topicName: string, config: TopicConfig): Promise<PartitionLog> {
+  create(id: PartitionId, topicName: string, config: TopicConfig, writeClass: WriteClass = "user"): Promise<PartitionLog> {
     const key = partitionKey(id);
     if (this.#logs.has(key)) throw new ClusterError("TOPIC_ALREADY_EXISTS", `partition ${key} already has a log on this broker`);
-    return this.#change(key, () => this.#create(id, key, topicName, config));
+    return this.#change(key, () => this.#create(id, key, topicName, config, writeClass));
   }
 
   drop(id: PartitionId): Promise<void> {
@@ -246,6 +248,10 @@ export class JournaledLogStore implements LogStore {
 
   get writeRejection(): Failure | undefined {
     return this.#space.rejection;
+  }
+
+  rejectionOf(writeClass: WriteClass): Failure | undefined {
+    return this.#space.rejectionOf(writeClass);
   }
 
   get descriptorShortage(): string | undefined {
@@ -345,8 +351,10 @@ export class JournaledLogStore implements LogStore {
     await Promise.allSettled([this.#checkpoint, ...logs.map((log) => log.quiesce())]);
   }
 
-  async #create(id: PartitionId, key: string, topicName: string, config: TopicConfig): Promise<PartitionLog> {
-    if (this.#space.rejection !== undefined) throw new ClusterError(this.#space.rejection.code, this.#space.rejection.message);
+  async #create(id: PartitionId, key: string, topicName: string, config: TopicConfig, writeClass: WriteClass): Promise<PartitionLog> {
+    const rejection = this.#space.rejectionOf(writeClass);
+    if (rejection !== undefined) throw new ClusterError(rejection.code, rejection.message);
+    if (this.#space.rejection !== undefined) this.#space.appended(emptyLogBytes, writeClass);
     // Releases that open format 1 restore no directories, and no release restores a lost log's.
     const isRestorable = this.#isFormatRaised && !this.#lostKeys.has(key);
     return this.#creator.create({ id, key, topicName, config, isRestorable }, (segments, incarnation) => {
@@ -367,8 +375,8 @@ export class JournaledLogStore implements LogStore {
       start: { offset: segments.logStart, lsn: coveredLsn },
       clock: ports.clock,
       compression: ports.compression,
-      rejection: () => this.#space.rejection,
-      onAppended: (bytes) => this.#space.appended(bytes),
+      rejection: (writeClass) => this.#space.rejectionOf(writeClass),
+      onAppended: (bytes, writeClass) => this.#space.appended(bytes, writeClass),
       onTransientError: (error) => this.#space.onTransientError(error),
       onFailure: (error) => this.#fail(error),
     });
