@@ -12,7 +12,7 @@ import { withDeadline } from "./deadline.ts";
 import { ChangeError } from "./errors.ts";
 import { HeartbeatConnections } from "./group/heartbeat-connections.ts";
 import { type BrokerResponse, hedgedRequest, isBrokerUnavailable } from "./hedged-request.ts";
-import type { Wait } from "./wait-warnings.ts";
+import type { Wait, WaitWarnings } from "./wait-warnings.ts";
 
 /** An attempt gets 1/n of the request timeout, so that one that hangs leaves time to retry. */
 const attemptsMin = 3;
@@ -29,6 +29,7 @@ export interface BrokersOptions {
   readonly requestTimeoutMs: number;
   readonly retryBackoffMs: number;
   readonly retryBackoffMsMax: number;
+  readonly waits: WaitWarnings;
   readonly onUnreachable?: ((address: string, error: ClusterError) => void) | undefined;
 }
 
@@ -200,7 +201,7 @@ export class Brokers {
   /**
    * Retries transient errors until the request timeout. An attempt can throw `FinalError` to stop.
    * @param uploadMs extra time for a large request on a slow link.
-   * @param wait is told of each failed attempt.
+   * @param wait is told of each failed attempt. By default, a warning names `what`.
    * @throws as `lookUp`.
    */
   async retry<T>(
@@ -212,6 +213,7 @@ export class Brokers {
   ): Promise<T> {
     const { clock } = this.#options;
     const requestTimeoutMs = this.#options.requestTimeoutMs + uploadMs;
+    let waiting = wait;
     let last: ClusterError | undefined;
     const attempts = async (within: AbortSignal): Promise<T> => {
       for (let failures = 1; ; failures += 1) {
@@ -221,7 +223,8 @@ export class Brokers {
           if (error instanceof FinalError) throw error.cause;
           if (within.aborted || !isTransient(error)) throw error;
           last = error;
-          wait?.retrying(error);
+          waiting ??= this.#options.waits.track(`the client is still ${what}`);
+          waiting.retrying(error);
         }
         await sleep(clock, this.#backoff.delayMs(failures), within);
       }

@@ -54,6 +54,7 @@ export async function connect(bootstrap: string | readonly string[], options: Co
   const login = credentials && hashing && { clock, entropy, hashing, credentials };
   const network = tls === undefined && login === undefined ? ports.network : secureNetwork(ports.network, { clock, tls, login });
   const { requestTimeoutMs, retryBackoffMs, retryBackoffMsMax } = settings;
+  const waits = new WaitWarnings(clock, warn);
   const brokers = new Brokers({
     clock,
     entropy,
@@ -61,6 +62,7 @@ export async function connect(bootstrap: string | readonly string[], options: Co
     requestTimeoutMs,
     retryBackoffMs,
     retryBackoffMsMax,
+    waits,
     onUnreachable,
     dial: (address, isData = false) =>
       resolveWildcardHosts(grpcCaller({ network, address, clock, callTimeoutMs: requestTimeoutMs, isData })),
@@ -75,7 +77,7 @@ export async function connect(bootstrap: string | readonly string[], options: Co
     metadata,
     unknownOptions,
     warn,
-    waits: new WaitWarnings(clock, warn),
+    waits,
     requestTimeoutMs,
     unknownTopicMs,
     retryBackoffMs,

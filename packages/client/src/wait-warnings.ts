@@ -5,8 +5,8 @@ import type { Clock } from "@varve/runtime";
 
 /** How long one cause must last before it is reported. */
 export const waitWarningMs = 5_000;
-/** The same for the errors of an ordinary failover, which lasts about one broker session timeout. */
-export const failoverWarningMs = 15_000;
+/** The same for the errors of an ordinary failover, which can take a controller election and a broker session timeout. */
+export const failoverWarningMs = 20_000;
 /** An outage is over when no wait has reported its cause for this long. */
 export const outageGapMs = 30_000;
 /** Warnings per cause and outage, each for another subject. */
@@ -28,6 +28,8 @@ const failoverCodes: ReadonlySet<string> = new Set<ErrorCode>([
 export interface WaitCause {
   readonly code: string;
   readonly message: string;
+  /** Looks up a better message. Called only for a warning; if it fails, `message` is used. */
+  readonly explain?: () => Promise<string | undefined>;
 }
 
 /** One retry loop. It holds no timer, so it needs no disposal. */
@@ -52,11 +54,12 @@ export class WaitWarnings {
   /**
    * @param subject who waits for what: "a member of group billing is waiting to join". Waits with
    * equal subjects share their warning.
+   * @param subjectsMax 1 for a vague subject, which then yields to any other with the same cause.
    */
-  track(subject: string): Wait {
+  track(subject: string, subjectsMax: number = subjectsPerOutageMax): Wait {
     let causes: Map<string, { readonly sinceMs: number; isReported: boolean }> | undefined;
     return {
-      retrying: ({ code, message }) => {
+      retrying: ({ code, message, explain }) => {
         const nowMs = this.#clock.monotonicMs();
         const isFailover = failoverCodes.has(code);
         const key = isFailover ? "failover" : code;
@@ -65,9 +68,12 @@ export class WaitWarnings {
         causes.set(key, cause);
         const waitedMs = nowMs - cause.sinceMs;
         if (waitedMs < (isFailover ? failoverWarningMs : waitWarningMs)) return;
-        if (this.#joinOutage(key, subject, nowMs) && !cause.isReported)
-          this.#warn(`${subject} (${Math.round(waitedMs / 1_000)} s so far): ${message}`);
+        const isNews = this.#joinOutage(key, subject, subjectsMax, nowMs) && !cause.isReported;
         cause.isReported = true;
+        if (!isNews) return;
+        const warn = (why = message) => this.#warn(`${subject} (${Math.round(waitedMs / 1_000)} s so far): ${why}`);
+        if (explain === undefined) warn();
+        else explain().then(warn, () => warn());
       },
       end() {
         causes = undefined;
@@ -76,12 +82,12 @@ export class WaitWarnings {
   }
 
   /** @returns whether the subject is new to the outage, and among its first few. */
-  #joinOutage(key: string, subject: string, nowMs: number): boolean {
+  #joinOutage(key: string, subject: string, subjectsMax: number, nowMs: number): boolean {
     const known = this.#outages.get(key);
     const outage = known !== undefined && nowMs - known.lastMs < outageGapMs ? known : { subjects: new Set<string>(), lastMs: nowMs };
     this.#outages.set(key, outage);
     outage.lastMs = nowMs;
-    if (outage.subjects.has(subject) || outage.subjects.size >= subjectsPerOutageMax) return false;
+    if (outage.subjects.has(subject) || outage.subjects.size >= subjectsMax) return false;
     outage.subjects.add(subject);
     return true;
   }

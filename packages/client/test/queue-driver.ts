@@ -77,6 +77,7 @@ export class QueueDriver {
       lingerMs: 0,
       deliveryTimeoutMs,
       inFlightMax: 5,
+      waits: { track: () => ({ retrying() {}, end() {} }) },
       compression,
       backoff: new Backoff(entropy, 10, 100),
       builders,

@@ -12,6 +12,7 @@ import type { Connection } from "../src/connections.ts";
 import type { AclSpec } from "../src/security-admin/index.ts";
 import { SecurityAdmin } from "../src/security-admin/security-admin.ts";
 import { syncAccessMsMax } from "../src/security-admin/sync-brokers.ts";
+import { WaitWarnings } from "../src/wait-warnings.ts";
 import { compression } from "./broker-fixture.ts";
 
 const ok = { kind: "ok", value: undefined } as const;
@@ -43,7 +44,7 @@ function fixture(hashing: Hashing | null = blockingHashing) {
     return { address, admin, security, receivedBytes: () => 0, close: async () => {} } as unknown as Connection;
   };
   const timing = { requestTimeoutMs: 30_000, retryBackoffMs: 10, retryBackoffMsMax: 100 };
-  const brokers = new Brokers({ ...ports, ...timing, dial, bootstrap: ["b1:7070"] });
+  const brokers = new Brokers({ ...ports, ...timing, dial, waits: new WaitWarnings(ports.clock, () => {}), bootstrap: ["b1:7070"] });
   const security = new SecurityAdmin({
     ports: { ...ports, hashing: hashing ?? undefined },
     brokers,

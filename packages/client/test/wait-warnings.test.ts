@@ -47,7 +47,7 @@ test("a failover is reported only if it lasts far longer than usual", () => {
   retry([wait], { code: "NOT_COORDINATOR", message: "moved" }, 2);
   expect(warnings).toEqual([]);
   retry([wait], { code: "NETWORK_EXCEPTION", message: "no response" }, 60);
-  expect(warnings).toEqual(["a is waiting (15 s so far): no response"]);
+  expect(warnings).toEqual(["a is waiting (20 s so far): no response"]);
 });
 
 test("a thousand waits in one outage give a few warnings", () => {

@@ -38,7 +38,7 @@ export async function connectWithRetry({ ports, shared }: ClientContext, request
   const options = { ports: { ...ports, hashing: simulatedHashing }, auth: security?.login, requestTimeoutMs, unknownTopicMs: 2_000 };
   for (;;) {
     try {
-      return await connect(bootstrap, options);
+      return await connect(bootstrap, { ...options, onWarning: () => shared.world.trace.count("client.warning") });
     } catch (error) {
       if (!(error instanceof ClusterError)) throw error;
       shared.world.trace.count(`connect.${error.code}`);

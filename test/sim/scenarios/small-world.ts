@@ -120,6 +120,6 @@ export async function inPlannedCluster(
   const awaitHealthy = () => world.runUntil(() => whyUnhealthy(observer, () => false) === undefined, 60_000);
   await awaitHealthy();
   const { ports } = world.node("client");
-  const varve = await world.run(connect(bootstrapOf(plans), { ports }));
+  const varve = await world.run(connect(bootstrapOf(plans), { ports, onWarning: () => {} }));
   await scenario({ world, servers, joiners, observer, varve, ports, serverErrors, awaitHealthy, resetInvariants });
 }

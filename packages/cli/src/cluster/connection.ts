@@ -50,8 +50,13 @@ async function withConnection<T>(
     if (isStreaming && isConnected && !flags.quiet)
       say(`varve: cannot reach ${printable(address)}; retrying. Is that broker down, or its advertised.listener wrong?`);
   };
+  const onWarning = (message: string) => {
+    if (mayWarn && isConnected) say(`varve: ${printable(message)}`);
+  };
   const requestTimeoutMs = Math.min(flags.timeout, requestMsMax);
-  const varve = await connect(bootstrap, { ...credentials, requestTimeoutMs, signal, onUnreachable }).finally(() => clearTimeout(slow));
+  const varve = await connect(bootstrap, { ...credentials, requestTimeoutMs, signal, onUnreachable, onWarning }).finally(() =>
+    clearTimeout(slow),
+  );
   isConnected = true;
   try {
     return await work(varve);

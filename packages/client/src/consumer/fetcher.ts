@@ -13,6 +13,7 @@ import { StreamRoute } from "../stream-route.ts";
 import type { TopicMetadata } from "../topic-metadata.ts";
 import { FetchOutcomes, type OutcomeOwner, type ResponseLease } from "./fetch-outcomes.ts";
 import { FetchSize } from "./fetch-size.ts";
+import { FetchWaits } from "./fetch-waits.ts";
 import type { PartitionPosition } from "./position.ts";
 
 /**
@@ -48,6 +49,7 @@ export class Fetcher {
   readonly #backoff: Backoff;
   readonly #owner: FetcherOwner;
   readonly #outcomes: FetchOutcomes;
+  readonly #waits: FetchWaits;
   readonly #alarm: Alarm;
   readonly #routes = new Map<string, Route>();
   #isScheduled = false;
@@ -62,6 +64,7 @@ export class Fetcher {
     this.#backoff = backoff;
     this.#owner = owner;
     this.#outcomes = new FetchOutcomes(context.ports.compression, owner.isolation, owner);
+    this.#waits = new FetchWaits(context, owner.isolation);
     this.#alarm = new Alarm(context.ports.clock, () => this.schedule());
   }
 
@@ -135,7 +138,10 @@ export class Fetcher {
   }
 
   /** Each refresh triggers `schedule`, so this repeats until the partition recovers. */
-  #refreshMetadata({ topic, retry }: PartitionPosition, nowMs: number): void {
+  #refreshMetadata(position: PartitionPosition, nowMs: number): void {
+    const { topic, retry, fetching } = position;
+    // A partition that is paused or has a full buffer is not waiting.
+    if (fetching !== undefined || position.wantsFetch(nowMs, this.#settings.partitionMaxBytes)) this.#waits.onSuspectLeader(position);
     void this.#context.metadata.refresh(topic, nowMs - (retry.suspectSinceMs ?? nowMs));
   }
 
@@ -258,6 +264,7 @@ export class Fetcher {
       if (outcome instanceof ClusterError) position.retry.suspectLeader(nowMs);
       else {
         this.#outcomes.handle(position, entry, outcome[at]!, held, nowMs);
+        this.#waits.onResult(position, outcome[at]!);
         this.#refreshIfIdle(position, nowMs);
       }
     });

@@ -31,6 +31,8 @@ export async function retryIndefinitely<T>(
   signal: AbortSignal,
   work: () => Promise<T | undefined>,
 ): Promise<T> {
+  // Most work warns by itself, unless `requestTimeoutMs` ends it too soon.
+  const wait = context.waits.track("the client is waiting for the cluster", 1);
   for (let failures = 1; ; failures += 1) {
     try {
       const result = await work();
@@ -39,6 +41,7 @@ export async function retryIndefinitely<T>(
       // A consumer has no deadline, so it retries errors that are final for other calls.
       const failure = error instanceof FinalError ? error.cause : error;
       if (signal.aborted || !isTransient(failure) || failure.code === "UNKNOWN_TOPIC_OR_PARTITION") throw failure;
+      wait.retrying(failure);
     }
     await sleep(context.ports.clock, backoff.delayMs(failures), signal);
   }

@@ -19,6 +19,7 @@ import { Backoff } from "../backoff.ts";
 import { isTransient } from "../brokers.ts";
 import type { ClientContext } from "../client-context.ts";
 import { retryIndefinitely } from "../consumer/locator.ts";
+import type { Wait } from "../wait-warnings.ts";
 import type { MemberIdentity } from "./group-options.ts";
 import type { HeartbeatLease } from "./heartbeat-connections.ts";
 
@@ -46,6 +47,7 @@ export class Session {
   readonly #memberId: string;
   readonly #ended = new AbortController();
   readonly #expiry: Alarm;
+  readonly #heartbeatWait: Wait;
   #memberEpoch = joinEpoch;
   #assignmentVersion = 0;
   /** Monotonic. Counts from when a heartbeat was sent, so it is never later than the coordinator's. */
@@ -70,6 +72,7 @@ export class Session {
     this.#owner = owner;
     this.#memberId = uuidToText(entropy.bytes(16));
     this.#expiry = new Alarm(clock, () => this.checkExpiry());
+    this.#heartbeatWait = this.#newWait();
   }
 
   /** Aborts, with the cause, when the session ends. */
@@ -105,8 +108,9 @@ export class Session {
     work: (groups: GroupApi, signal: AbortSignal) => Promise<T>,
     signal: AbortSignal = this.signal,
   ): Promise<T> {
+    const wait = this.#newWait();
     return retryIndefinitely(this.#context, this.backoff, signal, () =>
-      this.#context.coordinators.call(this.groupId, what, work, { signal }),
+      this.#context.coordinators.call(this.groupId, what, work, { signal, wait }),
     );
   }
 
@@ -134,6 +138,10 @@ export class Session {
       this.#lease.release();
       this.#provenLease?.release();
     }
+  }
+
+  #newWait(): Wait {
+    return this.#context.waits.track(`a member of group ${this.groupId} is waiting for its coordinator`);
   }
 
   #request(waitMs: number): GroupHeartbeatRequest {
@@ -168,6 +176,7 @@ export class Session {
     const response = await lease.connection.groups.heartbeat(this.#request(waitMs), this.signal);
     this.checkExpiry();
     if (this.signal.aborted) return;
+    this.#heartbeatWait.end();
     this.#apply(response, sentMs);
     this.#lateMs = Math.min(Math.max(0, ports.clock.monotonicMs() - sentMs - waitMs), sessionTimeoutMs / 4);
     // On a congested link a new connection may never get through, while this one still works.
@@ -193,6 +202,7 @@ export class Session {
     if (!this.#awaitsPredecessor(error) && !isTransient(error)) return this.end(error);
     if (this.#lease !== undefined) coordinators.forget(this.groupId, this.#lease.connection.address);
     if (error.code === "NETWORK_EXCEPTION" || error.code === "REQUEST_TIMED_OUT") this.#lease?.retire();
+    this.#heartbeatWait.retrying(error);
     this.#failures += 1;
     this.#timer?.cancel();
     this.#timer = ports.clock.setTimer(this.backoff.delayMs(this.#failures), () => this.heartbeat());

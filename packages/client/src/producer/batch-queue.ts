@@ -7,6 +7,7 @@ import type { HeaderField, RecordField } from "@varve/record";
 import type { DeliveryError, DeliveryOutcome } from "../errors.ts";
 import { RetryState, silentMsMax } from "../retry-state.ts";
 import { isStaleMetadataError } from "../stale-metadata.ts";
+import type { Wait } from "../wait-warnings.ts";
 import { endsTooSoon, intakeEndMs } from "./batch-intake.ts";
 import { BatchSplitter } from "./batch-splitter.ts";
 import { isNotAppended, isSequenceGap, SequenceRun } from "./idempotence.ts";
@@ -34,6 +35,8 @@ export class BatchQueue {
   readonly #retry: RetryState;
   /** The last retriable failure. An ack clears it. */
   #lastFailure: Failure | undefined;
+  /** Since the first retriable failure, until a batch settles. */
+  #wait: Wait | undefined;
   /** The stream of the last ack. Its broker has this producer's state, so pipelining there is safe. */
   #confirmedOn: object | undefined;
   #confirmedMs = Number.NEGATIVE_INFINITY;
@@ -239,7 +242,7 @@ export class BatchQueue {
    */
   unreachable(nowMs: number, failure: Failure): boolean {
     const isNew = !this.isLeaderSuspect;
-    this.#lastFailure = failure;
+    this.#noteFailure(failure);
     this.#suspectLeader(nowMs);
     return isNew;
   }
@@ -422,8 +425,15 @@ export class BatchQueue {
     }
   }
 
-  #retryBatch(nowMs: number, batch: PendingBatch, failure: Failure): void {
+  #noteFailure(failure: Failure): void {
     this.#lastFailure = failure;
+    if (!this.isActive) return;
+    this.#wait ??= this.#options.waits.track(`a producer is waiting to write to ${this.topic}`);
+    this.#wait.retrying(failure);
+  }
+
+  #retryBatch(nowMs: number, batch: PendingBatch, failure: Failure): void {
+    this.#noteFailure(failure);
     this.#confirmedOn = undefined;
     for (const other of this.#sent) other.isOvertaken ||= other.ordinal > batch.ordinal;
     this.#requeueAfterBreak();
@@ -491,6 +501,7 @@ export class BatchQueue {
   }
 
   #release(batch: PendingBatch, error: DeliveryError | undefined): void {
+    this.#wait = undefined;
     if (batch.builder !== undefined) this.#options.builders.put(batch.builder);
     batch.release();
     this.#owner.settled(batch, error);

@@ -90,6 +90,7 @@ export class Producer implements AsyncDisposable {
       compression,
       backoff,
       builders,
+      waits: context.waits,
     };
     this.#accumulator = new Accumulator(
       { clock, entropy, brokers, metadata, bufferBytes, batchBytes, deliveryTimeoutMs, unknownTopicMs, queue },

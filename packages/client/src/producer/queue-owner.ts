@@ -4,6 +4,7 @@ import type { Acks } from "@varve/api";
 import type { Codec, Compression, Failure } from "@varve/model";
 import type { Backoff } from "../backoff.ts";
 import type { DeliveryError } from "../errors.ts";
+import type { WaitWarnings } from "../wait-warnings.ts";
 import type { BuilderPool } from "./builder-pool.ts";
 import type { PendingBatch } from "./pending-batch.ts";
 import type { PartitionName } from "./settlement.ts";
@@ -26,6 +27,7 @@ export interface QueueOptions {
   readonly compression: Compression;
   readonly backoff: Backoff;
   readonly builders: BuilderPool;
+  readonly waits: Pick<WaitWarnings, "track">;
 }
 
 export interface QueueOwner {
