@@ -167,6 +167,8 @@ export interface GroupDescription {
   readonly members: readonly MemberDescription[];
   /** The most recent ones, oldest first. They survive a change of coordinator. */
   readonly rebalances: readonly Rebalance[];
+  /** Set while joins and commits wait because the coordinator cannot write: the reason, with advice. */
+  readonly writeProblem?: string | undefined;
 }
 
 /**

@@ -82,7 +82,7 @@ export type {
 } from "./group/group-options.ts";
 export { assignmentText } from "./group-admin/assignment-text.ts";
 export { GroupAdmin } from "./group-admin/group-admin.ts";
-export type { GroupLag, PartitionLag } from "./group-admin/lag.ts";
+export type { GroupLag, LagOptions, PartitionLag } from "./group-admin/lag.ts";
 export type { GroupOffset } from "./group-admin/queries.ts";
 export { rebalanceNotes } from "./group-admin/rebalance-notes.ts";
 export type { PartitionSeek, SeekOptions, SeekPlan } from "./group-admin/seek-plan.ts";

@@ -2898,7 +2898,12 @@ export interface DescribeGroupResponseInput {
    * Set if the group uses Kafka's classic protocol: "consumer", "connect" and so on.
    */
   classicProtocolType?: string | undefined;
+  /**
+   * Set while joins and commits wait because the coordinator cannot write: the reason, with advice.
+   */
+  writeProblem?: string | undefined;
   _classicProtocolType?: "classicProtocolType" | undefined;
+  _writeProblem?: "writeProblem" | undefined;
 }
 
 export interface DescribeGroupResponse {
@@ -2915,7 +2920,12 @@ export interface DescribeGroupResponse {
    * Set if the group uses Kafka's classic protocol: "consumer", "connect" and so on.
    */
   classicProtocolType?: string | undefined;
+  /**
+   * Set while joins and commits wait because the coordinator cannot write: the reason, with advice.
+   */
+  writeProblem?: string | undefined;
   _classicProtocolType?: "classicProtocolType" | undefined;
+  _writeProblem?: "writeProblem" | undefined;
 }
 
 export interface FetchOffsetsRequestInput {

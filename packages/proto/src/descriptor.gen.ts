@@ -4626,6 +4626,11 @@ export const descriptor: object = {
                   "oneof": [
                     "classicProtocolType"
                   ]
+                },
+                "_writeProblem": {
+                  "oneof": [
+                    "writeProblem"
+                  ]
                 }
               },
               "fields": {
@@ -4658,6 +4663,13 @@ export const descriptor: object = {
                 "classicProtocolType": {
                   "type": "string",
                   "id": 7,
+                  "options": {
+                    "proto3_optional": true
+                  }
+                },
+                "writeProblem": {
+                  "type": "string",
+                  "id": 8,
                   "options": {
                     "proto3_optional": true
                   }

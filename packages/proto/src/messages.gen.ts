@@ -29919,10 +29919,16 @@ DescribeGroupResponse.prototype.assignor = "";
 DescribeGroupResponse.prototype.members = $util.emptyArray;
 DescribeGroupResponse.prototype.rebalances = $util.emptyArray;
 DescribeGroupResponse.prototype.classicProtocolType = null;
+DescribeGroupResponse.prototype.writeProblem = null;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(DescribeGroupResponse.prototype, "_classicProtocolType", {
 get: $util.oneOfGetter($oneOfFields = ["classicProtocolType"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(DescribeGroupResponse.prototype, "_writeProblem", {
+get: $util.oneOfGetter($oneOfFields = ["writeProblem"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 DescribeGroupResponse.encode = function encode(m, w, q) {
@@ -29950,6 +29956,8 @@ $root.varve.v1.Rebalance.encode(m.rebalances[i], w.uint32(50).fork(), q + 1).lde
 }
 if (m.classicProtocolType != null && Object.hasOwnProperty.call(m, "classicProtocolType"))
 w.uint32(58).string(m.classicProtocolType);
+if (m.writeProblem != null && Object.hasOwnProperty.call(m, "writeProblem"))
+w.uint32(66).string(m.writeProblem);
 return w;
 };
 DescribeGroupResponse.decode = function decode(r, l, e, n) {
@@ -29995,6 +30003,10 @@ break;
 }
 case 7: {
 m.classicProtocolType = r.string();
+break;
+}
+case 8: {
+m.writeProblem = r.string();
 break;
 }
 default:
@@ -30049,6 +30061,9 @@ m.rebalances[i] = $root.varve.v1.Rebalance.fromObject(d.rebalances[i], n + 1);
 if (d.classicProtocolType != null) {
 m.classicProtocolType = String(d.classicProtocolType);
 }
+if (d.writeProblem != null) {
+m.writeProblem = String(d.writeProblem);
+}
 return m;
 };
 DescribeGroupResponse.toObject = function toObject(m, o, q) {
@@ -30097,6 +30112,11 @@ if (m.classicProtocolType != null && Object.hasOwnProperty.call(m, "classicProto
 d.classicProtocolType = m.classicProtocolType;
 if (o.oneofs)
 d._classicProtocolType = "classicProtocolType";
+}
+if (m.writeProblem != null && Object.hasOwnProperty.call(m, "writeProblem")) {
+d.writeProblem = m.writeProblem;
+if (o.oneofs)
+d._writeProblem = "writeProblem";
 }
 return d;
 };

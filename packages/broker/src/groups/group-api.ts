@@ -53,7 +53,11 @@ export function groupApi(context: BrokerContext, coordinator: GroupCoordinator, 
     deleteOffsets: async (groupId, topics, signal) =>
       confirmed(partitionOf(groupId), signal, (shard) => shard.deleteOffsets(groupId, topics)),
     listGroups: (partition, after, signal) => confirmed(partition, signal, (shard) => shard.listGroups(after)),
-    describeGroup: async (groupId, signal) => confirmed(partitionOf(groupId), signal, (shard) => shard.describeGroup(groupId)),
+    async describeGroup(groupId, signal) {
+      const partition = partitionOf(groupId);
+      const group = await confirmed(partition, signal, (shard) => shard.describeGroup(groupId));
+      return { ...group, writeProblem: coordinator.writeProblem(partition) };
+    },
     deleteGroup: async (groupId, signal) => confirmed(partitionOf(groupId), signal, (shard) => shard.deleteGroup(groupId)),
 
     async joinGroup(request, signal) {

@@ -1,11 +1,12 @@
 // `varve consume`: writes a range of a topic to standard output, alone or as a member of a group.
 
+import { ClusterError, heldPartitionNotes, type Until, type Varve } from "@varve/client";
 import { withCluster } from "../cluster/connection.ts";
 import { type ConsumeFlags, describeLog, parseRange, planPasses } from "../consume/range.ts";
 import { TopicPrinter } from "../consume/topic-printer.ts";
 import { type Invocation, UsageError } from "../definition/command.ts";
 import { Progress } from "../terminal/progress.ts";
-import { grouped } from "../terminal/table.ts";
+import { grouped, printable } from "../terminal/table.ts";
 
 export async function run(invocation: Invocation<ConsumeFlags>): Promise<number> {
   const { args, flags, output, say, signal } = invocation;
@@ -34,6 +35,9 @@ export async function run(invocation: Invocation<ConsumeFlags>): Promise<number>
       const warning = filter?.warning();
       if (warning !== undefined) say(`varve: ${warning}`);
     }
+    // Also with --quiet, since the output is incomplete.
+    if (!flags.follow && totals.records !== flags.count && flags.isolation !== "read-uncommitted")
+      await sayHeld(invocation, varve, range.partitions ?? partitions.map((item) => item.partition), range.until);
     if (quiet) return 0;
     if (totals.scanned === 0 && flags.until !== undefined && group === undefined) {
       say(`varve: no records lie between ${flags.from} and ${flags.until}: ${await describeLog(varve, topic, range.partitions, signal)}`);
@@ -41,4 +45,27 @@ export async function run(invocation: Invocation<ConsumeFlags>): Promise<number>
     say(`${progress.describe(totals)}${filter === undefined ? "" : `, out of ${grouped(totals.scanned)} read`}`);
     return 0;
   });
+}
+
+/** Names the open transactions at which the read ended early. The read has succeeded even if this lookup fails. */
+async function sayHeld(
+  { args, say, signal }: Invocation<ConsumeFlags>,
+  { admin }: Varve,
+  indexes: readonly number[],
+  until: Until,
+): Promise<void> {
+  const partitions = indexes.map((partition) => ({ topic: args[0]!, partition }));
+  try {
+    const ends =
+      typeof until === "object" && "timestamp" in until
+        ? await admin.listOffsets(args[0]!, until, { partitions: indexes, isolation: "read-uncommitted", signal })
+        : [];
+    const endOf = (partition: number) =>
+      typeof until === "object" && "offset" in until ? until.offset : ends.find((end) => end.partition === partition)?.offset;
+    const held = await admin.transactions.heldPartitions(partitions, { signal });
+    for (const note of heldPartitionNotes(held.filter(({ partition, stableEnd }) => stableEnd < (endOf(partition) ?? Infinity))))
+      say(`varve: later records were left out: ${printable(note)}`);
+  } catch (error) {
+    if (!(error instanceof ClusterError)) throw error;
+  }
 }

@@ -6,7 +6,7 @@ import { withCluster } from "../cluster/connection.ts";
 import type { Invocation } from "../definition/command.ts";
 import type { GroupFlags, lagFlags } from "../group/flags.ts";
 import { exitCodes } from "../process/exit-codes.ts";
-import { grouped, table } from "../terminal/table.ts";
+import { grouped, printable, table } from "../terminal/table.ts";
 
 const watchIntervalMs = 2_000;
 
@@ -30,13 +30,13 @@ export function run(invocation: Invocation<GroupFlags & typeof lagFlags>): Promi
 
 function lagJson(group: GroupLag): object {
   const partitions = group.partitions.map((item) => ({ ...item, committed: item.committed ?? null, memberId: item.memberId ?? null }));
-  return { ...group, partitions };
+  return { ...group, partitions, held: group.held.map((item) => ({ ...item, transaction: item.transaction ?? null })) };
 }
 
-function lagText({ groupId, state, lag: total, partitions }: GroupLag): string {
+function lagText({ groupId, state, lag: total, partitions, notes }: GroupLag): string {
   const rows = partitions.map(({ topic, partition, start, committed, end, lag, memberId }) => {
     return [topic, partition, start, committed ?? "-", end, lag, memberId ?? "-"];
   });
   const heads = ["TOPIC", "PARTITION", "START", "COMMITTED", "END", "LAG", "MEMBER"];
-  return `${groupId}  ${state}, total lag ${grouped(total)}\n\n${table(heads, rows)}`;
+  return `${groupId}  ${state}, total lag ${grouped(total)}\n\n${table(heads, rows)}${notes.map((note) => `\n\n${printable(note)}`).join("")}`;
 }

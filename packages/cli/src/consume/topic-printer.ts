@@ -67,7 +67,7 @@ export class TopicPrinter {
     if (this.#hasEnough) return;
     const { flags, say, signal } = this.#invocation;
     const listUnread = async () => {
-      const { state, partitions } = await varve.admin.groups.lag(group, { signal });
+      const { state, partitions } = await varve.admin.groups.lag(group, { signal, findHeld: false });
       const unread = partitions.filter(
         ({ topic, partition, lag }) => topic === this.#topic && lag > 0 && !this.everAssigned.has(partition),
       );

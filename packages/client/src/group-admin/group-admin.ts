@@ -5,7 +5,7 @@ import { type LogPlaceInput, resolveLogPlace } from "@varve/model";
 import type { CallOptions } from "../call-options.ts";
 import type { ClientContext } from "../client-context.ts";
 import type { CoordinatorCall } from "../coordinator-calls.ts";
-import { type GroupLag, groupLag } from "./lag.ts";
+import { type GroupLag, groupLag, type LagOptions } from "./lag.ts";
 import { describeTopics } from "./partition-ranges.ts";
 import { describeGroup, fetchOffsets, type GroupOffset, ignoreMissingGroup, listGroups } from "./queries.ts";
 import { planSeek, type SeekOptions, type SeekPlan } from "./seek-plan.ts";
@@ -39,8 +39,8 @@ export class GroupAdmin {
   }
 
   /** @throws {ClusterError} GROUP_ID_NOT_FOUND */
-  lag(groupId: string, options: CallOptions = {}): Promise<GroupLag> {
-    return groupLag(this.#context, groupId, options.signal);
+  lag(groupId: string, options: LagOptions = {}): Promise<GroupLag> {
+    return groupLag(this.#context, groupId, options);
   }
 
   /**

@@ -2,9 +2,13 @@
 
 import type { GroupState } from "@varve/api";
 import type { Offset } from "@varve/model";
+import type { CallOptions } from "../call-options.ts";
 import type { ClientContext } from "../client-context.ts";
+import { type HeldPartition, heldPartitionNotes } from "../held-partitions.ts";
+import { TransactionAdmin } from "../transaction-admin.ts";
 import { byPartition, describeTopics, keyOf, type PartitionRange, partitionsOf, rangesOf } from "./partition-ranges.ts";
 import { describeGroup, fetchOffsets } from "./queries.ts";
+import { writeProblemNotes } from "./rebalance-notes.ts";
 
 export interface PartitionLag extends PartitionRange {
   readonly committed: Offset | undefined;
@@ -25,10 +29,19 @@ export interface GroupLag {
   readonly lag: number;
   /** Every partition of the topics that the group is assigned or has offsets for. */
   readonly partitions: readonly PartitionLag[];
+  /** The partitions with lag in which an open transaction holds back read-committed members. */
+  readonly held: readonly HeldPartition[];
+  /** Sentences on why the lag cannot shrink, with advice. They contain text chosen by clients. */
+  readonly notes: readonly string[];
 }
 
-export async function groupLag(context: ClientContext, groupId: string, signal: AbortSignal | undefined): Promise<GroupLag> {
-  const [{ state, members }, offsets] = await Promise.all([
+export interface LagOptions extends CallOptions {
+  /** False skips the requests that look for open transactions, and leaves `held` empty. Default true. */
+  readonly findHeld?: boolean | undefined;
+}
+
+export async function groupLag(context: ClientContext, groupId: string, { signal, findHeld = true }: LagOptions): Promise<GroupLag> {
+  const [{ state, members, writeProblem }, offsets] = await Promise.all([
     describeGroup(context, groupId, signal),
     fetchOffsets(context, groupId, signal),
   ]);
@@ -46,5 +59,8 @@ export async function groupLag(context: ClientContext, groupId: string, signal: 
     const lag = Math.max(0, (range.recordsEnd ?? range.end) - Math.max(range.start, committed ?? 0));
     return { ...range, committed, lag, memberId: owners.get(keyOf(range))?.memberId };
   });
-  return { groupId, state, lag: partitions.reduce((sum, { lag }) => sum + lag, 0), partitions };
+  const behind = partitions.filter(({ lag }) => lag > 0);
+  const held = findHeld && behind.length > 0 ? await new TransactionAdmin(context).heldPartitions(behind, { signal }) : [];
+  const notes = [...writeProblemNotes(writeProblem), ...heldPartitionNotes(held)];
+  return { groupId, state, lag: partitions.reduce((sum, { lag }) => sum + lag, 0), partitions, held, notes };
 }

@@ -10,10 +10,18 @@ const advice: ReadonlyMap<RebalanceCause, string> = new Map([
 ]);
 
 /** Sentences for an operator. They contain text chosen by clients. */
-export function rebalanceNotes({ members, rebalances, state, classicProtocolType }: GroupDescription): readonly string[] {
+export function rebalanceNotes({ members, rebalances, state, classicProtocolType, writeProblem }: GroupDescription): readonly string[] {
   const seen = [...advice].filter(([cause]) => rebalances.some((rebalance) => rebalance.cause === cause));
   const hasTargets = classicProtocolType === undefined || (classicProtocolType === "consumer" && state === "stable");
-  return [...members.flatMap((member) => memberNote(member, hasTargets) ?? []), ...seen.map(([cause, text]) => `${cause}: ${text}`)];
+  return [
+    ...writeProblemNotes(writeProblem),
+    ...members.flatMap((member) => memberNote(member, hasTargets) ?? []),
+    ...seen.map(([cause, text]) => `${cause}: ${text}`),
+  ];
+}
+
+export function writeProblemNotes(writeProblem: string | undefined): readonly string[] {
+  return writeProblem === undefined ? [] : [`Joins and commits wait, because the coordinator cannot write: ${writeProblem}`];
 }
 
 function memberNote({ memberId, memberEpoch, settings, revoking, target }: MemberDescription, hasTargets: boolean): string | undefined {

@@ -49,6 +49,7 @@ const lag = object({
       memberId: nullable(text("The owner.")),
     }),
   ),
+  notes: array(text(), "Why the lag cannot shrink: an open transaction, or a coordinator that cannot write."),
 });
 
 export function groupRoutes(app: FastifyInstance): void {

@@ -96,6 +96,7 @@ export const describeGroup: GroupOperation<string, GroupDescription> = operation
     groupEpoch: group.groupEpoch,
     assignor: group.assignor,
     classicProtocolType: group.classicProtocolType,
+    writeProblem: group.writeProblem,
     members: group.members.map(toMember),
     rebalances: group.rebalances.map((rebalance) => ({ ...rebalance, cause: rebalance.cause as RebalanceCause })),
   }),

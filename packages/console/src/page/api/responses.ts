@@ -120,6 +120,7 @@ export interface Group {
 }
 
 export interface GroupLag {
+  readonly notes: List<string>;
   readonly lag: number | null;
   readonly partitions: List<
     TopicPartition & { endOffset: number | null; committed: number | null; lag: number | null; memberId: string | null }

@@ -38,7 +38,7 @@ export function GroupScreen({ id }: { id: string }) {
       <Loaded resource={group}>
         {({ members, rebalances, notes, groupEpoch, protocol }) => (
           <>
-            <Notes notes={notes} />
+            <Notes notes={[...new Set([...notes, ...(lag.data?.notes ?? [])])]} />
             <Figures
               figures={{ Lag: count(lag.data?.lag), Members: count(members.length), Epoch: count(groupEpoch), Protocol: protocol }}
             />
