@@ -5,9 +5,8 @@ import { type ClientHttp2Session, type ClientHttp2Stream, connect as connectHttp
 import { connect as connectTcp } from "node:net";
 import { gzipSync } from "node:zlib";
 import * as grpc from "@grpc/grpc-js";
-import { fetchMethod, gatewayMethods, healthMethods, produceMethod, securityMethods } from "@varve/proto";
+import { fetchMethod, gatewayMethods, healthMethods, loadPackageDefinition, produceMethod, securityMethods } from "@varve/proto";
 import { expect, test } from "vitest";
-import { sessionMethods } from "../../packages/transport-grpc/src/methods.ts";
 import { callNaively, encodeNaively, onNaiveClients, recordNaively } from "../compat/naive-client.ts";
 import { platformatic } from "../compat/outside-codecs.ts";
 import { eventually, onRealServer } from "../compat/real-server.ts";
@@ -148,11 +147,15 @@ test("garbage, wrong lengths and unknown encodings fail only their own stream", 
     }),
   ));
 
-/** Every method that the client listener serves. The other services of the .proto files belong to the cluster listener. */
+const clientServices = ["Data", "Records", "Admin", "Groups", "Transactions", "Queues", "Security"].map((name) => `varve.v1.${name}`);
+const definitions = await loadPackageDefinition();
+/** Every method of the client listener, as the .proto files declare them. */
 const allMethods: readonly string[] = [
-  ...sessionMethods(),
-  ...Object.values(gatewayMethods),
-  ...[securityMethods.Login, healthMethods.Check, healthMethods.Watch].map(({ path }) => path),
+  ...clientServices.flatMap((name) => Object.values(definitions[name] as grpc.ServiceDefinition).map(({ path }) => path)),
+  healthMethods.Check.path,
+  healthMethods.Watch.path,
+  gatewayMethods.reflection,
+  gatewayMethods.reflectionAlpha,
 ];
 
 test("all methods reject an undecodable message as INVALID_ARGUMENT", () =>
