@@ -1,6 +1,6 @@
 // The SDK clients that write, read and copy the ledger.
 
-import { CommitUnknownError, type Varve } from "@varve/client";
+import { CommitUnknownError, HandlerError, type Varve } from "@varve/client";
 import { sleep } from "@varve/runtime";
 import type { ClientContext } from "../clients/client.ts";
 import type { DeliveryPlan } from "./plan.ts";
@@ -51,10 +51,16 @@ export async function copyLedger(
   checker: TransactionChecker,
   signal: AbortSignal,
 ): Promise<void> {
-  await varve.pipeline({ id: "copier", from: ledgerTopic, sessionTimeoutMs: 3_000, timeoutMs: 4_000, signal }, async (record, tx) => {
+  // A failed attempt has already sent its copy, which neither an abort nor a retry may emit.
+  const failures = { retry: { attempts: random.pick([1, 2]), backoffMs: random.pick([0, 200]) }, onError: () => {} };
+  const options = { id: "copier", topics: ledgerTopic, sessionTimeoutMs: 3_000, timeoutMs: 4_000, signal, ...failures };
+  const pipeline = varve.pipeline(options, async (record, tx) => {
     checker.checkVisible(record.text());
     void tx.send(copyTopic, { value: record.value, partition: record.partition });
     if (random.chance(0.1)) await sleep(ports.clock, random.exponential(200));
-    if (random.chance(0.01)) throw new Rollback();
+    if (random.chance(0.02)) throw new Rollback();
+  });
+  await pipeline.catch((error: unknown) => {
+    throw error instanceof HandlerError && error.cause instanceof Rollback ? error.cause : error;
   });
 }
