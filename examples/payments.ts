@@ -4,7 +4,7 @@
 import { connect } from "../packages/client/src/index.ts";
 
 await using varve = await connect(process.env.VARVE_BOOTSTRAP ?? "127.0.0.1:7070");
-const [ledger, receipts] = ["ledger", "receipts"];
+const [ledger, receipts] = ["payments.ledger", "payments.receipts"];
 for (const name of [ledger, receipts]) await varve.admin.createTopic({ name, partitions: 3, ifNotExists: true });
 
 /** Readers see both entries or neither, although they may be in different partitions. */

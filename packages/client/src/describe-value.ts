@@ -9,7 +9,12 @@ export function describeValue(value: unknown): string {
   return typeof value === "object" && value !== null ? "an object" : String(value);
 }
 
+/** A `Date`, named by its shape since this package takes the current time only from its clock port. */
+export interface DateLike {
+  getTime(): number;
+}
+
 /** Unlike `instanceof`, also true under Jest and fake timers, which replace the global class. */
-export function isDate(value: unknown): value is Date {
+export function isDate(value: unknown): value is DateLike {
   return Object.prototype.toString.call(value) === "[object Date]";
 }

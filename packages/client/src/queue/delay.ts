@@ -3,7 +3,7 @@
 import { ClusterError, queueHeaders } from "@varve/model";
 import type { ClientContext } from "../client-context.ts";
 import { abandonable } from "../deadline.ts";
-import { describeValue, isDate } from "../describe-value.ts";
+import { type DateLike, describeValue, isDate } from "../describe-value.ts";
 import { topicsMax } from "../metadata-cache.ts";
 import type { ProducerRecord } from "../producer/producer-record.ts";
 import { withHeaders } from "./with-headers.ts";
@@ -20,8 +20,8 @@ const implausibleTime =
 export interface DelayOptions {
   /** No queue delivers the record for this long. A fraction is rounded up. */
   readonly delayMs?: number | undefined;
-  /** No queue delivers the record before this time. A number is in milliseconds since the Unix epoch. */
-  readonly deliverAt?: number | Date | undefined;
+  /** No queue delivers the record before this time: a `Date`, or milliseconds since the Unix epoch. */
+  readonly deliverAt?: number | DateLike | undefined;
 }
 
 interface Retention {
