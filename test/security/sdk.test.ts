@@ -102,6 +102,11 @@ test.each<[string, () => ConnectOptions | Promise<ConnectOptions>, RegExp]>([
   expect(error.message).toMatch(cause);
 });
 
+test("tls.ca takes an array, as in Node", async () => {
+  await using varve = await open({ auth: alice, tls: { ca: [foreign.authority.cert.trimEnd(), Buffer.from(ca)] } });
+  expect(await varve.admin.security.whoAmI()).toMatchObject({ user: "alice" });
+});
+
 test("a broker without TLS or logins says so", async () => {
   await using plain = await startCluster({ brokers: 1, ports: true });
   expect(await failure(open({}, plain.bootstrap))).toMatchObject({ name: "TlsError", message: expect.stringMatching(/TLS/) });

@@ -5,8 +5,8 @@ import type { ClientPorts } from "./client-context.ts";
 
 /** Certificates and keys are PEM text, not paths. */
 export interface TlsOptions {
-  /** The CAs to trust, instead of Node's. */
-  readonly ca?: string | Uint8Array | undefined;
+  /** The CAs to trust, instead of Node's: roots or intermediates. */
+  readonly ca?: string | Uint8Array | readonly (string | Uint8Array)[] | undefined;
   /** A client certificate. Without `auth`, its common name is the user. */
   readonly cert?: string | Uint8Array | undefined;
   readonly key?: string | Uint8Array | undefined;
@@ -42,7 +42,10 @@ export interface ConnectOptions {
   readonly signal?: AbortSignal | undefined;
   /** Replaces Node's clock, randomness, network and compression, as in a simulation. */
   readonly ports?: ClientPorts | undefined;
-  /** Called once per outage of a broker that the client needs, while it keeps retrying. */
+  /**
+   * Called once per outage of a broker that the client needs, while it keeps retrying.
+   * Without it, a `connect` that gets no response for 3 s issues a warning.
+   */
   readonly onUnreachable?: ((address: string, error: ClusterError) => void) | undefined;
   /**
    * Gets the client's warnings, such as why a consumer has been waiting for seconds. By default they

@@ -12,7 +12,7 @@ export function parseTls(tls: ConnectOptions["tls"]): ClientTls | undefined {
   if (tls === undefined || tls === false) return undefined;
   if (tls !== true && !isObject(tls)) throw invalid("tls must be true, false or an object with ca, cert, key or serverName");
   const options: TlsOptions = tls === true ? {} : tls;
-  const material = { ca: pemOf(options, "ca"), cert: pemOf(options, "cert"), key: pemOf(options, "key") };
+  const material = { ca: authoritiesOf(options), cert: pemOf(options.cert, "cert"), key: pemOf(options.key, "key") };
   if (material.cert !== undefined && material.key === undefined) throw invalid("tls.cert needs tls.key, the certificate's private key");
   if (material.key !== undefined && material.cert === undefined) throw invalid("tls.key needs tls.cert, the client certificate");
   const { serverName } = options;
@@ -51,8 +51,14 @@ function tokenSource(token: TokenAuth["token"]): () => Promise<Credentials> {
   };
 }
 
-function pemOf(options: TlsOptions, name: "ca" | "cert" | "key"): string | undefined {
-  const given = options[name];
+function authoritiesOf({ ca }: TlsOptions): string | undefined {
+  if (!Array.isArray(ca)) return pemOf(ca, "ca");
+  if (ca.length === 0) throw invalid("tls.ca is an empty array; leave it out to trust Node's CAs");
+  return Array.from(ca, (entry: unknown, index) => pemOf(entry ?? null, `ca[${index}]`)).join("\n");
+}
+
+/** @param name the option, for messages. */
+function pemOf(given: unknown, name: string): string | undefined {
   if (given === undefined) return undefined;
   const text = given instanceof Uint8Array ? new TextDecoder().decode(given) : given;
   if (typeof text !== "string") throw invalid(`tls.${name} must be PEM text, as a string or bytes`);

@@ -19,6 +19,8 @@ import { resolveWildcardHosts } from "./wildcard-hosts.ts";
 /** Used for an address without a port. */
 export const defaultPort = 7_070;
 export const bootstrapMax = 100;
+/** After this long without a response, `connect` warns of what it is waiting for. */
+const slowConnectMs = 3_000;
 
 /**
  * Connects to a cluster, given the address of at least one broker.
@@ -35,12 +37,12 @@ export const bootstrapMax = 100;
  * waiting that long; the signal's reason.
  */
 export async function connect(bootstrap: string | readonly string[], options: ConnectOptions = {}): Promise<Varve> {
+  const addresses = parseBootstrap(bootstrap);
   const { signal, ports: given, onUnreachable, onWarning, tls: tlsOptions, auth, ...numbers } = options;
   // In a microtask, so that a callback that throws cannot break the code that warns.
   const warn = (message: string) => (onWarning === undefined ? void warnProcess(message) : queueMicrotask(() => onWarning(message)));
   const unknownOptions = new UnknownOptions(warn);
   unknownOptions.check("connect", options);
-  const addresses = parseBootstrap(bootstrap);
   const settings = withDefaults(connectBounds, numbers);
   const tls = parseTls(tlsOptions);
   const credentials = parseAuth(auth, tls !== undefined);
@@ -55,6 +57,12 @@ export async function connect(bootstrap: string | readonly string[], options: Co
   const network = tls === undefined && login === undefined ? ports.network : secureNetwork(ports.network, { clock, tls, login });
   const { requestTimeoutMs, retryBackoffMs, retryBackoffMsMax } = settings;
   const waits = new WaitWarnings(clock, warn);
+  let lastFailure: ClusterError | undefined;
+  const rememberFailure = (_: string, error: ClusterError) => {
+    lastFailure = error;
+  };
+  // A caller with its own handler or ports reports outages itself.
+  const shouldWarn = onUnreachable === undefined && given === undefined;
   const brokers = new Brokers({
     clock,
     entropy,
@@ -63,7 +71,7 @@ export async function connect(bootstrap: string | readonly string[], options: Co
     retryBackoffMs,
     retryBackoffMsMax,
     waits,
-    onUnreachable,
+    onUnreachable: shouldWarn ? rememberFailure : onUnreachable,
     dial: (address, isData = false) =>
       resolveWildcardHosts(grpcCaller({ network, address, clock, callTimeoutMs: requestTimeoutMs, isData })),
   });
@@ -83,19 +91,26 @@ export async function connect(bootstrap: string | readonly string[], options: Co
     retryBackoffMs,
     retryBackoffMsMax,
   });
+  const warnOfSilence = () => {
+    const waiting = `connect: no response from ${addresses.join(", ")} yet; trying for up to ${requestTimeoutMs} ms. Is a broker running there?`;
+    warn(lastFailure === undefined ? waiting : withPortHint(`${waiting} ${lastFailure.message}`));
+  };
+  const slow = shouldWarn ? clock.setTimer(slowConnectMs, warnOfSilence) : undefined;
   try {
     await brokers.describeCluster("connecting", signal);
   } catch (error) {
     await varve.close();
     if (signal?.aborted || !(error instanceof ClusterError) || !isBrokerUnavailable(error)) throw error;
     throw new ConnectError(error.code, withPortHint(error.message), { cause: error.cause ?? error });
+  } finally {
+    slow?.cancel();
   }
   return varve;
 }
 
-/** grpc-js uses these words when a peer accepts the connection but does not speak HTTP/2. */
+/** The transport uses these words when a peer accepts the connection but does not speak HTTP/2. */
 function withPortHint(message: string): string {
-  if (!/Last error: .*(?:Failed to connect|ECONNRESET|EPIPE|Protocol error)/.test(message)) return message;
+  if (!/the connection failed: .*(?:HTTP\/2 handshake|ECONNRESET|EPIPE|Protocol error)/.test(message)) return message;
   return `${message.trimEnd()}\nIs this a Kafka port? Varve's SDK and CLI connect to the gRPC listener, on port ${defaultPort} by default.`;
 }
 
@@ -116,6 +131,18 @@ const hostAndPort = /^(\[[0-9a-fA-F:.]+\]|[^\s:/[\]@]+)(?::(\d{1,5}))?$/;
 /** @returns `host:port` of each. @throws {ClusterError} INVALID_CONFIG. */
 export function parseBootstrap(bootstrap: string | readonly string[]): readonly string[] {
   const texts = typeof bootstrap === "string" ? [bootstrap] : bootstrap;
+  if (!Array.isArray(texts) || !texts.every((text) => typeof text === "string")) {
+    const example = `connect("localhost:${defaultPort}", options) or connect(["host-1:${defaultPort}", "host-2:${defaultPort}"], options)`;
+    const hint = (bootstrap as { readonly brokers?: unknown } | null)?.brokers === undefined ? "" : "; pass the value of `brokers` itself";
+    throw new ClusterError("INVALID_CONFIG", `the first argument must be the brokers' addresses, as in ${example}${hint}`);
+  }
+  // Checked before the split, since a password may contain commas. The message must not quote it.
+  if (texts.some((text) => /[@?]/.test(text))) {
+    throw new ClusterError(
+      "INVALID_CONFIG",
+      "a broker address takes no user, password or parameters; log in with the option auth: { username, password }, or with --user in the CLI",
+    );
+  }
   const addresses = texts.flatMap((text) => (text.startsWith(scheme) ? text.slice(scheme.length) : text).split(",")).map(parseAddress);
   if (addresses.length === 0) throw new ClusterError("INVALID_CONFIG", "no bootstrap address given; expected varve://host:port,host:port");
   if (addresses.length > bootstrapMax)

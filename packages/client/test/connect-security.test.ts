@@ -13,7 +13,9 @@ const key = "-----BEGIN PRIVATE KEY-----\nhunter2\n-----END PRIVATE KEY-----\n";
 test.each<[object, string]>([
   [{ tls: "yes" }, "tls must be true, false or an object"],
   [{ tls: { ca: "certs/ca.crt" } }, "tls.ca is not PEM text; pass the file's contents, not its path"],
-  [{ tls: { ca: [cert] } }, "tls.ca must be PEM text"],
+  [{ tls: { ca: [cert, "certs/ca.crt"] } }, "tls.ca[1] is not PEM text"],
+  [{ tls: { ca: [undefined] } }, "tls.ca[0] must be PEM text"],
+  [{ tls: { ca: [] } }, "tls.ca is an empty array"],
   [{ tls: { key } }, "tls.key needs tls.cert"],
   [{ tls: { cert: new TextEncoder().encode(cert) } }, "tls.cert needs tls.key"],
   [{ tls: { cert: key, key: cert } }, "tls.cert holds no certificate"],

@@ -5,6 +5,7 @@ import type { OutgoingMessage, OutgoingStream, StreamEvents, StreamStatus } from
 import { byteLengthOf } from "../outgoing-message.ts";
 import { tlsFailure, toStatus } from "../trailers.ts";
 import { UnsentBytes } from "../unsent-bytes.ts";
+import { describeGrpcFailure } from "./failure-text.ts";
 
 export interface GrpcOutgoingStreamOptions {
   /** The cause of the connection's latest TLS failure, if any. */
@@ -84,9 +85,10 @@ export class GrpcOutgoingStream implements OutgoingStream {
 
   #toStatus({ code, details, metadata }: StatusObject): StreamStatus {
     const status = toStatus(code, details, (name) => metadata.get(name)[0]);
+    if (status.status !== "UNAVAILABLE") return status;
     const cause = this.#options.lastTlsFailure();
     // grpc-js reports every failure to connect as UNAVAILABLE, and quotes the error.
-    return status.status === "UNAVAILABLE" && cause !== undefined && details.includes(cause) ? tlsFailure(cause) : status;
+    return cause !== undefined && details.includes(cause) ? tlsFailure(cause) : { ...status, message: describeGrpcFailure(details) };
   }
 
   #close(status: StreamStatus): void {
