@@ -82,6 +82,8 @@ export interface IncomingConnection extends ConnectionSecurity {
 export interface ConnectionOwner {
   /** Read when a stream opens, resumes, writes or finishes. The first true lifts `unauthenticatedBytesMax` for good. */
   readonly isAuthenticated: boolean;
+  /** The connection has cancelled calls faster than `limit` allows. It takes no new streams, and its open ones continue. */
+  exceededResetLimit?(limit: string): void;
   /** Called once, and never from inside a call to the connection. */
   closed(): void;
 }

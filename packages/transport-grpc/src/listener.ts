@@ -4,6 +4,7 @@
 import { gatewayMethods, healthMethods, produceMethod, securityMethods } from "@varve/proto";
 import {
   type Clock,
+  type ConnectionOwner,
   type IncomingConnection,
   type IncomingStream,
   type Logger,
@@ -89,6 +90,8 @@ export function requestPool(poolBytesMax: number): MemoryPool {
   return new MemoryPool({ poolBytesMax, windowBytesMax: produceWindowBytesMax, windowBytesMin: initialCreditBytes });
 }
 
+const resetsLogIntervalMs = 10_000;
+
 interface BoundEndpoint extends ClientEndpoint {
   listener: MessageListener | undefined;
 }
@@ -101,6 +104,7 @@ class GrpcServer implements GrpcListener {
   readonly #admissions = new WeakMap<IncomingConnection, Admission>();
   #sweep: Timer | undefined;
   #draining: Promise<void> | undefined;
+  #resetsLoggedMs = Number.NEGATIVE_INFINITY;
   /** Called whenever a stream has ended. */
   #onEnded: () => void = () => {};
 
@@ -210,7 +214,7 @@ class GrpcServer implements GrpcListener {
     });
   }
 
-  #connected(connection: IncomingConnection, gatekeeper: Gatekeeper<GrpcServices>): { readonly isAuthenticated: boolean; closed(): void } {
+  #connected(connection: IncomingConnection, gatekeeper: Gatekeeper<GrpcServices>): ConnectionOwner {
     const { address, certificate, isTls } = connection;
     const gate = gatekeeper.accept({ protocol: "grpc", address, isTls, certificate }, (cause) => {
       this.#options.logger.debug("gRPC connection dropped", { address, cause });
@@ -221,8 +225,17 @@ class GrpcServer implements GrpcListener {
       get isAuthenticated() {
         return gate.isAuthenticated;
       },
+      exceededResetLimit: (limit) => this.#reportResets(address, limit),
       closed: () => gate.close(),
     };
+  }
+
+  #reportResets(address: string, limit: string): void {
+    const { clock, logger } = this.#options;
+    this.#host.context.metrics.rejections.add(1, { reason: "resets" });
+    if (clock.monotonicMs() - this.#resetsLoggedMs < resetsLogIntervalMs) return;
+    this.#resetsLoggedMs = clock.monotonicMs();
+    logger.warn("a gRPC connection cancelled too many calls; its client must reconnect for new ones", { address, limit });
   }
 
   #accept(stream: IncomingStream): StreamEvents | StreamStatus {

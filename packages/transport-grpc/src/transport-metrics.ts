@@ -19,7 +19,7 @@ export type ServedMethod =
   | "subscribe"
   | "reflection"
   | PeerMethod;
-export type RejectionReason = "malformed" | "credit" | "memory" | "in-flight" | "streams" | "idle" | "stalled" | "stranger";
+export type RejectionReason = "malformed" | "credit" | "memory" | "in-flight" | "streams" | "resets" | "idle" | "stalled" | "stranger";
 
 export interface TransportMetrics {
   readonly requests: Counter<"method">;

@@ -29,6 +29,10 @@ export const partialMessageBytesMaxDefault = 268_435_456;
 
 /** Concurrent streams on a connection that has not logged in. Clients queue further ones. */
 export const unauthenticatedStreamsMax = 100;
+/** Streams that a connection may reset. Above this it gets a GOAWAY, and its open streams continue. */
+export const streamResets = { burst: 10_000, perSecond: 1_000 } as const;
+/** The same before a login. It stays below nghttp2's default burst by more than the streams that can be open. */
+export const unauthenticatedStreamResets = { burst: 700, perSecond: 30 } as const;
 /** The size that a compressed message may reach before its connection has logged in. */
 export const unauthenticatedInflatedBytesMax = 512;
 /** How long a connection that failed TLS stays open so that its first calls learn why. */
@@ -40,5 +44,5 @@ export const unsentBytesMax = 2_097_152;
 /** A finished stream is reset if its peer reads no whole message for this long. */
 export const flushStallMsMaxDefault = 60_000;
 
-/** Status messages are truncated to this, since they travel in headers limited to 64 KiB in total. */
+/** A status message after percent-encoding. Many gRPC clients accept only 8 KiB of trailers. */
 export const statusMessageCharactersMax = 4_096;

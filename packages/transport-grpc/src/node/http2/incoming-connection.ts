@@ -25,6 +25,7 @@ import {
 import { Http2IncomingStream } from "./incoming-stream.ts";
 import { initialWindowBytes, LoginWindow } from "./login-window.ts";
 import type { PartialMessages } from "./partial-messages.ts";
+import { nghttp2ResetLimit, ResetBudget } from "./reset-budget.ts";
 
 export type Accept = (stream: IncomingStream) => StreamEvents | StreamStatus;
 
@@ -50,6 +51,7 @@ export class Http2IncomingConnection implements IncomingConnection {
   readonly #session: ServerHttp2Session;
   readonly #options: IncomingConnectionOptions;
   readonly #streams = new Set<Http2IncomingStream>();
+  readonly #resets = new ResetBudget();
   readonly #idleTimer: NodeJS.Timeout;
   readonly #owner: ConnectionOwner | undefined;
   /** Set until the owner reports a login, if the listener limits unauthenticated input. */
@@ -66,6 +68,7 @@ export class Http2IncomingConnection implements IncomingConnection {
     const { unauthenticatedBytesMax, streamsPerConnectionMax } = options;
     const streamsMax = unauthenticatedBytesMax === undefined ? Number.POSITIVE_INFINITY : unauthenticatedStreamsMax;
     const session = performServerHandshake(socket, {
+      ...nghttp2ResetLimit,
       maxSessionMemory: sessionMegabytesMax,
       settings: { maxConcurrentStreams: Math.min(streamsPerConnectionMax, streamsMax) },
     });
@@ -84,7 +87,7 @@ export class Http2IncomingConnection implements IncomingConnection {
       {
         socket: () => (socket.destroyed ? undefined : socket),
         isPinged: () => true,
-        ping: () => void (session.destroyed || session.ping(ignoreError)),
+        ping: () => this.#ping(),
         drop: () => socket.destroy(),
       },
       silenceMsMaxDefault,
@@ -108,6 +111,9 @@ export class Http2IncomingConnection implements IncomingConnection {
   #onStream(http2Stream: ServerHttp2Stream, headers: IncomingHttpHeaders): void {
     // "close" follows every error.
     http2Stream.on("error", ignoreError);
+    http2Stream.on("close", () => {
+      if (http2Stream.aborted || http2Stream.rstCode !== constants.NGHTTP2_NO_ERROR) this.#countReset();
+    });
     // The peer can reset a stream in the packet that opens it.
     if (http2Stream.closed || http2Stream.destroyed) return void http2Stream.destroy();
     if (headers[":method"] !== "POST" || headers["content-type"]?.startsWith("application/grpc") !== true) {
@@ -141,6 +147,22 @@ export class Http2IncomingConnection implements IncomingConnection {
     if (isStatus(result)) stream.finish(result);
     else stream.start(result);
     this.#checkLogin();
+  }
+
+  #countReset(): void {
+    if (this.#session.closed || this.#session.destroyed) return;
+    const limit = this.#resets.charge(this.#loginWindow === undefined);
+    if (limit === undefined) return;
+    this.drain();
+    this.#owner?.exceededResetLimit?.(limit);
+  }
+
+  #ping(): void {
+    const session = this.#session;
+    if (session.destroyed) return;
+    // Node sends no pings after a GOAWAY, but the peer also acks empty settings.
+    if (session.closed) session.settings({});
+    else session.ping(ignoreError);
   }
 
   /**
