@@ -1,5 +1,6 @@
 // The SDK and a stock gRPC client against one real node with TLS: every login, and every way to fail one.
 
+import { createPrivateKey } from "node:crypto";
 import { once } from "node:events";
 import { createSecureServer } from "node:http2";
 import type { AddressInfo } from "node:net";
@@ -105,6 +106,15 @@ test.each<[string, () => ConnectOptions | Promise<ConnectOptions>, RegExp]>([
 test("tls.ca takes an array, as in Node", async () => {
   await using varve = await open({ auth: alice, tls: { ca: [foreign.authority.cert.trimEnd(), Buffer.from(ca)] } });
   expect(await varve.admin.security.whoAmI()).toMatchObject({ user: "alice" });
+});
+
+test("tls.passphrase decrypts the key, and a wrong one is named", async () => {
+  const { cert, key: plain } = await cluster.pki.client("alice");
+  const key = createPrivateKey(plain).export({ type: "pkcs8", format: "pem", cipher: "aes-256-cbc", passphrase: "right" });
+  await using varve = await open({ tls: { ca, cert, key, passphrase: "right" } });
+  expect(await varve.admin.security.whoAmI()).toMatchObject({ user: "alice", mechanism: "certificate" });
+  const error = await failure(open({ tls: { ca, cert, key, passphrase: "hunter2" } }));
+  expect(error).toMatchObject({ name: "TlsError", message: expect.stringContaining("passphrase") });
 });
 
 test("a broker without TLS or logins says so", async () => {

@@ -10,6 +10,8 @@ export interface TlsOptions {
   /** A client certificate. Without `auth`, its common name is the user. */
   readonly cert?: string | Uint8Array | undefined;
   readonly key?: string | Uint8Array | undefined;
+  /** Decrypts `key`. */
+  readonly passphrase?: string | undefined;
   /** The name that every broker's certificate must have. Defaults to the host in the broker's address. */
   readonly serverName?: string | undefined;
 }

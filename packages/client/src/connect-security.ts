@@ -12,7 +12,8 @@ export function parseTls(tls: ConnectOptions["tls"]): ClientTls | undefined {
   if (tls === undefined || tls === false) return undefined;
   if (tls !== true && !isObject(tls)) throw invalid("tls must be true, false or an object with ca, cert, key or serverName");
   const options: TlsOptions = tls === true ? {} : tls;
-  const material = { ca: authoritiesOf(options), cert: pemOf(options.cert, "cert"), key: pemOf(options.key, "key") };
+  const [ca, cert, key] = [authoritiesOf(options), pemOf(options.cert, "cert"), pemOf(options.key, "key")];
+  const material = { ca, cert, key, passphrase: passphraseOf(options, key) };
   if (material.cert !== undefined && material.key === undefined) throw invalid("tls.cert needs tls.key, the certificate's private key");
   if (material.key !== undefined && material.cert === undefined) throw invalid("tls.key needs tls.cert, the client certificate");
   const { serverName } = options;
@@ -65,8 +66,14 @@ function pemOf(given: unknown, name: string): string | undefined {
   if (!text.includes("-----BEGIN ")) throw invalid(`tls.${name} is not PEM text; pass the file's contents, not its path`);
   const label = name === "key" ? "PRIVATE KEY" : "CERTIFICATE";
   if (!text.includes(`${label}-----`)) throw invalid(`tls.${name} holds no ${label.toLowerCase()}`);
-  if (name === "key" && /BEGIN ENCRYPTED|Proc-Type: 4,ENCRYPTED/.test(text)) throw invalid("tls.key is encrypted; decrypt it first");
   return text;
+}
+
+/** Ignored for a key that is not encrypted, as in Node. */
+function passphraseOf({ passphrase }: TlsOptions, key = ""): string | undefined {
+  if (!/BEGIN ENCRYPTED|Proc-Type: 4,ENCRYPTED/.test(key)) return undefined;
+  if (typeof passphrase !== "string") throw invalid("tls.key is encrypted, so it needs tls.passphrase as a string");
+  return passphrase;
 }
 
 /** Surrounding whitespace is allowed, as in a token read from a file. */

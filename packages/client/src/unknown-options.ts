@@ -65,7 +65,7 @@ const worker = { ...workBounds, ...names("group", "from", "lockMs", "orderBy", "
 
 const known: { readonly [Place in OptionPlace]: Record<keyof OptionsByPlace[Place], unknown> } = {
   connect: { ...names("signal", "ports", "onUnreachable", "onWarning", "tls", "auth"), ...connectBounds },
-  tls: names("ca", "cert", "key", "serverName"),
+  tls: names("ca", "cert", "key", "passphrase", "serverName"),
   auth: names("username", "password", "mechanism", "token"),
   producer: { ...names("acks", "compression", "idempotent", "stopOnError", "extendOnProgress"), ...producerBounds },
   send: names("acks", "compression", "signal", "delayMs", "deliverAt"),

@@ -75,14 +75,17 @@ async function handshake(raw: Socket, tls: ClientTls, { host, protocol, signal }
 }
 
 function contextOf(tls: ClientTls): SecureContext {
+  let advice = "";
   try {
     const material = tls.material();
+    // OpenSSL's reason for a wrong passphrase varies.
+    if (material.passphrase !== undefined) advice = "; check the passphrase";
     const context = contexts.get(material) ?? loadTls().createSecureContext(contextOptions(material));
     contexts.set(material, context);
     return context;
   } catch (error) {
     const reason = opensslReason(error as Error) ?? (error as Error).message;
-    throw new TlsHandshakeError(`cannot load the client's certificate and key: ${reason.replace("bad decrypt", "wrong passphrase")}`);
+    throw new TlsHandshakeError(`cannot load the client's certificate and key: ${reason}${advice}`);
   }
 }
 
