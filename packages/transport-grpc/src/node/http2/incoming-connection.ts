@@ -122,7 +122,7 @@ export class Http2IncomingConnection implements IncomingConnection {
     this.#checkLogin();
     if (this.#loginWindow !== undefined) {
       const release = this.#loginWindow.holdHeaders(headers);
-      if (release === undefined) return http2Stream.resume().close(constants.NGHTTP2_REFUSED_STREAM);
+      if (release === undefined) return this.#loginWindow.reject(http2Stream, headers);
       http2Stream.on("close", release);
     }
     const { messageBytesMax, flushStallMsMax, partialMessages, bulkMethods, accept } = this.#options;

@@ -5,7 +5,7 @@
 // have finished, so a client with a large request waits, and nghttp2 stops reading one that sends more.
 // Headers are outside flow control, so they have a budget of their own.
 
-import type { IncomingHttpHeaders, ServerHttp2Session } from "node:http2";
+import { constants, type IncomingHttpHeaders, type ServerHttp2Session, type ServerHttp2Stream } from "node:http2";
 
 /** Source: RFC 9113, 6.9.2. */
 export const initialWindowBytes = 65_535;
@@ -13,6 +13,9 @@ export const initialWindowBytes = 65_535;
 const grantedBytesMax = 2 ** 30;
 /** The headers that Node or the stream keeps, except `authorization`. */
 const keptHeaders = [":path", ":authority", ":scheme", "host", "grpc-encoding"] as const;
+/** A rejected stream waits this long for the login, if its kept headers are this small. */
+const rejectionDelayMsMax = 2_000;
+const delayedHeaderBytesMax = 256;
 
 export class LoginWindow {
   readonly #session: ServerHttp2Session;
@@ -23,6 +26,8 @@ export class LoginWindow {
   #headerBytes = 0;
   /** The distinct `authorization` values of open streams. A client repeats one, which is stored once. */
   readonly #authorizations = new Map<string, { readonly value: string; streams: number }>();
+  /** Each sends a delayed rejection. */
+  readonly #rejections = new Set<() => void>();
 
   /** @param heldBytes the input of the streams that are still open. */
   constructor(session: ServerHttp2Session, bytesMax: number, heldBytes: () => number) {
@@ -40,7 +45,7 @@ export class LoginWindow {
   holdHeaders(headers: IncomingHttpHeaders): (() => void) | undefined {
     const { authorization = "" } = headers;
     const shared = this.#authorizations.get(authorization) ?? { value: authorization, streams: 0 };
-    const ownBytes = keptHeaders.reduce((bytes, name) => bytes + (headers[name]?.length ?? 0), 0);
+    const ownBytes = keptBytes(headers);
     const bytes = ownBytes + (shared.streams === 0 ? authorization.length : 0);
     if (this.#headerBytes + bytes > this.#bytesMax / 2) return undefined;
     this.#headerBytes += bytes;
@@ -48,6 +53,17 @@ export class LoginWindow {
     this.#authorizations.set(shared.value, shared);
     if (authorization !== "") headers.authorization = shared.value;
     return this.#releaser(shared, ownBytes);
+  }
+
+  /**
+   * Resets a stream whose headers do not fit with REFUSED_STREAM, which gRPC clients retry once, at once.
+   * If it brings a token, the reset waits for the login that other tokens are about to yield, so that
+   * the retry fits. The token and the stream's input are dropped.
+   */
+  reject(stream: ServerHttp2Stream, headers: IncomingHttpHeaders): void {
+    stream.resume();
+    if (headers.authorization === undefined || keptBytes(headers) > delayedHeaderBytesMax) stream.close(constants.NGHTTP2_REFUSED_STREAM);
+    else this.#rejectAfterLogin(stream);
   }
 
   /**
@@ -71,6 +87,17 @@ export class LoginWindow {
   open(): void {
     clearImmediate(this.#renewal);
     this.#grant(initialWindowBytes);
+    for (const reject of this.#rejections) reject();
+  }
+
+  #rejectAfterLogin(stream: ServerHttp2Stream): void {
+    const reject = () => {
+      clearTimeout(timer);
+      if (this.#rejections.delete(reject) && !stream.destroyed) stream.close(constants.NGHTTP2_REFUSED_STREAM);
+    };
+    const timer = setTimeout(reject, rejectionDelayMsMax).unref();
+    this.#rejections.add(reject);
+    stream.once("close", reject);
   }
 
   #grant(bytes: number): void {
@@ -89,4 +116,8 @@ export class LoginWindow {
       this.#authorizations.delete(shared.value);
     };
   }
+}
+
+function keptBytes(headers: IncomingHttpHeaders): number {
+  return keptHeaders.reduce((bytes, name) => bytes + (headers[name]?.length ?? 0), 0);
 }
