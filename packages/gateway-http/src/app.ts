@@ -1,7 +1,9 @@
 // Builds the fastify application: checks that apply to every request, then the route modules.
 
+import { anonymousHolder } from "@varve/gateway";
 import Fastify, { type FastifyInstance, type FastifyPluginAsync } from "fastify";
 import { authenticate } from "./access/authenticate.ts";
+import { TrustedProxies } from "./access/proxies.ts";
 import { SiteCheck } from "./access/site-check.ts";
 import { parseJsonBodies } from "./body.ts";
 import type { AppContext } from "./context.ts";
@@ -35,7 +37,6 @@ export async function createApp(context: AppContext): Promise<FastifyInstance> {
     connectionTimeout: httpIdleMs,
     keepAliveTimeout: httpIdleMs,
     routerOptions: { maxParamLength: httpHeaderBytesMax },
-    exposeHeadRoutes: false,
     // The listener closes connections itself, and a request that has arrived is served.
     forceCloseConnections: false,
     return503OnClosing: false,
@@ -45,7 +46,7 @@ export async function createApp(context: AppContext): Promise<FastifyInstance> {
     // Neither compiles at startup. Response schemas only document.
     schemaController: { compilersFactory: { buildValidator: schemaValidator as never, buildSerializer: () => () => JSON.stringify } },
   });
-  app.decorateRequest("caller");
+  for (const name of ["caller", "source", "holder"]) app.decorateRequest(name);
   app.setErrorHandler((error, _request, reply) => sendProblem(reply, error, logger));
   parseJsonBodies(app, context);
   addChecks(app, context);
@@ -63,13 +64,18 @@ function scopeOf(module: RouteModule, context: AppContext): FastifyPluginAsync {
 }
 
 function addChecks(app: FastifyInstance, context: AppContext): void {
-  const sites = new SiteCheck(context.options);
+  const { options, connections } = context;
+  const sites = new SiteCheck(options);
+  const proxies = new TrustedProxies(options.trustedProxies);
   app.addHook("onRequest", async (request, reply) => {
     reply.headers(securityHeaders);
-    context.connections.track(request.raw, reply.raw);
-    const isPreflight = sites.check(request.raw, reply, context.connections.securityOf(request.raw.socket).isTls);
+    connections.track(request.raw, reply.raw);
+    request.source = proxies.sourceOf(request.raw, connections.securityOf(request.raw.socket));
+    const isPreflight = sites.check(request.raw, reply, request.source);
     if (isPreflight) return reply.code(204).send();
-    if (!request.is404 && !request.routeOptions.config.isPublic) request.caller = await authenticate(context, request.raw, reply.raw);
+    if (!request.is404 && !request.routeOptions.config.isPublic) request.caller = await authenticate(context, request, reply.raw);
+    request.holder = request.caller?.holder ?? anonymousHolder(request.source.ip);
+    connections.admit(reply.raw, request.holder);
   });
 }
 
@@ -99,7 +105,9 @@ function addMetrics(app: FastifyInstance, { gateway, connections, memory }: AppC
 function addNotFound(app: FastifyInstance): void {
   app.setNotFoundHandler((request, reply) => {
     const url = request.url.split("?")[0]!;
-    const methods = (["GET", "POST", "PUT", "PATCH", "DELETE"] as const).filter((method) => app.findRoute({ method, url }) !== null);
+    const methods = (["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"] as const).filter(
+      (method) => app.findRoute({ method, url }) !== null,
+    );
     const advice = "GET /v1/openapi.json describes the routes.";
     if (methods.length === 0) throw new HttpError(404, "RESOURCE_NOT_FOUND", `there is no route ${url.slice(0, 200)}`, { advice });
     reply.header("allow", methods.join(", "));

@@ -25,7 +25,7 @@ export function parseJsonBodies(app: FastifyInstance, { memory }: AppContext): v
   app.addContentTypeParser("*", async (request: FastifyRequest) => {
     const { readsBody, isPublic } = request.routeOptions.config;
     if (readsBody || request.is404) return undefined;
-    using reservation = memory.reserve();
+    using reservation = memory.reserve(request.holder);
     const bytes = await readBody(request.raw, isPublic ? publicBodyBytesMax : jsonBodyBytesMax, reservation);
     if (bytes.length === 0) return undefined;
     checkJson(bytes);

@@ -2,13 +2,16 @@
 
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
+import { FairPool } from "@varve/gateway";
 import { isLoopback } from "@varve/model";
 import { type ConnectionSecurity, formatAddress, plaintextConnection, splitAddress } from "@varve/runtime";
 import { type TlsAcceptor, tlsAcceptor } from "@varve/runtime/node";
 import type { Gate } from "@varve/security";
-import { httpConnectionsMax, httpPipelinedRequestsMax } from "./limits.ts";
+import type { RequestSource } from "./access/proxies.ts";
+import { httpConnectionsMax, httpPipelinedRequestsMax, httpRequestsMax } from "./limits.ts";
 import type { HttpGatewayOptions } from "./options.ts";
 import { HttpError, writeProblem } from "./problem.ts";
+import { onRequestEnd } from "./request-end.ts";
 
 interface Connection {
   readonly security: ConnectionSecurity;
@@ -22,6 +25,7 @@ export class Connections {
   readonly #options: Pick<HttpGatewayOptions, "gatekeeper" | "tls">;
   /** Oldest first. */
   readonly #open = new Map<Socket, Connection>();
+  readonly #requests = new FairPool("HTTP requests and streams", httpRequestsMax);
   #handshakes: TlsAcceptor | undefined;
   #isDraining = false;
 
@@ -54,16 +58,43 @@ export class Connections {
     return this.#open.get(socket)?.security ?? plaintextConnection;
   }
 
-  /** @throws {HttpError} if the socket has closed. */
-  gateOf(socket: Socket): Gate<unknown> {
+  /**
+   * The connection's gate. A forwarded request gets one of its own, which ends with it, because the
+   * proxy's next request may be another client's.
+   * @throws {HttpError} if the socket has closed.
+   */
+  gateOf(response: ServerResponse, source: RequestSource): Gate<unknown> {
+    const { socket } = response.req;
     const connection = this.#open.get(socket);
     if (connection === undefined || socket.destroyed || socket.remoteAddress === undefined)
       throw new HttpError(400, "NETWORK_EXCEPTION", "the connection has closed");
-    if (connection.gate !== undefined) return connection.gate;
+    if (connection.gate !== undefined && !source.isForwarded) return connection.gate;
+    const { gatekeeper } = this.#options;
     const address = formatAddress(socket.remoteAddress, socket.remotePort);
-    const client = { ...connection.security, protocol: "http", address, isLoopback: isLoopback(splitAddress(address).host) } as const;
-    connection.gate = this.#options.gatekeeper.accept(client, () => socket.destroy());
-    return connection.gate;
+    const peer = { ...connection.security, protocol: "http", address, isLoopback: isLoopback(splitAddress(address).host) } as const;
+    const drop = () => socket.destroy();
+    if (!source.isForwarded) {
+      connection.gate = gatekeeper.accept(peer, drop);
+      return connection.gate;
+    }
+    // A password must be private on both hops, and the proxy's certificate is not its client's login.
+    const isHopPrivate = peer.isTls || peer.isLoopback;
+    const forwarded = {
+      ...peer,
+      address: formatAddress(source.ip),
+      certificate: undefined,
+      isTls: isHopPrivate && source.isTls,
+      isLoopback: isHopPrivate && isLoopback(source.ip),
+    };
+    const gate = gatekeeper.accept(forwarded, drop);
+    onRequestEnd(response, () => gate.close());
+    return gate;
+  }
+
+  /** Counts a request against its holder's share until it ends. @throws {PoolError} */
+  admit(response: ServerResponse, holder: string): void {
+    const lease = this.#requests.lease(holder);
+    onRequestEnd(response, () => lease[Symbol.dispose]());
   }
 
   /** Counts a request until its response closes. */

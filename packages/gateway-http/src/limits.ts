@@ -1,7 +1,9 @@
 // The limits of the HTTP listener. See docs/limits.md.
 
 /** Open connections. One more closes the oldest that has no request in progress, or else itself. */
-export const httpConnectionsMax = 10_000;
+export const httpConnectionsMax = 15_000;
+/** Requests in progress, including streams. With its reserve (`poolReserveShare`) it equals `httpConnectionsMax`. */
+export const httpRequestsMax = 10_000;
 /** Pipelined requests of one connection that await their responses. One more closes the connection. */
 export const httpPipelinedRequestsMax = 32;
 /** The request line and headers, which may hold a cursor and a filter. */
@@ -17,13 +19,13 @@ export const httpIdleMs = 65_000;
 export const recordsBodyBytesMax = 8_388_608;
 /** Any other body. */
 export const jsonBodyBytesMax = 1_048_576;
-/** Request bodies, parsed records and unsent pages of all requests together. */
+/** Request bodies, parsed records and unsent pages of all requests together. It has a reserve too. */
 export const httpMemoryBytesMax = 134_217_728;
 /** Pages that are read at a time. */
 export const concurrentReadsMax = 8;
 /** Further pages, one each for users who have none in progress. */
 export const spareReadsMax = 8;
-/** Pages that wait for their turn. */
+/** Pages that wait for their turn. It has a reserve too. */
 export const waitingReadsMax = 1_000;
 
 /** Browser logins per node, and per user. One more ends the oldest. */
@@ -31,3 +33,7 @@ export const browserLoginsMax = 10_000;
 export const browserLoginsPerUserMax = 100;
 /** A browser login ends after this long, or earlier after an hour without a request. */
 export const browserLoginMs = 43_200_000;
+/** A ticket opens streams for this long. */
+export const streamTicketMs = 30_000;
+/** Unexpired tickets per node. It has a reserve too. */
+export const streamTicketsMax = 20_000;

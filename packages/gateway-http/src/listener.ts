@@ -5,6 +5,7 @@ import type { AddressInfo } from "node:net";
 import { ClusterError } from "@varve/model";
 import { splitAddress } from "@varve/runtime";
 import { BrowserLogins } from "./access/browser-logins.ts";
+import { StreamTickets } from "./access/stream-tickets.ts";
 import { createApp } from "./app.ts";
 import { Connections } from "./connections.ts";
 import { httpMemoryBytesMax } from "./limits.ts";
@@ -25,8 +26,9 @@ export async function serveGateway(options: HttpGatewayOptions): Promise<HttpGat
   setMaxListeners(0, draining.signal);
   const connections = new Connections(options);
   const logins = new BrowserLogins(gateway.ports);
+  const tickets = new StreamTickets(gateway.ports);
   const memory = new MemoryBudget(httpMemoryBytesMax);
-  const app = await createApp({ options, gateway, connections, logins, memory, draining: draining.signal });
+  const app = await createApp({ options, gateway, connections, logins, tickets, memory, draining: draining.signal });
   const { server } = app;
   connections.attach(server);
   await once(server.listen(splitAddress(address)), "listening");

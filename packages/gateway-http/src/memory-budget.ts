@@ -1,11 +1,11 @@
-// Bounds the memory that all requests hold together.
+// Bounds the memory that all requests hold together, and shares it between their callers.
 
+import { FairPool, PoolError } from "@varve/gateway";
 import type { FastifyInstance } from "fastify";
-import { HttpError } from "./problem.ts";
 
 /** One request's part of the budget, given back when it is disposed. */
 export interface Reservation extends Disposable {
-  /** @throws {HttpError} 429 if the budget is used up. */
+  /** @throws {PoolError} if the holder's share is used up. */
   grow(bytes: number): void;
 }
 
@@ -14,27 +14,32 @@ const smallShare = 0.1;
 const smallRequestBytes = 65_536;
 
 export class MemoryBudget {
-  heldBytes = 0;
+  readonly #pool: FairPool;
   readonly #bytesMax: number;
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
+    this.#pool = new FairPool("bytes of memory for HTTP requests", bytesMax);
   }
 
-  reserve(): Reservation {
+  get heldBytes(): number {
+    return this.#pool.total;
+  }
+
+  reserve(holder: string): Reservation {
     let held = 0;
     return {
       grow: (bytes) => {
         const bytesMax = held + bytes > smallRequestBytes ? this.#bytesMax * (1 - smallShare) : this.#bytesMax;
-        if (this.heldBytes + bytes > bytesMax) {
-          const advice = "Nothing was changed. Retry shortly, with fewer or smaller requests at a time.";
-          throw new HttpError(429, "THROTTLING_QUOTA_EXCEEDED", "this node's memory for HTTP requests is in use", { advice });
+        try {
+          this.#pool.take(holder, bytes, bytesMax);
+        } catch (error) {
+          throw error instanceof PoolError ? new PoolError(error.message, `Nothing was changed. ${error.help}`) : error;
         }
-        this.heldBytes += bytes;
         held += bytes;
       },
       [Symbol.dispose]: () => {
-        this.heldBytes -= held;
+        this.#pool.release(holder, held);
         held = 0;
       },
     };
@@ -46,7 +51,7 @@ export function holdResponses(app: FastifyInstance, memory: MemoryBudget): void 
   app.addHook("onSend", (request, _reply, payload, done) => {
     if (typeof payload !== "string" || payload.length <= smallRequestBytes || request.method !== "GET" || !request.caller) return done();
     const { signal } = request.caller;
-    const reservation = memory.reserve();
+    const reservation = memory.reserve(request.holder);
     if (!signal.aborted) reservation.grow(payload.length);
     signal.addEventListener("abort", () => reservation[Symbol.dispose]());
     done();

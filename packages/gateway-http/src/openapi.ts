@@ -19,5 +19,7 @@ export async function registerOpenApi(app: FastifyInstance): Promise<void> {
     },
     refResolver: { buildLocalReference: ({ $id }) => String($id) },
   });
-  app.get("/v1/openapi.json", { config: { isPublic: true }, schema: { hide: true } }, async () => app.swagger());
+  // Relative to this document, so that it also holds below a proxy's path prefix.
+  const servers = [{ url: ".." }];
+  app.get("/v1/openapi.json", { config: { isPublic: true }, schema: { hide: true } }, async () => ({ ...app.swagger(), servers }));
 }

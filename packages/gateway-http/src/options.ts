@@ -15,4 +15,6 @@ export interface HttpGatewayOptions {
   /** This node's host names, besides IP addresses and localhost. */
   readonly allowedHosts: readonly string[];
   readonly allowedOrigins: readonly string[];
+  /** IP addresses and CIDR ranges. */
+  readonly trustedProxies: readonly string[];
 }

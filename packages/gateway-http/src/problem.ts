@@ -7,7 +7,7 @@ import { ChangeError } from "@varve/client";
 import { RecordError } from "@varve/gateway";
 import { ClusterError, type ErrorCode, errorTable, withoutRelayAddresses } from "@varve/model";
 import type { Logger } from "@varve/runtime";
-import type { FastifyReply } from "fastify";
+import type { FastifyReply, FastifyRequest } from "fastify";
 
 export interface Problem {
   readonly title: string;
@@ -104,16 +104,20 @@ export function sendProblem(reply: FastifyReply, thrown: unknown, logger: Logger
     });
   }
   if (problem.retriable) reply.header("retry-after", "1");
-  if (problem.status === 401) {
-    // A Basic challenge would make a browser show its own login dialog over the page.
-    const isScript = request.headers["sec-fetch-site"] !== undefined && request.headers["sec-fetch-mode"] !== "navigate";
-    reply.header("www-authenticate", isScript || request.headers.origin ? 'Bearer realm="varve"' : 'Basic realm="varve", charset="UTF-8"');
-  }
+  if (problem.status === 401) reply.header("www-authenticate", challengeOf(request));
   reply.removeHeader("content-disposition");
   void reply
     .code(problem.status)
     .type("application/problem+json")
     .send(`${JSON.stringify(problem)}\n`);
+}
+
+function challengeOf({ headers }: FastifyRequest): string {
+  // RFC 6750, 3.1.
+  if (/^bearer /i.test(headers.authorization ?? "")) return 'Bearer realm="varve", error="invalid_token"';
+  // A Basic challenge would make a browser show its own login dialog over the page.
+  const isScript = headers["sec-fetch-site"] !== undefined && headers["sec-fetch-mode"] !== "navigate";
+  return isScript || headers.origin ? 'Bearer realm="varve"' : 'Basic realm="varve", charset="UTF-8"';
 }
 
 /** For a socket without a request. Closes it. */

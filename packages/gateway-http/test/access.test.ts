@@ -1,10 +1,15 @@
 // Logins, ACLs, quotas and the audit log apply to a caller at every broker.
 
+import { once } from "node:events";
 import { Agent } from "node:http";
 import type { Varve } from "@varve/client";
+import { nodeClock, nodeEntropy } from "@varve/runtime/node";
 import { startCluster, type TestCluster } from "@varve/testing";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { StreamTickets } from "../src/access/stream-tickets.ts";
+import { streamTicketMs } from "../src/limits.ts";
 import { basic, type Call, httpClient } from "./http.ts";
+import { openSse } from "./stream-clients.ts";
 
 const admin = { username: "admin", password: "admin-secret" };
 const path = "/v1/topics/orders/records";
@@ -40,6 +45,21 @@ test("a request without a valid login is rejected, with a Basic challenge except
   for (const authorization of [basic({ ...admin, password: "wrong" }).authorization, "Bearer varve.e30=.AAAA", "Relay %7B%7D"]) {
     expect((await anonymous(`POST ${path}`, everywhere, { authorization })).status).toBe(401);
   }
+});
+
+test("a rejected token gets a Bearer challenge", async () => {
+  const { headers } = await anonymous("GET /v1/topics", undefined, { authorization: "Bearer a.b.c" });
+  expect(headers["www-authenticate"]).toBe('Bearer realm="varve", error="invalid_token"');
+});
+
+test("HEAD gives the headers of GET, except on streams", async () => {
+  const call = httpClient(cluster.httpUrls[0]!, { headers: basic(admin) });
+  for (const route of ["/", "/v1/topics", `${path}?format=csv`]) {
+    const [head, get] = [await call(`HEAD ${route}`), await call(`GET ${route}`)];
+    expect([head.status, head.text]).toEqual([200, ""]);
+    for (const name of ["content-type", "content-length", "content-disposition"]) expect(head.headers[name]).toBe(get.headers[name]);
+  }
+  expect(await call("HEAD /v1/stream?topic=orders")).toMatchObject({ status: 405, headers: { allow: "GET" } });
 });
 
 test("a user may do what the ACLs allow, and a hidden topic looks the same whether or not it exists", async () => {
@@ -115,11 +135,48 @@ test("a browser logs in for a cookie, which other sites cannot use and a logout 
   const { headers, json } = await anonymous("POST /v1/session", admin);
   expect(json).toMatchObject({ user: "admin", accessControl: "enforce", nodeId: 1 });
   const [cookie, ...attributes] = headers["set-cookie"]![0]!.split("; ");
-  expect(attributes).toEqual(["Path=/v1", "HttpOnly", "SameSite=Strict"]);
+  expect(attributes).toEqual(["HttpOnly", "SameSite=Strict"]);
   const browser = httpClient(cluster.httpUrls[0]!, { headers: { cookie: `theme=dark; ${cookie}` } });
   expect((await browser("GET /v1/session")).json).toEqual(json);
   expect((await browser(`POST ${path}`, everywhere, { origin: cluster.httpUrls[0]! })).status).toBe(200);
   expect((await browser(`POST ${path}`, everywhere, { origin: "http://127.0.0.1:1" })).status).toBe(403);
   expect((await browser("DELETE /v1/session")).headers["set-cookie"]![0]).toContain("Max-Age=0");
   expect((await browser("GET /v1/session")).status).toBe(401);
+});
+
+test("a ticket opens streams with its user's rights, and nothing else", async () => {
+  const url = cluster.httpUrls[0]!;
+  const { call } = await addUser("viewer", ["read"]);
+  const { ticket } = (await call("POST /v1/session/tickets")).json;
+  using stream = await openSse(url, `topic=orders&ticket=${ticket}`);
+  expect(await stream.next()).toMatchObject({ event: "position" });
+  const socket = new WebSocket(`${url.replace("http", "ws")}/v1/socket?ticket=${ticket}`);
+  await once(socket, "open");
+  expect((await anonymous(`GET /v1/stream?topic=secret&ticket=${ticket}`)).status).toBe(403);
+  for (const route of [`GET ${path}`, "POST /v1/session/tickets"]) expect((await anonymous(`${route}?ticket=${ticket}`)).status).toBe(401);
+  expect((await httpClient(cluster.httpUrls[1]!)(`GET /v1/stream?topic=orders&ticket=${ticket}`)).status).toBe(401);
+
+  const closed = once(socket, "close");
+  await varve.admin.security.deleteUser("viewer");
+  expect((await closed)[0].code).toBe(4401);
+  expect((await anonymous(`GET /v1/stream?topic=orders&ticket=${ticket}`)).status).toBe(401);
+});
+
+test("a logout ends the tickets of its login, and their streams", async () => {
+  const cookie = (await anonymous("POST /v1/session", admin)).headers["set-cookie"]![0]!.split(";")[0]!;
+  const query = `topic=orders&ticket=${(await anonymous("POST /v1/session/tickets", undefined, { cookie })).json.ticket}`;
+  using stream = await openSse(cluster.httpUrls[0]!, query);
+  await anonymous("DELETE /v1/session", undefined, { cookie });
+  expect(await stream.take(1)).toMatchObject([{ event: "problem", data: { status: 401 } }]);
+  expect((await anonymous(`GET /v1/stream?${query}`)).status).toBe(401);
+});
+
+test("a ticket expires", () => {
+  let nowMs = 0;
+  const tickets = new StreamTickets({ clock: { ...nodeClock, wallMs: () => nowMs, monotonicMs: () => nowMs }, entropy: nodeEntropy() });
+  const { ticket, expiresMs } = tickets.issue({ holder: "user ann", login: undefined, expiresMs: undefined, token: () => "token" });
+  nowMs = streamTicketMs - 1;
+  expect([tickets.find(ticket).token, expiresMs]).toEqual(["token", streamTicketMs]);
+  nowMs += 1;
+  expect(() => tickets.find(ticket)).toThrow("expired");
 });

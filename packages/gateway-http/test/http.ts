@@ -33,7 +33,7 @@ export function httpClient(url: string, defaults: RequestOptions = {}): Call {
         response.on("data", (chunk) => chunks.push(chunk)).on("error", reject);
         response.on("end", () => {
           const text = Buffer.concat(chunks).toString();
-          const json = /[/+]json/.test(response.headers["content-type"] ?? "") ? JSON.parse(text) : undefined;
+          const json = method !== "HEAD" && /[/+]json/.test(response.headers["content-type"] ?? "") ? JSON.parse(text) : undefined;
           resolve({ status: response.statusCode!, headers: response.headers, text, json });
         });
       });

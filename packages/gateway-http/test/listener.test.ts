@@ -1,7 +1,8 @@
 // The listener on its own, before a producer that the test settles: other sites, partial failures,
 // misbehaving clients and shutdown.
 
-import { once } from "node:events";
+import { EventEmitter, once } from "node:events";
+import type { ServerResponse } from "node:http";
 import { connect } from "node:net";
 import { text } from "node:stream/consumers";
 import { DeliveryError, type Settled, toOffset } from "@varve/client";
@@ -11,7 +12,9 @@ import { splitAddress } from "@varve/runtime";
 import { nodeClock, nodeEntropy, nodeMetrics } from "@varve/runtime/node";
 import { openGatekeeper } from "@varve/security";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
-import { type HttpGateway, httpPipelinedRequestsMax, serveGateway } from "../src/index.ts";
+import { LongRequests } from "../src/admin/long-requests.ts";
+import { Connections } from "../src/connections.ts";
+import { type HttpGateway, httpPipelinedRequestsMax, httpRequestsMax, serveGateway } from "../src/index.ts";
 import { MemoryBudget } from "../src/memory-budget.ts";
 import { ReadSlots } from "../src/records/read-slots.ts";
 import { type Call, httpClient } from "./http.ts";
@@ -19,6 +22,7 @@ import { type Call, httpClient } from "./http.ts";
 const posted: Settled[] = [];
 const producer = { ready: async () => {}, post: (_topic: string, _record: unknown, settled: Settled) => posted.push(settled) > 0 };
 const receipt = { topic: "t", partition: 0, offset: toOffset(7), timestamp: 0 };
+const noQuota = { bytesPerSecond: Number.POSITIVE_INFINITY, charge() {}, delayMs: () => 0 };
 const produce = "POST /v1/topics/t/records";
 
 let listener: HttpGateway;
@@ -38,6 +42,7 @@ beforeAll(async () => {
     tls: undefined,
     allowedHosts: ["Varve.internal"],
     allowedOrigins: ["https://app.example.com"],
+    trustedProxies: [],
   });
   call = httpClient(`http://${listener.address}`);
 });
@@ -53,6 +58,10 @@ test.each([
   [{ host: "[::1]:9" }, 200],
   [{ host: "varve.internal", origin: "https://varve.internal" }, 200],
   [{ "sec-fetch-site": "cross-site", "sec-fetch-dest": "document" }, 200],
+  [{ origin: "https://varve.internal:8443", "sec-fetch-site": "same-origin" }, 200],
+  [{ origin: "https://varve.internal:8443", "sec-fetch-site": "same-site" }, 403],
+  [{ origin: "https://varve.internal:8443", "x-forwarded-host": "varve.internal:8443" }, 403],
+  [{ origin: "http://rebound.example.com", "sec-fetch-site": "same-origin" }, 403],
   [{ host: "rebound.example.com", origin: "http://rebound.example.com" }, 403],
   [{ host: "localhost.example.com" }, 403],
   [{ origin: "https://other.example.com" }, 403],
@@ -71,6 +80,14 @@ test("another site's form produces nothing, and an allowed origin passes its pre
   const origin = "https://app.example.com";
   const preflight = await call("OPTIONS /v1/topics", undefined, { origin });
   expect(preflight).toMatchObject({ status: 204, headers: { "access-control-allow-origin": origin } });
+});
+
+test("an allowed origin may send the headers that it asks for, and read those of the response", async () => {
+  const origin = "https://app.example.com";
+  const preflight = await call("OPTIONS /v1/topics", undefined, { origin, "access-control-request-headers": "authorization,traceparent" });
+  expect(preflight.headers["access-control-allow-headers"]).toBe("authorization,traceparent");
+  const { headers } = await call("GET /v1/session", undefined, { origin });
+  expect(headers["access-control-expose-headers"]).toContain("content-disposition");
 });
 
 test("a partial failure gives each record's outcome, and is not retriable as a whole", async () => {
@@ -107,12 +124,43 @@ test("a connection that pipelines too many requests is closed", async () => {
 
 test("large requests cannot use the part of the memory that is kept for small ones", () => {
   const budget = new MemoryBudget(1_000_000);
-  const large = budget.reserve();
+  const large = budget.reserve("ann");
   large.grow(900_000);
   expect(() => large.grow(1)).toThrow("memory for HTTP requests");
-  budget.reserve().grow(1_000);
+  budget.reserve("ann").grow(1_000);
   large[Symbol.dispose]();
   expect(budget.heldBytes).toBe(1_000);
+});
+
+test("a user who holds all the memory leaves some for another's large request", () => {
+  const budget = new MemoryBudget(1_000_000);
+  budget.reserve("ann").grow(900_000);
+  expect(() => budget.reserve("ann").grow(200_000)).toThrow("ann has used up its share");
+  budget.reserve("bo").grow(200_000);
+  expect(budget.heldBytes).toBe(1_100_000);
+});
+
+test("a user who runs the most diffs allowed leaves one for another", async () => {
+  const diffs = new LongRequests("diff", "");
+  const { promise, resolve } = Promise.withResolvers<void>();
+  const run = (holder: string) => diffs.run({ holder, signal: new AbortController().signal }, () => promise);
+  const results = Promise.allSettled(["ann", "ann", "ann", "bo"].map(run));
+  resolve();
+  expect((await results).map(({ status }) => status)).toEqual(["fulfilled", "fulfilled", "rejected", "fulfilled"]);
+});
+
+test("an address with the most open requests allowed leaves some for another", () => {
+  const connections = new Connections({ gatekeeper: openGatekeeper(undefined), tls: undefined });
+  const admit = (holder: string) => {
+    const response = Object.assign(new EventEmitter(), { req: { socket: new EventEmitter() } });
+    connections.admit(response as unknown as ServerResponse, holder);
+    return response;
+  };
+  const [first] = Array.from({ length: httpRequestsMax }, () => admit("address 10.0.0.1"));
+  expect(() => admit("address 10.0.0.1")).toThrow("has used up its share");
+  admit("address 10.0.0.2").emit("close");
+  first!.req.socket.emit("close");
+  admit("address 10.0.0.1");
 });
 
 test("reads beyond the limit wait their turn, unless they are aborted", async () => {
@@ -120,7 +168,7 @@ test("reads beyond the limit wait their turn, unless they are aborted", async ()
   const finishes: (() => void)[] = [];
   const read = () => new Promise<void>((resolve) => finishes.push(resolve));
   const controllers = Array.from({ length: 10 }, () => new AbortController());
-  const reads = controllers.map(({ signal }) => slots.run("alice", signal, read));
+  const reads = controllers.map(({ signal }) => slots.run({ holder: "alice", signal, fetchQuota: noQuota }, read));
   controllers[8]!.abort(new Error("gone"));
   await expect(reads[8]).rejects.toThrow("gone");
   expect(finishes).toHaveLength(8);

@@ -63,7 +63,7 @@ test.each([
   ["POST /v1/topics", undefined, 400, "INVALID_REQUEST", /the body must be object/],
   ["GET /v1/topics?limit=0", undefined, 400, "INVALID_REQUEST", /limit must be >= 1/],
   ["GET /v1/topics/%zz", undefined, 400, "INVALID_REQUEST", /url/i],
-  ["PUT /v1/topics", undefined, 405, "INVALID_REQUEST", /GET, POST/],
+  ["PUT /v1/topics", undefined, 405, "INVALID_REQUEST", /GET, HEAD, POST/],
   ["GET /v1/nothing", undefined, 404, "RESOURCE_NOT_FOUND", /no route/],
 ])("%s is rejected with a problem (%#)", async (route, body, status, code, detail) => {
   const { headers, json } = await call(route, body);

@@ -2,7 +2,7 @@
 
 export { excerpt, membersOf } from "@varve/record";
 export type { ClientLease } from "./client-pool.ts";
-export { FairPool, holderOf, PoolError } from "./fairness/fair-pool.ts";
+export { anonymousHolder, FairPool, holderOf, PoolError } from "./fairness/fair-pool.ts";
 export { Gateway, type GatewayOptions, type GatewayPorts, type KnownTopic } from "./gateway.ts";
 export * from "./limits.ts";
 export { compileBoundedFilter } from "./reading/bounded-filter.ts";

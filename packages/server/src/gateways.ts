@@ -66,6 +66,7 @@ export class Gateways {
       tls: this.#ports.security?.tls?.clients,
       allowedHosts: [...ownHosts, ...config["gateway.allowed.hosts"]],
       allowedOrigins: config["gateway.allowed.origins"],
+      trustedProxies: config["gateway.trusted.proxies"],
     });
   }
 

@@ -119,7 +119,7 @@ export class RawJobs {
   async acknowledge(
     groupId: string,
     jobs: readonly JobLocation[],
-    action: Exclude<JobAction, { readonly kind: "return" }>,
+    action: JobAction,
     { signal }: CallOptions = {},
   ): Promise<readonly (AckFailure | undefined)[]> {
     const attempts = new Map<JobLocation, number>();

@@ -1,24 +1,34 @@
-// Finds a request's user: by its authorization header, else its login cookie, else its connection.
+// Finds a request's user: by its authorization header, else its stream ticket, else its login
+// cookie, else its connection.
 
-import type { IncomingMessage, ServerResponse } from "node:http";
+import type { ServerResponse } from "node:http";
 import { ClusterError } from "@varve/model";
+import type { Session } from "@varve/security";
+import type { FastifyRequest } from "fastify";
 import type { AppContext } from "../context.ts";
 import { HttpError } from "../problem.ts";
-import { Caller } from "./caller.ts";
+import { Caller, type CallerLogin } from "./caller.ts";
 import { loginIdOf } from "./cookie.ts";
 
 /** @throws {ClusterError} for a failed login. */
-export async function authenticate(context: AppContext, request: IncomingMessage, response: ServerResponse): Promise<Caller> {
-  const { gateway, connections, logins } = context;
-  const gate = connections.gateOf(request.socket);
+export async function authenticate(context: AppContext, request: FastifyRequest, response: ServerResponse): Promise<Caller> {
+  const { gateway, connections, logins, tickets } = context;
+  const { raw, source } = request;
+  const gate = connections.gateOf(response, source);
+  const callerOf = (session: Session<unknown>, login?: CallerLogin) => new Caller(gateway, session, response, source.ip, login);
   const { authorization } = request.headers;
-  if (authorization !== undefined) return new Caller(gateway, await gate.headerSession(authorization), response);
-  const login = logins.resume(loginIdOf(request), gate);
-  if (login !== undefined) return new Caller(gateway, login.session, response, login);
+  if (authorization !== undefined) return callerOf(await gate.headerSession(authorization));
+  const { ticket } = request.query as { readonly ticket?: unknown };
+  if (ticket !== undefined && request.routeOptions.config.takesTicket) {
+    const { token, login } = tickets.find(String(ticket));
+    return callerOf(await gate.headerSession(`Bearer ${token}`), login);
+  }
+  const login = logins.resume(loginIdOf(raw), gate);
+  if (login !== undefined) return callerOf(login.session, login);
   try {
-    return new Caller(gateway, gate.implicitSession(), response);
+    return callerOf(gate.implicitSession());
   } catch (error) {
-    const hasCertificate = connections.securityOf(request.socket).certificate !== undefined;
+    const hasCertificate = !source.isForwarded && connections.securityOf(raw.socket).certificate !== undefined;
     if (hasCertificate || !(error instanceof ClusterError) || error.code !== "SASL_AUTHENTICATION_FAILED") throw error;
     throw new HttpError(401, error.code, "this node needs a login", {
       advice: "Send a password (curl -u), a bearer token or a client certificate, or log in with POST /v1/session.",

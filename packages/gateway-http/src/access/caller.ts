@@ -2,12 +2,24 @@
 
 import type { ServerResponse } from "node:http";
 import type { Varve } from "@varve/client";
-import type { ClientLease, Gateway } from "@varve/gateway";
+import { type ClientLease, type Gateway, holderOf } from "@varve/gateway";
 import { ClusterError } from "@varve/model";
 import type { Permissions, Principal, RateQuota, Session } from "@varve/security";
+import { onRequestEnd } from "../request-end.ts";
+
+/** A browser's login. */
+export interface CallerLogin {
+  readonly ended: AbortSignal;
+  readonly expiresMs: number;
+}
 
 export class Caller {
   readonly principal: Principal;
+  /** Whose share of the node's pools the request uses. */
+  readonly holder: string;
+  readonly login: CallerLogin | undefined;
+  /** As `Session.token`. */
+  readonly token: () => string;
   /** This node's view of the ACLs. The brokers check every call of `client` themselves. */
   readonly permissions: Permissions;
   /** For records that this node sends from a shared read. The brokers charge the calls of `client` themselves. */
@@ -21,8 +33,11 @@ export class Caller {
   #controller: AbortController | undefined;
   #lease: Promise<ClientLease> | undefined;
 
-  constructor(gateway: Gateway, session: Session<unknown>, response: ServerResponse, login?: { ended: AbortSignal; expiresMs: number }) {
+  constructor(gateway: Gateway, session: Session<unknown>, response: ServerResponse, ip: string, login?: CallerLogin) {
     this.principal = session.principal;
+    this.holder = holderOf(session.principal, ip);
+    this.login = login && { ended: login.ended, expiresMs: login.expiresMs };
+    this.token = session.token;
     this.permissions = session.permissions;
     this.fetchQuota = session.fetchQuota;
     this.expiresMs = login?.expiresMs ?? session.expiresMs;
@@ -54,19 +69,13 @@ export class Caller {
 
   #watch(): AbortController {
     const controller = new AbortController();
-    const response = this.#response;
-    // After an upgrade, or behind a pipelined request, only the socket reports the end.
-    const { socket } = response.req;
     const end = () => {
       for (const ending of this.#endings) ending.removeEventListener("abort", end);
-      response.off("close", end);
-      socket.off("close", end);
       controller.abort(this.#endings.find(({ aborted }) => aborted)?.reason ?? closed);
     };
     for (const ending of this.#endings) ending.addEventListener("abort", end);
-    response.on("close", end);
-    socket.on("close", end);
-    if (socket.destroyed || response.closed || this.#endings.some(({ aborted }) => aborted)) end();
+    onRequestEnd(this.#response, end);
+    if (this.#endings.some(({ aborted }) => aborted)) end();
     return controller;
   }
 }

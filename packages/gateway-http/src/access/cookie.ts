@@ -18,6 +18,7 @@ export function loginIdOf(request: IncomingMessage): string | undefined {
 /** The value of a set-cookie header. @param id undefined deletes the cookie. */
 export function loginCookie(request: IncomingMessage, id: string | undefined, isTls: boolean): string {
   const isSecure = isTls || request.headers.origin?.startsWith("https:");
-  const attributes = ["Path=/v1", "HttpOnly", "SameSite=Strict", isSecure && "Secure", id === undefined && "Max-Age=0"];
+  // Without a Path, a browser uses the directory of the login's URL: /v1, below any prefix of a proxy.
+  const attributes = ["HttpOnly", "SameSite=Strict", isSecure && "Secure", id === undefined && "Max-Age=0"];
   return [`${nameOf(request)}=${id ?? ""}`, ...attributes.filter(Boolean)].join("; ");
 }

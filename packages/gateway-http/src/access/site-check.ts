@@ -5,6 +5,7 @@ import { isIP } from "node:net";
 import type { FastifyReply } from "fastify";
 import type { HttpGatewayOptions } from "../options.ts";
 import { HttpError } from "../problem.ts";
+import type { RequestSource } from "./proxies.ts";
 
 export class SiteCheck {
   /** Undefined if every caller must log in: a site that rebinds its name gets no cookie or certificate. */
@@ -21,10 +22,10 @@ export class SiteCheck {
    * @returns whether the request is a CORS preflight, which needs no further handling.
    * @throws {HttpError} 403
    */
-  check({ method, headers }: IncomingMessage, reply: FastifyReply, isTls: boolean): boolean {
-    const host = headers.host?.toLowerCase() ?? "";
+  check({ method, headers }: IncomingMessage, reply: FastifyReply, { host, isTls }: RequestSource): boolean {
     const { origin } = headers;
-    this.#checkHost(host);
+    // A page can forge X-Forwarded-Host if the proxy passes it on unchanged, but never Host.
+    for (const name of new Set([host, headers.host?.toLowerCase() ?? ""])) this.#checkHost(name);
     if (origin === undefined) {
       // Browsers send no Origin for a link, an image or a script. Only the link is harmless.
       const isOtherSite = headers["sec-fetch-site"] === "cross-site" || headers["sec-fetch-site"] === "same-site";
@@ -33,12 +34,24 @@ export class SiteCheck {
     }
     // A proxy may have terminated TLS.
     if (origin === `https://${host}` || (!isTls && origin === `http://${host}`)) return false;
-    if (!this.#origins.has(origin)) throw otherSite(JSON.stringify(origin.slice(0, 200)));
-    reply.headers({ "access-control-allow-origin": origin, "access-control-allow-credentials": "true", vary: "origin" });
+    if (!this.#origins.has(origin)) {
+      // A proxy may also have replaced Host, as nginx does by default. No page can forge this header.
+      if (headers["sec-fetch-site"] !== "same-origin" || !URL.canParse(origin)) throw otherSite(JSON.stringify(origin.slice(0, 200)));
+      this.#checkHost(new URL(origin).host);
+      return false;
+    }
+    reply.headers({
+      "access-control-allow-origin": origin,
+      "access-control-allow-credentials": "true",
+      "access-control-expose-headers": "allow, content-disposition, location, retry-after, www-authenticate",
+      vary: "origin",
+    });
     if (method !== "OPTIONS") return false;
     reply.headers({
-      "access-control-allow-methods": "GET, POST, PUT, PATCH, DELETE",
-      "access-control-allow-headers": "authorization, content-type, content-encoding, last-event-id",
+      "access-control-allow-methods": "GET, HEAD, POST, PUT, PATCH, DELETE",
+      "access-control-allow-headers":
+        headers["access-control-request-headers"] ?? "authorization, content-type, content-encoding, last-event-id",
+      vary: "origin, access-control-request-headers",
       "access-control-max-age": "600",
     });
     return true;
@@ -57,6 +70,8 @@ export class SiteCheck {
 
 function otherSite(name: string): HttpError {
   return new HttpError(403, "CLUSTER_AUTHORIZATION_FAILED", `pages of ${name} may not use this node`, {
-    advice: "If you trust that site, add its origin to gateway.allowed.origins.",
+    advice:
+      "If you trust that site, add its origin to gateway.allowed.origins. " +
+      "A proxy must pass on Host with its port, or be in gateway.trusted.proxies and send X-Forwarded-Host.",
   });
 }

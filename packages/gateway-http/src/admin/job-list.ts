@@ -5,26 +5,38 @@ import type { ConsumerRecord } from "@varve/client";
 import { recordJson } from "@varve/gateway";
 import type { FastifyReply } from "fastify";
 import type { MemoryBudget } from "../memory-budget.ts";
+import { onRequestEnd } from "../request-end.ts";
 import { type Schema, text } from "../schemas.ts";
 
 export type ValueFormat = "text" | "json";
 export const valueFormat: Schema = text("json embeds values that are JSON objects or arrays.", { enum: ["text", "json"], default: "text" });
 
-/** @param jobs each has a record and at least one other field. */
-export function sendJobs(
-  reply: FastifyReply,
-  memory: MemoryBudget,
-  jobs: readonly { readonly record: ConsumerRecord }[],
-  values: ValueFormat,
-): FastifyReply {
-  const lines = jobs.map(
-    ({ record, ...fields }) => `${JSON.stringify(fields).slice(0, -1)},"record":${recordJson(record, { embedsJson: values === "json" })}}`,
-  );
-  const body = Buffer.from(`{"jobs":[${lines.join(",\n")}]}\n`);
-  const { signal } = reply.request.caller;
+/** Has at least one other field. */
+interface Job {
+  readonly record: ConsumerRecord;
+}
+
+/**
+ * Sends as many of the first jobs as the caller's share of the memory allows.
+ * @param countMin fails instead of sending fewer.
+ * @returns how many it sent.
+ * @throws {ClusterError} if it sent none.
+ */
+export function sendJobs(reply: FastifyReply, memory: MemoryBudget, jobs: readonly Job[], values: ValueFormat, countMin: number): number {
+  const { signal, holder } = reply.request.caller;
   signal.throwIfAborted();
-  const reservation = memory.reserve();
-  reservation.grow(body.length);
-  signal.addEventListener("abort", () => reservation[Symbol.dispose]());
-  return reply.type("application/json; charset=utf-8").send(body);
+  const reservation = memory.reserve(holder);
+  onRequestEnd(reply.raw, () => reservation[Symbol.dispose]());
+  const lines: string[] = [];
+  try {
+    for (const { record, ...fields } of jobs) {
+      const line = `${JSON.stringify(fields).slice(0, -1)},"record":${recordJson(record, { embedsJson: values === "json" })}}`;
+      reservation.grow(Buffer.byteLength(line));
+      lines.push(line);
+    }
+  } catch (error) {
+    if (lines.length < countMin) throw error;
+  }
+  void reply.type("application/json; charset=utf-8").send(Buffer.from(`{"jobs":[${lines.join(",\n")}]}\n`));
+  return lines.length;
 }

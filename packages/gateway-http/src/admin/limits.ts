@@ -12,12 +12,12 @@ export const takeWaitMsMax = 30_000;
 /** Dead letters that one request redrives. */
 export const redriveJobsMax = 100_000;
 
-/** Diffs that run at a time on a node. Redrives have the same limit. */
+/** Diffs that run at a time on a node. Redrives have the same limit. Both have a reserve; see `poolReserveShare`. */
 export const longRequestsMax = 2;
 /** A diff or redrive fails after this long, before the connection would count as idle. */
 export const longRequestMs = 50_000;
 
-/** Replays that run at a time on a node, and for one user. */
+/** Replays that run at a time on a node, and for one user, or without a login one address. */
 export const runningReplaysMax = 4;
 export const runningReplaysPerUserMax = 2;
 /** Ended replays that a node remembers. One more forgets the oldest of the user who has most. */

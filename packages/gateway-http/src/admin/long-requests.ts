@@ -1,6 +1,8 @@
 // Bounds the number and duration of requests that read a whole range before they respond.
 
+import { FairPool } from "@varve/gateway";
 import { ClusterError } from "@varve/model";
+import type { Caller } from "../access/caller.ts";
 import { withinDeadline } from "../deadline.ts";
 import { HttpError } from "../problem.ts";
 import { longRequestMs, longRequestsMax } from "./limits.ts";
@@ -8,27 +10,25 @@ import { longRequestMs, longRequestsMax } from "./limits.ts";
 export class LongRequests {
   readonly #noun: string;
   readonly #timeoutAdvice: string;
-  #running = 0;
+  readonly #running: FairPool;
 
   constructor(noun: string, timeoutAdvice: string) {
     this.#noun = noun;
     this.#timeoutAdvice = timeoutAdvice;
+    this.#running = new FairPool(`${noun}s`, longRequestsMax);
   }
 
-  /** @throws {HttpError} 429 if too many run; 504 after `longRequestMs`. */
-  async run<Result>(signal: AbortSignal, work: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
-    if (this.#running === longRequestsMax) {
-      const message = `${longRequestsMax} ${this.#noun}s are running on this node, which is the limit`;
-      throw new HttpError(429, "THROTTLING_QUOTA_EXCEEDED", message, { advice: "Retry when one has ended, or use another node." });
-    }
-    this.#running += 1;
+  /** @throws {ClusterError} THROTTLING_QUOTA_EXCEEDED if too many run; REQUEST_TIMED_OUT after `longRequestMs`. */
+  async run<Result>(
+    { holder, signal }: Pick<Caller, "holder" | "signal">,
+    work: (signal: AbortSignal) => Promise<Result>,
+  ): Promise<Result> {
+    using _lease = this.#running.lease(holder);
     try {
       return await withinDeadline(longRequestMs, `the ${this.#noun}`, signal, work);
     } catch (error) {
       if (!(error instanceof ClusterError) || error.code !== "REQUEST_TIMED_OUT") throw error;
       throw new HttpError(504, error.code, error.message, { advice: this.#timeoutAdvice });
-    } finally {
-      this.#running -= 1;
     }
   }
 }

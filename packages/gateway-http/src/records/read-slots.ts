@@ -1,56 +1,80 @@
 // Limits how many pages are read at a time, since each holds its fetched batches in memory.
 
-import { gatewayRequestMs } from "@varve/gateway";
+import { FairPool, gatewayRequestMs } from "@varve/gateway";
 import { ClusterError } from "@varve/model";
+import type { Caller } from "../access/caller.ts";
 import { withinDeadline } from "../deadline.ts";
 import { concurrentReadsMax, spareReadsMax, waitingReadsMax } from "../limits.ts";
+import { HttpError } from "../problem.ts";
 
-/** A read that waits for its user's quota keeps its slot, so a user with no read in progress may take a spare one. */
+type Reader = Pick<Caller, "holder" | "signal" | "fetchQuota">;
+
+/** A read that waits for its user's quota keeps its slot, so a holder with no read in progress may take a spare one. */
 export class ReadSlots {
   #running = 0;
-  readonly #runningByUser = new Map<string, number>();
-  /** Each with its user, oldest first. */
+  readonly #runningByHolder = new Map<string, number>();
+  /** Each with its holder, oldest first. */
   readonly #waiting = new Map<() => void, string>();
+  readonly #waitingPool = new FairPool("waiting reads", waitingReadsMax);
 
   /** Runs `read` in its turn, and fails if the wait and the read take too long together. */
-  run<Result>(user: string, signal: AbortSignal, read: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
-    return withinDeadline(gatewayRequestMs, "reading the records", signal, async (within) => {
-      if (!this.#take(user)) await this.#wait(user, within);
-      try {
-        return await read(within);
-      } finally {
-        this.#release(user);
-      }
-    });
+  async run<Result>(reader: Reader, read: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
+    const { holder, signal } = reader;
+    let hasWaited = false;
+    try {
+      return await withinDeadline(gatewayRequestMs, "reading the records", signal, async (within) => {
+        hasWaited = !this.#take(holder);
+        if (hasWaited) await this.#wait(holder, within);
+        try {
+          return await read(within);
+        } finally {
+          this.#release(holder);
+        }
+      });
+    } catch (error) {
+      throw error instanceof ClusterError && error.code === "REQUEST_TIMED_OUT" ? explainTimeout(error, reader, hasWaited) : error;
+    }
   }
 
-  #take(user: string): boolean {
-    const own = this.#runningByUser.get(user) ?? 0;
+  #take(holder: string): boolean {
+    const own = this.#runningByHolder.get(holder) ?? 0;
     if (this.#running >= concurrentReadsMax + (own === 0 ? spareReadsMax : 0)) return false;
     this.#running += 1;
-    this.#runningByUser.set(user, own + 1);
+    this.#runningByHolder.set(holder, own + 1);
     return true;
   }
 
-  #wait(user: string, signal: AbortSignal): Promise<void> {
-    if (this.#waiting.size >= waitingReadsMax) {
-      throw new ClusterError("THROTTLING_QUOTA_EXCEEDED", `${waitingReadsMax} reads are waiting on this node, which is the limit`);
-    }
-    return new Promise((resolve, reject) => {
-      this.#waiting.set(resolve, user);
+  async #wait(holder: string, signal: AbortSignal): Promise<void> {
+    using _lease = this.#waitingPool.lease(holder);
+    await new Promise<void>((resolve, reject) => {
+      this.#waiting.set(resolve, holder);
       signal.addEventListener("abort", () => this.#waiting.delete(resolve) && reject(signal.reason));
     });
   }
 
-  #release(user: string): void {
-    const own = this.#runningByUser.get(user)! - 1;
+  #release(holder: string): void {
+    const own = this.#runningByHolder.get(holder)! - 1;
     this.#running -= 1;
-    if (own === 0) this.#runningByUser.delete(user);
-    else this.#runningByUser.set(user, own);
+    if (own === 0) this.#runningByHolder.delete(holder);
+    else this.#runningByHolder.set(holder, own);
     for (const [start, waiter] of this.#waiting) {
       if (!this.#take(waiter)) continue;
       this.#waiting.delete(start);
       start();
     }
   }
+}
+
+/** Each broker keeps its own account of a quota, and this node sees only its own. */
+function explainTimeout({ code, message }: ClusterError, { holder, fetchQuota }: Reader, hasWaited: boolean): HttpError {
+  const quota = `its consumer_byte_rate quota of ${fetchQuota.bytesPerSecond} bytes per second`;
+  const timeout = (cause: string, advice: string) => new HttpError(504, code, `${message}: ${cause}`, { advice });
+  const delayMs = fetchQuota.delayMs();
+  if (delayMs > 0) return timeout(`${holder} is over ${quota}`, `Retry in ${Math.ceil(delayMs / 1_000)} s, or have the quota raised.`);
+  const causes = [
+    ...(hasWaited ? ["it had to wait for other reads on this node"] : []),
+    ...(Number.isFinite(fetchQuota.bytesPerSecond) ? [`${holder} may be over ${quota} at a partition's leader`] : []),
+  ];
+  if (causes.length > 0) return timeout(causes.join(", and "), "Retry later, with fewer reads at a time.");
+  return timeout("a partition's leader did not respond in time", "Retry, or leave the partition out. GET /v1/cluster shows what is down.");
 }

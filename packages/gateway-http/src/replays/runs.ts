@@ -15,6 +15,7 @@ import { rethrowAsProblem } from "./selection.ts";
 export interface Run {
   readonly id: string;
   readonly owner: Principal;
+  readonly holder: string;
   /** As the caller sent it. */
   readonly request: unknown;
   readonly startedMs: number;
@@ -54,10 +55,10 @@ export class ReplayRuns {
   /** Resolves once the range is known, before the first write. @throws what keeps the replay from starting. */
   async start(caller: Caller, spec: ReplaySpec, request: unknown): Promise<Run> {
     const { clock, entropy } = this.#context.gateway.ports;
-    const { principal: owner, expiresMs = Number.POSITIVE_INFINITY } = caller;
-    this.#admit(owner);
+    const { principal: owner, holder, expiresMs = Number.POSITIVE_INFINITY } = caller;
+    this.#admit(holder);
     const id = uuidToText(entropy.bytes(16));
-    const run: Run = { id, owner, request, startedMs: Math.floor(clock.wallMs()), stop: new AbortController(), state: "running" };
+    const run: Run = { id, owner, holder, request, startedMs: Math.floor(clock.wallMs()), stop: new AbortController(), state: "running" };
     const planned = Promise.withResolvers<Run>();
     this.#runs.add(run);
     const ending = this.#execute(run, spec, expiresMs, () => planned.resolve(run))
@@ -79,11 +80,11 @@ export class ReplayRuns {
     await this.#endings.get(run);
   }
 
-  #admit({ user }: Principal): void {
+  #admit(holder: string): void {
     this.#context.draining.throwIfAborted();
-    const own = [...this.#endings.keys()].filter(({ owner }) => owner.user === user).length;
+    const own = [...this.#endings.keys()].filter((run) => run.holder === holder).length;
     if (own < runningReplaysPerUserMax && this.#endings.size < runningReplaysMax) return;
-    const running = own < runningReplaysPerUserMax ? `${runningReplaysMax} replays` : `${own} replays of ${user}`;
+    const running = own < runningReplaysPerUserMax ? `${runningReplaysMax} replays` : `${own} replays of ${holder}`;
     throw new HttpError(429, "THROTTLING_QUOTA_EXCEEDED", `${running} are running on this node, which is the limit`, {
       advice: "Wait for one to end, cancel one, or use another node or `varve replay run`.",
     });

@@ -62,7 +62,7 @@ export function produceRoute(app: FastifyInstance, { gateway, memory }: AppConte
     "/v1/topics/:topic/records",
     { schema, config: { readsBody: true } },
     async ({ caller, params: { topic }, query, raw }, reply) => {
-      using reservation = memory.reserve();
+      using reservation = memory.reserve(caller.holder);
       const warnings = new Set<string>();
       const onWarning = (warning: string) => warnings.add(warning);
       // As a chain, so that no variable keeps the body or the records alive while the acks are awaited.

@@ -58,11 +58,10 @@ export function queueJobRoutes(app: FastifyInstance, { memory }: AppContext): vo
       async ({ caller, params, query }, reply) => {
         const { admin } = await caller.client();
         const options = { deadLetters, limit: query.limit, maxBytes: pageBytesMax, topics: query.topic, partitions: query.partition };
-        const found = await slots.run(caller.principal.user, caller.signal, (signal) =>
-          admin.queues.peek(params.queue, { ...options, signal }),
-        );
+        const found = await slots.run(caller, (signal) => admin.queues.peek(params.queue, { ...options, signal }));
         const jobs = found.map((job) => ({ ...job, dueTimeMs: job.dueTimeMs ?? null, error: job.error ?? null }));
-        return sendJobs(reply, memory, jobs, query.values);
+        sendJobs(reply, memory, jobs, query.values, jobs.length);
+        return reply;
       },
     );
   }
@@ -98,7 +97,7 @@ export function queueJobRoutes(app: FastifyInstance, { memory }: AppContext): vo
       // The brokers would deny the commit of the progress only after the jobs are copied.
       if (!body.dryRun) requirePermission(caller, "read", { type: "group", name: `${params.queue}.redrive` });
       const { admin } = await caller.client();
-      return redrives.run(caller.signal, (signal) => admin.queues.redrive(params.queue, { ...body, signal }));
+      return redrives.run(caller, (signal) => admin.queues.redrive(params.queue, { ...body, signal }));
     },
   );
 

@@ -10,6 +10,7 @@ import { requirePermission } from "../admin/permissions.ts";
 import type { AppContext } from "../context.ts";
 import { csvHeader, csvRow } from "../records/csv.ts";
 import { exportPages, type ReadNextPage } from "../records/export.ts";
+import { failIfCutShort } from "../records/failed-download.ts";
 import { parsePlace, parseStart } from "../records/positions.ts";
 import { ReadSlots } from "../records/read-slots.ts";
 import { array, boolean, int32Max, integer, object, recordSchema, responses, text, topicParams } from "../schemas.ts";
@@ -85,7 +86,7 @@ export function readRoute(app: FastifyInstance, { gateway, memory }: AppContext)
     const range = await locateRange(varve, { topic, start, until, partitions: query.partition }, signal);
     const format = query.format ?? formatOf(request.headers.accept);
     const read: ReadNextPage = (part, limit) =>
-      slots.run(caller.principal.user, signal, (within) => readPage(varve, part, { limit, filter, mayBeShort: format !== "json" }, within));
+      slots.run(caller, (within) => readPage(varve, part, { limit, filter, mayBeShort: format !== "json" }, within));
     const toJson = (record: ConsumerRecord) => recordJson(record, { embedsJson: query.values === "json" });
 
     if (format === "json") {
@@ -104,7 +105,7 @@ export function readRoute(app: FastifyInstance, { gateway, memory }: AppContext)
       let head = format === "csv" ? csvHeader : "";
       for await (const records of exportPages(range, limit, read)) {
         const chunk = Buffer.from(head + (await render(clock, records, toLine)).join(""));
-        using reservation = memory.reserve();
+        using reservation = memory.reserve(caller.holder);
         // The previous chunk may still be in the socket's buffer.
         reservation.grow(2 * chunk.length);
         yield chunk;
@@ -112,7 +113,8 @@ export function readRoute(app: FastifyInstance, { gateway, memory }: AppContext)
       }
     }
     reply.type(`${exportTypes[format]}; charset=utf-8`).header("content-disposition", `attachment; filename="${topic}.${format}"`);
-    return reply.send(Readable.from(chunks(), { objectMode: false }));
+    failIfCutShort(reply.raw);
+    return reply.send(Readable.from(request.method === "HEAD" ? [] : chunks(), { objectMode: false }));
   });
 }
 

@@ -112,7 +112,7 @@ export function replayRoutes(app: FastifyInstance, context: AppContext): void {
     },
     async ({ caller, body }, reply) => {
       const run = await runs.start(caller, toSpec(caller, body), body);
-      return reply.code(202).header("location", `/v1/replays/${run.id}`).send(describe(run));
+      return reply.code(202).header("location", `${reply.request.source.prefix}/v1/replays/${run.id}`).send(describe(run));
     },
   );
 

@@ -1,4 +1,4 @@
-// /v1/session: who the caller is, and the login and logout of browsers.
+// /v1/session: who the caller is, the login and logout of browsers, and tickets for streams.
 
 import { Buffer } from "node:buffer";
 import { ClusterError } from "@varve/model";
@@ -19,10 +19,15 @@ const sessionSchema = object({
   nodeId: integer("The node that responded."),
 });
 
+const ticketSchema = object({
+  ticket: text("For the `ticket` parameter of /v1/stream and /v1/socket."),
+  expiresMs: integer("Until when it opens streams, in Unix time. An open stream lasts as long as the caller's login."),
+});
+
 const secret = text(undefined, { minLength: 1, maxLength: 16_384 });
 const credentialsSchema = { anyOf: [object({ username: text(undefined, { minLength: 1 }), password: secret }), object({ token: secret })] };
 
-export function sessionRoutes(app: FastifyInstance, { options, gateway, connections, logins }: AppContext): void {
+export function sessionRoutes(app: FastifyInstance, { options, gateway, connections, logins, tickets }: AppContext): void {
   const { accessControl } = options;
   const tags = ["session"];
   const describe = ({ user, mechanism }: Principal, expiresMs: number | undefined) => ({
@@ -52,16 +57,29 @@ export function sessionRoutes(app: FastifyInstance, { options, gateway, connecti
         response: responses({ 200: sessionSchema }),
       },
     },
-    async ({ raw, body }, reply) => {
+    async ({ raw, body, source }, reply) => {
       if (accessControl === "off") {
         throw new HttpError(409, "SECURITY_DISABLED", "this node runs with access.control=off", { advice: "Use it without a login." });
       }
-      const session = await connections.gateOf(raw.socket).headerSession(authorizationOf(body));
+      const session = await connections.gateOf(reply.raw, source).headerSession(authorizationOf(body));
       logins.end(loginIdOf(raw), "the browser has logged in again");
       const { id, expiresMs } = logins.begin(session);
-      reply.header("set-cookie", loginCookie(raw, id, connections.securityOf(raw.socket).isTls));
+      reply.header("set-cookie", loginCookie(raw, id, source.isTls));
       return describe(session.principal, expiresMs);
     },
+  );
+
+  app.post(
+    "/v1/session/tickets",
+    {
+      schema: {
+        operationId: "createStreamTicket",
+        summary: "Get a short-lived ticket that opens streams as the caller, at this node",
+        tags,
+        response: responses({ 200: ticketSchema }),
+      },
+    },
+    async ({ caller }) => tickets.issue(caller),
   );
 
   app.delete(
@@ -76,10 +94,10 @@ export function sessionRoutes(app: FastifyInstance, { options, gateway, connecti
         response: responses({ 204: noContent }),
       },
     },
-    async ({ raw }, reply) => {
+    async ({ raw, source }, reply) => {
       logins.end(loginIdOf(raw), "the user has logged out");
       return reply
-        .header("set-cookie", loginCookie(raw, undefined, connections.securityOf(raw.socket).isTls))
+        .header("set-cookie", loginCookie(raw, undefined, source.isTls))
         .code(204)
         .send();
     },

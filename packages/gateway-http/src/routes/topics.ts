@@ -88,7 +88,7 @@ export function topicRoutes(app: FastifyInstance): void {
     async ({ caller, body }, reply) => {
       const { admin } = await caller.client();
       const created = await admin.createTopic(body, { signal: caller.signal });
-      return reply.code(201).header("location", `/v1/topics/${created.name}`).send(created);
+      return reply.code(201).header("location", `${reply.request.source.prefix}/v1/topics/${created.name}`).send(created);
     },
   );
 

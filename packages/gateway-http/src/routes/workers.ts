@@ -9,6 +9,7 @@ import { decodeReceipt, encodeReceipt } from "../admin/receipts.ts";
 import { type QueueRequest, queueParams } from "../admin/schemas.ts";
 import type { AppContext } from "../context.ts";
 import { HttpError, statusOf } from "../problem.ts";
+import { whenSent } from "../request-end.ts";
 import { array, int32Max, integer, noContent, object, recordSchema, responses, text, topicName } from "../schemas.ts";
 
 interface Take {
@@ -73,17 +74,32 @@ const acksSchema = {
   response: responses({ 204: noContent }),
 };
 
-export function workerRoutes(app: FastifyInstance, { memory, draining }: AppContext): void {
+export function workerRoutes(app: FastifyInstance, { gateway, memory, draining }: AppContext): void {
   app.post<QueueRequest & { Body: Take }>("/v1/queues/:queue/take", { schema: takeSchema }, async ({ caller, params, body }, reply) => {
     const { topic, limit, waitMs } = body;
     // A take may create the queue and its dead-letter topic before a broker checks these.
     requirePermission(caller, "read", { type: "group", name: params.queue });
     requirePermission(caller, "read", { type: "topic", name: topic });
-    const { raw } = await caller.client();
+    // The caller's own client ends with its request, but jobs may have to be returned after that.
+    using lease = await gateway.acquire(caller.principal);
+    const { raw } = lease.varve;
     const from = body.from === "start" ? "earliest" : "latest";
-    const taken = await raw.jobs.take(params.queue, topic, { limit, waitMs, from, stopWaiting: draining, signal: caller.signal });
+    // Cancelling the take instead would strand the jobs that it has locked.
+    using stop = firstOf([draining, caller.signal]);
+    caller.signal.throwIfAborted();
+    const taken = await raw.jobs.take(params.queue, topic, { limit, waitMs, from, stopWaiting: stop.signal });
     const jobs = taken.map(({ location, ...job }) => ({ receipt: encodeReceipt(location), deliveryCount: location.deliveryCount, ...job }));
-    return sendJobs(reply, memory, jobs, body.values);
+    let delivered = 0;
+    try {
+      const sending = whenSent(reply.raw);
+      const count = sendJobs(reply, memory, jobs, body.values, 1);
+      if (await sending) delivered = count;
+    } finally {
+      // This costs them no attempt. If it fails, their locks expire.
+      const undelivered = taken.slice(delivered).map(({ location }) => location);
+      if (undelivered.length > 0) await raw.jobs.acknowledge(params.queue, undelivered, { kind: "return" });
+    }
+    return reply;
   });
 
   app.post<QueueRequest & { Body: Acks }>("/v1/queues/:queue/acks", { schema: acksSchema }, async ({ caller, params, body }, reply) => {
@@ -97,6 +113,20 @@ export function workerRoutes(app: FastifyInstance, { memory, draining }: AppCont
       members: { failed: failed.map(({ index, code, outcome }) => ({ index, code, outcome })) },
     });
   });
+}
+
+/** `AbortSignal.any` would leave a reference in a long-lived signal for each call on Node 20. */
+function firstOf(signals: readonly AbortSignal[]): Disposable & { readonly signal: AbortSignal } {
+  const first = new AbortController();
+  const abort = () => first.abort();
+  for (const signal of signals) signal.addEventListener("abort", abort);
+  if (signals.some(({ aborted }) => aborted)) abort();
+  return {
+    signal: first.signal,
+    [Symbol.dispose]() {
+      for (const signal of signals) signal.removeEventListener("abort", abort);
+    },
+  };
 }
 
 function actionOf({ action: kind, delayMs, cause }: Acks) {

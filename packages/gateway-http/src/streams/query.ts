@@ -24,6 +24,8 @@ export const partitionsSchema: Schema = {
   minItems: 1,
 };
 
+export const ticketSchema: Schema = text("From POST /v1/session/tickets, for a client that cannot send a header or the cookie.");
+
 export const optionSchemas: Readonly<Record<keyof StreamOptions, Schema>> = {
   from: text("end (only new records), start, a time such as -2h, an offset, or offsets such as 0:17,2:40.", { default: "end" }),
   cursor: text("From an earlier event, or from a page of the one named topic. It replaces `from` and the partitions."),

@@ -32,7 +32,7 @@ export class SocketProducer {
    * @throws {ClusterError} as the REST route does.
    */
   async produce({ topic, records: source }: ProduceMessage): Promise<string> {
-    using reservation = this.#context.memory.reserve();
+    using reservation = this.#context.memory.reserve(this.#caller.holder);
     reservation.grow(2 * source.length);
     const pending = { ...Promise.withResolvers<readonly Delivery[]>(), source, reservation, warnings: new Set<string>(), records: [] };
     const queue = this.#queues.get(topic);

@@ -6,6 +6,7 @@ import { HttpError } from "../problem.ts";
 import { responses } from "../schemas.ts";
 import type { StreamsContext } from "./context.ts";
 import { socketMessageBytesMax } from "./limits.ts";
+import { ticketSchema } from "./query.ts";
 import { SocketSession } from "./socket-session.ts";
 import { type SelectiveUpgradeRequest, socketPath } from "./upgrade.ts";
 
@@ -14,6 +15,7 @@ const schema = {
   summary: "Produce and consume over a WebSocket",
   description: "Messages are JSON objects of type subscribe, credit, unsubscribe or produce. See docs/streams.md.",
   tags: ["streams"],
+  querystring: { type: "object", properties: { ticket: ticketSchema } },
   response: responses({ 101: { description: "The connection is now a WebSocket.", type: "null" } }),
 };
 
@@ -32,11 +34,13 @@ export async function socketRoute(app: FastifyInstance, context: StreamsContext)
     method: "GET",
     url: socketPath,
     schema,
+    exposeHeadRoute: false,
+    config: { takesTicket: true },
     wsHandler: (socket, { caller, raw }) => new SocketSession(context, socket, raw.socket, caller).start(),
     handler: (_request, reply) => {
       reply.header("upgrade", "websocket");
       throw new HttpError(426, "INVALID_REQUEST", "this route takes only WebSocket connections", {
-        advice: "Connect with a WebSocket client, or use GET /v1/stream.",
+        advice: "Connect with a WebSocket client, or use GET /v1/stream. A proxy must use HTTP/1.1, and pass on Upgrade and Connection.",
       });
     },
   });

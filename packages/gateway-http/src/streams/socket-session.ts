@@ -94,7 +94,7 @@ export class SocketSession implements OutletTransport {
     this.#partialBytes += bytes;
     if (this.#partialBytes <= largeMessageBytes || this.#partial !== undefined || this.#closing !== undefined) return;
     try {
-      this.#partial = this.#context.memory.reserve();
+      this.#partial = this.#context.memory.reserve(this.#caller.holder);
       this.#partial.grow(socketMessageBytesMax);
     } catch (error) {
       this.#close(closeCodes.tryAgainLater, error);

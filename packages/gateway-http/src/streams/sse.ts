@@ -8,7 +8,16 @@ import { boolean, object, responses, text } from "../schemas.ts";
 import type { StreamsContext } from "./context.ts";
 import { streamCloseMs } from "./limits.ts";
 import { Outlet, type OutletTransport } from "./outlet.ts";
-import { encoders, optionSchemas, partitionsSchema, queryOf, recordsJson, type StreamOptions, topicsSchema } from "./query.ts";
+import {
+  encoders,
+  optionSchemas,
+  partitionsSchema,
+  queryOf,
+  recordsJson,
+  type StreamOptions,
+  ticketSchema,
+  topicsSchema,
+} from "./query.ts";
 
 interface SseQuery extends StreamOptions {
   readonly topic: readonly string[];
@@ -27,14 +36,20 @@ const schema = {
   tags: ["streams"],
   querystring: object(
     { topic: topicsSchema },
-    { ...optionSchemas, partition: partitionsSchema, batch: boolean("Each event holds an array of records.", { default: false }) },
+    {
+      ...optionSchemas,
+      partition: partitionsSchema,
+      ticket: ticketSchema,
+      batch: boolean("Each event holds an array of records.", { default: false }),
+    },
   ),
   response: responses({ 200: { description: "Events, without an end.", content: { [eventStream]: { schema: text() } } } }),
 };
 
 export function sseRoute(app: FastifyInstance, context: StreamsContext): void {
   const { gateway, draining } = context;
-  app.get<{ Querystring: SseQuery }>("/v1/stream", { schema }, async ({ caller, query, headers }, reply) => {
+  const options = { schema, exposeHeadRoute: false, config: { takesTicket: true } };
+  app.get<{ Querystring: SseQuery }>("/v1/stream", options, async ({ caller, query, headers }, reply) => {
     const cursor = (headers["last-event-id"] as string | undefined) || query.cursor;
     let subscription: Subscription;
     try {

@@ -90,7 +90,9 @@ async function callWith(needs: readonly Need[], route: string, rule: Rule, targe
 }
 
 test("every route under /v1 has a rule", () => {
-  expect(served.filter((route) => route.includes(" /v1")).sort()).toEqual(Object.keys(rules).sort());
+  // HEAD runs the handler of GET.
+  const routes = new Set(served.filter((route) => route.includes(" /v1")).map((route) => route.replace(/^HEAD/, "GET")));
+  expect([...routes].sort()).toEqual(Object.keys(rules).sort());
 });
 
 test.for(rows)("$route without a login", async ({ route, rule }) => {
@@ -104,6 +106,8 @@ test.for(rows)("$route without a login", async ({ route, rule }) => {
   const { status } = await anonymous(requestLine(route, rule, target), rule.body?.(target), rule.message && upgrade);
   if (rule.needs === "nothing") expect(status).toBeLessThan(300);
   else expect(status).toBe(401);
+  if (served.includes(route.replace(/^GET/, "HEAD")) && route.startsWith("GET"))
+    expect((await anonymous(requestLine(route.replace(/^GET/, "HEAD"), rule, target))).status).toBe(status);
 });
 
 test.for(rows.filter(({ rule }) => Array.isArray(rule.needs)))("$route needs $rule.needs", async ({ route, rule, id }) => {

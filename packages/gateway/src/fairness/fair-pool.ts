@@ -6,7 +6,11 @@ import { poolReserveShare } from "../limits.ts";
 
 /** Who a share belongs to: the user, or without a login the address. It appears in errors. */
 export function holderOf({ user, mechanism, host }: Pick<Principal, "user" | "mechanism" | "host">, address: string = host): string {
-  return mechanism !== "none" ? `user ${user}` : address === "" ? "the anonymous user" : `address ${address}`;
+  return mechanism !== "none" ? `user ${user}` : anonymousHolder(address);
+}
+
+export function anonymousHolder(address: string): string {
+  return address === "" ? "the anonymous user" : `address ${address}`;
 }
 
 /** Its advice blames the caller only if the caller holds much of the pool. */

@@ -69,6 +69,12 @@ const generalConfigTable = {
     restart: true,
     about: "Other web sites whose pages may use gateway.listener, as in https://app.example.com.",
   },
+  "gateway.trusted.proxies": {
+    type: "list",
+    default: [],
+    restart: true,
+    about: "IP addresses or CIDR ranges of the proxies whose X-Forwarded-For, -Host, -Proto and -Prefix headers gateway.listener uses.",
+  },
   "controller.quorum.voters": {
     type: "list",
     default: [],

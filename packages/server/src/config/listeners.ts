@@ -1,5 +1,6 @@
 // Validates the addresses that a server binds and advertises.
 
+import { isIP } from "node:net";
 import { hostOf, isLoopback, namedListenersMax, type ServerConfig } from "@varve/model";
 import { missingSecurity } from "./security.ts";
 
@@ -54,6 +55,11 @@ function* gatewayProblems(config: ServerConfig): Generator<string> {
   for (const host of config["gateway.allowed.hosts"]) {
     if (!/^[\w.-]+$/.test(host))
       yield `gateway.allowed.hosts: ${JSON.stringify(host)} must be a host name, without scheme, port or wildcard`;
+  }
+  for (const proxy of config["gateway.trusted.proxies"]) {
+    const [, address = "", bits = 0] = /^([^/%]+)(?:\/(\d{1,3}))?$/.exec(proxy) ?? [];
+    if (isIP(address) !== 0 && Number(bits) <= (isIP(address) === 4 ? 32 : 128)) continue;
+    yield `gateway.trusted.proxies: ${JSON.stringify(proxy)} must be an IP address or a CIDR range, as in 10.0.0.0/24`;
   }
   for (const origin of config["gateway.allowed.origins"]) {
     if (/^https?:[^*]*$/.test(origin) && URL.canParse(origin) && new URL(origin).origin === origin) continue;

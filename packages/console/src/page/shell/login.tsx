@@ -1,13 +1,17 @@
 // The login form. The URL is left alone, so that a deep link opens after the login.
 
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { needsLogin, request } from "../api/request.ts";
+import { ApiError, needsLogin, problemOf, request } from "../api/request.ts";
 import { useAction } from "../api/use-action.ts";
 import { Form, Segmented, TextField, useFields } from "../ui/controls.tsx";
 import { useTitle } from "../ui/page.tsx";
 import { ProblemNotice } from "../ui/states.tsx";
 
 const methods = ["Password", "Token"] as const;
+const lostCookie = {
+  detail: "the login succeeded, but the next request did not have it",
+  advice: "Allow cookies for this site. A proxy must pass them on, and keep each browser on one node.",
+};
 
 export function Login() {
   const [method, setMethod] = useState<(typeof methods)[number]>("Password");
@@ -18,6 +22,9 @@ export function Login() {
   useLayoutEffect(() => page.current!.querySelector("input")!.focus(), []);
   const logIn = async () => {
     await request("POST", "/session", method === "Token" ? { token } : { username, password });
+    await request("GET", "/session").catch((error: unknown) => {
+      throw problemOf(error).status === 401 ? new ApiError({ ...problemOf(error), ...lostCookie }) : error;
+    });
     needsLogin.set(false);
   };
   return (
