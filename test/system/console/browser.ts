@@ -21,8 +21,9 @@ function findChromium(): string {
   return found;
 }
 
-/** @returns a function that opens a link of the console at `origin`, in a new browser profile. */
-export async function startBrowser(origin: string) {
+/** @returns a function that opens a link of the console at `url`, in a new browser profile. */
+export async function startBrowser(url: string) {
+  const { origin } = new URL(url);
   const browser = await chromium.launch({ executablePath: findChromium(), args: ["--disable-gpu", "--disable-quic"] });
   afterAll(() => browser.close());
   /** @param expectedFailures matches the browser's messages about requests that the test makes fail. */
@@ -50,7 +51,7 @@ export async function startBrowser(origin: string) {
       await context.close();
       expect(seen).toEqual([]);
     });
-    await page.goto(`${origin}/#${link}`);
+    await page.goto(`${url}/#${link}`);
     return new Screen(page);
   };
 }
