@@ -41,6 +41,13 @@ export interface QueueStateWrite {
   readonly blocks: readonly QueueStateBlock[];
 }
 
+/** A group that reads a partition. */
+export interface QueueReader {
+  readonly groupId: string;
+  /** Every record below it is finished. */
+  readonly startOffset: Offset;
+}
+
 /** Calls go to the group's coordinator, unless they say otherwise. */
 export interface QueuePeerApi extends QueueGroupApi {
   loadQueueState(query: QueueStateQuery, signal: AbortSignal): Promise<QueueStatePage>;
@@ -48,6 +55,8 @@ export interface QueuePeerApi extends QueueGroupApi {
   writeQueueState(writes: readonly QueueStateWrite[], signal: AbortSignal): Promise<readonly Outcome<QueueConfig>[]>;
   /** The groups in one partition of the queue topic. Goes to its leader. */
   listShardQueues(partition: number, after: string, signal: AbortSignal): Promise<QueuePage>;
+  /** The groups in one partition of the queue topic that read the topic of `id`. Goes to its leader, from feature level 5. */
+  queueReaders(shard: number, id: PartitionId, signal: AbortSignal): Promise<readonly QueueReader[]>;
   /** Goes to the partitions' leader. One outcome per partition. */
   queueStatus(groupId: string, partitions: readonly PartitionId[], signal: AbortSignal): Promise<readonly Outcome<QueuePartitionStatus>[]>;
   /** `QueueApi.resetQueue`, forwarded to the partition's leader. */

@@ -34,6 +34,12 @@ export interface AcquireRequest {
   readonly bytesMaxNow?: () => number;
   /** How long to wait if no job is available. */
   readonly maxWaitMs: number;
+  /**
+   * How many jobs the worker may run together with these. A suspect, which is a job whose lock has expired
+   * repeatedly, is withheld unless it may have that many neighbours. Undefined if the jobs of one
+   * response are all that the worker runs; a suspect then limits the size of the response.
+   */
+  readonly concurrency?: number | undefined;
 }
 
 /** Both bounds are inclusive. */
@@ -56,6 +62,8 @@ export interface AcquiredJobs {
   readonly lockMs: number;
   /** From receiving the request to choosing the jobs. With it a client can bound the locks' end. */
   readonly waitedMs: number;
+  /** A suspect was withheld, or is among the jobs of a request without `concurrency`. */
+  readonly hasSuspects: boolean;
 }
 
 export type JobAction =
@@ -65,12 +73,12 @@ export type JobAction =
    * The attempt failed. The job returns after `delayMs`, by default the group's backoff, or is
    * dead-lettered if this was its last delivery.
    */
-  | { readonly kind: "release"; readonly delayMs: number | undefined; readonly cause: string }
+  | { readonly kind: "release"; readonly delayMs: number | undefined; readonly cause: string; readonly stack?: string | undefined }
   /** Dead-letters the job. */
-  | { readonly kind: "reject"; readonly cause: string }
+  | { readonly kind: "reject"; readonly cause: string; readonly stack?: string | undefined }
   /** Restarts the lock. */
   | { readonly kind: "renew" }
-  /** The worker never started the job. It returns at once, and the delivery is not counted. */
+  /** The worker never started the job, or its shutdown interrupted it. It returns at once, and the delivery is not counted. */
   | { readonly kind: "return" };
 
 export interface Acknowledgement extends OffsetRange {
@@ -97,6 +105,13 @@ export interface JobSummary {
   readonly dueTimeMs: number | undefined;
 }
 
+/** Why jobs wait, fail or are at risk. Later versions may add kinds. */
+export interface QueueProblem {
+  readonly kind: "dead-letters" | "open-transaction" | "failing-jobs" | "retention-overdue" | "retention-near" | "jobs-removed";
+  readonly what: string;
+  readonly next: string;
+}
+
 export interface QueuePartitionStatus {
   /** Every record below it is finished. */
   readonly startOffset: Offset;
@@ -107,6 +122,19 @@ export interface QueuePartitionStatus {
   readonly delayed: number;
   /** How long the oldest unfinished job has been due; 0 if none is. */
   readonly oldestAgeMs: number;
+  /** The part of `depth` that is in or behind an open transaction. */
+  readonly heldBack: number;
+  /** This and the next two count from the group's start in the partition. */
+  readonly deadLettered: number;
+  /** Failed jobs that had no dead-letter topic to go to. */
+  readonly dropped: number;
+  /** Unfinished jobs whose records were deleted, compacted or lost. */
+  readonly removed: number;
+  /** Since a worker last asked for jobs. It can be up to a minute too long. */
+  readonly idleMs: number;
+  readonly problems: readonly QueueProblem[];
+  /** The cause of the last failure, if no job was accepted since. Empty for a caller who may not read the jobs. */
+  readonly lastError: string;
 }
 
 export interface QueueSummary {
@@ -142,6 +170,10 @@ export interface QueueHeartbeatResponse {
   readonly heartbeatIntervalMs: number;
   /** Every member may read every partition of its topics. Unknown topics are left out. */
   readonly assignment: readonly TopicPartitions[];
+  /** Those that keep jobs of the member's topics waiting. */
+  readonly problems: readonly QueueProblem[];
+  /** The name of the group's dead-letter topic if it does not exist, else empty. */
+  readonly missingTopic: string;
 }
 
 /** Served by a group's queue coordinator. Any broker forwards these calls to it. */
@@ -174,7 +206,8 @@ export interface QueueApi extends QueueGroupApi {
   acquire(request: AcquireRequest, signal: AbortSignal): Promise<readonly Outcome<AcquiredJobs>[]>;
   /**
    * One outcome per acknowledgement, once it is durable. Each is all or nothing. INVALID_RECORD_STATE:
-   * the member does not hold the lock, and nothing changed. INVALID_REQUEST: the delay exceeds the
+   * the member does not hold the lock, and nothing changed. An accept also succeeds when repeated, and
+   * after the lock has expired unless another member has the job. INVALID_REQUEST: the delay exceeds the
    * topic's retention. After a retriable failure the outcome is unknown.
    */
   acknowledge(request: AcknowledgeRequest, signal: AbortSignal): Promise<readonly Outcome<void>[]>;

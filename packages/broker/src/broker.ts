@@ -46,6 +46,7 @@ import { controllerLink } from "./controller-link/controller-link.ts";
 import { Controllers } from "./controller-link/controllers.ts";
 import { PeerLinks } from "./coordinators/peer-links.ts";
 import { FetchBudget } from "./fetch-budget.ts";
+import { BoundsCache } from "./group-lag/bounds-cache.ts";
 import { exportGroupLag } from "./group-lag/group-lag.ts";
 import { logBounds } from "./group-lag/log-bounds.ts";
 import { groupApi } from "./groups/group-api.ts";
@@ -229,9 +230,10 @@ export function createBroker(
   };
   context.health.add(() => diskFindings(context));
   const localBounds = (ids: readonly PartitionId[]) => logBounds(partitions, ids);
+  const bounds = { nodeId, clock, connect: cluster.connect, image: () => metadata.image, localBounds };
   const groups = groupCoordinator(context, logger, metrics, options.groups);
   const transactions = createTransactions(context, groups, logger, metrics);
-  const queues = createQueues(context, logger, metrics);
+  const queues = createQueues(context, logger, metrics, new BoundsCache(bounds));
   const coordinators = [groups, transactions, queues];
   const draining: DrainingOptions = { clock, nodeId, membership, image: () => metadata.image, held: () => partitions.all() };
   metrics.gauge({ name: "varve_partitions", help: "Partitions on this broker." }, () => partitions.count);
@@ -312,7 +314,6 @@ export function createBroker(
       await firstLogs(signal);
       repairs?.start();
       for (const coordinator of coordinators) coordinator.start(metadata);
-      const bounds = { nodeId, clock, connect: cluster.connect, image: () => metadata.image, localBounds };
       void exportGroupLag(
         { ...bounds, metrics, offsets: () => groups.shards().flatMap((shard) => [...shard.committedOffsets()]) },
         lifetime.signal,

@@ -207,6 +207,12 @@ export interface LogStoreIdentity {
   readonly directoryId: string;
 }
 
+/**
+ * Called at each retention check with the log start that retention wants.
+ * @returns the first offset that must not be deleted for its age. It must settle, also at shutdown.
+ */
+export type ExpiryGate = (wanted: Offset) => Promise<Offset>;
+
 /** All logs of one broker, over one data directory and one journal. */
 export interface LogStore {
   readonly identity: LogStoreIdentity;
@@ -224,6 +230,8 @@ export interface LogStore {
   isCorrupt(id: PartitionId): boolean;
   /** Sets the one listener, called at least once per corrupt log, and immediately for known ones. */
   onCorruption(listener: (id: PartitionId) => void): void;
+  /** Sets the one source of gates. Retention by age is unrestricted in a log for which it returns none. */
+  gateExpiry(gateOf: (id: PartitionId) => ExpiryGate | undefined): void;
   logs(): Iterable<PartitionLog>;
   get(id: PartitionId): PartitionLog | undefined;
   /**

@@ -11,6 +11,12 @@ export const queueHeaders = {
 
 /** Followed by topic, partition, offset, timestamp, group, attempts, error or stack. */
 export const deadLetterHeaderPrefix = "varve.dlq.";
+
+/** Whether the header is about one passage through a queue, so that a copy of the record must not keep it. */
+export function isQueueHeader(name: string): boolean {
+  return name.startsWith(deadLetterHeaderPrefix) || Object.values<string>(queueHeaders).includes(name);
+}
+
 /** Characters of a failure's cause that are kept. */
 export const deadLetterCauseLengthMax = 1_000;
 /** Characters of a failure's stack, with its causes, that are kept. */

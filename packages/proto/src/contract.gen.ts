@@ -2063,6 +2063,7 @@ export interface CoordinationDefinition {
   ListShardQueues: MethodDefinition<CallerMessageInput, ListShardQueuesResponseInput, CallerMessage, ListShardQueuesResponse>
   LoadQueueState: MethodDefinition<CallerMessageInput, LoadQueueStateResponseInput, CallerMessage, LoadQueueStateResponse>
   QueueHeartbeat: MethodDefinition<CallerMessageInput, QueueHeartbeatResponseInput, CallerMessage, QueueHeartbeatResponse>
+  QueueReaders: MethodDefinition<CallerMessageInput, QueueReadersResponseInput, CallerMessage, QueueReadersResponse>
   QueueStatus: MethodDefinition<CallerMessageInput, QueueStatusResponseInput, CallerMessage, QueueStatusResponse>
   ResetQueue: MethodDefinition<CallerMessageInput, ResetQueueResponseInput, CallerMessage, ResetQueueResponse>
   VerifyTransactions: MethodDefinition<CallerMessageInput, VerifyTransactionsResponseInput, CallerMessage, VerifyTransactionsResponse>
@@ -2164,6 +2165,54 @@ export interface OpenTransaction {
   topicId: Uint8Array;
   partition: number;
   producer: ProducerIdentity | null;
+}
+
+export interface QueueReaderInput {
+  groupId?: string | undefined;
+  /**
+   * Every record of the partition below it is finished.
+   */
+  startOffset?: number | undefined;
+}
+
+export interface QueueReader {
+  groupId: string;
+  /**
+   * Every record of the partition below it is finished.
+   */
+  startOffset: number;
+}
+
+export interface QueueReadersRequestInput {
+  /**
+   * A partition of `__share_group_state`.
+   */
+  shard?: number | undefined;
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+}
+
+export interface QueueReadersRequest {
+  /**
+   * A partition of `__share_group_state`.
+   */
+  shard: number;
+  topicId: Uint8Array;
+  partition: number;
+}
+
+export interface QueueReadersResponseInput {
+  /**
+   * The shard's groups that read the topic.
+   */
+  readers?: readonly QueueReaderInput[] | undefined;
+}
+
+export interface QueueReadersResponse {
+  /**
+   * The shard's groups that read the topic.
+   */
+  readers: readonly QueueReader[];
 }
 
 export interface QueueStateBlockInput {
@@ -3990,6 +4039,10 @@ export interface AcknowledgementInput {
    * With RELEASE or REJECT. The first 1,000 characters go into a dead letter.
    */
   cause?: string | undefined;
+  /**
+   * With RELEASE or REJECT. The first 4,000 characters go into a dead letter.
+   */
+  stack?: string | undefined;
   _deliveryCount?: "deliveryCount" | undefined;
   _delayMs?: "delayMs" | undefined;
 }
@@ -4015,6 +4068,10 @@ export interface Acknowledgement {
    * With RELEASE or REJECT. The first 1,000 characters go into a dead letter.
    */
   cause: string;
+  /**
+   * With RELEASE or REJECT. The first 4,000 characters go into a dead letter.
+   */
+  stack: string;
   _deliveryCount?: "deliveryCount" | undefined;
   _delayMs?: "delayMs" | undefined;
 }
@@ -4045,6 +4102,12 @@ export interface AcquireRequestInput {
    * How long to wait if no job is available. The server waits at most 30 s.
    */
   maxWaitMs?: number | undefined;
+  /**
+   * How many jobs the worker may run together with these. A suspect, which is a job whose lock has expired
+   * repeatedly, is withheld unless it may have that many neighbours. 0 if the jobs of one response are
+   * all that the worker runs; a suspect then limits the size of the response.
+   */
+  concurrency?: number | undefined;
 }
 
 export interface AcquireRequest {
@@ -4073,6 +4136,12 @@ export interface AcquireRequest {
    * How long to wait if no job is available. The server waits at most 30 s.
    */
   maxWaitMs: number;
+  /**
+   * How many jobs the worker may run together with these. A suspect, which is a job whose lock has expired
+   * repeatedly, is withheld unless it may have that many neighbours. 0 if the jobs of one response are
+   * all that the worker runs; a suspect then limits the size of the response.
+   */
+  concurrency: number;
 }
 
 export interface AcquireResponseInput {
@@ -4107,6 +4176,10 @@ export interface AcquireResultInput {
    * From receiving the request to choosing the jobs.
    */
   waitedMs?: number | undefined;
+  /**
+   * A suspect was withheld, or is among the jobs of a request without `concurrency`.
+   */
+  hasSuspects?: boolean | undefined;
 }
 
 export interface AcquireResult {
@@ -4127,6 +4200,10 @@ export interface AcquireResult {
    * From receiving the request to choosing the jobs.
    */
   waitedMs: number;
+  /**
+   * A suspect was withheld, or is among the jobs of a request without `concurrency`.
+   */
+  hasSuspects: boolean;
 }
 
 export interface AcquiredRangeInput {
@@ -4254,7 +4331,7 @@ export interface DescribeQueueResponse {
 export const JobAction = {
   JOB_ACTION_UNSPECIFIED: 0,
   /**
-   * The job is done.
+   * The job is done. It may be repeated, and counts after the lock's expiry unless another member has the job.
    */
   JOB_ACTION_ACCEPT: 1,
   /**
@@ -4270,7 +4347,7 @@ export const JobAction = {
    */
   JOB_ACTION_RENEW: 4,
   /**
-   * The worker never started the job. It returns at once, and the delivery is not counted.
+   * The worker never started the job, or its shutdown interrupted it. It returns at once, and the delivery is not counted.
    */
   JOB_ACTION_RETURN: 5,
 } as const;
@@ -4278,7 +4355,7 @@ export const JobAction = {
 export type JobActionInput =
   | 0
   /**
-   * The job is done.
+   * The job is done. It may be repeated, and counts after the lock's expiry unless another member has the job.
    */
   | 1
   /**
@@ -4294,7 +4371,7 @@ export type JobActionInput =
    */
   | 4
   /**
-   * The worker never started the job. It returns at once, and the delivery is not counted.
+   * The worker never started the job, or its shutdown interrupted it. It returns at once, and the delivery is not counted.
    */
   | 5
 
@@ -4410,6 +4487,14 @@ export interface QueueHeartbeatResponseInput {
    * Every partition of the member's topics. Unknown topics are left out.
    */
   assignment?: readonly TopicPartitionsInput[] | undefined;
+  /**
+   * Those that keep jobs of the member's topics waiting.
+   */
+  problems?: readonly QueueProblemInput[] | undefined;
+  /**
+   * The group's dead-letter topic, if it does not exist.
+   */
+  missingTopic?: string | undefined;
 }
 
 export interface QueueHeartbeatResponse {
@@ -4418,6 +4503,14 @@ export interface QueueHeartbeatResponse {
    * Every partition of the member's topics. Unknown topics are left out.
    */
   assignment: readonly TopicPartitions[];
+  /**
+   * Those that keep jobs of the member's topics waiting.
+   */
+  problems: readonly QueueProblem[];
+  /**
+   * The group's dead-letter topic, if it does not exist.
+   */
+  missingTopic: string;
 }
 
 export interface QueueMemberInput {
@@ -4473,6 +4566,31 @@ export interface QueuePartitionStatusInput {
    * How long the oldest unfinished job has been due.
    */
   oldestAgeMs?: number | undefined;
+  /**
+   * The part of `depth` that is in or behind an open transaction.
+   */
+  heldBack?: number | undefined;
+  /**
+   * This and the next two count from the group's start in the partition.
+   */
+  deadLettered?: number | undefined;
+  /**
+   * Failed jobs that had no dead-letter topic to go to.
+   */
+  dropped?: number | undefined;
+  /**
+   * Unfinished jobs whose records were deleted, compacted or lost.
+   */
+  removed?: number | undefined;
+  /**
+   * Since a worker last asked for jobs.
+   */
+  idleMs?: number | undefined;
+  problems?: readonly QueueProblemInput[] | undefined;
+  /**
+   * The cause of the last failure, if no job was accepted since.
+   */
+  lastError?: string | undefined;
 }
 
 export interface QueuePartitionStatus {
@@ -4494,6 +4612,61 @@ export interface QueuePartitionStatus {
    * How long the oldest unfinished job has been due.
    */
   oldestAgeMs: number;
+  /**
+   * The part of `depth` that is in or behind an open transaction.
+   */
+  heldBack: number;
+  /**
+   * This and the next two count from the group's start in the partition.
+   */
+  deadLettered: number;
+  /**
+   * Failed jobs that had no dead-letter topic to go to.
+   */
+  dropped: number;
+  /**
+   * Unfinished jobs whose records were deleted, compacted or lost.
+   */
+  removed: number;
+  /**
+   * Since a worker last asked for jobs.
+   */
+  idleMs: number;
+  problems: readonly QueueProblem[];
+  /**
+   * The cause of the last failure, if no job was accepted since.
+   */
+  lastError: string;
+}
+
+/**
+ * Why jobs wait, fail or are at risk.
+ */
+export interface QueueProblemInput {
+  /**
+   * Such as "dead-letters" or "retention-near". Later versions may add kinds.
+   */
+  kind?: string | undefined;
+  what?: string | undefined;
+  /**
+   * What to do about it.
+   */
+  next?: string | undefined;
+}
+
+/**
+ * Why jobs wait, fail or are at risk.
+ */
+export interface QueueProblem {
+  /**
+   * Such as "dead-letters" or "retention-near". Later versions may add kinds.
+   */
+  kind: string;
+  what: string;
+  /**
+   * What to do about it.
+   */
+  next: string;
 }
 
 export interface QueueSummaryInput {

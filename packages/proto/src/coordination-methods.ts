@@ -13,6 +13,7 @@ interface Contents {
   readonly LoadQueueState: [contract.LoadQueueStateRequestInput, contract.LoadQueueStateRequest];
   readonly WriteQueueState: [contract.WriteQueueStateRequestInput, contract.WriteQueueStateRequest];
   readonly ListShardQueues: [contract.ListShardQueuesRequestInput, contract.ListShardQueuesRequest];
+  readonly QueueReaders: [contract.QueueReadersRequestInput, contract.QueueReadersRequest];
   readonly ResetQueue: [contract.ResetQueueRequestInput, contract.ResetQueueRequest];
   readonly QueueStatus: [contract.QueueStatusRequestInput, contract.QueueStatusRequest];
   readonly AppendDeadLetters: [contract.AppendDeadLettersRequestInput, contract.AppendDeadLettersRequest];
@@ -41,6 +42,7 @@ export const coordinationMethods: CoordinationCodecs = {
   LoadQueueState: serviceMethod("Coordination", "LoadQueueState"),
   WriteQueueState: serviceMethod("Coordination", "WriteQueueState"),
   ListShardQueues: serviceMethod("Coordination", "ListShardQueues"),
+  QueueReaders: serviceMethod("Coordination", "QueueReaders"),
   ResetQueue: serviceMethod("Coordination", "ResetQueue"),
   QueueStatus: serviceMethod("Coordination", "QueueStatus"),
   AppendDeadLetters: serviceMethod("Coordination", "AppendDeadLetters"),

@@ -3168,6 +3168,10 @@ export const descriptor: object = {
                   "requestType": "CallerMessage",
                   "responseType": "ListShardQueuesResponse"
                 },
+                "QueueReaders": {
+                  "requestType": "CallerMessage",
+                  "responseType": "QueueReadersResponse"
+                },
                 "QueueHeartbeat": {
                   "requestType": "CallerMessage",
                   "responseType": "QueueHeartbeatResponse"
@@ -3524,6 +3528,43 @@ export const descriptor: object = {
                 }
               }
             },
+            "QueueReadersRequest": {
+              "fields": {
+                "shard": {
+                  "type": "int32",
+                  "id": 1
+                },
+                "topicId": {
+                  "type": "bytes",
+                  "id": 2
+                },
+                "partition": {
+                  "type": "int32",
+                  "id": 3
+                }
+              }
+            },
+            "QueueReadersResponse": {
+              "fields": {
+                "readers": {
+                  "rule": "repeated",
+                  "type": "QueueReader",
+                  "id": 1
+                }
+              }
+            },
+            "QueueReader": {
+              "fields": {
+                "groupId": {
+                  "type": "string",
+                  "id": 1
+                },
+                "startOffset": {
+                  "type": "int64",
+                  "id": 2
+                }
+              }
+            },
             "QueueStatusRequest": {
               "fields": {
                 "groupId": {
@@ -3651,6 +3692,10 @@ export const descriptor: object = {
                 "maxWaitMs": {
                   "type": "uint32",
                   "id": 7
+                },
+                "concurrency": {
+                  "type": "uint32",
+                  "id": 8
                 }
               }
             },
@@ -3685,6 +3730,10 @@ export const descriptor: object = {
                 "waitedMs": {
                   "type": "uint32",
                   "id": 5
+                },
+                "hasSuspects": {
+                  "type": "bool",
+                  "id": 6
                 }
               }
             },
@@ -3772,6 +3821,10 @@ export const descriptor: object = {
                 "cause": {
                   "type": "string",
                   "id": 8
+                },
+                "stack": {
+                  "type": "string",
+                  "id": 9
                 }
               }
             },
@@ -3952,6 +4005,15 @@ export const descriptor: object = {
                   "rule": "repeated",
                   "type": "TopicPartitions",
                   "id": 2
+                },
+                "problems": {
+                  "rule": "repeated",
+                  "type": "QueueProblem",
+                  "id": 3
+                },
+                "missingTopic": {
+                  "type": "string",
+                  "id": 4
                 }
               }
             },
@@ -4106,6 +4168,51 @@ export const descriptor: object = {
                 "oldestAgeMs": {
                   "type": "int64",
                   "id": 6
+                },
+                "heldBack": {
+                  "type": "int64",
+                  "id": 7
+                },
+                "deadLettered": {
+                  "type": "int64",
+                  "id": 8
+                },
+                "dropped": {
+                  "type": "int64",
+                  "id": 9
+                },
+                "removed": {
+                  "type": "int64",
+                  "id": 10
+                },
+                "idleMs": {
+                  "type": "int64",
+                  "id": 11
+                },
+                "problems": {
+                  "rule": "repeated",
+                  "type": "QueueProblem",
+                  "id": 12
+                },
+                "lastError": {
+                  "type": "string",
+                  "id": 13
+                }
+              }
+            },
+            "QueueProblem": {
+              "fields": {
+                "kind": {
+                  "type": "string",
+                  "id": 1
+                },
+                "what": {
+                  "type": "string",
+                  "id": 2
+                },
+                "next": {
+                  "type": "string",
+                  "id": 3
                 }
               }
             },

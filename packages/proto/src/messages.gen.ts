@@ -22714,6 +22714,325 @@ return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ListShardQueuesResponse;
 })();
+v1.QueueReadersRequest = (function() {
+function QueueReadersRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+QueueReadersRequest.prototype.shard = 0;
+QueueReadersRequest.prototype.topicId = $util.newBuffer([]);
+QueueReadersRequest.prototype.partition = 0;
+QueueReadersRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.shard != null && Object.hasOwnProperty.call(m, "shard"))
+w.uint32(8).int32(m.shard);
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(18).bytes(m.topicId);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(24).int32(m.partition);
+return w;
+};
+QueueReadersRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.QueueReadersRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.shard = r.int32();
+break;
+}
+case 2: {
+m.topicId = r.bytes();
+break;
+}
+case 3: {
+m.partition = r.int32();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+QueueReadersRequest.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.QueueReadersRequest)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.QueueReadersRequest: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.QueueReadersRequest();
+if (d.shard != null) {
+m.shard = d.shard | 0;
+}
+if (d.topicId != null) {
+if (typeof d.topicId === "string")
+$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
+else if (d.topicId.length >= 0)
+m.topicId = d.topicId;
+}
+if (d.partition != null) {
+m.partition = d.partition | 0;
+}
+return m;
+};
+QueueReadersRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.shard = 0;
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.partition = 0;
+}
+if (m.shard != null && Object.hasOwnProperty.call(m, "shard")) {
+d.shard = m.shard;
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+return d;
+};
+QueueReadersRequest.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return QueueReadersRequest;
+})();
+v1.QueueReadersResponse = (function() {
+function QueueReadersResponse(p) {
+this.readers = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+QueueReadersResponse.prototype.readers = $util.emptyArray;
+QueueReadersResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.readers != null && m.readers.length) {
+for (var i = 0; i < m.readers.length; ++i)
+$root.varve.v1.QueueReader.encode(m.readers[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+QueueReadersResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.QueueReadersResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.readers && m.readers.length))
+m.readers = [];
+m.readers.push($root.varve.v1.QueueReader.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+QueueReadersResponse.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.QueueReadersResponse)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.QueueReadersResponse: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.QueueReadersResponse();
+if (d.readers) {
+if (!Array.isArray(d.readers))
+throw TypeError(".varve.v1.QueueReadersResponse.readers: array expected");
+m.readers = [];
+for (var i = 0; i < d.readers.length; ++i) {
+if (!$util.isObject(d.readers[i]))
+throw TypeError(".varve.v1.QueueReadersResponse.readers: object expected");
+m.readers[i] = $root.varve.v1.QueueReader.fromObject(d.readers[i], n + 1);
+}
+}
+return m;
+};
+QueueReadersResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.readers = [];
+}
+if (m.readers && m.readers.length) {
+d.readers = [];
+for (var j = 0; j < m.readers.length; ++j) {
+d.readers[j] = $root.varve.v1.QueueReader.toObject(m.readers[j], o, q + 1);
+}
+}
+return d;
+};
+QueueReadersResponse.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return QueueReadersResponse;
+})();
+v1.QueueReader = (function() {
+function QueueReader(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+QueueReader.prototype.groupId = "";
+QueueReader.prototype.startOffset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+QueueReader.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
+w.uint32(10).string(m.groupId);
+if (m.startOffset != null && Object.hasOwnProperty.call(m, "startOffset"))
+w.uint32(16).int64(m.startOffset);
+return w;
+};
+QueueReader.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.QueueReader();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.groupId = r.string();
+break;
+}
+case 2: {
+m.startOffset = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+QueueReader.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.QueueReader)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.QueueReader: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.QueueReader();
+if (d.groupId != null) {
+m.groupId = String(d.groupId);
+}
+if (d.startOffset != null) {
+if ($util.Long)
+m.startOffset = $util.Long.fromValue(d.startOffset, false);
+else if (typeof d.startOffset === "string")
+m.startOffset = parseInt(d.startOffset, 10);
+else if (typeof d.startOffset === "number")
+m.startOffset = d.startOffset;
+else if (typeof d.startOffset === "object")
+m.startOffset = new $util.LongBits(d.startOffset.low >>> 0, d.startOffset.high >>> 0).toNumber();
+}
+return m;
+};
+QueueReader.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.groupId = "";
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.startOffset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.startOffset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
+d.groupId = m.groupId;
+}
+if (m.startOffset != null && Object.hasOwnProperty.call(m, "startOffset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.startOffset = typeof m.startOffset === "number" ? BigInt(m.startOffset) : $util.Long.fromBits(m.startOffset.low >>> 0, m.startOffset.high >>> 0, false).toBigInt();
+else if (typeof m.startOffset === "number")
+d.startOffset = o.longs === String ? String(m.startOffset) : m.startOffset;
+else
+d.startOffset = o.longs === String ? $util.Long.prototype.toString.call(m.startOffset) : o.longs === Number ? new $util.LongBits(m.startOffset.low >>> 0, m.startOffset.high >>> 0).toNumber() : m.startOffset;
+}
+return d;
+};
+QueueReader.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return QueueReader;
+})();
 v1.QueueStatusRequest = (function() {
 function QueueStatusRequest(p) {
 this.partitions = [];
@@ -23209,6 +23528,7 @@ AcquireRequest.prototype.fromLatest = false;
 AcquireRequest.prototype.maxRecords = 0;
 AcquireRequest.prototype.maxBytes = 0;
 AcquireRequest.prototype.maxWaitMs = 0;
+AcquireRequest.prototype.concurrency = 0;
 AcquireRequest.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -23232,6 +23552,8 @@ if (m.maxBytes != null && Object.hasOwnProperty.call(m, "maxBytes"))
 w.uint32(48).uint32(m.maxBytes);
 if (m.maxWaitMs != null && Object.hasOwnProperty.call(m, "maxWaitMs"))
 w.uint32(56).uint32(m.maxWaitMs);
+if (m.concurrency != null && Object.hasOwnProperty.call(m, "concurrency"))
+w.uint32(64).uint32(m.concurrency);
 return w;
 };
 AcquireRequest.decode = function decode(r, l, e, n) {
@@ -23275,6 +23597,10 @@ break;
 }
 case 7: {
 m.maxWaitMs = r.uint32();
+break;
+}
+case 8: {
+m.concurrency = r.uint32();
 break;
 }
 default:
@@ -23322,6 +23648,9 @@ m.maxBytes = d.maxBytes >>> 0;
 if (d.maxWaitMs != null) {
 m.maxWaitMs = d.maxWaitMs >>> 0;
 }
+if (d.concurrency != null) {
+m.concurrency = d.concurrency >>> 0;
+}
 return m;
 };
 AcquireRequest.toObject = function toObject(m, o, q) {
@@ -23342,6 +23671,7 @@ d.fromLatest = false;
 d.maxRecords = 0;
 d.maxBytes = 0;
 d.maxWaitMs = 0;
+d.concurrency = 0;
 }
 if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
 d.groupId = m.groupId;
@@ -23366,6 +23696,9 @@ d.maxBytes = m.maxBytes;
 }
 if (m.maxWaitMs != null && Object.hasOwnProperty.call(m, "maxWaitMs")) {
 d.maxWaitMs = m.maxWaitMs;
+}
+if (m.concurrency != null && Object.hasOwnProperty.call(m, "concurrency")) {
+d.concurrency = m.concurrency;
 }
 return d;
 };
@@ -23481,6 +23814,7 @@ AcquireResult.prototype.ranges = $util.emptyArray;
 AcquireResult.prototype.batches = $util.newBuffer([]);
 AcquireResult.prototype.lockMs = 0;
 AcquireResult.prototype.waitedMs = 0;
+AcquireResult.prototype.hasSuspects = false;
 AcquireResult.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -23500,6 +23834,8 @@ if (m.lockMs != null && Object.hasOwnProperty.call(m, "lockMs"))
 w.uint32(32).uint32(m.lockMs);
 if (m.waitedMs != null && Object.hasOwnProperty.call(m, "waitedMs"))
 w.uint32(40).uint32(m.waitedMs);
+if (m.hasSuspects != null && Object.hasOwnProperty.call(m, "hasSuspects"))
+w.uint32(48).bool(m.hasSuspects);
 return w;
 };
 AcquireResult.decode = function decode(r, l, e, n) {
@@ -23535,6 +23871,10 @@ break;
 }
 case 5: {
 m.waitedMs = r.uint32();
+break;
+}
+case 6: {
+m.hasSuspects = r.bool();
 break;
 }
 default:
@@ -23581,6 +23921,9 @@ m.lockMs = d.lockMs >>> 0;
 if (d.waitedMs != null) {
 m.waitedMs = d.waitedMs >>> 0;
 }
+if (d.hasSuspects != null) {
+m.hasSuspects = Boolean(d.hasSuspects);
+}
 return m;
 };
 AcquireResult.toObject = function toObject(m, o, q) {
@@ -23605,6 +23948,7 @@ d.batches = $util.newBuffer(d.batches);
 }
 d.lockMs = 0;
 d.waitedMs = 0;
+d.hasSuspects = false;
 }
 if (m.error != null && Object.hasOwnProperty.call(m, "error")) {
 d.error = $root.varve.v1.Error.toObject(m.error, o, q + 1);
@@ -23623,6 +23967,9 @@ d.lockMs = m.lockMs;
 }
 if (m.waitedMs != null && Object.hasOwnProperty.call(m, "waitedMs")) {
 d.waitedMs = m.waitedMs;
+}
+if (m.hasSuspects != null && Object.hasOwnProperty.call(m, "hasSuspects")) {
+d.hasSuspects = m.hasSuspects;
 }
 return d;
 };
@@ -23909,6 +24256,7 @@ Acknowledgement.prototype.action = 0;
 Acknowledgement.prototype.deliveryCount = null;
 Acknowledgement.prototype.delayMs = null;
 Acknowledgement.prototype.cause = "";
+Acknowledgement.prototype.stack = "";
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(Acknowledgement.prototype, "_deliveryCount", {
@@ -23943,6 +24291,8 @@ if (m.delayMs != null && Object.hasOwnProperty.call(m, "delayMs"))
 w.uint32(56).int64(m.delayMs);
 if (m.cause != null && Object.hasOwnProperty.call(m, "cause"))
 w.uint32(66).string(m.cause);
+if (m.stack != null && Object.hasOwnProperty.call(m, "stack"))
+w.uint32(74).string(m.stack);
 return w;
 };
 Acknowledgement.decode = function decode(r, l, e, n) {
@@ -23988,6 +24338,10 @@ break;
 }
 case 8: {
 m.cause = r.string();
+break;
+}
+case 9: {
+m.stack = r.string();
 break;
 }
 default:
@@ -24084,6 +24438,9 @@ m.delayMs = new $util.LongBits(d.delayMs.low >>> 0, d.delayMs.high >>> 0).toNumb
 if (d.cause != null) {
 m.cause = String(d.cause);
 }
+if (d.stack != null) {
+m.stack = String(d.stack);
+}
 return m;
 };
 Acknowledgement.toObject = function toObject(m, o, q) {
@@ -24115,6 +24472,7 @@ d.lastOffset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumb
 d.lastOffset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
 d.action = o.enums === String ? "JOB_ACTION_UNSPECIFIED" : 0;
 d.cause = "";
+d.stack = "";
 }
 if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
 d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
@@ -24158,6 +24516,9 @@ d._delayMs = "delayMs";
 }
 if (m.cause != null && Object.hasOwnProperty.call(m, "cause")) {
 d.cause = m.cause;
+}
+if (m.stack != null && Object.hasOwnProperty.call(m, "stack")) {
+d.stack = m.stack;
 }
 return d;
 };
@@ -25269,6 +25630,7 @@ return QueueHeartbeatRequest;
 v1.QueueHeartbeatResponse = (function() {
 function QueueHeartbeatResponse(p) {
 this.assignment = [];
+this.problems = [];
 if (p)
 for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
 if (p[ks[i]] != null && ks[i] !== "__proto__")
@@ -25276,6 +25638,8 @@ this[ks[i]] = p[ks[i]];
 }
 QueueHeartbeatResponse.prototype.heartbeatIntervalMs = 0;
 QueueHeartbeatResponse.prototype.assignment = $util.emptyArray;
+QueueHeartbeatResponse.prototype.problems = $util.emptyArray;
+QueueHeartbeatResponse.prototype.missingTopic = "";
 QueueHeartbeatResponse.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -25289,6 +25653,12 @@ if (m.assignment != null && m.assignment.length) {
 for (var i = 0; i < m.assignment.length; ++i)
 $root.varve.v1.TopicPartitions.encode(m.assignment[i], w.uint32(18).fork(), q + 1).ldelim();
 }
+if (m.problems != null && m.problems.length) {
+for (var i = 0; i < m.problems.length; ++i)
+$root.varve.v1.QueueProblem.encode(m.problems[i], w.uint32(26).fork(), q + 1).ldelim();
+}
+if (m.missingTopic != null && Object.hasOwnProperty.call(m, "missingTopic"))
+w.uint32(34).string(m.missingTopic);
 return w;
 };
 QueueHeartbeatResponse.decode = function decode(r, l, e, n) {
@@ -25312,6 +25682,16 @@ case 2: {
 if (!(m.assignment && m.assignment.length))
 m.assignment = [];
 m.assignment.push($root.varve.v1.TopicPartitions.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 3: {
+if (!(m.problems && m.problems.length))
+m.problems = [];
+m.problems.push($root.varve.v1.QueueProblem.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 4: {
+m.missingTopic = r.string();
 break;
 }
 default:
@@ -25344,6 +25724,19 @@ throw TypeError(".varve.v1.QueueHeartbeatResponse.assignment: object expected");
 m.assignment[i] = $root.varve.v1.TopicPartitions.fromObject(d.assignment[i], n + 1);
 }
 }
+if (d.problems) {
+if (!Array.isArray(d.problems))
+throw TypeError(".varve.v1.QueueHeartbeatResponse.problems: array expected");
+m.problems = [];
+for (var i = 0; i < d.problems.length; ++i) {
+if (!$util.isObject(d.problems[i]))
+throw TypeError(".varve.v1.QueueHeartbeatResponse.problems: object expected");
+m.problems[i] = $root.varve.v1.QueueProblem.fromObject(d.problems[i], n + 1);
+}
+}
+if (d.missingTopic != null) {
+m.missingTopic = String(d.missingTopic);
+}
 return m;
 };
 QueueHeartbeatResponse.toObject = function toObject(m, o, q) {
@@ -25356,9 +25749,11 @@ throw Error("max depth exceeded");
 var d = {};
 if (o.arrays || o.defaults) {
 d.assignment = [];
+d.problems = [];
 }
 if (o.defaults) {
 d.heartbeatIntervalMs = 0;
+d.missingTopic = "";
 }
 if (m.heartbeatIntervalMs != null && Object.hasOwnProperty.call(m, "heartbeatIntervalMs")) {
 d.heartbeatIntervalMs = m.heartbeatIntervalMs;
@@ -25368,6 +25763,15 @@ d.assignment = [];
 for (var j = 0; j < m.assignment.length; ++j) {
 d.assignment[j] = $root.varve.v1.TopicPartitions.toObject(m.assignment[j], o, q + 1);
 }
+}
+if (m.problems && m.problems.length) {
+d.problems = [];
+for (var j = 0; j < m.problems.length; ++j) {
+d.problems[j] = $root.varve.v1.QueueProblem.toObject(m.problems[j], o, q + 1);
+}
+}
+if (m.missingTopic != null && Object.hasOwnProperty.call(m, "missingTopic")) {
+d.missingTopic = m.missingTopic;
 }
 return d;
 };
@@ -26485,6 +26889,7 @@ return QueuePartition;
 })();
 v1.QueuePartitionStatus = (function() {
 function QueuePartitionStatus(p) {
+this.problems = [];
 if (p)
 for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
 if (p[ks[i]] != null && ks[i] !== "__proto__")
@@ -26496,6 +26901,13 @@ QueuePartitionStatus.prototype.depth = $util.Long ? $util.Long.fromBits(0,0,fals
 QueuePartitionStatus.prototype.locked = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
 QueuePartitionStatus.prototype.delayed = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
 QueuePartitionStatus.prototype.oldestAgeMs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+QueuePartitionStatus.prototype.heldBack = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+QueuePartitionStatus.prototype.deadLettered = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+QueuePartitionStatus.prototype.dropped = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+QueuePartitionStatus.prototype.removed = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+QueuePartitionStatus.prototype.idleMs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+QueuePartitionStatus.prototype.problems = $util.emptyArray;
+QueuePartitionStatus.prototype.lastError = "";
 QueuePartitionStatus.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -26515,6 +26927,22 @@ if (m.delayed != null && Object.hasOwnProperty.call(m, "delayed"))
 w.uint32(40).int64(m.delayed);
 if (m.oldestAgeMs != null && Object.hasOwnProperty.call(m, "oldestAgeMs"))
 w.uint32(48).int64(m.oldestAgeMs);
+if (m.heldBack != null && Object.hasOwnProperty.call(m, "heldBack"))
+w.uint32(56).int64(m.heldBack);
+if (m.deadLettered != null && Object.hasOwnProperty.call(m, "deadLettered"))
+w.uint32(64).int64(m.deadLettered);
+if (m.dropped != null && Object.hasOwnProperty.call(m, "dropped"))
+w.uint32(72).int64(m.dropped);
+if (m.removed != null && Object.hasOwnProperty.call(m, "removed"))
+w.uint32(80).int64(m.removed);
+if (m.idleMs != null && Object.hasOwnProperty.call(m, "idleMs"))
+w.uint32(88).int64(m.idleMs);
+if (m.problems != null && m.problems.length) {
+for (var i = 0; i < m.problems.length; ++i)
+$root.varve.v1.QueueProblem.encode(m.problems[i], w.uint32(98).fork(), q + 1).ldelim();
+}
+if (m.lastError != null && Object.hasOwnProperty.call(m, "lastError"))
+w.uint32(106).string(m.lastError);
 return w;
 };
 QueuePartitionStatus.decode = function decode(r, l, e, n) {
@@ -26552,6 +26980,36 @@ break;
 }
 case 6: {
 m.oldestAgeMs = r.int64();
+break;
+}
+case 7: {
+m.heldBack = r.int64();
+break;
+}
+case 8: {
+m.deadLettered = r.int64();
+break;
+}
+case 9: {
+m.dropped = r.int64();
+break;
+}
+case 10: {
+m.removed = r.int64();
+break;
+}
+case 11: {
+m.idleMs = r.int64();
+break;
+}
+case 12: {
+if (!(m.problems && m.problems.length))
+m.problems = [];
+m.problems.push($root.varve.v1.QueueProblem.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 13: {
+m.lastError = r.string();
 break;
 }
 default:
@@ -26626,6 +27084,69 @@ m.oldestAgeMs = d.oldestAgeMs;
 else if (typeof d.oldestAgeMs === "object")
 m.oldestAgeMs = new $util.LongBits(d.oldestAgeMs.low >>> 0, d.oldestAgeMs.high >>> 0).toNumber();
 }
+if (d.heldBack != null) {
+if ($util.Long)
+m.heldBack = $util.Long.fromValue(d.heldBack, false);
+else if (typeof d.heldBack === "string")
+m.heldBack = parseInt(d.heldBack, 10);
+else if (typeof d.heldBack === "number")
+m.heldBack = d.heldBack;
+else if (typeof d.heldBack === "object")
+m.heldBack = new $util.LongBits(d.heldBack.low >>> 0, d.heldBack.high >>> 0).toNumber();
+}
+if (d.deadLettered != null) {
+if ($util.Long)
+m.deadLettered = $util.Long.fromValue(d.deadLettered, false);
+else if (typeof d.deadLettered === "string")
+m.deadLettered = parseInt(d.deadLettered, 10);
+else if (typeof d.deadLettered === "number")
+m.deadLettered = d.deadLettered;
+else if (typeof d.deadLettered === "object")
+m.deadLettered = new $util.LongBits(d.deadLettered.low >>> 0, d.deadLettered.high >>> 0).toNumber();
+}
+if (d.dropped != null) {
+if ($util.Long)
+m.dropped = $util.Long.fromValue(d.dropped, false);
+else if (typeof d.dropped === "string")
+m.dropped = parseInt(d.dropped, 10);
+else if (typeof d.dropped === "number")
+m.dropped = d.dropped;
+else if (typeof d.dropped === "object")
+m.dropped = new $util.LongBits(d.dropped.low >>> 0, d.dropped.high >>> 0).toNumber();
+}
+if (d.removed != null) {
+if ($util.Long)
+m.removed = $util.Long.fromValue(d.removed, false);
+else if (typeof d.removed === "string")
+m.removed = parseInt(d.removed, 10);
+else if (typeof d.removed === "number")
+m.removed = d.removed;
+else if (typeof d.removed === "object")
+m.removed = new $util.LongBits(d.removed.low >>> 0, d.removed.high >>> 0).toNumber();
+}
+if (d.idleMs != null) {
+if ($util.Long)
+m.idleMs = $util.Long.fromValue(d.idleMs, false);
+else if (typeof d.idleMs === "string")
+m.idleMs = parseInt(d.idleMs, 10);
+else if (typeof d.idleMs === "number")
+m.idleMs = d.idleMs;
+else if (typeof d.idleMs === "object")
+m.idleMs = new $util.LongBits(d.idleMs.low >>> 0, d.idleMs.high >>> 0).toNumber();
+}
+if (d.problems) {
+if (!Array.isArray(d.problems))
+throw TypeError(".varve.v1.QueuePartitionStatus.problems: array expected");
+m.problems = [];
+for (var i = 0; i < d.problems.length; ++i) {
+if (!$util.isObject(d.problems[i]))
+throw TypeError(".varve.v1.QueuePartitionStatus.problems: object expected");
+m.problems[i] = $root.varve.v1.QueueProblem.fromObject(d.problems[i], n + 1);
+}
+}
+if (d.lastError != null) {
+m.lastError = String(d.lastError);
+}
 return m;
 };
 QueuePartitionStatus.toObject = function toObject(m, o, q) {
@@ -26636,6 +27157,9 @@ q = 0;
 if (q > $util.recursionLimit)
 throw Error("max depth exceeded");
 var d = {};
+if (o.arrays || o.defaults) {
+d.problems = [];
+}
 if (o.defaults) {
 d.error = null;
 if ($util.Long) {
@@ -26663,6 +27187,32 @@ var n = new $util.Long(0, 0, false);
 d.oldestAgeMs = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
 } else
 d.oldestAgeMs = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.heldBack = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.heldBack = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.deadLettered = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.deadLettered = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.dropped = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.dropped = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.removed = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.removed = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.idleMs = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.idleMs = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.lastError = "";
 }
 if (m.error != null && Object.hasOwnProperty.call(m, "error")) {
 d.error = $root.varve.v1.Error.toObject(m.error, o, q + 1);
@@ -26707,12 +27257,168 @@ d.oldestAgeMs = o.longs === String ? String(m.oldestAgeMs) : m.oldestAgeMs;
 else
 d.oldestAgeMs = o.longs === String ? $util.Long.prototype.toString.call(m.oldestAgeMs) : o.longs === Number ? new $util.LongBits(m.oldestAgeMs.low >>> 0, m.oldestAgeMs.high >>> 0).toNumber() : m.oldestAgeMs;
 }
+if (m.heldBack != null && Object.hasOwnProperty.call(m, "heldBack")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.heldBack = typeof m.heldBack === "number" ? BigInt(m.heldBack) : $util.Long.fromBits(m.heldBack.low >>> 0, m.heldBack.high >>> 0, false).toBigInt();
+else if (typeof m.heldBack === "number")
+d.heldBack = o.longs === String ? String(m.heldBack) : m.heldBack;
+else
+d.heldBack = o.longs === String ? $util.Long.prototype.toString.call(m.heldBack) : o.longs === Number ? new $util.LongBits(m.heldBack.low >>> 0, m.heldBack.high >>> 0).toNumber() : m.heldBack;
+}
+if (m.deadLettered != null && Object.hasOwnProperty.call(m, "deadLettered")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.deadLettered = typeof m.deadLettered === "number" ? BigInt(m.deadLettered) : $util.Long.fromBits(m.deadLettered.low >>> 0, m.deadLettered.high >>> 0, false).toBigInt();
+else if (typeof m.deadLettered === "number")
+d.deadLettered = o.longs === String ? String(m.deadLettered) : m.deadLettered;
+else
+d.deadLettered = o.longs === String ? $util.Long.prototype.toString.call(m.deadLettered) : o.longs === Number ? new $util.LongBits(m.deadLettered.low >>> 0, m.deadLettered.high >>> 0).toNumber() : m.deadLettered;
+}
+if (m.dropped != null && Object.hasOwnProperty.call(m, "dropped")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.dropped = typeof m.dropped === "number" ? BigInt(m.dropped) : $util.Long.fromBits(m.dropped.low >>> 0, m.dropped.high >>> 0, false).toBigInt();
+else if (typeof m.dropped === "number")
+d.dropped = o.longs === String ? String(m.dropped) : m.dropped;
+else
+d.dropped = o.longs === String ? $util.Long.prototype.toString.call(m.dropped) : o.longs === Number ? new $util.LongBits(m.dropped.low >>> 0, m.dropped.high >>> 0).toNumber() : m.dropped;
+}
+if (m.removed != null && Object.hasOwnProperty.call(m, "removed")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.removed = typeof m.removed === "number" ? BigInt(m.removed) : $util.Long.fromBits(m.removed.low >>> 0, m.removed.high >>> 0, false).toBigInt();
+else if (typeof m.removed === "number")
+d.removed = o.longs === String ? String(m.removed) : m.removed;
+else
+d.removed = o.longs === String ? $util.Long.prototype.toString.call(m.removed) : o.longs === Number ? new $util.LongBits(m.removed.low >>> 0, m.removed.high >>> 0).toNumber() : m.removed;
+}
+if (m.idleMs != null && Object.hasOwnProperty.call(m, "idleMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.idleMs = typeof m.idleMs === "number" ? BigInt(m.idleMs) : $util.Long.fromBits(m.idleMs.low >>> 0, m.idleMs.high >>> 0, false).toBigInt();
+else if (typeof m.idleMs === "number")
+d.idleMs = o.longs === String ? String(m.idleMs) : m.idleMs;
+else
+d.idleMs = o.longs === String ? $util.Long.prototype.toString.call(m.idleMs) : o.longs === Number ? new $util.LongBits(m.idleMs.low >>> 0, m.idleMs.high >>> 0).toNumber() : m.idleMs;
+}
+if (m.problems && m.problems.length) {
+d.problems = [];
+for (var j = 0; j < m.problems.length; ++j) {
+d.problems[j] = $root.varve.v1.QueueProblem.toObject(m.problems[j], o, q + 1);
+}
+}
+if (m.lastError != null && Object.hasOwnProperty.call(m, "lastError")) {
+d.lastError = m.lastError;
+}
 return d;
 };
 QueuePartitionStatus.prototype.toJSON = function toJSON() {
 return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return QueuePartitionStatus;
+})();
+v1.QueueProblem = (function() {
+function QueueProblem(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+QueueProblem.prototype.kind = "";
+QueueProblem.prototype.what = "";
+QueueProblem.prototype.next = "";
+QueueProblem.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.kind != null && Object.hasOwnProperty.call(m, "kind"))
+w.uint32(10).string(m.kind);
+if (m.what != null && Object.hasOwnProperty.call(m, "what"))
+w.uint32(18).string(m.what);
+if (m.next != null && Object.hasOwnProperty.call(m, "next"))
+w.uint32(26).string(m.next);
+return w;
+};
+QueueProblem.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.QueueProblem();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.kind = r.string();
+break;
+}
+case 2: {
+m.what = r.string();
+break;
+}
+case 3: {
+m.next = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+QueueProblem.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.QueueProblem)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.QueueProblem: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.QueueProblem();
+if (d.kind != null) {
+m.kind = String(d.kind);
+}
+if (d.what != null) {
+m.what = String(d.what);
+}
+if (d.next != null) {
+m.next = String(d.next);
+}
+return m;
+};
+QueueProblem.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.kind = "";
+d.what = "";
+d.next = "";
+}
+if (m.kind != null && Object.hasOwnProperty.call(m, "kind")) {
+d.kind = m.kind;
+}
+if (m.what != null && Object.hasOwnProperty.call(m, "what")) {
+d.what = m.what;
+}
+if (m.next != null && Object.hasOwnProperty.call(m, "next")) {
+d.next = m.next;
+}
+return d;
+};
+QueueProblem.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return QueueProblem;
 })();
 v1.DeleteQueueRequest = (function() {
 function DeleteQueueRequest(p) {

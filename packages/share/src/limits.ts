@@ -24,5 +24,7 @@ export const blockedJobsMax = 100_000;
 export const hotKeysMax = 16;
 /** Characters of causes kept per partition for jobs that wait for their dead letter. */
 export const deadCauseCharactersMax = 1_000_000;
+/** The same for their stacks. */
+export const deadStackCharactersMax = 4_000_000;
 /** How often a record can be dead-lettered from one topic to the next without a redrive. */
 export const deadLetterHopsMax = 8;

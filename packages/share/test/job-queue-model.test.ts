@@ -24,7 +24,7 @@ class Model {
 
   advance(nowMs) {
     this.nowMs = nowMs;
-    for (const job of this.jobs) if (job.owner && job.deadlineMs <= nowMs) this.fail(job);
+    for (const job of this.jobs) if (job.owner && job.deadlineMs <= nowMs) this.expire(job);
   }
 
   acquire(owner, limit) {
@@ -40,16 +40,24 @@ class Model {
   }
 
   acknowledge(owner, job, { kind, delayMs }) {
-    if (job.owner !== owner) return "INVALID_RECORD_STATE";
+    const isLate = !job.owner && job.excused > 0 && (kind === "accept" || (kind === "return" && !job.isDead));
+    if (job.owner !== owner && !isLate) return "INVALID_RECORD_STATE";
     if (kind === "accept") this.jobs.splice(this.jobs.indexOf(job), 1);
     if (kind === "release") this.fail(job, delayMs);
     if (kind === "reject") Object.assign(job, { owner: undefined, isDead: true });
     if (kind === "renew") job.deadlineMs = this.nowMs + lockMs;
-    if (kind === "return") Object.assign(job, { owner: undefined, count: job.count - 1 });
+    if (kind === "return") Object.assign(job, { owner: undefined, count: job.count - 1, excused: job.excused - Number(isLate) });
   }
 
-  fail(job, delayMs = Math.min(200 * 2 ** (job.count - 1), 300)) {
-    Object.assign(job, { owner: undefined, isDead: job.count >= 3, dueMs: this.nowMs + delayMs });
+  expire(job) {
+    const isBlamed = job.excused === 2;
+    if (!isBlamed) job.excused += 1;
+    this.fail(job);
+    job.isDead = isBlamed && job.count >= 3;
+  }
+
+  fail(job, delayMs = job.count - job.excused > 1 ? 300 : 200) {
+    Object.assign(job, { owner: undefined, isDead: job.count - job.excused >= 3, dueMs: this.nowMs + delayMs });
   }
 }
 
@@ -80,17 +88,17 @@ test.each(["none", "key"])("with share.order=%s, deliveries match the model acro
         const jobs = randomJobs(random);
         queue.append(...jobs);
         model.jobs.push(
-          ...jobs.map(({ keyHash, delayMs }, at) => ({ offset: first + at, keyHash, dueMs: queue.nowMs + delayMs, count: 0 })),
+          ...jobs.map(({ keyHash, delayMs }, at) => ({ offset: first + at, keyHash, dueMs: queue.nowMs + delayMs, count: 0, excused: 0 })),
         );
       } else if (choice < 40) {
         const request = [random.pick(members), random.integer(1, 5)];
         expect(queue.acquire(...request), `seed ${seed}, step ${step}`).toEqual(model.acquire(...request));
       } else if (choice < 88 && locked.length > 0) {
-        const job = random.pick(random.chance(0.9) ? locked : model.jobs);
+        const job = random.pick(random.chance(0.8) ? locked : model.jobs);
         const [owner, action] = [random.chance(0.9) ? (job.owner ?? "a") : "b", randomAction(random)];
         expect(queue.acknowledge(owner, job.offset, action)).toBe(model.acknowledge(owner, job, action));
       } else if (choice >= 88 && choice < 95) {
-        for (const { offset } of queue.jobs.deadJobs(100)) queue.jobs.finishDead(offset);
+        for (const { offset } of queue.jobs.deadJobs(100)) queue.jobs.finishDead(offset, "dropped");
         model.jobs = model.jobs.filter(({ isDead }) => !isDead);
       } else if (choice === 95 && model.jobs.length > 0) {
         const start = random.pick(model.jobs.slice(0, 5)).offset;
@@ -131,7 +139,7 @@ test("when share.order keeps changing, a key with a lock gets no other while ord
     for (let round = 0; round < 2 * keys.length; round += 1) {
       queue.nowMs += 2 * lockMs;
       for (const offset of queue.acquire("a", 100)) queue.acknowledge("a", offset, { kind: "accept" });
-      for (const { offset } of queue.jobs.deadJobs(100)) queue.jobs.finishDead(offset);
+      for (const { offset } of queue.jobs.deadJobs(100)) queue.jobs.finishDead(offset, "dropped");
     }
     expect(queue.offsets(), `seed ${seed}`).toEqual([]);
   }

@@ -86,11 +86,33 @@ test("the stored format is stable", () => {
   queue.acknowledge("a", 1, { kind: "reject", cause: "no" });
   queue.store();
   expect([...queue.blocks.values()].map((bytes) => Buffer.from(bytes).toString("hex"))).toEqual([
-    ["00", "0000000000000000", "4010000000000000", "00000000"].join(""),
+    ["00", "0000000000000000", "4010000000000000", "00000000", "0000000000000000".repeat(5)].join(""),
     ["00", "000d0001412e848000000000e40c292c", "01170001fffffffe00026e6f", "020a412e84b000000000", "0308412e848000000000"].join(""),
   ]);
   queue.reload();
   expect(queue.jobs.deadJobs(5)).toEqual([{ offset: 1, deliveryCount: 1, cause: "no" }]);
+});
+
+test("a head of release 0.2 has no history", () => {
+  const { jobs, now } = new StoredQueue();
+  jobs.restore({ index: 0, bytes: Buffer.from(["00", "0000000000000000", "4010000000000000", "00000007"].join(""), "hex") }, now);
+  expect([jobs.head, jobs.history.removed]).toEqual([{ floor: 0, readOffset: 4, readEpoch: 7 }, 0]);
+});
+
+test.each([false, true])("when the wall clock steps back, a backoff keeps its length and a delay its time (reload: %s)", (isReloaded) => {
+  const queue = new StoredQueue({ "share.retry.backoff.ms": 3_000 });
+  queue.append({}, { delayMs: 3_000 });
+  queue.jobs.noteUse(queue.nowMs);
+  queue.acquire("a", 1);
+  queue.acknowledge("a", 0, { kind: "release", cause: "" });
+  queue.store();
+  queue.wallErrorMs = -600_000;
+  if (isReloaded) queue.reload();
+  expect(queue.acquire("a", 2)).toEqual([]);
+  queue.nowMs += 2_999;
+  expect(queue.acquire("a", 2)).toEqual([]);
+  queue.nowMs += 1;
+  expect(queue.acquire("a", 2)).toEqual([0]);
 });
 
 test.each([[[1]], [[0, 5]], [[0, 5, 0, 5, 0]], [[0, 5, 3, 0, 9, 1]]])("the malformed block %j is rejected", (bytes) => {
@@ -103,12 +125,9 @@ describe("a record's headers", () => {
     [{}, { dueMs: 1_000, isDelayed: false, cause: undefined }],
     [{ "varve.deliver.at": "1500" }, { dueMs: 1_500, isDelayed: false }],
     [{ "varve.deliver.at": "6000" }, { dueMs: 6_000, isDelayed: true }],
-    [{ "varve.deliver.at": "6001" }, { cause: expect.stringContaining("exceeds the topic's retention") }],
+    [{ "varve.deliver.at": "6001" }, { cause: expect.stringContaining("exceeds the 5000 ms") }],
     [{ "varve.deliver.at": "1e3" }, { cause: expect.stringContaining('"1e3"') }],
-    [{ "varve.queue.group": "g" }, { offset: 7 }],
-  ])("%j make a job", (headers, job) => expect(toJob(record(headers), "g", 5_000, 2_000)).toMatchObject(job));
-
-  test("can reserve it for another group", () => expect(toJob(record({ "varve.queue.group": "h" }), "g", 5_000, 2_000)).toBeUndefined());
+  ])("%j make a job", (headers, job) => expect(toJob(record(headers), 5_000, 2_000)).toMatchObject(job));
 
   test("end a loop of dead-letter topics", () => {
     const origin = { topic: "t", partition: 0, group: "g", attempts: 1, error: "bad" };

@@ -6,6 +6,8 @@ import { JobQueue } from "../src/index.ts";
 export class StoredQueue {
   readonly blocks = new Map<number, Uint8Array>();
   nowMs = 1_000_000;
+  /** How far the wall clock is off. */
+  wallErrorMs = 0;
   jobs: JobQueue;
 
   constructor(config: Record<string, string | number> = {}) {
@@ -14,7 +16,7 @@ export class StoredQueue {
   }
 
   get now() {
-    return { wallMs: this.nowMs, monotonicMs: this.nowMs };
+    return { wallMs: this.nowMs + this.wallErrorMs, monotonicMs: this.nowMs };
   }
 
   append(...jobs: { keyHash?: number; delayMs?: number }[]): void {
@@ -34,10 +36,10 @@ export class StoredQueue {
     const offsets: number[] = [];
     do {
       this.jobs.advance(this.now);
-      const offset = this.jobs.next(this.now);
-      if (offset === undefined) continue;
-      lockNext(this.now);
-      offsets.push(offset);
+      const job = this.jobs.next(this.now);
+      if (job === undefined) continue;
+      lockNext(job, this.now);
+      offsets.push(job.offset);
     } while (offsets.length < limit && this.jobs.canLock && this.jobs.hasCandidates(this.now));
     return offsets;
   }

@@ -6,14 +6,13 @@ import { acquireRecordsMax, failureOf, type Offset, type QueueSettings } from "@
 import { type Clock, turn } from "@varve/runtime";
 import { RecordEncoder } from "./committed-records.ts";
 import { acquireBytesMax, acquireWaitMsMax } from "./limits.ts";
-import type { Allowance, LoadedQueue, TakenJob } from "./loaded-queue.ts";
+import type { Allowance, LoadedQueue, Share, TakenJob } from "./loaded-queue.ts";
 import { failed, instant, type QueueContext } from "./queue-context.ts";
 import { isStale, type QueueRegistry } from "./queue-registry.ts";
 
 /** One partition's part of a request. */
-interface Claim {
+interface Claim extends Share {
   readonly queue: LoadedQueue | undefined;
-  readonly taken: TakenJob[];
   /** Those under which the jobs were chosen. */
   settings: QueueSettings | undefined;
   error: unknown;
@@ -48,14 +47,17 @@ export class Acquirer {
   }
 
   async #claim({ groupId, from }: AcquireRequest, id: AcquireRequest["partitions"][number]): Promise<Claim> {
-    const claim = { queue: undefined, taken: [], settings: undefined, error: undefined };
+    const claim = { queue: undefined, taken: [], hasSuspects: false, settings: undefined, error: undefined };
     return this.#registry.get(groupId, id, from).then(
-      (queue) => ({ ...claim, queue }),
+      (queue) => {
+        queue.jobs.noteUse(this.#clock.wallMs());
+        return { ...claim, queue };
+      },
       (error) => ({ ...claim, error }),
     );
   }
 
-  /** Returns once a partition has yielded a job or an error. @returns a time before the first lock. */
+  /** Returns once a partition has yielded a job, a suspect or an error. @returns a time before the first lock. */
   async #choose(request: AcquireRequest, claims: readonly Claim[], deadlineMs: number, signal: AbortSignal): Promise<number> {
     const records = Math.min(request.maxRecords, acquireRecordsMax);
     const queues = claims.flatMap(({ queue }) => queue ?? []);
@@ -63,12 +65,12 @@ export class Acquirer {
       const startMs = this.#clock.monotonicMs();
       if (signal.aborted) return startMs;
       const bytes = Math.min(request.maxBytes, request.bytesMaxNow?.() ?? acquireBytesMax, acquireBytesMax);
-      const allowance: Allowance = { records, bytes, isEmpty: true };
+      const allowance: Allowance = { records, bytes, taken: 0, concurrency: request.concurrency };
       // The second pass spends what partitions with few jobs left of their share.
       await takeShares(request.memberId, claims, allowance);
-      if (!allowance.isEmpty) await takeShares(request.memberId, claims, allowance);
+      if (allowance.taken > 0) await takeShares(request.memberId, claims, allowance);
       const isOver = claims.length === 0 || this.#clock.monotonicMs() >= deadlineMs;
-      if (!allowance.isEmpty || isOver || claims.some(({ error }) => error !== undefined)) return startMs;
+      if (allowance.taken > 0 || isOver || claims.some(({ error, hasSuspects }) => error !== undefined || hasSuspects)) return startMs;
       for (const queue of queues) queue.changed();
       await (queues.some((queue) => queue.hasWork) ? turn(this.#clock) : this.#wait(queues, deadlineMs, signal));
     }
@@ -96,13 +98,13 @@ export class Acquirer {
     queue.commit().catch(failureOf);
   }
 
-  #outcome({ queue, taken, error }: Claim, waitedMs: number): Outcome<AcquiredJobs> {
+  #outcome({ queue, taken, hasSuspects, error }: Claim, waitedMs: number): Outcome<AcquiredJobs> {
     if (error !== undefined) return failed(failureOf(error));
     taken.sort((one, other) => one.record.offset - other.record.offset);
     const records = taken.map(({ record }) => record);
     const batches = this.#encoder.encode(records, queue!.place.leadership.leaderEpoch);
     const lockMs = queue!.jobs.settings["share.record.lock.duration.ms"];
-    return { kind: "ok", value: { ranges: rangesOf(taken), batches, lockMs, waitedMs } };
+    return { kind: "ok", value: { ranges: rangesOf(taken), batches, lockMs, waitedMs, hasSuspects } };
   }
 }
 
@@ -115,7 +117,7 @@ async function takeShares(memberId: string, claims: readonly Claim[], allowance:
     const queue = claim.queue!;
     claim.settings ??= queue.jobs.settings;
     try {
-      await queue.take(memberId, Math.ceil(allowance.records / (open.length - at)), allowance, claim.taken);
+      await queue.take(memberId, Math.ceil(allowance.records / (open.length - at)), allowance, claim);
     } catch (error) {
       // Jobs that were locked before a failed read are delivered; the next request meets the error.
       if (claim.taken.length === 0) claim.error = error;

@@ -5,11 +5,9 @@ import { type TopicImage, topicByName } from "@varve/metadata";
 import { ClusterError, failureOf } from "@varve/model";
 import { BatchBuilder, type LogRecord } from "@varve/record";
 import { sleep } from "@varve/runtime";
-import { deadLetterHeaders, type JobQueue } from "@varve/share";
+import { type DeadJob, deadLetterHeaders, type JobQueue } from "@varve/share";
 import type { QueueContext } from "./queue-context.ts";
 import type { QueuePlace, QueueSource } from "./queue-source.ts";
-
-type DeadJob = ReturnType<JobQueue["deadJobs"]>[number];
 
 const batchJobsMax = 1_000;
 const batchBytesTarget = 524_288;
@@ -17,6 +15,8 @@ const retryBackoffMs = 1_000;
 const warningIntervalMs = 60_000;
 
 export class DeadLetters {
+  /** Why the last write failed, if it did. */
+  failure: string | undefined;
   readonly #context: QueueContext;
   readonly #place: QueuePlace;
   readonly #jobs: JobQueue;
@@ -54,6 +54,7 @@ export class DeadLetters {
       try {
         await this.#write(dead);
         this.#failures = 0;
+        this.failure = undefined;
       } catch (error) {
         this.#place.signal.throwIfAborted();
         this.#reportFailure(failureOf(error).message);
@@ -78,7 +79,7 @@ export class DeadLetters {
     // A retry tries the next partition, in case this one is offline.
     const id = { topicId: topic.topicId, partition: (partition.id.partition + this.#failures) % topic.partitions.size };
     await router.toLeader(id, signal, (peer, within) => peer.appendDeadLetters(id, builder.finish(), within));
-    for (const offset of offsets) this.#jobs.finishDead(offset);
+    for (const offset of offsets) this.#jobs.finishDead(offset, "deadLettered");
     metrics.jobs.add(offsets.length, { event: "dead-lettered" });
   }
 
@@ -92,7 +93,7 @@ export class DeadLetters {
       const record = await this.#recordOf(job.offset);
       if (record === undefined) continue;
       const origin = { topic: partition.topicName, partition: partition.id.partition, group };
-      const headers = deadLetterHeaders(record, { ...origin, attempts: job.deliveryCount, error: job.cause });
+      const headers = deadLetterHeaders(record, { ...origin, attempts: job.deliveryCount, error: job.cause, stack: job.stack });
       if (headers === undefined) this.#drop([job], "the dead-letter topics form a loop");
       else if (this.#append(builder, clock.wallMs(), record, headers)) offsets.push(job.offset);
       else break;
@@ -120,13 +121,14 @@ export class DeadLetters {
   }
 
   #drop(dead: readonly DeadJob[], reason: string): void {
-    const jobs = dead.filter(({ offset }) => this.#jobs.finishDead(offset)).length;
+    const jobs = dead.filter(({ offset }) => this.#jobs.finishDead(offset, "dropped")).length;
     this.#context.metrics.jobs.add(jobs, { event: "dropped" });
     this.#warn("dropped failed jobs", { jobs, offset: dead[0]!.offset, cause: dead[0]!.cause, reason });
   }
 
   #reportFailure(reason: string): void {
     this.#failures += 1;
+    this.failure = reason;
     this.#context.metrics.deadLetterFailures.add(1);
     this.#warn("cannot store dead letters; their jobs wait", { jobs: this.#jobs.counts.dead, reason });
   }

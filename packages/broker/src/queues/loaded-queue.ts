@@ -5,12 +5,13 @@ import type { JobSummary, QueueConfig, QueuePartitionStatus } from "@varve/api";
 import { ClusterError, failureOf, type Offset, parseQueueConfig } from "@varve/model";
 import type { LogRecord } from "@varve/record";
 import { type Timer, turn } from "@varve/runtime";
-import { type Instant, JobQueue, takeBlocks } from "@varve/share";
+import { concurrencyMaxOf, type Instant, JobQueue, takeBlocks } from "@varve/share";
 import { recordBytes } from "./committed-records.ts";
 import { DeadLetters } from "./dead-letters.ts";
 import { GroupCommit } from "./group-commit.ts";
 import { queueIdleMsMax } from "./limits.ts";
 import { instant, type QueueContext } from "./queue-context.ts";
+import { queueProblems } from "./queue-problems.ts";
 import { type QueuePlace, QueueSource } from "./queue-source.ts";
 import { RecordCache } from "./record-cache.ts";
 import { writeBytesMax } from "./state-writes.ts";
@@ -24,7 +25,16 @@ export interface TakenJob {
 export interface Allowance {
   records: number;
   bytes: number;
-  isEmpty: boolean;
+  /** Jobs so far. */
+  taken: number;
+  /** As in `AcquireRequest`. */
+  readonly concurrency: number | undefined;
+}
+
+/** What one partition adds to an acquire response. */
+export interface Share {
+  readonly taken: TakenJob[];
+  hasSuspects: boolean;
 }
 
 export interface LoadedQueueOptions {
@@ -56,6 +66,8 @@ export class LoadedQueue {
   #config: QueueConfig;
   #timer: { readonly handle: Timer; readonly atMs: number } | undefined;
   #lastUseMs = 0;
+  /** Since when a status has found records held back at this offset (monotonic). */
+  #heldAt: { readonly offset: number; readonly sinceMs: number } | undefined;
 
   constructor(context: QueueContext, place: QueuePlace, options: LoadedQueueOptions) {
     this.place = place;
@@ -106,7 +118,7 @@ export class LoadedQueue {
     return committed;
   }
 
-  /** Starts whatever the latest changes call for. */
+  /** Wakes a poll, starts dead-lettering and resets the timer. */
   changed(): void {
     if (this.place.signal.aborted) return;
     this.wakeNext();
@@ -126,25 +138,27 @@ export class LoadedQueue {
     return this.jobs.canLock && (this.jobs.hasCandidates(instant(this.#context.broker.clock)) || this.#canScan);
   }
 
-  /** Locks up to `count` jobs and adds them to `taken`, also if it then throws. @throws {ClusterError} */
-  async take(memberId: string, count: number, allowance: Allowance, taken: TakenJob[]): Promise<void> {
-    const lockNext = this.jobs.locker(memberId);
+  /** Locks up to `count` jobs and adds them to `share`, also if it then throws. @throws {ClusterError} */
+  async take(memberId: string, count: number, allowance: Allowance, share: Share): Promise<void> {
+    const lock = this.jobs.locker(memberId);
     const recordsLeft = Math.max(0, allowance.records - count);
     for (let step = 0; step < stepsMax; step += 1) {
       const now = this.advance();
-      let offset = this.jobs.next(now);
-      for (; offset !== undefined; offset = this.jobs.next(now)) {
-        const record = this.source.cached(offset);
+      let job = this.jobs.next(now);
+      for (; job !== undefined; job = this.jobs.next(now)) {
+        const record = this.source.cached(job.offset);
         if (record === undefined) break;
         const bytes = recordBytes(record);
-        if (bytes > allowance.bytes && !allowance.isEmpty) return;
-        taken.push({ record, deliveryCount: lockNext(now) });
+        if (bytes > allowance.bytes && allowance.taken > 0) return;
+        if (job.excused > 0 && !admitSuspect(concurrencyMaxOf(job, this.jobs.settings), allowance, share)) return;
+        share.taken.push({ record, deliveryCount: lock(job, now) });
         allowance.records -= 1;
         allowance.bytes -= bytes;
-        allowance.isEmpty = false;
+        allowance.taken += 1;
         this.lastServedMs = now.monotonicMs;
         if (allowance.records <= recordsLeft) return;
       }
+      const offset = job?.offset;
       if (offset === undefined && !this.hasWork) return;
       if (step > 1) await turn(this.#context.broker.clock);
       if (offset !== undefined) await this.source.fetch(offset);
@@ -160,7 +174,16 @@ export class LoadedQueue {
       await turn(this.#context.broker.clock);
     }
     const now = this.advance();
-    return this.jobs.status(this.place.leadership.lastStableOffset, now);
+    const { place, jobs } = this;
+    const { highWatermark, lastStableOffset } = place.leadership;
+    const heldBack = Math.max(0, highWatermark - Math.max(lastStableOffset, jobs.head.readOffset));
+    if (heldBack === 0) this.#heldAt = undefined;
+    else if (this.#heldAt?.offset !== lastStableOffset) this.#heldAt = { offset: lastStableOffset, sinceMs: now.monotonicMs };
+    const heldBackMs = Math.floor(now.monotonicMs - (this.#heldAt?.sinceMs ?? now.monotonicMs));
+    const counted = jobs.status(highWatermark, now);
+    const status = { ...counted, heldBack, oldestAgeMs: Math.max(counted.oldestAgeMs, heldBackMs) };
+    const problems = queueProblems(this.#context, { place, jobs, status, deadLetterFailure: this.#deadLetters.failure, heldBackMs, now });
+    return { ...status, problems: [...problems], lastError: jobs.failures?.lastCause ?? "" };
   }
 
   async peek(from: number, limit: number): Promise<JobSummary[]> {
@@ -226,4 +249,13 @@ export class LoadedQueue {
     else if (locked + dead + this.waiters.size > 0 || monotonicMs < this.#lastUseMs + queueIdleMsMax) this.changed();
     else this.#options.unload(new ClusterError("FENCED_STATE_EPOCH", "the queue was idle"));
   }
+}
+
+/** Whether a job that may have `concurrencyMax - 1` neighbours can join the response. If so, it limits the rest. */
+function admitSuspect(concurrencyMax: number, allowance: Allowance, share: Share): boolean {
+  if (concurrencyMax === Number.POSITIVE_INFINITY) return true;
+  share.hasSuspects ||= concurrencyMax < (allowance.concurrency ?? Number.POSITIVE_INFINITY);
+  if (concurrencyMax < (allowance.concurrency ?? 0) || concurrencyMax <= allowance.taken) return false;
+  allowance.records = Math.min(allowance.records, concurrencyMax - allowance.taken);
+  return true;
 }

@@ -8,6 +8,7 @@ import type { BrokerContext } from "../context.ts";
 import type { QueueMetrics } from "./queue-metrics.ts";
 import type { QueueRouter } from "./queue-router.ts";
 import type { RecordCacheBudget } from "./record-cache.ts";
+import type { RetentionGates } from "./retention-gates.ts";
 import type { StateWrites } from "./state-writes.ts";
 
 export interface QueueContext {
@@ -15,6 +16,7 @@ export interface QueueContext {
   readonly logger: Logger;
   readonly metrics: QueueMetrics;
   readonly router: QueueRouter;
+  readonly retention: RetentionGates;
   readonly writes: StateWrites;
   readonly cacheBudget: RecordCacheBudget;
   /** Aborts when the broker shuts down. */

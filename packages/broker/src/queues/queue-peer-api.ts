@@ -7,13 +7,20 @@ import type { ShardHost } from "../coordinators/shard-host.ts";
 import { produce } from "../handlers/produce.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
 import { outcomeOf, type QueueContext } from "./queue-context.ts";
+import type { QueueMonitor } from "./queue-monitor.ts";
+import { missingDeadLetterTopic } from "./queue-problems.ts";
 import type { QueueRegistry } from "./queue-registry.ts";
 import { unavailable } from "./queue-router.ts";
 import { queueStatuses } from "./queue-statuses.ts";
 
 const deadLetterTimeoutMs = 15_000;
 
-export function queuePeerApi(context: QueueContext, host: ShardHost<QueueShard>, registry: QueueRegistry): QueuePeerApi {
+export function queuePeerApi(
+  context: QueueContext,
+  host: ShardHost<QueueShard>,
+  registry: QueueRegistry,
+  monitor: QueueMonitor,
+): QueuePeerApi {
   const { broker, router } = context;
   const shardOf = (groupId: string) => host.shard(router.shardOf(groupId));
 
@@ -25,7 +32,12 @@ export function queuePeerApi(context: QueueContext, host: ShardHost<QueueShard>,
   }
 
   return {
-    queueHeartbeat: async (request) => shardOf(request.groupId).heartbeat(request),
+    async queueHeartbeat(request) {
+      const { groupId, topicNames } = request;
+      const shard = shardOf(groupId);
+      const missingTopic = missingDeadLetterTopic(context, shard.configOf(groupId).get("errors.deadletterqueue.topic.name"));
+      return { ...shard.heartbeat(request), problems: monitor.problemsOf(groupId, topicNames), missingTopic };
+    },
     describeQueueConfig: async (groupId, signal) => (await confirmed(shardOf(groupId), signal)).config(groupId),
     alterQueueConfig: async (change) => shardOf(change.groupId).alterConfig(change),
     async describeQueue(groupId, signal) {
@@ -34,6 +46,7 @@ export function queuePeerApi(context: QueueContext, host: ShardHost<QueueShard>,
     },
     deleteQueue: async (groupId, topicIds, signal) => (await confirmed(shardOf(groupId), signal)).delete(groupId, topicIds),
     listShardQueues: async (partition, after) => host.shard(partition).list(after),
+    queueReaders: async (shard, id, signal) => (await confirmed(host.shard(shard), signal)).readers(id),
 
     async loadQueueState(query, signal) {
       const shard = shardOf(query.groupId);

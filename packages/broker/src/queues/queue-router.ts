@@ -1,6 +1,6 @@
 // Sends peer calls to a group's coordinator or a partition's leader, in process if that is this broker.
 
-import type { QueuePeerApi } from "@varve/api";
+import type { QueuePeerApi, QueueReader } from "@varve/api";
 import { partitionForId } from "@varve/coordinator";
 import type { TopicImage } from "@varve/metadata";
 import { ClusterError, type Failure, failureOf, type NodeId, type PartitionId, queueTopicName } from "@varve/model";
@@ -71,6 +71,11 @@ export class QueueRouter {
   toShard<T>(shard: number, signal: AbortSignal, call: Call<T>): Promise<T> {
     const isTransient = (failure: Failure) => isCoordinatorMoving(failure) || failure.code === "NETWORK_EXCEPTION";
     return this.retrying(isTransient, signal, () => this.toNode(this.coordinatorOf(shard), signal, call));
+  }
+
+  /** `QueuePeerApi.queueReaders`. */
+  readers(shard: number, id: PartitionId, signal: AbortSignal): Promise<readonly QueueReader[]> {
+    return this.toShard(shard, AbortSignal.any([signal]), (peer, within) => peer.queueReaders(shard, id, within));
   }
 
   /** @throws {ClusterError} COORDINATOR_NOT_AVAILABLE for any failure to reach a coordinator. */

@@ -8,7 +8,8 @@ import type { LogRecord } from "@varve/record";
 import { type Logger, turn } from "@varve/runtime";
 import { type JobQueue, type NewJob, toJob } from "@varve/share";
 import { type CommittedRecords, type JobRecord, readCommittedRecords, recordBytes } from "./committed-records.ts";
-import { jobBytesMax, jobHeadersMax } from "./limits.ts";
+import { withoutForeignCopies } from "./foreign-copies.ts";
+import { delayMsMax, jobBytesMax, jobHeadersMax } from "./limits.ts";
 import type { QueueContext } from "./queue-context.ts";
 import type { LossCause } from "./queue-metrics.ts";
 import type { RecordCache } from "./record-cache.ts";
@@ -65,6 +66,7 @@ export class QueueSource {
     if (jobs === 0) return;
     this.#context.metrics.lost.add(jobs, { cause });
     // Compaction removes superseded records by design.
+    this.#jobs.noteRemoved(jobs, cause === "compacted" ? undefined : this.#context.broker.clock.wallMs());
     this.#place.logger[cause === "compacted" ? "debug" : "warn"]("queue lost unfinished jobs", { jobs, cause, reason });
   }
 
@@ -76,8 +78,8 @@ export class QueueSource {
       const jobs: NewJob[] = [];
       const soon = records.filter((record) => {
         const job = this.#toJob(record);
-        if (job !== undefined) jobs.push(job);
-        return job?.isDelayed === false;
+        jobs.push(job);
+        return !job.isDelayed;
       });
       this.#jobs.append(jobs, nextOffset, leaderEpoch);
       this.#cache.add(soon, bytes);
@@ -104,12 +106,12 @@ export class QueueSource {
   /** What the records at and above the read position would become. */
   async peekUnread(from: number, limit: number): Promise<JobSummary[]> {
     const { partition, leadership, signal } = this.#place;
-    const { clock, compression } = this.#context.broker;
+    const { clock } = this.#context.broker;
     const jobs: JobSummary[] = [];
     let next = from;
     for (let reads = 0; reads < peekReadsMax && jobs.length < limit && next < leadership.lastStableOffset; reads += 1) {
-      const { records, nextOffset } = await readCommittedRecords(partition, leadership, next, compression);
-      for (const { offset, isDelayed, dueMs, cause } of records.flatMap((record) => this.#toJob(record) ?? [])) {
+      const { records, nextOffset } = await this.#readJobRecords(next);
+      for (const { offset, isDelayed, dueMs, cause } of records.map((record) => this.#toJob(record))) {
         const state = cause !== undefined ? "dead" : isDelayed ? "delayed" : "ready";
         jobs.push({ offset: offset as Offset, state, deliveryCount: 0, dueTimeMs: isDelayed ? dueMs : undefined });
       }
@@ -120,9 +122,10 @@ export class QueueSource {
     return jobs.slice(0, limit);
   }
 
-  #toJob(record: JobRecord): NewJob | undefined {
-    const job = toJob(record, this.#place.groupId, this.retentionMs, this.#context.broker.clock.wallMs());
-    if (job === undefined) return undefined;
+  #toJob(record: JobRecord): NewJob {
+    const { broker, retention } = this.#context;
+    const keptMs = retention.protects(this.#place.partition) ? Math.max(delayMsMax, this.retentionMs) : this.retentionMs;
+    const job = toJob(record, keptMs, broker.clock.wallMs());
     if (record.headerCount > jobHeadersMax) {
       return { ...job, cause: `the record has ${record.headerCount} headers, which are left out here; the limit is ${jobHeadersMax}` };
     }
@@ -130,9 +133,15 @@ export class QueueSource {
     return { ...job, isDelayed: false, cause: `the record exceeds ${jobBytesMax} bytes when it is decompressed` };
   }
 
+  async #readJobRecords(from: number): Promise<CommittedRecords> {
+    const { partition, leadership } = this.#place;
+    const read = await readCommittedRecords(partition, leadership, from, this.#context.broker.compression);
+    return { ...read, records: await withoutForeignCopies(this.#context, this.#place, read.records) };
+  }
+
   #read(from: number, use: (read: CommittedRecords) => void): Promise<void> {
-    const { partition, leadership, signal } = this.#place;
-    this.#reading ??= readCommittedRecords(partition, leadership, from, this.#context.broker.compression)
+    const { signal } = this.#place;
+    this.#reading ??= this.#readJobRecords(from)
       .then((read) => {
         signal.throwIfAborted();
         this.followLogStart();

@@ -7,14 +7,17 @@ import type { Logger, Metrics } from "@varve/runtime";
 import { QueueShard } from "@varve/share";
 import type { BrokerContext } from "../context.ts";
 import { ShardHost } from "../coordinators/shard-host.ts";
+import type { BoundsCache } from "../group-lag/bounds-cache.ts";
 import type { AppliedMetadata } from "../metadata/applied-metadata.ts";
 import { queueApi } from "./queue-api.ts";
 import type { QueueContext } from "./queue-context.ts";
-import { exportQueueGauges, queueMetrics } from "./queue-metrics.ts";
+import { queueMetrics } from "./queue-metrics.ts";
+import { QueueMonitor } from "./queue-monitor.ts";
 import { queuePeerApi } from "./queue-peer-api.ts";
 import { QueueRegistry } from "./queue-registry.ts";
 import { QueueRouter } from "./queue-router.ts";
 import { RecordCacheBudget } from "./record-cache.ts";
+import { RetentionGates } from "./retention-gates.ts";
 import { StateWrites } from "./state-writes.ts";
 
 export interface Queues {
@@ -24,7 +27,7 @@ export interface Queues {
   close(): void;
 }
 
-export function createQueues(broker: BrokerContext, logger: Logger, metrics: Metrics): Queues {
+export function createQueues(broker: BrokerContext, logger: Logger, metrics: Metrics, bounds: BoundsCache): Queues {
   const { clock, compression, settings } = broker;
   const lifetime = new AbortController();
   const { signal } = lifetime;
@@ -47,12 +50,16 @@ export function createQueues(broker: BrokerContext, logger: Logger, metrics: Met
     logger,
     metrics: queueMetrics(metrics),
     router,
+    retention: new RetentionGates(broker, router, signal),
     writes,
     cacheBudget: new RecordCacheBudget(),
     signal,
   };
   const registry = new QueueRegistry(context);
-  const peerApi: QueuePeerApi = queuePeerApi(context, host, registry);
+  const monitor = new QueueMonitor(context, () => host.shards(), bounds);
+  const peerApi: QueuePeerApi = queuePeerApi(context, host, registry, monitor);
+  broker.logs.gateExpiry((id) => context.retention.gateOf(id));
+  broker.health.add(() => monitor.findings());
   return {
     api: queueApi(context, host, registry),
     peerApi,
@@ -60,7 +67,7 @@ export function createQueues(broker: BrokerContext, logger: Logger, metrics: Met
       const help = "Unix time at which the next delayed job is due or a lock may expire, in the queues loaded here. 0 if there is none.";
       metrics.gauge({ name: "varve_queue_next_deadline_timestamp_seconds", help }, () => (registry.nextDeadlineMs ?? 0) / 1_000);
       host.start(metadata);
-      exportQueueGauges(context, metrics, () => host.shards().flatMap((shard) => shard.queues())).catch(failureOf);
+      monitor.run(metrics).catch(failureOf);
     },
     close() {
       lifetime.abort(new ClusterError("NOT_LEADER_OR_FOLLOWER", "the broker is shutting down"));

@@ -1,6 +1,6 @@
 // Describing, resetting and deleting queues, and their gauges.
 
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { orders, ordersPartition, signal, topicRecords } from "../broker-rig.ts";
 import { FakeController } from "../fake-controller.ts";
 import { newEpoch, withQueues } from "./queue-rig.ts";
@@ -71,3 +71,16 @@ test("calls that only read do not create the queue topic", () =>
     },
     { controller: new FakeController(topicRecords()) },
   ));
+
+test("a queue without workers or jobs is not polled, until its topic grows", () =>
+  withQueues(async (rig) => {
+    await rig.acquire();
+    await rig.sleep(6_000);
+    const status = vi.spyOn(rig.broker.queuePeerApi, "queueStatus");
+    const depth = () => rig.metrics.value("varve_queue_depth", { group: "g", topic: "orders" });
+    await rig.sleep(120_000);
+    expect([status.mock.calls.length, depth()]).toEqual([0, 0]);
+    await rig.send(["a", "b"]);
+    await rig.sleep(6_000);
+    expect(depth()).toBe(2);
+  }));

@@ -17,14 +17,17 @@ test("rejected, exhausted and malformed jobs become dead letters with their caus
     await rig.acquire();
     await rig.ack(1, "reject", { cause: "no such user" });
     await rig.sleep(2_000);
+    // Only a delivery without neighbours can be blamed for its expiry.
+    expect(await rig.values()).toEqual(["expired"]);
+    await rig.sleep(2_000);
     const letters = await rig.deadLetters();
     expect(letters.map(({ value, headers }) => [value, headers["varve.dlq.attempts"], headers["varve.dlq.error"]])).toEqual([
       ["malformed", "0", 'varve.deliver.at is "soon", not a Unix time in ms'],
       ["rejected", "1", "no such user"],
-      ["expired", "1", "the job's lock expired"],
+      ["expired", "2", "the job's lock expired"],
     ]);
     expect(letters[1].headers).toMatchObject({ "varve.dlq.topic": "orders", "varve.dlq.offset": "1", "varve.dlq.group": "g" });
-    expect([await rig.states(), jobsTotal(rig, "dead-lettered"), jobsTotal(rig, "expired")]).toEqual([[], 3, 1]);
+    expect([await rig.states(), jobsTotal(rig, "dead-lettered"), jobsTotal(rig, "expired")]).toEqual([[], 3, 2]);
   }));
 
 test("a job waits for a missing dead-letter topic, across a change of leader", () =>

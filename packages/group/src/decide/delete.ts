@@ -3,7 +3,7 @@
 
 import type { CommittedOffset, NamedPartition, Outcome, TopicPartitions } from "@varve/api";
 import type { Decision } from "@varve/coordinator";
-import { ClusterError, commitOffsetsMax, type PartitionId, partitionKey, type TopicId } from "@varve/model";
+import { ClusterError, commitOffsetsMax, type PartitionId, partitionKey, redriveProgressSuffix, type TopicId } from "@varve/model";
 import { byTopic, flatten } from "../assignment.ts";
 import { consumerProtocolType, decodeSubscription } from "../classic/consumer-protocol.ts";
 import { outcomeOf } from "../outcome.ts";
@@ -95,7 +95,10 @@ export function expireOffsets(group: Group, { nowMs, offsetsRetentionMs, topics 
   const isInUse = subscriptionTest(group, topics);
   const isEmpty = group.members.size === 0 && !hasClassicMembers(group);
   const emptiedAtMs = isEmpty ? group.classic?.changedAtMs : undefined;
-  const isAbandoned = (topicId: TopicId) => !isInUse(topicId) && isOld(emptiedAtMs ?? group.topics.get(topicId)?.unsubscribedAtMs);
+  // The progress of a queue's redrives lasts as long as its dead-letter topic, or finished jobs would run again.
+  const canExpire = !group.groupId.endsWith(redriveProgressSuffix);
+  const isAbandoned = (topicId: TopicId) =>
+    canExpire && !isInUse(topicId) && isOld(emptiedAtMs ?? group.topics.get(topicId)?.unsubscribedAtMs);
   const expired = offsetTombstones(
     group,
     ({ id, commitTimeMs }) => topics.get(id.topicId) === undefined || (isAbandoned(id.topicId) && isOld(commitTimeMs)),

@@ -14,6 +14,7 @@ import type {
   CleaningProgress,
   CommittedReadResult,
   EpochEnd,
+  ExpiryGate,
   PartitionLog,
   ProducerState,
   ReadResult,
@@ -265,9 +266,12 @@ export class JournaledLog implements PartitionLog {
   }
 
   /** Deletes old segments by age and size. @returns how many. */
-  async retain(nowMs: number): Promise<number> {
+  async retain(nowMs: number, gate?: ExpiryGate): Promise<number> {
+    const wanted = gate && (await this.#changeStart(() => this.segments.retentionStart(nowMs, this.#highWatermark)));
+    // The gate may ask other brokers, so no lock is held meanwhile.
+    const keepFrom = await gate?.(wanted ?? this.logStart);
     const deleted = await this.#changeStart(async () => {
-      const start = await this.segments.retentionStart(nowMs, this.#highWatermark);
+      const start = await this.segments.retentionStart(nowMs, this.#highWatermark, keepFrom);
       if (start !== undefined) await this.#raiseStart(start);
       // Also retries deletions that failed earlier.
       return this.#deleteBelowStart();

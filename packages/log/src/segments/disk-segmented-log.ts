@@ -165,8 +165,8 @@ class DiskSegmentedLog implements SegmentedLog {
     return syncLog(this.#state);
   }
 
-  retentionStart(nowMs: number, highWatermark: Offset): Promise<Offset | undefined> {
-    return retentionStart(this.#state, nowMs, highWatermark);
+  retentionStart(nowMs: number, highWatermark: Offset, keepFrom?: Offset): Promise<Offset | undefined> {
+    return retentionStart(this.#state, nowMs, highWatermark, keepFrom);
   }
 
   scrubStep(bytesMax: number): Promise<ScrubStep> {

@@ -13,7 +13,12 @@ import { maxTimestampOfClosed } from "./time-bounds.ts";
 import { deleteSegment } from "./truncate.ts";
 
 /** See `SegmentedLog.retentionStart`. */
-export async function retentionStart(state: LogState, nowMs: number, highWatermark: Offset): Promise<Offset | undefined> {
+export async function retentionStart(
+  state: LogState,
+  nowMs: number,
+  highWatermark: Offset,
+  keepFrom: Offset = highWatermark,
+): Promise<Offset | undefined> {
   const { config, generation } = state;
   if (!config["cleanup.policy"].includes("delete")) return undefined;
   // A limit that no batch fits in keeps nothing.
@@ -26,7 +31,7 @@ export async function retentionStart(state: LogState, nowMs: number, highWaterma
     bytesLeft -= segment.bytes;
     if (segment.end <= state.logStart) continue;
     const exceedsSize = retentionBytes >= 0 && bytesLeft >= retentionBytes;
-    if (!exceedsSize && !(await isTooOld(state, segment, nowMs, segment === candidates.at(-1)))) break;
+    if (!exceedsSize && (segment.end > keepFrom || !(await isTooOld(state, segment, nowMs, segment === candidates.at(-1))))) break;
     start = segment.end;
   }
   return state.generation === generation && start > state.logStart ? start : undefined;

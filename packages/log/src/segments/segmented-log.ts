@@ -142,8 +142,9 @@ export interface SegmentedLog {
   /**
    * The new log start under retention by age and size. It may expire the active segment, but never
    * passes `highWatermark`.
+   * @param keepFrom age does not delete the records at and above it.
    */
-  retentionStart(nowMs: number, highWatermark: Offset): Promise<Offset | undefined>;
+  retentionStart(nowMs: number, highWatermark: Offset, keepFrom?: Offset): Promise<Offset | undefined>;
   /**
    * Runs one compaction pass if one is due. It may overlap with other calls; `host` does the locking.
    * @returns undefined if none was due or it was aborted.

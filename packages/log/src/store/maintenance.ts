@@ -1,10 +1,11 @@
 // Schedules retention, producer expiry, compaction and the background scrub, one log at a time.
 
-import { ClusterError } from "@varve/model";
+import { ClusterError, type PartitionId } from "@varve/model";
 import { type Clock, type Logger, stepBudgetMs, type Timer, turn } from "@varve/runtime";
 import type { LogCleaner } from "../compaction/log-cleaner.ts";
 import { isTransient } from "../io/disk-errors.ts";
 import { isUnreadable } from "../io/read-retries.ts";
+import type { ExpiryGate } from "../log.ts";
 import type { JournaledLog } from "../partition-log/journaled-log.ts";
 import { unreadableMsMax } from "../segments/unreadable-end.ts";
 
@@ -36,6 +37,8 @@ export interface MaintenanceOptions {
 type ScrubOutcome = "more" | "done" | "unreadable";
 
 export class Maintenance {
+  /** See `LogStore.gateExpiry`. */
+  gateOf: ((id: PartitionId) => ExpiryGate | undefined) | undefined;
   readonly #options: MaintenanceOptions;
   readonly #timers = new Set<Timer>();
   readonly #running = new Set<Promise<void>>();
@@ -72,7 +75,7 @@ export class Maintenance {
     for (const log of [...this.#options.logs()]) {
       if (this.#isClosed) return;
       if (log.offline !== undefined || this.#retaining.has(log)) continue;
-      await this.#waitBounded(this.#retaining, log, unlessOffline(log.retain(nowMs)));
+      await this.#waitBounded(this.#retaining, log, unlessOffline(log.retain(nowMs, this.gateOf?.(log.id))));
       log.segments.expireProducers(clock.monotonicMs());
       if (clock.monotonicMs() < budgetEndsMs) continue;
       await turn(clock);

@@ -20,7 +20,7 @@ import { quarantineReplicated } from "../directory/quarantine.ts";
 import { isTransient, settleUnlessFatal } from "../io/disk-errors.ts";
 import { Journal } from "../journal/journal.ts";
 import { defaultTuning } from "../journal/tuning.ts";
-import type { LogStore, LogStoreIdentity, LogStoreOptions, PartitionLog, WriteClass } from "../log.ts";
+import type { ExpiryGate, LogStore, LogStoreIdentity, LogStoreOptions, PartitionLog, WriteClass } from "../log.ts";
 import { JournaledLog } from "../partition-log/journaled-log.ts";
 import { clearLostLogs } from "../recovery/lost-logs.ts";
 import type { Recovery } from "../recovery/recovery.ts";
@@ -170,6 +170,10 @@ export class JournaledLogStore implements LogStore {
 
   isCorrupt(id: PartitionId): boolean {
     return this.#logs.get(partitionKey(id))?.isCorrupt === true;
+  }
+
+  gateExpiry(gateOf: (id: PartitionId) => ExpiryGate | undefined): void {
+    this.#maintenance.gateOf = gateOf;
   }
 
   onCorruption(listener: (id: PartitionId) => void): void {

@@ -1,6 +1,6 @@
 // The permission that each queue operation needs. A share group is a `group` resource (KIP-932).
 
-import type { AcquiredJobs, AcquireRequest, BrokerQueueApi, Outcome, QueueSummary } from "@varve/api";
+import type { AcquiredJobs, AcquireRequest, BrokerQueueApi, Outcome, QueueDescription, QueueSummary } from "@varve/api";
 import { type AclOperation, clusterResource, failureOf, type PartitionId, type QueueConfigKey } from "@varve/model";
 import { type Caller, throwIfFailed } from "../acl/caller.ts";
 import { auditOne, describeSettings, runAllowed } from "./batches.ts";
@@ -112,10 +112,17 @@ export function guardQueues(queues: BrokerQueueApi, caller: Caller, topics: Topi
     async describeQueue(groupId, signal) {
       requireGroup("describe", groupId);
       const queue = await queues.describeQueue(groupId, signal);
+      // A handler's error can quote the job.
+      const mayRead = (name: string) =>
+        caller.allows("read", { type: "group", name: groupId }) && caller.allows("read", { type: "topic", name });
+      const redacted = (row: QueueDescription["partitions"][number]) =>
+        row.status.kind === "failed" || mayRead(row.topicName)
+          ? row
+          : { ...row, status: { ...row.status, value: { ...row.status.value, lastError: "" } } };
       return {
         ...queue,
         members: queue.members.map((member) => ({ ...member, topicNames: member.topicNames.filter((name) => topics.isVisible(name)) })),
-        partitions: queue.partitions.filter(({ topicName }) => topics.isVisible(topicName)),
+        partitions: queue.partitions.filter(({ topicName }) => topics.isVisible(topicName)).map(redacted),
       };
     },
     async deleteQueue(groupId, topicIds, signal) {

@@ -34,7 +34,10 @@ export function alterConfig(state: ShardState, { groupId, set, unset, validateOn
 
 function groupRecord(state: ShardState, groupId: string, config: readonly { key: string; value: string }[]): QueueRecord {
   if (!state.groups.has(groupId) && state.groups.size >= queuesPerShardMax) {
-    throw new ClusterError("POLICY_VIOLATION", `the coordinator of ${groupId} has ${queuesPerShardMax} queue groups; delete unused ones`);
+    throw new ClusterError(
+      "POLICY_VIOLATION",
+      `the coordinator of ${groupId} has ${queuesPerShardMax} queue groups; \`varve queue prune\` deletes unused ones`,
+    );
   }
   return { kind: "group", key: { groupId }, value: { config } };
 }

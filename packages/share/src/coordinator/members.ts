@@ -21,6 +21,10 @@ export class Members {
     return this.#groups.keys();
   }
 
+  has(groupId: string): boolean {
+    return this.#groups.has(groupId);
+  }
+
   of(groupId: string): QueueMember[] {
     return [...(this.#groups.get(groupId)?.values() ?? [])].map(({ member }) => member);
   }

@@ -7,17 +7,19 @@ import type {
   QueueHeartbeatResponse,
   QueueMember,
   QueuePage,
+  QueueReader,
   QueueStatePage,
   QueueStateQuery,
   QueueStateWrite,
 } from "@varve/api";
 import { type CoordinatorLog, type CoordinatorPorts, ReplicatedState } from "@varve/coordinator";
 import { type MetadataImage, topicByName } from "@varve/metadata";
-import { ClusterError, failureOf, type TopicId } from "@varve/model";
+import { ClusterError, failureOf, type Offset, type PartitionId, type TopicId } from "@varve/model";
 import type { Timer } from "@varve/runtime";
 import { queuesPerPageMax } from "../limits.ts";
 import { alterConfig, configOf, groupNotFound, loadState, topicTombstones, writeState } from "./decisions.ts";
 import { Members } from "./members.ts";
+import { storedStartOf } from "./progress.ts";
 import type { QueueRecord } from "./records.ts";
 import { queueMachine, type ShardState } from "./state.ts";
 
@@ -63,7 +65,39 @@ export class QueueShard {
     return [...this.#replicated.state.groups].map(([groupId, { topics }]) => ({ groupId, topicIds: [...topics.keys()] }));
   }
 
-  heartbeat({ groupId, isLeaving, memberId, clientId, clientHost, topicNames }: QueueHeartbeatRequest): QueueHeartbeatResponse {
+  hasMembers(groupId: string): boolean {
+    return this.#members.has(groupId);
+  }
+
+  /** Includes uncommitted changes; for monitoring. */
+  configOf(groupId: string): QueueConfig {
+    return configOf(this.#replicated.state, groupId);
+  }
+
+  /** Every record below it is finished. Includes uncommitted changes; for monitoring. */
+  startOf(groupId: string, { topicId, partition }: PartitionId): number {
+    return storedStartOf(this.#replicated.state.groups.get(groupId)?.topics.get(topicId)?.partitions.get(partition));
+  }
+
+  /** As `QueuePeerApi.queueReaders`. */
+  readers(id: PartitionId): Promise<QueueReader[]> {
+    return this.#replicated.read(({ groups }) => {
+      const readers: QueueReader[] = [];
+      for (const [groupId, { topics }] of groups) {
+        if (topics.has(id.topicId)) readers.push({ groupId, startOffset: this.startOf(groupId, id) as Offset });
+      }
+      return readers;
+    });
+  }
+
+  heartbeat({
+    groupId,
+    isLeaving,
+    memberId,
+    clientId,
+    clientHost,
+    topicNames,
+  }: QueueHeartbeatRequest): Pick<QueueHeartbeatResponse, "heartbeatIntervalMs" | "assignment"> {
     this.signal.throwIfAborted();
     if (isLeaving) {
       this.#members.remove(groupId, memberId);

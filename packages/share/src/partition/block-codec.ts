@@ -14,6 +14,21 @@ export interface Head {
   readonly readEpoch: number;
 }
 
+/** What a group's owner is told about its past. A reset keeps it. */
+export interface History {
+  readonly deadLettered: number;
+  /** Failed jobs that had no dead-letter topic to go to. */
+  readonly dropped: number;
+  /** Unfinished jobs whose records were deleted, compacted or lost. */
+  readonly removed: number;
+  /** When a job was last removed, other than by compaction; 0 if never. */
+  readonly removedAtMs: number;
+  /** About when a worker last asked for jobs; 0 if unknown. */
+  readonly usedAtMs: number;
+}
+
+export const noHistory: History = { deadLettered: 0, dropped: 0, removed: 0, removedAtMs: 0, usedAtMs: 0 };
+
 export interface StoredJob {
   readonly job: Job;
   /** Of a locked job: the hash of the member id. */
@@ -25,30 +40,41 @@ export interface StoredJob {
 export const headIndex = 0;
 
 const version = 0;
-const headBytes = 21;
+/** Release 0.2 writes no history, and ignores one. */
+const historyAt = 21;
+const historyFields = ["deadLettered", "dropped", "removed", "removedAtMs", "usedAtMs"] as const;
+const headBytes = historyAt + 8 * historyFields.length;
 const states: readonly JobState[] = ["ready", "locked", "delayed", "dead"];
 const stateMask = 3;
 const hasCount = 4;
 const hasDueTime = 8;
 const hasKey = 16;
+const excusedShift = 5;
 const entryBytesMax = 20 + 3 * deadLetterCauseLengthMax;
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 let scratch: Uint8Array | undefined;
 
-export function encodeHead({ floor, readOffset, readEpoch }: Head): QueueStateBlock {
+export function encodeHead({ floor, readOffset, readEpoch }: Head, history: History): QueueStateBlock {
   const view = new DataView(new ArrayBuffer(headBytes));
   view.setUint8(0, version);
   view.setFloat64(1, floor);
   view.setFloat64(9, readOffset);
   view.setInt32(17, readEpoch);
+  for (const [at, field] of historyFields.entries()) view.setFloat64(historyAt + 8 * at, history[field]);
   return { index: headIndex, bytes: new Uint8Array(view.buffer) };
 }
 
 /** @throws {ClusterError} INVALID_RECORD */
-export function decodeHead(block: QueueStateBlock): Head {
-  return decoding(block, (view) => ({ floor: view.getFloat64(1), readOffset: view.getFloat64(9), readEpoch: view.getInt32(17) }));
+export function decodeHead(block: QueueStateBlock): { readonly head: Head; readonly history: History } {
+  return decoding(block, (view) => {
+    const head = { floor: view.getFloat64(1), readOffset: view.getFloat64(9), readEpoch: view.getInt32(17) };
+    const history = { ...noHistory };
+    if (view.byteLength > historyAt)
+      for (const [at, field] of historyFields.entries()) history[field] = view.getFloat64(historyAt + 8 * at);
+    return { head, history };
+  });
 }
 
 /** Empty bytes if there are no jobs, which deletes the block. */
@@ -63,10 +89,10 @@ export function encodeJobs(
   view.setUint8(0, version);
   let at = 1;
   let previousDueMs = 0;
-  for (const { offset, state, deliveryCount, dueMs, keyHash } of jobs) {
+  for (const { offset, state, deliveryCount, excused, dueMs, keyHash } of jobs) {
     const fields = (deliveryCount > 0 ? hasCount : 0) | (dueMs !== previousDueMs ? hasDueTime : 0) | (keyHash !== 0 ? hasKey : 0);
     view.setUint8(at, offset % blockOffsets);
-    view.setUint8(at + 1, fields | states.indexOf(state === "blocked" ? "ready" : state));
+    view.setUint8(at + 1, (excused << excusedShift) | fields | states.indexOf(state === "blocked" ? "ready" : state));
     at += 2;
     if (fields & hasCount) {
       view.setUint16(at, deliveryCount);
@@ -114,7 +140,7 @@ export function decodeJobs(block: QueueStateBlock): StoredJob[] {
       const keyHash = flags & hasKey ? view.getInt32(advance(4)) : 0;
       const owner = state === "locked" ? view.getInt32(advance(4)) : 0;
       const cause = state === "dead" ? decoder.decode(block.bytes.subarray(advance(view.getUint16(advance(2))), at)) : "";
-      jobs.push({ job: { offset, state, deliveryCount, dueMs, keyHash }, owner, cause });
+      jobs.push({ job: { offset, state, deliveryCount, excused: flags >> excusedShift, dueMs, keyHash }, owner, cause });
     }
     return jobs;
   });

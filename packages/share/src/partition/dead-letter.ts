@@ -1,6 +1,6 @@
 // The headers of a dead letter: the job's own, and where and why it failed.
 
-import { deadLetterHeaderPrefix, queueHeaders } from "@varve/model";
+import { deadLetterHeaderPrefix, isQueueHeader } from "@varve/model";
 import type { HeaderField, LogRecord } from "@varve/record";
 import { deadLetterHopsMax } from "../limits.ts";
 
@@ -10,6 +10,7 @@ export interface DeadLetterOrigin {
   readonly group: string;
   readonly attempts: number;
   readonly error: string;
+  readonly stack: string | undefined;
 }
 
 const decoder = new TextDecoder();
@@ -23,12 +24,20 @@ export function deadLetterHeaders({ offset, timestamp, headers }: LogRecord, ori
   const storedHops = field("hops");
   const earlierHops = field("topic") ? Math.max(1, (storedHops && Number.parseInt(decoder.decode(storedHops), 10)) || 1) : 0;
   if (earlierHops >= deadLetterHopsMax) return undefined;
-  const { topic, partition, group, attempts, error } = origin;
-  const fields = { topic, partition, offset, timestamp, group, attempts, error, ...(earlierHops > 0 && { hops: earlierHops + 1 }) };
-  const isOwn = (key: string) =>
-    !key.startsWith(deadLetterHeaderPrefix) && key !== queueHeaders.deliverAt && key !== queueHeaders.onlyGroup;
+  const { topic, partition, group, attempts, error, stack } = origin;
+  const fields = {
+    topic,
+    partition,
+    offset,
+    timestamp,
+    group,
+    attempts,
+    error,
+    ...(stack && { stack }),
+    ...(earlierHops > 0 && { hops: earlierHops + 1 }),
+  };
   return [
-    ...headers.filter(({ key }) => isOwn(key)),
+    ...headers.filter(({ key }) => !isQueueHeader(key)),
     ...Object.entries(fields).map(([name, value]) => ({ key: deadLetterHeaderPrefix + name, value: String(value) })),
   ];
 }

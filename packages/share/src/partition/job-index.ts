@@ -1,8 +1,8 @@
 // Keeps every unfinished job in the one index that its state calls for, so that finding the next
 // job to deliver, expire or dead-letter never scans the backlog.
 
-import { deadLetterCauseLengthMax } from "@varve/model";
-import { blockedJobsMax, deadCauseCharactersMax, hotKeysMax, trackedJobsMax } from "../limits.ts";
+import { deadLetterCauseLengthMax, deadLetterStackLengthMax } from "@varve/model";
+import { blockedJobsMax, deadCauseCharactersMax, deadStackCharactersMax, hotKeysMax, trackedJobsMax } from "../limits.ts";
 import { type Job, JobTable } from "./job-table.ts";
 import { KeyOrder } from "./key-order.ts";
 import { Locks } from "./locks.ts";
@@ -10,20 +10,28 @@ import { OffsetHeap } from "./offset-heap.ts";
 
 /** Jobs that one call moves between indexes, which bounds its duration. */
 const stepJobs = 4_096;
-const causeNotKept = "the cause was not kept, because too many dead letters were waiting";
+const causeNotKept: JobFailure = { cause: "the cause was not kept, because too many dead letters were waiting" };
+
+/** Why a job is dead. */
+export interface JobFailure {
+  readonly cause: string;
+  /** Not stored: a new leader writes the dead letter without it. */
+  readonly stack?: string | undefined;
+}
 
 export class JobIndex {
   readonly table: JobTable = new JobTable();
   readonly locks: Locks = new Locks();
   /** The causes of dead jobs, in the order in which their dead letters are to be written. */
-  readonly dead: Map<number, string> = new Map();
+  readonly dead: Map<number, JobFailure> = new Map();
   /** Both heaps may hold offsets of jobs that have been removed. */
   readonly #ready = new OffsetHeap();
-  readonly #delayed = new OffsetHeap(true);
+  #delayed = new OffsetHeap(true);
   #order: KeyOrder | undefined;
   #delayedCount = 0;
   #blockedCount = 0;
   #causeCharacters = 0;
+  #stackCharacters = 0;
 
   get delayedCount(): number {
     return this.#delayedCount;
@@ -53,8 +61,8 @@ export class JobIndex {
   }
 
   /** Adds a job above all others. The caller adds the lock of a locked job. */
-  add(job: Job, cause: string): void {
-    this.#place(job, cause);
+  add(job: Job, failure?: JobFailure): void {
+    this.#place(job, failure);
     this.#order?.adopt(job);
   }
 
@@ -76,7 +84,7 @@ export class JobIndex {
       const job = this.table.get(this.#ready.first!);
       if (job !== undefined && (this.#order?.admit(job) ?? true)) return job;
       this.#ready.pop();
-      if (job !== undefined) this.#place({ ...job, state: "blocked" }, "");
+      if (job !== undefined) this.#place({ ...job, state: "blocked" });
     }
     return undefined;
   }
@@ -92,10 +100,32 @@ export class JobIndex {
   }
 
   /** @param job a locked job, with its new state. */
-  unlock(job: Job, cause: string): void {
+  unlock(job: Job, failure?: JobFailure): void {
     this.locks.delete(job.offset);
-    this.#place(job, cause);
+    this.#place(job, failure);
     this.#order?.changed(job, true);
+  }
+
+  /** @param job an unlocked job, with new counts. */
+  recount(job: Job): void {
+    this.table.put(job);
+    this.#order?.changed(job, false);
+  }
+
+  /** Moves the due time of each job in backoff `byMs` earlier. @returns their offsets. */
+  hastenRetries(byMs: number): number[] {
+    const offsets: number[] = [];
+    this.#delayed = new OffsetHeap(true);
+    for (const job of this.table.from(0)) {
+      if (job.state !== "delayed") continue;
+      if (job.deliveryCount > 0) {
+        job.dueMs -= byMs;
+        this.table.put(job);
+        offsets.push(job.offset);
+      }
+      this.#delayed.push(job.offset, job.dueMs);
+    }
+    return offsets;
   }
 
   remove(offset: number): void {
@@ -104,7 +134,9 @@ export class JobIndex {
     if (job.state === "delayed") this.#delayedCount -= 1;
     if (job.state === "blocked") this.#blockedCount -= 1;
     if (job.state === "dead") {
-      this.#causeCharacters -= this.dead.get(offset)!.length;
+      const { cause, stack = "" } = this.dead.get(offset)!;
+      this.#causeCharacters -= cause.length;
+      this.#stackCharacters -= stack.length;
       this.dead.delete(offset);
     }
     this.locks.delete(offset);
@@ -117,7 +149,7 @@ export class JobIndex {
     while ((this.#ready.first ?? start) < start) this.#ready.pop();
   }
 
-  #place(job: Job, cause: string): void {
+  #place(job: Job, failure: JobFailure = causeNotKept): void {
     this.table.put(job);
     if (job.state === "ready") this.#ready.push(job.offset);
     if (job.state === "blocked") this.#blockedCount += 1;
@@ -126,15 +158,17 @@ export class JobIndex {
       this.#delayedCount += 1;
     }
     if (job.state === "dead") {
-      const kept = this.#causeCharacters < deadCauseCharactersMax ? cause.slice(0, deadLetterCauseLengthMax) : causeNotKept;
-      this.#causeCharacters += kept.length;
-      this.dead.set(job.offset, kept);
+      const cause = (this.#causeCharacters < deadCauseCharactersMax ? failure : causeNotKept).cause.slice(0, deadLetterCauseLengthMax);
+      const stack = this.#stackCharacters < deadStackCharactersMax ? failure.stack?.slice(0, deadLetterStackLengthMax) : undefined;
+      this.#causeCharacters += cause.length;
+      this.#stackCharacters += stack?.length ?? 0;
+      this.dead.set(job.offset, { cause, stack });
     }
   }
 
   #makeReady(job: Job): void {
     if (job.state === "blocked") this.#blockedCount -= 1;
     job.state = "ready";
-    this.#place(job, "");
+    this.#place(job);
   }
 }

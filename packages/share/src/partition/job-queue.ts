@@ -1,20 +1,15 @@
 // One group's state in one partition: the read position and every unfinished job below it. Pure:
 // its owner feeds it records and the time, and stores the blocks that `takeChanges` returns.
 
-import type { Acknowledgement, JobAction, JobSummary, QueuePartitionStatus, QueueStateBlock } from "@varve/api";
+import type { Acknowledgement, JobSummary, QueuePartitionStatus, QueueStateBlock } from "@varve/api";
 import type { Failure, Offset, QueueSettings } from "@varve/model";
-import type { Head } from "./block-codec.ts";
+import { Acknowledgements, type FailureRun, type Instant } from "./acknowledgements.ts";
+import type { Head, History } from "./block-codec.ts";
 import { hashText } from "./hash.ts";
-import type { JobIndex } from "./job-index.ts";
+import type { JobFailure, JobIndex } from "./job-index.ts";
 import { JobStore } from "./job-store.ts";
 import type { Job } from "./job-table.ts";
 import type { NewJob } from "./new-job.ts";
-
-/** Due times are wall time, since producers set them. Locks use monotonic time. */
-export interface Instant {
-  readonly wallMs: number;
-  readonly monotonicMs: number;
-}
 
 export type JobEvent = "accepted" | "released" | "expired";
 
@@ -24,10 +19,23 @@ export interface JobQueueObserver {
   finished(offset: number): void;
 }
 
+export interface DeadJob extends JobFailure {
+  readonly offset: number;
+  readonly deliveryCount: number;
+}
+
+/** Keeps the writes of a busy queue's history rare. */
+const useResolutionMs = 60_000;
+/** Smaller steps of the wall clock are ignored. */
+const clockStepMsMin = 1_000;
+
 export class JobQueue {
   readonly #observer: JobQueueObserver;
   readonly #store = new JobStore();
+  readonly #acks = new Acknowledgements({ store: this.#store, settings: () => this.#settings, finish: (offset) => this.#finish(offset) });
   #settings: QueueSettings;
+  /** Wall time less monotonic time, at the last `advance`. */
+  #wallOffsetMs: number | undefined;
 
   constructor(settings: QueueSettings, observer: JobQueueObserver) {
     this.#settings = settings;
@@ -46,6 +54,14 @@ export class JobQueue {
 
   get head(): Head {
     return this.#store.head;
+  }
+
+  get history(): History {
+    return this.#store.history;
+  }
+
+  get failures(): FailureRun | undefined {
+    return this.#acks.failures;
   }
 
   get counts(): { readonly locked: number; readonly dead: number; readonly blocks: number } {
@@ -106,6 +122,7 @@ export class JobQueue {
   /** Forgets all jobs and continues at `offset`. */
   reset(offset: number, readEpoch: number): void {
     this.#store.reset(offset, readEpoch);
+    this.#acks.clear();
     this.configure(this.#settings);
   }
 
@@ -113,7 +130,7 @@ export class JobQueue {
   append(jobs: readonly NewJob[], readOffset: number, readEpoch: number): void {
     for (const { offset, keyHash, dueMs, isDelayed, cause } of jobs) {
       const state = cause !== undefined ? "dead" : isDelayed ? "delayed" : "ready";
-      this.#index.add({ offset, state, deliveryCount: 0, dueMs, keyHash }, cause ?? "");
+      this.#index.add({ offset, state, deliveryCount: 0, excused: 0, dueMs, keyHash }, cause === undefined ? undefined : { cause });
       this.#store.touch(offset);
     }
     this.#store.head = { floor: this.#store.head.floor, readOffset, readEpoch };
@@ -121,22 +138,22 @@ export class JobQueue {
 
   /** Expires locks and makes due jobs ready. */
   advance(now: Instant): void {
+    this.#followClock(now);
     const expired = this.#index.locks.expired(now.monotonicMs);
-    for (const offset of expired) this.#fail(this.#index.table.get(offset)!, undefined, "the job's lock expired", now);
+    this.#acks.expire(expired, undefined, "the job's lock expired", now);
     if (expired.length > 0) this.#observer.count("expired", expired.length);
     this.#index.promote(now.wallMs);
   }
 
-  /** The offset of the job that `lockNext` would lock. */
-  next(now: Instant): number | undefined {
-    return this.canLock ? this.#index.next(now.wallMs)?.offset : undefined;
+  /** The job that `lockNext` would lock. */
+  next(now: Instant): Job | undefined {
+    return this.canLock ? this.#index.next(now.wallMs) : undefined;
   }
 
   /** Returns a function that locks the job which `next` has just returned, and returns its delivery count. */
-  locker(memberId: string): (now: Instant) => number {
+  locker(memberId: string): (job: Job, now: Instant) => number {
     const owner = hashText(memberId);
-    return (now) => {
-      const job = this.#index.next(now.wallMs)!;
+    return (job, now) => {
       this.#index.lock(job, owner, this.#lockMs, now.monotonicMs);
       this.#store.touch(job.offset);
       return job.deliveryCount;
@@ -145,27 +162,27 @@ export class JobQueue {
 
   /** Applies the action to the whole range, or returns why nothing changed. */
   acknowledge(memberId: string, acknowledgement: Omit<Acknowledgement, "id">, now: Instant): Failure | undefined {
-    const { firstOffset, lastOffset, deliveryCount, action } = acknowledgement;
-    const owner = hashText(memberId);
-    const jobs: Job[] = [];
-    for (let offset: number = firstOffset; offset <= lastOffset; offset += 1) {
-      const job = this.#index.locks.ownerOf(offset) === owner ? this.#index.table.get(offset) : undefined;
-      if (job === undefined || job.deliveryCount !== (deliveryCount ?? job.deliveryCount)) {
-        const message = `this worker does not hold the lock on offset ${offset}; the lock expired, or the job is finished`;
-        return { code: "INVALID_RECORD_STATE", message };
-      }
-      jobs.push(job);
-    }
-    for (const job of jobs) this.#apply(job, action, now);
-    if (action.kind === "accept") this.#observer.count("accepted", jobs.length);
-    if (action.kind === "release") this.#observer.count("released", jobs.length);
+    const jobs = this.#acks.apply(hashText(memberId), acknowledgement, now);
+    if (typeof jobs !== "number") return jobs;
+    if (acknowledgement.action.kind === "accept") this.#observer.count("accepted", jobs);
+    if (acknowledgement.action.kind === "release") this.#observer.count("released", jobs);
     return undefined;
   }
 
   releaseMember(memberId: string, now: Instant): void {
     const offsets = this.#index.locks.ownedBy(hashText(memberId));
-    for (const offset of offsets) this.#fail(this.#index.table.get(offset)!, 0, "the worker's session ended", now);
+    this.#acks.expire(offsets, 0, "the worker's session ended", now);
     this.#observer.count("released", offsets.length);
+  }
+
+  /** A worker has asked for jobs. */
+  noteUse(wallMs: number): void {
+    if (wallMs - this.history.usedAtMs >= useResolutionMs) this.#record({ usedAtMs: wallMs });
+  }
+
+  /** @param atMs undefined if the removal needs no warning. */
+  noteRemoved(jobs: number, atMs: number = this.history.removedAtMs): void {
+    this.#record({ removed: this.history.removed + jobs, removedAtMs: atMs });
   }
 
   has(offset: number): boolean {
@@ -173,10 +190,10 @@ export class JobQueue {
   }
 
   /** The first jobs that wait for their dead letter. */
-  deadJobs(limit: number): { readonly offset: number; readonly deliveryCount: number; readonly cause: string }[] {
+  deadJobs(limit: number): DeadJob[] {
     const jobs = [];
-    for (const [offset, cause] of this.#index.dead) {
-      if (jobs.push({ offset, cause, deliveryCount: this.#index.table.get(offset)!.deliveryCount }) === limit) break;
+    for (const [offset, failure] of this.#index.dead) {
+      if (jobs.push({ offset, ...failure, deliveryCount: this.#index.table.get(offset)!.deliveryCount }) === limit) break;
     }
     return jobs;
   }
@@ -184,15 +201,17 @@ export class JobQueue {
   /** Moves a dead job behind the others, so that a dead letter that cannot be stored blocks none. */
   postponeDead(offset: number): void {
     const { dead } = this.#index;
-    const cause = dead.get(offset);
-    if (dead.delete(offset)) dead.set(offset, cause!);
+    const failure = dead.get(offset);
+    if (dead.delete(offset)) dead.set(offset, failure!);
   }
 
-  /** @returns false if the job is no longer dead, as after a reset. */
-  finishDead(offset: number): boolean {
-    const isDead = this.#index.dead.has(offset);
-    if (isDead) this.#finish(offset);
-    return isDead;
+  /** @returns false if the job is no longer dead, as after a reset or a late accept. */
+  finishDead(offset: number, ending: "deadLettered" | "dropped"): boolean {
+    if (!this.#index.dead.has(offset)) return false;
+    this.#finish(offset);
+    this.#acks.noteFailed(offset);
+    this.#record({ [ending]: this.history[ending] + 1 });
+    return true;
   }
 
   /** Removes the jobs in [start, end), whose records are gone. @returns their number. */
@@ -217,8 +236,9 @@ export class JobQueue {
     return lost;
   }
 
-  /** @param end the offset after the last record that the queue may deliver. */
-  status(end: number, now: Instant): QueuePartitionStatus {
+  /** @param end the offset after the last acknowledged record. */
+  status(end: number, now: Instant): Omit<QueuePartitionStatus, "heldBack" | "problems" | "lastError"> {
+    const { deadLettered, dropped, removed, usedAtMs } = this.history;
     const { table, locks, delayedCount } = this.#index;
     const [first] = table.from(0);
     return {
@@ -227,6 +247,10 @@ export class JobQueue {
       locked: locks.size,
       delayed: delayedCount,
       oldestAgeMs: table.size === delayedCount ? 0 : Math.max(0, now.wallMs - table.oldestDueMs()),
+      deadLettered,
+      dropped,
+      removed,
+      idleMs: Math.max(0, now.wallMs - usedAtMs),
     };
   }
 
@@ -248,31 +272,18 @@ export class JobQueue {
     return this.#settings["share.record.lock.duration.ms"];
   }
 
-  #apply(job: Job, action: JobAction, now: Instant): void {
-    // A renewal changes no block, but only a real write proves that the coordinator is not deposed.
-    this.#store.touch(job.offset);
-    switch (action.kind) {
-      case "accept":
-        return this.#finish(job.offset);
-      case "release":
-        return this.#fail(job, action.delayMs, action.cause, now);
-      case "reject":
-        return this.#index.unlock({ ...job, state: "dead" }, action.cause);
-      case "renew":
-        return this.#index.locks.renew(job.offset, now.monotonicMs);
-      case "return":
-        return this.#index.unlock({ ...job, state: "ready", deliveryCount: job.deliveryCount - 1 }, "");
-    }
+  /** A backoff is a duration, so it must not grow when the wall clock steps back, or a leader with an earlier one takes over. */
+  #followClock(now: Instant): void {
+    const { usedAtMs } = this.history;
+    const stepMs = (this.#wallOffsetMs === undefined ? usedAtMs : now.monotonicMs + this.#wallOffsetMs) - now.wallMs;
+    this.#wallOffsetMs = now.wallMs - now.monotonicMs;
+    if (stepMs < clockStepMsMin) return;
+    for (const offset of this.#index.hastenRetries(stepMs)) this.#store.touch(offset);
+    this.#record({ usedAtMs: Math.max(0, usedAtMs - stepMs) });
   }
 
-  /** Ends a failed delivery. @param delayMs undefined for the group's backoff. */
-  #fail(job: Job, delayMs: number | undefined, cause: string, now: Instant): void {
-    const settings = this.#settings;
-    const doubledMs = settings["share.retry.backoff.ms"] * 2 ** Math.min(job.deliveryCount - 1, 32);
-    const waitMs = delayMs ?? Math.min(doubledMs, settings["share.retry.backoff.max.ms"]);
-    this.#store.touch(job.offset);
-    if (job.deliveryCount >= settings["share.delivery.count.limit"]) this.#index.unlock({ ...job, state: "dead" }, cause);
-    else this.#index.unlock(waitMs > 0 ? { ...job, state: "delayed", dueMs: now.wallMs + waitMs } : { ...job, state: "ready" }, "");
+  #record(change: Partial<History>): void {
+    this.#store.history = { ...this.history, ...change };
   }
 
   #finish(offset: number): void {

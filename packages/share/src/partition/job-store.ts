@@ -1,7 +1,7 @@
 // Maps a partition's head and jobs to stored blocks: restores them, and tracks which have changed.
 
 import type { QueueStateBlock } from "@varve/api";
-import { decodeHead, decodeJobs, encodeHead, encodeJobs, type Head, headIndex } from "./block-codec.ts";
+import { decodeHead, decodeJobs, encodeHead, encodeJobs, type Head, type History, headIndex, noHistory } from "./block-codec.ts";
 import { JobIndex } from "./job-index.ts";
 import { blockOf } from "./job-table.ts";
 
@@ -11,8 +11,10 @@ export class JobStore {
   /** After changing the stored fields of a job, call `touch`. */
   index: JobIndex = new JobIndex();
   head: Head = unstarted;
+  history: History = noHistory;
   readonly #dirtyBlocks = new Set<number>();
   #storedHead = unstarted;
+  #storedHistory = noHistory;
   /** The head as of the last reset, until it is stored. */
   #resetHead: Head | undefined;
 
@@ -21,7 +23,7 @@ export class JobStore {
   }
 
   get hasChanges(): boolean {
-    return this.#dirtyBlocks.size > 0 || this.head !== this.#storedHead;
+    return this.#dirtyBlocks.size > 0 || this.head !== this.#storedHead || this.history !== this.#storedHistory;
   }
 
   touch(offset: number): void {
@@ -31,8 +33,9 @@ export class JobStore {
   /** @returns how many of the block's jobs were void. */
   restore(block: QueueStateBlock, lockMs: number, monotonicMs: number): number {
     if (block.index === headIndex) {
-      this.head = decodeHead(block);
+      ({ head: this.head, history: this.history } = decodeHead(block));
       this.#storedHead = this.head;
+      this.#storedHistory = this.history;
       return 0;
     }
     let voided = 0;
@@ -42,7 +45,7 @@ export class JobStore {
         voided += 1;
         continue;
       }
-      this.index.add(job, cause);
+      this.index.add(job, { cause });
       if (job.state === "locked") this.index.locks.add(job.offset, owner, lockMs, monotonicMs);
     }
     return voided;
@@ -59,12 +62,14 @@ export class JobStore {
   takeChanges(): QueueStateBlock[] {
     const { table, locks, dead } = this.index;
     const ownerOf = (offset: number) => locks.ownerOf(offset)!;
-    const causeOf = (offset: number) => dead.get(offset)!;
+    const causeOf = (offset: number) => dead.get(offset)!.cause;
     const blocks = [...this.#dirtyBlocks].map((block) => encodeJobs(block, table.inBlock(block), ownerOf, causeOf));
-    if (this.#resetHead !== undefined) blocks.unshift(encodeHead(this.#resetHead));
-    if (this.head !== (this.#resetHead ?? this.#storedHead)) blocks.push(encodeHead(this.head));
+    if (this.#resetHead !== undefined) blocks.unshift(encodeHead(this.#resetHead, this.history));
+    if (this.head !== (this.#resetHead ?? this.#storedHead) || this.history !== this.#storedHistory)
+      blocks.push(encodeHead(this.head, this.history));
     this.#dirtyBlocks.clear();
     this.#storedHead = this.head;
+    this.#storedHistory = this.history;
     this.#resetHead = undefined;
     return blocks;
   }

@@ -8,6 +8,8 @@ export interface Job {
   readonly offset: number;
   state: JobState;
   deliveryCount: number;
+  /** Deliveries whose lock expired while other jobs may have been to blame. They are no attempts. */
+  readonly excused: number;
   /** Wall time at which the job became, or becomes, deliverable. */
   dueMs: number;
   /** 0 for a record without a key. */
@@ -17,10 +19,11 @@ export interface Job {
 export const blockOffsets = 256;
 
 const states: readonly JobState[] = ["ready", "locked", "delayed", "blocked", "dead"];
-/** Per job: position, state and delivery count in one number; then due time; then key hash. */
+/** Per job: position, state and both counts in one number; then due time; then key hash. */
 const stride = 3;
 const stateShift = 8;
-const countShift = 11;
+const excusedShift = 11;
+const countShift = 14;
 
 export function blockOf(offset: number): number {
   return Math.floor(offset / blockOffsets);
@@ -51,9 +54,10 @@ export class JobTable {
   }
 
   /** Updates a job, or adds one above all others. */
-  put({ offset, state, deliveryCount, dueMs, keyHash }: Job): void {
+  put({ offset, state, deliveryCount, excused, dueMs, keyHash }: Job): void {
     const entries = this.#blocks.get(blockOf(offset));
-    const packed = (offset % blockOffsets) | (states.indexOf(state) << stateShift) | (deliveryCount << countShift);
+    const packed =
+      (offset % blockOffsets) | (states.indexOf(state) << stateShift) | (excused << excusedShift) | (deliveryCount << countShift);
     const at = find(entries, offset);
     if (at >= 0) {
       entries![at] = packed;
@@ -112,6 +116,7 @@ function read(block: number, entries: readonly number[], at: number): Job {
     offset: block * blockOffsets + (packed & (blockOffsets - 1)),
     state: states[stateCode(packed)]!,
     deliveryCount: packed >> countShift,
+    excused: (packed >> excusedShift) & 7,
     dueMs: entries[at + 1]!,
     keyHash: entries[at + 2]! | 0,
   };

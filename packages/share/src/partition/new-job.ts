@@ -1,4 +1,4 @@
-// Decides what a record means to a group: a job that is ready, delayed or dead, or none of its own.
+// Decides what a record means to a group: a job that is ready, delayed or dead.
 
 import { queueHeaders } from "@varve/model";
 import type { LogRecord } from "@varve/record";
@@ -16,14 +16,9 @@ export interface NewJob {
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const quotedBytesMax = 40;
 
-/**
- * @param retentionMs how long the topic keeps records; Infinity if it has no limit.
- * @returns undefined for a record that was redriven to another group.
- */
-export function toJob(record: LogRecord, groupId: string, retentionMs: number, nowMs: number): NewJob | undefined {
+/** @param delayMsMax how long the topic keeps the record of a delayed job; Infinity if it has no limit. */
+export function toJob(record: LogRecord, delayMsMax: number, nowMs: number): NewJob {
   const { offset, timestamp, key, headers } = record;
-  const onlyGroup = headers.findLast((header) => header.key === queueHeaders.onlyGroup)?.value;
-  if (onlyGroup && decoder.decode(onlyGroup) !== groupId) return undefined;
   const writtenMs = timestamp < 0 ? nowMs : timestamp;
   const job = { offset, keyHash: key === null ? 0 : hashBytes(key), dueMs: Math.min(writtenMs, nowMs), isDelayed: false, cause: undefined };
   const delay = headers.findLast((header) => header.key === queueHeaders.deliverAt);
@@ -32,6 +27,6 @@ export function toJob(record: LogRecord, groupId: string, retentionMs: number, n
   if (!/^\d{1,15}$/.test(text)) return { ...job, cause: `${queueHeaders.deliverAt} is ${JSON.stringify(text)}, not a Unix time in ms` };
   const dueMs = Number(text);
   if (dueMs <= nowMs) return { ...job, dueMs: Math.max(dueMs, job.dueMs) };
-  if (dueMs - writtenMs <= retentionMs) return { ...job, dueMs, isDelayed: true };
-  return { ...job, cause: `the delay of ${dueMs - writtenMs} ms exceeds the topic's retention of ${retentionMs} ms` };
+  if (dueMs - writtenMs <= delayMsMax) return { ...job, dueMs, isDelayed: true };
+  return { ...job, cause: `the delay of ${dueMs - writtenMs} ms exceeds the ${delayMsMax} ms for which the topic's retention keeps a job` };
 }

@@ -6,7 +6,15 @@ import type { CallOperation } from "../call-unary.ts";
 import { entriesMax } from "../limits.ts";
 import { queueGroupCaller } from "../queues/group-operations.ts";
 import { resetQueue } from "../queues/operations.ts";
-import { appendDeadLetters, forwarded, listShardQueues, loadQueueState, queueStatus, writeQueueState } from "./queue-operations.ts";
+import {
+  appendDeadLetters,
+  forwarded,
+  listShardQueues,
+  loadQueueState,
+  queueReaders,
+  queueStatus,
+  writeQueueState,
+} from "./queue-operations.ts";
 import { checkTransactions, verifyTransactions, writeMarkers } from "./transaction-operations.ts";
 
 export function transactionPeerCaller(call: CallOperation): TransactionPeerApi {
@@ -24,6 +32,7 @@ export function queuePeerCaller(call: CallOperation, download: CallOperation): Q
     loadQueueState: (query, signal) => download(loadQueueState, query, signal),
     writeQueueState: (writes, signal) => inChunks(writes, (chunk) => call(writeQueueState, chunk, signal)),
     listShardQueues: (partition, after, signal) => call(listShardQueues, { partition, after }, signal),
+    queueReaders: (shard, id, signal) => download(queueReaders, { shard, id }, signal),
     queueStatus: (groupId, ids, signal) => inChunks(ids, (partitions) => call(queueStatus, { groupId, partitions }, signal)),
     resetQueue: (groupId, id, to, signal) => call(forwarded(resetQueue), { groupId, id, to }, signal),
     appendDeadLetters: (id, batch, signal) => call(appendDeadLetters, { id, batch }, signal),

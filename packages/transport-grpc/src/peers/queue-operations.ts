@@ -6,6 +6,7 @@ import type {
   QueuePage,
   QueuePartitionStatus,
   QueuePeerApi,
+  QueueReader,
   QueueStateBlock,
   QueueStatePage,
   QueueStateQuery,
@@ -15,7 +16,7 @@ import type { PartitionId } from "@varve/model";
 import { type contract, coordinationMethods as methods, queueMethods } from "@varve/proto";
 import { type Operation, operation } from "../admin/operation.ts";
 import { toConfig } from "../admin/topics.ts";
-import { bounded, fromOutcome, fromPartitionId, toOutcome, toPartitionId, toSafeInteger } from "../admin/values.ts";
+import { bounded, fromOutcome, fromPartitionId, toOffset, toOutcome, toPartitionId, toSafeInteger } from "../admin/values.ts";
 import { atLeast } from "../groups/values.ts";
 import { queueGroupOperations } from "../queues/group-operations.ts";
 import { resetQueue } from "../queues/operations.ts";
@@ -78,6 +79,17 @@ export const listShardQueues: QueuePeerOperation<{ readonly partition: number; r
   },
 );
 
+export const queueReaders: QueuePeerOperation<{ readonly shard: number; readonly id: PartitionId }, readonly QueueReader[]> = operation(
+  methods.QueueReaders,
+  {
+    toRequest: (message) => ({ shard: atLeast(0, message.shard, "shard"), id: toPartitionId(message) }),
+    fromRequest: ({ shard, id }) => ({ shard, ...fromPartitionId(id) }),
+    toResult: ({ readers }) => readers.map(({ groupId, startOffset }) => ({ groupId, startOffset: toOffset(startOffset, "start_offset") })),
+    fromResult: (readers) => ({ readers }),
+    call: (api, { shard, id }, signal) => api.queueReaders(shard, id, signal),
+  },
+);
+
 export const queueStatus: QueuePeerOperation<
   { readonly groupId: string; readonly partitions: readonly PartitionId[] },
   readonly Outcome<QueuePartitionStatus>[]
@@ -116,6 +128,7 @@ export const queuePeerOperations: readonly QueuePeerOperation<unknown, unknown>[
   loadQueueState,
   writeQueueState,
   listShardQueues,
+  queueReaders,
   queueStatus,
   appendDeadLetters,
   forwarded(resetQueue),

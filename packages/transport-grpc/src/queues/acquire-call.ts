@@ -11,7 +11,10 @@ import { drainingStatus, type ServedContext, type ServedStream } from "../served
 import type { Throttle } from "../throttle.ts";
 import { acquire } from "./operations.ts";
 
-const noJobs: Outcome<AcquiredJobs> = { kind: "ok", value: { ranges: [], batches: new Uint8Array(0), lockMs: 0, waitedMs: 0 } };
+const noJobs: Outcome<AcquiredJobs> = {
+  kind: "ok",
+  value: { ranges: [], batches: new Uint8Array(0), lockMs: 0, waitedMs: 0, hasSuspects: false },
+};
 
 export class AcquireCall extends UnaryCall {
   readonly #context: ServedContext;

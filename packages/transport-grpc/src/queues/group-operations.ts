@@ -15,7 +15,7 @@ import { toConfig } from "../admin/topics.ts";
 import { bounded, fromPartitionId, fromTopicId, toPartitionId, toTopicId } from "../admin/values.ts";
 import type { CallOperation } from "../call-unary.ts";
 import { fromTopics, toTopicPartitions } from "../groups/values.ts";
-import { fromStatus, toMember, toStatus } from "./values.ts";
+import { fromStatus, toMember, toProblem, toStatus } from "./values.ts";
 
 type QueueGroupOperation<Request, Result> = Operation<QueueGroupApi, Request, Result>;
 
@@ -26,8 +26,13 @@ const queueHeartbeat: QueueGroupOperation<QueueHeartbeatRequest, QueueHeartbeatR
     isLeaving,
   }),
   fromRequest: ({ groupId, isLeaving, ...member }) => ({ groupId, member, isLeaving }),
-  toResult: ({ heartbeatIntervalMs, assignment }) => ({ heartbeatIntervalMs, assignment: toTopicPartitions(assignment) }),
-  fromResult: ({ heartbeatIntervalMs, assignment }) => ({ heartbeatIntervalMs, assignment: fromTopics(assignment) }),
+  toResult: ({ heartbeatIntervalMs, assignment, problems, missingTopic }) => ({
+    heartbeatIntervalMs,
+    assignment: toTopicPartitions(assignment),
+    problems: problems.map(toProblem),
+    missingTopic,
+  }),
+  fromResult: (response) => ({ ...response, assignment: fromTopics(response.assignment) }),
   call: (api, request, signal) => api.queueHeartbeat(request, signal),
 });
 

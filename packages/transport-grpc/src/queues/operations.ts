@@ -13,7 +13,14 @@ import type {
   QueueApi,
   QueuePage,
 } from "@varve/api";
-import { acknowledgementsMax, acquireRecordsMax, deadLetterCauseLengthMax, type Offset, type PartitionId } from "@varve/model";
+import {
+  acknowledgementsMax,
+  acquireRecordsMax,
+  deadLetterCauseLengthMax,
+  deadLetterStackLengthMax,
+  type Offset,
+  type PartitionId,
+} from "@varve/model";
 import { type contract, jobActions, queueMethods as methods } from "@varve/proto";
 import { type Operation, operation } from "../admin/operation.ts";
 import {
@@ -44,6 +51,7 @@ export const acquire: QueueOperation<AcquireRequest, readonly Outcome<AcquiredJo
       memberId: message.memberId,
       partitions,
       from: message.fromLatest ? "latest" : "earliest",
+      concurrency: message.concurrency || undefined,
       ...withinLimits({ ...message, maxRecords: atLeast(1, message.maxRecords, "max_records") }),
     };
   },
@@ -52,15 +60,17 @@ export const acquire: QueueOperation<AcquireRequest, readonly Outcome<AcquiredJo
     memberId: request.memberId,
     partitions: request.partitions.map(fromPartitionId),
     fromLatest: request.from === "latest",
+    concurrency: request.concurrency,
     ...withinLimits(request),
   }),
   toResult: ({ results }) =>
     results.map((result) =>
-      toOutcome(result, ({ ranges, batches, lockMs, waitedMs }) => ({
+      toOutcome(result, ({ ranges, batches, lockMs, waitedMs, hasSuspects }) => ({
         ranges: ranges.map((range) => ({ ...toRange(range), deliveryCount: range.deliveryCount })),
         batches: toBytes(batches),
         lockMs,
         waitedMs,
+        hasSuspects,
       })),
     ),
   fromResult: (outcomes) => ({ results: outcomes.map((outcome) => fromOutcome(outcome, (jobs) => jobs)) }),
@@ -157,14 +167,14 @@ function toAcknowledgement(message: contract.Acknowledgement): Acknowledgement {
   return { id: toPartitionId(message), firstOffset, lastOffset, action: toAction(message), deliveryCount: message.deliveryCount };
 }
 
-function toAction({ action, delayMs, cause }: contract.Acknowledgement): JobAction {
+function toAction({ action, delayMs, cause, stack }: contract.Acknowledgement): JobAction {
   switch (action) {
     case jobActions.JOB_ACTION_ACCEPT:
       return { kind: "accept" };
     case jobActions.JOB_ACTION_RELEASE:
-      return { kind: "release", delayMs: delayMs === undefined ? undefined : atLeast(0, delayMs, "delay_ms"), cause: shorten(cause) };
+      return { kind: "release", delayMs: delayMs === undefined ? undefined : atLeast(0, delayMs, "delay_ms"), ...shortened(cause, stack) };
     case jobActions.JOB_ACTION_REJECT:
-      return { kind: "reject", cause: shorten(cause) };
+      return { kind: "reject", ...shortened(cause, stack) };
     case jobActions.JOB_ACTION_RENEW:
       return { kind: "renew" };
     case jobActions.JOB_ACTION_RETURN:
@@ -185,11 +195,14 @@ const actionNumbers: Readonly<Record<JobAction["kind"], contract.JobAction>> = {
 function fromAcknowledgement({ id, firstOffset, lastOffset, action, deliveryCount }: Acknowledgement): contract.AcknowledgementInput {
   const { topicId, partition } = fromPartitionId(id);
   const delayMs = action.kind === "release" ? action.delayMs : undefined;
-  const cause = "cause" in action ? shorten(action.cause) : undefined;
-  return { topicId, partition, firstOffset, lastOffset, action: actionNumbers[action.kind], deliveryCount, delayMs, cause };
+  const { cause, stack } = "cause" in action ? shortened(action.cause, action.stack) : noFailure;
+  return { topicId, partition, firstOffset, lastOffset, action: actionNumbers[action.kind], deliveryCount, delayMs, cause, stack };
 }
 
+const noFailure = { cause: undefined, stack: undefined };
+
 /** A surrogate pair that is split here must not make the message invalid UTF-8. */
-function shorten(cause: string): string {
-  return cause.slice(0, deadLetterCauseLengthMax).replaceAll(/\p{Cs}/gu, "\uFFFD");
+function shortened(cause: string, stack: string | undefined): { cause: string; stack: string | undefined } {
+  const shorten = (text: string, lengthMax: number) => text.slice(0, lengthMax).replaceAll(/\p{Cs}/gu, "\uFFFD");
+  return { cause: shorten(cause, deadLetterCauseLengthMax), stack: stack ? shorten(stack, deadLetterStackLengthMax) : undefined };
 }

@@ -1,0 +1,169 @@
+// Polls the leaders for the state of the groups that this broker coordinates, so that gauges, health
+// and heartbeats have it also when no worker is connected. An idle group is left alone: one request
+// per leader for all log ends tells when it has jobs again.
+
+import type { QueueProblem } from "@varve/api";
+import { type PartitionId, partitionKey } from "@varve/model";
+import { type Metrics, sleep, TimeSlicer } from "@varve/runtime";
+import type { QueueShard, StoredQueue } from "@varve/share";
+import type { BoundsCache } from "../group-lag/bounds-cache.ts";
+import type { LocalFinding } from "../health/health-sources.ts";
+import type { QueueContext } from "./queue-context.ts";
+import { overdueProblem } from "./queue-problems.ts";
+import { queueStatuses } from "./queue-statuses.ts";
+
+interface TopicReport {
+  readonly labels: { readonly group: string; readonly topic: string };
+  /** NaN if a partition's status is unknown: a partial sum would hide a backlog. */
+  depth: number;
+  oldestAgeMs: number;
+  /** The first of each kind. */
+  readonly problems: QueueProblem[];
+}
+
+const refreshIntervalMs = 5_000;
+const concurrentGroups = 32;
+/** The others have a finding of their own, from the partition's leader or the transaction's coordinator. */
+const healthKinds: readonly QueueProblem["kind"][] = ["dead-letters", "retention-near", "jobs-removed", "failing-jobs"];
+const workerKinds: readonly QueueProblem["kind"][] = ["dead-letters", "open-transaction"];
+
+export class QueueMonitor {
+  readonly #context: QueueContext;
+  readonly #shards: () => readonly QueueShard[];
+  readonly #bounds: BoundsCache;
+  /** By group. */
+  #reports = new Map<string, readonly TopicReport[]>();
+
+  constructor(context: QueueContext, shards: () => readonly QueueShard[], bounds: BoundsCache) {
+    this.#context = context;
+    this.#shards = shards;
+    this.#bounds = bounds;
+  }
+
+  /** Registers the gauges and keeps the reports current. Rejects when the broker shuts down. */
+  async run(metrics: Metrics): Promise<void> {
+    const { broker, retention, signal } = this.#context;
+    const gauge = (name: `varve_${string}`, help: string, value: (of: TopicReport) => number) =>
+      metrics.gauge({ name, help, labels: ["group", "topic"] }, () =>
+        this.#all()
+          .filter(({ depth }) => !Number.isNaN(depth))
+          .map((of) => ({ labels: of.labels, value: value(of) }))
+          .sort((one, other) => other.value - one.value),
+      );
+    gauge("varve_queue_depth", "Unfinished jobs of a queue group in a topic.", ({ depth }) => depth);
+    gauge("varve_queue_oldest_age_seconds", "How long the oldest unfinished job has been due.", ({ oldestAgeMs }) => oldestAgeMs / 1_000);
+    metrics.gauge(
+      { name: "varve_queue_overdue_bytes", help: "Size of the partitions that keep expired records for unfinished jobs." },
+      () => [...new Set([...retention.holds()].map(({ partition }) => partition))].reduce((sum, { log }) => sum + log.byteLength, 0),
+    );
+    for (;;) {
+      await sleep(broker.clock, refreshIntervalMs, signal);
+      await this.#refresh();
+    }
+  }
+
+  /** What keeps the jobs of a worker waiting. */
+  problemsOf(groupId: string, topicNames: readonly string[]): QueueProblem[] {
+    const reports = this.#reports.get(groupId)?.filter(({ labels }) => topicNames.includes(labels.topic)) ?? [];
+    return reports.flatMap(({ problems }) => problems.filter(({ kind }) => workerKinds.includes(kind)));
+  }
+
+  /** Warnings only: one queue's trouble must not hold up an operator who waits for a healthy cluster. */
+  *findings(): Iterable<LocalFinding> {
+    const { retention } = this.#context;
+    const finding = (problem: QueueProblem, group: string, topic: string): LocalFinding => ({
+      ...problem,
+      kind: `queue-${problem.kind}`,
+      severity: "warning",
+      resources: [
+        { type: "group", name: group },
+        { type: "topic", name: topic },
+      ],
+    });
+    const { failure } = retention;
+    if (failure !== undefined) {
+      const what = `retention by age has stopped, because a queue coordinator does not respond: ${failure.message}`;
+      yield {
+        kind: "retention-stopped",
+        severity: "warning",
+        what,
+        next: "it resumes when __share_group_state is available",
+        resources: [],
+      };
+    }
+    for (const kind of healthKinds) {
+      for (const { labels, problems } of this.#all()) {
+        yield* problems.filter((problem) => problem.kind === kind).map((problem) => finding(problem, labels.group, labels.topic));
+      }
+    }
+    const largestFirst = [...retention.holds()].sort((one, other) => other.partition.log.byteLength - one.partition.log.byteLength);
+    for (const { groupId, partition } of largestFirst) yield finding(overdueProblem(groupId, partition), groupId, partition.topicName);
+  }
+
+  #all(): TopicReport[] {
+    return [...this.#reports.values()].flat();
+  }
+
+  async #refresh(): Promise<void> {
+    const { broker, signal } = this.#context;
+    const slicer = new TimeSlicer(broker.clock);
+    const polled: StoredQueue[] = [];
+    const resting: { readonly shard: QueueShard; readonly queue: StoredQueue }[] = [];
+    const watched = new Map<string, PartitionId>();
+    for (const shard of this.#shards()) {
+      for (const queue of shard.queues()) {
+        if (slicer.shouldYield) await slicer.yieldNow();
+        if (shard.hasMembers(queue.groupId) || !this.#wasEmpty(queue)) {
+          polled.push(queue);
+          continue;
+        }
+        resting.push({ shard, queue });
+        for (const id of this.#partitionsOf(queue)) watched.set(partitionKey(id), id);
+      }
+    }
+    await this.#bounds.refresh(watched, signal);
+    const next = new Map<string, readonly TopicReport[]>();
+    for (const { shard, queue } of resting) {
+      if (slicer.shouldYield) await slicer.yieldNow();
+      const isFinished = (id: PartitionId) =>
+        shard.startOf(queue.groupId, id) >= (this.#bounds.get(id)?.highWatermark ?? Number.POSITIVE_INFINITY);
+      if (this.#partitionsOf(queue).every(isFinished)) next.set(queue.groupId, this.#reports.get(queue.groupId)!);
+      else polled.push(queue);
+    }
+    while (polled.length > 0) {
+      await Promise.all(polled.splice(0, concurrentGroups).map(async (queue) => next.set(queue.groupId, await this.#poll(queue))));
+    }
+    this.#reports = next;
+  }
+
+  #wasEmpty({ groupId, topicIds }: StoredQueue): boolean {
+    const reports = this.#reports.get(groupId);
+    return reports?.length === topicIds.length && reports.every(({ depth, problems }) => depth === 0 && problems.length === 0);
+  }
+
+  #partitionsOf({ topicIds }: StoredQueue): PartitionId[] {
+    const { topics } = this.#context.broker.metadata.image;
+    return topicIds.flatMap((topicId) => [...(topics.get(topicId)?.partitions.keys() ?? [])].map((partition) => ({ topicId, partition })));
+  }
+
+  async #poll(queue: StoredQueue): Promise<TopicReport[]> {
+    const topics = new Map<string, TopicReport>();
+    for (const { topicName, status } of await queueStatuses(this.#context, queue)) {
+      const report = topics.get(topicName) ?? {
+        labels: { group: queue.groupId, topic: topicName },
+        depth: 0,
+        oldestAgeMs: 0,
+        problems: [],
+      };
+      topics.set(topicName, report);
+      if (status.kind === "ok") {
+        report.depth += status.value.depth;
+        report.oldestAgeMs = Math.max(report.oldestAgeMs, status.value.oldestAgeMs);
+        report.problems.push(...status.value.problems.filter(({ kind }) => !report.problems.some((known) => known.kind === kind)));
+      } else if (status.failure.code !== "GROUP_ID_NOT_FOUND") {
+        report.depth = Number.NaN;
+      }
+    }
+    return [...topics.values()];
+  }
+}

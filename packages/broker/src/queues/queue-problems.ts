@@ -1,0 +1,106 @@
+// Says why the jobs of a queue partition wait, fail or are at risk, and what to do about it.
+
+import type { QueuePartitionStatus, QueueProblem } from "@varve/api";
+import { topicByName } from "@varve/metadata";
+import type { Partition } from "@varve/partition";
+import type { Instant, JobQueue } from "@varve/share";
+import { longTransactionMs } from "../health/transaction-findings.ts";
+import type { QueueContext } from "./queue-context.ts";
+import type { QueuePlace } from "./queue-source.ts";
+
+export interface QueueCondition {
+  readonly place: QueuePlace;
+  readonly jobs: JobQueue;
+  readonly status: Pick<QueuePartitionStatus, "startOffset" | "depth" | "oldestAgeMs" | "heldBack">;
+  /** Why the last dead letter could not be stored. */
+  readonly deadLetterFailure: string | undefined;
+  /** How long the same open transaction has been seen to hold back records. */
+  readonly heldBackMs: number;
+  readonly now: Instant;
+}
+
+/** A backlog is reported when it has used this share of a limit that would delete it. */
+const warningShare = 0.5;
+const failuresMin = 5;
+const failuresReportedMs = 600_000;
+const removalReportedMs = 86_400_000;
+
+export function* queueProblems(context: QueueContext, condition: QueueCondition): Iterable<QueueProblem> {
+  const { place, jobs, status, heldBackMs, now } = condition;
+  const { groupId, partition } = place;
+  const where = `${partition.topicName}-${partition.id.partition}`;
+  yield* deadLetterProblem(context, condition);
+  yield* retentionRisk(context, condition);
+  if (context.retention.isHeldBy(partition, status.startOffset)) yield overdueProblem(groupId, partition);
+  if (heldBackMs >= longTransactionMs) {
+    yield {
+      kind: "open-transaction",
+      what: `an open transaction has held back the jobs of queue ${groupId} in ${where} for over ${Math.floor(heldBackMs / 1_000)} s`,
+      next: "`varve txn ls` shows it; if its producer is gone, run `varve txn abort`",
+    };
+  }
+  const { failures, history } = jobs;
+  if (failures !== undefined && failures.count >= failuresMin && now.monotonicMs - failures.lastAtMs < failuresReportedMs) {
+    yield {
+      kind: "failing-jobs",
+      what: `the last ${failures.count} deliveries of queue ${groupId} in ${where} failed`,
+      next: `\`varve queue desc ${groupId}\` shows the last error`,
+    };
+  }
+  if (history.removedAtMs > 0 && now.wallMs - history.removedAtMs < removalReportedMs) {
+    yield {
+      kind: "jobs-removed",
+      what: `unfinished jobs of queue ${groupId} were removed from ${where} at ${new Date(history.removedAtMs).toISOString()} (${history.removed} so far)`,
+      next: "the broker's log names the cause, such as retention.bytes, retention.strict or deleted records",
+    };
+  }
+}
+
+export function overdueProblem(groupId: string, { topicName, id, log }: Partition): QueueProblem {
+  return {
+    kind: "retention-overdue",
+    what: `${topicName}-${id.partition} (${log.byteLength} bytes) keeps records beyond retention.ms for unfinished jobs of queue ${groupId}`,
+    next: `start a worker, or drop the jobs with \`varve queue purge ${groupId}\` or \`varve queue rm ${groupId}\``,
+  };
+}
+
+/** Empty if the group has none, or it exists. */
+export function missingDeadLetterTopic({ broker }: QueueContext, name: string | undefined): string {
+  return name && topicByName(broker.metadata.image, name) === undefined ? name : "";
+}
+
+function* deadLetterProblem(
+  context: QueueContext,
+  { place: { groupId }, jobs, deadLetterFailure }: QueueCondition,
+): Iterable<QueueProblem> {
+  const name = jobs.settings["errors.deadletterqueue.topic.name"];
+  if (missingDeadLetterTopic(context, name) !== "") {
+    yield {
+      kind: "dead-letters",
+      what: `the dead-letter topic ${name} of queue ${groupId} does not exist, so failed jobs stay unfinished`,
+      next: `run \`varve topic create ${name}\`, or start a worker that may create it`,
+    };
+  } else if (deadLetterFailure !== undefined && jobs.counts.dead > 0) {
+    yield {
+      kind: "dead-letters",
+      what: `queue ${groupId} cannot write to its dead-letter topic ${name}, so failed jobs stay unfinished: ${deadLetterFailure}`,
+      next: "the broker retries every second",
+    };
+  }
+}
+
+function* retentionRisk({ retention }: QueueContext, { place: { groupId, partition }, status }: QueueCondition): Iterable<QueueProblem> {
+  const { config, log, topicName, id } = partition;
+  if (status.depth === 0 || !config["cleanup.policy"].includes("delete")) return;
+  // Assumes records of equal size.
+  const bytes = (log.byteLength * (log.logEnd - status.startOffset)) / Math.max(1, log.logEnd - log.logStart);
+  const isNear = (key: "retention.bytes" | "retention.ms", used: number) => config[key] >= 0 && used >= warningShare * config[key];
+  const isOld = !retention.protects(partition) && isNear("retention.ms", status.oldestAgeMs);
+  const key = isNear("retention.bytes", bytes) ? "retention.bytes" : isOld ? "retention.ms" : undefined;
+  if (key === undefined) return;
+  yield {
+    kind: "retention-near",
+    what: `the backlog of queue ${groupId} in ${topicName}-${id.partition} has used over half of ${key}=${config[key]}, which deletes unfinished jobs`,
+    next: `add workers, or raise ${key}`,
+  };
+}

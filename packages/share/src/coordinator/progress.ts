@@ -1,0 +1,22 @@
+// Reads from a partition's stored blocks how far its group has come, without asking the leader.
+
+import { failureOf } from "@varve/model";
+import { decodeHead, decodeJobs, headIndex } from "../partition/block-codec.ts";
+import type { StoredPartition } from "./state.ts";
+
+/** Every record below it is finished. 0 if the group has not started here, or the state is unreadable. */
+export function storedStartOf(partition: StoredPartition | undefined): number {
+  const headBytes = partition?.blocks.get(headIndex);
+  if (partition === undefined || headBytes === undefined) return 0;
+  try {
+    const { floor, readOffset } = decodeHead({ index: headIndex, bytes: headBytes }).head;
+    let index = Number.POSITIVE_INFINITY;
+    for (const each of partition.blocks.keys()) if (each !== headIndex && each < index) index = each;
+    const bytes = partition.blocks.get(index);
+    const first = bytes && decodeJobs({ index, bytes })[0]?.job.offset;
+    return Math.max(floor, Math.min(readOffset, first ?? readOffset));
+  } catch (error) {
+    failureOf(error);
+    return 0;
+  }
+}

@@ -1,0 +1,137 @@
+// Applies the end of a delivery to a job: its worker's acknowledgement, or the loss of its lock.
+
+import type { Acknowledgement, JobAction } from "@varve/api";
+import type { Failure, QueueSettings } from "@varve/model";
+import { backoffMsOf, excusedAfterExpiry, isExhausted } from "./attempts.ts";
+import type { JobFailure } from "./job-index.ts";
+import type { JobStore } from "./job-store.ts";
+import type { Job } from "./job-table.ts";
+
+/** Due times are wall time, since producers set them. Locks use monotonic time. */
+export interface Instant {
+  readonly wallMs: number;
+  readonly monotonicMs: number;
+}
+
+/** Deliveries that failed since the last accept. */
+export interface FailureRun {
+  readonly count: number;
+  readonly lastCause: string;
+  /** Monotonic. */
+  readonly lastAtMs: number;
+}
+
+export interface AcknowledgementsOptions {
+  readonly store: JobStore;
+  settings(): QueueSettings;
+  /** Removes an accepted job. */
+  finish(offset: number): void;
+}
+
+const rememberedFailuresMax = 1_000;
+
+export class Acknowledgements {
+  failures: FailureRun | undefined;
+  readonly #options: AcknowledgementsOptions;
+  /** The latest jobs that ended without an accept, so that a late one is not taken for a repeat. */
+  readonly #failed = new Set<number>();
+
+  constructor(options: AcknowledgementsOptions) {
+    this.#options = options;
+  }
+
+  /** Applies the action to the whole range. @returns the number of jobs that it changed, or why it changed none. */
+  apply(owner: number, acknowledgement: Omit<Acknowledgement, "id">, now: Instant): number | Failure {
+    const { firstOffset, lastOffset, action } = acknowledgement;
+    const { store } = this.#options;
+    const jobs: Job[] = [];
+    for (let offset: number = firstOffset; offset <= lastOffset; offset += 1) {
+      const job = store.index.table.get(offset);
+      if (job === undefined && action.kind === "accept" && this.#wasAccepted(offset)) {
+        store.touch(offset);
+      } else if (job !== undefined && this.#mayAcknowledge(owner, job, acknowledgement)) {
+        jobs.push(job);
+      } else {
+        const message = `this worker does not hold the lock on offset ${offset}; the lock expired, or the job is finished`;
+        return { code: "INVALID_RECORD_STATE", message };
+      }
+    }
+    for (const job of jobs) this.#applyTo(job, action, now);
+    return jobs.length;
+  }
+
+  /** Ends deliveries whose worker has vanished. @param delayMs undefined for the group's backoff. */
+  expire(offsets: readonly number[], delayMs: number | undefined, cause: string, now: Instant): void {
+    const { store, settings } = this.#options;
+    for (const offset of offsets) {
+      const job = store.index.table.get(offset)!;
+      const excused = excusedAfterExpiry(job, settings());
+      store.touch(offset);
+      if (excused === undefined) store.index.unlock({ ...job, state: "dead" }, { cause });
+      else this.#retry({ ...job, excused }, delayMs, now);
+    }
+    if (offsets.length > 0) this.#countFailure(cause, now);
+  }
+
+  /** The job has left the queue without an accept. */
+  noteFailed(offset: number): void {
+    this.#failed.add(offset);
+    if (this.#failed.size > rememberedFailuresMax) this.#failed.delete(this.#failed.values().next().value!);
+  }
+
+  clear(): void {
+    this.#failed.clear();
+    this.failures = undefined;
+  }
+
+  #wasAccepted(offset: number): boolean {
+    const { floor, readOffset } = this.#options.store.head;
+    return floor <= offset && offset < readOffset && !this.#failed.has(offset);
+  }
+
+  #mayAcknowledge(owner: number, job: Job, { action, deliveryCount = job.deliveryCount }: Omit<Acknowledgement, "id">): boolean {
+    const holder = this.#options.store.index.locks.ownerOf(job.offset);
+    if (holder === owner && deliveryCount === job.deliveryCount) return true;
+    // Otherwise the acknowledgement is late: a lock has expired, and no other worker has the job.
+    if (job.excused === 0 || (holder !== undefined && holder !== owner)) return false;
+    if (action.kind === "accept") return deliveryCount <= job.deliveryCount;
+    return action.kind === "return" && holder === undefined && job.state !== "dead" && deliveryCount === job.deliveryCount;
+  }
+
+  #applyTo(job: Job, action: JobAction, now: Instant): void {
+    const { store, settings, finish } = this.#options;
+    const { index } = store;
+    // A renewal changes no block, but only a real write proves that the coordinator is not deposed.
+    store.touch(job.offset);
+    switch (action.kind) {
+      case "accept":
+        this.failures = undefined;
+        return finish(job.offset);
+      case "release":
+      case "reject": {
+        const failure: JobFailure = { cause: action.cause, stack: action.stack };
+        this.#countFailure(action.cause, now);
+        if (action.kind === "reject" || isExhausted(job, settings())) return index.unlock({ ...job, state: "dead" }, failure);
+        return this.#retry(job, action.delayMs, now);
+      }
+      case "renew":
+        return index.locks.renew(job.offset, now.monotonicMs);
+      case "return": {
+        const deliveryCount = job.deliveryCount - 1;
+        if (job.state === "locked") return index.unlock({ ...job, state: "ready", deliveryCount });
+        // The job never started, so it is no suspect for the expiry.
+        return index.recount({ ...job, deliveryCount, excused: job.excused - 1 });
+      }
+    }
+  }
+
+  #retry(job: Job, delayMs: number | undefined, now: Instant): void {
+    const { store, settings } = this.#options;
+    const waitMs = delayMs ?? backoffMsOf(job, settings());
+    store.index.unlock(waitMs > 0 ? { ...job, state: "delayed", dueMs: now.wallMs + waitMs } : { ...job, state: "ready" });
+  }
+
+  #countFailure(lastCause: string, now: Instant): void {
+    this.failures = { count: (this.failures?.count ?? 0) + 1, lastCause, lastAtMs: now.monotonicMs };
+  }
+}

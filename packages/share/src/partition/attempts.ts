@@ -1,0 +1,43 @@
+// Decides which failed deliveries count against a job.
+//
+// A lock expires when its worker dies, and any job that the worker held may have killed it. So an
+// expiry is excused, and the job runs beside fewer and fewer others. Only when it has run alone
+// is it blamed, for the earlier expiries too.
+
+import type { QueueSettings } from "@varve/model";
+import type { Job } from "./job-table.ts";
+
+type Deliveries = Pick<Job, "deliveryCount" | "excused">;
+
+/** With the default of five attempts, a job that kills its workers runs alone on its fifth delivery. */
+export const excusedMax = 4;
+/** Each step divides the suspects by this, so that it takes about as many rounds. */
+const narrowing = 8;
+
+/** The most jobs, itself included, that may be in the job's worker. Infinity for an ordinary job. */
+export function concurrencyMaxOf({ excused }: Deliveries, settings: QueueSettings): number {
+  if (excused === 0) return Number.POSITIVE_INFINITY;
+  const stepsLeft = Math.max(0, excusedUntilAlone(settings) - excused);
+  // Most workers die of something other than a job, so one expiry slows nothing down.
+  return excused === 1 && stepsLeft > 0 ? Number.POSITIVE_INFINITY : narrowing ** stepsLeft;
+}
+
+/** After the handler has failed. */
+export function isExhausted({ deliveryCount, excused }: Deliveries, settings: QueueSettings): boolean {
+  return deliveryCount - excused >= settings["share.delivery.count.limit"];
+}
+
+/** After the worker has vanished. @returns undefined if the job has no attempt left. */
+export function excusedAfterExpiry({ deliveryCount, excused }: Deliveries, settings: QueueSettings): number | undefined {
+  if (excused < excusedUntilAlone(settings)) return excused + 1;
+  return deliveryCount < settings["share.delivery.count.limit"] ? excused : undefined;
+}
+
+export function backoffMsOf({ deliveryCount, excused }: Deliveries, settings: QueueSettings): number {
+  const doublings = Math.min(Math.max(0, deliveryCount - excused - 1), 32);
+  return Math.min(settings["share.retry.backoff.ms"] * 2 ** doublings, settings["share.retry.backoff.max.ms"]);
+}
+
+function excusedUntilAlone(settings: QueueSettings): number {
+  return Math.min(Math.max(1, settings["share.delivery.count.limit"] - 1), excusedMax);
+}
