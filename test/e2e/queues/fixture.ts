@@ -14,7 +14,11 @@ export class Fixture {
   readonly cluster: TestCluster;
   readonly varve: Varve;
 
-  constructor(cluster: TestCluster, varve: Varve) {
+  /** The client's warnings. */
+  readonly warnings: string[];
+
+  constructor(cluster: TestCluster, varve: Varve, warnings: string[]) {
+    this.warnings = warnings;
     this.cluster = cluster;
     this.varve = varve;
   }
@@ -45,6 +49,19 @@ export class Fixture {
     return { depth: total("depth"), locked: total("locked") };
   };
 
+  /** Creates the queue, and leaves it without a worker. */
+  readonly prepare = async (options: Partial<WorkOptions> = {}): Promise<void> => {
+    const { run } = this.work(options);
+    await run.ready();
+    run.close();
+    await run;
+  };
+
+  /** The first partition's. */
+  readonly details = async () => (await this.varve.admin.queues.describe("g")).partitions[0]!.status!;
+
+  readonly findings = async (): Promise<string[]> => (await this.varve.admin.describeHealth()).findings.map(({ kind }) => kind);
+
   readonly read = (topic: string): Promise<ConsumerRecord[]> =>
     Array.fromAsync(this.varve.consume(topic, { from: "earliest", until: "end" }));
 }
@@ -55,8 +72,9 @@ export async function scenario(
 ): Promise<void> {
   const config = { "share.coordinator.state.topic.num.partitions": 1, ...options.config };
   await using cluster = await startCluster({ brokers: 1, clock: "virtual", ...options, config });
-  const varve = await cluster.connect();
+  const warnings: string[] = [];
+  const varve = await cluster.connect({ onWarning: (text) => warnings.push(text) });
   await cluster.run(varve.admin.createTopic({ name: "jobs", partitions: options.partitions ?? 1 }));
   const hung = cluster.pass(hangMs).then(() => Promise.reject(new Error("the test hangs")));
-  await cluster.run(Promise.race([body(new Fixture(cluster, varve)), hung]));
+  await cluster.run(Promise.race([body(new Fixture(cluster, varve, warnings)), hung]));
 }

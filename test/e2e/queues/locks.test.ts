@@ -75,15 +75,27 @@ test("a rejected renewal aborts the job, and its automatic ack is reported", () 
     expect(errors).toMatchObject([{ name: "AckError", code: "INVALID_RECORD_STATE", outcome: "refused", offset: 0 }]);
   }));
 
-test("an accept whose response is lost has an unknown outcome, though the retry is rejected", () =>
+test("an accept whose response is lost succeeds on its retry, and can be repeated", () =>
   scenario({}, async ({ cluster, varve, status }) => {
     await varve.send("jobs", { value: "a" });
     const impatient = await cluster.connect({ requestTimeoutMs: 6_000 });
     await using jobs = impatient.work("jobs", { group: "g" });
     const job = (await jobs[Symbol.asyncIterator]().next()).value as Job;
     cluster.pause(1, 3_000);
-    await expect(job.accept()).rejects.toMatchObject({ name: "AckError", code: "REQUEST_TIMED_OUT", outcome: "unknown" });
+    await job.accept();
+    await job.accept();
+    await expect(job.release()).rejects.toMatchObject({ code: "INVALID_RECORD_STATE", outcome: "refused" });
     expect(await status()).toEqual({ depth: 0, locked: 0 });
+  }));
+
+test("a reject whose response is lost has an unknown outcome, though the retry is rejected", () =>
+  scenario({}, async ({ cluster, varve }) => {
+    await varve.send("jobs", { value: "a" });
+    const impatient = await cluster.connect({ requestTimeoutMs: 6_000 });
+    await using jobs = impatient.work("jobs", { group: "g" });
+    const job = (await jobs[Symbol.asyncIterator]().next()).value as Job;
+    cluster.pause(1, 3_000);
+    await expect(job.reject()).rejects.toMatchObject({ name: "AckError", code: "REQUEST_TIMED_OUT", outcome: "unknown" });
   }));
 
 test("a worker closes in bounded time while the cluster is down", () =>

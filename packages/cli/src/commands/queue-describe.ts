@@ -1,6 +1,6 @@
-// `varve queue desc`: shows a queue's partitions, workers and settings.
+// `varve queue desc`: shows a queue's partitions, workers and settings, and what holds it up.
 
-import type { QueueDetails } from "@varve/client";
+import { heldPartitionNotes, type QueueDetails } from "@varve/client";
 import type { Invocation } from "../definition/command.ts";
 import { exitCodes } from "../process/exit-codes.ts";
 import type { QueueFlags } from "../queue/flags.ts";
@@ -11,20 +11,31 @@ import { counted, grouped, printable, table } from "../terminal/table.ts";
 
 export async function run(invocation: Invocation<QueueFlags>): Promise<number> {
   const { flags, output, say, signal } = invocation;
-  const queue = await withQueue(invocation, (queues, groupId) => queues.describe(groupId, { signal }));
+  const { queue, held } = await withQueue(invocation, async (queues, groupId, { transactions }) => {
+    const queue = await queues.describe(groupId, { signal });
+    const behind = queue.partitions.filter(({ status }) => status !== undefined && status.heldBack > 0);
+    return { queue, held: behind.length === 0 ? [] : await transactions.heldPartitions(behind, { signal }).catch(() => []) };
+  });
   const failed = queue.partitions.filter(({ error }) => error !== undefined);
-  if (flags.format === "json") output.json({ ...queue, depth: totalOf(queue.partitions, "depth") });
+  if (flags.format === "json") output.json({ ...queue, depth: totalOf(queue.partitions, "depth"), held });
   else {
-    print(queue, output);
+    print(queue, [...heldPartitionNotes(held), ...notesOn(queue, held.length > 0)], output);
     await output.flush();
     for (const { topic, partition, error } of failed) say(printable(`varve: ${topic}-${partition} is not counted: ${error!.message}`));
   }
   return exitCodes[failed.length === 0 ? "ok" : "partial"].code;
 }
 
-function print({ groupId, config, members, partitions }: QueueDetails, output: Output): void {
+function print({ groupId, config, members, partitions }: QueueDetails, notes: readonly string[], output: Output): void {
   const states = `${grouped(totalOf(partitions, "locked"))} locked, ${grouped(totalOf(partitions, "delayed"))} delayed`;
   output.print(printable(`${groupId}  ${counted(totalOf(partitions, "depth"), "job")} (${states}), ${counted(members.length, "worker")}`));
+  const endings = { deadLettered: "dead-lettered", dropped: "dropped without a dead letter", removed: "removed unfinished" } as const;
+  const ended = Object.entries(endings).flatMap(([field, label]) => {
+    const jobs = totalOf(partitions, field as keyof typeof endings);
+    return jobs === 0 ? [] : `${grouped(jobs)} ${label}`;
+  });
+  if (ended.length > 0) output.print(`So far: ${ended.join(", ")}`);
+  for (const note of notes) output.print(printable(`! ${note}`));
   const section = (heads: readonly string[], rows: readonly (readonly (string | number)[])[]) => {
     if (rows.length > 0) output.print(`\n${table(heads, rows)}`);
   };
@@ -41,4 +52,17 @@ function print({ groupId, config, members, partitions }: QueueDetails, output: O
     members.map(({ memberId, clientId, clientHost, topicNames }) => [memberId, clientId || "-", clientHost, topicNames.join(",")]),
   );
   section(["SETTING", "VALUE"], Object.entries(config).sort());
+}
+
+/** One line per kind of problem, and the last error. */
+function notesOn({ partitions }: QueueDetails, hasNamedTransactions: boolean): string[] {
+  const problems = partitions.flatMap(({ status }) => status?.problems ?? []);
+  const byKind = Map.groupBy(problems, ({ kind }) => kind);
+  if (hasNamedTransactions) byKind.delete("open-transaction");
+  const notes = [...byKind.values()].map((alike) => {
+    const others = new Set(alike.map(({ what }) => what)).size - 1;
+    return `${alike[0]!.what}${others > 0 ? ` (and likewise in ${counted(others, "other partition")})` : ""}; ${alike[0]!.next}`;
+  });
+  const failing = partitions.find(({ status }) => status?.lastError);
+  return failing === undefined ? notes : [...notes, `last error in ${failing.topic}-${failing.partition}: ${failing.status!.lastError}`];
 }

@@ -11,14 +11,22 @@ export async function run(invocation: Invocation<QueueFlags & typeof redriveFlag
   const { args, flags, output, signal } = invocation;
   const dryRun = !isApproved(flags);
   const options = { limit: flags.count, skipOrphans: flags["skip-orphans"], dryRun, signal };
-  const result = await withQueue(invocation, (queues, groupId) => queues.redrive(groupId, options));
+  const { result, groups } = await withQueue(invocation, async (queues, groupId) => ({
+    result: await queues.redrive(groupId, options),
+    // The plan is still of use while a group coordinator is down.
+    groups: dryRun ? await queues.groupsBeside(groupId, { signal }).catch(() => undefined) : undefined,
+  }));
   const { deadLetterTopic, redriven, skipped, orphans, more } = result;
   const parts = [
     `${args[0]}: ${dryRun ? "would redrive" : "redrove"} ${counted(redriven, "job")} from ${deadLetterTopic}`,
     ...(skipped > 0 ? [`ignoring ${counted(skipped, "record")} of other groups`] : []),
     ...(orphans > 0 ? [`skipping ${counted(orphans, "orphan")}`] : []),
   ];
-  if (flags.format === "json") output.json({ groupId: args[0], dryRun, ...result });
+  if (flags.format === "json") output.json({ groupId: args[0], dryRun, ...result, groups });
   else output.print(printable(`${parts.join(", ")}${more ? "; more are left" : ""}`));
+  if (flags.format !== "json" && redriven > 0 && groups?.length) {
+    const skipping = "SDK members from 0.3 on skip the copies; Kafka clients and older SDKs get them as new records";
+    output.print(printable(`These consumer groups read the same topics: ${groups.join(", ")}. ${skipping}.`));
+  }
   return redriven + orphans === 0 ? 0 : exitOfPlan(invocation, "nothing was redriven; add --yes to redrive");
 }

@@ -3,7 +3,7 @@
 import { type Command, command } from "../definition/command.ts";
 import { connectionFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
 import { changeFlags } from "../group/flags.ts";
-import { configFlags, peekFlags, type QueueFlags, redriveFlags, scopeFlags, topicFlags } from "./flags.ts";
+import { configFlags, peekFlags, pruneFlags, type QueueFlags, redriveFlags, scopeFlags, topicFlags } from "./flags.ts";
 
 const flags: QueueFlags = { ...formatFlags, ...connectionFlags, ...timeoutFlags };
 const shared = Object.keys(flags);
@@ -74,5 +74,13 @@ export const queueCommands: readonly Command[] = [
     shared,
     example: "queue rm mailer --yes",
     load: () => import("../commands/queue-remove.ts"),
+  }),
+  command({
+    path: "queue prune",
+    about: "Delete unused queues, with their empty dead-letter topics",
+    flags: { ...flags, ...pruneFlags, ...changeFlags },
+    shared,
+    example: "queue prune --prefix test- --idle 1h --yes",
+    load: () => import("../commands/queue-prune.ts"),
   }),
 ];

@@ -39,6 +39,19 @@ export const redriveFlags = {
   "skip-orphans": { kind: "switch", about: "Pass over dead letters from topics that the queue no longer reads" },
 } as const;
 
+export const pruneFlags = {
+  prefix: { kind: "text", value: "text", about: "Only the queues whose id starts with this" },
+  idle: {
+    kind: "ms",
+    value: "duration",
+    min: 0,
+    max: 9_007_199_254_740_991,
+    default: 86_400_000,
+    about: "Only the queues that no worker has used for this long",
+  },
+  "with-jobs": { kind: "switch", about: "Also the queues that have unfinished jobs" },
+} as const;
+
 export const configFlags = {
   set: { kind: "text", value: "key=value", many: true, about: "Set a queue setting; may be repeated" },
   unset: { kind: "text", value: "key", many: true, about: "Reset a setting to its default; may be repeated" },

@@ -10,11 +10,14 @@ import type { QueueFlags } from "./flags.ts";
 const shownQueuesMax = 10;
 
 /** The group id is the first argument. */
-export function withQueue<T>(invocation: Invocation<QueueFlags>, work: (queues: QueueAdmin, groupId: string) => Promise<T>): Promise<T> {
+export function withQueue<T>(
+  invocation: Invocation<QueueFlags>,
+  work: (queues: QueueAdmin, groupId: string, admin: Admin) => Promise<T>,
+): Promise<T> {
   const groupId = invocation.args[0]!;
   return withCluster(invocation, async ({ admin }) => {
     try {
-      return await work(admin.queues, groupId);
+      return await work(admin.queues, groupId, admin);
     } catch (error) {
       if (!(error instanceof ClusterError && error.code === "GROUP_ID_NOT_FOUND")) throw error;
       const help = printable(await adviceOn(admin, groupId, invocation.signal));
@@ -34,6 +37,9 @@ async function adviceOn({ groups, queues }: Admin, groupId: string, signal: Abor
 }
 
 /** The sum over the partitions that have a status. */
-export function totalOf(partitions: QueueDetails["partitions"], field: "depth" | "locked" | "delayed"): number {
+export function totalOf(
+  partitions: QueueDetails["partitions"],
+  field: "depth" | "locked" | "delayed" | "deadLettered" | "dropped" | "removed",
+): number {
   return partitions.reduce((sum, { status }) => sum + (status?.[field] ?? 0), 0);
 }

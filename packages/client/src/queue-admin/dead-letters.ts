@@ -1,14 +1,12 @@
 // Reads the dead letters that a queue has not redriven yet, and stores how far a redrive has come.
 
-import { ClusterError, deadLetterHeaderPrefix, groupIdLengthMax, type Offset, type TopicId } from "@varve/model";
+import { ClusterError, deadLetterHeaderPrefix, groupIdLengthMax, type Offset, redriveProgressSuffix, type TopicId } from "@varve/model";
 import type { ClientContext } from "../client-context.ts";
 import { Consumer } from "../consumer/consumer.ts";
 import type { ConsumerRecord } from "../consumer/consumer-record.ts";
 import { describeTopics } from "../group-admin/partition-ranges.ts";
 import { fetchOffsets } from "../group-admin/queries.ts";
 import { deadLetterTopicKey, type QueueDetails } from "./describe.ts";
-
-const progressSuffix = ".redrive";
 
 /** A header that the broker added to a dead letter. */
 export function originOf(letter: ConsumerRecord, field: "topic" | "partition" | "group" | "attempts" | "error"): string | undefined {
@@ -27,11 +25,11 @@ export class DeadLetters {
   static async open(context: ClientContext, { groupId, config }: QueueDetails, signal: AbortSignal | undefined): Promise<DeadLetters> {
     const topic = config[deadLetterTopicKey];
     if (!topic) throw new ClusterError("INVALID_CONFIG", `queue ${groupId} has no dead-letter topic; ${deadLetterTopicKey} sets one`);
-    const progressGroup = groupId + progressSuffix;
+    const progressGroup = groupId + redriveProgressSuffix;
     if (progressGroup.length > groupIdLengthMax) {
       throw new ClusterError(
         "INVALID_GROUP_ID",
-        `a redrive needs a group id of at most ${groupIdLengthMax - progressSuffix.length} characters`,
+        `a redrive needs a group id of at most ${groupIdLengthMax - redriveProgressSuffix.length} characters`,
       );
     }
     const { topicId, partitions } = (await describeTopics(context, [topic], "throw", signal))[0]!;

@@ -1,15 +1,18 @@
 // `varve.admin.queues`: inspects, configures, redrives, purges and deletes queues.
 
 import type { QueueSummary } from "@varve/api";
-import { ClusterError, type Offset, topicConfigTable } from "@varve/model";
+import { ClusterError, type Offset, toFailure, topicConfigTable } from "@varve/model";
 import type { Admin, ChangeOptions, ConfigChanges } from "../admin.ts";
 import type { CallOptions } from "../call-options.ts";
 import type { ClientContext } from "../client-context.ts";
 import { describeTopics } from "../group-admin/partition-ranges.ts";
+import { fetchOffsets, listGroups } from "../group-admin/queries.ts";
 import type { TopicPartition } from "../leader-calls.ts";
 import { withDefaults } from "../options.ts";
 import { deadLetterTopicKey, describeQueue, partitionsIn, type QueueDetails, type QueueScope } from "./describe.ts";
+import { inParallel } from "./in-parallel.ts";
 import { type PeekedJob, PeekedJobs, type PeekOptions, peekDeadLetters, peekedJobsMax, peekJobs } from "./peek.ts";
+import { type PrunedQueue, type PruneOptions, prune } from "./prune.ts";
 import { type RedriveOptions, type RedriveResult, redrive } from "./redrive.ts";
 
 export interface PurgedPartition extends TopicPartition {
@@ -22,6 +25,9 @@ const peekBounds = {
   maxBytes: { default: Number.MAX_SAFE_INTEGER, min: 1, max: Number.MAX_SAFE_INTEGER, about: "Bytes of jobs to return." },
 };
 const redriveBounds = { limit: { default: Number.MAX_SAFE_INTEGER, min: 1, max: Number.MAX_SAFE_INTEGER, about: "Jobs to put back." } };
+const pruneBounds = {
+  idleMs: { default: 86_400_000, min: 0, max: Number.MAX_SAFE_INTEGER, about: "How long a queue must have been unused." },
+};
 const parallelResetsMax = 16;
 
 /**
@@ -30,9 +36,9 @@ const parallelResetsMax = 16;
  */
 export class QueueAdmin {
   readonly #context: ClientContext;
-  readonly #topics: Pick<Admin, "createTopic">;
+  readonly #topics: Pick<Admin, "createTopic" | "deleteTopic">;
 
-  constructor(context: ClientContext, topics: Pick<Admin, "createTopic">) {
+  constructor(context: ClientContext, topics: Pick<Admin, "createTopic" | "deleteTopic">) {
     this.#topics = topics;
     this.#context = context;
   }
@@ -145,6 +151,30 @@ export class QueueAdmin {
       ({ queues }, within) => queues.deleteQueue(groupId, topicIds, within),
       signal,
     );
+  }
+
+  /** Deletes the queues that have no workers and have long been unused, with their empty dead-letter topics. */
+  async prune(options: PruneOptions = {}): Promise<readonly PrunedQueue[]> {
+    rejectUnknown("prune", options, ["prefix", "idleMs", "withJobs", "dryRun"]);
+    const { signal } = options;
+    const { idleMs } = withDefaults(pruneBounds, options);
+    const groupIds = (await this.list({ signal })).map(({ groupId }) => groupId);
+    const deleteQueue = (groupId: string) => this.delete(groupId, { signal });
+    return prune(this.#context, { groupIds, deleteQueue, topics: this.#topics }, { ...options, idleMs });
+  }
+
+  /**
+   * The consumer groups with offsets in the queue's topics, as far as the caller may see them. Their
+   * members get redriven jobs as new records if they use a Kafka client, or an SDK before 0.3.
+   */
+  async groupsBeside(groupId: string, { signal }: CallOptions = {}): Promise<readonly string[]> {
+    const topics = new Set((await this.describe(groupId, { signal })).partitions.map(({ topic }) => topic));
+    return inParallel(await listGroups(this.#context, signal), async (group) => {
+      const offsets = await fetchOffsets(this.#context, group.groupId, signal).catch((error: unknown) => {
+        if (toFailure(error).code !== "GROUP_AUTHORIZATION_FAILED") throw error;
+      });
+      return offsets?.some(({ topic }) => topics.has(topic)) ? group.groupId : undefined;
+    });
   }
 }
 

@@ -1,7 +1,8 @@
 // Copies a queue's dead letters back to where they came from. Progress is committed after the
 // copies are stored, so an interrupted redrive may repeat a job but never loses one.
 
-import { ClusterError, deadLetterHeaderPrefix, queueHeaders } from "@varve/model";
+import { ClusterError, isQueueHeader, type TopicId } from "@varve/model";
+import { redriveHeaders } from "@varve/record";
 import type { CallOptions } from "../call-options.ts";
 import type { ClientContext } from "../client-context.ts";
 import type { ConsumerRecord } from "../consumer/consumer-record.ts";
@@ -40,10 +41,10 @@ export async function redrive(context: ClientContext, queue: QueueDetails, optio
   const { limit = Number.POSITIVE_INFINITY, dryRun = false, skipOrphans = false, signal } = options;
   const { groupId } = queue;
   // Headers are not proof of origin, so they must not direct the caller's writes to any other topic.
-  const topics = new Set(queue.partitions.map(({ topic }) => topic));
+  const topics = new Map(queue.partitions.map(({ topic, topicId }) => [topic, topicId]));
   const partitions = new Set(queue.partitions.map(keyOf));
   const letters = await DeadLetters.open(context, queue, signal);
-  // A job may have fitted its topic only compressed, or only without the header that a redrive adds.
+  // A job may have fitted its topic only compressed, or only without the headers that a redrive adds.
   const producerOptions = { batchBytesMax: producerBounds.batchBytesMax.max, compression: "gzip", stopOnError: true } as const;
   const producer = new Producer(context, producerOptions, () => {});
   const result = { deadLetterTopic: letters.topic, redriven: 0, skipped: 0, orphans: 0, more: false };
@@ -58,7 +59,10 @@ export async function redrive(context: ClientContext, queue: QueueDetails, optio
       else {
         result.redriven += 1;
         const partition = Number(originOf(letter, "partition"));
-        const job = { ...jobOf(letter, groupId), partition: partitions.has(keyOf({ topic, partition })) ? partition : undefined };
+        const job = {
+          ...jobOf(letter, topics.get(topic)!, groupId),
+          partition: partitions.has(keyOf({ topic, partition })) ? partition : undefined,
+        };
         if (!dryRun && !producer.post(topic, job)) await producer.ready({ signal });
       }
     }
@@ -83,12 +87,10 @@ export async function redrive(context: ClientContext, queue: QueueDetails, optio
   }
 }
 
-/** A new job, due at once, that the topic's other queues skip. */
-function jobOf({ key, value, headers }: ConsumerRecord, groupId: string): ProducerRecord {
-  const isDropped = (name: string) =>
-    name.startsWith(deadLetterHeaderPrefix) || name === queueHeaders.deliverAt || name === queueHeaders.onlyGroup;
-  const kept = headers.filter((header) => !isDropped(header.key)).map((header) => [header.key, header.value] as const);
-  return { key, value, headers: [...kept, [queueHeaders.onlyGroup, groupId]] };
+/** A new job, due at once, that the topic's other queues, groups and pipelines skip. */
+function jobOf({ key, value, headers }: ConsumerRecord, topicId: TopicId, groupId: string): ProducerRecord {
+  const kept = headers.filter((header) => !isQueueHeader(header.key)).map((header) => [header.key, header.value] as const);
+  return { key, value, headers: [...kept, ...redriveHeaders({ key, value }, topicId, groupId)] };
 }
 
 function orphanError(groupId: string, letter: ConsumerRecord): ClusterError {

@@ -2,6 +2,9 @@
 //
 // Brokers with a backlog take turns, and their requests add up to what the worker wants. The other
 // brokers each get a long poll. If several of those respond at once, the surplus jobs go back.
+//
+// When a partition withholds a suspect, a job that may have killed workers, the worker finishes what it
+// holds and then asks that partition alone, one response at a time, until no suspect is left there.
 
 import type { AcquiredJobs, Outcome, QueueStart } from "@varve/api";
 import { acquireRecordsMax, ClusterError, type NodeId, toFailure } from "@varve/model";
@@ -9,6 +12,7 @@ import { Alarm } from "../alarm.ts";
 import type { ClientContext } from "../client-context.ts";
 import { entriesPerCallMax } from "../leader-calls.ts";
 import { silentMsMax } from "../retry-state.ts";
+import type { Wait, WaitCause } from "../wait-warnings.ts";
 import type { Acknowledger } from "./acknowledger.ts";
 import { forEachJob } from "./acquired-jobs.ts";
 import { type Grant, Lease } from "./lease.ts";
@@ -25,16 +29,22 @@ export const acquireBytesMax = 1_048_576;
 /** A worker acquires no jobs while this many acks are unconfirmed. */
 export const unsettledAcksMax = 20_000;
 
+/** How long ordinary jobs may keep a suspect waiting. Having run this long, they are unlikely to kill the worker. */
+const drainMsMax = 30_000;
+
 export interface AcquirerOptions {
   readonly context: ClientContext;
   readonly groupId: string;
   readonly memberId: string;
   readonly from: QueueStart;
+  /** Jobs in progress at once. */
+  readonly concurrency: number;
   readonly partitions: QueuePartitions;
   readonly buffer: PrefetchBuffer;
   readonly leases: Leases;
   readonly acks: Acknowledger;
   readonly onPositioned: () => void;
+  readonly onSuspects: (partition: QueuePartition) => void;
   readonly onFailure: (error: unknown) => void;
 }
 
@@ -51,6 +61,9 @@ export class Acquirer {
   /** The least recently asked first. */
   readonly #sources = new Map<NodeId, Source>();
   readonly #alarm: Alarm;
+  readonly #waits = new WeakMap<QueuePartition, Wait>();
+  /** The partition with suspects, and until when the worker waits for its ordinary jobs (monotonic). */
+  #focus: { readonly partition: QueuePartition; readonly drainUntilMs: number } | undefined;
   #isScheduled = false;
   #isStopped = false;
 
@@ -79,6 +92,7 @@ export class Acquirer {
     if (this.#isStopped || acks.unsettled >= unsettledAcksMax) return;
     const nowMs = context.ports.clock.monotonicMs();
     const byLeader = this.#partitionsByLeader(nowMs);
+    if (this.#focus !== undefined && this.#sendFocused(byLeader, nowMs)) return;
     const { wanted, ahead } = buffer;
     const sources = [...this.#sources].filter(([leader]) => byLeader.has(leader));
     const backlogged = sources.filter(([, { hasBacklog }]) => hasBacklog).length;
@@ -102,12 +116,35 @@ export class Acquirer {
     }
   }
 
+  /** @returns false if the worker may go back to its other partitions. */
+  #sendFocused(byLeader: ReadonlyMap<NodeId, readonly QueuePartition[]>, nowMs: number): boolean {
+    const { buffer, leases, acks, concurrency } = this.#options;
+    const { partition, drainUntilMs } = this.#focus!;
+    // A crash would also be blamed on jobs whose acks are still on their way.
+    const isInFlight = [...this.#sources.values()].some(({ request }) => request !== undefined);
+    if (isInFlight || acks.unsettled > 0 || leases.holdsSuspects) return true;
+    const { leader } = partition;
+    if (leader === undefined || !byLeader.get(leader)?.includes(partition)) {
+      this.#focus = undefined;
+      return false;
+    }
+    if (leases.held > 0 && nowMs < drainUntilMs) this.#alarm.at(drainUntilMs);
+    else if (buffer.wanted > 0) {
+      const source = this.#sources.get(leader)!;
+      source.request = { sentAtMs: nowMs, reserved: 0, done: this.#acquire(leader, source, [partition], concurrency, 0) };
+    }
+    return true;
+  }
+
   /** Leaves out the partitions in backoff. */
   #partitionsByLeader(nowMs: number): ReadonlyMap<NodeId, readonly QueuePartition[]> {
     const byLeader = new Map<NodeId, QueuePartition[]>();
     for (const partition of this.#options.partitions.all) {
       const { leader, acquireRetry } = partition;
-      if (leader === undefined) continue;
+      if (leader === undefined) {
+        this.#waiting(partition, { code: "LEADER_NOT_AVAILABLE", message: `${partition.topic}-${partition.partition} has no leader` });
+        continue;
+      }
       if (nowMs < acquireRetry.retryAtMs) this.#alarm.at(acquireRetry.retryAtMs);
       else if (byLeader.has(leader)) byLeader.get(leader)!.push(partition);
       else byLeader.set(leader, [partition]);
@@ -131,7 +168,11 @@ export class Acquirer {
     const { context, groupId, memberId, from, partitions } = this.#options;
     source.rotation = source.rotation + entriesPerCallMax < led.length ? source.rotation + entriesPerCallMax : 0;
     const asked = led.slice(source.rotation, source.rotation + entriesPerCallMax);
-    const request = { groupId, memberId, partitions: asked.map(({ id }) => id), from, maxRecords, maxBytes: acquireBytesMax, maxWaitMs };
+    const isFocused = this.#focus !== undefined;
+    // Prefetched jobs and unsent acks make even one handler a neighbour.
+    const concurrency = isFocused ? undefined : Math.max(2, this.#options.concurrency);
+    const limits = { maxRecords, maxBytes: acquireBytesMax, maxWaitMs, concurrency };
+    const request = { groupId, memberId, partitions: asked.map(({ id }) => id), from, ...limits };
     const sentAtMs = context.ports.clock.monotonicMs();
     const outcomes = await partitions.call({
       leader,
@@ -140,19 +181,26 @@ export class Acquirer {
       waitMs: maxWaitMs + throttleMsMax,
       send: (queues, signal) => queues.acquire(request, signal),
     });
-    const received = outcomes.reduce((sum, outcome, at) => sum + this.#onOutcome(asked[at]!, outcome, sentAtMs), 0);
+    const received = outcomes.reduce((sum, outcome, at) => sum + this.#onOutcome(asked[at]!, outcome, sentAtMs, isFocused), 0);
+    const suspected = asked[outcomes.findIndex((outcome) => outcome.kind === "ok" && outcome.value.hasSuspects)];
+    if (isFocused && suspected === undefined) this.#focus = undefined;
+    if (suspected !== undefined && this.#focus === undefined) {
+      this.#focus = { partition: suspected, drainUntilMs: context.ports.clock.monotonicMs() + drainMsMax };
+      this.#options.onSuspects(suspected);
+    }
     source.hasBacklog = received >= maxRecords;
     source.request = undefined;
     this.wake();
   }
 
   /** @returns the number of jobs. */
-  #onOutcome(partition: QueuePartition, outcome: Outcome<AcquiredJobs>, sentAtMs: number): number {
+  #onOutcome(partition: QueuePartition, outcome: Outcome<AcquiredJobs>, sentAtMs: number, isFocused: boolean): number {
     const { partitions, onPositioned, onFailure } = this.#options;
     try {
       if (outcome.kind === "failed") throw new ClusterError(outcome.failure.code, outcome.failure.message);
-      const count = this.#receive(partition, outcome.value, sentAtMs);
+      const count = this.#receive(partition, outcome.value, sentAtMs, isFocused);
       partition.acquireRetry.reset();
+      this.#waits.delete(partition);
       // A throttled request never reached the queue, and has no lock duration.
       if (!partition.isPositioned && outcome.value.lockMs > 0) {
         partition.isPositioned = true;
@@ -162,21 +210,37 @@ export class Acquirer {
     } catch (error) {
       // The jobs of a corrupt response return when their locks expire.
       const failure = toFailure(error);
-      if (this.#isStopped || partitions.backOff(partition, partition.acquireRetry, failure)) return 0;
-      onFailure(new ClusterError(failure.code, `${partition.topic}-${partition.partition}: ${failure.message}`));
+      if (this.#isStopped) return 0;
+      if (partitions.backOff(partition, partition.acquireRetry, failure)) this.#waiting(partition, failure);
+      else onFailure(new ClusterError(failure.code, `${partition.topic}-${partition.partition}: ${failure.message}`));
       return 0;
     }
   }
 
+  #waiting(partition: QueuePartition, cause: WaitCause): void {
+    const { context, groupId } = this.#options;
+    const wait =
+      this.#waits.get(partition) ?? context.waits.track(`a worker of queue ${groupId} is waiting for jobs of ${partition.topic}`);
+    this.#waits.set(partition, wait);
+    wait.retrying(cause);
+  }
+
   /** @returns the number of jobs. @throws {ClusterError} CORRUPT_MESSAGE */
-  #receive(partition: QueuePartition, jobs: AcquiredJobs, sentAtMs: number): number {
+  #receive(partition: QueuePartition, jobs: AcquiredJobs, sentAtMs: number, isFocused: boolean): number {
     const { ranges, batches, lockMs, waitedMs } = jobs;
     const { context, leases, buffer } = this.#options;
     if (ranges.length === 0) return 0;
     const count = ranges.reduce((sum, { firstOffset, lastOffset }) => sum + lastOffset - firstOffset + 1, 0);
     const receivedAtMs = context.ports.clock.monotonicMs();
     const lockedAtMs = Math.min(sentAtMs + waitedMs, receivedAtMs);
-    const grant: Grant = { partition, lockMs, lockedAtMs, receivedAtMs, jobBytes: Math.ceil(batches.length / count) };
+    const grant: Grant = {
+      partition,
+      lockMs,
+      lockedAtMs,
+      receivedAtMs,
+      jobBytes: Math.ceil(batches.length / count),
+      hasSuspects: isFocused && jobs.hasSuspects,
+    };
     forEachJob(context.ports.compression, partition, jobs, (record, deliveryCount) => {
       const lease = new Lease(leases, grant, record, deliveryCount);
       leases.add(lease);

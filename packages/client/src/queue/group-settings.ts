@@ -1,10 +1,12 @@
 // Translates the options of `work` that are group settings, and stores those that differ.
 
 import { ClusterError, parseQueueConfig, type QueueConfigKey, queueConfigTable, toFailure, topicNameProblem } from "@varve/model";
+import { isTransient } from "../brokers.ts";
 import type { ClientContext } from "../client-context.ts";
 import { checkChoice } from "../group/group-options.ts";
 import { withDefaults } from "../options.ts";
 import { DeadLetterTopic } from "../run/dead-letter-topic.ts";
+import type { Wait } from "../wait-warnings.ts";
 import type { WorkOptions } from "./work-options.ts";
 
 export type Settings = { readonly [Key in QueueConfigKey]?: string };
@@ -48,13 +50,15 @@ export class GroupSettings {
   }
 
   /** Writes nothing if the group already has these settings, so that a worker needs only read permissions. */
-  async store(signal: AbortSignal): Promise<void> {
+  async store(signal: AbortSignal, wait?: Wait): Promise<void> {
     const { brokers } = this.#context;
     const groupId = this.#group;
-    const stored = await brokers.lookUp(
+    const stored = await brokers.retry(
       `describing queue ${groupId}`,
-      ({ queues }, within) => queues.describeQueueConfig(groupId, within),
+      async (within) => (await brokers.callAny(({ queues }, each) => queues.describeQueueConfig(groupId, each), within)).value,
       signal,
+      0,
+      wait,
     );
     const set = new Map<string, string>(stored.size === 0 ? Object.entries(this.#newGroup) : []);
     // A newer broker may have more keys. The stored texts may have units.
@@ -70,11 +74,21 @@ export class GroupSettings {
       await brokers.change(`configuring queue ${groupId}`, ({ queues }, within) => queues.alterQueueConfig(change, within), signal);
     } catch (error) {
       const { code, message } = toFailure(error);
+      if (isTransient(error)) wait?.retrying({ code, message });
       if (!code.endsWith("_AUTHORIZATION_FAILED")) throw error;
       const settings = [...set].map(([key, text]) => `${key}=${text}`).join(", ");
       throw new ClusterError(code, `queue ${groupId} needs ${settings}, which an administrator can set in advance: ${message}`, {
         cause: error,
       });
+    }
+  }
+
+  /** Creates the dead-letter topic again, if this user may. Never rejects. */
+  async restoreDeadLetterTopic(name: string, signal: AbortSignal): Promise<void> {
+    try {
+      await this.#deadLetterTopic(name).createIfMissing(signal);
+    } catch {
+      // The coordinator goes on reporting the missing topic, which the worker turns into a warning.
     }
   }
 

@@ -2,7 +2,7 @@
 
 import type { JobAction } from "@varve/api";
 import type { CallOptions } from "../call-options.ts";
-import { causeText, type Job } from "./job.ts";
+import { failureOf } from "./job.ts";
 import type { Lease } from "./lease.ts";
 import type { QueueWorker } from "./queue-worker.ts";
 import type { JobHandler, QueueRun } from "./work-options.ts";
@@ -13,7 +13,14 @@ export function runHandlers(worker: QueueWorker, handler: JobHandler): QueueRun 
   const lanes = Array.from({ length: worker.limits.concurrency }, () => runLane(worker, handler).catch((error) => worker.fail(error)));
   worker.handlers = Promise.all(lanes);
   // A promise of its own, so that a failure that the application ignores is an unhandled rejection.
-  return Object.assign(worker.closed.then(), { ready: (options?: CallOptions) => worker.ready(options), close: () => worker.close() });
+  const run = worker.closed.then();
+  const ready = (options?: CallOptions) =>
+    worker.ready(options).catch((error: unknown) => {
+      // The application learns of the failure here.
+      if (worker.hasFailed) run.catch(() => {});
+      throw error;
+    });
+  return Object.assign(run, { ready, close: () => worker.close() });
 }
 
 async function runLane(worker: QueueWorker, handler: JobHandler): Promise<void> {
@@ -29,8 +36,8 @@ async function runLane(worker: QueueWorker, handler: JobHandler): Promise<void> 
     } catch (thrown) {
       // A handler often throws a bare AbortError, which hides why its signal aborted.
       const error = lease.hasTimedOut ? lease.signal.reason : thrown;
-      finish(worker, lease, { kind: "release", delayMs: undefined, cause: causeText(error) });
-      void report(worker, error, lease.job);
+      finish(worker, lease, { kind: "release", delayMs: undefined, ...failureOf(error) });
+      void report(worker, error, lease);
     }
     buffer.measure(clock.monotonicMs() - startMs);
   }
@@ -40,13 +47,15 @@ function finish(worker: QueueWorker, lease: Lease, action: JobAction): void {
   lease.isLeft = true;
   if (lease.state !== "running") return;
   worker.leases.finish(lease, action, (error) => {
-    if (error !== undefined) void report(worker, error, lease.job);
+    if (error !== undefined) void report(worker, error, lease);
   });
 }
 
-async function report(worker: QueueWorker, error: unknown, job: Job): Promise<void> {
+async function report(worker: QueueWorker, error: unknown, lease: Lease): Promise<void> {
+  const { onError } = worker.options;
   try {
-    await worker.options.onError?.(error, job);
+    if (onError !== undefined) await onError.call(worker.options, error, lease.job);
+    else if (!lease.isInterrupted) worker.warnings.jobFailed(lease, error);
   } catch (thrown) {
     worker.fail(thrown);
   }

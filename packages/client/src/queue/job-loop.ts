@@ -53,6 +53,8 @@ export class JobLoop implements JobStream {
   async [Symbol.asyncDispose](): Promise<void> {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
+    // Without a `close`, the loop may have ended because its job failed.
+    if (this.#worker.closing.aborted) this.#worker.leases.interruptRunning(this.#worker.closing.reason);
     this.#worker.close();
     this.#worker.leases.releaseRunning("the loop ended before the job was acknowledged");
     await this.#worker.closed;

@@ -3,6 +3,7 @@
 import type { JobAction } from "@varve/api";
 import { ClusterError, deadLetterCauseLengthMax, type ErrorCode, type Offset, toFailure } from "@varve/model";
 import { ConsumerRecord } from "../consumer/consumer-record.ts";
+import { describeFailure } from "../describe-failure.ts";
 import type { DeliveryOutcome } from "../errors.ts";
 import { checkDelayMs } from "./delay.ts";
 
@@ -36,21 +37,26 @@ export class Job extends ConsumerRecord {
     return this.#lock.signal;
   }
 
-  /** Finishes the job. */
+  /** Finishes the job. It may be repeated, and still counts after the lock has expired, unless another worker has the job. */
   accept(): Promise<void> {
     return this.#lock.acknowledge({ kind: "accept" });
   }
 
   /** Counts a failed attempt. The job is delivered again, or dead-lettered if it has none left. */
   async release({ delayMs, cause = "released by the worker" }: ReleaseOptions = {}): Promise<void> {
-    if (delayMs !== undefined) delayMs = checkDelayMs("delayMs", delayMs);
-    await this.#lock.acknowledge({ kind: "release", delayMs, cause: causeText(cause) });
+    const checkedMs = delayMs === undefined ? undefined : checkDelayMs("delayMs", delayMs);
+    await this.#lock.acknowledge({ kind: "release", delayMs: checkedMs, ...failureOf(cause) });
   }
 
   /** Dead-letters the job without further attempts. @param cause an error or a text. */
   reject(cause: unknown = "rejected by the worker"): Promise<void> {
-    return this.#lock.acknowledge({ kind: "reject", cause: causeText(cause) });
+    return this.#lock.acknowledge({ kind: "reject", ...failureOf(cause) });
   }
+}
+
+/** What a dead letter keeps of a thrown value. */
+export function failureOf(cause: unknown): { readonly cause: string; readonly stack: string | undefined } {
+  return { cause: causeText(cause), stack: describeFailure(cause) };
 }
 
 export function causeText(cause: unknown): string {

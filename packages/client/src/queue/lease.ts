@@ -24,6 +24,8 @@ export interface Grant {
   readonly receivedAtMs: number;
   /** The average size of a job. */
   readonly jobBytes: number;
+  /** The jobs may include one that has killed workers. */
+  readonly hasSuspects: boolean;
 }
 
 export class Lease implements JobLock {
@@ -41,6 +43,9 @@ export class Lease implements JobLock {
   isLost = false;
   /** The application has let go of the job, so it will not acknowledge it again. */
   isLeft = false;
+  /** The worker's own shutdown has aborted the job, so its failure is no attempt. */
+  isInterrupted = false;
+  isAccepted = false;
   readonly #owner: LeaseOwner;
   /** Created on first use, since a signal costs more than the rest of a job. */
   #controller: AbortController | undefined;

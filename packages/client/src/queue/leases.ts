@@ -1,7 +1,7 @@
 // The locks that a worker holds. Renews them, and aborts a job whose lock is in doubt or whose time is up.
 
 import type { JobAction } from "@varve/api";
-import { ClusterError } from "@varve/model";
+import { ClusterError, partitionKey } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 import { Alarm } from "../alarm.ts";
 import { ProcessingTimeoutError } from "../errors.ts";
@@ -12,6 +12,8 @@ import type { AckCallback, Lease, LeaseOwner } from "./lease.ts";
 /** A lock is renewed between these shares of its duration. The range lets renewals share a request. */
 const renewFromShare = 0.25;
 const renewByShare = 0.35;
+/** Outlasts the acquire requests that were in flight beside a late accept. */
+const lateAcceptKeptMs = 60_000;
 
 export interface LeasesOptions {
   readonly clock: Clock;
@@ -20,11 +22,15 @@ export interface LeasesOptions {
   readonly closeTimeoutMs: number;
   /** A job has ignored its processing timeout. */
   readonly onStuck: (error: unknown) => void;
+  /** No timer ran during most of a lock's duration. */
+  readonly onBlocked: (lease: Lease, blockedMs: number) => void;
 }
 
 export class Leases implements LeaseOwner {
   readonly #options: LeasesOptions;
   readonly #held = new Set<Lease>();
+  /** Jobs that were accepted after their locks may have expired, oldest first. */
+  readonly #lateAccepts = new Map<string, { readonly deliveryCount: number; readonly atMs: number }>();
   readonly #alarm: Alarm;
   #running = 0;
   #finished: PromiseWithResolvers<void> | undefined;
@@ -40,6 +46,15 @@ export class Leases implements LeaseOwner {
     return this.#running;
   }
 
+  /** Running and prefetched jobs. */
+  get held(): number {
+    return this.#held.size;
+  }
+
+  get holdsSuspects(): boolean {
+    return [...this.#held].some(({ grant }) => grant.hasSuspects);
+  }
+
   /** Resolves when the next running job is acknowledged. */
   nextFinished(): Promise<void> {
     this.#finished ??= Promise.withResolvers();
@@ -51,8 +66,12 @@ export class Leases implements LeaseOwner {
     this.#schedule(lease);
   }
 
-  /** @returns false, and gives the job back, if its lock may have expired. */
+  /** @returns false, and acknowledges the job, if its lock may have expired or this worker has just done it. */
   start(lease: Lease, nowMs: number): boolean {
+    if (this.#lateAccepts.size > 0 && this.#isDone(lease, nowMs)) {
+      this.finish(lease, { kind: "accept" }, () => {});
+      return false;
+    }
     if (lease.isAborted || nowMs >= lease.trustedUntilMs) {
       this.giveBack(lease);
       return false;
@@ -69,9 +88,17 @@ export class Leases implements LeaseOwner {
     this.finish(lease, { kind: "return" }, () => {});
   }
 
-  finish(lease: Lease, action: JobAction, done: AckCallback): void {
-    if (lease.state === "finished") return done(new AckError("INVALID_RECORD_STATE", "already acknowledged", "refused", lease.job));
+  finish(lease: Lease, given: JobAction, done: AckCallback): void {
+    const action: JobAction = lease.isInterrupted && given.kind === "release" && given.delayMs === undefined ? { kind: "return" } : given;
+    if (lease.state === "finished" && !(lease.isAccepted && action.kind === "accept")) {
+      return done(new AckError("INVALID_RECORD_STATE", "already acknowledged", "refused", lease.job));
+    }
+    lease.isAccepted = action.kind === "accept";
     if (lease.state === "running") {
+      const nowMs = this.#options.clock.monotonicMs();
+      this.#checkBlocked(lease, nowMs);
+      if (lease.isAccepted && nowMs >= lease.trustedUntilMs)
+        this.#lateAccepts.set(keyOf(lease), { deliveryCount: lease.deliveryCount, atMs: nowMs });
       this.#running -= 1;
       this.#finished?.resolve();
       this.#finished = undefined;
@@ -85,14 +112,20 @@ export class Leases implements LeaseOwner {
     });
   }
 
-  abortRunning(reason: unknown): void {
-    for (const lease of [...this.#held]) if (lease.state === "running") lease.abort(reason);
+  /** Aborts the running jobs for the worker's sake. Those that then fail lose no attempt. */
+  interruptRunning(reason: unknown): void {
+    for (const lease of [...this.#held]) {
+      if (lease.state !== "running") continue;
+      lease.isInterrupted = !lease.hasTimedOut;
+      lease.abort(reason);
+    }
   }
 
   /** Aborts and releases the running jobs. */
   releaseRunning(cause: string): void {
-    this.abortRunning(new DOMException(cause, "AbortError"));
     for (const lease of [...this.#held]) {
+      if (lease.state === "running") lease.abort(new DOMException(cause, "AbortError"));
+      // An abort listener may have acknowledged the job.
       if (lease.state !== "running") continue;
       lease.isLeft = true;
       this.finish(lease, { kind: "release", delayMs: undefined, cause }, () => {});
@@ -103,6 +136,20 @@ export class Leases implements LeaseOwner {
   dispose(): void {
     this.#isDisposed = true;
     this.#alarm.cancel();
+  }
+
+  /** An acquire can overtake a late accept, and deliver the job again. */
+  #isDone(lease: Lease, nowMs: number): boolean {
+    for (const [key, { atMs }] of this.#lateAccepts) {
+      if (nowMs < atMs + lateAcceptKeptMs) break;
+      this.#lateAccepts.delete(key);
+    }
+    return lease.deliveryCount > (this.#lateAccepts.get(keyOf(lease))?.deliveryCount ?? Number.POSITIVE_INFINITY);
+  }
+
+  /** A renewal was long due, and was not even begun. */
+  #checkBlocked(lease: Lease, nowMs: number): void {
+    if (nowMs >= lease.trustedUntilMs && !lease.isRenewing && !lease.isAborted) this.#options.onBlocked(lease, nowMs - lease.lockedAtMs);
   }
 
   /** The leader rejected the delay of a release, so the worker still holds the lock. */
@@ -123,6 +170,7 @@ export class Leases implements LeaseOwner {
   #sweep(): void {
     const nowMs = this.#options.clock.monotonicMs();
     for (const lease of this.#held) {
+      if (lease.state === "running") this.#checkBlocked(lease, nowMs);
       if (!lease.isRenewing && !lease.isLost && nowMs >= lease.lockedAtMs + lease.grant.lockMs * renewFromShare) this.#renew(lease, nowMs);
       // Renewals go on, because the lock may have survived: a new leader restarts it.
       if (!lease.isAborted && nowMs >= lease.trustedUntilMs)
@@ -154,4 +202,8 @@ export class Leases implements LeaseOwner {
     lease.hasTimedOut = true;
     lease.abort(error);
   }
+}
+
+function keyOf({ grant, job }: Lease): string {
+  return `${partitionKey(grant.partition.id)} ${job.offset}`;
 }

@@ -1,6 +1,7 @@
 // The lifetime of one `work` call: prepares the group, keeps jobs coming, and closes in order.
 // Handlers and the job iterator both take their jobs from here.
 
+import type { QueueHeartbeatResponse } from "@varve/api";
 import { ClusterError, uuidToText, validateGroupId, validateTopicName } from "@varve/model";
 import { type Timer, TimeSlicer } from "@varve/runtime";
 import { Backoff } from "../backoff.ts";
@@ -19,9 +20,14 @@ import { Leases } from "./leases.ts";
 import { PrefetchBuffer } from "./prefetch-buffer.ts";
 import { QueuePartitions } from "./queue-partitions.ts";
 import { type WorkOptions, workBounds } from "./work-options.ts";
+import { WorkerWarnings } from "./worker-warnings.ts";
 
 /** How long a closing worker waits for brokers, other than for the acks of finished jobs. */
 const leaveMs = 2_000;
+/** How long it waits for interrupted handlers to stop, so that their jobs can return at once. */
+const interruptMs = 1_000;
+/** Each attempt of a user who may not create the dead-letter topic is audited. */
+const restoreIntervalMs = 30_000;
 
 export interface QueueWorkerOptions {
   readonly context: ClientContext;
@@ -42,6 +48,7 @@ export class QueueWorker {
   readonly options: WorkOptions;
   readonly limits: Values<typeof workBounds>;
   readonly leases: Leases;
+  readonly warnings: WorkerWarnings;
   readonly buffer: PrefetchBuffer;
   /** Keeps synchronous handlers from starving acks and renewals. */
   readonly slicer: TimeSlicer;
@@ -88,7 +95,9 @@ export class QueueWorker {
     this.#partitions = new QueuePartitions(context, this.#topics, this.#backoff, { changed, failed: onFailure });
     const member = { context, groupId, memberId: this.#memberId, partitions: this.#partitions };
     const acks = new Acknowledger({ ...member, closing: this.closing, onSettled: onDemand });
-    const leases = new Leases({ clock, acks, ...this.limits, onStuck: (error) => this.abandon(error) });
+    const warnings = new WorkerWarnings(context, groupId);
+    const onBlocked = (lease: Lease, blockedMs: number) => warnings.blocked(lease, blockedMs);
+    const leases = new Leases({ clock, acks, ...this.limits, onStuck: (error) => this.abandon(error), onBlocked });
     const { concurrency, prefetch } = this.limits;
     const buffer = new PrefetchBuffer({
       clock,
@@ -99,8 +108,19 @@ export class QueueWorker {
     });
     this.#acks = acks;
     this.leases = leases;
+    this.warnings = warnings;
     this.buffer = buffer;
-    this.#acquirer = new Acquirer({ ...member, from, buffer, leases, acks, onPositioned: () => this.#checkReady(), onFailure });
+    this.#acquirer = new Acquirer({
+      ...member,
+      from,
+      concurrency,
+      buffer,
+      leases,
+      acks,
+      onPositioned: () => this.#checkReady(),
+      onSuspects: (partition) => warnings.isolating(partition),
+      onFailure,
+    });
     workers.add(this);
     this.closed = this.#run(settings, prepare).finally(() => workers.delete(this));
     this.closed.then(this.#ready.resolve, this.#ready.reject);
@@ -140,7 +160,7 @@ export class QueueWorker {
   fail(error: unknown): void {
     this.#failure ??= { error };
     this.close();
-    this.leases.abortRunning(error);
+    this.leases.interruptRunning(error);
   }
 
   /** As `fail`, without waiting for running jobs. */
@@ -163,10 +183,11 @@ export class QueueWorker {
     try {
       signal?.throwIfAborted();
       await Promise.all(this.#topics.map((name) => retry(() => context.metadata.resolve(name, closing))));
-      await retry(() => settings.store(closing));
+      const wait = context.waits.track(`a worker of queue ${this.options.group} is waiting to start`);
+      await retry(() => settings.store(closing, wait));
       await retry(async () => prepare?.(closing));
       this.#partitions.watch();
-      heartbeats = this.#sendHeartbeats();
+      heartbeats = this.#sendHeartbeats(settings);
       await abandonable(new Promise(() => {}), closing);
     } catch (error) {
       if (!closing.aborted) this.fail(error);
@@ -176,15 +197,23 @@ export class QueueWorker {
     if (this.#failure !== undefined) throw this.#failure.error;
   }
 
-  #sendHeartbeats(): Promise<void> {
+  #sendHeartbeats(settings: GroupSettings): Promise<void> {
     const { group: groupId, clientId = "varve" } = this.options;
+    const { clock } = this.context.ports;
+    let restoreAtMs = Number.NEGATIVE_INFINITY;
+    const follow = ({ assignment, problems, missingTopic }: QueueHeartbeatResponse) => {
+      this.#partitions.compare(assignment);
+      if (missingTopic === "" || clock.monotonicMs() < restoreAtMs) return this.warnings.problems(problems);
+      restoreAtMs = clock.monotonicMs() + restoreIntervalMs;
+      void settings.restoreDeadLetterTopic(missingTopic, this.closing);
+    };
     return sendHeartbeats({
       context: this.context,
       member: { groupId, memberId: this.#memberId, clientId, clientHost: "", topicNames: this.#topics },
       closing: this.closing,
       ended: this.#ended.signal,
       onResponse: (response) => {
-        if (response !== undefined) this.#partitions.compare(response.assignment);
+        if (response !== undefined) follow(response);
         this.#hasSentHeartbeat = true;
         this.#checkReady();
       },
@@ -198,12 +227,16 @@ export class QueueWorker {
     const leaving = withGrace(clock, this.closing, leaveMs, "leaving", () => Promise.all([this.#acquirer.stop(), heartbeats])).catch(
       () => {},
     );
+    const jobsEnded = async (signal: AbortSignal) => {
+      while (leases.running > 0) await abandonable(leases.nextFinished(), signal);
+    };
     try {
       await abandonable(this.handlers, abandoned);
-      while (leases.running > 0) await abandonable(leases.nextFinished(), abandoned);
+      await jobsEnded(abandoned);
     } catch (reason) {
-      // These jobs may still be running, so they stay locked until their locks expire.
-      leases.abortRunning(reason);
+      leases.interruptRunning(reason);
+      // Jobs that are still running after this stay locked until their locks expire.
+      await withGrace(clock, abandoned, interruptMs, "interrupting", jobsEnded).catch(() => {});
     }
     leases.dispose();
     // The last acquire responses may add jobs to return.

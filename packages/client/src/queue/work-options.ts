@@ -14,7 +14,7 @@ workBounds satisfies BoundsTable;
 
 /** These are settings of the group, so they apply to all its workers. */
 export interface JobRetryOptions {
-  /** Deliveries of one job, including the first. Default 5. */
+  /** Attempts at one job, including the first. A delivery that a shutdown or another job cut short is none. Default 5. */
   readonly attempts?: number | undefined;
   /** Delay before the first retry; it doubles each time. Default 1,000 for a new group. */
   readonly backoffMs?: number | undefined;
@@ -44,7 +44,7 @@ export interface WorkOptions {
   readonly deadLetter?: string | false | undefined;
   /** Aborts the jobs' signals and closes the worker, which then throws the signal's reason. */
   readonly signal?: AbortSignal | undefined;
-  /** Called when the handler throws, and with an `AckError` when an automatic ack fails. */
+  /** Called when the handler throws, and with an `AckError` when an automatic ack fails. Without it, the first failure is a process warning. */
   readonly onError?: ((error: unknown, job: Job) => void) | undefined;
   /** Names the worker in `varve queue desc`. */
   readonly clientId?: string | undefined;

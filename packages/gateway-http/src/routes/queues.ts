@@ -25,6 +25,10 @@ const summary = {
 };
 const description = object({
   ...summary,
+  deadLettered: integer("This and the next two count jobs since the queue began, in the partitions that gave figures."),
+  dropped: integer("Failed jobs that had no dead-letter topic to go to."),
+  removed: integer("Unfinished jobs whose records were deleted, compacted or lost."),
+  problems: array(object({ kind: text(), what: text(), next: text("What to do about it.") })),
   members: array(object({ memberId: text(), clientId: text(), clientHost: text(), topics: array(text()) })),
   partitions: array(
     object({
@@ -74,8 +78,13 @@ export function queueRoutes(app: FastifyInstance): void {
     async ({ caller, params }) => {
       const { admin } = await caller.client();
       const queue = await admin.queues.describe(params.queue, { signal: caller.signal });
+      const problems = queue.partitions.flatMap(({ status }) => status?.problems ?? []);
       return {
         ...summarize(queue),
+        deadLettered: sumOf(queue, "deadLettered"),
+        dropped: sumOf(queue, "dropped"),
+        removed: sumOf(queue, "removed"),
+        problems: [...new Map(problems.map((problem) => [problem.what, problem])).values()],
         members: queue.members.map(({ topicNames, ...member }) => ({ ...member, topics: topicNames })),
         partitions: queue.partitions.map(({ topic, partition, status, error }) => ({
           topic,
@@ -147,9 +156,13 @@ export function queueRoutes(app: FastifyInstance): void {
   );
 }
 
-function summarize({ groupId, config, members, partitions }: QueueDetails) {
+function sumOf({ partitions }: QueueDetails, figure: "depth" | "locked" | "delayed" | "deadLettered" | "dropped" | "removed"): number {
+  return partitions.reduce((total, { status }) => total + (status?.[figure] ?? 0), 0);
+}
+
+function summarize(queue: QueueDetails) {
+  const { groupId, config, members, partitions } = queue;
   const statuses = partitions.flatMap(({ status }) => status ?? []);
-  const sum = (figure: "depth" | "locked" | "delayed") => statuses.reduce((total, status) => total + status[figure], 0);
   const oldestAgeMs = statuses.reduce((oldest, status) => Math.max(oldest, status.oldestAgeMs), 0);
   const isComplete = partitions.every(({ error }) => error === undefined);
   return {
@@ -157,6 +170,8 @@ function summarize({ groupId, config, members, partitions }: QueueDetails) {
     memberCount: members.length,
     topics: [...new Set(partitions.map(({ topic }) => topic))],
     deadLetterTopic: config["errors.deadletterqueue.topic.name"] || null,
-    ...(isComplete ? { depth: sum("depth"), locked: sum("locked"), delayed: sum("delayed"), oldestAgeMs } : unknownFigures),
+    ...(isComplete
+      ? { depth: sumOf(queue, "depth"), locked: sumOf(queue, "locked"), delayed: sumOf(queue, "delayed"), oldestAgeMs }
+      : unknownFigures),
   };
 }

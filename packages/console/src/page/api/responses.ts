@@ -147,6 +147,9 @@ export interface QueueRow extends QueueFigures {
 }
 
 export interface Queue extends QueueRow {
+  readonly deadLettered: number;
+  readonly removed: number;
+  readonly problems: List<{ what: string; next: string }>;
   readonly members: List<{ memberId: string; clientId: string; clientHost: string; topics: readonly string[] }>;
   readonly partitions: List<TopicPartition & QueueFigures & { error: string | null }>;
 }

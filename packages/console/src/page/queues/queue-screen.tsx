@@ -8,8 +8,9 @@ import { Chart } from "../ui/chart.tsx";
 import { CopyCli } from "../ui/copy-cli.tsx";
 import { DeleteButton } from "../ui/delete-button.tsx";
 import { Badge, Card, Figures, PageHeader, Tabs, TopicLinks } from "../ui/page.tsx";
+import { Prose } from "../ui/prose.tsx";
 import { Settings } from "../ui/settings.tsx";
-import { Empty, Loaded } from "../ui/states.tsx";
+import { Empty, Loaded, Notice } from "../ui/states.tsx";
 import { column, Table } from "../ui/table.tsx";
 import { DeadLetters, Jobs } from "./jobs.tsx";
 import { figureColumns } from "./queue-list.tsx";
@@ -46,10 +47,18 @@ export function QueueScreen({ id, tab }: { id: string; tab: string | undefined }
 }
 
 function Status({ queue }: { queue: Queue }) {
-  const { depth, locked, delayed, oldestAgeMs, partitions, members } = queue;
+  const { depth, locked, delayed, oldestAgeMs, deadLettered, removed, problems, partitions, members } = queue;
+  const endings = { "Dead-lettered": count(deadLettered), ...(removed > 0 && { "Removed unfinished": count(removed) }) };
   return (
     <>
-      <Figures figures={{ Depth: count(depth), Locked: count(locked), Delayed: count(delayed), "Oldest job": duration(oldestAgeMs) }} />
+      {problems.map(({ what, next }) => (
+        <Notice key={what} tone="warn">
+          <strong>{what}</strong> <Prose text={next} />
+        </Notice>
+      ))}
+      <Figures
+        figures={{ Depth: count(depth), Locked: count(locked), Delayed: count(delayed), "Oldest job": duration(oldestAgeMs), ...endings }}
+      />
       <Card title="Unfinished jobs">
         <Chart labels={["Depth", "Locked"]} values={[depth, locked]} sampleKey={queue} format={compact} />
       </Card>

@@ -1,0 +1,55 @@
+// The process warnings of one worker. Each is given once, or once per episode.
+
+import type { QueueProblem } from "@varve/api";
+import { toFailure } from "@varve/model";
+import type { ClientContext } from "../client-context.ts";
+import { describeFailure } from "../describe-failure.ts";
+import { AckError } from "./job.ts";
+import type { Lease } from "./lease.ts";
+import type { QueuePartition } from "./queue-partitions.ts";
+
+export class WorkerWarnings {
+  readonly #context: ClientContext;
+  readonly #groupId: string;
+  readonly #given = new Set<string>();
+  #problemKinds: ReadonlySet<string> = new Set();
+
+  constructor(context: ClientContext, groupId: string) {
+    this.#context = context;
+    this.#groupId = groupId;
+  }
+
+  /** For a worker without `onError`. */
+  jobFailed({ name }: Lease, error: unknown): void {
+    const advice = "Later failures are reported only to the onError option.";
+    if (error instanceof AckError) this.#once("ack", () => `an ack failed, so its job may run again: ${error.message}. ${advice}`);
+    else this.#once("handler", () => `the handler failed on ${name}. ${advice}\n${describeFailure(error) ?? toFailure(error).message}`);
+  }
+
+  blocked({ name, grant }: Lease, blockedMs: number): void {
+    const advice = "so another worker may get the job. Raise lockMs, or move the work to a worker thread";
+    this.#once(
+      "blocked",
+      () =>
+        `the event loop was blocked for up to ${Math.round(blockedMs)} ms, and the lock on ${name} (lockMs ${grant.lockMs}) was not renewed, ${advice}`,
+    );
+  }
+
+  isolating({ topic, partition }: QueuePartition): void {
+    const cause = `jobs of ${topic}-${partition} have outlived their workers`;
+    this.#once("isolating", () => `${cause}, so this worker runs fewer jobs at a time until they are done or one is found to blame`);
+  }
+
+  /** What the coordinator reports now. */
+  problems(problems: readonly QueueProblem[]): void {
+    const byKind = new Map(problems.map((problem) => [problem.kind, problem]));
+    for (const [kind, { what, next }] of byKind) if (!this.#problemKinds.has(kind)) this.#context.warn(`${what}; ${next}`);
+    this.#problemKinds = new Set(byKind.keys());
+  }
+
+  #once(kind: string, text: () => string): void {
+    if (this.#given.has(kind)) return;
+    this.#given.add(kind);
+    this.#context.warn(`queue ${this.#groupId}: ${text()}`);
+  }
+}
