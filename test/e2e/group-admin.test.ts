@@ -67,7 +67,7 @@ test("a recreated topic inherits no offsets and rejects an older plan", () =>
 
 test("a malformed target is rejected", () =>
   withGroup(async ({ admin: { groups } }) => {
-    for (const to of ["start", null, 4, { offset: "4" }, { offset: -1 }, { shift: 0.5 }, { timestamp: new Date() }, { offsets: [] }]) {
+    for (const to of ["begin", null, 4, { offset: "4" }, { offset: -1 }, { shift: 0.5 }, { timestamp: new Date() }, { offsets: [] }]) {
       await expect(groups.seek("billing", to as never)).rejects.toMatchObject({ code: "INVALID_CONFIG" });
     }
   }));
