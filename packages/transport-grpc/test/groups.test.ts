@@ -10,7 +10,14 @@ import { groupMethods } from "@varve/proto";
 import { sleep } from "@varve/runtime";
 import { expect, test, vi } from "vitest";
 import { decodeResults } from "../src/groups/heartbeat-codec.ts";
-import { type GrpcCaller, groupPartitionsMax, grpcCaller, heartbeatsPerStreamMax } from "../src/index.ts";
+import {
+  busyStreamsShare,
+  type GrpcCaller,
+  groupPartitionsMax,
+  grpcCaller,
+  heartbeatBytesInProcessMax,
+  heartbeatsPerStreamMax,
+} from "../src/index.ts";
 import { protoFolder } from "./contract.ts";
 import { eventually, onRealStage } from "./real-stage.ts";
 import { onStage, RecordedStream, type Stage, topicBytes, topicId } from "./rig.ts";
@@ -190,6 +197,20 @@ test("heartbeats beyond the stream's limit are throttled", () =>
     expect(held.length).toBe(heartbeatsPerStreamMax);
     const throttled = { outcome: { failure: { code: "THROTTLING_QUOTA_EXCEEDED" } } };
     expect(stream.messages.map(decodeResults)).toMatchObject([[throttled, throttled]]);
+  }));
+
+test("streams with large heartbeats leave capacity for a quiet stream", () =>
+  withGroups(async ({ connect, held, pass }) => {
+    const heartbeat = { correlation: 1, reason: "x".repeat(1_000_000) };
+    const large = groupMethods.Heartbeat.request.encode({ heartbeats: [heartbeat] });
+    const busy = new RecordedStream(connect(), groupMethods.Heartbeat.path);
+    for (let sent = 0; sent < 70; sent += 1) busy.write(large);
+    for (let waits = 0; waits < 100 && busy.messages.length === 0; waits += 1) await pass();
+    expect(held.length).toBe(Math.floor((heartbeatBytesInProcessMax * busyStreamsShare) / large.length));
+    const heldBefore = held.length;
+    new RecordedStream(connect(), groupMethods.Heartbeat.path).write(heartbeatMessage(10));
+    await pass();
+    expect(held.length).toBe(heldBefore + 10);
   }));
 
 test.each([
