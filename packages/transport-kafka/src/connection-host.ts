@@ -3,6 +3,7 @@
 import type { Logger, MemoryPool } from "@varve/runtime";
 import type { ClientServices, Gatekeeper } from "@varve/security";
 import type { CloseLog } from "./close-log.ts";
+import type { Dispatcher } from "./dispatch.ts";
 import type { ListenerServices } from "./handler.ts";
 import type { KafkaLimits } from "./limits.ts";
 import type { KafkaMetrics } from "./metrics.ts";
@@ -11,6 +12,7 @@ import type { KafkaMetrics } from "./metrics.ts";
 export interface ConnectionHost<Connection> {
   readonly gatekeeper: Gatekeeper<ClientServices>;
   readonly services: ListenerServices;
+  readonly dispatcher: Dispatcher;
   readonly limits: KafkaLimits;
   readonly pool: MemoryPool;
   readonly logger: Logger;

@@ -5,7 +5,7 @@ import { ClusterError, failureOf, InvariantError } from "@varve/model";
 import type { MemoryShare, TcpEvents, TcpSocket } from "@varve/runtime";
 import { type ClientServices, type Session, unauthenticatedBytesMax } from "@varve/security";
 import type { ConnectionHost } from "./connection-host.ts";
-import { apiName, dispatch } from "./dispatch.ts";
+import { apiName } from "./dispatch.ts";
 import type { RequestContext } from "./handler.ts";
 import { connectionUnsentBytesMax, requestsInFlightMax, stallMsMax, transferBytesPerMsMin, unpooledRequestBytesMax } from "./limits.ts";
 import { ConnectionLogin } from "./login.ts";
@@ -278,7 +278,9 @@ export class Connection implements TcpEvents {
         header = readRequestHeader(reader);
         this.#clientId = header.clientId ?? "";
         this.#host.metrics.requests.add(1, { api: apiName(header.apiKey) });
-        exchange.response = await dispatch(header, reader, this.#login, (session) => this.#contextOf(session, header!, exchange));
+        exchange.response = await this.#host.dispatcher.dispatch(header, reader, this.#login, (session) =>
+          this.#contextOf(session, header!, exchange),
+        );
       }
     } catch (error) {
       if (error instanceof InvariantError || !(error instanceof Error)) throw error;

@@ -1,41 +1,74 @@
 // Decodes a request, runs its handler and encodes the response.
 
+import { type Clock, turn } from "@varve/runtime";
 import type { ClientServices, Session } from "@varve/security";
 import type { RequestContext } from "./handler.ts";
 import { unsupportedVersionResponse } from "./handlers/cluster/api-versions.ts";
 import { handlers } from "./handlers/index.ts";
+import { concurrentElementsMax } from "./limits.ts";
 import type { ConnectionLogin } from "./login.ts";
 import { ApiVersions } from "./schemas/index.ts";
+import { runAtOnce, runInSteps, type Stepped } from "./steps.ts";
 import { encodeResponse, type RequestHeader, readRequest } from "./wire/frames.ts";
 import { ProtocolError } from "./wire/protocol-error.ts";
 import type { Reader } from "./wire/reader.ts";
 
-/**
- * The handler starts synchronously.
- * @returns the response frame, or no chunks if the request has no response.
- */
-export async function dispatch(
-  { apiKey, version, correlationId }: RequestHeader,
-  reader: Reader,
-  login: ConnectionLogin,
-  contextOf: (session: Session<ClientServices>) => RequestContext,
-): Promise<readonly Uint8Array[]> {
-  const handler = handlers.get(apiKey);
-  if (handler === undefined) throw new ProtocolError(`API key ${apiKey} is not supported`);
-  if (apiKey === ApiVersions.key) login.requireUnexpired();
-  const { schema, versions = schema.versions } = handler;
-  const min = Math.max(versions.min, schema.versions.min);
-  if (version < min || version > versions.max) {
-    if (apiKey === ApiVersions.key) return encodeResponse(ApiVersions, 0, correlationId, unsupportedVersionResponse);
-    throw new ProtocolError(`version ${version} is not supported; use ${min} to ${versions.max}`);
+/** One per listener. */
+export class Dispatcher {
+  readonly #clock: Clock;
+  /** Settles when the large requests that have begun so far are decoded. */
+  #largeRequests: Promise<unknown> = Promise.resolve();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
   }
-  if ("needsSession" in handler) {
-    return encodeResponse(schema, version, correlationId, await handler.handle(readRequest(reader, schema, version), { version, login }));
+
+  /**
+   * The handler starts synchronously, unless decoding takes more than one step.
+   * @returns the response frame, or no chunks if the request has no response.
+   */
+  async dispatch(
+    { apiKey, version, correlationId }: RequestHeader,
+    reader: Reader,
+    login: ConnectionLogin,
+    contextOf: (session: Session<ClientServices>) => RequestContext,
+  ): Promise<readonly Uint8Array[]> {
+    const handler = handlers.get(apiKey);
+    if (handler === undefined) throw new ProtocolError(`API key ${apiKey} is not supported`);
+    if (apiKey === ApiVersions.key) login.requireUnexpired();
+    const { schema, versions = schema.versions } = handler;
+    const min = Math.max(versions.min, schema.versions.min);
+    if (version < min || version > versions.max) {
+      if (apiKey === ApiVersions.key) return runAtOnce(encodeResponse(ApiVersions, 0, correlationId, unsupportedVersionResponse));
+      throw new ProtocolError(`version ${version} is not supported; use ${min} to ${versions.max}`);
+    }
+    const decoding = readRequest(reader, schema, version);
+    if ("needsSession" in handler) {
+      return runAtOnce(encodeResponse(schema, version, correlationId, await handler.handle(runAtOnce(decoding), { version, login })));
+    }
+    // Without a session, the request is not even decoded.
+    const context = contextOf(login.session());
+    const first = decoding.next();
+    const response = await handler.handle(first.done ? first.value : await this.#decodeRest(decoding, reader), context);
+    if (response === undefined) return [];
+    const encoding = encodeResponse(schema, version, correlationId, response);
+    const encoded = encoding.next();
+    if (encoded.done) return encoded.value;
+    await turn(this.#clock);
+    return runInSteps(this.#clock, encoding);
   }
-  // Without a session, the request is not even decoded.
-  const context = contextOf(login.session());
-  const response = await handler.handle(readRequest(reader, schema, version), context);
-  return response === undefined ? [] : encodeResponse(schema, version, correlationId, response);
+
+  async #decodeRest<Request>(decoding: Stepped<Request>, reader: Reader): Promise<Request> {
+    for (;;) {
+      await turn(this.#clock);
+      if (reader.elementCount > concurrentElementsMax) break;
+      const step = decoding.next();
+      if (step.done) return step.value;
+    }
+    const decoded = this.#largeRequests.then(() => runInSteps(this.#clock, decoding));
+    this.#largeRequests = Promise.allSettled([decoded]).then(() => {});
+    return decoded;
+  }
 }
 
 /** A bounded set of values, for logs and metric labels. */

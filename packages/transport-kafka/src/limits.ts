@@ -6,6 +6,10 @@ export const requestBytesMax = 33_554_432;
 export const unpooledRequestBytesMax = 65_536;
 /** Array elements and tagged fields in one request; a string of over 16 kB counts as thousands. More close the connection. */
 export const elementsPerMessageMax = 200_000;
+/** Elements that are decoded, handled or encoded before other work gets a turn: about 2 ms. */
+export const elementsPerStep = 1_000;
+/** Requests with more elements are decoded one at a time, which bounds the memory of their objects. */
+export const concurrentElementsMax = 20_000;
 /** Pipelined requests of one connection. The broker then stops reading from it. */
 export const requestsInFlightMax = 128;
 /** Unsent responses of one connection. The broker then stops reading from it. */

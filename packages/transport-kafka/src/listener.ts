@@ -5,6 +5,7 @@ import type { ClientServices, Gatekeeper } from "@varve/security";
 import { CloseLog } from "./close-log.ts";
 import { Connection } from "./connection.ts";
 import type { ConnectionHost } from "./connection-host.ts";
+import { Dispatcher } from "./dispatch.ts";
 import { defaultKafkaLimits, type KafkaLimits } from "./limits.ts";
 import { kafkaMetrics } from "./metrics.ts";
 import { rejectPlaintext } from "./plaintext-rejection.ts";
@@ -79,6 +80,7 @@ class KafkaServer implements KafkaListener {
     const sendPressure = () => this.#unsentBytes / this.#shared.limits.unsentBytesMax;
     this.#shared = {
       services: { clock, entropy, compression, hashing, autoCreateTopics, sendPressure, shareSessions: new ShareSessions(clock) },
+      dispatcher: new Dispatcher(clock),
       limits: { ...defaultKafkaLimits, ...options.limits },
       pool: options.pool,
       logger: options.logger,

@@ -4,6 +4,7 @@
 import type { TcpEvents, TcpSocket } from "@varve/runtime";
 import { errorNumber } from "./handlers/values.ts";
 import { ApiVersions, SaslHandshake } from "./schemas/index.ts";
+import { runAtOnce } from "./steps.ts";
 import { FrameBuffer } from "./wire/frame-buffer.ts";
 import { encodeResponse, readRequest, readRequestHeader } from "./wire/frames.ts";
 import { ProtocolError } from "./wire/protocol-error.ts";
@@ -47,11 +48,14 @@ function respond(frame: Uint8Array): readonly Uint8Array[] | undefined {
       ({ key, versions }) => key === apiKey && version >= versions.min && version <= versions.max,
     );
     if (api === SaslHandshake)
-      return encodeResponse(SaslHandshake, version, correlationId, { errorCode: errorNumber("UNSUPPORTED_SASL_MECHANISM"), mechanisms });
+      return runAtOnce(
+        encodeResponse(SaslHandshake, version, correlationId, { errorCode: errorNumber("UNSUPPORTED_SASL_MECHANISM"), mechanisms }),
+      );
     // Java's SASL client starts with version 0, which names no software.
     const isJava =
-      api !== undefined && (version === 0 || readRequest(reader, ApiVersions, version).clientSoftwareName === "apache-kafka-java");
-    return isJava ? encodeResponse(ApiVersions, version, correlationId, { apiKeys }) : undefined;
+      api !== undefined &&
+      (version === 0 || runAtOnce(readRequest(reader, ApiVersions, version)).clientSoftwareName === "apache-kafka-java");
+    return isJava ? runAtOnce(encodeResponse(ApiVersions, version, correlationId, { apiKeys })) : undefined;
   } catch (error) {
     if (error instanceof ProtocolError) return undefined;
     throw error;

@@ -4,6 +4,7 @@ import { readFileSync } from "node:fs";
 import { gunzipSync } from "node:zlib";
 import { expect, test } from "vitest";
 import { schemas } from "../src/index.ts";
+import { runAtOnce } from "../src/steps.ts";
 import { decodeResponse, encodeRequest, encodeResponse, readRequest, readRequestHeader } from "../src/wire/frames.ts";
 import { ProtocolError } from "../src/wire/protocol-error.ts";
 import { Reader } from "../src/wire/reader.ts";
@@ -61,13 +62,13 @@ test("frames carry the header version that Kafka uses", () => {
     const [draft, decoded] = [exactly, Number].map((int64) => fromJson(api[type], json, int64));
     const frame = bytesOf(hex).subarray(4);
     if (type === "response") {
-      expect(hexOf(encodeResponse(api, version, correlationId, draft))).toBe(hex);
+      expect(hexOf(runAtOnce(encodeResponse(api, version, correlationId, draft)))).toBe(hex);
       expect(decodeResponse(api, version, frame)).toMatchObject({ correlationId, response: decoded });
     } else {
       expect(hexOf(encodeRequest(api, { version, correlationId, clientId }, draft))).toBe(hex);
       const reader = new Reader(frame);
       expect(readRequestHeader(reader)).toEqual({ apiKey: api.key, version, correlationId, clientId });
-      expect(readRequest(reader, api, version)).toMatchObject(decoded);
+      expect(runAtOnce(readRequest(reader, api, version))).toMatchObject(decoded);
     }
   }
 });

@@ -1,6 +1,7 @@
 // Codecs for primitives and arrays, in the classic and the flexible encoding.
 
 import { uuidFromText, uuidToText } from "@varve/model";
+import { runAtOnce, type Stepped, Steps } from "../steps.ts";
 import { ProtocolError } from "./protocol-error.ts";
 import type { Reader } from "./reader.ts";
 import { type Primitives, zeroUuid } from "./schema.ts";
@@ -11,6 +12,22 @@ export interface Codec<T = unknown> {
   readonly zero: T;
   read(reader: Reader): T;
   write(writer: Writer, value: T): void;
+  /** Set if a value can hold an array, and so be large. */
+  readonly stepped?: SteppedCodec<T>;
+}
+
+export interface SteppedCodec<T> {
+  read(reader: Reader, steps: Steps): Stepped<T>;
+  write(writer: Writer, value: T, steps: Steps): Stepped<void>;
+}
+
+export function fromStepped<T>(zero: T, stepped: SteppedCodec<T>): Codec<T> {
+  return {
+    zero,
+    stepped,
+    read: (reader) => runAtOnce(stepped.read(reader, new Steps())),
+    write: (writer, value) => runAtOnce(stepped.write(writer, value, new Steps())),
+  };
 }
 
 export interface Encoding {
@@ -60,8 +77,8 @@ export function primitiveCodec(type: keyof Primitives, encoding: Encoding): Code
       return lengthPrefixed<Uint8Array>(encoding, "int32", {
         zero: new Uint8Array(0),
         read: (reader, length) => new Uint8Array(reader.view(length)),
-        write(writer, bytes, writeLength) {
-          writeLength(writer, bytes.length);
+        write(writer, bytes, writePrefix) {
+          writePrefix(writer, bytes.length);
           writer.raw(bytes);
         },
       });
@@ -69,8 +86,8 @@ export function primitiveCodec(type: keyof Primitives, encoding: Encoding): Code
       return lengthPrefixed<readonly Uint8Array[]>(encoding, "int32", {
         zero: [],
         read: (reader, length) => [reader.view(length)],
-        write(writer, chunks, writeLength) {
-          writeLength(writer, byteLengthOf(chunks));
+        write(writer, chunks, writePrefix) {
+          writePrefix(writer, byteLengthOf(chunks));
           for (const chunk of chunks) writer.raw(chunk);
         },
       });
@@ -85,27 +102,36 @@ export function stringCodec(encoding: Encoding): Codec<string | null> {
       if (length > hashedStringBytesMax) reader.charge(length >> 2);
       return decoder.decode(reader.view(length));
     },
-    write(writer, text, writeLength) {
+    write(writer, text, writePrefix) {
       const bytes = encoder.encode(text);
       if (bytes.length > stringBytesMax) throw new ProtocolError(`cannot encode a string of ${bytes.length} bytes`);
-      writeLength(writer, bytes.length);
+      writePrefix(writer, bytes.length);
       writer.raw(bytes);
     },
   });
 }
 
 export function arrayCodec(element: Codec, encoding: Encoding): Codec {
-  return lengthPrefixed<readonly unknown[]>(encoding, "int32", {
-    zero: [],
-    read(reader, length) {
+  const { stepped } = element;
+  return fromStepped<readonly unknown[] | null>([], {
+    *read(reader, steps) {
+      const length = readLength(reader, encoding, "int32");
+      if (length === null) return null;
       reader.charge(length);
       const values: unknown[] = [];
-      while (values.length < length) values.push(element.read(reader));
+      while (values.length < length) {
+        if (steps.isDue()) yield;
+        values.push(stepped === undefined ? element.read(reader) : yield* stepped.read(reader, steps));
+      }
       return values;
     },
-    write(writer, values, writeLength) {
-      writeLength(writer, values.length);
-      for (const value of values) element.write(writer, value);
+    *write(writer, values, steps) {
+      writeLength(writer, encoding, "int32", values?.length ?? (encoding.isNullable ? -1 : 0));
+      for (const value of values ?? []) {
+        if (steps.isDue()) yield;
+        if (stepped === undefined) element.write(writer, value);
+        else yield* stepped.write(writer, value, steps);
+      }
     },
   });
 }
@@ -113,21 +139,34 @@ export function arrayCodec(element: Codec, encoding: Encoding): Codec {
 interface Content<T> {
   readonly zero: T;
   read(reader: Reader, length: number): T;
-  write(writer: Writer, value: T, writeLength: (writer: Writer, length: number) => void): void;
+  write(writer: Writer, value: T, writePrefix: (writer: Writer, length: number) => void): void;
 }
 
-/** A negative length means null. In a version that has no null, null is written as empty. */
-function lengthPrefixed<T>({ isFlexible, isNullable }: Encoding, classicLength: "int16" | "int32", content: Content<T>): Codec<T | null> {
-  const writeLength = (writer: Writer, length: number) => (isFlexible ? writer.unsignedVarint(length + 1) : writer[classicLength](length));
+type ClassicLength = "int16" | "int32";
+
+/** A negative length means null. */
+function readLength(reader: Reader, { isFlexible, isNullable }: Encoding, classicLength: ClassicLength): number | null {
+  const length = isFlexible ? reader.unsignedVarint() - 1 : reader[classicLength]();
+  if (length >= 0) return length;
+  if (isNullable) return null;
+  throw reader.error("a required field is null");
+}
+
+function writeLength(writer: Writer, { isFlexible }: Encoding, classicLength: ClassicLength, length: number): void {
+  if (isFlexible) writer.unsignedVarint(length + 1);
+  else writer[classicLength](length);
+}
+
+/** In a version that has no null, null is written as empty. */
+function lengthPrefixed<T>(encoding: Encoding, classicLength: ClassicLength, content: Content<T>): Codec<T | null> {
+  const writePrefix = (writer: Writer, length: number) => writeLength(writer, encoding, classicLength, length);
   return {
     zero: content.zero,
     read(reader) {
-      const length = isFlexible ? reader.unsignedVarint() - 1 : reader[classicLength]();
-      if (length >= 0) return content.read(reader, length);
-      if (isNullable) return null;
-      throw reader.error("a required field is null");
+      const length = readLength(reader, encoding, classicLength);
+      return length === null ? null : content.read(reader, length);
     },
     write: (writer, value) =>
-      value === null && isNullable ? writeLength(writer, -1) : content.write(writer, value ?? content.zero, writeLength),
+      value === null && encoding.isNullable ? writePrefix(writer, -1) : content.write(writer, value ?? content.zero, writePrefix),
   };
 }

@@ -1,6 +1,7 @@
 // Request and response frames: an int32 size, a header, and the message.
 
 import { ApiVersions } from "../schemas/api-versions.ts";
+import { type Stepped, Steps } from "../steps.ts";
 import { stringCodec } from "./field-codecs.ts";
 import { Reader } from "./reader.ts";
 import { type ApiSchema, type Decoded, type Draft, isFlexible, type Request, type Response } from "./schema.ts";
@@ -23,22 +24,25 @@ export function readRequestHeader(reader: Reader): RequestHeader {
 }
 
 /** Continues after `readRequestHeader`. Like Kafka, it ignores trailing bytes. */
-export function readRequest<Api extends ApiSchema>(reader: Reader, api: Api, version: number): Request<Api> {
+export function* readRequest<Api extends ApiSchema>(reader: Reader, api: Api, version: number): Stepped<Request<Api>> {
   if (isFlexible(api, version)) skipTaggedFields(reader);
-  return messageCodec(api, "request", version).read(reader) as Request<Api>;
+  const codec = messageCodec(api, "request", version);
+  return (codec.stepped ? yield* codec.stepped.read(reader, new Steps()) : codec.read(reader)) as Request<Api>;
 }
 
-export function encodeResponse<Api extends ApiSchema>(
+export function* encodeResponse<Api extends ApiSchema>(
   api: Api,
   version: number,
   correlationId: number,
   response: Response<Api>,
-): readonly Uint8Array[] {
-  return frame((writer) => {
-    writer.int32(correlationId);
-    if (hasFlexibleResponseHeader(api, version)) writer.unsignedVarint(0);
-    messageCodec(api, "response", version).write(writer, response);
-  });
+): Stepped<readonly Uint8Array[]> {
+  const writer = beginFrame();
+  writer.int32(correlationId);
+  if (hasFlexibleResponseHeader(api, version)) writer.unsignedVarint(0);
+  const codec = messageCodec(api, "response", version);
+  if (codec.stepped) yield* codec.stepped.write(writer, response, new Steps());
+  else codec.write(writer, response);
+  return endFrame(writer);
 }
 
 export function encodeRequest<Api extends ApiSchema>(
@@ -46,14 +50,14 @@ export function encodeRequest<Api extends ApiSchema>(
   header: Omit<RequestHeader, "apiKey">,
   request: Draft<Api["request"]>,
 ): readonly Uint8Array[] {
-  return frame((writer) => {
-    writer.int16(api.key);
-    writer.int16(header.version);
-    writer.int32(header.correlationId);
-    clientIdCodec.write(writer, header.clientId);
-    if (isFlexible(api, header.version)) writer.unsignedVarint(0);
-    messageCodec(api, "request", header.version).write(writer, request);
-  });
+  const writer = beginFrame();
+  writer.int16(api.key);
+  writer.int16(header.version);
+  writer.int32(header.correlationId);
+  clientIdCodec.write(writer, header.clientId);
+  if (isFlexible(api, header.version)) writer.unsignedVarint(0);
+  messageCodec(api, "request", header.version).write(writer, request);
+  return endFrame(writer);
 }
 
 /** @param bytes a frame without its size. */
@@ -70,7 +74,9 @@ export function decodeResponse<Api extends ApiSchema>(
 
 /** A SASL message without a header, as exchanged after SaslHandshake v0. */
 export function encodeRawMessage(message: Uint8Array): readonly Uint8Array[] {
-  return frame((writer) => writer.raw(message));
+  const writer = beginFrame();
+  writer.raw(message);
+  return endFrame(writer);
 }
 
 /** A client must be able to read an ApiVersions response before it knows the broker's versions. */
@@ -78,10 +84,13 @@ function hasFlexibleResponseHeader(api: ApiSchema, version: number): boolean {
   return api.key !== ApiVersions.key && isFlexible(api, version);
 }
 
-function frame(write: (writer: Writer) => void): readonly Uint8Array[] {
+function beginFrame(): Writer {
   const writer = new Writer();
   writer.int32(0);
-  write(writer);
+  return writer;
+}
+
+function endFrame(writer: Writer): readonly Uint8Array[] {
   const chunks = writer.finish();
   setInt32(chunks[0]!, 0, byteLengthOf(chunks) - 4);
   return chunks;

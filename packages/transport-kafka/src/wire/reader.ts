@@ -17,6 +17,11 @@ export class Reader {
     return this.#bytes.length - this.#at;
   }
 
+  /** The elements that have been charged so far. */
+  get elementCount(): number {
+    return this.#elements;
+  }
+
   int8(): number {
     return (this.#bytes[this.#advance(1)]! << 24) >> 24;
   }

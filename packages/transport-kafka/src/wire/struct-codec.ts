@@ -1,6 +1,6 @@
 // Compiles one version of a schema into a codec, on first use.
 
-import { arrayCodec, type Codec, type Encoding, primitiveCodec } from "./field-codecs.ts";
+import { arrayCodec, type Codec, type Encoding, fromStepped, primitiveCodec } from "./field-codecs.ts";
 import type { Reader } from "./reader.ts";
 import { type ApiSchema, type Field, type FieldType, isFlexible, type Struct } from "./schema.ts";
 import { byteLengthOf, Writer } from "./writer.ts";
@@ -42,6 +42,25 @@ function structCodec(struct: Struct, version: number, flexible: boolean): Codec<
     if (field.tag === undefined) fields.push({ name, codec });
     else tagged.set(field.tag, { name, codec });
   }
+  if (fields.some(({ codec }) => codec.stepped !== undefined)) {
+    return fromStepped(defaults, {
+      *read(reader, steps) {
+        const values = { ...defaults };
+        for (const { name, codec } of fields) values[name] = codec.stepped ? yield* codec.stepped.read(reader, steps) : codec.read(reader);
+        if (flexible) readTaggedFields(reader, tagged, values);
+        return values;
+      },
+      *write(writer, values, steps) {
+        for (const { name, codec } of fields) {
+          const value = values[name] === undefined ? defaults[name] : values[name];
+          if (codec.stepped) yield* codec.stepped.write(writer, value, steps);
+          else codec.write(writer, value);
+        }
+        if (flexible) writeTaggedFields(writer, tagged, values);
+      },
+    });
+  }
+  // Most structs are array elements without arrays of their own, and need no generator.
   return {
     zero: defaults,
     read(reader) {

@@ -34,9 +34,11 @@ export const describeConfigs: Handler<typeof DescribeConfigs> = {
       const { resourceType, resourceName } = group[0];
       const outcome = outcomes[next++]!;
       const wantsAll = group.some(({ configurationKeys }) => !configurationKeys?.length);
-      const keys = group.flatMap(({ configurationKeys }) => configurationKeys ?? []);
-      const configs = (outcome.kind === "ok" ? outcome.value : [])
-        .filter(({ name }) => wantsAll || keys.includes(name))
+      const entries = outcome.kind === "ok" ? outcome.value : [];
+      const unwanted = new Set(wantsAll ? [] : entries.map(({ name }) => name));
+      for (const { configurationKeys } of group) for (const key of configurationKeys ?? []) unwanted.delete(key);
+      const configs = entries
+        .filter(({ name }) => !unwanted.has(name))
         .map((entry) => ({
           ...entry,
           synonyms: includeSynonyms ? entry.synonyms : undefined,

@@ -2,10 +2,13 @@
 
 import type { Outcome, TopicDescription, TopicReference } from "@varve/api";
 import { clusterResource, type ErrorCode, errorTable, internalTopicNames, topicNameProblem } from "@varve/model";
+import { turn } from "@varve/runtime";
 import type { Handler, RequestContext } from "../../handler.ts";
-import { autoCreatedTopicsMax } from "../../limits.ts";
+import { autoCreatedTopicsMax, elementsPerStep } from "../../limits.ts";
 import { Metadata } from "../../schemas/index.ts";
+import { forEachInSteps } from "../../steps.ts";
 import { type Request, zeroUuid } from "../../wire/schema.ts";
+import { mapSliced } from "../admin/shared/items.ts";
 import { authorizedOperations, topicDenial } from "../permissions.ts";
 import { attempt, endpointOf, errorNumber } from "../values.ts";
 import { advertisedController, allTopicNames, partitionMetadata } from "./topic-metadata.ts";
@@ -20,14 +23,14 @@ export const metadata: Handler<typeof Metadata> = {
     const references = await requestedTopics(request, context);
     const creationErrors =
       context.autoCreateTopics && request.allowAutoTopicCreation ? await createMissing(references, context) : undefined;
-    const [cluster, outcomes] = await Promise.all([api.describeCluster(signal), api.describeTopics(references, signal)]);
+    const [cluster, outcomes] = await Promise.all([api.describeCluster(signal), describeInSteps(references, context)]);
     const reachable = new Set(cluster.brokers.map(({ id }) => id));
     return {
       clusterId: cluster.clusterId,
       controllerId: advertisedController(cluster),
       brokers: cluster.brokers.map(({ id, address, rack }) => ({ nodeId: id, ...endpointOf(address, context), rack: rack || null })),
       clusterAuthorizedOperations: request.includeClusterAuthorizedOperations ? authorizedOperations(context, clusterResource) : undefined,
-      topics: outcomes.map((described, at) => {
+      topics: await mapSliced(context.clock, outcomes.entries(), ([at, described]) => {
         const outcome = hideInternalTopic(described, context);
         if (outcome.kind === "ok") {
           const { name, topicId, partitions } = outcome.value;
@@ -52,6 +55,18 @@ export const metadata: Handler<typeof Metadata> = {
   },
 };
 
+async function describeInSteps(
+  references: readonly TopicReference[],
+  { api, clock, signal }: RequestContext,
+): Promise<Outcome<TopicDescription>[]> {
+  const outcomes = [...(await api.describeTopics(references.slice(0, elementsPerStep), signal))];
+  while (outcomes.length < references.length) {
+    await turn(clock);
+    outcomes.push(...(await api.describeTopics(references.slice(outcomes.length, outcomes.length + elementsPerStep), signal)));
+  }
+  return outcomes;
+}
+
 /** The service shows internal topics to every user, for the SDK. Kafka clients use FindCoordinator instead. */
 function hideInternalTopic(outcome: Outcome<TopicDescription>, context: RequestContext): Outcome<TopicDescription> {
   const failure =
@@ -66,10 +81,10 @@ async function requestedTopics({ topics }: Request<typeof Metadata>, context: Re
   const wantsAll = topics === null || (context.version === 0 && topics.length === 0);
   if (wantsAll) return (await allTopicNames(context)).map((name) => ({ name }));
   const references = new Map<string, TopicReference>();
-  for (const { name, topicId } of topics) {
+  await forEachInSteps(context.clock, topics, ({ name, topicId }) => {
     if (topicId === zeroUuid) references.set(`name ${name}`, { name: name ?? "" });
     else references.set(topicId, { topicId });
-  }
+  });
   return [...references.values()];
 }
 
@@ -78,19 +93,18 @@ async function createMissing(
   references: readonly TopicReference[],
   { api, permissions, clock, signal }: RequestContext,
 ): Promise<ReadonlyMap<string, ErrorCode>> {
-  const names = references
-    .flatMap((reference) => ("name" in reference && api.findTopic(reference) === undefined ? [reference.name] : []))
-    .filter(
-      (name) =>
-        !internalTopicNames.includes(name) &&
-        topicNameProblem(name) === undefined &&
-        permissions.allows("describe", { type: "topic", name }),
-    );
-  const errors = new Map<string, ErrorCode>(names.map((name) => [name, "LEADER_NOT_AVAILABLE"]));
+  const errors = new Map<string, ErrorCode>();
+  const names: string[] = [];
+  await forEachInSteps(clock, references, (reference) => {
+    if (!("name" in reference) || api.findTopic(reference) !== undefined) return;
+    const { name } = reference;
+    if (internalTopicNames.includes(name) || topicNameProblem(name) !== undefined) return;
+    if (!permissions.allows("describe", { type: "topic", name })) return;
+    errors.set(name, "LEADER_NOT_AVAILABLE");
+    if (names.length < autoCreatedTopicsMax) names.push(name);
+  });
   if (names.length === 0) return errors;
-  const topics = names
-    .slice(0, autoCreatedTopicsMax)
-    .map((name) => ({ name, partitionCount: undefined, replicationFactor: undefined, config: new Map() }));
+  const topics = names.map((name) => ({ name, partitionCount: undefined, replicationFactor: undefined, config: new Map() }));
   const timeout = Promise.withResolvers<undefined>();
   const timer = clock.setTimer(autoCreateWaitMs, () => timeout.resolve(undefined));
   const created = await Promise.race([attempt(() => api.createTopics(topics, false, signal)), timeout.promise]);

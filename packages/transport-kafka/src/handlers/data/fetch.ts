@@ -3,9 +3,11 @@
 import type { FetchEntry, FetchResult, Isolation } from "@varve/api";
 import type { ErrorCode, Failure, Offset } from "@varve/model";
 import { batchSize, lastOffsetOf, recordCountOf } from "@varve/record";
+import { turn } from "@varve/runtime";
 import type { Handler, RequestContext } from "../../handler.ts";
 import { fetchBytesMax, fetchBytesUnderPressureMax, fetchWaitMsMax } from "../../limits.ts";
 import { Fetch } from "../../schemas/index.ts";
+import { mapTopics, Steps } from "../../steps.ts";
 import type { Request } from "../../wire/schema.ts";
 import { byteLengthOf } from "../../wire/writer.ts";
 import { errorNumber, isolationOf, optionalEpoch } from "../values.ts";
@@ -27,9 +29,12 @@ export const fetch: Handler<typeof Fetch> = {
     // Clients accept a response without topics if it has a throttle time (KIP-219).
     if (inheritedMs > 0) return { throttleTimeMs: inheritedMs };
     const call = new PartitionCall<FetchEntry>(context, "read");
+    const steps = new Steps();
     for (const { topic, topicId, partitions } of request.topics) {
+      if (steps.isDue()) await turn(context.clock);
       const reference = version >= 13 ? { topicId } : { name: topic };
       for (const { partition, fetchOffset, partitionMaxBytes, currentLeaderEpoch } of partitions) {
+        if (steps.isDue()) await turn(context.clock);
         call.add(reference, partition, (id) => {
           if (fetchOffset < 0 || !Number.isSafeInteger(fetchOffset)) return invalidOffset;
           return {
@@ -47,10 +52,11 @@ export const fetch: Handler<typeof Fetch> = {
       return confirmOutOfRange(entries, results, context);
     });
     let fetchedBytes = 0;
-    const responses = request.topics.map(({ topic, topicId, partitions }) => ({
-      topic,
-      topicId,
-      partitions: partitions.map(({ partition: partitionIndex }) => {
+    const responses = await mapTopics(
+      context.clock,
+      request.topics,
+      ({ partitions }) => partitions,
+      ({ partition: partitionIndex }) => {
         const result = nextResult();
         if (result.kind === "failed") return { partitionIndex, errorCode: fetchError(result.failure.code, version), highWatermark: -1 };
         const { highWatermark, lastStableOffset = highWatermark, logStart, chunks, aborted } = result;
@@ -63,8 +69,9 @@ export const fetch: Handler<typeof Fetch> = {
           logStartOffset: logStart,
           records: dropEmptyBatches(chunks),
         };
-      }),
-    }));
+      },
+      ({ topic, topicId }, partitions) => ({ topic, topicId, partitions }),
+    );
     return { throttleTimeMs: throttle.charge(fetchQuota, fetchedBytes), responses };
   },
 };

@@ -2,8 +2,10 @@
 
 import type { BrokerApi, ListedOffset, OffsetLookup, Outcome } from "@varve/api";
 import type { Failure, PartitionId } from "@varve/model";
+import { turn } from "@varve/runtime";
 import type { Handler } from "../../handler.ts";
 import { ListOffsets } from "../../schemas/index.ts";
+import { mapTopics, Steps } from "../../steps.ts";
 import { isolationOf, optionalEpoch } from "../values.ts";
 import { PartitionCall } from "./partition-call.ts";
 import { partitionError } from "./partition-errors.ts";
@@ -25,9 +27,12 @@ export const listOffsets: Handler<typeof ListOffsets> = {
     const { api, version, signal } = context;
     const isolation = isolationOf(request.isolationLevel);
     const call = new PartitionCall<OffsetLookup>(context, "describe");
+    const steps = new Steps();
     for (const { name, partitions } of request.topics) {
+      if (steps.isDue()) await turn(context.clock);
       const topic = { name };
       for (const { partitionIndex, timestamp, currentLeaderEpoch } of partitions) {
+        if (steps.isDue()) await turn(context.clock);
         const position = timestamp < 0 ? specialPositions.get(timestamp) : { kind: "timestamp" as const, timestampMs: timestamp };
         call.add(topic, partitionIndex, (id) =>
           position === undefined ? unknownPosition : { id, position, isolation, leaderEpoch: optionalEpoch(currentLeaderEpoch) },
@@ -39,16 +44,19 @@ export const listOffsets: Handler<typeof ListOffsets> = {
       return results.map((result, at) => (result.kind === "ok" ? withRecordEpoch(api, entries[at]!.id, result.value) : result));
     });
     return {
-      topics: request.topics.map(({ name, partitions }) => ({
-        name,
-        partitions: partitions.map(({ partitionIndex }) => {
+      topics: await mapTopics(
+        context.clock,
+        request.topics,
+        ({ partitions }) => partitions,
+        ({ partitionIndex }) => {
           const result = nextResult();
           if (result.kind === "failed")
             return { partitionIndex, errorCode: partitionError(result.failure.code, version >= 5 ? ["OFFSET_NOT_AVAILABLE"] : []) };
           const { offset, timestampMs, leaderEpoch } = result.value;
           return offset === undefined ? { partitionIndex } : { partitionIndex, offset, timestamp: timestampMs, leaderEpoch };
-        }),
-      })),
+        },
+        ({ name }, partitions) => ({ name, partitions }),
+      ),
     };
   },
 };

@@ -4,6 +4,7 @@
 import type { TopicReference } from "@varve/api";
 import { sleep } from "@varve/runtime";
 import type { ConnectionAddresses, RequestContext } from "../../handler.ts";
+import { elementsPerStep } from "../../limits.ts";
 import type { Produce } from "../../schemas/index.ts";
 import type { Request } from "../../wire/schema.ts";
 import { topicDenial } from "../permissions.ts";
@@ -18,9 +19,10 @@ const nextWaitMs = new WeakMap<ConnectionAddresses, number>();
 
 /** @returns undefined if there is nothing to wait for, so that the usual path stays synchronous. */
 export function awaitNewPartitions(topics: Topics, context: RequestContext): Promise<void> | undefined {
-  const pending = topics.filter(
-    (topic) => isPending(topic, context) && topicDenial(context, "write", referenceOf(topic, context)) === undefined,
-  );
+  // The wait is a courtesy, so a huge request gets it only for its first topics and partitions.
+  const pending = topics
+    .slice(0, elementsPerStep)
+    .filter((topic) => isPending(topic, context) && topicDenial(context, "write", referenceOf(topic, context)) === undefined);
   if (pending.length === 0 || context.clock.monotonicMs() < (nextWaitMs.get(context.connection) ?? 0)) return undefined;
   return poll(pending, context);
 }
@@ -46,7 +48,7 @@ function isPending(requested: Topics[number], context: RequestContext): boolean 
   const topic = api.findTopic(referenceOf(requested, context));
   if (topic === undefined) return true;
   const isLeader = (partition: number) => api.viewTopic(topic.name)?.partitions.get(partition)?.leader === api.settings["node.id"];
-  return requested.partitionData.some(
-    ({ index }) => api.replicaBytes({ topicId: topic.topicId, partition: index }) === undefined && isLeader(index),
-  );
+  return requested.partitionData
+    .slice(0, elementsPerStep)
+    .some(({ index }) => api.replicaBytes({ topicId: topic.topicId, partition: index }) === undefined && isLeader(index));
 }

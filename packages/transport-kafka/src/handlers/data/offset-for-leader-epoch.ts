@@ -1,8 +1,10 @@
 // OffsetForLeaderEpoch: lets a consumer detect log truncation after a leader change (KIP-320).
 
 import type { EpochLookup } from "@varve/api";
+import { turn } from "@varve/runtime";
 import type { Handler } from "../../handler.ts";
 import { OffsetForLeaderEpoch } from "../../schemas/index.ts";
+import { mapTopics, Steps } from "../../steps.ts";
 import { optionalEpoch } from "../values.ts";
 import { confirmLeader } from "./confirm-leader.ts";
 import { PartitionCall } from "./partition-call.ts";
@@ -13,9 +15,12 @@ export const offsetForLeaderEpoch: Handler<typeof OffsetForLeaderEpoch> = {
   async handle(request, context) {
     const { api } = context;
     const call = new PartitionCall<EpochLookup>(context, "describe");
+    const steps = new Steps();
     for (const { topic, partitions } of request.topics) {
+      if (steps.isDue()) await turn(context.clock);
       const reference = { name: topic };
       for (const { partition, leaderEpoch, currentLeaderEpoch } of partitions) {
+        if (steps.isDue()) await turn(context.clock);
         call.add(reference, partition, (id) => ({ id, epoch: leaderEpoch, leaderEpoch: optionalEpoch(currentLeaderEpoch) }));
       }
     }
@@ -31,14 +36,17 @@ export const offsetForLeaderEpoch: Handler<typeof OffsetForLeaderEpoch> = {
       });
     });
     return {
-      topics: request.topics.map(({ topic, partitions }) => ({
-        topic,
-        partitions: partitions.map(({ partition }) => {
+      topics: await mapTopics(
+        context.clock,
+        request.topics,
+        ({ partitions }) => partitions,
+        ({ partition }) => {
           const result = nextResult();
           if (result.kind === "failed") return { partition, errorCode: partitionError(result.failure.code) };
           return { partition, leaderEpoch: result.value?.epoch, endOffset: result.value?.endOffset };
-        }),
-      })),
+        },
+        ({ topic }, partitions) => ({ topic, partitions }),
+      ),
     };
   },
 };

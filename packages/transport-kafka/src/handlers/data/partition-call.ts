@@ -3,6 +3,7 @@
 import type { TopicReference } from "@varve/api";
 import { type AclOperation, type Failure, failureOf, type PartitionId, partitionKey } from "@varve/model";
 import type { RequestContext } from "../../handler.ts";
+import { elementsPerStep } from "../../limits.ts";
 import { topicDenial } from "../permissions.ts";
 
 interface Failed {
@@ -11,6 +12,8 @@ interface Failed {
 }
 
 const unknownName: Failure = { code: "UNKNOWN_TOPIC_OR_PARTITION", message: "the topic does not exist" };
+const unknownId: Failure = { code: "UNKNOWN_TOPIC_ID", message: "no topic has this id" };
+const unknownPartition: Failure = { code: "UNKNOWN_TOPIC_OR_PARTITION", message: "the partition does not exist" };
 const repeated: Failure = { code: "INVALID_REQUEST", message: "the request names this partition twice" };
 
 /** Collects the entries of one call, and hands out its results in the order of `add`. */
@@ -33,6 +36,8 @@ export class PartitionCall<Entry extends { readonly id: PartitionId }> {
     const topicId = "name" in topic ? this.#context.api.findTopic(topic)?.topicId : topic.topicId;
     if (topicId === undefined) return this.reject(topic, unknownName);
     const id = { topicId, partition };
+    const missing = this.#entries.length < elementsPerStep ? undefined : this.#absenceOf(id);
+    if (missing !== undefined) return this.reject(topic, missing);
     const key = partitionKey(id);
     if (this.#seen.has(key)) return this.reject(topic, repeated);
     this.#seen.add(key);
@@ -63,5 +68,12 @@ export class PartitionCall<Entry extends { readonly id: PartitionId }> {
       if (typeof slot !== "number") return { kind: "failed", failure: slot };
       return "code" in results ? { kind: "failed", failure: results } : results[slot]!;
     };
+  }
+
+  /** The broker handles a call in one step, so made-up partitions must not make it large. */
+  #absenceOf({ topicId, partition }: PartitionId): Failure | undefined {
+    const topic = this.#context.api.findTopic({ topicId });
+    if (topic === undefined) return unknownId;
+    return partition >= 0 && partition < topic.partitionCount ? undefined : unknownPartition;
   }
 }

@@ -3,10 +3,11 @@
 
 import type { Acks, ProduceEntry, ProduceResult, TransactionalWrite } from "@varve/api";
 import { type ErrorCode, errorTable, type Failure, type PartitionId, topicNameLengthMax } from "@varve/model";
-import { TimeSlicer } from "@varve/runtime";
+import { TimeSlicer, turn } from "@varve/runtime";
 import type { ConnectionAddresses, Handler, RequestContext } from "../../handler.ts";
 import { errorTextLengthMax, produceTimeoutMsMax } from "../../limits.ts";
 import { Produce } from "../../schemas/index.ts";
+import { mapTopics, Steps } from "../../steps.ts";
 import { ProtocolError } from "../../wire/protocol-error.ts";
 import { earlyDenial } from "../permissions.ts";
 import { errorNumber } from "../values.ts";
@@ -43,9 +44,12 @@ export const produce: Handler<typeof Produce> = {
     const call = new PartitionCall<ProduceEntry>(context, "write");
     let hasFirstBatch = false;
     let slicer: TimeSlicer | undefined;
+    const steps = new Steps();
     for (const { name, topicId, partitionData } of request.topicData) {
+      if (steps.isDue()) await turn(clock);
       const topic = version >= 13 ? { topicId } : { name };
       for (const { index, records } of partitionData) {
+        if (steps.isDue()) await turn(clock);
         const batch = records?.[0] ?? noBatch;
         if (lacksMaxTimestamp(batch)) {
           // Each such batch is decompressed. No later request can overtake before `allowPipelining`.
@@ -67,10 +71,11 @@ export const produce: Handler<typeof Produce> = {
     const nextResult = await appending;
 
     let errorTextLength = 0;
-    const responses = request.topicData.map(({ name, topicId, partitionData }) => ({
-      name,
-      topicId,
-      partitionResponses: partitionData.map(({ index, records }) => {
+    const responses = await mapTopics(
+      clock,
+      request.topicData,
+      ({ partitionData }) => partitionData,
+      ({ index, records }, { name, topicId }) => {
         const result = nextResult();
         const batch = records?.[0] ?? noBatch;
         if (isFirstBatch(batch) && name.length <= topicNameLengthMax)
@@ -83,8 +88,9 @@ export const produce: Handler<typeof Produce> = {
         errorTextLength += message.length;
         const errorMessage = errorTextLength <= errorTextLengthMax ? message : null;
         return { index, errorCode: produceError(code, version), errorMessage, baseOffset: -1 };
-      }),
-    }));
+      },
+      ({ name, topicId }, partitionResponses) => ({ name, topicId, partitionResponses }),
+    );
     return acks === "none" ? undefined : { responses, throttleTimeMs };
   },
 };

@@ -2,6 +2,7 @@
 
 import { TimeSlicer } from "@varve/runtime";
 import type { RequestContext } from "../../handler.ts";
+import { distinctInSteps } from "../../steps.ts";
 
 const concurrency = 8;
 
@@ -11,7 +12,7 @@ export async function eachGroup<Result>(
   { clock }: RequestContext,
   serve: (groupId: string) => Promise<Result>,
 ): Promise<Result[]> {
-  const distinct = [...new Set(groupIds)];
+  const distinct = [...(await distinctInSteps(clock, groupIds))];
   const steps = new TimeSlicer(clock);
   const results: Result[] = [];
   for (let at = 0; at < distinct.length; at += concurrency) {

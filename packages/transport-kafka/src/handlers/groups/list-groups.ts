@@ -3,6 +3,7 @@
 import { ClusterError } from "@varve/model";
 import type { Handler, RequestContext } from "../../handler.ts";
 import { ListGroups } from "../../schemas/index.ts";
+import { forEachInSteps } from "../../steps.ts";
 import type { Decoded } from "../../wire/schema.ts";
 import { attempt } from "../values.ts";
 import { errorCodeOf, failedWith } from "./errors.ts";
@@ -13,7 +14,7 @@ type ListedGroup = Decoded<typeof ListGroups.response>["groups"][number];
 export const listGroups: Handler<typeof ListGroups> = {
   schema: ListGroups,
   async handle({ statesFilter, typesFilter }, context) {
-    const [hasState, hasType] = [matcher(statesFilter), matcher(typesFilter)];
+    const [hasState, hasType] = [await matcher(statesFilter, context), await matcher(typesFilter, context)];
     const outcome = await attempt(async () => [
       ...(await consumerGroups(context)),
       ...(hasType("share") ? await shareGroups(context) : []),
@@ -47,7 +48,8 @@ async function shareGroups({ queues, signal }: RequestContext): Promise<readonly
 }
 
 /** Ignores case. An empty filter matches everything. */
-function matcher(filter: readonly string[]): (name: string) => boolean {
-  const names = new Set(filter.map((name) => name.trim().toLowerCase()));
+async function matcher(filter: readonly string[], { clock }: RequestContext): Promise<(name: string) => boolean> {
+  const names = new Set<string>();
+  await forEachInSteps(clock, filter, (name) => names.add(name.trim().toLowerCase()));
   return (name) => names.size === 0 || names.has(name.toLowerCase());
 }

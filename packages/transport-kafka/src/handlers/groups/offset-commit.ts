@@ -4,6 +4,7 @@ import type { NamedOffset } from "@varve/api";
 import type { TopicId } from "@varve/model";
 import type { Handler } from "../../handler.ts";
 import { OffsetCommit } from "../../schemas/index.ts";
+import { flattenTopics, mapInSteps, mapTopics } from "../../steps.ts";
 import type { Request } from "../../wire/schema.ts";
 import { topicDenial } from "../permissions.ts";
 import { attempt, errorNumber, optionalEpoch } from "../values.ts";
@@ -21,13 +22,17 @@ const beforeVersion9 = { ...commitReplacements, STALE_MEMBER_EPOCH: "ILLEGAL_GEN
 export const offsetCommit: Handler<typeof OffsetCommit> = {
   schema: OffsetCommit,
   async handle(request, context) {
-    const { api, groups, version, signal, allowPipelining } = context;
-    const names = request.topics.map(({ name, topicId }) => (version < 10 ? name : api.findTopic({ topicId })?.name));
-    const offsets = request.topics.flatMap(({ partitions }, at) => {
-      const topicName = names[at];
-      if (topicName === undefined) return [];
-      return partitions.map((commit) => namedOffset(topicName, commit));
-    });
+    const { api, clock, groups, version, signal, allowPipelining } = context;
+    const requested = await mapInSteps(clock, request.topics, (topic) => ({
+      topic,
+      topicName: version < 10 ? topic.name : api.findTopic({ topicId: topic.topicId })?.name,
+    }));
+    const offsets = await flattenTopics(
+      clock,
+      requested,
+      ({ topic, topicName }) => (topicName === undefined ? [] : topic.partitions),
+      (commit, { topicName }) => namedOffset(topicName!, commit),
+    );
     const sender = senderOf({ ...request, generationId: request.generationIdOrMemberEpoch });
     // Without pipelining, async commits would queue for one fsync each and delay the heartbeats behind them.
     const outcome = await attempt(() => groups.commitNamedOffsets(sender, offsets, signal, allowPipelining));
@@ -38,13 +43,17 @@ export const offsetCommit: Handler<typeof OffsetCommit> = {
       failedWith(outcome, "GROUP_AUTHORIZATION_FAILED")
         ? errorCodeOf(outcome)
         : errorNumber(topicDenial(context, "read", { topicId })?.code ?? "UNKNOWN_TOPIC_ID");
-    const topics = request.topics.map((topic, at) => {
-      const topicError = names[at] === undefined ? unresolvedError(topic.topicId) : undefined;
-      return {
-        ...topic,
-        partitions: topic.partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode: topicError ?? nextErrorCode() })),
-      };
-    });
+    let topicError: number | undefined;
+    const topics = await mapTopics(
+      clock,
+      requested,
+      ({ topic, topicName }) => {
+        topicError = topicName === undefined ? unresolvedError(topic.topicId) : undefined;
+        return topic.partitions;
+      },
+      ({ partitionIndex }) => ({ partitionIndex, errorCode: topicError ?? nextErrorCode() }),
+      ({ topic }, partitions) => ({ ...topic, partitions }),
+    );
     return { topics };
   },
 };

@@ -4,6 +4,7 @@ import type { FetchedOffset, TopicReference } from "@varve/api";
 import type { Failure } from "@varve/model";
 import type { Handler, RequestContext } from "../../handler.ts";
 import { OffsetFetch } from "../../schemas/index.ts";
+import { forEachInSteps, mapInSteps, mapTopics, runInSteps, type Stepped, Steps } from "../../steps.ts";
 import type { Response } from "../../wire/schema.ts";
 import { topicDenial } from "../permissions.ts";
 import { attempt, errorNumber } from "../values.ts";
@@ -19,7 +20,8 @@ export const offsetFetch: Handler<typeof OffsetFetch> = {
   schema: OffsetFetch,
   async handle(request, context) {
     if (context.version < 8) return fetchGroup(request.groupId, request.topics, request.requireStable, context);
-    const wanted = new Map(request.groups.map(({ groupId, topics }) => [groupId, topics]));
+    const wanted = new Map<string, readonly WantedTopic[] | null>();
+    await forEachInSteps(context.clock, request.groups, ({ groupId, topics }) => wanted.set(groupId, topics));
     return {
       groups: await eachGroup(wanted.keys(), context, (groupId) =>
         fetchGroup(groupId, wanted.get(groupId) ?? null, request.requireStable, context),
@@ -37,16 +39,26 @@ async function fetchGroup(
 ): Promise<GroupResult> {
   // The offsets of a hidden topic are left out, and a consumer that finds none resets its position.
   // Permissions can change during the call, so they are checked before and after it.
-  const denials = wanted?.map((topic) => topicDenial(context, "describe", referenceOf(topic, context))) ?? [];
+  const denials = await mapInSteps(context.clock, wanted ?? [], (topic) => topicDenial(context, "describe", referenceOf(topic, context)));
   const outcome = await attempt(() => context.groups.fetchNamedOffsets(groupId, context.signal));
   if (outcome.kind === "ok") {
     const offsets = requireStable ? outcome.value : outcome.value.flatMap(ignorePending);
-    return { groupId, topics: wanted === null ? all(offsets, context) : select(offsets, wanted, denials, context) };
+    return {
+      groupId,
+      topics: wanted === null ? all(offsets, context) : await runInSteps(context.clock, select(offsets, wanted, denials, context)),
+    };
   }
   // Older Java consumers do not retry COORDINATOR_NOT_AVAILABLE here.
   const errorCode = errorCodeOf(outcome, { COORDINATOR_NOT_AVAILABLE: "NOT_COORDINATOR" });
   // Version 1 has errors only on partitions.
-  return { groupId, errorCode, topics: context.version < 2 ? wanted?.map((topic) => withoutOffsets(topic, errorCode)) : [] };
+  const topics = await mapTopics(
+    context.clock,
+    (context.version < 2 && wanted) || [],
+    ({ partitionIndexes }) => partitionIndexes,
+    (partition) => withoutOffset(partition, errorCode),
+    (topic, partitions) => ({ ...topic, partitions }),
+  );
+  return { groupId, errorCode, topics };
 }
 
 function ignorePending(fetched: FetchedOffset): readonly FetchedOffset[] {
@@ -62,37 +74,45 @@ function all(offsets: readonly FetchedOffset[], { api }: RequestContext): TopicR
   }));
 }
 
-function select(
+function* select(
   offsets: readonly FetchedOffset[],
   wanted: readonly WantedTopic[],
   denials: readonly (Failure | undefined)[],
   context: RequestContext,
-): TopicResult[] {
+): Stepped<TopicResult[]> {
   const committed = new Map(offsets.map((offset) => [`${offset.topicName}/${offset.partition}`, offset]));
   // Repeats are dropped, because each could add 4 KiB of metadata to the response.
   const served = new Set<string>();
-  return wanted.map((topic, at) => {
+  const steps = new Steps();
+  const topics: TopicResult[] = [];
+  for (const [at, topic] of wanted.entries()) {
+    if (steps.isDue()) yield;
     const reference = referenceOf(topic, context);
     const name = context.api.findTopic(reference)?.name;
     const denial = denials[at] ?? (name === undefined ? topicDenial(context, "describe", reference) : undefined);
-    if (denial !== undefined) return withoutOffsets(topic, errorNumber(denial.code));
-    if (name === undefined) return withoutOffsets(topic, "name" in reference ? 0 : errorNumber("UNKNOWN_TOPIC_ID"));
-    const partitions = topic.partitionIndexes.flatMap((partition) => {
+    const errorCode = errorNumber(denial?.code ?? (name === undefined && !("name" in reference) ? "UNKNOWN_TOPIC_ID" : undefined));
+    const partitions: PartitionResult[] = [];
+    for (const partition of topic.partitionIndexes) {
+      if (steps.isDue()) yield;
       const key = `${name}/${partition}`;
-      if (served.has(key)) return [];
-      served.add(key);
-      return [partitionResult(partition, committed.get(key))];
-    });
-    return { ...topic, partitions };
-  });
+      if (denial !== undefined || name === undefined) {
+        partitions.push(withoutOffset(partition, errorCode));
+      } else if (!served.has(key)) {
+        served.add(key);
+        partitions.push(partitionResult(partition, committed.get(key)));
+      }
+    }
+    topics.push({ ...topic, partitions });
+  }
+  return topics;
 }
 
 function referenceOf({ name, topicId }: WantedTopic, { version }: RequestContext): TopicReference {
   return version < 10 ? { name: name! } : { topicId: topicId! };
 }
 
-function withoutOffsets(topic: WantedTopic, errorCode: number): TopicResult {
-  return { ...topic, partitions: topic.partitionIndexes.map((partition) => ({ ...partitionResult(partition, undefined), errorCode })) };
+function withoutOffset(partition: number, errorCode: number): PartitionResult {
+  return { ...partitionResult(partition, undefined), errorCode };
 }
 
 function partitionResult(partitionIndex: number, committed: FetchedOffset | undefined): PartitionResult {

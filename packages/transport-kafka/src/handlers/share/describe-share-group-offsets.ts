@@ -3,6 +3,7 @@
 import type { Outcome, QueueDescription, QueuePartitionStatus } from "@varve/api";
 import type { Handler } from "../../handler.ts";
 import { DescribeShareGroupOffsets } from "../../schemas/index.ts";
+import { forEachInSteps, mapInSteps, mapTopics } from "../../steps.ts";
 import type { Request, Response } from "../../wire/schema.ts";
 import { denied, itemErrors } from "../admin/shared/errors.ts";
 import { eachGroup } from "../groups/each-group.ts";
@@ -18,7 +19,8 @@ const noOffset = { startOffset: -1, leaderEpoch: -1, lag: -1 };
 export const describeShareGroupOffsets: Handler<typeof DescribeShareGroupOffsets> = {
   schema: DescribeShareGroupOffsets,
   async handle(request, context) {
-    const wanted = new Map(request.groups.map(({ groupId, topics }) => [groupId, topics]));
+    const wanted = new Map<string, WantedTopics | null>();
+    await forEachInSteps(context.clock, request.groups, ({ groupId, topics }) => wanted.set(groupId, topics));
     const partitionErrorOf = itemErrors();
 
     function fieldsOf(status: Outcome<QueuePartitionStatus> | undefined) {
@@ -33,17 +35,20 @@ export const describeShareGroupOffsets: Handler<typeof DescribeShareGroupOffsets
       if (outcome.kind === "failed" && !failedWith(outcome, "GROUP_ID_NOT_FOUND")) return { groupId, ...errorOf(outcome) };
       const known = outcome.kind === "ok" ? outcome.value.partitions : [];
       const statuses = new Map(known.map(({ topicName, id, status }) => [`${topicName}/${id.partition}`, status]));
-      const topics = (wanted.get(groupId) ?? topicsOf(known)).map(({ topicName, partitions }) => {
-        const denial = topicDenial(context, "describe", { name: topicName });
-        return {
-          topicName,
-          topicId: context.api.findTopic({ name: topicName })?.topicId,
-          partitions: partitions.map((partitionIndex) => ({
-            partitionIndex,
-            ...fieldsOf(denial ? denied(denial) : statuses.get(`${topicName}/${partitionIndex}`)),
-          })),
-        };
-      });
+      const checked = await mapInSteps(context.clock, wanted.get(groupId) ?? topicsOf(known), (topic) => ({
+        ...topic,
+        denial: topicDenial(context, "describe", { name: topic.topicName }),
+      }));
+      const topics = await mapTopics(
+        context.clock,
+        checked,
+        ({ partitions }) => partitions,
+        (partitionIndex, { topicName, denial }) => ({
+          partitionIndex,
+          ...fieldsOf(denial ? denied(denial) : statuses.get(`${topicName}/${partitionIndex}`)),
+        }),
+        ({ topicName }, partitions) => ({ topicName, topicId: context.api.findTopic({ name: topicName })?.topicId, partitions }),
+      );
       return { groupId, topics };
     });
     return { groups };

@@ -3,6 +3,7 @@
 import { type ErrorCode, type PartitionId, partitionKey } from "@varve/model";
 import type { Handler, RequestContext } from "../../handler.ts";
 import { AddPartitionsToTxn } from "../../schemas/index.ts";
+import { flattenTopics, mapInSteps, mapTopics } from "../../steps.ts";
 import { earlyDenial } from "../permissions.ts";
 import { attempt, errorNumber } from "../values.ts";
 import { transactionError } from "./errors.ts";
@@ -17,35 +18,44 @@ export const addPartitionsToTxn: Handler<typeof AddPartitionsToTxn> = {
     const { v3AndBelowTransactionalId: transactionalId, v3AndBelowTopics: topics } = request;
     const producer = { transactionalId, producerId: request.v3AndBelowProducerId, producerEpoch: request.v3AndBelowProducerEpoch };
     const denial = earlyDenial(context, "write", { type: "transactional-id", name: transactionalId });
-    const resolved = topics.map(({ name, partitions }) =>
-      denial ? partitions.map(() => denial.code) : resolve(name, partitions, context),
+    const distinct = new Map<string, PartitionId>();
+    let hasFailed = false;
+    const checked = await mapInSteps(context.clock, topics, (topic) => ({
+      ...topic,
+      denial: denial ?? earlyDenial(context, "write", { type: "topic", name: topic.name }),
+    }));
+    const codes = await flattenTopics(
+      context.clock,
+      checked,
+      ({ partitions }) => partitions,
+      (partition, topic) => {
+        const resolved = topic.denial?.code ?? resolve(topic.name, partition, context);
+        hasFailed ||= typeof resolved === "string";
+        if (typeof resolved === "string") return errorNumber(resolved);
+        distinct.set(partitionKey(resolved), resolved);
+        return undefined;
+      },
     );
-    const items = resolved.flat();
     let errorCode = errorNumber("OPERATION_NOT_ATTEMPTED");
-    if (items.every((item) => typeof item !== "string")) {
-      const distinct = [...new Map(items.map((id) => [partitionKey(id), id])).values()];
-      const outcome = await attempt(() => context.transactions.addPartitions(producer, distinct, context.signal));
+    if (!hasFailed) {
+      const outcome = await attempt(() => context.transactions.addPartitions(producer, [...distinct.values()], context.signal));
       errorCode = transactionError(outcome, context.version, errorVersions, { UNKNOWN_TOPIC_ID: "UNKNOWN_TOPIC_OR_PARTITION" });
     }
+    let next = 0;
     return {
-      resultsByTopicV3AndBelow: topics.map(({ name, partitions }, topicAt) => ({
-        name,
-        resultsByPartition: resolved[topicAt]!.map((item, at) => ({
-          partitionIndex: partitions[at],
-          partitionErrorCode: typeof item === "string" ? errorNumber(item) : errorCode,
-        })),
-      })),
+      resultsByTopicV3AndBelow: await mapTopics(
+        context.clock,
+        topics,
+        ({ partitions }) => partitions,
+        (partitionIndex) => ({ partitionIndex, partitionErrorCode: codes[next++] ?? errorCode }),
+        ({ name }, resultsByPartition) => ({ name, resultsByPartition }),
+      ),
     };
   },
 };
 
-function resolve(name: string, partitions: readonly number[], context: RequestContext): readonly (PartitionId | ErrorCode)[] {
-  const denial = earlyDenial(context, "write", { type: "topic", name });
-  if (denial !== undefined) return partitions.map(() => denial.code);
-  const topic = context.api.findTopic({ name });
-  return partitions.map((partition) =>
-    topic !== undefined && partition >= 0 && partition < topic.partitionCount
-      ? { topicId: topic.topicId, partition }
-      : "UNKNOWN_TOPIC_OR_PARTITION",
-  );
+function resolve(name: string, partition: number, { api }: RequestContext): PartitionId | ErrorCode {
+  const topic = api.findTopic({ name });
+  const exists = topic !== undefined && partition >= 0 && partition < topic.partitionCount;
+  return exists ? { topicId: topic.topicId, partition } : "UNKNOWN_TOPIC_OR_PARTITION";
 }

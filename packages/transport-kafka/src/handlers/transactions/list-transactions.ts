@@ -2,6 +2,7 @@
 
 import type { Handler } from "../../handler.ts";
 import { ListTransactions } from "../../schemas/index.ts";
+import { distinctInSteps } from "../../steps.ts";
 import { errorCodeOf } from "../groups/errors.ts";
 import { attempt } from "../values.ts";
 
@@ -24,7 +25,7 @@ export const listTransactions: Handler<typeof ListTransactions> = {
   async handle({ stateFilters, producerIdFilters, durationFilter }, { transactions, clock }) {
     const outcome = await attempt(() => transactions.listLocalTransactions());
     if (outcome.kind === "failed") return { errorCode: errorCodeOf(outcome, { NOT_COORDINATOR: "COORDINATOR_LOAD_IN_PROGRESS" }) };
-    const [states, producerIds] = [new Set(stateFilters), new Set(producerIdFilters)];
+    const [states, producerIds] = [await distinctInSteps(clock, stateFilters), await distinctInSteps(clock, producerIdFilters)];
     const nowMs = clock.wallMs();
     return {
       unknownStateFilters: [...states].filter((state) => !knownStates.has(state)),

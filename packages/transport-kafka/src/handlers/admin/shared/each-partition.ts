@@ -2,7 +2,9 @@
 
 import type { Outcome, PartitionView, TopicView } from "@varve/api";
 import type { Failure, PartitionId } from "@varve/model";
+import { turn } from "@varve/runtime";
 import type { RequestContext } from "../../../handler.ts";
+import { Steps } from "../../../steps.ts";
 import { type BatchCall, callInBatches } from "./batches.ts";
 import { denied, failed, unknownTopic } from "./errors.ts";
 import { checkNameCount, groupBy, mapSliced } from "./items.ts";
@@ -36,16 +38,24 @@ export function topicItems(name: string, indexes: readonly number[]): TopicItems
 }
 
 /** Merges repeated topics. For a repeated partition, the last item counts. */
-export function distinctPartitions<Item extends Indexed>(
+export async function distinctPartitions<Item extends Indexed>(
   { clock }: RequestContext,
   topics: readonly TopicItems<Item>[],
 ): Promise<readonly TopicItems<Item>[]> {
-  const groups = groupBy(topics, ({ name }) => name);
-  return mapSliced(clock, groups, (group) => {
+  const distinct: TopicItems<Item>[] = [];
+  const steps = new Steps();
+  for (const group of groupBy(topics, ({ name }) => name)) {
     const items = new Map<number, Item>();
-    for (const { partitions } of group) for (const item of partitions) items.set(item.partitionIndex, item);
-    return { name: group[0].name, partitions: [...items.values()] };
-  });
+    for (const { partitions } of group) {
+      if (steps.isDue()) await turn(clock);
+      for (const item of partitions) {
+        if (steps.isDue()) await turn(clock);
+        items.set(item.partitionIndex, item);
+      }
+    }
+    distinct.push({ name: group[0].name, partitions: [...items.values()] });
+  }
+  return distinct;
 }
 
 /** Searches all partitions of the cluster. Topics without a match are left out. */

@@ -1,0 +1,104 @@
+// Splits the work on a large request into event loop turns. A small request never waits.
+
+import { type Clock, turn } from "@varve/runtime";
+import { elementsPerStep } from "./limits.ts";
+
+/** Work that yields wherever other work should get a turn. */
+export type Stepped<Result> = Generator<void, Result, void>;
+
+/** Counts the elements of one piece of work. */
+export class Steps {
+  #elements = 0;
+
+  /** Counts elements. @returns whether the step is over and the caller should yield. */
+  isDue(elements = 1): boolean {
+    this.#elements += elements;
+    if (this.#elements < elementsPerStep) return false;
+    this.#elements = 0;
+    return true;
+  }
+
+  *map<Item, Result>(items: Iterable<Item>, map: (item: Item, at: number) => Result): Stepped<Result[]> {
+    const results: Result[] = [];
+    for (const item of items) {
+      if (this.isDue()) yield;
+      results.push(map(item, results.length));
+    }
+    return results;
+  }
+}
+
+/** The first step starts synchronously. */
+export async function runInSteps<Result>(clock: Clock, work: Stepped<Result>): Promise<Result> {
+  for (let step = work.next(); ; step = work.next()) {
+    if (step.done) return step.value;
+    await turn(clock);
+  }
+}
+
+export function runAtOnce<Result>(work: Stepped<Result>): Result {
+  for (let step = work.next(); ; step = work.next()) if (step.done) return step.value;
+}
+
+export function mapInSteps<Item, Result>(clock: Clock, items: Iterable<Item>, map: (item: Item, at: number) => Result): Promise<Result[]> {
+  return runInSteps(clock, new Steps().map(items, map));
+}
+
+export async function forEachInSteps<Item>(clock: Clock, items: Iterable<Item>, visit: (item: Item) => void): Promise<void> {
+  const steps = new Steps();
+  for (const item of items) {
+    if (steps.isDue()) await turn(clock);
+    visit(item);
+  }
+}
+
+/** Without duplicates, in order of first occurrence. */
+export async function distinctInSteps<Item>(clock: Clock, items: Iterable<Item>): Promise<Set<Item>> {
+  const distinct = new Set<Item>();
+  await forEachInSteps(clock, items, (item) => distinct.add(item));
+  return distinct;
+}
+
+/** Maps the partitions of all topics into one list. */
+export async function flattenTopics<Topic, Partition, Result>(
+  clock: Clock,
+  topics: Iterable<Topic>,
+  partitionsOf: (topic: Topic) => Iterable<Partition>,
+  map: (partition: Partition, topic: Topic) => Result,
+): Promise<Result[]> {
+  const results: Result[] = [];
+  await mapTopics(
+    clock,
+    topics,
+    partitionsOf,
+    (partition, topic) => results.push(map(partition, topic)),
+    () => {},
+  );
+  return results;
+}
+
+/** Maps the partitions of each topic, and then the topic with their results. */
+export function mapTopics<Topic, Partition, PartitionResult, TopicResult>(
+  clock: Clock,
+  topics: Iterable<Topic>,
+  partitionsOf: (topic: Topic) => Iterable<Partition>,
+  mapPartition: (partition: Partition, topic: Topic) => PartitionResult,
+  mapTopic: (topic: Topic, partitions: PartitionResult[]) => TopicResult,
+): Promise<TopicResult[]> {
+  return runInSteps(clock, topicSteps(topics, partitionsOf, mapPartition, mapTopic));
+}
+
+function* topicSteps<Topic, Partition, PartitionResult, TopicResult>(
+  topics: Iterable<Topic>,
+  partitionsOf: (topic: Topic) => Iterable<Partition>,
+  mapPartition: (partition: Partition, topic: Topic) => PartitionResult,
+  mapTopic: (topic: Topic, partitions: PartitionResult[]) => TopicResult,
+): Stepped<TopicResult[]> {
+  const steps = new Steps();
+  const results: TopicResult[] = [];
+  for (const topic of topics) {
+    if (steps.isDue()) yield;
+    results.push(mapTopic(topic, yield* steps.map(partitionsOf(topic), (partition) => mapPartition(partition, topic))));
+  }
+  return results;
+}
