@@ -40,7 +40,7 @@ export async function connect(bootstrap: string | readonly string[], options: Co
   const addresses = parseBootstrap(bootstrap);
   const { signal, ports: given, onUnreachable, onWarning, tls: tlsOptions, auth, ...numbers } = options;
   // In a microtask, so that a callback that throws cannot break the code that warns.
-  const warn = (message: string) => (onWarning === undefined ? void warnProcess(message) : queueMicrotask(() => onWarning(message)));
+  const warn = (message: string) => void Promise.resolve(message).then(onWarning ?? warnProcess);
   const unknownOptions = new UnknownOptions(warn);
   unknownOptions.check("connect", options);
   const settings = withDefaults(connectBounds, numbers);
