@@ -56,6 +56,7 @@ export class Gateway {
         requestTimeoutMs: gatewayRequestMs,
         metadataMaxAgeMs,
         unknownTopicMs,
+        onWarning: (reason) => ports.logger.warn("a gateway client is waiting", { reason }),
       }),
     );
     this.subscriptions = new Subscriptions({ gateway: this, topicOf, catalog });
