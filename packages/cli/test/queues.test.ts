@@ -58,8 +58,42 @@ describe("queue", () => {
     expect(await json("queue redrive mail --yes")).toMatchObject({ redriven: 1, more: false });
     expect(await cli("queue redrive mail")).toMatchObject({ code: 0, out: has("0 jobs") });
     expect(await json("queue peek mail")).toMatchObject(
-      ["a", "b", "c"].map((value) => ({ value, deliveryCount: 0, headers: [["varve.queue.group", "mail"]] })),
+      ["a", "b", "c"].map((value) => ({
+        value,
+        deliveryCount: 0,
+        headers: [
+          ["varve.queue.group", "mail"],
+          ["varve.queue.scope", expect.any(String)],
+        ],
+      })),
     );
+  });
+
+  test("desc counts endings and names what holds the queue up", async () => {
+    await queueWithDeadLetters("stuck", "a");
+    await client.admin.deleteTopic("dlq.stuck");
+    await client.transaction(
+      async (tx) => {
+        await tx.send("stuck", { value: "open" });
+        await client.send("stuck", { value: "behind" });
+        const { out } = await cli("queue desc stuck");
+        expect(out).toMatch(
+          /^stuck {2}2 jobs .*\nSo far: 1 dead-lettered\n! .*varve txn abort slow.*\n! the dead-letter topic dlq.stuck .* does not exist/,
+        );
+        expect(out).toContain("! last error in stuck-0: no such \\u001b[2J address");
+      },
+      { id: "slow" },
+    );
+  });
+
+  test("a redrive's plan names the consumer groups beside the queue, and prune lists before it deletes", async () => {
+    await queueWithDeadLetters("tmp-1", "a");
+    await client.admin.groups.seek("reports", { offset: 0 }, { topics: ["tmp-1"] });
+    expect((await cli("queue redrive tmp-1")).out).toContain("These consumer groups read the same topics: reports.");
+    expect(await cli("queue prune --prefix tmp-")).toMatchObject({ code: 0, out: "would delete 0 queues\n" });
+    expect(await cli("queue prune --prefix tmp- --idle 0")).toMatchObject({ code: 7, out: has("would delete 1 queue") });
+    expect(await json("queue prune --prefix tmp- --idle 0 --yes")).toEqual({ dryRun: false, queues: [{ groupId: "tmp-1", depth: 0 }] });
+    expect((await cli("queue desc tmp-1")).code).toBe(3);
   });
 
   test("delayed jobs are counted, shown and purged", async () => {

@@ -50,7 +50,7 @@ export function* queueProblems(context: QueueContext, condition: QueueCondition)
   if (history.removedAtMs > 0 && now.wallMs - history.removedAtMs < removalReportedMs) {
     yield {
       kind: "jobs-removed",
-      what: `unfinished jobs of queue ${groupId} were removed from ${where} at ${new Date(history.removedAtMs).toISOString()} (${history.removed} so far)`,
+      what: `unfinished jobs of queue ${groupId} were removed from ${where} within the last day (${history.removed} so far)`,
       next: "the broker's log names the cause, such as retention.bytes, retention.strict or deleted records",
     };
   }
