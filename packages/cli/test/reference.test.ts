@@ -6,19 +6,94 @@ import { type ErrorCode, errorTable, type Property, printValue, queueConfigTable
 import { expect, test } from "vitest";
 import { exitCodes, exitOf } from "../src/process/exit-codes.ts";
 import { referencePage, serverExitTable } from "./reference.ts";
+import { withUnit } from "./reference-units.ts";
 
 const page = (name: string) => fileURLToPath(new URL(`../../../docs/${name}`, import.meta.url));
 
-function settingsTable(heading: string, table: Readonly<Record<string, Property>>): string {
-  const rows = Object.entries(table).map(([key, property]) => {
-    const preset = printValue(property.default);
-    const bounds =
-      "min" in property ? `${property.min} to ${property.max}` : "choices" in property ? (property.choices ?? []).join(", ") : "";
-    const type = property.type === "ms" ? "duration" : property.type === "bytes" ? "size" : property.type;
-    return `| \`${key}\` | ${type}${bounds === "" ? "" : `: ${bounds}`} | ${preset === "" ? "" : `\`${preset}\``} | ${property.about} |`;
-  });
-  return [`| ${heading} | value | default | description |`, "|---|---|---|---|", ...rows].join("\n");
+function printed({ type }: Property, value: unknown): string {
+  if (value === Number.MAX_SAFE_INTEGER) return "unlimited";
+  return typeof value === "number" ? withUnit(type, value) : printValue(value);
 }
+
+function rangeOf(property: Property): string {
+  if (!("min" in property)) return "choices" in property ? (property.choices ?? []).join(", ") : "";
+  const min = printed(property, property.min);
+  return property.max === Number.MAX_SAFE_INTEGER ? `≥ ${min}` : `${min} to ${printed(property, property.max)}`;
+}
+
+function settingsTable(table: Readonly<Record<string, Property>>): string {
+  const rows = Object.entries(table)
+    .filter(([, { about }]) => !about.startsWith("No effect"))
+    .map(([key, property]) => `| \`${key}\` | ${printed(property, property.default)} | ${rangeOf(property)} | ${property.about} |`);
+  return ["| Setting | Default | Values | Description |", "|---|---|---|---|", ...rows].join("\n");
+}
+
+/** Lists the Kafka settings that are only accepted, grouped by the reason. */
+function ignoredSettings(table: Readonly<Record<string, Property>>): string {
+  const ignored = Object.entries(table).filter(([, { about }]) => about.startsWith("No effect"));
+  const byReason = Map.groupBy(ignored, ([, { about }]) => about.replace("No effect: ", ""));
+  return [...byReason].map(([reason, entries]) => `- ${entries.map(([key]) => `\`${key}\``).join(", ")}: ${reason}`).join("\n");
+}
+
+/** Errors that get no row: clients and nodes handle them among themselves, or the name and the message say it all. */
+const briefErrors: readonly ErrorCode[] = [
+  "REPLICA_NOT_AVAILABLE",
+  "COORDINATOR_LOAD_IN_PROGRESS",
+  "NOT_COORDINATOR",
+  "INVALID_REQUIRED_ACKS",
+  "ILLEGAL_GENERATION",
+  "REBALANCE_IN_PROGRESS",
+  "ILLEGAL_SASL_STATE",
+  "NOT_CONTROLLER",
+  "DUPLICATE_SEQUENCE_NUMBER",
+  "CONCURRENT_TRANSACTIONS",
+  "TRANSACTION_COORDINATOR_FENCED",
+  "LOG_DIR_NOT_FOUND",
+  "FETCH_SESSION_ID_NOT_FOUND",
+  "FENCED_LEADER_EPOCH",
+  "UNKNOWN_LEADER_EPOCH",
+  "STALE_BROKER_EPOCH",
+  "MEMBER_ID_REQUIRED",
+  "INVALID_UPDATE_VERSION",
+  "INCONSISTENT_TOPIC_ID",
+  "INELIGIBLE_REPLICA",
+  "FENCED_MEMBER_EPOCH",
+  "MISMATCHED_ENDPOINT_TYPE",
+  "UNSUPPORTED_ENDPOINT_TYPE",
+  "SHARE_SESSION_NOT_FOUND",
+  "INVALID_SHARE_SESSION_EPOCH",
+  "FENCED_STATE_EPOCH",
+  "UNSUPPORTED_FOR_MESSAGE_FORMAT",
+  "NO_REASSIGNMENT_IN_PROGRESS",
+  "ELECTION_NOT_NEEDED",
+  "DUPLICATE_RESOURCE",
+  "TOPIC_ALREADY_EXISTS",
+  "INVALID_TXN_STATE",
+  "INVALID_REQUEST",
+  "UNSUPPORTED_ASSIGNOR",
+  "INVALID_CONFIG",
+  "INVALID_SESSION_TIMEOUT",
+  "OFFSET_METADATA_TOO_LARGE",
+  "INVALID_PARTITIONS",
+  "INVALID_REPLICATION_FACTOR",
+  "INVALID_REPLICA_ASSIGNMENT",
+  "INVALID_RECORD",
+  "UNACCEPTABLE_CREDENTIAL",
+  "TRANSACTIONAL_ID_NOT_FOUND",
+  "GROUP_ID_NOT_FOUND",
+  "BROKER_ID_NOT_REGISTERED",
+  "UNSUPPORTED_SASL_MECHANISM",
+  "UNSUPPORTED_COMPRESSION_TYPE",
+  "GROUP_AUTHORIZATION_FAILED",
+  "CLUSTER_AUTHORIZATION_FAILED",
+  "TRANSACTIONAL_ID_AUTHORIZATION_FAILED",
+  "INVALID_COMMIT_OFFSET_SIZE",
+  "OPERATION_NOT_ATTEMPTED",
+  "PREFERRED_LEADER_NOT_AVAILABLE",
+  "GROUP_SUBSCRIBED_TO_TOPIC",
+  "SHARE_SESSION_LIMIT_REACHED",
+  "INVALID_TRANSACTION_TIMEOUT",
+];
 
 test("docs/cli.md matches the command tree", async () => {
   await expect(referencePage()).toMatchFileSnapshot(page("cli.md"));
@@ -29,12 +104,14 @@ test("docs/settings.md lists the server, topic and queue settings", async () => 
     "# Settings",
     "Generated from the tables in `packages/model/src/config`. [Operations](operations.md) explains how to set them.",
     "## Server",
-    settingsTable("setting", serverConfigTable),
+    settingsTable(serverConfigTable),
     "## Topic",
-    settingsTable("setting", topicConfigTable),
+    settingsTable(topicConfigTable),
+    "These Kafka settings are accepted and have no effect:",
+    ignoredSettings(topicConfigTable),
     "## Queue",
     "Each queue has its own. `varve queue config` shows and changes them.",
-    settingsTable("setting", queueConfigTable),
+    settingsTable(queueConfigTable),
   ];
   await expect(`${sections.join("\n\n")}\n`).toMatchFileSnapshot(page("settings.md"));
 });
@@ -44,16 +121,18 @@ test("docs/operations.md holds the server's exit codes", () => {
 });
 
 test("docs/errors.md lists the error table", async () => {
-  const rows = Object.entries(errorTable)
-    .sort(([, one], [, other]) => one.code - other.code)
-    .map(([name, { code, retriable, about }]) => {
-      return `| ${code} | \`${name}\` | ${retriable ? "yes" : "no"} | ${exitCodes[exitOf(name as ErrorCode)].code} | ${about} |`;
-    });
+  const errors = Object.entries(errorTable).sort(([, one], [, other]) => one.code - other.code);
+  const isBrief = ([name]: (typeof errors)[number]) => briefErrors.includes(name as ErrorCode);
+  const label = ([name, { code, retriable }]: (typeof errors)[number]) => {
+    const exit = exitCodes[exitOf(name as ErrorCode)].code;
+    return `${code} \`${name}\`${retriable ? " ↻" : ""}${exit === 1 ? "" : ` (exit ${exit})`}`;
+  };
+  const rows = errors.filter((error) => !isBrief(error)).map((error) => `| ${label(error)} | ${error[1].about} |`);
   const sections = [
     "# Errors",
-    "Varve uses Kafka's error names and numbers. This page is generated from `packages/model/src/error-table.ts`; `varve errors NAME` prints one entry.",
-    "The SDK throws a `ClusterError` whose `code` is the name. Match on that, since messages may change. After a retriable error, the same request may succeed later. The exit column is the CLI's usual [exit code](cli.md#exit-codes).",
-    ["| number | name | retriable | exit | meaning |", "|---|---|---|---|---|", ...rows].join("\n"),
+    "Varve uses Kafka's error numbers and names. The SDK throws a `ClusterError` whose `code` is the name; match on that, since messages may change. ↻ marks a retriable error: the same request may succeed later. The CLI's usual [exit code](cli.md#exit-codes) is 1 unless shown. This page is generated from `packages/model/src/error-table.ts`.",
+    ["| Error | Meaning |", "|---|---|", ...rows].join("\n"),
+    `The rest are self-explanatory, or handled by clients and nodes. \`varve errors NAME\` describes each: ${errors.filter(isBrief).map(label).join(", ")}.`,
   ];
   await expect(`${sections.join("\n\n")}\n`).toMatchFileSnapshot(page("errors.md"));
 });

@@ -31,7 +31,7 @@ const coreTable = {
     min: 61,
     max: 12_582_912,
     restart: false,
-    about: "Largest record batch that a producer may send. Above 8 MiB it needs feature level 2, and clients of that release.",
+    about: "Largest record batch that a producer may send. Above 8 MiB it needs feature level 2, and clients from 0.2.0.",
   },
   "message.timestamp.after.max.ms": {
     type: "ms",
