@@ -7,7 +7,7 @@ import { newWorkGroup, type Settings } from "./group-settings.ts";
 import { runHandlers } from "./handler-lanes.ts";
 import { JobLoop, loopConcurrency } from "./job-loop.ts";
 import { QueueWorker } from "./queue-worker.ts";
-import { createReplyTopic, replyTopicOf, type Send } from "./request-protocol.ts";
+import { createReplyTopic, replyTopicOf, type Send, serveGroupOf } from "./request-protocol.ts";
 import { type RequestHandler, RequestServer, type ServeOptions } from "./request-server.ts";
 import { Requester } from "./requester.ts";
 import type { JobHandler, JobStream, QueueRun, WorkOptions } from "./work-options.ts";
@@ -50,7 +50,7 @@ export class Queues {
       throw new ClusterError("INVALID_CONFIG", "serve takes a topic, a handler function and optionally options");
     validateTopicName(replyTopicOf(topic));
     const context = this.#context;
-    const { group = `serve.${topic}`, concurrency = serveConcurrency } = options;
+    const { group = serveGroupOf(topic), concurrency = serveConcurrency } = options;
     const server = new RequestServer(context, topic, handler, options, this.#send);
     const worker = new QueueWorker({
       context,

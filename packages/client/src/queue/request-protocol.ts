@@ -31,6 +31,11 @@ export function replyTopicOf(topic: string): string {
   return `${topic}.replies`;
 }
 
+/** The group of servers that name none. */
+export function serveGroupOf(topic: string): string {
+  return `serve.${topic}`;
+}
+
 export function createReplyTopic(context: ClientContext, topic: string, permission: "read" | "write", signal: AbortSignal): Promise<void> {
   const spec = {
     name: replyTopicOf(topic),

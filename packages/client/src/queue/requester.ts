@@ -11,6 +11,7 @@ import { abandonable, withDeadline } from "../deadline.ts";
 import { withDefaults } from "../options.ts";
 import type { ProducerRecord } from "../producer/producer-record.ts";
 import { createReplyTopic, replyTopicOf, requestBounds, requestHeaders, type Send } from "./request-protocol.ts";
+import { probeLeadMs, ServerProbe } from "./server-probe.ts";
 import { withHeaders } from "./with-headers.ts";
 
 /** Unanswered requests per client. */
@@ -52,17 +53,27 @@ export class Requester {
     const reader = this.#readerOf(topic);
     const reply = reader.expect(id);
     this.#pending += 1;
+    let isStored = false;
+    const probing = clock.setTimer(Math.max(timeoutMs / 2, timeoutMs - probeLeadMs), () => void reader.probe.refresh());
     try {
       const response = await withDeadline(clock, timeoutMs, `request to ${topic}`, options.signal, async (signal) => {
         const partition = await abandonable(reader.partition, signal);
         const sent = this.#send(topic, withHeaders(request, { [requestHeaders.replyPartition]: String(partition) }), signal);
+        const replyAfterAck = sent.then(() => {
+          isStored = true;
+          return reply;
+        });
         // The reply may arrive before the ack of the request.
-        return abandonable(Promise.race([reply, sent.then(() => reply)]), signal);
+        return abandonable(Promise.race([reply, replyAfterAck]), signal);
       });
       const error = response.header(requestHeaders.error);
       if (error !== undefined) throw new RemoteError(error);
       return response;
+    } catch (error) {
+      if (!isStored || options.signal?.aborted || !(error instanceof ClusterError) || error.code !== "REQUEST_TIMED_OUT") throw error;
+      throw new ClusterError(error.code, `${error.message}; ${reader.probe.finding}`);
     } finally {
+      probing.cancel();
       this.#pending -= 1;
       reader.forget(id);
     }
@@ -89,6 +100,7 @@ export class Requester {
 class ReplyReader {
   /** Resolves when every later record of this partition will be read. */
   readonly partition: Promise<number>;
+  readonly probe: ServerProbe;
   readonly #context: ClientContext;
   readonly #onClosed: () => void;
   readonly #expected = new Map<string, PromiseWithResolvers<ConsumerRecord>>();
@@ -98,6 +110,7 @@ class ReplyReader {
   constructor(context: ClientContext, topic: string, onClosed: () => void) {
     this.#context = context;
     this.#onClosed = onClosed;
+    this.probe = new ServerProbe(context, topic, this.#closing.signal);
     this.partition = this.#open(topic);
     this.partition.catch((error: unknown) => this.close(error));
   }
