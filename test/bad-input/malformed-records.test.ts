@@ -1,9 +1,10 @@
-// Batches with a valid header but malformed records. The broker stores them; timestamp lookups and
-// consumers report them in bounded memory and continue past them.
+// Batches with a valid header but malformed records. The broker rejects those whose codec framing
+// gives them away, and stores the others unopened. Timestamp lookups and consumers report these in
+// bounded memory and continue past them.
 
 import { gzipSync, zstdCompressSync } from "node:zlib";
 import { connect, DamagedRecordsError } from "@varve/client";
-import { DecompressionError, type ErrorCode } from "@varve/model";
+import { DecompressionError, type ErrorCode, errorTable } from "@varve/model";
 import { nodeCompression } from "@varve/runtime/node";
 import { expect, test } from "vitest";
 import { callNaively, type NaiveClients, onNaiveClients, recordNaively } from "../compat/naive-client.ts";
@@ -18,8 +19,11 @@ const recordOf = (bytes: readonly number[]) => Buffer.from([bytes.length * 2, ..
 
 /** In each the header says a time that a look-up must open the batch for. */
 const broken: readonly { readonly what: string; readonly batch: Buffer; readonly code: ErrorCode }[] = [
-  { what: "100,000 records in the compressed bytes of one", batch: batchOfBytes(record, 100_000, "gzip"), code: "INVALID_RECORD" },
-  { what: "three records in the compressed bytes of one", batch: batchOfBytes(record, 3, "gzip"), code: "INVALID_RECORD" },
+  {
+    what: "three records in the compressed bytes of one",
+    batch: batchOfBytes(Buffer.concat([record, Buffer.alloc(20)]), 3, "gzip"),
+    code: "INVALID_RECORD",
+  },
   { what: "bytes behind the last record", batch: batchOfBytes(Buffer.concat([record, record]), 1), code: "INVALID_RECORD" },
   {
     what: "a record of a length that reaches too far",
@@ -35,15 +39,33 @@ const broken: readonly { readonly what: string; readonly batch: Buffer; readonly
   },
   { what: "an offset beyond the batch's last", batch: batchOfBytes(recordOf([0, 0, 200, 1, 1, 2, 0x78, 0]), 1), code: "INVALID_RECORD" },
   { what: "a varint without an end", batch: batchOfBytes(Buffer.alloc(20, 0xff), 1), code: "INVALID_RECORD" },
-  { what: "nothing at all, compressed", batch: batchOfBytes(Buffer.alloc(0), 1, "gzip"), code: "INVALID_RECORD" },
-  ...(["gzip", "snappy", "lz4", "zstd"] as const).map((codec, index) => ({
-    what: `noise under ${codec}`,
-    batch: mutated(batchOfBytes(Buffer.alloc(100, 0xa7), 1), (bytes) => bytes.writeInt16BE(index + 1, 21)),
-    code: "INVALID_RECORD" as const,
-  })),
   { what: "64 MiB of zeros in 64 KiB of gzip", batch: bomb(1, gzipSync(Buffer.alloc(67_108_864))), code: "INVALID_RECORD" },
   { what: "64 MiB of zeros in 2 KiB of zstd", batch: bomb(4, zstdCompressSync(Buffer.alloc(67_108_864))), code: "INVALID_RECORD" },
 ];
+
+const rejected: readonly { readonly what: string; readonly batch: Buffer }[] = [
+  { what: "100,000 records in the compressed bytes of one", batch: batchOfBytes(record, 100_000, "gzip") },
+  { what: "nothing at all, compressed", batch: batchOfBytes(Buffer.alloc(0), 1, "gzip") },
+  ...(["gzip", "snappy", "lz4", "zstd"] as const).map((codec, index) => ({
+    what: `noise under ${codec}`,
+    batch: mutated(batchOfBytes(Buffer.alloc(100, 0xa7), 1), (bytes) => bytes.writeInt16BE(index + 1, 21)),
+  })),
+];
+
+test.for(rejected)("$what: rejected when produced", ({ batch }) =>
+  onRealServer((server) =>
+    onNaiveClients(server.address, async ({ admin, data }) => {
+      const { topics } = await callNaively(admin, "CreateTopics", { topics: [{ name: "orders" }] });
+      const stream = data.Produce!();
+      const { messages } = recordNaively(stream);
+      stream.write({ correlation: 0, entries: [{ topicId: topics[0].topicId, partition: 0, batch }] });
+      const answers = () => messages.flatMap((message) => message.answers);
+      await eventually(() => answers().length === 1, "an answer");
+      stream.end();
+      expect(answers()[0].results[0].errorCode).toBe(errorTable.INVALID_RECORD.code);
+    }),
+  ),
+);
 
 function bomb(codec: number, payload: Buffer): Buffer {
   return mutated(batchOfBytes(payload, 1_000), (bytes) => bytes.writeInt16BE(codec, 21));

@@ -112,10 +112,11 @@ test("records of 2 MB and 6 MB need only the topic's limit raised", () =>
     expect(await varve.send("t", records)).toMatchObject([{ offset: 0 }, { offset: 0 }]);
   }));
 
-test.each(["gzip", "zstd", "lz4"] as const)("a record that %s shrinks past the decompression cap names both limits", (compression) =>
+test.each(["gzip", "zstd", "lz4"] as const)("a record that fits the topic only as highly compressed %s is stored", (compression) =>
   withTopic({}, async (varve) => {
-    const sent = varve.send("t", { value: new Uint8Array(3_500_000) }, { compression });
-    await expect(sent).rejects.toThrow(/max.message.bytes is 1048588.*16 times its compressed size/);
+    await varve.send("t", { value: new Uint8Array(3_500_000) }, { compression });
+    const records = await Array.fromAsync(varve.consume("t", { from: "earliest", until: "end" }));
+    expect(records.map(({ value }) => value?.length)).toEqual([3_500_000]);
   }),
 );
 

@@ -14,6 +14,18 @@ export interface Compression {
    * @throws {DecompressionError} on corrupt input, trailing bytes, or output over the limit.
    */
   decompress(codec: Exclude<Codec, "none">, bytes: Uint8Array, outputBytesMax: number): Uint8Array;
+  /**
+   * Decompresses on demand, in pieces of at most a few MiB that the caller owns. Only an unframed
+   * snappy block comes whole. The total never exceeds `decompressedBytesBound`. Without this
+   * method, readers decompress a batch whole.
+   * @throws {DecompressionError} during iteration, on corrupt input or trailing bytes.
+   */
+  decompressInPieces?(codec: Exclude<Codec, "none">, bytes: Uint8Array): Iterable<Uint8Array>;
+  /**
+   * An upper bound on the output, read from the framing at little cost.
+   * @throws {DecompressionError} if the framing is corrupt.
+   */
+  decompressedBytesBound?(codec: Exclude<Codec, "none">, bytes: Uint8Array): number;
 }
 
 export class DecompressionError extends Error {

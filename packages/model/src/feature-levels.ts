@@ -26,6 +26,8 @@ export const featureLevels = {
   queueRetention: 5,
   /** Producer keys in the records of the transaction topic. */
   producerKeys: 5,
+  /** Every broker reads batches of any compression ratio, so the SDK may write them. */
+  anyCompressionRatio: 5,
 } as const;
 
 /** Both bounds are inclusive. */

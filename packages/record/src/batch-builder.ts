@@ -2,7 +2,7 @@
 // growing buffer, and the header is filled in last.
 
 import { ClusterError, type Codec, type Compression, codecs, invariant } from "@varve/model";
-import { decompressedBytesCap } from "./decompressed-size.ts";
+import { suitsOlderReaders } from "./decompressed-size.ts";
 import { type BatchProducer, stampBatch, stampChecksum, writeProducer } from "./header.ts";
 import { writeInt16, writeInt32, writeInt64 } from "./integers.ts";
 import * as layout from "./layout.ts";
@@ -32,6 +32,11 @@ export interface FinishOptions {
   readonly producer?: BatchProducer | undefined;
   /** Default false; true only with a producer. */
   readonly isTransactional?: boolean;
+  /**
+   * A batch that compresses too well for older readers stays uncompressed, unless it is larger than
+   * this. Default: no limit.
+   */
+  readonly uncompressedBytesMax?: number | undefined;
 }
 
 /** Recycled buffers for a builder that outgrows its own. */
@@ -144,10 +149,10 @@ export class BatchBuilder {
    * @throws {InvariantError} when the batch holds no record, or is transactional without a producer.
    */
   finish(options: FinishOptions = {}): Uint8Array {
-    const { codec = "none", producer, isTransactional = false } = options;
+    const { codec = "none", producer, isTransactional = false, uncompressedBytesMax = Number.POSITIVE_INFINITY } = options;
     invariant(this.#recordCount > 0, "a batch without a record cannot be finished");
     invariant(!isTransactional || producer !== undefined, "a transactional batch needs a producer");
-    const compressed = codec === "none" ? undefined : this.#compressRecords(codec);
+    const compressed = codec === "none" ? undefined : this.#compressRecords(codec, uncompressedBytesMax);
     const batch = compressed ?? this.#takeRecords();
     const codecBits = compressed === undefined ? 0 : codecs.indexOf(codec);
 
@@ -192,12 +197,13 @@ export class BatchBuilder {
 
   /**
    * @returns a new buffer with a blank header and the compressed records; undefined if they do not
-   * shrink, or exceed the compression ratio that readers accept.
+   * shrink, or are better left uncompressed for older readers.
    */
-  #compressRecords(codec: Exclude<Codec, "none">): Uint8Array | undefined {
+  #compressRecords(codec: Exclude<Codec, "none">, uncompressedBytesMax: number): Uint8Array | undefined {
     const records = this.#bytes.subarray(layout.recordsAt, this.#at);
     const payload = this.#compression.compress(codec, records);
-    if (payload.length >= records.length || records.length > decompressedBytesCap(payload.length)) return undefined;
+    if (payload.length >= records.length) return undefined;
+    if (!suitsOlderReaders(records.length, payload.length) && this.#at <= uncompressedBytesMax) return undefined;
     const batch = new Uint8Array(layout.recordsAt + payload.length);
     batch.set(payload, layout.recordsAt);
     return batch;

@@ -19,6 +19,12 @@ export class CommittedFilter {
     this.#aborted = aborted;
   }
 
+  /** The list for a filter that continues after the batches seen so far. */
+  get remaining(): readonly AbortedFrom[] {
+    const open = Array.from(this.#aborting ?? [], (producerId) => ({ producerId, firstOffset: 0 }));
+    return [...open, ...this.#aborted.slice(this.#next)];
+  }
+
   /**
    * Whether the batch at `at` is a control batch or aborted data. Call it for every batch of the
    * response, in order.

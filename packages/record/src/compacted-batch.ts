@@ -1,21 +1,12 @@
 // The batches that compaction writes: filtered, emptied, and gap batches. The log cleaner decides
 // which records stay. Layout: docs/formats/segment.md, "Compacted segments".
 
-import {
-  baseBatchBytesMax,
-  ClusterError,
-  type Codec,
-  type Compression,
-  codecs,
-  type Failure,
-  failureOf,
-  topicConfigTable,
-} from "@varve/model";
-import { decompressedBytesCap } from "./decompressed-size.ts";
+import { baseBatchBytesMax, ClusterError, type Codec, type Compression, codecs, type Steps, topicConfigTable } from "@varve/model";
+import { suitsOlderReaders } from "./decompressed-size.ts";
 import * as header from "./header.ts";
 import { writeInt16, writeInt32, writeInt64 } from "./integers.ts";
 import * as layout from "./layout.ts";
-import { RecordReader } from "./record-reader.ts";
+import type { RecordReader } from "./record-reader.ts";
 import { varlongSize, writeVarint, writeVarlong } from "./varint.ts";
 
 /** Length, attributes and timestamp delta of a record, at their largest. */
@@ -63,14 +54,14 @@ export class BatchFilter {
    * @returns a batch that is valid until the next call.
    * @throws {ClusterError} MESSAGE_TOO_LARGE if no codec yields a batch that can be replicated.
    */
-  filter(batch: Uint8Array, reader: RecordReader, keep: () => boolean, deleteHorizonMs: number | undefined): Uint8Array {
+  *filter(batch: Uint8Array, reader: RecordReader, keep: () => boolean, deleteHorizonMs: number | undefined): Steps<Uint8Array> {
     const baseTimestamp = deleteHorizonMs ?? header.baseTimestampOf(batch, 0);
     const attributes = header.attributesOf(batch, 0) | (deleteHorizonMs === undefined ? 0 : layout.deleteHorizonBit);
     this.#buffer.set(batch.subarray(0, layout.recordsAt));
     let end = layout.recordsAt;
     let count = 0;
-    while (reader.next()) {
-      if (!keep()) continue;
+    yield* reader.scan(() => {
+      if (!keep()) return;
       const { encodedFields } = reader;
       const delta = header.isLogAppendTime(attributes) ? 0 : reader.timestamp - baseTimestamp;
       const buffer = this.#reserve(end + recordPrefixBytesMax + encodedFields.length);
@@ -80,22 +71,23 @@ export class BatchFilter {
       buffer.set(encodedFields, end);
       end += encodedFields.length;
       count += 1;
-    }
-    const { codec, section } = this.#compress(batch, this.#buffer.subarray(layout.recordsAt, end));
+    });
+    const { codec, section } = this.#compress(batch, this.#buffer.subarray(layout.recordsAt, end), reader.decompressedBytes);
     end = layout.recordsAt + section.length;
     if (codec !== "none") this.#reserve(end).set(section, layout.recordsAt);
     const withCodec = (attributes & ~layout.codecMask) | codecs.indexOf(codec);
     return seal(this.#buffer.subarray(0, end), withCodec, baseTimestamp, count, this.#compression);
   }
 
-  /** Keeps the codec, unless the result would exceed the readers' ratio cap or the size limit. */
-  #compress(batch: Uint8Array, records: Uint8Array): { codec: Codec; section: Uint8Array } {
+  /** Keeps the codec, unless the result would exceed the size limit or newly shut out older readers. */
+  #compress(batch: Uint8Array, records: Uint8Array, originalBytes: number): { codec: Codec; section: Uint8Array } {
     // A batch that older clients could fetch must stay within their limit.
     const bytesMax = header.batchSize(batch, 0) <= baseBatchBytesMax ? baseBatchBytesMax : topicConfigTable["max.message.bytes"].max;
+    const suitedOlderReaders = suitsOlderReaders(originalBytes, header.batchSize(batch, 0) - layout.recordsAt);
     for (const codec of new Set([header.codecOf(header.attributesOf(batch, 0)), ...codecs])) {
       const section = codec === "none" ? records : this.#compression.compress(codec, records);
       const fits = layout.recordsAt + section.length <= bytesMax;
-      if (fits && records.length <= decompressedBytesCap(section.length)) return { codec, section };
+      if (fits && (!suitedOlderReaders || suitsOlderReaders(records.length, section.length))) return { codec, section };
     }
     throw new ClusterError("MESSAGE_TOO_LARGE", `the batch at offset ${header.baseOffsetOf(batch, 0)} is too large to rewrite`);
   }
@@ -107,22 +99,6 @@ export class BatchFilter {
       this.#buffer = grown;
     }
     return this.#buffer;
-  }
-}
-
-/** Checks that every record of a produced batch parses and has a key. Its checksum is trusted. */
-export function checkKeys(batch: Uint8Array, compression: Compression): Failure | undefined {
-  const reader = new RecordReader(compression);
-  try {
-    reader.open(batch, 0, { verify: false });
-    for (let record = 1; reader.next(); record++) {
-      if (reader.key !== null) continue;
-      const message = `record ${record} of ${reader.recordCount} in the batch has no key; a topic with cleanup.policy=compact requires one`;
-      return { code: "INVALID_RECORD", message };
-    }
-    return undefined;
-  } catch (error) {
-    return failureOf(error);
   }
 }
 

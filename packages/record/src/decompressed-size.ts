@@ -1,17 +1,34 @@
-// Limits on a batch's decompressed size, against decompression bombs. Readers stop at the limit,
-// and brokers reject a batch whose record count could not fit it.
+// Limits on decompressed sizes. Produce bounds a batch; readers bound only the record they hold, so
+// they can read larger batches that earlier releases stored.
 
+import { type Compression, codecs, DecompressionError } from "@varve/model";
+import { attributesOf, batchSize } from "./header.ts";
+import { codecMask, recordsAt } from "./layout.ts";
+
+/** The records of a produced batch, and any one record that is read. */
 export const decompressedBytesMax = 67_108_864;
-/** A batch may decompress to this size plus `decompressedRatioMax` times its compressed size. */
-export const decompressedFreeBytes = 1_048_576;
-export const decompressedRatioMax = 16;
-/**
- * The ratio that consumers and offline tools accept. Kafka producers know no ratio limit, and the
- * broker stores their batches unopened.
- */
-export const consumerRatioMax = 128;
 
-/** @param compressedBytes excludes the batch header. */
-export function decompressedBytesCap(compressedBytes: number, ratioMax: number = decompressedRatioMax): number {
-  return Math.min(decompressedBytesMax, decompressedFreeBytes + ratioMax * compressedBytes);
+/**
+ * An upper bound on the size of the batch's records, found without decompressing them.
+ * @returns 0 if the codec is unknown, and infinity if the framing is corrupt or the port cannot tell.
+ */
+export function recordsBytesBound(bytes: Uint8Array, at: number, compression: Compression): number {
+  const codec = codecs[attributesOf(bytes, at) & codecMask];
+  const end = at + batchSize(bytes, at);
+  if (codec === undefined) return 0;
+  if (codec === "none") return end - at - recordsAt;
+  try {
+    return compression.decompressedBytesBound?.(codec, bytes.subarray(at + recordsAt, end)) ?? Number.POSITIVE_INFINITY;
+  } catch (error) {
+    if (error instanceof DecompressionError) return Number.POSITIVE_INFINITY;
+    throw error;
+  }
+}
+
+/**
+ * Clients and brokers before feature level 5 reject a batch that decompresses to more than 1 MiB
+ * plus 16 times its size. Writers therefore prefer a form that they can read.
+ */
+export function suitsOlderReaders(recordsBytes: number, compressedBytes: number): boolean {
+  return recordsBytes <= 1_048_576 + 16 * compressedBytes;
 }

@@ -11,7 +11,7 @@ export {
   type SpareBuffers,
 } from "./batch-builder.ts";
 export { CommittedFilter } from "./committed-filter.ts";
-export { BatchFilter, buildGapBatch, checkKeys, emptyBatch, type Gap } from "./compacted-batch.ts";
+export { BatchFilter, buildGapBatch, emptyBatch, type Gap } from "./compacted-batch.ts";
 export {
   buildControlBatch,
   buildEndTransactionMarker,
@@ -24,7 +24,7 @@ export {
   type TransactionOutcome,
 } from "./control-batch.ts";
 export { crc32c, crc32cInScript, joinedCrc32c } from "./crc32c.ts";
-export { consumerRatioMax, decompressedBytesMax, decompressedFreeBytes, decompressedRatioMax } from "./decompressed-size.ts";
+export { decompressedBytesMax, recordsBytesBound } from "./decompressed-size.ts";
 export * from "./header.ts";
 export {
   type EnvelopeField,
@@ -39,8 +39,8 @@ export { toField, toHeaders, toKey } from "./json/fields.ts";
 export { compact, excerpt, membersOf, unquote } from "./json/source.ts";
 export { batchHeaderBytes, batchLengthOffsetBytes, checksummedAt } from "./layout.ts";
 export { murmur2, partitionForKey } from "./murmur2.ts";
-export { checkProducedBatch, type ProduceBounds } from "./produced-batch.ts";
-export { type LogRecord, type OpenOptions, type RecordHeader, RecordReader, readRecords } from "./record-reader.ts";
+export { checkCompressedRecords, checkKeys, checkProducedBatch, checkRecords, type ProduceBounds } from "./produced-batch.ts";
+export { type LogRecord, type OpenOptions, OversizedRecordError, type RecordHeader, RecordReader, readRecords } from "./record-reader.ts";
 export { type RedriveMark, redriveHeaders, redriveMarkOf } from "./redrive-mark.ts";
 export { sequenceMinus, sequencePlus } from "./sequence.ts";
 export { checkStoredBatch, type WalkEnd, walkBatches } from "./validate.ts";

@@ -1,7 +1,17 @@
-// Validates a client's batch against its topic's settings. Records are parsed only when the topic bounds their age.
+// Validates a client's batch against its topic's settings. Records are parsed only if the topic has
+// rules for them, or if the codec's framing does not prove that they fit the size limit.
 
-import { type Compression, codecs, type Failure, failureOf, isTransactionalProducerId } from "@varve/model";
-import { decompressedBytesCap } from "./decompressed-size.ts";
+import {
+  type Compression,
+  codecs,
+  DecompressionError,
+  type Failure,
+  failureOf,
+  isTransactionalProducerId,
+  runAtOnce,
+  type Steps,
+} from "@varve/model";
+import { decompressedBytesMax, recordsBytesBound } from "./decompressed-size.ts";
 import * as header from "./header.ts";
 import * as layout from "./layout.ts";
 import { RecordReader } from "./record-reader.ts";
@@ -21,8 +31,14 @@ export interface ProduceBounds {
   readonly timestampAfterMaxMs: number;
 }
 
+const tooLargeDecompressed: Failure = {
+  code: "MESSAGE_TOO_LARGE",
+  message: `the batch decompresses to more than the limit of ${decompressedBytesMax} bytes; send fewer or smaller records in each batch`,
+};
+
 /**
- * Checks what a client sends for one partition in one request.
+ * Checks what a client sends for one partition in one request. A compressed batch must also pass
+ * `checkCompressedRecords`.
  *
  * @param bytes exactly one batch.
  * @returns undefined when a leader may stamp and store the bytes as they are.
@@ -47,6 +63,80 @@ export function checkProducedBatch(bytes: Uint8Array, bounds: ProduceBounds, now
     checkProducer(bytes) ??
     checkTimes(bytes, bounds, nowMs, compression)
   );
+}
+
+/**
+ * The checks that need a compressed batch's records.
+ * @param bytes has passed `checkProducedBatch`.
+ * @param needsKeys whether the topic is compacted.
+ * @returns undefined if the batch can be stored unopened.
+ */
+export function checkCompressedRecords(
+  bytes: Uint8Array,
+  bounds: ProduceBounds,
+  needsKeys: boolean,
+  nowMs: number,
+  compression: Compression,
+): Steps<Failure | undefined> | undefined {
+  if (!isCompressed(bytes)) return undefined;
+  const ruleOfTimes = timeRule(bounds, nowMs);
+  if (!needsKeys && ruleOfTimes === undefined && fitsUnopened(bytes, compression)) return undefined;
+  return checkRecords(bytes, compression, (reader) => ruleOfTimes?.(reader) ?? (needsKeys ? keyRule(reader) : undefined));
+}
+
+/**
+ * Checks that every record of an uncompressed batch parses and has a key. Its checksum is trusted.
+ * A compressed batch passes, since `checkCompressedRecords` checks it in steps.
+ */
+export function checkKeys(batch: Uint8Array, compression: Compression): Failure | undefined {
+  return isCompressed(batch) ? undefined : runAtOnce(checkRecords(batch, compression, keyRule));
+}
+
+/** Judges the reader's current record. */
+type RecordRule = (reader: RecordReader) => Failure | undefined;
+
+/** Checks that the records parse, fit `decompressedBytesMax` and follow `rule`. The checksum is trusted. */
+export function* checkRecords(bytes: Uint8Array, compression: Compression, rule: RecordRule): Steps<Failure | undefined> {
+  const reader = new RecordReader(compression);
+  let failure: Failure | undefined;
+  try {
+    reader.open(bytes, 0, { verify: false });
+    const scan = reader.scan(() => {
+      failure = rule(reader);
+      return failure !== undefined;
+    });
+    while (scan.next().done !== true && reader.decompressedBytes <= decompressedBytesMax) yield;
+    return reader.decompressedBytes > decompressedBytesMax ? tooLargeDecompressed : failure;
+  } catch (error) {
+    const { cause } = error as Error;
+    const isTooLarge =
+      reader.decompressedBytes > decompressedBytesMax || (cause instanceof DecompressionError && cause.kind === "too-large");
+    return isTooLarge ? tooLargeDecompressed : failureOf(error);
+  } finally {
+    reader.close();
+  }
+}
+
+function isCompressed(bytes: Uint8Array): boolean {
+  return (header.attributesOf(bytes, 0) & layout.codecMask) !== 0;
+}
+
+/** False also if the framing is corrupt, or too small for the record count. */
+function fitsUnopened(bytes: Uint8Array, compression: Compression): boolean {
+  const bound = recordsBytesBound(bytes, 0, compression);
+  return bound <= decompressedBytesMax && header.recordCountOf(bytes, 0) * layout.recordBytesMin <= bound;
+}
+
+function keyRule(reader: RecordReader): Failure | undefined {
+  if (reader.key !== null) return undefined;
+  const record = `record ${reader.offset + 1} of ${reader.recordCount}`;
+  return invalid(`${record} in the batch has no key; a topic with cleanup.policy=compact requires one`);
+}
+
+/** Undefined unless the topic bounds the age of records: the header does not hold the oldest timestamp. */
+function timeRule(bounds: ProduceBounds, nowMs: number): RecordRule | undefined {
+  if (bounds.timestampType === "LogAppendTime" || bounds.timestampBeforeMaxMs >= Number.MAX_SAFE_INTEGER) return undefined;
+  return ({ timestamp }) => checkTime("record timestamp", timestamp, bounds, nowMs);
 }
 
 function checkAttributes(attributes: number): Failure | undefined {
@@ -83,10 +173,9 @@ function checkOffsets(bytes: Uint8Array): Failure | undefined {
 /** Each record takes an offset, so an inflated count would waste offsets and force segment rolls. */
 function checkCount(bytes: Uint8Array, recordCount: number): Failure | undefined {
   const sectionBytes = bytes.length - layout.recordsAt;
-  const isCompressed = (header.attributesOf(bytes, 0) & layout.codecMask) !== 0;
-  const recordsBytesMax = isCompressed ? decompressedBytesCap(sectionBytes) : sectionBytes;
+  const recordsBytesMax = isCompressed(bytes) ? decompressedBytesMax : sectionBytes;
   if (recordCount * layout.recordBytesMin <= recordsBytesMax) return undefined;
-  const where = isCompressed ? `${sectionBytes} compressed bytes` : `${sectionBytes} bytes`;
+  const where = isCompressed(bytes) ? `${recordsBytesMax} decompressed bytes` : `${sectionBytes} bytes`;
   return invalid(`recordCount is ${recordCount}; ${where} hold ${Math.floor(recordsBytesMax / layout.recordBytesMin)} records at most`);
 }
 
@@ -111,19 +200,8 @@ function checkTimes(bytes: Uint8Array, bounds: ProduceBounds, nowMs: number, com
   if (!hasSafeTimes(bytes, 0)) return badTime("a timestamp is outside ±(2^53 - 1) ms");
   if (bounds.timestampType === "LogAppendTime") return undefined;
   const failure = checkTime("maxTimestamp", header.maxTimestampOf(bytes, 0), bounds, nowMs);
-  if (failure !== undefined || bounds.timestampBeforeMaxMs >= Number.MAX_SAFE_INTEGER) return failure;
-  // The header does not hold the oldest timestamp.
-  const reader = new RecordReader(compression);
-  try {
-    reader.open(bytes, 0, { verify: false });
-    while (reader.next()) {
-      const outOfRange = checkTime("record timestamp", reader.timestamp, bounds, nowMs);
-      if (outOfRange !== undefined) return outOfRange;
-    }
-    return undefined;
-  } catch (error) {
-    return failureOf(error);
-  }
+  const rule = isCompressed(bytes) ? undefined : timeRule(bounds, nowMs);
+  return failure ?? (rule && runAtOnce(checkRecords(bytes, compression, rule)));
 }
 
 function checkTime(field: string, time: number, bounds: ProduceBounds, nowMs: number): Failure | undefined {

@@ -1,10 +1,11 @@
 // A cursor over a batch's records that allocates no record objects. Input is untrusted: counts and
-// lengths are bounds-checked, and decompression is capped.
+// lengths are bounds-checked, and a large batch is decompressed piece by piece.
 
-import { ClusterError, type Compression, DecompressionError } from "@varve/model";
-import { decompressedBytesCap, decompressedRatioMax } from "./decompressed-size.ts";
+import { ClusterError, type Compression, DecompressionError, type Steps } from "@varve/model";
+import { decompressedBytesMax } from "./decompressed-size.ts";
 import * as header from "./header.ts";
 import { recordBytesMin, recordsAt } from "./layout.ts";
+import { piecesOf, recordWindows } from "./record-windows.ts";
 import { readUtf8 } from "./text.ts";
 import { checkStoredBatch } from "./validate.ts";
 import { readVarint, readVarlong, VarintError } from "./varint.ts";
@@ -29,6 +30,18 @@ export interface OpenOptions {
   readonly verify?: boolean;
 }
 
+/** A record above `decompressedBytesMax`. The reader can continue with the next record. */
+export class OversizedRecordError extends ClusterError {
+  readonly offset: number;
+
+  constructor(offset: number, sizeBytes: number) {
+    super("INVALID_RECORD", `the record at offset ${offset} decompresses to ${sizeBytes} bytes; the limit is ${decompressedBytesMax}`);
+    this.offset = offset;
+  }
+}
+
+/** A batch that decompresses to more is read in pieces. */
+const wholeBatchBytesMax = 1_048_576;
 const noBytes = new Uint8Array(0);
 const noHeaders: readonly RecordHeader[] = [];
 /** One byte each for the key length and the value length. */
@@ -40,7 +53,10 @@ export class RecordReader {
   /** Milliseconds, or -1 for none. With LogAppendTime, the batch's append time. */
   timestamp = 0;
   readonly #compression: Compression;
-  readonly #ratioMax: number;
+  /** Set if the open batch is read in pieces; the cursor then holds a window of whole records. */
+  #openPieces: (() => Iterable<Uint8Array>) | undefined;
+  #windows: Generator<Uint8Array, void> | undefined;
+  #decompressedBytes = 0;
   readonly #cursor = { bytes: noBytes as Uint8Array, at: 0, end: 0 };
   #fieldsAt = 0;
   #keyAt = 0;
@@ -56,10 +72,13 @@ export class RecordReader {
   #baseTimestamp = 0;
   #appendTime: number | undefined = undefined;
 
-  /** @param ratioMax the highest compression ratio to accept in a large batch. */
-  constructor(compression: Compression, ratioMax: number = decompressedRatioMax) {
+  constructor(compression: Compression) {
     this.#compression = compression;
-    this.#ratioMax = ratioMax;
+  }
+
+  /** The size of the open batch's records, as far as they have been decompressed. */
+  get decompressedBytes(): number {
+    return this.#decompressedBytes;
   }
 
   /** How many records the open batch holds. */
@@ -85,6 +104,11 @@ export class RecordReader {
   /** A view of the current record's offset delta, key, value and headers, as encoded. */
   get encodedFields(): Uint8Array {
     return this.#cursor.bytes.subarray(this.#fieldsAt, this.#cursor.end);
+  }
+
+  /** The memory that the current record's views keep alive. */
+  get buffer(): ArrayBufferLike {
+    return this.#cursor.bytes.buffer;
   }
 
   get headerCount(): number {
@@ -116,11 +140,10 @@ export class RecordReader {
    * @param bytes may extend past the batch, and must not change during reading.
    * @throws {ClusterError} CORRUPT_MESSAGE, INVALID_RECORD, UNSUPPORTED_FOR_MESSAGE_FORMAT or
    * UNSUPPORTED_COMPRESSION_TYPE if the batch is corrupt, has an impossible record count or does
-   * not decompress within the cap. The reader is then empty.
+   * not decompress. The reader is then empty.
    */
   open(bytes: Uint8Array, at = 0, options: OpenOptions = {}): void {
-    this.#recordCount = 0;
-    this.#read = 0;
+    this.close();
     if (options.verify !== false) {
       const failure = checkStoredBatch(bytes, at, this.#compression);
       if (failure !== undefined) throw new ClusterError(failure.code, failure.message);
@@ -133,13 +156,24 @@ export class RecordReader {
     const recordCount = header.recordCountOf(bytes, at);
     const section = bytes.subarray(at + recordsAt, at + header.batchSize(bytes, at));
     const records = this.#decompress(section, attributes, recordCount);
-    if (recordCount < 0 || recordCount * recordBytesMin > records.length) {
-      throw this.#invalid(`it claims ${recordCount} records in ${records.length} bytes`);
-    }
-    if (recordCount === 0 && records.length > 0) throw this.#invalid(`it claims no record in ${records.length} bytes`);
-    this.#cursor.bytes = records;
+    const bytesMax = records?.length ?? Number.POSITIVE_INFINITY;
+    const size = records === undefined ? `more than ${wholeBatchBytesMax}` : records.length;
+    if (recordCount < 0 || recordCount * recordBytesMin > bytesMax)
+      throw this.#invalid(`it claims ${recordCount} records in ${size} bytes`);
+    if (recordCount === 0 && bytesMax > 0) throw this.#invalid(`it claims no record in ${size} bytes`);
+    this.#cursor.bytes = records ?? noBytes;
     this.#recordCount = recordCount;
     this.rewind();
+  }
+
+  /** Empties the reader. This frees the decoder of a large batch sooner than garbage collection. */
+  close(): void {
+    this.#windows?.return();
+    this.#windows = undefined;
+    this.#openPieces = undefined;
+    this.#cursor.bytes = noBytes;
+    this.#recordCount = 0;
+    this.#read = 0;
   }
 
   /**
@@ -147,10 +181,10 @@ export class RecordReader {
    * @returns whether all of its records parse.
    * @throws {ClusterError} if this process lacks the codec, since other readers may have it.
    */
-  tryOpen(batch: Uint8Array): boolean {
+  *tryOpen(batch: Uint8Array): Steps<boolean> {
     try {
       this.open(batch, 0, { verify: false });
-      while (this.next());
+      yield* this.scan(() => {});
     } catch (error) {
       if (error instanceof ClusterError && error.code !== "UNSUPPORTED_COMPRESSION_TYPE") return false;
       throw error;
@@ -159,8 +193,14 @@ export class RecordReader {
     return true;
   }
 
-  /** Goes back to before the first record, without decompressing again. */
+  /** Goes back to before the first record. Only a large batch is decompressed again. */
   rewind(): void {
+    if (this.#openPieces !== undefined) {
+      this.#windows?.return();
+      this.#windows = recordWindows(this.#counted(this.#openPieces()));
+      this.#cursor.bytes = noBytes;
+    }
+    this.#decompressedBytes = this.#cursor.bytes.length;
     this.#cursor.at = 0;
     this.#cursor.end = 0;
     this.#read = 0;
@@ -168,30 +208,90 @@ export class RecordReader {
   }
 
   /**
+   * Advances through the remaining records, and yields before it decompresses each piece of a large
+   * batch.
+   * @param visit is called at each record, and returns true to stop there.
+   * @returns whether `visit` stopped the scan.
+   * @throws {ClusterError} as `next`.
+   */
+  *scan(visit: () => unknown): Steps<boolean> {
+    for (;;) {
+      while (this.#needsWindow) {
+        yield;
+        this.#nextWindow();
+      }
+      if (!this.next()) return false;
+      if (visit() === true) return true;
+    }
+  }
+
+  /**
    * Advances to the next record.
    * @returns false at the end.
    * @throws {ClusterError} INVALID_RECORD for a malformed record, an invalid offset or timestamp,
-   * or trailing bytes.
+   * or trailing bytes; an `OversizedRecordError`.
    */
   next(): boolean {
     if (this.#read === this.#recordCount) return false;
+    while (this.#needsWindow) this.#nextWindow();
     try {
       this.#advance();
     } catch (error) {
+      if (error instanceof OversizedRecordError) throw error;
       const named = error instanceof VarintError ? this.#malformed(error.message, error) : error;
       // The records after a malformed one cannot be located.
-      this.#recordCount = this.#read;
+      this.#abandon();
       throw named;
     }
     return true;
+  }
+
+  get #needsWindow(): boolean {
+    return this.#windows !== undefined && this.#cursor.at === this.#cursor.bytes.length && this.#read < this.#recordCount;
+  }
+
+  #nextWindow(): void {
+    const window = this.#pull();
+    if (window === undefined) {
+      const error = this.#malformed("the data ends before it");
+      this.#abandon();
+      throw error;
+    }
+    this.#cursor.bytes = window;
+    this.#cursor.at = 0;
+  }
+
+  /** @returns undefined at the end of the data, once the codec has verified it. */
+  #pull(): Uint8Array | undefined {
+    try {
+      return this.#windows?.next().value ?? undefined;
+    } catch (error) {
+      this.#abandon();
+      throw error instanceof DecompressionError ? this.#undecodable(error) : error;
+    }
+  }
+
+  *#counted(pieces: Iterable<Uint8Array>): Generator<Uint8Array, void> {
+    for (const piece of pieces) {
+      this.#decompressedBytes += piece.length;
+      yield piece;
+    }
+  }
+
+  #abandon(): void {
+    this.#recordCount = this.#read;
+    this.#windows?.return();
   }
 
   #advance(): void {
     const cursor = this.#cursor;
     const { bytes } = cursor;
     cursor.end = bytes.length;
+    const start = cursor.at;
     const length = readVarint(cursor);
-    const end = cursor.at + length;
+    const sizeBytes = cursor.at - start + length;
+    const isOversized = sizeBytes > decompressedBytesMax && this.#windows !== undefined;
+    const end = isOversized ? bytes.length : cursor.at + length;
     if (length < recordBytesMin - 1 || end > bytes.length) {
       throw this.#malformed(`its length is ${length}, ${bytes.length - cursor.at} bytes are left`);
     }
@@ -202,6 +302,12 @@ export class RecordReader {
     const offset = this.#baseOffset + readVarint(cursor);
     if (offset <= this.offset || offset > this.#lastOffset) {
       throw this.#malformed(`its offset is ${offset}; it must be above ${this.offset} and at most ${this.#lastOffset}`);
+    }
+    if (isOversized) {
+      cursor.at = end;
+      this.#read += 1;
+      this.offset = offset;
+      throw new OversizedRecordError(offset, sizeBytes);
     }
     const timestamp = this.#appendTime ?? this.#baseTimestamp + timestampDelta;
     if (!Number.isSafeInteger(timestamp)) throw this.#malformed("its timestamp is outside ±(2^53 - 1) ms");
@@ -215,8 +321,9 @@ export class RecordReader {
     this.#headersAt = cursor.at;
     if (this.#headerCount !== 0) this.#skipHeaders();
     if (cursor.at !== end) throw this.#malformed(`its fields end ${end - cursor.at} bytes before its length says`);
-    if (this.#read + 1 === this.#recordCount && end < bytes.length) {
-      throw this.#invalid(`${bytes.length - end} bytes remain after its last record`);
+    if (this.#read + 1 === this.#recordCount) {
+      if (end < bytes.length) throw this.#invalid(`${bytes.length - end} bytes remain after its last record`);
+      if (this.#pull() !== undefined) throw this.#invalid("bytes remain after its last record");
     }
     this.#read += 1;
     this.offset = offset;
@@ -244,17 +351,22 @@ export class RecordReader {
     if (length > 0) cursor.at += length;
   }
 
-  #decompress(section: Uint8Array, attributes: number, recordCount: number): Uint8Array {
+  /** @returns undefined if the batch has to be read in pieces. */
+  #decompress(section: Uint8Array, attributes: number, recordCount: number): Uint8Array | undefined {
     const codec = header.codecOf(attributes);
     if (codec === "none" || (recordCount === 0 && section.length === 0)) return section;
-    const cap = decompressedBytesCap(section.length, this.#ratioMax);
     try {
-      return this.#compression.decompress(codec, section, cap);
+      return this.#compression.decompress(codec, section, wholeBatchBytesMax);
     } catch (error) {
       if (!(error instanceof DecompressionError)) throw error;
-      const what = error.kind === "too-large" ? `${section.length} bytes of ${codec} hold more than ${cap}` : error.message;
-      throw this.#invalid(`its records do not decompress: ${what}`, error);
+      if (error.kind === "damaged") throw this.#undecodable(error);
+      this.#openPieces = () => piecesOf(this.#compression, codec, section);
+      return undefined;
     }
+  }
+
+  #undecodable(error: DecompressionError): ClusterError {
+    return this.#invalid(`its records do not decompress: ${error.message}`, error);
   }
 
   #invalid(what: string, cause?: unknown): ClusterError {

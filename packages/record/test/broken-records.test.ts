@@ -1,10 +1,9 @@
 // Compares the reader with Kafka's on malformed batches. The tables explain each difference.
 
-import { ClusterError, type Compression, DecompressionError } from "@varve/model";
+import { ClusterError, type Compression } from "@varve/model";
 import { nodeCompression } from "@varve/runtime/node";
 import { describe, expect, test } from "vitest";
-import { decompressedBytesMax, RecordReader, readRecords, stampChecksum, walkBatches } from "../src/index.ts";
-import { attributesAt, batchLengthAt, recordCountAt } from "../src/layout.ts";
+import { RecordReader, readRecords, walkBatches } from "../src/index.ts";
 import { fromHex, type InvalidLine, lines } from "./golden.ts";
 
 const invalid = lines<InvalidLine>("invalid");
@@ -24,8 +23,8 @@ const stricter: ReadonlyMap<string, readonly [message: RegExp, why: string]> = n
   ["time/delta-overflow-*", [/its timestamp is outside ±\(2\^53 - 1\) ms/, "Kafka lets the sum wrap around"]],
   ["payload/garbage-behind-gzip", [/do not decompress: gzip/, "the payload is one stream and nothing else"]],
   ["payload/garbage-behind-lz4", [/do not decompress: lz4 frame: 5 trailing bytes/, "the payload is one frame and nothing else"]],
-  ["bomb/zstd", [/2080 bytes of zstd hold more than 1081856/, "memory is bounded"]],
-  ["bomb/gzip", [/65261 bytes of gzip hold more than 2092752/, "memory is bounded"]],
+  ["bomb/zstd", [/record at offset 0 decompresses to \d+ bytes; the limit is 67108864/, "memory is bounded"]],
+  ["bomb/gzip", [/record at offset 0 decompresses to \d+ bytes; the limit is 67108864/, "memory is bounded"]],
 ]);
 
 /** Cases that only Kafka rejects, and the reason. */
@@ -110,37 +109,5 @@ describe("error messages", () => {
     expect(() => reader.open(lineOf("payload/random-lz4"))).toThrow(ClusterError);
     expect(reader.recordCount).toBe(0);
     expect(reader.next()).toBe(false);
-  });
-});
-
-describe("the cap on what a batch decompresses to", () => {
-  /** A batch that says it is gzip, whose payload has a given size; the codec is replaced. */
-  function capFor(payloadBytes: number): number {
-    const batch = new Uint8Array(61 + payloadBytes);
-    batch.set(lineOf("control-case/valid").subarray(0, 61));
-    new DataView(batch.buffer).setInt32(batchLengthAt, batch.length - 12);
-    new DataView(batch.buffer).setInt16(attributesAt, 1);
-    new DataView(batch.buffer).setInt32(recordCountAt, 3);
-    stampChecksum(batch, 0, nodeCompression);
-    const caps: number[] = [];
-    const spy: Compression = {
-      ...nodeCompression,
-      decompress(_codec, _bytes, outputBytesMax) {
-        caps.push(outputBytesMax);
-        throw new DecompressionError("too-large", "spy");
-      },
-    };
-    expect(refusal(batch, spy)?.message).toContain(`${payloadBytes} bytes of gzip hold more than ${caps[0]}`);
-    return caps[0]!;
-  }
-
-  test("is a mebibyte and sixteen times the compressed size", () => {
-    expect(capFor(1)).toBe(1_048_576 + 16);
-    expect(capFor(100_000)).toBe(1_048_576 + 1_600_000);
-  });
-
-  test("is never more than 64 MiB", () => {
-    expect(decompressedBytesMax).toBe(67_108_864);
-    expect(capFor(8_388_608)).toBe(decompressedBytesMax);
   });
 });

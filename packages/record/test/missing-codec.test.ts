@@ -1,6 +1,6 @@
 // A missing codec says nothing about a batch, so compaction must not take it for an unparsable one.
 
-import { ClusterError } from "@varve/model";
+import { ClusterError, runAtOnce } from "@varve/model";
 import { nodeCompression } from "@varve/runtime/node";
 import { expect, test } from "vitest";
 import { BatchBuilder, RecordReader } from "../src/index.ts";
@@ -12,5 +12,5 @@ test("tryOpen throws if this process lacks the codec", () => {
     throw new ClusterError("UNSUPPORTED_COMPRESSION_TYPE", "no zstd");
   };
   const reader = new RecordReader({ ...nodeCompression, decompress });
-  expect(() => reader.tryOpen(builder.finish({ codec: "zstd" }))).toThrow("no zstd");
+  expect(() => runAtOnce(reader.tryOpen(builder.finish({ codec: "zstd" })))).toThrow("no zstd");
 });

@@ -207,11 +207,11 @@ describe("an impossible record count", () => {
   });
 
   test("is rejected for a compressed batch if it cannot fit the decompression cap", () => {
-    const most = Math.floor((1_048_576 + 16 * 12) / 7);
+    const most = Math.floor(67_108_864 / 7);
     expect(claiming(most, 12, 4)).toBeUndefined();
     expect(claiming(most + 1, 12, 4)).toEqual({
       code: "INVALID_RECORD",
-      message: `recordCount is ${most + 1}; 12 compressed bytes hold ${most} records at most`,
+      message: `recordCount is ${most + 1}; 67108864 decompressed bytes hold ${most} records at most`,
     });
     expect(claiming(recordCountMax, 1_000_000, 4)?.code).toBe("INVALID_RECORD");
   });

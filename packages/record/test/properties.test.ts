@@ -9,9 +9,6 @@ import {
   BatchBuilder,
   checkProducedBatch,
   checkStoredBatch,
-  decompressedBytesMax,
-  decompressedFreeBytes,
-  decompressedRatioMax,
   type LogRecord,
   RecordReader,
   readRecords,
@@ -75,9 +72,7 @@ describe("corruption", () => {
     const watched: Compression = {
       ...nodeCompression,
       decompress(codec, input, outputBytesMax) {
-        expect(outputBytesMax).toBeLessThanOrEqual(
-          Math.min(decompressedBytesMax, decompressedFreeBytes + decompressedRatioMax * input.length),
-        );
+        expect(outputBytesMax).toBeLessThanOrEqual(1_048_576);
         const output = nodeCompression.decompress(codec, input, outputBytesMax);
         expect(output.length).toBeLessThanOrEqual(outputBytesMax);
         return output;

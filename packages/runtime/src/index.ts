@@ -11,6 +11,7 @@ export * from "./memory-pool.ts";
 export * from "./metrics.ts";
 export * from "./network.ts";
 export * from "./ports.ts";
+export * from "./steps.ts";
 export * from "./tcp.ts";
 export * from "./time-slicer.ts";
 export * from "./tls.ts";

@@ -6,9 +6,9 @@ import { type Codec, DecompressionError } from "@varve/model";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { nodeCompression } from "../src/node/compression.ts";
-import { decompressLz4Frame } from "../src/node/lz4-frame.ts";
-import { decompressSnappy } from "../src/node/snappy-blocks.ts";
-import { xxh32 } from "../src/node/xxh32.ts";
+import { lz4Pieces } from "../src/node/lz4-frame.ts";
+import { snappyPieces } from "../src/node/snappy-blocks.ts";
+import { Xxh32, xxh32 } from "../src/node/xxh32.ts";
 
 const require = createRequire(new URL("../src/node/compression.ts", import.meta.url));
 const snappy = require("snappy") as typeof import("snappy");
@@ -170,7 +170,7 @@ describe("xerial's framing of snappy", () => {
 
   test("an impossible length never reaches the library", () => {
     const lies = Uint8Array.from([0xff, 0xff, 0xff, 0xff, 0x0f, 0]);
-    expect(kindOf(() => decompressSnappy(lies, mebibyte, () => expect.unreachable()))).toBe("too-large");
+    expect(kindOf(() => [...snappyPieces(lies, mebibyte, () => expect.unreachable())])).toBe("too-large");
   });
 
   test("a negative literal length is corruption", () => {
@@ -225,15 +225,50 @@ describe("lz4's frames", () => {
     expect(() => nodeCompression.decompress("lz4", lying, mebibyte)).toThrow("it holds 3 bytes, not what its header says");
   });
 
-  test("a block's buffer is bounded by its possible size and by the limit plus one", () => {
+  test("a block's buffer is bounded by its possible size", () => {
     const rooms: number[] = [];
     const spy = (prefixed: Uint8Array): Uint8Array => {
       rooms.push(new DataView(prefixed.buffer).getUint32(0, true));
       return new Uint8Array(10);
     };
     const block = [2, 0, 0, 0, 7, 7];
-    decompressLz4Frame(frame(0x60, 0x70, ...block, ...block, ...end), mebibyte, spy);
-    decompressLz4Frame(frame(0x60, 0x70, ...block, ...block, ...end), 20, spy);
-    expect(rooms).toEqual([512, 512, 21, 11]);
+    expect([...lz4Pieces(frame(0x60, 0x70, ...block, ...block, ...end), spy)]).toHaveLength(2);
+    expect(rooms).toEqual([512, 512]);
+  });
+});
+
+describe("large outputs", () => {
+  const large = Buffer.alloc(9 * mebibyte + 3, "a sentence of 26 letters. ");
+
+  test.each(["gzip", "snappy", "lz4", "zstd"] as const)("%s comes in pieces, within a close bound", (codec) => {
+    const packed = nodeCompression.compress(codec, large);
+    const pieces = [...nodeCompression.decompressInPieces(codec, packed)];
+    expect(Buffer.concat(pieces).equals(large)).toBe(true);
+    expect(Math.max(...pieces.map(({ length }) => length))).toBeLessThanOrEqual(4 * mebibyte);
+    const bound = nodeCompression.decompressedBytesBound(codec, packed);
+    expect([bound >= large.length, bound < large.length + mebibyte]).toEqual([true, true]);
+    for (const broken of [packed.subarray(0, -3), Buffer.concat([packed, Buffer.of(1, 2, 3)])]) {
+      expect(kindOf(() => [...nodeCompression.decompressInPieces(codec, broken)])).toBe("damaged");
+    }
+  });
+
+  test.each([
+    ["gzip", gzipSync],
+    ["zstd", zstdCompressSync],
+  ] as const)("a small last frame of %s does not hide the frames before it", (codec, compress) => {
+    const packed = Buffer.concat([compress(large), compress(large.subarray(0, mebibyte))]);
+    expect(nodeCompression.decompressedBytesBound(codec, packed)).toBeGreaterThanOrEqual(large.length + mebibyte);
+    expect(Buffer.concat([...nodeCompression.decompressInPieces(codec, packed)]).length).toBe(large.length + mebibyte);
+  });
+
+  test("gzip that understates its size stops at that size", () => {
+    const packed = gzipSync(large);
+    packed.writeUInt32LE(mebibyte, packed.length - 4);
+    expect(() => [...nodeCompression.decompressInPieces("gzip", packed)]).toThrow("more than the 1048576 bytes that it declares");
+  });
+
+  test("xxh32 does not depend on how its input is divided", () => {
+    const hash = new Xxh32().update(sentence.subarray(0, 5)).update(sentence.subarray(5, 22)).update(sentence.subarray(22));
+    expect(hash.digest()).toBe(xxh32(sentence));
   });
 });

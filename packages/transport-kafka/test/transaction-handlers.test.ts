@@ -87,7 +87,7 @@ test.each([
   expect(response.unknownStateFilters).toEqual(filters.stateFilters?.slice(1) ?? []);
 });
 
-test("a read_committed Fetch returns an empty batch that ends at the last stable offset", async () => {
+test("a read_committed Fetch waits at an empty batch that ends at the last stable offset, then returns it", async () => {
   const { connect, calls } = await startRig();
   const socket = connect();
   socket.send(schemas.Fetch, 11, { ...fetchOf(), isolationLevel: 1 });
@@ -95,7 +95,10 @@ test("a read_committed Fetch returns an empty batch that ends at the last stable
   const aborted = [{ producerId: 7, firstOffset: 0 }];
   calls[0].resolve([{ kind: "batches", highWatermark: 20, lastStableOffset: 10, logStart: 0, chunks: [gap], aborted }]);
   await tick();
-  expect(calls.map(({ request }) => request.isolation)).toEqual(["read-committed"]);
+  expect(calls.map(({ request }) => request.isolation)).toEqual(["read-committed", "read-committed"]);
+  expect([calls[1].request.entries[0].from, calls[1].request.maxWaitMs > 0]).toEqual([10, true]);
+  calls[1].resolve([{ kind: "batches", highWatermark: 20, lastStableOffset: 10, logStart: 0, chunks: [], aborted: [] }]);
+  await tick();
   const [{ response }] = socket.responses(schemas.Fetch, 11);
   expect(response.responses[0].partitions).toMatchObject([{ lastStableOffset: 10, abortedTransactions: aborted, records: [gap] }]);
 });

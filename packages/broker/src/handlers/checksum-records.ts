@@ -1,9 +1,9 @@
 // Checksums a range of a local replica, so that an operator can verify that replicas match.
 
 import type { RangeChecksum, ReplicaRange } from "@varve/api";
-import { ClusterError, type Compression, type NodeId, type Offset } from "@varve/model";
+import { ClusterError, type Compression, type NodeId, type Offset, type Steps } from "@varve/model";
 import { attributesOf, baseOffsetOf, batchHeaderBytes, batchSize, crc32c, isControl, lastOffsetOf, RecordReader } from "@varve/record";
-import { TimeSlicer } from "@varve/runtime";
+import { runInSteps, TimeSlicer } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import { unreadable } from "./unreadable.ts";
 
@@ -51,7 +51,8 @@ export async function checksumRecords(
       for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) {
         const batch = chunk.subarray(at, at + batchSize(chunk, at));
         firstOffset = Math.min(firstOffset, baseOffsetOf(batch, 0));
-        const next = baseOffsetOf(batch, 0) < cleanedOffset ? chain.addRecords(sum, batch, from) : chain.addHeader(sum, batch);
+        const isCleaned = baseOffsetOf(batch, 0) < cleanedOffset;
+        const next: Sum = isCleaned ? await runInSteps(clock, chain.addRecords(sum, batch, from)) : chain.addHeader(sum, batch);
         if (sum.byteLength > 0 && next.byteLength > Math.max(sum.byteLength, checksumBytesMax)) return result();
         sum = next;
         nextOffset = (lastOffsetOf(batch, 0) + 1) as Offset;
@@ -83,13 +84,13 @@ class ChecksumChain {
   }
 
   /** For compacted batches: replicas differ in their empty batches and in when tombstones expire. */
-  addRecords(sum: Sum, batch: Uint8Array, from: Offset): Sum {
+  *addRecords(sum: Sum, batch: Uint8Array, from: Offset): Steps<Sum> {
     const reader = this.#reader;
     if (isControl(attributesOf(batch, 0))) return sum;
-    if (!reader.tryOpen(batch)) return this.addHeader(sum, batch);
+    if (!(yield* reader.tryOpen(batch))) return this.addHeader(sum, batch);
     let { checksum, byteLength } = sum;
-    while (reader.next()) {
-      if (reader.isTombstone || reader.offset < from) continue;
+    yield* reader.scan(() => {
+      if (reader.isTombstone || reader.offset < from) return;
       const { encodedFields } = reader;
       this.#view.setUint32(0, checksum);
       this.#view.setUint32(4, crc32c(encodedFields, 0, encodedFields.length, this.#compression));
@@ -97,7 +98,7 @@ class ChecksumChain {
       this.#view.setFloat64(16, reader.timestamp);
       checksum = crc32c(this.#link, 0, 24, this.#compression);
       byteLength += encodedFields.length;
-    }
+    });
     return { checksum, byteLength };
   }
 }

@@ -2,10 +2,10 @@
 // deposed leader never reports an end below an acknowledged write.
 
 import type { ListedOffset, OffsetLookup, Outcome } from "@varve/api";
-import { type Compression, type Failure, failureOf, type Offset } from "@varve/model";
+import { type Compression, type Failure, failureOf, type Offset, type Steps } from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
 import { baseOffsetOf, RecordReader } from "@varve/record";
-import { TimeSlicer } from "@varve/runtime";
+import { runInSteps, TimeSlicer } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
 import { readableEnd } from "./readable-end.ts";
@@ -103,7 +103,7 @@ async function byTime(
     const { logStart } = partition.log;
     const batch = found.chunks[0]!;
     try {
-      const record = firstAtTime(batch, timestampMs, logStart, context.compression);
+      const record = await runInSteps(context.clock, firstAtTime(batch, timestampMs, logStart, context.compression));
       if (record !== undefined) return { kind: "ok", value: { ...record, leaderEpoch } };
     } catch (error) {
       failureOf(error);
@@ -117,19 +117,17 @@ async function byTime(
   }
 }
 
-function firstAtTime(
+function* firstAtTime(
   batch: Uint8Array,
   timestampMs: number,
   logStart: Offset,
   compression: Compression,
-): { offset: Offset; timestampMs: number } | undefined {
+): Steps<{ offset: Offset; timestampMs: number } | undefined> {
   const reader = new RecordReader(compression);
   reader.open(batch);
-  while (reader.next()) {
-    if (reader.timestamp >= timestampMs && reader.offset >= logStart)
-      return { offset: reader.offset as Offset, timestampMs: reader.timestamp };
-  }
-  return undefined;
+  const isFound = yield* reader.scan(() => reader.timestamp >= timestampMs && reader.offset >= logStart);
+  reader.close();
+  return isFound ? { offset: reader.offset as Offset, timestampMs: reader.timestamp } : undefined;
 }
 
 function boundsChanged(partition: Partition): Failure {

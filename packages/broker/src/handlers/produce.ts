@@ -1,16 +1,29 @@
 // Handles Produce: validates and appends each batch, then responds as `acks` requires.
-// A producer's batches are appended or queued synchronously, so log order matches call order.
+// Batches are appended or queued synchronously, so log order matches call order. A request whose
+// batches take long to check is delayed, with the later requests for its partitions.
 
 import type { Acks, ProduceEntry, ProduceRequest, ProduceResult } from "@varve/api";
 import type { WriteClass } from "@varve/log";
-import type { Failure, Offset } from "@varve/model";
+import { type Failure, featureLevels, type Offset, type Steps } from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
-import { attributesOf, checkProducedBatch, isTransactional, producerEpochOf, producerIdOf } from "@varve/record";
+import {
+  attributesOf,
+  checkCompressedRecords,
+  checkProducedBatch,
+  codecOf,
+  isTransactional,
+  producerEpochOf,
+  producerIdOf,
+} from "@varve/record";
+import { finishInSteps, TimeSlicer } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import { internalTopicFailure, isInternal } from "../coordinators/internal-topic.ts";
 import type { PendingRequest } from "../request-deadlines.ts";
 import type { GatedBatch, WriteGate } from "../transactions/write-gate.ts";
 import { classOfBatch } from "../write-class.ts";
+import { delayWrite, hasDelayedWrite } from "./produce-order.ts";
+
+type Target = Pick<GatedBatch, "partition" | "leadership">;
 
 /** A last check, made with the leadership that is about to append. */
 type AppendCheck = (partition: Partition, leadership: Leadership) => Failure | undefined;
@@ -22,28 +35,86 @@ const mixedProducers: Failure = { code: "INVALID_RECORD", message: "a request's 
 export function produce(context: BrokerContext, request: ProduceRequest, gate?: WriteGate): Promise<readonly ProduceResult[]> {
   return new Promise((resolve) => {
     const pending = new PendingProduce(context, request, resolve);
-    const { acks, entries, transaction } = request;
-    const gated: GatedBatch[] = [];
-    for (let index = 0; index < entries.length; index += 1) {
-      const entry = entries[index]!;
-      const target = validate(context, acks, entry);
-      if ("code" in target) pending.fail(index, target);
-      else if (!isTransactional(attributesOf(entry.batch, 0))) write(context, acks, entry, target.partition, index, pending);
-      else if (gate === undefined || transaction === undefined || acks !== "all") pending.fail(index, outsideTransaction);
-      else if (gated.length > 0 && !isSameProducer(gated[0]!.batch, entry.batch)) pending.fail(index, mixedProducers);
-      else {
-        const check: AppendCheck = (partition, leadership) => gate.check(partition, leadership, transaction, entry.batch);
-        const proceed = (failure: Failure | undefined) => {
-          if (pending.isSettled(index)) return;
-          if (failure === undefined) write(context, acks, entry, target.partition, index, pending, check);
-          else pending.fail(index, failure);
-        };
-        gated.push({ ...target, batch: entry.batch, proceed });
-      }
+    const { acks, entries } = request;
+    const targets = entries.map((entry) => validate(context, acks, entry));
+    const unfinished = startRecordChecks(context, entries, targets);
+    if (unfinished === undefined && !targets.some(isBehindDelayedWrite)) submit(context, request, targets, pending, gate);
+    else {
+      const partitions = targets.flatMap((target) => ("code" in target ? [] : target.partition));
+      delayWrite(partitions, async () => {
+        for (const [index, check] of unfinished ?? []) {
+          if (!pending.isSettled(index)) targets[index] = (await finishInSteps(context.clock, check)) ?? targets[index]!;
+        }
+        const current = targets.map((target, index) => ("code" in target ? target : findTarget(context, acks, entries[index]!)));
+        submit(context, request, current, pending, gate);
+      });
     }
-    if (transaction !== undefined && gated.length > 0) gate?.admit(transaction, gated);
     pending.markSubmitted();
   });
+}
+
+function isBehindDelayedWrite(target: Failure | Target): boolean {
+  return !("code" in target) && hasDelayedWrite(target.partition);
+}
+
+/**
+ * Checks the records of the compressed batches that need it, for one time slice, and puts failures
+ * in `targets`.
+ * @returns the checks that need more time, by entry.
+ */
+function startRecordChecks(
+  { clock, compression }: BrokerContext,
+  entries: readonly ProduceEntry[],
+  targets: (Failure | Target)[],
+): Map<number, Steps<Failure | undefined>> | undefined {
+  let unfinished: Map<number, Steps<Failure | undefined>> | undefined;
+  let slicer: TimeSlicer | undefined;
+  for (let index = 0; index < entries.length; index += 1) {
+    const target = targets[index]!;
+    if ("code" in target) continue;
+    const { batch } = entries[index]!;
+    if (codecOf(attributesOf(batch, 0)) === "none") continue;
+    const { batchBounds, config } = target.partition;
+    const check = checkCompressedRecords(batch, batchBounds, config["cleanup.policy"].includes("compact"), clock.wallMs(), compression);
+    if (check === undefined) continue;
+    slicer ??= new TimeSlicer(clock);
+    const step = slicer.shouldYield ? undefined : check.next();
+    if (step?.done === true) targets[index] = step.value ?? target;
+    else {
+      unfinished ??= new Map();
+      unfinished.set(index, check);
+    }
+  }
+  return unfinished;
+}
+
+function submit(
+  context: BrokerContext,
+  { acks, entries, transaction }: ProduceRequest,
+  targets: readonly (Failure | Target)[],
+  pending: PendingProduce,
+  gate: WriteGate | undefined,
+): void {
+  const gated: GatedBatch[] = [];
+  for (let index = 0; index < entries.length; index += 1) {
+    if (pending.isSettled(index)) continue;
+    const entry = entries[index]!;
+    const target = targets[index]!;
+    if ("code" in target) pending.fail(index, target);
+    else if (!isTransactional(attributesOf(entry.batch, 0))) write(context, acks, entry, target.partition, index, pending);
+    else if (gate === undefined || transaction === undefined || acks !== "all") pending.fail(index, outsideTransaction);
+    else if (gated.length > 0 && !isSameProducer(gated[0]!.batch, entry.batch)) pending.fail(index, mixedProducers);
+    else {
+      const check: AppendCheck = (partition, leadership) => gate.check(partition, leadership, transaction, entry.batch);
+      const proceed = (failure: Failure | undefined) => {
+        if (pending.isSettled(index)) return;
+        if (failure === undefined) write(context, acks, entry, target.partition, index, pending, check);
+        else pending.fail(index, failure);
+      };
+      gated.push({ ...target, batch: entry.batch, proceed });
+    }
+  }
+  if (transaction !== undefined && gated.length > 0) gate?.admit(transaction, gated);
 }
 
 /** Collects a request's per-partition results until all are in or the request times out. */
@@ -130,17 +201,22 @@ function write(
 }
 
 /** Returns the entry's partition, or the reason to reject it. */
-function validate(context: BrokerContext, acks: Acks, entry: ProduceEntry): Failure | Pick<GatedBatch, "partition" | "leadership"> {
+function validate(context: BrokerContext, acks: Acks, entry: ProduceEntry): Failure | Target {
+  const target = findTarget(context, acks, entry);
+  if ("code" in target) return target;
+  const failure = checkProducedBatch(entry.batch, target.partition.batchBounds, context.clock.wallMs(), context.compression);
+  if (failure === undefined) return context.logs.rejectionOf(writeClassOf(context, entry)) ?? target;
+  if (failure.code !== "MESSAGE_TOO_LARGE" || context.metadata.image.featureLevel < featureLevels.anyCompressionRatio) return failure;
+  // The SDK takes this as permission to send a batch that older brokers would store but not read.
+  return { ...failure, message: `${failure.message}, counted after compression` };
+}
+
+function findTarget(context: BrokerContext, acks: Acks, entry: ProduceEntry): Failure | Target {
   const led = context.partitions.led(entry.id, entry.leaderEpoch);
   if (led.kind === "failed") return led.failure;
   if (isInternal(context.metadata.image, led.partition.topicName)) return internalTopicFailure(led.partition.topicName);
   const tooFew = acks === "all" ? led.leadership.tooFewInSync : undefined;
-  const failure =
-    context.link.orphaned ??
-    tooFew ??
-    checkProducedBatch(entry.batch, led.partition.batchBounds, context.clock.wallMs(), context.compression) ??
-    context.logs.rejectionOf(writeClassOf(context, entry));
-  return failure ?? led;
+  return context.link.orphaned ?? tooFew ?? led;
 }
 
 /** Opens the batch only while the disk is nearly full. */

@@ -1,25 +1,29 @@
 // Reads and decodes one step's worth of a partition's committed records, and encodes acquired ones.
 
-import { ClusterError, type Compression, failureOf, type Offset } from "@varve/model";
+import { ClusterError, type Compression, failureOf, type Offset, runAtOnce, type Steps } from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
 import {
   BatchBuilder,
   baseOffsetOf,
   batchSize,
   CommittedFilter,
-  consumerRatioMax,
   type LogRecord,
   lastOffsetOf,
   leaderEpochOf,
+  maxTimestampOf,
+  OversizedRecordError,
   RecordReader,
   stampBatch,
 } from "@varve/record";
+import { type Clock, runInSteps } from "@varve/runtime";
 import { unreadable } from "../handlers/unreadable.ts";
 import { jobHeadersMax } from "./limits.ts";
 
 export interface JobRecord extends LogRecord {
   /** Above `jobHeadersMax`, `headers` is empty. */
   readonly headerCount: number;
+  /** Why the stored record cannot be decoded. It then stands in with an empty value, and no key or headers. */
+  readonly problem?: string;
 }
 
 export interface CommittedRecords {
@@ -34,16 +38,18 @@ export interface CommittedRecords {
   readonly corruption?: string;
 }
 
+const noBytes = new Uint8Array(0);
 const readBytes = 262_144;
 /** Decoding stops at the first batch boundary after this much memory. */
 const decodedBytesTarget = 1_048_576;
-/** Decoding stops inside a batch whose record objects take this much. Resuming decompresses it again. */
-const batchObjectBytesMax = 16_777_216;
+/** Decoding stops inside a batch whose records take this much memory. Resuming decompresses it again. */
+const batchBytesMax = 16_777_216;
 const recordOverheadBytes = 400;
 const headerOverheadBytes = 200;
 
 /**
  * Makes no progress at the end of the log, or below its start.
+ * @param clock lets a large batch be decompressed in steps.
  * @throws {ClusterError} KAFKA_STORAGE_ERROR, also for corruption that another replica can repair.
  */
 export async function readCommittedRecords(
@@ -51,6 +57,7 @@ export async function readCommittedRecords(
   leadership: Leadership,
   from: number,
   compression: Compression,
+  clock?: Clock,
 ): Promise<CommittedRecords> {
   const nothing: CommittedRecords = { records: [], nextOffset: from, leaderEpoch: leadership.leaderEpoch, bytes: 0 };
   const read = await Promise.resolve(partition.readCommitted(leadership, from as Offset, readBytes)).catch(unreadable);
@@ -61,27 +68,24 @@ export async function readCommittedRecords(
     return { ...nothing, nextOffset: Math.min(read.resumeAt, leadership.lastStableOffset), corruption: read.error.message };
   }
   const filter = new CommittedFilter(read.aborted);
-  const reader = new RecordReader(compression, consumerRatioMax);
-  const result = { ...nothing, records: [] as JobRecord[], bytes: read.byteLength };
-  for (const chunk of read.chunks) {
+  const steps = decodeChunks(read.chunks, filter, new RecordReader(compression), { ...nothing, bytes: read.byteLength });
+  return clock === undefined ? runAtOnce(steps) : runInSteps(clock, steps);
+}
+
+/** @param start the result if there are no batches. */
+function* decodeChunks(
+  chunks: readonly Uint8Array[],
+  filter: CommittedFilter,
+  reader: RecordReader,
+  start: CommittedRecords,
+): Steps<CommittedRecords> {
+  const result = { ...start, records: [] as JobRecord[] };
+  for (const chunk of chunks) {
     for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) {
-      const end = { nextOffset: lastOffsetOf(chunk, at) + 1, leaderEpoch: leaderEpochOf(chunk, at) };
-      const recordCount = result.records.length;
-      try {
-        if (!filter.drops(chunk, at)) {
-          const { bytes, resumeAt } = decode(reader, chunk, at, from, result.records);
-          result.bytes += bytes;
-          if (resumeAt !== undefined) return { ...result, ...end, nextOffset: resumeAt };
-        }
-      } catch (error) {
-        const { code, message } = failureOf(error);
-        result.records.length = recordCount;
-        // Ends the step before a bad batch, so that the next one reports it alone.
-        if (baseOffsetOf(chunk, at) > from) return { ...result, nextOffset: baseOffsetOf(chunk, at) };
-        if (code === "UNSUPPORTED_COMPRESSION_TYPE") throw error;
-        return { ...nothing, ...end, corruption: message };
-      }
-      Object.assign(result, end);
+      const decoded = filter.drops(chunk, at) ? undefined : yield* decode(reader, chunk, at, start.nextOffset, result.records);
+      result.bytes += decoded?.bytes ?? 0;
+      result.nextOffset = decoded?.resumeAt ?? lastOffsetOf(chunk, at) + 1;
+      result.leaderEpoch = leaderEpochOf(chunk, at);
       if (result.bytes >= decodedBytesTarget) return result;
     }
   }
@@ -90,30 +94,54 @@ export async function readCommittedRecords(
 
 interface Decoded {
   /** The memory that the records take beyond the chunk. */
-  readonly bytes: number;
+  bytes: number;
   /** The first offset that was left for the next step. */
-  readonly resumeAt: number | undefined;
+  resumeAt: number | undefined;
 }
 
-function decode(reader: RecordReader, chunk: Uint8Array, at: number, from: number, records: JobRecord[]): Decoded {
-  let bytes = 0;
-  let resumeAt: number | undefined;
-  let buffer: ArrayBufferLike | undefined;
-  // The log verifies checksums when it appends a batch and when it reads one from disk.
-  reader.open(chunk, at, { verify: false });
-  while (reader.next()) {
+function* decode(reader: RecordReader, chunk: Uint8Array, at: number, from: number, records: JobRecord[]): Steps<Decoded> {
+  const decoded: Decoded = { bytes: 0, resumeAt: undefined };
+  const lastOffset = lastOffsetOf(chunk, at);
+  let nextOffset = Math.max(from, baseOffsetOf(chunk, at));
+  let buffer = chunk.buffer;
+  /** @returns whether the step is full. */
+  const add = (record: JobRecord) => {
+    records.push(record);
+    nextOffset = record.offset + 1;
+    decoded.bytes += recordOverheadBytes + record.headers.length * headerOverheadBytes;
+    if (decoded.bytes >= batchBytesMax) decoded.resumeAt = nextOffset;
+    return decoded.resumeAt !== undefined;
+  };
+  const addUnreadable = (offset: number, problem: string) =>
+    add({ offset, timestamp: maxTimestampOf(chunk, at), key: null, value: noBytes, headers: [], headerCount: 0, problem });
+  const addCurrent = () => {
     const { offset, timestamp, headerCount } = reader;
-    if (offset < from) continue;
-    if (bytes >= batchObjectBytesMax) {
-      resumeAt = offset;
-      break;
-    }
+    if (offset < from) return false;
+    // Fields are views, which keep their whole decompressed buffer alive.
+    if (reader.buffer !== buffer) decoded.bytes += reader.buffer.byteLength;
+    buffer = reader.buffer;
     const headers = headerCount > jobHeadersMax ? [] : reader.headers();
-    buffer ??= reader.encodedFields.buffer;
-    records.push({ offset, timestamp, key: reader.key, value: reader.value, headers, headerCount });
-    bytes += recordOverheadBytes + headers.length * headerOverheadBytes;
+    return add({ offset, timestamp, key: reader.key, value: reader.value, headers, headerCount });
+  };
+  try {
+    // The log verifies checksums when it appends a batch and when it reads one from disk.
+    reader.open(chunk, at, { verify: false });
+    for (let isDone = false; !isDone; ) {
+      try {
+        yield* reader.scan(addCurrent);
+        isDone = true;
+      } catch (error) {
+        if (!(error instanceof OversizedRecordError)) throw error;
+        isDone = error.offset >= from && addUnreadable(error.offset, error.message);
+      }
+    }
+  } catch (error) {
+    const { code, message } = failureOf(error);
+    if (code === "UNSUPPORTED_COMPRESSION_TYPE") throw error;
+    while (nextOffset <= lastOffset && !addUnreadable(nextOffset, message));
   }
-  return { bytes: bytes + (buffer === undefined || buffer === chunk.buffer ? 0 : buffer.byteLength), resumeAt };
+  reader.close();
+  return decoded;
 }
 
 /** About what the record adds to a batch. */

@@ -126,6 +126,7 @@ export class QueueSource {
     const { broker, retention } = this.#context;
     const keptMs = retention.protects(this.#place.partition) ? Math.max(delayMsMax, this.retentionMs) : this.retentionMs;
     const job = toJob(record, keptMs, broker.clock.wallMs());
+    if (record.problem !== undefined) return { ...job, cause: `the record cannot be read: ${record.problem}` };
     if (record.headerCount > jobHeadersMax) {
       return { ...job, cause: `the record has ${record.headerCount} headers, which are left out here; the limit is ${jobHeadersMax}` };
     }
@@ -135,7 +136,8 @@ export class QueueSource {
 
   async #readJobRecords(from: number): Promise<CommittedRecords> {
     const { partition, leadership } = this.#place;
-    const read = await readCommittedRecords(partition, leadership, from, this.#context.broker.compression);
+    const { clock, compression } = this.#context.broker;
+    const read = await readCommittedRecords(partition, leadership, from, compression, clock);
     return { ...read, records: await withoutForeignCopies(this.#context, this.#place, read.records) };
   }
 

@@ -77,15 +77,19 @@ test("DeleteRecords drops unfinished jobs visibly, and frees their keys", () =>
     expect([lostTotal(rig, "deleted"), rig.warnings]).toEqual([2, ["queue lost unfinished jobs"]]);
   }));
 
-test("a batch whose records do not parse is skipped visibly", () =>
+test("a batch whose records do not parse is dead-lettered, with the reason", () =>
   withQueues(async (rig) => {
+    await rig.configure({ "errors.deadletterqueue.topic.name": "dlq" });
     const malformed = batchOf(["a", "b"]);
     malformed[batchHeaderBytes] = 0x7e;
     stampChecksum(malformed, 0, nodeCompression);
     await rig.send(["before"]);
     await rig.appendUnchecked(malformed);
     await rig.send(["after"]);
-    expect([await rig.values(), lostTotal(rig, "corrupt")]).toEqual([["before", "after"], 2]);
+    expect([await rig.values(), lostTotal(rig, "corrupt")]).toEqual([["before", "after"], 0]);
+    await rig.sleep(1_000);
+    const errors = (await rig.deadLetters()).map(({ headers }) => headers["varve.dlq.error"]);
+    expect(errors).toEqual(new Array(2).fill(expect.stringMatching(/cannot be read: the batch at offsets 1 to 2: record 1 of 2/)));
   }));
 
 test("after an unclean election, new records at offsets that were finished are delivered", () =>

@@ -1,30 +1,42 @@
 // Batches that take far more memory when they are decoded than in the log.
 
-import { gzipSync } from "node:zlib";
-import { BatchBuilder, batchHeaderBytes, batchLengthOffsetBytes, stampChecksum } from "@varve/record";
+import type { Codec } from "@varve/model";
+import { BatchBuilder } from "@varve/record";
 import { nodeCompression } from "@varve/runtime/node";
 import { expect, test } from "vitest";
 import { readCommittedRecords } from "../../src/queues/committed-records.ts";
 import { jobHeadersMax } from "../../src/queues/limits.ts";
 import { withQueues } from "./queue-rig.ts";
 
-/** Compresses as a Kafka producer does, without a limit on the ratio. */
-function gzipped(value: string, timestampMs: number): Uint8Array {
-  const builder = new BatchBuilder({ bytesTarget: 1e8, bytesMax: 1e8 }, nodeCompression);
-  builder.append(timestampMs, null, value);
-  const plain = builder.finish();
-  const batch = Buffer.concat([plain.subarray(0, batchHeaderBytes), gzipSync(plain.subarray(batchHeaderBytes))]);
-  batch.writeInt32BE(batch.length - batchLengthOffsetBytes, 8);
-  batch.writeInt16BE(1, 21);
-  stampChecksum(batch, 0, nodeCompression);
-  return batch;
+const mebibyte = 1_048_576;
+
+function compressed(codec: Codec, sizes: readonly number[], timestampMs: number): Uint8Array {
+  const builder = new BatchBuilder({ bytesTarget: 1e9, bytesMax: 1e9 }, nodeCompression);
+  for (const size of sizes) builder.append(timestampMs, null, new Uint8Array(size));
+  return builder.finish({ codec, uncompressedBytesMax: 0 });
 }
 
-test("a queue delivers a batch that is compressed as much as a consumer accepts", () =>
+test.each(["gzip", "snappy", "lz4", "zstd"] as const)("a queue delivers a batch however well %s compresses it", (codec) =>
   withQueues(async (rig) => {
-    const document = Array.from({ length: 10_000 }, (_, id) => JSON.stringify({ id, note: "n".repeat(200) })).join("\n");
-    await rig.sendBatch(gzipped(document, rig.clock.wallMs()));
-    expect((await rig.values()).map(({ length }) => length)).toEqual([document.length]);
+    await rig.sendBatch(compressed(codec, [2_000_000, 1], rig.clock.wallMs()));
+    expect((await rig.values({ maxBytes: 3e6 })).map(({ length }) => length)).toEqual([2_000_000, 1]);
+  }),
+);
+
+test("a stored batch above the produce limit is read in bounded parts, and an unreadable record is dead-lettered", () =>
+  withQueues(async (rig) => {
+    await rig.configure({ "errors.deadletterqueue.topic.name": "dlq" });
+    const sizes = [...new Array(20).fill(mebibyte), 64 * mebibyte, 5];
+    await rig.appendUnchecked(compressed("zstd", sizes, rig.clock.wallMs()));
+    const { partition } = rig;
+    const first = await readCommittedRecords(partition, partition.led().leadership, 0, nodeCompression);
+    expect([first.nextOffset, Math.floor(first.bytes / mebibyte)]).toEqual([16, 16]);
+    const lengths: number[] = [];
+    for (let round = 0; round < 12; round += 1)
+      lengths.push(...(await rig.values({ maxBytes: 4e6, maxWaitMs: 100 })).map(({ length }) => length));
+    expect(lengths).toEqual(sizes.toSpliced(20, 1));
+    const errors = (await rig.deadLetters()).map(({ headers }) => headers["varve.dlq.error"]);
+    expect(errors).toEqual([expect.stringMatching(/record at offset 20 decompresses to \d+ bytes/)]);
   }));
 
 test("a record with too many headers is dead-lettered without them", () =>

@@ -1,11 +1,11 @@
 // `varve log dump`: prints the batches of segment files, their records, and any corruption.
 
+import { Buffer } from "node:buffer";
 import { ClusterError } from "@varve/model";
 import {
   type BatchHeader,
   checkStoredBatch,
   codecOf,
-  consumerRatioMax,
   hasDeleteHorizon,
   isControl,
   isLogAppendTime,
@@ -14,6 +14,7 @@ import {
   RecordReader,
   readBatchHeader,
   readControlBatch,
+  readRecords,
 } from "@varve/record";
 import { nodeCompression } from "@varve/runtime/node";
 import type { Invocation } from "../definition/command.ts";
@@ -46,9 +47,11 @@ export async function run({ args, flags, output, say, signal }: Invocation<Flags
       left -= 1;
       const { batch, records } = describe(segment, step.value, flags.records);
       if (batch.problem !== null) problems += 1;
-      if (flags.format === "json") output.json(flags.records ? { ...batch, records } : batch);
-      else for (const line of [lineOf(batch), ...records.map((record) => `| ${lineOf(record)}`)]) output.print(line);
-      if (output.isFull) await output.ready();
+      const texts = flags.format === "json" ? jsonTexts(batch, flags.records ? records : undefined) : lineTexts(batch, records);
+      for (const text of texts) {
+        output.write(Buffer.from(text));
+        if (output.isFull) await output.ready();
+      }
     }
     await stream.return(undefined);
   }
@@ -61,21 +64,20 @@ function describe(
   segment: SegmentFile,
   { position, bytes }: FoundBatch,
   withRecords: boolean,
-): { batch: Fields; records: readonly Fields[] } {
+): { batch: Fields; records: Iterable<Fields> } {
   const failure = checkStoredBatch(bytes, 0, nodeCompression);
   const place = { file: segment.name, position, sizeBytes: bytes.length };
   if (failure !== undefined) return { batch: { ...place, problem: atByte(failure.message, position) }, records: [] };
   const header = readBatchHeader(bytes);
-  const records: Fields[] = [];
-  let problem: string | null = null;
+  const records = withRecords ? readableRecords(bytes, header) : [];
   try {
-    const batch = { ...place, ...headerFields(header) };
-    if (withRecords) readInto(records, bytes, header);
-    return { batch: { ...batch, problem }, records };
+    const batch = { ...place, ...headerFields(header), problem: null };
+    // The batch's line comes first, and its records may not fit in memory, so they are read twice.
+    if (withRecords) checkRecords(bytes, header);
+    return { batch, records };
   } catch (error) {
     if (!(error instanceof ClusterError)) throw error;
-    problem = error.message;
-    return { batch: { ...place, baseOffset: header.baseOffset, lastOffset: header.lastOffset, problem }, records };
+    return { batch: { ...place, baseOffset: header.baseOffset, lastOffset: header.lastOffset, problem: error.message }, records };
   }
 }
 
@@ -100,25 +102,45 @@ function headerFields(header: BatchHeader): Fields {
   };
 }
 
-/** @throws {ClusterError} at the first unreadable record; earlier ones stay in `records`. */
-function readInto(records: Fields[], bytes: Uint8Array, header: BatchHeader): void {
-  if (isControl(header.attributes)) {
-    for (const { type, offset, timestamp } of readControlBatch(bytes, 0, nodeCompression))
-      records.push({ offset, timestamp, control: type });
-    return;
-  }
-  const reader = new RecordReader(nodeCompression, consumerRatioMax);
+/** @throws {ClusterError} at the first unreadable record. */
+function checkRecords(bytes: Uint8Array, { attributes }: BatchHeader): void {
+  if (isControl(attributes)) readControlBatch(bytes, 0, nodeCompression);
+  const reader = new RecordReader(nodeCompression);
   reader.open(bytes, 0, { verify: false });
-  while (reader.next()) {
-    const headers = reader.headers().map(({ key, value }) => [key, jsonField(value)]);
-    records.push({
-      offset: reader.offset,
-      timestamp: reader.timestamp,
-      key: jsonField(reader.key),
-      value: jsonField(reader.value),
-      headers,
-    });
+  while (reader.next());
+}
+
+/** Ends at the first unreadable record. */
+function* readableRecords(bytes: Uint8Array, { attributes }: BatchHeader): Generator<Fields> {
+  try {
+    if (isControl(attributes)) {
+      for (const { type, offset, timestamp } of readControlBatch(bytes, 0, nodeCompression)) yield { offset, timestamp, control: type };
+      return;
+    }
+    for (const { offset, timestamp, key, value, headers } of readRecords(bytes, 0, nodeCompression)) {
+      const pairs = headers.map((header) => [header.key, jsonField(header.value)]);
+      yield { offset, timestamp, key: jsonField(key), value: jsonField(value), headers: pairs };
+    }
+  } catch (error) {
+    if (!(error instanceof ClusterError)) throw error;
   }
+}
+
+/** One line of JSON, in a part for each record. */
+function* jsonTexts(batch: Fields, records: Iterable<Fields> | undefined): Generator<string> {
+  if (records === undefined) return yield `${JSON.stringify(batch)}\n`;
+  yield `${JSON.stringify(batch).slice(0, -1)},"records":[`;
+  let separator = "";
+  for (const record of records) {
+    yield separator + JSON.stringify(record);
+    separator = ",";
+  }
+  yield "]}\n";
+}
+
+function* lineTexts(batch: Fields, records: Iterable<Fields>): Generator<string> {
+  yield `${lineOf(batch)}\n`;
+  for (const record of records) yield `| ${lineOf(record)}\n`;
 }
 
 function lineOf(fields: Fields): string {

@@ -3,7 +3,7 @@
 
 import { readFile } from "node:fs/promises";
 import { ClusterError } from "@varve/model";
-import { checkStoredBatch, consumerRatioMax, isControl, RecordReader, readBatchHeader } from "@varve/record";
+import { checkStoredBatch, isControl, RecordReader, readBatchHeader } from "@varve/record";
 import { nodeCompression } from "@varve/runtime/node";
 import { atByte, readSegment, type SegmentFile } from "./segment-files.ts";
 
@@ -50,7 +50,7 @@ export async function checkSegments(segments: readonly SegmentFile[], signal: Ab
 class SegmentChecker {
   readonly problems: Problem[] = [];
   tornTail: Problem | undefined;
-  readonly #reader = new RecordReader(nodeCompression, consumerRatioMax);
+  readonly #reader = new RecordReader(nodeCompression);
   #lastOffset = -1;
   #leaderEpoch = -1;
 

@@ -1,5 +1,5 @@
 // One partition's part of a fetch response, with verified checksums. Records are decoded lazily, so
-// false record counts and decompression bombs surface during iteration.
+// malformed ones surface during iteration.
 
 import type { AbortedTransaction } from "@varve/api";
 import { ClusterError, type Compression, codecs, type Offset, queueHeaders, type TopicId } from "@varve/model";
@@ -8,11 +8,12 @@ import {
   baseOffsetOf,
   batchSize,
   CommittedFilter,
-  consumerRatioMax,
   lastOffsetOf,
   leaderEpochOf,
+  OversizedRecordError,
   type RecordHeader,
   RecordReader,
+  recordsBytesBound,
 } from "@varve/record";
 import { DamagedRecordsError } from "../errors.ts";
 import { isRedrivenCopy } from "../queue/redrive-mark.ts";
@@ -21,6 +22,9 @@ import { ConsumerRecord } from "./consumer-record.ts";
 
 /** The codec bits of a batch's attributes. */
 const codecMask = 0b111;
+
+/** A fetch is delivered in parts whose records take at most this much, or are one stored batch. */
+export const deliveryBytesMax = 33_554_432;
 
 /** Called for a corrupt batch. Returns to skip the rest of it, or throws. */
 export type OnDamage = (error: DamagedRecordsError) => void;
@@ -91,6 +95,15 @@ export class ConsumedBatch implements Iterable<ConsumerRecord> {
     return epochAt(this.#fields.bytes, (this.nextOffset - 1) as Offset);
   }
 
+  /**
+   * Contiguous parts that each decompress to a bounded size.
+   * @internal
+   */
+  static split(batch: ConsumedBatch): ConsumedBatch[] {
+    const parts = splitFields(batch.#fields);
+    return parts.length === 1 ? [batch] : parts.map((fields) => new ConsumedBatch(fields));
+  }
+
   /** A copy with its own bytes: holding it does not keep the whole fetch response in memory. */
   copy(): ConsumedBatch {
     return new ConsumedBatch({ ...this.#fields, bytes: new Uint8Array(this.#fields.bytes) });
@@ -134,6 +147,29 @@ export class ConsumedBatch implements Iterable<ConsumerRecord> {
   }
 }
 
+function splitFields(fields: ConsumedBatchFields): ConsumedBatchFields[] {
+  const { bytes, compression } = fields;
+  const filter = new CommittedFilter(fields.aborted);
+  const parts: ConsumedBatchFields[] = [];
+  let { from, aborted } = fields;
+  let start = 0;
+  let partBytes = 0;
+  let nextOffset = from;
+  for (let at = 0; at < bytes.length && nextOffset < fields.nextOffset; at += batchSize(bytes, at)) {
+    const isCompressed = (attributesOf(bytes, at) & codecMask) !== 0;
+    const batchBytes = isCompressed ? recordsBytesBound(bytes, at, compression) : 0;
+    if (partBytes > 0 && partBytes + batchBytes > deliveryBytesMax && nextOffset > from) {
+      parts.push({ ...fields, from, nextOffset, aborted, bytes: bytes.subarray(start, at) });
+      [from, start, partBytes] = [nextOffset, at, 0];
+      aborted = filter.remaining as readonly AbortedTransaction[];
+    }
+    filter.drops(bytes, at);
+    partBytes += batchBytes;
+    nextOffset = (lastOffsetOf(bytes, at) + 1) as Offset;
+  }
+  return [...parts, { ...fields, from, aborted, bytes: bytes.subarray(start) }];
+}
+
 /** Copies only if a batch has to be dropped. */
 function visibleBatches({ bytes, aborted }: ConsumedBatchFields): Uint8Array {
   const filter = new CommittedFilter(aborted);
@@ -170,7 +206,7 @@ class RecordCursor {
   constructor(fields: ConsumedBatchFields) {
     this.#fields = fields;
     this.#filter = new CommittedFilter(fields.aborted);
-    this.reader = new RecordReader(fields.compression, consumerRatioMax);
+    this.reader = new RecordReader(fields.compression);
   }
 
   next(): boolean {
@@ -186,7 +222,12 @@ class RecordCursor {
       } catch (error) {
         // A codec that this process cannot load is not corruption.
         if (!(error instanceof ClusterError) || (error.code === "UNSUPPORTED_COMPRESSION_TYPE" && this.#hasKnownCodec())) throw error;
-        this.#reportCorruption(error);
+        if (error instanceof OversizedRecordError) {
+          this.#first = error.offset + 1;
+          if (error.offset >= from && error.offset < nextOffset) this.#reportCorruption(error, error.offset, error.offset);
+          continue;
+        }
+        this.#reportCorruption(error, Math.max(from, this.#first), lastOffsetOf(this.#fields.bytes, this.#at));
       }
       this.#isOpen = false;
     }
@@ -229,10 +270,10 @@ class RecordCursor {
     return false;
   }
 
-  #reportCorruption(cause: ClusterError): void {
-    const { bytes, topic, partition, from, onDamage } = this.#fields;
-    const first = Math.max(from, this.#first) as Offset;
-    const resumeAt = (lastOffsetOf(bytes, this.#at) + 1) as Offset;
+  #reportCorruption(cause: ClusterError, firstOffset: number, lastOffset: number): void {
+    const { topic, partition, onDamage } = this.#fields;
+    const first = firstOffset as Offset;
+    const resumeAt = (lastOffset + 1) as Offset;
     const message = `${topic}-${partition}: the records from offset ${first} to ${resumeAt - 1} cannot be read: ${cause.message}`;
     onDamage(new DamagedRecordsError(cause.code, message, { topic, partition, from: first, resumeAt, cause }));
   }

@@ -1,8 +1,8 @@
 // Queues fetched batches in arrival order until the application has consumed them. The fetcher
 // bounds the queue's size.
 
-import type { ClusterError } from "@varve/model";
-import type { ConsumedBatch } from "./consumed-batch.ts";
+import type { ClusterError, Offset } from "@varve/model";
+import { ConsumedBatch } from "./consumed-batch.ts";
 import type { ResponseLease } from "./fetch-outcomes.ts";
 import type { OffsetAndEpoch, PartitionPosition } from "./position.ts";
 
@@ -13,6 +13,8 @@ interface BatchDelivery {
   readonly held: ResponseLease;
   /** `position.lastFetched` before this batch. */
   readonly fetchedBefore: OffsetAndEpoch | undefined;
+  /** Set on all parts of a split batch but the first. */
+  readonly isLaterPart?: boolean;
 }
 
 /** A batch, or the error that stopped a partition. An error is that partition's last delivery. */
@@ -44,12 +46,35 @@ export class DeliveryQueue {
     return this.#deliveries.length === 0;
   }
 
+  /** Whether the next delivery continues a split batch. */
+  get hasLaterPart(): boolean {
+    const next = this.#deliveries[0];
+    return next?.kind === "batch" && next.isLaterPart === true;
+  }
+
   /** Whether a `take` is pending. */
   get isAwaited(): boolean {
     return this.#waiters.length > 0;
   }
 
+  /** Queues a highly compressed batch in parts, so that decoding one takes bounded memory. */
   push(delivery: Delivery): void {
+    if (delivery.kind === "error") {
+      this.#push(delivery);
+      return;
+    }
+    let { fetchedBefore } = delivery;
+    const parts = ConsumedBatch.split(delivery.batch);
+    for (const [index, batch] of parts.entries()) {
+      if (index > 0) {
+        delivery.held.hold();
+        fetchedBefore = { offset: (batch.from - 1) as Offset, leaderEpoch: parts[index - 1]!.leaderEpoch! };
+      }
+      this.#push({ ...delivery, batch, fetchedBefore, isLaterPart: index > 0 });
+    }
+  }
+
+  #push(delivery: Delivery): void {
     const waiter = this.#waiters.shift();
     if (waiter === undefined) this.#deliveries.push(delivery);
     else waiter.resolve(delivery);

@@ -3,6 +3,7 @@
 
 import type { AbortedTransaction, Isolation } from "@varve/api";
 import { ClusterError, type Failure, type Offset } from "@varve/model";
+import { turn } from "@varve/runtime";
 import { isAccessError } from "@varve/transport-grpc";
 import { Backoff } from "../backoff.ts";
 import type { ClientContext } from "../client-context.ts";
@@ -162,6 +163,11 @@ export class PartitionReader implements BatchSource {
     }
     this.#loop = loop;
     this.#queue.releaseTaken();
+    if (this.#queue.hasLaterPart) {
+      // One response can take seconds to decompress, which would hold up heartbeats.
+      await turn(this.#context.ports.clock);
+      signal?.throwIfAborted();
+    }
     if (this.#isDone) this.close();
     this.#fetcher.wake();
     try {

@@ -393,7 +393,8 @@ export class BatchQueue {
     this.splitter.setLimit(sizeLimitOf(failure), batch.sentMs);
     // An attempt with an unknown outcome may have been stored under other topic settings.
     const mayBeStored = batch.isInDoubt && this.#run!.retryAction(batch) === "resend";
-    if (mayBeStored || batch.recordCount === 1) return this.#fail(batch, this.splitter.explain(batch, failure));
+    const isFinal = batch.recordCount === 1 && !this.splitter.mayCompress(batch);
+    if (mayBeStored || isFinal) return this.#fail(batch, this.splitter.explain(batch, failure));
     batch.rejection = failure;
     this.#confirmedOn = undefined;
     this.#requeue(batch);

@@ -2,7 +2,7 @@
 // Only a batch that is certainly not in the log may be split; batch-queue.ts decides that.
 
 import type { Failure } from "@varve/model";
-import { BatchBuilder } from "@varve/record";
+import { attributesOf, BatchBuilder, codecOf } from "@varve/record";
 import { type BatchRecord, recordsOf } from "./batch-records.ts";
 import { PendingBatch } from "./pending-batch.ts";
 import type { QueueOptions } from "./queue-owner.ts";
@@ -40,6 +40,12 @@ export class BatchSplitter {
     return (batch.builder ?? batch).recordCount > 1 || this.#limitMs >= batch.createdMs;
   }
 
+  /** Whether a rejected batch was left uncompressed for older readers, and might fit if compressed. */
+  mayCompress(batch: PendingBatch): boolean {
+    const isUncompressed = this.#options.codec !== "none" && codecOf(attributesOf(batch.bytes!, 0)) === "none";
+    return isUncompressed && this.#limit?.allowsAnyRatio === true && batch.sizeBytes > this.#bytesMax(batch);
+  }
+
   /** @param batch sealed. @returns sealed replacements in order; those with a `failure` are not to be sent. */
   rebuild(batch: PendingBatch): PendingBatch[] {
     const groups = this.#group(recordsOf(batch, this.#options.compression), batch);
@@ -69,6 +75,7 @@ export class BatchSplitter {
   #pack({ records, failure }: Group, original: PendingBatch): PendingBatch[] {
     const { codec, compression } = this.#options;
     const builder = new BatchBuilder({ bytesTarget: this.#bytesMax(original), bytesMax: Number.POSITIVE_INFINITY }, compression);
+    const uncompressedBytesMax = this.#limit?.allowsAnyRatio === true ? this.#bytesMax(original) : undefined;
     const parts: PendingBatch[] = [];
     for (let at = 0; at < records.length; ) {
       const part = new PendingBatch(original.ordinal, original.createdMs, original.deadlineMs, builder, 0, original.generation);
@@ -77,7 +84,7 @@ export class BatchSplitter {
         if (!builder.append(timestamp, key, value, headers)) break;
         part.trackRecord(timestamp, settled, ticket);
       }
-      part.seal(undefined, codec, compression, this.#options.isTransactional);
+      part.seal(undefined, codec, compression, this.#options.isTransactional, uncompressedBytesMax);
       part.chargedBytes = part.sizeBytes;
       part.inDoubtTopicIds = original.inDoubtTopicIds;
       part.failure = failure ?? (this.mustRebuild(part) ? oversizedRecord(part.bytes!, this.#limit!, codec) : undefined);

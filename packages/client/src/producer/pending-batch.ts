@@ -129,13 +129,24 @@ export class PendingBatch {
    * Encodes the batch, or restamps it if it is already sealed.
    * @returns on the first call, the emptied builder for reuse.
    */
-  seal(number: BatchSequence | undefined, codec: Codec, compression: Compression, isTransactional: boolean): BatchBuilder | undefined {
+  seal(
+    number: BatchSequence | undefined,
+    codec: Codec,
+    compression: Compression,
+    isTransactional: boolean,
+    uncompressedBytesMax?: number,
+  ): BatchBuilder | undefined {
     const producer: BatchProducer | undefined = number && { id: number.id, epoch: number.epoch, baseSequence: number.sequence };
     this.number = number;
     const builder = this.#builder;
     if (builder !== undefined) {
       this.recordCount = builder.recordCount;
-      this.#bytes = builder.finish({ codec, producer: producer ?? (isTransactional ? placeholder : undefined), isTransactional });
+      this.#bytes = builder.finish({
+        codec,
+        producer: producer ?? (isTransactional ? placeholder : undefined),
+        isTransactional,
+        uncompressedBytesMax,
+      });
       this.#builder = undefined;
       return builder;
     }

@@ -2,12 +2,14 @@
 // An unrecognized text costs round trips, not correctness: the batch is then bisected.
 
 import type { Codec, Failure } from "@varve/model";
-import { attributesOf, codecOf, decompressedFreeBytes, decompressedRatioMax, type LogRecord } from "@varve/record";
+import { attributesOf, codecOf, type LogRecord } from "@varve/record";
 
 /** The largest batch that a topic accepts, and the setting that says so. */
 export interface SizeLimit {
   readonly key: string;
   readonly bytes: number;
+  /** Whether every broker of the cluster is known to read batches of any compression ratio. */
+  readonly allowsAnyRatio?: boolean;
 }
 
 export const sizeKeys: readonly string[] = ["max.message.bytes", "segment.bytes"];
@@ -29,7 +31,8 @@ export function blamesRecords(failure: Failure): boolean {
 
 export function sizeLimitOf(failure: Failure): SizeLimit | undefined {
   const [, key, bytes] = /(\S+) is (\d+)/.exec(failure.message) ?? [];
-  return key !== undefined && sizeKeys.includes(key) ? { key, bytes: Number(bytes) } : undefined;
+  if (key === undefined || !sizeKeys.includes(key)) return undefined;
+  return { key, bytes: Number(bytes), allowsAnyRatio: failure.message.endsWith("counted after compression") };
 }
 
 export function recordRuleOf({ message }: Failure): RecordRule | undefined {
@@ -46,11 +49,11 @@ export function recordRuleOf({ message }: Failure): RecordRule | undefined {
 }
 
 /** The error for a batch of one record that exceeds the topic's limit. */
-export function oversizedRecord(batch: Uint8Array, { key, bytes }: SizeLimit, codec: Codec): Failure {
+export function oversizedRecord(batch: Uint8Array, { key, bytes, allowsAnyRatio }: SizeLimit, codec: Codec): Failure {
   let message = `the record's batch has ${batch.length} bytes, and the topic's ${key} is ${bytes}; raise that setting to store it`;
-  if (codec !== "none" && batch.length > decompressedFreeBytes && codecOf(attributesOf(batch, 0)) === "none") {
-    const cap = `${decompressedFreeBytes} bytes plus ${decompressedRatioMax} times its compressed size`;
-    message += `. ${codec} was not applied: a batch must shrink, and may decompress to at most ${cap}`;
+  if (allowsAnyRatio !== true && codec !== "none" && codecOf(attributesOf(batch, 0)) === "none") {
+    const cap = "1 MiB plus 16 times its compressed size";
+    message += `. ${codec} was not applied: a batch must shrink, and older readers accept at most ${cap}`;
   }
   return { code: key === "segment.bytes" ? "RECORD_LIST_TOO_LARGE" : "MESSAGE_TOO_LARGE", message };
 }

@@ -1,12 +1,13 @@
 // Decides, batch by batch, which records survive a pass. No I/O. The rules are Kafka's, with the
 // delete horizons of KIP-534.
 
-import type { Compression } from "@varve/model";
+import type { Compression, Steps } from "@varve/model";
 import {
   attributesOf,
   BatchFilter,
   baseOffsetOf,
   baseTimestampOf,
+  decompressedBytesMax,
   emptyBatch,
   hasDeleteHorizon,
   isControl,
@@ -44,6 +45,8 @@ export class BatchCleaner {
   readonly #filter: BatchFilter;
   /** Producers with a batch since their last transaction marker; the next marker must stay. */
   readonly #inTransaction = new Set<number>();
+  /** Set once a batch has kept superseded records, which later tombstones must go on hiding. */
+  #keepsTombstones = false;
 
   constructor(rules: CleaningRules, compression: Compression) {
     this.#rules = rules;
@@ -56,7 +59,7 @@ export class BatchCleaner {
    * Takes verified batches in offset order.
    * @returns what replaces `batch`, valid until the next call; undefined if nothing is left.
    */
-  clean(batch: Uint8Array, isAborted: boolean): Uint8Array | undefined {
+  *clean(batch: Uint8Array, isAborted: boolean): Steps<Uint8Array | undefined> {
     if (baseOffsetOf(batch, 0) >= this.#rules.endOffset) return batch;
     const attributes = attributesOf(batch, 0);
     const producerId = producerIdOf(batch, 0);
@@ -66,20 +69,21 @@ export class BatchCleaner {
     if (isAborted) this.removedRecords += recordCountOf(batch, 0);
     else {
       // A producer may have stored unparsable records before the topic became compacted.
-      const filtered = this.#reader.tryOpen(batch) ? this.#filterRecords(batch, attributes) : batch;
+      const filtered = (yield* this.#reader.tryOpen(batch)) ? yield* this.#filterRecords(batch, attributes) : batch;
       if (filtered !== undefined) return filtered;
     }
     return this.#rules.carriesProducerState(batch) ? emptyBatch(batch, this.#compression) : undefined;
   }
 
-  #filterRecords(batch: Uint8Array, attributes: number): Uint8Array | undefined {
+  *#filterRecords(batch: Uint8Array, attributes: number): Steps<Uint8Array | undefined> {
     const { keys, endOffset, nowMs, deleteRetentionMs, expireBelow } = this.#rules;
     const reader = this.#reader;
     const lastOffset = lastOffsetOf(batch, 0);
     const isMarker = isControl(attributes);
     const isStamped = hasDeleteHorizon(attributes);
     const horizonMs = isStamped ? baseTimestampOf(batch, 0) : Math.min(Math.floor(nowMs) + deleteRetentionMs, horizonMsMax);
-    const hasExpired = isStamped && horizonMs <= nowMs && lastOffset < expireBelow;
+    const mayExpire = isMarker || !this.#keepsTombstones;
+    const hasExpired = mayExpire && isStamped && horizonMs <= nowMs && lastOffset < expireBelow;
     const keep = () => {
       if (isMarker) return !hasExpired;
       if (reader.offset >= endOffset) return true;
@@ -87,13 +91,20 @@ export class BatchCleaner {
       return key !== null && keys.get(key) <= reader.offset && !(hasExpired && reader.isTombstone);
     };
     let kept = 0;
+    let keptBytes = 0;
     let hasTombstone = false;
-    let canStamp = lastOffset < endOffset;
-    while (reader.next()) {
-      if (!keep()) continue;
+    let canStamp = mayExpire && lastOffset < endOffset;
+    yield* reader.scan(() => {
+      if (!keep()) return;
       kept += 1;
+      keptBytes += reader.encodedFields.length;
       hasTombstone ||= isMarker || reader.isTombstone;
       canStamp &&= Number.isSafeInteger(reader.timestamp - horizonMs);
+    });
+    // Earlier releases stored batches of any size, and a rewrite holds its result in memory.
+    if (keptBytes > decompressedBytesMax) {
+      this.#keepsTombstones ||= kept < reader.recordCount;
+      return batch;
     }
     this.removedRecords += reader.recordCount - kept;
     if (kept === 0) return undefined;
@@ -101,6 +112,6 @@ export class BatchCleaner {
     if (expires && (this.expiry === undefined || horizonMs < this.expiry.timeMs)) this.expiry = { timeMs: horizonMs, offset: lastOffset };
     if (kept === reader.recordCount && (isStamped || !expires)) return batch;
     reader.rewind();
-    return this.#filter.filter(batch, reader, keep, expires ? horizonMs : undefined);
+    return yield* this.#filter.filter(batch, reader, keep, expires ? horizonMs : undefined);
   }
 }

@@ -1,7 +1,7 @@
 // One compaction pass over one log: map the dirty keys, then rewrite and swap the segments, oldest
 // first. Appends and reads continue throughout. Design: docs/decisions/0016-compaction.md.
 
-import { CorruptionError, type Offset } from "@varve/model";
+import { CorruptionError, type Offset, type Steps } from "@varve/model";
 import {
   attributesOf,
   baseOffsetOf,
@@ -13,7 +13,7 @@ import {
   producerIdOf,
   RecordReader,
 } from "@varve/record";
-import { TimeSlicer } from "@varve/runtime";
+import { runInSteps, TimeSlicer } from "@varve/runtime";
 import { createOrEmpty, temporarySuffix, unlinkIfExists } from "../io/files.ts";
 import { epochProblem } from "../segments/epoch-audit.ts";
 import { readStored } from "../segments/read.ts";
@@ -129,13 +129,17 @@ class Pass {
     const keys = this.#host.keyMap();
     keys.reset(from, target);
     const range = { from, below: target as number };
-    await this.#scan([...state.closed], range, (batch, isAborted) => {
-      if (isAborted || isControl(attributesOf(batch, 0)) || !reader.tryOpen(batch)) return;
-      while (reader.next() && reader.offset < range.below) {
+    function* mapBatch(batch: Uint8Array): Steps {
+      if (!(yield* reader.tryOpen(batch))) return;
+      yield* reader.scan(() => {
         const { key, offset } = reader;
-        if (offset >= from && key !== null && !keys.put(key, offset)) range.below = offset;
-      }
-    });
+        if (offset < range.below && offset >= from && key !== null && !keys.put(key, offset)) range.below = offset;
+        return offset >= range.below;
+      });
+    }
+    await this.#scan([...state.closed], range, (batch, isAborted) =>
+      isAborted || isControl(attributesOf(batch, 0)) ? undefined : runInSteps(state.context.ports.clock, mapBatch(batch)),
+    );
     return { keys, endOffset: range.below };
   }
 
@@ -187,8 +191,9 @@ class Pass {
     try {
       const writer = new SegmentWriter(this.#state, base, file, this.#host.freeBytesMin);
       await this.#scan(group, { from: base, below: group.at(-1)!.end }, (batch, isAborted) => {
-        const cleaned = batches.clean(batch, isAborted);
-        return cleaned === undefined ? writer.remove(batch) : writer.keep(cleaned);
+        const write = (cleaned: Uint8Array | undefined) => (cleaned === undefined ? writer.remove(batch) : writer.keep(cleaned));
+        const cleaned = runInSteps(this.#state.context.ports.clock, batches.clean(batch, isAborted));
+        return cleaned instanceof Promise ? cleaned.then(write) : write(cleaned);
       });
       return await writer.finish();
     } finally {

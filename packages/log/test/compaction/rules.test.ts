@@ -1,7 +1,7 @@
 // What compaction keeps, and when it runs.
 
-import { codecs, type TopicConfig } from "@varve/model";
-import { attributesOf, codecOf, stampChecksum } from "@varve/record";
+import { codecs, runAtOnce, type TopicConfig } from "@varve/model";
+import { attributesOf, checkCompressedRecords, codecOf, stampChecksum } from "@varve/record";
 import { sleep } from "@varve/runtime";
 import type { MachinePorts } from "@varve/sim";
 import { expect, test } from "vitest";
@@ -52,7 +52,10 @@ test.each(codecs)("a filtered %s batch keeps its codec, and a keyless one is rej
       nowMs,
       { codec },
     );
-    expect(log.appendAsLeader(keyless, 0, nowMs)).toMatchObject({ failure: { code: "INVALID_RECORD" } });
+    // Produce checks a compressed batch, in steps, before it reaches the log.
+    const check = checkCompressedRecords(keyless, { timestampType: "LogAppendTime" }, true, nowMs, compression);
+    const failure = check === undefined ? log.appendAsLeader(keyless, 0, nowMs).failure : runAtOnce(check);
+    expect(failure).toMatchObject({ code: "INVALID_RECORD" });
     await append(
       log,
       batchOf(

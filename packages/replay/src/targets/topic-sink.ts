@@ -150,7 +150,8 @@ export class TopicSink implements Sink<TopicState> {
     const { recordCount } = builder;
     const { producerId, producerEpoch, partitions } = this.#state;
     const state = partitions[partition]!;
-    const batch = builder.finish({ codec, producer: { id: producerId, epoch: producerEpoch, baseSequence: state.sequence } });
+    const producer = { id: producerId, epoch: producerEpoch, baseSequence: state.sequence };
+    const batch = builder.finish({ codec, producer, uncompressedBytesMax: this.#options.batchBytesMax });
     if (batch.length > this.#options.batchBytesMax) return false;
     state.sequence = sequencePlus(state.sequence, recordCount);
     batches.push(batch);

@@ -2,15 +2,29 @@
 // docs/decisions/0003-codecs.md for the choice of libraries.
 
 import { createRequire } from "node:module";
-import { constants, gunzipSync, gzipSync, type ZlibOptions, type ZstdOptions, zstdCompressSync, zstdDecompressSync } from "node:zlib";
+import {
+  constants,
+  createGunzip,
+  createZstdDecompress,
+  gunzipSync,
+  gzipSync,
+  type ZlibOptions,
+  type ZstdOptions,
+  zstdCompressSync,
+  zstdDecompressSync,
+} from "node:zlib";
 import { ClusterError, type Compression, crc32cInScript, DecompressionError } from "@varve/model";
-import { decompressLz4Frame } from "./lz4-frame.ts";
-import { compressXerial, decompressSnappy } from "./snappy-blocks.ts";
+import { gzipBytesBound } from "./gzip-size.ts";
+import { lz4BytesBound, lz4Pieces } from "./lz4-frame.ts";
+import { compressXerial, snappyBytesBound, snappyPieces } from "./snappy-blocks.ts";
+import { zlibPieces } from "./zlib-pieces.ts";
+import { zstdBytesBound, zstdWindowLogMax } from "./zstd-size.ts";
 
-/** The window of zstd's highest level, 22, so that any Kafka client's output is readable. */
-export const zstdWindowLogMax = 27;
+/** A snappy block cannot be decompressed in parts. */
+const snappyBlockBytesMax = 67_108_864;
+const bytesBounds = { gzip: gzipBytesBound, snappy: snappyBytesBound, lz4: lz4BytesBound, zstd: zstdBytesBound };
 
-export const nodeCompression: Compression = {
+export const nodeCompression: Required<Compression> = {
   crc32c(bytes) {
     loadedCrc32c ??= loadCrc32c();
     return loadedCrc32c(bytes);
@@ -34,24 +48,57 @@ export const nodeCompression: Compression = {
     switch (codec) {
       case "gzip":
         return inflate("gzip", gunzipSync, bytes, { maxOutputLength: outputBytesMax });
-      // The library is loaded outside the callback, whose errors count as corruption.
-      case "snappy": {
-        const { uncompressSync } = snappy();
-        return asUint8Array(decompressSnappy(bytes, outputBytesMax, (block) => uncompressSync(block, snappyOptions) as Buffer));
-      }
-      case "lz4": {
-        const { uncompressSync } = lz4();
-        return asUint8Array(decompressLz4Frame(bytes, outputBytesMax, (block) => uncompressSync(block)));
-      }
+      case "snappy":
+      case "lz4":
+        return concat(blockPieces(codec, bytes, outputBytesMax), outputBytesMax);
       case "zstd":
         assertZstd();
-        return inflate("zstd", zstdDecompressSync, bytes, {
-          maxOutputLength: outputBytesMax,
-          params: { [constants.ZSTD_d_windowLogMax]: zstdWindowLogMax },
-        });
+        return inflate("zstd", zstdDecompressSync, bytes, { ...zstdOptions(), maxOutputLength: outputBytesMax });
     }
   },
+
+  *decompressInPieces(codec, bytes) {
+    if (codec === "zstd") assertZstd();
+    const bound = bytesBounds[codec](bytes);
+    const pieces =
+      codec === "gzip" || codec === "zstd"
+        ? zlibPieces(codec, () => (codec === "gzip" ? createGunzip() : createZstdDecompress(zstdOptions())), bytes)
+        : blockPieces(codec, bytes, snappyBlockBytesMax);
+    let length = 0;
+    for (const piece of pieces) {
+      length += piece.length;
+      if (length > bound) throw new DecompressionError("damaged", `${codec}: it holds more than the ${bound} bytes that it declares`);
+      yield asUint8Array(piece);
+    }
+  },
+
+  decompressedBytesBound: (codec, bytes) => bytesBounds[codec](bytes),
 };
+
+function zstdOptions(): ZstdOptions {
+  return { params: { [constants.ZSTD_d_windowLogMax]: zstdWindowLogMax } };
+}
+
+/** The library is loaded outside the callback, whose errors count as corruption. */
+function blockPieces(codec: "snappy" | "lz4", bytes: Uint8Array, blockBytesMax: number): Iterable<Uint8Array> {
+  if (codec === "lz4") {
+    const { uncompressSync } = lz4();
+    return lz4Pieces(bytes, (block) => uncompressSync(block));
+  }
+  const { uncompressSync } = snappy();
+  return snappyPieces(bytes, blockBytesMax, (block) => uncompressSync(block, snappyOptions) as Buffer);
+}
+
+function concat(pieces: Iterable<Uint8Array>, bytesMax: number): Uint8Array {
+  const parts: Uint8Array[] = [];
+  let length = 0;
+  for (const piece of pieces) {
+    length += piece.length;
+    if (length > bytesMax) throw new DecompressionError("too-large", `more than ${bytesMax} bytes`);
+    parts.push(piece);
+  }
+  return asUint8Array(parts.length === 1 ? parts[0]! : Buffer.concat(parts));
+}
 
 /** The result of zlib's synchronous functions with `info: true`, which Node's types omit. */
 interface Inflated {

@@ -5,8 +5,7 @@
 //  block: size, 4 bytes little-endian, the top bit set when it is uncompressed | bytes | [block checksum, 4]
 
 import { DecompressionError } from "@varve/model";
-import { CappedOutput } from "./capped-output.ts";
-import { xxh32 } from "./xxh32.ts";
+import { Xxh32, xxh32 } from "./xxh32.ts";
 
 const magic = 0x184d2204;
 const versionMask = 0xc0;
@@ -35,8 +34,39 @@ export const expansionMax = 256;
  */
 export type DecompressBlock = (prefixed: Uint8Array) => Uint8Array;
 
-/** @throws {DecompressionError} unless `bytes` is exactly one valid frame within `outputBytesMax`. */
-export function decompressLz4Frame(bytes: Uint8Array, outputBytesMax: number, decompressBlock: DecompressBlock): Uint8Array {
+interface Block {
+  readonly bytes: Uint8Array;
+  readonly isStored: boolean;
+  readonly outputBytesMax: number;
+  readonly checksum: number | undefined;
+}
+
+/** @throws {DecompressionError} unless `bytes` is laid out as exactly one frame. */
+export function lz4BytesBound(bytes: Uint8Array): number {
+  let bound = 0;
+  for (const { outputBytesMax } of blocksOf(bytes)) bound += outputBytesMax;
+  return bound;
+}
+
+/** Yields each block's content. @throws {DecompressionError} unless `bytes` is exactly one valid frame. */
+export function* lz4Pieces(bytes: Uint8Array, decompressBlock: DecompressBlock): Generator<Uint8Array, void> {
+  const flags = bytes[4] ?? 0;
+  const hash = (flags & contentChecksumBit) === 0 ? undefined : new Xxh32();
+  let length = 0;
+  for (const block of blocksOf(bytes)) {
+    if (block.checksum !== undefined && xxh32(block.bytes) !== block.checksum) throw corrupt("a block does not match its checksum");
+    const piece = block.isStored ? new Uint8Array(block.bytes) : decodeBlock(block, decompressBlock);
+    hash?.update(piece);
+    length += piece.length;
+    yield piece;
+  }
+  if ((flags & contentSizeBit) !== 0 && word(bytes, 6) + word(bytes, 10) * 2 ** 32 !== length) {
+    throw corrupt(`it holds ${length} bytes, not what its header says`);
+  }
+  if (hash !== undefined && hash.digest() !== word(bytes, bytes.length - 4)) throw corrupt("its content does not match its checksum");
+}
+
+function* blocksOf(bytes: Uint8Array): Generator<Block, void> {
   if (bytes.length < 7) throw corrupt(`${bytes.length} bytes are too few for a header`);
   if (word(bytes, 0) !== magic) throw corrupt("bad magic number");
   const flags = bytes[4]!;
@@ -49,7 +79,6 @@ export function decompressLz4Frame(bytes: Uint8Array, outputBytesMax: number, de
   if (bytes.length <= headerEnd) throw corrupt("truncated header");
   if (((xxh32(bytes.subarray(4, headerEnd)) >>> 8) & 0xff) !== bytes[headerEnd]) throw corrupt("its header does not match its checksum");
 
-  const output = new CappedOutput(outputBytesMax);
   let at = headerEnd + 1;
   for (;;) {
     if (at + 4 > bytes.length) throw corrupt(`it ends at byte ${bytes.length}, without its end mark`);
@@ -60,36 +89,23 @@ export function decompressLz4Frame(bytes: Uint8Array, outputBytesMax: number, de
     const end = at + size;
     const checksumBytes = (flags & blockChecksumBit) === 0 ? 0 : 4;
     if (size > blockBytesMax || end + checksumBytes > bytes.length) throw corrupt(`the block at byte ${at} claims ${size} bytes`);
-    const block = bytes.subarray(at, end);
-    if (checksumBytes > 0 && xxh32(block) !== word(bytes, end)) throw corrupt(`the block at byte ${at} does not match its checksum`);
-    if (sizeWord >= storedBit) output.push(block);
-    else output.push(decodeBlock(block, blockBytesMax, output.remainingBytes, decompressBlock));
+    const isStored = sizeWord >= storedBit;
+    const outputBytesMax = isStored ? size : Math.min(blockBytesMax, size * expansionMax);
+    yield { bytes: bytes.subarray(at, end), isStored, outputBytesMax, checksum: checksumBytes > 0 ? word(bytes, end) : undefined };
     at = end + checksumBytes;
   }
-  const content = output.take();
-  if ((flags & contentSizeBit) !== 0 && (word(bytes, 6) !== content.length || word(bytes, 10) !== 0)) {
-    throw corrupt(`it holds ${content.length} bytes, not what its header says`);
-  }
-  if ((flags & contentChecksumBit) !== 0) {
-    if (at + 4 > bytes.length || xxh32(content) !== word(bytes, at)) throw corrupt("its content does not match its checksum");
-    at += 4;
-  }
-  if (at !== bytes.length) throw corrupt(`${bytes.length - at} trailing bytes`);
-  return content;
+  if ((flags & contentChecksumBit) !== 0) at += 4;
+  if (at > bytes.length) throw corrupt("its content checksum is truncated");
+  if (at < bytes.length) throw corrupt(`${bytes.length - at} trailing bytes`);
 }
 
-function decodeBlock(block: Uint8Array, blockBytesMax: number, remainingBytes: number, decompressBlock: DecompressBlock): Uint8Array {
-  const wanted = Math.min(blockBytesMax, block.length * expansionMax);
-  // One extra byte is enough to detect that the block exceeds the limit.
-  const allowed = Math.min(wanted, remainingBytes + 1);
-  const prefixed = new Uint8Array(4 + block.length);
-  new DataView(prefixed.buffer).setUint32(0, allowed, true);
-  prefixed.set(block, 4);
+function decodeBlock({ bytes, outputBytesMax }: Block, decompressBlock: DecompressBlock): Uint8Array {
+  const prefixed = new Uint8Array(4 + bytes.length);
+  new DataView(prefixed.buffer).setUint32(0, outputBytesMax, true);
+  prefixed.set(bytes, 4);
   try {
     return decompressBlock(prefixed);
   } catch (cause) {
-    if (allowed < wanted)
-      throw new DecompressionError("too-large", `a block goes past the ${remainingBytes} bytes that are left`, { cause });
     throw corrupt(cause instanceof Error ? cause.message : String(cause), cause);
   }
 }

@@ -4,7 +4,6 @@
 //  xerial: 82 53 4e 41 50 50 59 00 | version, 4 | oldest version that can read it, 4 | blocks: size, 4 | raw block
 
 import { DecompressionError } from "@varve/model";
-import { CappedOutput } from "./capped-output.ts";
 
 const xerialMagic = [0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0x00];
 const xerialHeaderBytes = 16;
@@ -40,29 +39,40 @@ export function compressXerial(bytes: Uint8Array, compressRaw: RawBlock): Uint8A
   return framed;
 }
 
-/** @throws {DecompressionError} when `bytes` is neither framing, or holds more than `outputBytesMax`. */
-export function decompressSnappy(bytes: Uint8Array, outputBytesMax: number, decompressRaw: RawBlock): Uint8Array {
-  if (!xerialMagic.every((byte, index) => bytes[index] === byte)) return decodeBlock(bytes, outputBytesMax, decompressRaw);
+/** @throws {DecompressionError} when `bytes` is neither framing. */
+export function snappyBytesBound(bytes: Uint8Array): number {
+  let bound = 0;
+  for (const block of blocksOf(bytes)) bound += rawLength(block);
+  return bound;
+}
+
+/**
+ * Yields each block's content.
+ * @throws {DecompressionError} when `bytes` is neither framing, or a block holds more than `blockBytesMax`.
+ */
+export function* snappyPieces(bytes: Uint8Array, blockBytesMax: number, decompressRaw: RawBlock): Generator<Uint8Array, void> {
+  for (const block of blocksOf(bytes)) yield decodeBlock(block, blockBytesMax, decompressRaw);
+}
+
+function* blocksOf(bytes: Uint8Array): Generator<Uint8Array, void> {
+  if (!xerialMagic.every((byte, index) => bytes[index] === byte)) return yield bytes;
   if (bytes.length < xerialHeaderBytes) throw corrupt("its header is truncated");
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   if (view.getInt32(12) > xerialVersion) throw corrupt(`unsupported xerial version ${view.getInt32(12)}`);
-  const output = new CappedOutput(outputBytesMax);
   let at = xerialHeaderBytes;
   while (at < bytes.length) {
     if (at + 4 > bytes.length) throw corrupt(`the size at byte ${at} is truncated`);
     const size = view.getInt32(at);
     at += 4;
     if (size <= 0 || size > bytes.length - at) throw corrupt(`the block at byte ${at} claims ${size} bytes, ${bytes.length - at} are left`);
-    output.push(decodeBlock(bytes.subarray(at, at + size), output.remainingBytes, decompressRaw));
+    yield bytes.subarray(at, at + size);
     at += size;
   }
-  return output.take();
 }
 
-function decodeBlock(block: Uint8Array, remainingBytes: number, decompressRaw: RawBlock): Uint8Array {
+function decodeBlock(block: Uint8Array, bytesMax: number, decompressRaw: RawBlock): Uint8Array {
   const size = rawLength(block);
-  if (size > remainingBytes)
-    throw new DecompressionError("too-large", `a snappy block of ${size} bytes exceeds the remaining limit of ${remainingBytes}`);
+  if (size > bytesMax) throw new DecompressionError("too-large", `a snappy block of ${size} bytes exceeds the limit of ${bytesMax}`);
   if (size > block.length * expansionMax) throw corrupt(`${block.length} bytes cannot hold the ${size} that they claim`);
   try {
     return decompressRaw(block);

@@ -10,27 +10,44 @@ const stripeBytes = 16;
 
 /** @returns the hash of `bytes` with the seed 0, unsigned. */
 export function xxh32(bytes: Uint8Array): number {
-  let at = 0;
-  let hash = prime5;
-  if (bytes.length >= stripeBytes) {
-    let lane1 = prime1 + prime2;
-    let lane2 = prime2;
-    let lane3 = 0;
-    let lane4 = -prime1;
+  return new Xxh32().update(bytes).digest();
+}
+
+/** Hashes data that arrives in parts. */
+export class Xxh32 {
+  #lanes: readonly [number, number, number, number] = [prime1 + prime2, prime2, 0, -prime1];
+  /** The bytes after the last whole stripe. */
+  #tail: Uint8Array = new Uint8Array(0);
+  #length = 0;
+
+  update(part: Uint8Array): this {
+    const bytes = this.#tail.length === 0 ? part : Buffer.concat([this.#tail, part]);
+    let [lane1, lane2, lane3, lane4] = this.#lanes;
+    let at = 0;
     for (; at <= bytes.length - stripeBytes; at += stripeBytes) {
       lane1 = round(lane1, word(bytes, at));
       lane2 = round(lane2, word(bytes, at + 4));
       lane3 = round(lane3, word(bytes, at + 8));
       lane4 = round(lane4, word(bytes, at + 12));
     }
-    hash = rotate(lane1, 1) + rotate(lane2, 7) + rotate(lane3, 12) + rotate(lane4, 18);
+    this.#lanes = [lane1, lane2, lane3, lane4];
+    this.#tail = Uint8Array.from(bytes.subarray(at));
+    this.#length += part.length;
+    return this;
   }
-  hash = (hash + bytes.length) | 0;
-  for (; at <= bytes.length - 4; at += 4) hash = Math.imul(rotate(hash + Math.imul(word(bytes, at), prime3), 17), prime4);
-  for (; at < bytes.length; at++) hash = Math.imul(rotate(hash + Math.imul(bytes[at]!, prime5), 11), prime1);
-  hash = Math.imul(hash ^ (hash >>> 15), prime2);
-  hash = Math.imul(hash ^ (hash >>> 13), prime3);
-  return (hash ^ (hash >>> 16)) >>> 0;
+
+  digest(): number {
+    const [lane1, lane2, lane3, lane4] = this.#lanes;
+    const bytes = this.#tail;
+    let hash = this.#length < stripeBytes ? prime5 : rotate(lane1, 1) + rotate(lane2, 7) + rotate(lane3, 12) + rotate(lane4, 18);
+    hash = (hash + this.#length) | 0;
+    let at = 0;
+    for (; at <= bytes.length - 4; at += 4) hash = Math.imul(rotate(hash + Math.imul(word(bytes, at), prime3), 17), prime4);
+    for (; at < bytes.length; at++) hash = Math.imul(rotate(hash + Math.imul(bytes[at]!, prime5), 11), prime1);
+    hash = Math.imul(hash ^ (hash >>> 15), prime2);
+    hash = Math.imul(hash ^ (hash >>> 13), prime3);
+    return (hash ^ (hash >>> 16)) >>> 0;
+  }
 }
 
 function round(lane: number, input: number): number {

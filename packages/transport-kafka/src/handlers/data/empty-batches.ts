@@ -1,8 +1,47 @@
-// Removes the empty batches that compaction leaves from a Fetch response: kafka-go panics on a run of them.
+// Finds the batches of a Fetch response that compaction has left without records for the client.
 
-import { batchSize, recordCountOf } from "@varve/record";
+import { ClusterError, type Compression, type Offset, type Steps } from "@varve/model";
+import { baseOffsetOf, batchSize, lastOffsetOf, RecordReader, recordCountOf } from "@varve/record";
 
-/** Keeps the last batch even if it is empty, because clients continue after its offsets. Copies no bytes. */
+/** @returns the offset after the batches, or undefined if they hold a record at or above `from`. */
+export function* endOfEmptyBatches(chunks: readonly Uint8Array[], from: Offset, compression: Compression): Steps<Offset | undefined> {
+  let end: Offset | undefined;
+  /** A batch whose remaining records may all be below `from`. */
+  let doubtful: Uint8Array | undefined;
+  for (const chunk of chunks) {
+    for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) {
+      const count = recordCountOf(chunk, at);
+      if (count > Math.max(0, from - baseOffsetOf(chunk, at))) return undefined;
+      if (count > 0) doubtful = chunk.subarray(at);
+      end = (lastOffsetOf(chunk, at) + 1) as Offset;
+    }
+  }
+  if (end === undefined || end <= from) return undefined;
+  if (doubtful === undefined) return end;
+  const reader = new RecordReader(compression);
+  try {
+    reader.open(doubtful, 0, { verify: false });
+    return (yield* reader.scan(() => reader.offset >= from)) ? undefined : end;
+  } catch (error) {
+    // The client reports a malformed batch.
+    if (error instanceof ClusterError) return undefined;
+    throw error;
+  } finally {
+    reader.close();
+  }
+}
+
+export function lastBatchOf(chunks: readonly Uint8Array[]): Uint8Array {
+  const chunk = chunks.at(-1)!;
+  let at = 0;
+  while (at + batchSize(chunk, at) < chunk.length) at += batchSize(chunk, at);
+  return chunk.subarray(at);
+}
+
+/**
+ * kafka-go panics on a run of empty batches. The last batch stays even if it is empty, because
+ * clients continue after its offsets. Copies no bytes.
+ */
 export function dropEmptyBatches(chunks: readonly Uint8Array[]): readonly Uint8Array[] {
   const kept: Uint8Array[] = [];
   for (const [index, chunk] of chunks.entries()) {

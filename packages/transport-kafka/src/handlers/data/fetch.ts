@@ -2,8 +2,8 @@
 
 import type { FetchEntry, FetchResult, Isolation } from "@varve/api";
 import type { ErrorCode, Failure, Offset } from "@varve/model";
-import { batchSize, lastOffsetOf, recordCountOf } from "@varve/record";
-import { turn } from "@varve/runtime";
+import { emptyBatch } from "@varve/record";
+import { runInSteps, TimeSlicer, turn } from "@varve/runtime";
 import type { Handler, RequestContext } from "../../handler.ts";
 import { fetchBytesMax, fetchBytesUnderPressureMax, fetchWaitMsMax } from "../../limits.ts";
 import { Fetch } from "../../schemas/index.ts";
@@ -12,10 +12,12 @@ import type { Request } from "../../wire/schema.ts";
 import { byteLengthOf } from "../../wire/writer.ts";
 import { errorNumber, isolationOf, optionalEpoch } from "../values.ts";
 import { confirmLeader } from "./confirm-leader.ts";
-import { dropEmptyBatches } from "./empty-batches.ts";
+import { dropEmptyBatches, endOfEmptyBatches, lastBatchOf } from "./empty-batches.ts";
 import { readFairly } from "./fetch-order.ts";
 import { PartitionCall } from "./partition-call.ts";
 import { partitionError } from "./partition-errors.ts";
+
+type Batches = FetchResult & { kind: "batches" };
 
 const invalidOffset: Failure = { code: "OFFSET_OUT_OF_RANGE", message: "the offset is negative or too large" };
 const endMoved: Failure = { code: "OFFSET_NOT_AVAILABLE", message: "the log reached the offset during the fetch" };
@@ -78,12 +80,13 @@ export const fetch: Handler<typeof Fetch> = {
 
 /**
  * Compaction leaves empty batches in place of removed records. Clients that track their position by
- * record (kafkajs) would fetch those forever, so the read continues until it finds a record.
+ * record (kafkajs) would fetch those forever, so the read continues until it finds a record. If the
+ * log ends in them, it waits like any read at the end, and then returns them for the other clients.
  */
 async function read(
   request: Request<typeof Fetch>,
   requested: readonly FetchEntry[],
-  { api, signal, sendPressure, fetchQuota }: RequestContext,
+  { api, signal, clock, compression, sendPressure, fetchQuota }: RequestContext,
 ): Promise<readonly FetchResult[]> {
   const bounds = {
     isolation: isolationOf(request.isolationLevel),
@@ -92,27 +95,43 @@ async function read(
     maxBytes: Math.min(Math.max(1, request.maxBytes), fetchBytesMax, fetchQuota.bytesPerSecond),
     bytesMaxNow: () => (sendPressure() > 1 ? fetchBytesUnderPressureMax : fetchBytesMax),
   };
+  const untilMs = clock.monotonicMs() + Math.min(request.maxWaitMs, fetchWaitMsMax);
+  /** By entry, the last batch that was passed over. */
+  const passed = new Map<number, Pick<Batches, "chunks" | "aborted">>();
   let entries = requested;
-  for (let maxWaitMs = Math.min(request.maxWaitMs, fetchWaitMsMax); ; maxWaitMs = 0) {
+  for (let maxWaitMs = Math.min(request.maxWaitMs, fetchWaitMsMax); ; ) {
     const results = await api.fetch({ ...bounds, maxWaitMs, entries }, signal);
-    const ends = results.map((result) => endOfEmptyBatches(result, bounds.isolation));
-    if (signal.aborted || ends.every((end) => end === undefined)) return results;
-    entries = entries.map((entry, at) => ({ ...entry, from: ends[at] ?? entry.from }));
+    const next = [...entries];
+    const slicer = new TimeSlicer(clock);
+    let isEnough = false;
+    let hasPassed = false;
+    let hasMore = false;
+    for (const [at, result] of results.entries()) {
+      isEnough ||= result.kind === "failed";
+      if (result.kind === "failed" || result.chunks.length === 0) continue;
+      const finding = runInSteps(clock, endOfEmptyBatches(result.chunks, entries[at]!.from, compression));
+      const end = finding instanceof Promise ? await finding : finding;
+      if (slicer.shouldYield) await slicer.yieldNow();
+      isEnough ||= end === undefined;
+      if (end === undefined) continue;
+      // One empty batch stands for all of them, so that the response stays within its size limit.
+      passed.set(at, { chunks: [emptyBatch(lastBatchOf(result.chunks), compression)], aborted: result.aborted });
+      next[at] = { ...entries[at]!, from: end };
+      hasPassed = true;
+      hasMore ||= end < readableEnd(result, bounds.isolation);
+    }
+    maxWaitMs = isEnough ? 0 : Math.max(0, Math.ceil(untilMs - clock.monotonicMs()));
+    if (signal.aborted || !(hasMore || (hasPassed && maxWaitMs > 0))) {
+      return results.map((result, at) =>
+        result.kind === "failed" || result.chunks.length > 0 ? result : { ...result, ...passed.get(at) },
+      );
+    }
+    entries = next;
   }
 }
 
-/** Undefined unless the result holds only empty batches and more of the log follows. */
-function endOfEmptyBatches(result: FetchResult, isolation: Isolation): Offset | undefined {
-  if (result.kind === "failed") return undefined;
-  const readableEnd = isolation === "read-committed" ? (result.lastStableOffset ?? result.highWatermark) : result.highWatermark;
-  let end = readableEnd;
-  for (const chunk of result.chunks) {
-    for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) {
-      if (recordCountOf(chunk, at) > 0) return undefined;
-      end = (lastOffsetOf(chunk, at) + 1) as Offset;
-    }
-  }
-  return end < readableEnd ? end : undefined;
+function readableEnd({ highWatermark, lastStableOffset }: Batches, isolation: Isolation): Offset {
+  return isolation === "read-committed" ? (lastStableOffset ?? highWatermark) : highWatermark;
 }
 
 /** Replaces OFFSET_OUT_OF_RANGE with a retriable error where the offset may exist on another leader. */

@@ -1,23 +1,22 @@
 // Some clients (sarama) leave a batch's max timestamp unset and rely on the broker to compute it.
 // Retention and seeks by time read only that header field.
 
-import { type Compression, type Failure, failureOf } from "@varve/model";
-import { baseTimestampOf, batchHeaderBytes, maxTimestampOf, RecordReader, stampMaxTimestamp } from "@varve/record";
+import type { Compression, Failure, Steps } from "@varve/model";
+import { baseTimestampOf, batchHeaderBytes, checkRecords, checkStoredBatch, maxTimestampOf, stampMaxTimestamp } from "@varve/record";
 
 export function lacksMaxTimestamp(batch: Uint8Array): boolean {
   return batch.length >= batchHeaderBytes && maxTimestampOf(batch, 0) < baseTimestampOf(batch, 0);
 }
 
 /** Updates the batch in place. @returns why its records cannot be read. */
-export function fillMaxTimestamp(batch: Uint8Array, compression: Compression): Failure | undefined {
-  try {
-    const reader = new RecordReader(compression);
-    reader.open(batch);
-    let maxTimestamp = -1;
-    while (reader.next()) maxTimestamp = Math.max(maxTimestamp, reader.timestamp);
-    stampMaxTimestamp(batch, 0, maxTimestamp, compression);
-    return undefined;
-  } catch (error) {
-    return failureOf(error);
-  }
+export function* fillMaxTimestamp(batch: Uint8Array, compression: Compression): Steps<Failure | undefined> {
+  let maxTimestamp = -1;
+  const failure =
+    checkStoredBatch(batch, 0, compression) ??
+    (yield* checkRecords(batch, compression, ({ timestamp }) => {
+      maxTimestamp = Math.max(maxTimestamp, timestamp);
+      return undefined;
+    }));
+  if (failure === undefined) stampMaxTimestamp(batch, 0, maxTimestamp, compression);
+  return failure;
 }

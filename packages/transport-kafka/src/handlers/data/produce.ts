@@ -2,8 +2,8 @@
 // so pipelined requests share one group commit.
 
 import type { Acks, ProduceEntry, ProduceResult, TransactionalWrite } from "@varve/api";
-import { type ErrorCode, errorTable, type Failure, type PartitionId, topicNameLengthMax } from "@varve/model";
-import { TimeSlicer, turn } from "@varve/runtime";
+import { type ErrorCode, errorTable, type Failure, topicNameLengthMax } from "@varve/model";
+import { runInSteps, TimeSlicer, turn } from "@varve/runtime";
 import type { ConnectionAddresses, Handler, RequestContext } from "../../handler.ts";
 import { errorTextLengthMax, produceTimeoutMsMax } from "../../limits.ts";
 import { Produce } from "../../schemas/index.ts";
@@ -51,15 +51,18 @@ export const produce: Handler<typeof Produce> = {
       for (const { index, records } of partitionData) {
         if (steps.isDue()) await turn(clock);
         const batch = records?.[0] ?? noBatch;
-        if (lacksMaxTimestamp(batch)) {
+        let unreadable: Failure | undefined;
+        if (lacksMaxTimestamp(batch) && acks !== undefined) {
           // Each such batch is decompressed. No later request can overtake before `allowPipelining`.
           slicer ??= new TimeSlicer(clock);
           if (slicer.shouldYield) await slicer.yieldNow();
+          const filling = completeBatch(topic, index, batch, context);
+          unreadable = filling instanceof Promise ? await filling : filling;
         }
         hasFirstBatch ||= isFirstBatch(batch);
         const failure = acks === undefined ? invalidAcks : guard.check(`${name || topicId}-${index}`, batch);
         if (failure !== undefined) call.reject(topic, failure);
-        else call.add(topic, index, (id) => entryOf(id, batch, context));
+        else call.add(topic, index, (id) => unreadable ?? { id, batch, leaderEpoch: undefined });
       }
     }
     // As in Kafka, the timeout bounds only the wait for replicas.
@@ -95,12 +98,17 @@ export const produce: Handler<typeof Produce> = {
   },
 };
 
-function entryOf(id: PartitionId, batch: Uint8Array, context: RequestContext): ProduceEntry | Failure {
-  const entry = { id, batch, leaderEpoch: undefined };
-  if (!lacksMaxTimestamp(batch)) return entry;
-  const topic = context.api.findTopic({ topicId: id.topicId });
-  if (topic === undefined || id.partition < 0 || id.partition >= topic.partitionCount) return unknownPartition;
-  return earlyDenial(context, "write", { type: "topic", name: topic.name }) ?? fillMaxTimestamp(batch, context.compression) ?? entry;
+/** Sets the batch's max timestamp, if the client may write to the partition. */
+function completeBatch(
+  reference: Parameters<RequestContext["api"]["findTopic"]>[0],
+  partition: number,
+  batch: Uint8Array,
+  context: RequestContext,
+): Failure | undefined | Promise<Failure | undefined> {
+  const topic = context.api.findTopic(reference);
+  if (topic === undefined || partition < 0 || partition >= topic.partitionCount) return unknownPartition;
+  const denial = earlyDenial(context, "write", { type: "topic", name: topic.name });
+  return denial ?? runInSteps(context.clock, fillMaxTimestamp(batch, context.compression));
 }
 
 function retriableFailure(result: ProduceResult): Failure | undefined {

@@ -1,0 +1,42 @@
+// Produce requests whose batches take several steps to check.
+
+import { BatchBuilder } from "@varve/record";
+import { nodeCompression } from "@varve/runtime/node";
+import { expect, test } from "vitest";
+import { batchOf, machine, orders, ordersPartition, type Rig, signal, topicRecords, withBroker } from "./broker-rig.ts";
+import { FakeController } from "./fake-controller.ts";
+
+function compressed(records: readonly (readonly [key: string | null, sizeBytes: number])[]): Uint8Array {
+  const builder = new BatchBuilder({ bytesTarget: 1e9, bytesMax: 1e9 }, nodeCompression);
+  for (const [key, sizeBytes] of records) builder.append(100, key, new Uint8Array(sizeBytes));
+  return builder.finish({ codec: "zstd", uncompressedBytesMax: 0 });
+}
+
+/** Sends the batches without waiting for each other. @returns each one's offset or error. */
+async function pipeline({ broker }: Rig, batches: readonly Uint8Array[]) {
+  const requests = batches.map((batch) => ({ acks: "all", timeoutMs: 1_000, entries: [{ id: ordersPartition, batch }] }));
+  const results = await Promise.all(requests.map((request) => broker.api(0).produce(request, signal)));
+  return results.map(([result]) => result.baseOffset ?? result.failure.message);
+}
+
+test("a batch above the decompressed limit is rejected, and the next one is stored", () =>
+  withBroker(machine(), new FakeController(topicRecords()), async (rig) => {
+    expect(await pipeline(rig, [compressed([[null, 67_108_864]]), batchOf(["a"])])).toEqual([
+      expect.stringContaining("decompresses to more than the limit of 67108864 bytes"),
+      0,
+    ]);
+  }));
+
+test("a compacted topic checks the keys of a large batch, and later requests do not overtake it", () =>
+  withBroker(machine(), new FakeController(topicRecords()), async (rig) => {
+    await rig.commit({ kind: "topic-config", topicId: orders, key: "cleanup.policy", value: "compact" });
+    const large = ["a", 3_000_000] as const;
+    const batches = [compressed([large, ["b", 1]]), compressed([["c", 100]]), compressed([large, [null, 1]]), compressed([[null, 100]])];
+    expect(await pipeline(rig, [...batches, compressed([["d", 100]])])).toEqual([
+      0,
+      2,
+      expect.stringContaining("record 2 of 2 in the batch has no key"),
+      expect.stringContaining("record 1 of 1 in the batch has no key"),
+      3,
+    ]);
+  }));

@@ -1,0 +1,12 @@
+// A long computation as a generator, so that pure code can leave the scheduling to its caller.
+
+/** Yields wherever the caller may let the event loop run. */
+export type Steps<Result = void> = Generator<void, Result, void>;
+
+/** Runs all steps without a pause. */
+export function runAtOnce<Result>(steps: Steps<Result>): Result {
+  for (;;) {
+    const step = steps.next();
+    if (step.done === true) return step.value;
+  }
+}

@@ -1,0 +1,47 @@
+// Runs memory-hungry computations, such as decompressing a batch, in steps and a few at a time.
+
+import type { Steps } from "@varve/model";
+import type { Clock } from "./clock.ts";
+import { TimeSlicer } from "./time-slicer.ts";
+
+/** Computations that may be past their first step at once. */
+export const steppedTasksMax = 4;
+
+interface Lanes {
+  free: number;
+  readonly waiting: (() => void)[];
+}
+
+/** A clock stands for an event loop: a simulation runs many nodes in one process. */
+const lanesByClock = new WeakMap<Clock, Lanes>();
+
+/**
+ * Runs the first step at once, and returns the result synchronously if that was the only one.
+ * @param steps should allocate little before it first yields, since it may then wait for its turn.
+ */
+export function runInSteps<Result>(clock: Clock, steps: Steps<Result>): Result | Promise<Result> {
+  const first = steps.next();
+  return first.done === true ? first.value : finishInSteps(clock, steps);
+}
+
+/** Waits for a turn, then runs the remaining steps and yields to the event loop between them. */
+export async function finishInSteps<Result>(clock: Clock, steps: Steps<Result>): Promise<Result> {
+  const lanes = lanesByClock.get(clock) ?? { free: steppedTasksMax, waiting: [] };
+  lanesByClock.set(clock, lanes);
+  if (lanes.free > 0) lanes.free -= 1;
+  else await new Promise<void>((resolve) => lanes.waiting.push(resolve));
+  try {
+    const slicer = new TimeSlicer(clock);
+    // Many short computations in a row would otherwise never yield.
+    await slicer.yieldNow();
+    for (;;) {
+      const step = steps.next();
+      if (step.done === true) return step.value;
+      if (slicer.shouldYield) await slicer.yieldNow();
+    }
+  } finally {
+    const next = lanes.waiting.shift();
+    if (next === undefined) lanes.free += 1;
+    else next();
+  }
+}
