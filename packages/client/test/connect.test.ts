@@ -133,8 +133,8 @@ test("unknown option values are rejected", () =>
       expect(() => varve.producer({ lingerMs, deliveryTimeoutMs: 1_000 })).toThrowError("below deliveryTimeoutMs, which is 1000");
   }));
 
-test("docs/sdk.md matches the option tables", () => {
-  const page = readFileSync(fileURLToPath(new URL("../../../docs/sdk.md", import.meta.url)), "utf8");
+test("docs/sdk-tuning.md matches the option tables", () => {
+  const page = readFileSync(fileURLToPath(new URL("../../../docs/sdk-tuning.md", import.meta.url)), "utf8");
   for (const [, name, row] of rows) {
     const line = `| \`${name}\` | ${row.default} | ${row.min} – ${row.max} | ${row.about.replaceAll("|", "\\|")} |`;
     expect(page).toContain(line);

@@ -18,12 +18,12 @@ test("the guide's examples run, and leave nothing that keeps the process alive",
     "billing 9",
     "billing oops",
     "billing 12",
-    "audit 9",
-    "lag 2",
-    "loaded 3",
     "mailed 9",
     "mailed 12",
     "dead letter oops from offset 1",
+    "loaded 3",
+    "audit 9",
+    "lag 2",
   ]);
 });
 
