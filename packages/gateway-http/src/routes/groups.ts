@@ -98,7 +98,7 @@ export function groupRoutes(app: FastifyInstance): void {
     },
     async ({ caller, params }) => {
       const { admin } = await caller.client();
-      const measured = await admin.groups.lag(params.group, { signal: caller.signal });
+      const { held: _inNotes, ...measured } = await admin.groups.lag(params.group, { signal: caller.signal });
       const partitions = measured.partitions.map(({ topic, partition, start, end, committed = null, lag, memberId = null }) => ({
         topic,
         partition,
