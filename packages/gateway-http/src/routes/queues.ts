@@ -89,7 +89,11 @@ export function queueRoutes(app: FastifyInstance): void {
         partitions: queue.partitions.map(({ topic, partition, status, error }) => ({
           topic,
           partition,
-          ...(status ?? { startOffset: null, ...unknownFigures }),
+          startOffset: status?.startOffset ?? null,
+          depth: status?.depth ?? null,
+          locked: status?.locked ?? null,
+          delayed: status?.delayed ?? null,
+          oldestAgeMs: status?.oldestAgeMs ?? null,
           error: error?.message ?? null,
         })),
       };
