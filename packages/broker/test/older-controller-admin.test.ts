@@ -1,7 +1,7 @@
 // Admin requests that an older active controller would misread.
 
 import type { ConfigChange, ControllerApi, NewTopic } from "@varve/api";
-import { ClusterError } from "@varve/model";
+import { ClusterError, type ErrorDetails } from "@varve/model";
 import { expect, test, vi } from "vitest";
 import { alterConfigs, createTopics, securityChange } from "../src/controller-link/older-controller.ts";
 
@@ -26,9 +26,9 @@ test("keys that the controller does not know are left out of an unset", async ()
 });
 
 test("a security change that the controller does not implement names it, and a newer controller's error is kept", async () => {
-  const failingWith = (message: string) =>
-    securityChange(() => Promise.reject(new ClusterError("UNSUPPORTED_VERSION", message)), 1)({} as ControllerApi, signal, 7);
-  await expect(failingWith("n7:7071: unknown method")).rejects.toThrow(
+  const failingWith = (message: string, details?: ErrorDetails) =>
+    securityChange(() => Promise.reject(new ClusterError("UNSUPPORTED_VERSION", message, { details })), 1)({} as ControllerApi, signal, 7);
+  await expect(failingWith("n7:7071: unknown method", { reason: "unknown-method" })).rejects.toThrow(
     "need feature level 3, but the cluster is at level 1: node 7, the active",
   );
   const gated = "users, ACLs and quotas need feature level 3, but the cluster is at level 1: node 2 is unreachable";

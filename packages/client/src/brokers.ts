@@ -235,7 +235,10 @@ export class Brokers {
       const isOwnDeadline = error instanceof ClusterError && error.code === "REQUEST_TIMED_OUT" && error !== last;
       // The last attempt's error is more useful than a bare timeout.
       if (!isOwnDeadline || last === undefined) throw error;
-      throw new ClusterError(last.code, `${what}: gave up after ${requestTimeoutMs} ms: ${last.message}`, { cause: last });
+      throw new ClusterError(last.code, `${what}: gave up after ${requestTimeoutMs} ms: ${last.message}`, {
+        cause: last,
+        details: last.details,
+      });
     }
   }
 

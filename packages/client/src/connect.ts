@@ -93,7 +93,7 @@ export async function connect(bootstrap: string | readonly string[], options: Co
   });
   const warnOfSilence = () => {
     const waiting = `connect: no response from ${addresses.join(", ")} yet; trying for up to ${requestTimeoutMs} ms. Is a broker running there?`;
-    warn(lastFailure === undefined ? waiting : withPortHint(`${waiting} ${lastFailure.message}`));
+    warn(lastFailure === undefined ? waiting : `${waiting} ${withPortHint(lastFailure)}`);
   };
   const slow = shouldWarn ? clock.setTimer(slowConnectMs, warnOfSilence) : undefined;
   try {
@@ -101,16 +101,15 @@ export async function connect(bootstrap: string | readonly string[], options: Co
   } catch (error) {
     await varve.close();
     if (signal?.aborted || !(error instanceof ClusterError) || !isBrokerUnavailable(error)) throw error;
-    throw new ConnectError(error.code, withPortHint(error.message), { cause: error.cause ?? error });
+    throw new ConnectError(error.code, withPortHint(error), { cause: error.cause ?? error });
   } finally {
     slow?.cancel();
   }
   return varve;
 }
 
-/** The transport uses these words when a peer accepts the connection but does not speak HTTP/2. */
-function withPortHint(message: string): string {
-  if (!/the connection failed: .*(?:HTTP\/2 handshake|ECONNRESET|EPIPE|Protocol error)/.test(message)) return message;
+function withPortHint({ message, details }: ClusterError): string {
+  if (details?.reason !== "not-http2") return message;
   return `${message.trimEnd()}\nIs this a Kafka port? Varve's SDK and CLI connect to the gRPC listener, on port ${defaultPort} by default.`;
 }
 

@@ -2,14 +2,39 @@
 
 import { type ErrorCode, errorTable } from "./error-table.ts";
 
+/** Tells apart the causes that share an error code. A reason with a dot names the topic config that was violated. */
+export type ErrorReason =
+  | "max.message.bytes"
+  | "segment.bytes"
+  | "cleanup.policy"
+  | "message.timestamp.before.max.ms"
+  | "message.timestamp.after.max.ms"
+  | "connection-quota"
+  | "client-certificate"
+  | "not-http2"
+  | "unknown-method";
+
+/** What a program needs to know about an error beyond its code. A newer peer may send other reasons. */
+export interface ErrorDetails {
+  readonly reason: ErrorReason;
+  /** The value of the violated config, in bytes or milliseconds. */
+  readonly limit?: number;
+  /** The broker's time when it checked a timestamp. */
+  readonly nowMs?: number;
+  /** Whether every broker of the cluster reads batches of any compression ratio. */
+  readonly allowsAnyRatio?: boolean;
+}
+
 /** A failed operation. Programs should match on `code`; the text of `message` may change. */
 export class ClusterError extends Error {
   override readonly name: string = "ClusterError";
   readonly code: ErrorCode;
+  declare readonly details?: ErrorDetails;
 
-  constructor(code: ErrorCode, message: string, options?: { cause?: unknown }) {
+  constructor(code: ErrorCode, message: string, options?: { cause?: unknown; details?: ErrorDetails | undefined }) {
     super(message, options);
     this.code = code;
+    if (options?.details !== undefined) this.details = options.details;
   }
 
   get retriable(): boolean {
@@ -26,16 +51,18 @@ export class ClusterError extends Error {
 export interface Failure {
   readonly code: ErrorCode;
   readonly message: string;
+  readonly details?: ErrorDetails;
 }
 
 /** Converts any thrown value. Anything but a `ClusterError` becomes UNKNOWN_SERVER_ERROR. */
 export function toFailure(error: unknown): Failure {
-  if (error instanceof ClusterError) return { code: error.code, message: error.message };
+  if (error instanceof ClusterError) return failureOf(error);
   return { code: "UNKNOWN_SERVER_ERROR", message: error instanceof Error ? error.message : String(error) };
 }
 
 /** Converts a `ClusterError` and rethrows anything else, so that handlers cannot swallow bugs. */
 export function failureOf(error: unknown): Failure {
-  if (error instanceof ClusterError) return { code: error.code, message: error.message };
-  throw error;
+  if (!(error instanceof ClusterError)) throw error;
+  const { code, message, details } = error;
+  return details === undefined ? { code, message } : { code, message, details };
 }

@@ -2473,6 +2473,50 @@ export interface DataDefinition {
   Produce: MethodDefinition<ProduceRequestInput, ProduceResponseInput, ProduceRequest, ProduceResponse>
 }
 
+export interface ErrorDetailsInput {
+  /**
+   * The key of the violated topic config, such as "max.message.bytes".
+   */
+  reason?: string | undefined;
+  /**
+   * That config's value, if it is a number of bytes or milliseconds.
+   */
+  limit?: number | undefined;
+  /**
+   * The broker's time when it checked a timestamp, in milliseconds since the Unix epoch.
+   */
+  nowMs?: number | undefined;
+  /**
+   * Whether every broker of the cluster reads batches of any compression ratio.
+   */
+  allowsAnyRatio?: boolean | undefined;
+  _limit?: "limit" | undefined;
+  _nowMs?: "nowMs" | undefined;
+  _allowsAnyRatio?: "allowsAnyRatio" | undefined;
+}
+
+export interface ErrorDetails {
+  /**
+   * The key of the violated topic config, such as "max.message.bytes".
+   */
+  reason: string;
+  /**
+   * That config's value, if it is a number of bytes or milliseconds.
+   */
+  limit?: number | undefined;
+  /**
+   * The broker's time when it checked a timestamp, in milliseconds since the Unix epoch.
+   */
+  nowMs?: number | undefined;
+  /**
+   * Whether every broker of the cluster reads batches of any compression ratio.
+   */
+  allowsAnyRatio?: boolean | undefined;
+  _limit?: "limit" | undefined;
+  _nowMs?: "nowMs" | undefined;
+  _allowsAnyRatio?: "allowsAnyRatio" | undefined;
+}
+
 export interface FetchEntryInput {
   topicId?: Uint8Array | undefined;
   partition?: number | undefined;
@@ -2764,6 +2808,10 @@ export interface ProduceResultInput {
    */
   appendTimeMs?: number | undefined;
   logStartOffset?: number | undefined;
+  /**
+   * Set if the batch violates a topic config. Brokers before 0.3.0 never set it.
+   */
+  errorDetails?: ErrorDetailsInput | null | undefined;
   _appendTimeMs?: "appendTimeMs" | undefined;
 }
 
@@ -2782,6 +2830,10 @@ export interface ProduceResult {
    */
   appendTimeMs?: number | undefined;
   logStartOffset: number;
+  /**
+   * Set if the batch violates a topic config. Brokers before 0.3.0 never set it.
+   */
+  errorDetails: ErrorDetails | null;
   _appendTimeMs?: "appendTimeMs" | undefined;
 }
 

@@ -5260,6 +5260,56 @@ export const descriptor: object = {
                 "logStartOffset": {
                   "type": "int64",
                   "id": 5
+                },
+                "errorDetails": {
+                  "type": "ErrorDetails",
+                  "id": 6
+                }
+              }
+            },
+            "ErrorDetails": {
+              "oneofs": {
+                "_limit": {
+                  "oneof": [
+                    "limit"
+                  ]
+                },
+                "_nowMs": {
+                  "oneof": [
+                    "nowMs"
+                  ]
+                },
+                "_allowsAnyRatio": {
+                  "oneof": [
+                    "allowsAnyRatio"
+                  ]
+                }
+              },
+              "fields": {
+                "reason": {
+                  "type": "string",
+                  "id": 1
+                },
+                "limit": {
+                  "type": "int64",
+                  "id": 2,
+                  "options": {
+                    "proto3_optional": true
+                  }
+                },
+                "nowMs": {
+                  "type": "int64",
+                  "id": 3,
+                  "options": {
+                    "proto3_optional": true
+                  }
+                },
+                "allowsAnyRatio": {
+                  "type": "bool",
+                  "id": 4,
+                  "options": {
+                    "proto3_optional": true
+                  }
                 }
               }
             },

@@ -1,10 +1,12 @@
 // Validates a client's batch against its topic's settings. Records are parsed only if the topic has
 // rules for them, or if the codec's framing does not prove that they fit the size limit.
+// Released clients parse the messages of the failures that have `details`, so their wording must stay.
 
 import {
   type Compression,
   codecs,
   DecompressionError,
+  type ErrorReason,
   type Failure,
   failureOf,
   isTransactionalProducerId,
@@ -130,7 +132,8 @@ function fitsUnopened(bytes: Uint8Array, compression: Compression): boolean {
 function keyRule(reader: RecordReader): Failure | undefined {
   if (reader.key !== null) return undefined;
   const record = `record ${reader.offset + 1} of ${reader.recordCount}`;
-  return invalid(`${record} in the batch has no key; a topic with cleanup.policy=compact requires one`);
+  const message = `${record} in the batch has no key; a topic with cleanup.policy=compact requires one`;
+  return { code: "INVALID_RECORD", message, details: { reason: "cleanup.policy" } };
 }
 
 /** Undefined unless the topic bounds the age of records: the header does not hold the oldest timestamp. */
@@ -207,10 +210,12 @@ function checkTimes(bytes: Uint8Array, bounds: ProduceBounds, nowMs: number, com
 function checkTime(field: string, time: number, bounds: ProduceBounds, nowMs: number): Failure | undefined {
   if (time === layout.none) return undefined;
   if (time > nowMs + bounds.timestampAfterMaxMs) {
-    return badTime(`${field} ${time} is more than ${bounds.timestampAfterMaxMs} ms ahead of ${nowMs}`);
+    const details = { reason: "message.timestamp.after.max.ms", limit: bounds.timestampAfterMaxMs, nowMs } as const;
+    return { ...badTime(`${field} ${time} is more than ${details.limit} ms ahead of ${nowMs}`), details };
   }
   if (time < nowMs - bounds.timestampBeforeMaxMs) {
-    return badTime(`${field} ${time} is more than ${bounds.timestampBeforeMaxMs} ms behind ${nowMs}`);
+    const details = { reason: "message.timestamp.before.max.ms", limit: bounds.timestampBeforeMaxMs, nowMs } as const;
+    return { ...badTime(`${field} ${time} is more than ${details.limit} ms behind ${nowMs}`), details };
   }
   return undefined;
 }
@@ -219,6 +224,6 @@ function badTime(message: string): Failure {
   return { code: "INVALID_TIMESTAMP", message };
 }
 
-function tooLarge(code: "MESSAGE_TOO_LARGE" | "RECORD_LIST_TOO_LARGE", sizeBytes: number, limit: number, key: string): Failure {
-  return { code, message: `the batch has ${sizeBytes} bytes; ${key} is ${limit}` };
+function tooLarge(code: "MESSAGE_TOO_LARGE" | "RECORD_LIST_TOO_LARGE", sizeBytes: number, limit: number, reason: ErrorReason): Failure {
+  return { code, message: `the batch has ${sizeBytes} bytes; ${reason} is ${limit}`, details: { reason, limit } };
 }

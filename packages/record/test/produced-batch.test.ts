@@ -235,6 +235,7 @@ describe("error messages", () => {
     expect(checkProducedBatch(fromHex(line.hex), { ...defaults, batchBytesMax: 1069 }, nowMs, spy)).toEqual({
       code: "MESSAGE_TOO_LARGE",
       message: "the batch has 1070 bytes; max.message.bytes is 1069",
+      details: { reason: "max.message.bytes", limit: 1069 },
     });
   });
 

@@ -13,11 +13,19 @@ export class DiskError extends Error {
   readonly path: string;
   /** An fsync ran out of space. This file's content is unknown; other files are unaffected. */
   readonly wantsRoom: boolean;
-  constructor(kind: DiskErrorKind, path: string, message: string, options?: { cause?: unknown; wantsRoom?: boolean }) {
+  /** The data directory itself could not be created or locked. */
+  readonly isOfDirectory: boolean;
+  constructor(
+    kind: DiskErrorKind,
+    path: string,
+    message: string,
+    options?: { cause?: unknown; wantsRoom?: boolean; isOfDirectory?: boolean },
+  ) {
     super(`${path}: ${message}`, options);
     this.kind = kind;
     this.path = path;
     this.wantsRoom = options?.wantsRoom ?? false;
+    this.isOfDirectory = options?.isOfDirectory ?? false;
   }
 }
 

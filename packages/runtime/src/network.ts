@@ -1,6 +1,7 @@
 // The message network port, modelled on gRPC: bidirectional streams of whole, ordered messages with
 // half-close and a final status. A unary call has one message in each direction.
 
+import type { ErrorReason } from "@varve/model";
 import type { ClientTls, ConnectionSecurity, ServerTls } from "./tls.ts";
 
 /** gRPC's status codes, by name. Source: grpc/doc/statuscodes.md. */
@@ -31,6 +32,8 @@ export interface StreamStatus {
   readonly message: string;
   /** The Varve error name from the `varve-error` trailer, if any. */
   readonly error?: string;
+  /** From the `varve-reason` trailer, or from the local end if that failed the stream. */
+  readonly reason?: ErrorReason;
   /** One end rejected the other's certificate, or only one end uses TLS. `message` names the cause. */
   readonly isTlsFailure?: true;
 }

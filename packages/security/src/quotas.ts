@@ -48,10 +48,11 @@ export class Quotas {
     const limit = this.#limit(user, "connections");
     if (usage.connections >= limit && !isExempt && !isRelayed) {
       this.#exceeded.add(1, { quota: "connections" });
-      // The SDK recognizes this rejection by the words "quota of N connections".
+      // Released clients recognize this rejection by the words "quota of N connections".
       throw new ClusterError(
         "THROTTLING_QUOTA_EXCEEDED",
         `${principalOf(user)} has reached its quota of ${limit} connections to this broker`,
+        { details: { reason: "connection-quota" } },
       );
     }
     usage[isRelayed ? "relayed" : "connections"] += 1;

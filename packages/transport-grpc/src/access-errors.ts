@@ -1,14 +1,14 @@
 // The errors of a connection that a broker does not admit. Retrying does not help until something is
 // reconfigured, and the requests that fail with them were not executed.
 
-import { ClusterError, type ErrorCode } from "@varve/model";
+import { ClusterError, type ErrorCode, type ErrorDetails } from "@varve/model";
 
 /** One end rejected the other's certificate, or only one end uses TLS. The message names the cause. */
 export class TlsError extends ClusterError {
   override readonly name = "TlsError";
 
-  constructor(message: string) {
-    super("SASL_AUTHENTICATION_FAILED", message);
+  constructor(message: string, details?: ErrorDetails) {
+    super("SASL_AUTHENTICATION_FAILED", message, { details });
   }
 
   override get help(): string {
@@ -21,7 +21,7 @@ export class ConnectionQuotaError extends ClusterError {
   override readonly name = "ConnectionQuotaError";
 
   constructor(message: string) {
-    super("THROTTLING_QUOTA_EXCEEDED", message);
+    super("THROTTLING_QUOTA_EXCEEDED", message, { details: { reason: "connection-quota" } });
   }
 
   override get retriable(): boolean {

@@ -29,3 +29,4 @@ export async function loadHttp2Network(): Promise<MessageNetwork> {
   const { http2Network } = await import("./node/http2/network.ts");
   return http2Network();
 }
+export { lacksMethod } from "./released-errors.ts";

@@ -2,9 +2,11 @@
 // leave topic-level validation to the API.
 
 import type { Acks, ProduceEntry, ProduceRequest, ProduceResult, TransactionalWrite } from "@varve/api";
-import { ClusterError, errorName, errorTable, type Failure, type Offset, type TopicId, toFailure } from "@varve/model";
+import { ClusterError, type ErrorDetails, errorName, errorTable, type Failure, type Offset, type TopicId, toFailure } from "@varve/model";
 import type { OutgoingMessage } from "@varve/runtime";
+import { decodeErrorDetails, encodeErrorDetails } from "./error-details.ts";
 import { entriesMax, produceTimeoutMsDefault, produceTimeoutMsMax } from "./limits.ts";
+import { releasedProduceDetails } from "./released-errors.ts";
 import { invalid, repeatedPartition } from "./request-validation.ts";
 import type { TopicIds } from "./topic-ids.ts";
 import { toProtocol, toTransactionalId } from "./transactions/values.ts";
@@ -40,7 +42,7 @@ const requestTag = { correlation: 8, acks: 16, timeoutMs: 24, entries: 34, trans
 const entryTag = { topicId: 10, partition: 16, leaderEpoch: 24, batch: 34 } as const;
 const responseTag = { answers: 10, creditBytes: 16 } as const;
 const answerTag = { correlation: 8, results: 18 } as const;
-const resultTag = { errorCode: 8, errorMessage: 18, baseOffset: 24, appendTimeMs: 32, logStart: 40 } as const;
+const resultTag = { errorCode: 8, errorMessage: 18, baseOffset: 24, appendTimeMs: 32, logStart: 40, errorDetails: 50 } as const;
 
 /**
  * Takes ownership of `message`: the batches are views into it.
@@ -218,7 +220,9 @@ export function encodeProduceResponse(response: ProduceResponse): { readonly mes
 
 function resultSize(result: ProduceResult): number {
   if (result.kind === "failed") {
-    return 1 + int32Size(errorTable[result.failure.code].code) + 1 + lengthSize(utf8Bytes(result.failure.message).length);
+    const { code, message, details } = result.failure;
+    const detailsSize = details === undefined ? 0 : 1 + lengthSize(encodeErrorDetails(details).length);
+    return 1 + int32Size(errorTable[code].code) + 1 + lengthSize(utf8Bytes(message).length) + detailsSize;
   }
   const time = result.appendTimeMs === undefined ? 0 : 1 + int64Size(result.appendTimeMs);
   return 1 + int64Size(result.baseOffset) + time + 1 + int64Size(result.logStart);
@@ -230,6 +234,10 @@ function encodeResult(writer: WireWriter, result: ProduceResult): void {
     writer.int32(errorTable[result.failure.code].code);
     writer.tag(resultTag.errorMessage);
     writer.bytes(utf8Bytes(result.failure.message));
+    if (result.failure.details !== undefined) {
+      writer.tag(resultTag.errorDetails);
+      writer.bytes(encodeErrorDetails(result.failure.details));
+    }
     return;
   }
   writer.tag(resultTag.baseOffset);
@@ -291,6 +299,7 @@ function decodeAnswer(reader: WireReader): ProduceAnswer {
 function decodeResult(reader: WireReader): ProduceResult {
   let errorCode = 0;
   let message = "";
+  let details: ErrorDetails | undefined;
   let baseOffset = 0;
   let appendTimeMs: number | undefined;
   let logStart = 0;
@@ -302,6 +311,9 @@ function decodeResult(reader: WireReader): ProduceResult {
         break;
       case resultTag.errorMessage:
         message = reader.text();
+        break;
+      case resultTag.errorDetails:
+        details = decodeErrorDetails(reader.bytes());
         break;
       case resultTag.baseOffset:
         baseOffset = reader.int64();
@@ -316,7 +328,11 @@ function decodeResult(reader: WireReader): ProduceResult {
         reader.skip(tag);
     }
   }
-  if (errorCode !== 0) return { kind: "failed", failure: { code: errorName(errorCode), message } };
+  if (errorCode !== 0) {
+    const failure = { code: errorName(errorCode), message };
+    details ??= releasedProduceDetails(failure);
+    return { kind: "failed", failure: details === undefined ? failure : { ...failure, details } };
+  }
   if (Number.isNaN(appendTimeMs)) throw new ClusterError("INVALID_REQUEST", "append_time_ms is beyond 2^53");
   return {
     kind: "stored",

@@ -71,8 +71,8 @@ export function failedStatus(error: ErrorCode, message: string): StreamStatus {
 
 /** The status for an API failure. Throws as `toClusterError`. */
 export function errorStatus(error: unknown): StreamStatus {
-  const { code, message } = toClusterError(error);
-  return failedStatus(code, message);
+  const { code, message, details } = toClusterError(error);
+  return { ...failedStatus(code, message), ...(details && { reason: details.reason }) };
 }
 
 /** Converts an API failure. Rethrows invariant and corruption errors, which must end the process. */
@@ -82,21 +82,20 @@ export function toClusterError(error: unknown): ClusterError {
   return new ClusterError("UNKNOWN_SERVER_ERROR", error instanceof Error ? error.message : String(error), { cause: error });
 }
 
-/** Kafka has one code for all quotas, so only the broker's text tells this one apart. */
-export function isConnectionQuotaStatus({ error, message }: StreamStatus): boolean {
-  return error === "THROTTLING_QUOTA_EXCEEDED" && /quota of \d+ connections/.test(message);
-}
-
 /**
  * The error for requests still pending when a stream ends.
  * @param address the peer, for the error message.
  */
 export function fromStatus(status: LocalStatus, address: string): ClusterError {
-  if (status.isTlsFailure) return new TlsError(`${address}: ${status.message}`);
-  if (isConnectionQuotaStatus(status)) return new ConnectionQuotaError(`${address}: ${status.message}`);
+  const details = status.reason && { reason: status.reason };
+  if (status.isTlsFailure) return new TlsError(`${address}: ${status.message}`, details);
+  if (status.reason === "connection-quota") return new ConnectionQuotaError(`${address}: ${status.message}`);
   const named = status.error !== undefined && Object.hasOwn(errorTable, status.error) ? (status.error as ErrorCode) : undefined;
   const code = named ?? errorCodes[status.status] ?? "NETWORK_EXCEPTION";
-  const hint = named === undefined && status.status === "UNIMPLEMENTED" ? "; if this node runs an older version of Varve, upgrade it" : "";
-  const text = status.message === "" ? `the stream ended with ${status.status}` : status.message;
-  return new ClusterError(code, `${address}: ${text}${hint}`, "cause" in status ? { cause: status.cause } : undefined);
+  const text = `${address}: ${status.message === "" ? `the stream ended with ${status.status}` : status.message}`;
+  if (named === undefined && status.status === "UNIMPLEMENTED") {
+    const message = `${text}; if this node runs an older version of Varve, upgrade it`;
+    return new ClusterError(code, message, { details: { reason: "unknown-method" } });
+  }
+  return new ClusterError(code, text, "cause" in status ? { cause: status.cause, details } : { details });
 }

@@ -23,5 +23,5 @@ test.each([
   ["Name resolution failed for target dns:broker.test:7070", "the connection failed: cannot resolve the host name broker.test"],
   ["the server is shutting down", "the server is shutting down"],
 ])("%s", (details, expected) => {
-  expect(describeGrpcFailure(details)).toBe(expected);
+  expect(describeGrpcFailure(details).message).toBe(expected);
 });

@@ -58,9 +58,9 @@ export function securityChange<Result>(change: ControllerCall<Result>, clusterLe
     try {
       return await change(api, signal, controllerId);
     } catch (error) {
-      const needs = `users, ACLs and quotas need feature level ${featureLevels.security}`;
       // A controller that knows the method names the level, and the nodes that hold it back.
-      if (!(error instanceof ClusterError) || error.code !== "UNSUPPORTED_VERSION" || error.message.includes(needs)) throw error;
+      if (!(error instanceof ClusterError) || error.details?.reason !== "unknown-method") throw error;
+      const needs = `users, ACLs and quotas need feature level ${featureLevels.security}`;
       const message = `${needs}, but the cluster is at level ${clusterLevel}: ${olderController(controllerId)}`;
       throw new ClusterError("UNSUPPORTED_VERSION", message, { cause: error });
     }

@@ -206,9 +206,10 @@ function validate(context: BrokerContext, acks: Acks, entry: ProduceEntry): Fail
   if ("code" in target) return target;
   const failure = checkProducedBatch(entry.batch, target.partition.batchBounds, context.clock.wallMs(), context.compression);
   if (failure === undefined) return context.logs.rejectionOf(writeClassOf(context, entry)) ?? target;
-  if (failure.code !== "MESSAGE_TOO_LARGE" || context.metadata.image.featureLevel < featureLevels.anyCompressionRatio) return failure;
+  if (failure.details?.reason !== "max.message.bytes" || context.metadata.image.featureLevel < featureLevels.anyCompressionRatio)
+    return failure;
   // The SDK takes this as permission to send a batch that older brokers would store but not read.
-  return { ...failure, message: `${failure.message}, counted after compression` };
+  return { ...failure, details: { ...failure.details, allowsAnyRatio: true } };
 }
 
 function findTarget(context: BrokerContext, acks: Acks, entry: ProduceEntry): Failure | Target {

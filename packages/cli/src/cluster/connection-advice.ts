@@ -14,7 +14,7 @@ export function withConnectionAdvice(error: unknown, target: Target, credentials
   if (code === "NETWORK_EXCEPTION" && target.profile !== undefined) return advised("Is a broker running there?");
   if (code === "UNSUPPORTED_SASL_MECHANISM") return advised(mechanismAdvice(target));
   if (code !== "SASL_AUTHENTICATION_FAILED") return error;
-  return advised(name === "TlsError" ? tlsAdvice(target, message) : loginAdvice(target, credentials));
+  return advised(name === "TlsError" ? tlsAdvice(target, error) : loginAdvice(target, credentials));
 }
 
 function mechanismAdvice({ user }: Target): string {
@@ -22,9 +22,9 @@ function mechanismAdvice({ user }: Target): string {
   return "A token needs TLS, and a broker with sasl.oauthbearer.jwks.endpoint.url.";
 }
 
-function tlsAdvice({ tls, tlsCa, tlsCert }: Target, message: string): string {
+function tlsAdvice({ tls, tlsCa, tlsCert }: Target, { details }: ClusterError): string {
   if (!tls) return "Add --tls, or --tls-ca FILE for a private CA. A profile saves these: see `varve profile ls`.";
-  if (tlsCert !== undefined && message.includes("client's certificate"))
+  if (tlsCert !== undefined && details?.reason === "client-certificate")
     return "--tls-cert must be current, match --tls-key, and be signed by a CA in the broker's tls.client.ca.file.";
   if (tlsCa === undefined) return "For a private CA, add --tls-ca FILE. For a broker without TLS, drop --tls.";
   return `Check --tls-ca and the host name, which --tls-server-name overrides. \`varve cert status FILE\` describes a certificate.`;

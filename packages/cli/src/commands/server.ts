@@ -128,10 +128,10 @@ function reasonOf(error: unknown): ExitReason | undefined {
 }
 
 /** Tells an unusable data directory, which needs an operator, from a possibly transient I/O error. */
-function isDirectoryProblem({ kind, message, cause }: DiskError): boolean {
-  if (kind !== "io" && kind !== "unreadable") return true;
+function isDirectoryProblem({ kind, isOfDirectory, cause }: DiskError): boolean {
+  if (isOfDirectory || (kind !== "io" && kind !== "unreadable")) return true;
   const code = cause instanceof Error && "code" in cause ? String(cause.code) : "";
-  return /^(?:EACCES|EPERM|EROFS)$/.test(code) || /: cannot (?:make|open|lock) the data directory/.test(message);
+  return /^(?:EACCES|EPERM|EROFS)$/.test(code);
 }
 
 function isAddressProblem(error: Error): boolean {

@@ -1,5 +1,5 @@
-// Interprets a broker's rejection of a batch. Brokers state their limits only in the message text.
-// An unrecognized text costs round trips, not correctness: the batch is then bisected.
+// Interprets a broker's rejection of a batch. A rejection without known details costs
+// round trips, not correctness: the batch is then bisected.
 
 import type { Codec, Failure } from "@varve/model";
 import { attributesOf, codecOf, type LogRecord } from "@varve/record";
@@ -29,22 +29,22 @@ export function blamesRecords(failure: Failure): boolean {
   return isTooLarge(failure) || failure.code === "INVALID_TIMESTAMP" || failure.code === "INVALID_RECORD";
 }
 
-export function sizeLimitOf(failure: Failure): SizeLimit | undefined {
-  const [, key, bytes] = /(\S+) is (\d+)/.exec(failure.message) ?? [];
-  if (key === undefined || !sizeKeys.includes(key)) return undefined;
-  return { key, bytes: Number(bytes), allowsAnyRatio: failure.message.endsWith("counted after compression") };
+export function sizeLimitOf({ details }: Failure): SizeLimit | undefined {
+  if (details?.limit === undefined || !sizeKeys.includes(details.reason)) return undefined;
+  return { key: details.reason, bytes: details.limit, allowsAnyRatio: details.allowsAnyRatio === true };
 }
 
-export function recordRuleOf({ message }: Failure): RecordRule | undefined {
-  if (message.includes("has no key")) {
+export function recordRuleOf({ code, details }: Failure): RecordRule | undefined {
+  if (details?.reason === "cleanup.policy") {
     return { isBrokenBy: ({ key }) => key === null, message: "the record has no key; a topic with cleanup.policy=compact requires one" };
   }
-  const [bound, distanceMs, direction, nowMs] = /more than (\d+) ms (ahead of|behind) (\d+)/.exec(message) ?? [];
-  if (bound === undefined) return undefined;
-  const [sign, side] = direction === "behind" ? [-1, "before"] : [1, "after"];
+  const { reason, limit, nowMs } = details ?? {};
+  if (code !== "INVALID_TIMESTAMP" || limit === undefined || nowMs === undefined) return undefined;
+  const [sign, direction] = reason === "message.timestamp.before.max.ms" ? [-1, "behind"] : [1, "ahead of"];
+  const bound = `more than ${limit} ms ${direction} ${nowMs}`;
   return {
-    isBrokenBy: ({ timestamp }) => timestamp !== -1 && sign * (timestamp - Number(nowMs)) > Number(distanceMs),
-    message: `the record's timestamp is ${bound}, the broker's time (message.timestamp.${side}.max.ms); timestamps are in milliseconds`,
+    isBrokenBy: ({ timestamp }) => timestamp !== -1 && sign * (timestamp - nowMs) > limit,
+    message: `the record's timestamp is ${bound}, the broker's time (${reason}); timestamps are in milliseconds`,
   };
 }
 

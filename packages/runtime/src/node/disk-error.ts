@@ -35,11 +35,12 @@ export function readError(error: unknown, path: string, position: number): DiskE
  * @param action completes "cannot <action>".
  * @param path as passed by the caller.
  */
-export function diskError(error: unknown, path: string, action: string): DiskError {
+export function diskError(error: unknown, path: string, action: string, isOfDirectory = false): DiskError {
   if (error instanceof DiskError) return error;
   const kind = kindOf(error);
   const advice = kind === "too-many-files" ? "; raise the open file limit (ulimit -n, or LimitNOFILE under systemd)" : "";
   return new DiskError(kind, path, `cannot ${action}: ${error instanceof Error ? error.message : String(error)}${advice}`, {
+    isOfDirectory,
     cause: error,
   });
 }

@@ -158,7 +158,7 @@ export function nodeDisk(dataFolder: string): Disk {
   try {
     createDurableDirectory(root);
   } catch (error) {
-    throw diskError(error, root, "make the data directory");
+    throw diskError(error, root, "make the data directory", true);
   }
   return new NodeDisk(root);
 }

@@ -30,7 +30,7 @@ export async function lockDirectory(root: string): Promise<DiskLock> {
 }
 
 function cannotLock(cause: unknown): never {
-  throw new DiskError("io", lockFileName, `cannot lock the data directory: ${(cause as Error).message}`, { cause });
+  throw new DiskError("io", lockFileName, `cannot lock the data directory: ${(cause as Error).message}`, { cause, isOfDirectory: true });
 }
 
 async function lockWithSqlite(root: string): Promise<DiskLock | undefined> {
@@ -40,7 +40,10 @@ async function lockWithSqlite(root: string): Promise<DiskLock | undefined> {
   try {
     database = new DatabaseSync(path);
   } catch (error) {
-    throw new DiskError("io", lockFileName, `cannot open the data directory's lock: ${(error as Error).message}`, { cause: error });
+    throw new DiskError("io", lockFileName, `cannot open the data directory's lock: ${(error as Error).message}`, {
+      cause: error,
+      isOfDirectory: true,
+    });
   }
   try {
     // SQLite would open a read-only file and silently take no lock.

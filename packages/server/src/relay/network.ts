@@ -4,6 +4,7 @@ import type { MetadataImage } from "@varve/metadata";
 import { certifiesNode, type NodeId, relayAddress } from "@varve/model";
 import type { ClientTls, Clock, ConnectOptions, MessageConnection, MessageNetwork, ServerTls, StreamStatus } from "@varve/runtime";
 import type { Principal } from "@varve/security";
+import { lacksMethod } from "@varve/transport-grpc";
 import type { RelayEndpoint } from "./endpoint.ts";
 import { encodeRelayHeader, relayMethod } from "./header.ts";
 import { LocalConnection } from "./local-connection.ts";
@@ -103,6 +104,6 @@ export class RelayDialler {
 /** A problem between the nodes is an outage, and must not look like the caller's failed login or bad request. */
 function asClientStatus(nodeId: NodeId, status: StreamStatus): StreamStatus {
   if (status.isTlsFailure) return { status: "UNAVAILABLE", message: status.message };
-  const isOld = status.status === "UNIMPLEMENTED" && status.message.includes(relayMethod);
+  const isOld = lacksMethod(status, relayMethod);
   return isOld ? { status: "UNAVAILABLE", message: `broker ${nodeId} is too old to serve a gateway; upgrade it` } : status;
 }

@@ -1,17 +1,21 @@
 // Converts between `StreamStatus` and gRPC's trailers. Source: grpc/doc/PROTOCOL-HTTP2.md.
 
 import type { IncomingHttpHeaders, OutgoingHttpHeaders } from "node:http2";
+import type { ErrorReason } from "@varve/model";
 import { type StatusName, type StreamStatus, statusNumbers } from "@varve/runtime";
+import { releasedStatusReason } from "../released-errors.ts";
 import { statusMessageCharactersMax } from "./settings.ts";
 
 const errorTrailer = "varve-error";
+const reasonTrailer = "varve-reason";
 const tlsFailureTrailer = "varve-tls-failure";
 
 const names = Object.keys(statusNumbers) as readonly StatusName[];
 
-export function toTrailers({ status, message, error, isTlsFailure }: StreamStatus): OutgoingHttpHeaders {
+export function toTrailers({ status, message, error, reason, isTlsFailure }: StreamStatus): OutgoingHttpHeaders {
   const trailers: OutgoingHttpHeaders = { "grpc-status": statusNumbers[status], "grpc-message": encoded(message) };
   if (error !== undefined) trailers[errorTrailer] = error;
+  if (reason !== undefined) trailers[reasonTrailer] = reason;
   if (isTlsFailure) trailers[tlsFailureTrailer] = "1";
   return trailers;
 }
@@ -27,11 +31,24 @@ export function toStatus(code: number, message: string, trailer: (name: string) 
   const status = { status: names[code] ?? "UNKNOWN", message };
   const error = trailer(errorTrailer);
   if (typeof error !== "string") return status;
-  return trailer(tlsFailureTrailer) === undefined ? { ...status, error } : { ...status, error, isTlsFailure: true };
+  const named: StreamStatus = { ...status, error, ...(trailer(tlsFailureTrailer) !== undefined && { isTlsFailure: true }) };
+  const reason = (trailer(reasonTrailer) as ErrorReason | undefined) ?? releasedStatusReason(named);
+  return reason === undefined ? named : { ...named, reason };
 }
 
-export function tlsFailure(message: string): StreamStatus {
-  return { status: "UNAUTHENTICATED", error: "SASL_AUTHENTICATION_FAILED", isTlsFailure: true, message };
+export interface TlsFailure {
+  readonly message: string;
+  readonly reason?: ErrorReason | undefined;
+}
+
+export function tlsFailure({ message, reason }: TlsFailure): StreamStatus {
+  return { status: "UNAUTHENTICATED", error: "SASL_AUTHENTICATION_FAILED", isTlsFailure: true, message, ...(reason && { reason }) };
+}
+
+/** @param cause an error message of Node or grpc-js, which quotes Node's errors only as text. */
+export function connectionFailure(cause: string): StreamStatus {
+  const status = { status: "UNAVAILABLE", message: `the connection failed: ${cause}` } as const;
+  return /HTTP\/2 handshake|ECONNRESET|EPIPE|Protocol error/.test(cause) ? { ...status, reason: "not-http2" } : status;
 }
 
 /** Percent-encodes the message, and truncates the result between two characters. */

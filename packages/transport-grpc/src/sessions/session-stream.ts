@@ -3,7 +3,7 @@
 // a unary call that has started runs to its end, and fetches and heartbeats may be repeated.
 
 import type { Clock, MessageConnection, OutgoingMessage, OutgoingStream, StreamEvents, StreamStatus, Timer } from "@varve/runtime";
-import { isConnectionQuotaStatus, type LocalStatus } from "../status.ts";
+import type { LocalStatus } from "../status.ts";
 import type { HeldToken, TokenSource } from "./token-source.ts";
 
 /** The held token, another connection's newer one, and one from this connection's own login. */
@@ -133,7 +133,7 @@ export class SessionStream implements OutgoingStream {
 
   #retryOrClose(status: LocalStatus): void {
     const backoffMs = quotaBackoffsMs[this.#quotaRetries++];
-    if (!isConnectionQuotaStatus(status) || !this.#canReopen || backoffMs === undefined) return this.#close(status);
+    if (status.reason !== "connection-quota" || !this.#canReopen || backoffMs === undefined) return this.#close(status);
     this.#host.waiting.add(this);
     this.#backoff = this.#host.clock.setTimer(backoffMs, () => this.#authenticate());
   }

@@ -10,6 +10,12 @@ import { contextOptions, loadTls, opensslReason } from "./context.ts";
 /** A failure of TLS itself, as opposed to one of the network. */
 export class TlsHandshakeError extends Error {
   override readonly name = "TlsHandshakeError";
+  readonly reason: "client-certificate" | undefined;
+
+  constructor(message: string, reason?: "client-certificate") {
+    super(message);
+    this.reason = reason;
+  }
 }
 
 export interface StartTlsOptions {
@@ -85,7 +91,7 @@ function contextOf(tls: ClientTls): SecureContext {
     return context;
   } catch (error) {
     const reason = opensslReason(error as Error) ?? (error as Error).message;
-    throw new TlsHandshakeError(`cannot load the client's certificate and key: ${reason}${advice}`);
+    throw new TlsHandshakeError(`cannot load the client's certificate and key: ${reason}${advice}`, "client-certificate");
   }
 }
 

@@ -49,7 +49,7 @@ export class GrpcConnection implements MessageConnection {
   #isConnecting = false;
   readonly #open = new Set<GrpcOutgoingStream>();
   readonly #closing = new AbortController();
-  #lastTlsFailure: string | undefined;
+  #lastTlsFailure: TlsHandshakeError | undefined;
   #whenEmpty: (() => void) | undefined;
 
   constructor(address: string, options: ConnectOptions, receiveWindowBytes: number, connectMsMax: number) {
@@ -104,7 +104,7 @@ export class GrpcConnection implements MessageConnection {
     try {
       return await secureSocket(raw, { address: this.address, tls, connectMsMax: this.#connectMsMax, closing: this.#closing.signal });
     } catch (error) {
-      if (error instanceof TlsHandshakeError) this.#lastTlsFailure = error.message;
+      if (error instanceof TlsHandshakeError) this.#lastTlsFailure = error;
       throw error;
     }
   }

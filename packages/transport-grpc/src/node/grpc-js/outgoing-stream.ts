@@ -3,13 +3,13 @@
 import type { ClientDuplexStream, StatusObject } from "@grpc/grpc-js";
 import type { OutgoingMessage, OutgoingStream, StreamEvents, StreamStatus } from "@varve/runtime";
 import { byteLengthOf } from "../outgoing-message.ts";
-import { tlsFailure, toStatus } from "../trailers.ts";
+import { type TlsFailure, tlsFailure, toStatus } from "../trailers.ts";
 import { UnsentBytes } from "../unsent-bytes.ts";
 import { describeGrpcFailure } from "./failure-text.ts";
 
 export interface GrpcOutgoingStreamOptions {
   /** The cause of the connection's latest TLS failure, if any. */
-  lastTlsFailure(): string | undefined;
+  lastTlsFailure(): TlsFailure | undefined;
   /** Called just before the `closed` event. */
   onClosed(stream: GrpcOutgoingStream): void;
 }
@@ -88,7 +88,7 @@ export class GrpcOutgoingStream implements OutgoingStream {
     if (status.status !== "UNAVAILABLE") return status;
     const cause = this.#options.lastTlsFailure();
     // grpc-js reports every failure to connect as UNAVAILABLE, and quotes the error.
-    return cause !== undefined && details.includes(cause) ? tlsFailure(cause) : { ...status, message: describeGrpcFailure(details) };
+    return cause !== undefined && details.includes(cause.message) ? tlsFailure(cause) : { ...status, ...describeGrpcFailure(details) };
   }
 
   #close(status: StreamStatus): void {

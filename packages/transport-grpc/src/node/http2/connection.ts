@@ -10,7 +10,7 @@ import { failedStream } from "../failed-stream.ts";
 import { watchLiveness } from "../liveness.ts";
 import { downloadWindowBytes, lingerMsMax, sessionMegabytesMax, silenceMsMaxDefault, streamsPerConnectionWindow } from "../settings.ts";
 import { secureSocket } from "../tls-dial.ts";
-import { tlsFailure } from "../trailers.ts";
+import { connectionFailure, tlsFailure } from "../trailers.ts";
 import { Http2OutgoingStream } from "./outgoing-stream.ts";
 import { WaitingStream } from "./waiting-stream.ts";
 
@@ -78,7 +78,7 @@ export class Http2Connection implements MessageConnection {
     const headers = { ":method": "POST", ":path": method, ":authority": this.address, "content-type": "application/grpc", te: "trailers" };
     const stream = new Http2OutgoingStream(session.request(authorization === undefined ? headers : { ...headers, authorization }), events, {
       messageBytesMax: this.#options.messageBytesMax,
-      connectionError: () => (session.destroyed || socket.destroyed ? describeLoss(link.error) : undefined),
+      connectionError: () => (session.destroyed || socket.destroyed ? lossStatus(link.error) : undefined),
       onClosed: (closed) => {
         streams.delete(closed);
         // An idle connection does not keep the process alive.
@@ -112,8 +112,7 @@ export class Http2Connection implements MessageConnection {
       if (this.#closing.signal.aborted) return void socket.destroy();
       this.#current = this.#startSession(socket.unref());
     } catch (error) {
-      const status: StreamStatus =
-        error instanceof TlsHandshakeError ? tlsFailure(error.message) : { status: "UNAVAILABLE", message: describeLoss(error as Error) };
+      const status = error instanceof TlsHandshakeError ? tlsFailure(error) : lossStatus(error as Error);
       for (const stream of waiting) stream.fail(status);
     } finally {
       this.#waiting = undefined;
@@ -167,7 +166,8 @@ function isUsable({ socket, session }: Link): boolean {
   return !socket.destroyed && !session.closed && !session.destroyed;
 }
 
-function describeLoss(error: NodeJS.ErrnoException | undefined): string {
+function lossStatus(error: NodeJS.ErrnoException | undefined): StreamStatus {
+  if (error === undefined) return { status: "UNAVAILABLE", message: "the connection was closed" };
   // When all addresses of a host fail, the error has a code but no message.
-  return error === undefined ? "the connection was closed" : `the connection failed: ${error.message || error.code}`;
+  return connectionFailure(error.message || String(error.code));
 }

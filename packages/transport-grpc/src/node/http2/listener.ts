@@ -119,7 +119,7 @@ export class Http2Listener implements MessageListener {
       ...this.#options,
       onConnection: undefined,
       unauthenticatedBytesMax: initialWindowBytes,
-      accept: () => tlsFailure(cause),
+      accept: () => tlsFailure({ message: cause, reason: "encrypted" in socket ? "client-certificate" : undefined }),
     });
     setTimeout(() => connection.close(), explainMsMax).unref();
   }

@@ -9,7 +9,7 @@ import { MessageWriter } from "./message-writer.ts";
 export interface OutgoingStreamOptions {
   readonly messageBytesMax: number;
   /** Why the stream's connection ended; undefined while it is up. */
-  connectionError(): string | undefined;
+  connectionError(): StreamStatus | undefined;
   /** Called just before the `closed` event. */
   onClosed(stream: Http2OutgoingStream): void;
 }
@@ -111,8 +111,8 @@ export class Http2OutgoingStream implements OutgoingStream {
   /** The status of a stream that closed before its response was read to the end. */
   #failure(): StreamStatus {
     if (this.#status !== undefined && this.#status.status !== "OK") return this.#status;
-    const message = this.#options.connectionError();
-    if (message !== undefined) return { status: "UNAVAILABLE", message };
+    const lost = this.#options.connectionError();
+    if (lost !== undefined) return lost;
     const code = this.#stream.rstCode ?? constants.NGHTTP2_NO_ERROR;
     return { status: resetStatuses[code] ?? "INTERNAL", message: `the stream ended without a status (HTTP/2 error code ${code})` };
   }

@@ -1,0 +1,37 @@
+// Encodes and decodes the `ErrorDetails` message of data.proto.
+
+import type { ErrorDetails, ErrorReason } from "@varve/model";
+import { WireReader } from "./wire-reader.ts";
+import { int64Size, lengthSize, utf8Bytes, WireWriter } from "./wire-writer.ts";
+
+const detailsTag = { reason: 10, limit: 16, nowMs: 24, allowsAnyRatio: 32 } as const;
+
+export function encodeErrorDetails(details: ErrorDetails): Uint8Array {
+  const reason = utf8Bytes(details.reason);
+  const fields = (["limit", "nowMs", "allowsAnyRatio"] as const)
+    .map((name) => ({ tag: detailsTag[name], value: Math.floor(Number(details[name])) }))
+    .filter(({ value }) => Number.isSafeInteger(value));
+  const writer = new WireWriter(fields.reduce((size, { value }) => size + 1 + int64Size(value), 1 + lengthSize(reason.length)));
+  writer.tag(detailsTag.reason);
+  writer.bytes(reason);
+  for (const { tag, value } of fields) {
+    writer.tag(tag);
+    writer.int64(value);
+  }
+  return writer.finish() as Uint8Array;
+}
+
+/** @throws {ClusterError} INVALID_REQUEST for a malformed message. */
+export function decodeErrorDetails(message: Uint8Array): ErrorDetails {
+  const reader = new WireReader(message);
+  const details: { -readonly [Name in keyof ErrorDetails]: ErrorDetails[Name] } = { reason: "" as ErrorReason };
+  while (reader.more) {
+    const tag = reader.tag();
+    if (tag === detailsTag.reason) details.reason = reader.text() as ErrorReason;
+    else if (tag === detailsTag.limit) details.limit = reader.int64();
+    else if (tag === detailsTag.nowMs) details.nowMs = reader.int64();
+    else if (tag === detailsTag.allowsAnyRatio) details.allowsAnyRatio = reader.uint32() !== 0;
+    else reader.skip(tag);
+  }
+  return details;
+}
