@@ -149,6 +149,14 @@ groups:
           summary: A group shard on {{ $labels.instance }} holds {{ $value | humanizePercentage }} of its limit of groups
           description: Groups with members or offsets are never evicted, so new groups may soon fail. Delete unused groups, or lower offsets.retention.minutes.
 
+      - alert: VarveQueueHoldsRetention
+        expr: varve_queue_overdue_bytes > 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} keeps expired records for a queue's unfinished jobs"
+          description: "`varve cluster health` names the queue. Run its workers, or purge or delete it."
+
   - name: varve-security
     rules:
       - alert: VarveCertificateExpiresSoon
@@ -212,3 +220,19 @@ groups:
         annotations:
           summary: A user of {{ $labels.job }} has been at its {{ $labels.quota }} quota for 30 minutes
           description: "`varve quota ls` lists the quotas."
+
+      - alert: VarveJwksRefreshFailed
+        expr: varve_jwks_refresh_failed == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot load the keys that sign tokens"
+          description: Known keys work for 24 hours after their last load, and new ones do not. Its log has the error.
+
+      - alert: VarveJwksKeysExpiring
+        expr: varve_jwks_remaining_seconds < 4 * 3600
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} rejects all tokens now or within four hours"
+          description: Restore sasl.oauthbearer.jwks.endpoint.url. Do not restart the node before that, since it keeps the keys only in memory.
