@@ -54,10 +54,10 @@ ${header}
 | gRPC streams per broker | ${count(grpc.defaultGrpcLimits.streamsMax)}, with ${count(grpc.defaultGrpcLimits.fetchesInProcessMax)} waiting fetches | THROTTLING_QUOTA_EXCEEDED |
 | Cancelled gRPC calls per connection | ${rate(streamResets)} | New calls need a new connection |
 | Kafka request | ${size(kafka.requestBytesMax)}, ${count(kafka.elementsPerMessageMax)} array elements | Connection closed |
-| Kafka share sessions | ${count(kafka.shareSessionsMax)} per broker, ${kafka.connectionShareSessionsMax} per connection | SHARE_SESSION_LIMIT_REACHED, unless one is idle |
+| Kafka share sessions | ${count(kafka.shareSessionsMax)} per broker, ${kafka.connectionShareSessionsMax} per connection | One is evicted, or SHARE_SESSION_LIMIT_REACHED |
 | Fetch | ${size(grpc.fetchBytesMax)} or one batch, and a wait of ${time(grpc.fetchWaitMsMax)} | Capped |
 | Produce timeout | ${time(grpc.produceTimeoutMsMax)} | Capped |
-| A client that stops reading | ${time(grpc.defaultGrpcLimits.streamStallMsMax)} | Disconnected |
+| A stalled client | ${time(grpc.defaultGrpcLimits.streamStallMsMax)}; ${time(kafka.contendedStallMsMax)} for a Kafka upload while memory is short | Disconnected |
 
 ## Groups, transactions and queues
 

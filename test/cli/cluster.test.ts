@@ -81,11 +81,11 @@ test("a healthy cluster reports its health and nodes", async () => {
   expect(unhealthy).toMatchObject({ code: 0, out: "", err: expect.stringContaining("all partitions have a leader") });
 });
 
-test("a node of a cluster has every metric that docs/operations.md lists", async () => {
+test("a node of a cluster has every metric that docs/metrics.md lists", async () => {
   const answer = await fetch(`http://127.0.0.1:${cluster.layout.nodes[0]!.ports.http}/metrics`);
   const scraped = [...(await answer.text()).matchAll(/^# HELP (varve_\w+ .+)$/gm)].map(([, metric]) => metric!);
   // The gateway's metrics have their own table, since they exist only once it is loaded.
-  const [, section] = readFileSync(join(import.meta.dirname, "../../docs/operations.md"), "utf8").split("\n## Metrics\n");
+  const [, section] = readFileSync(join(import.meta.dirname, "../../docs/metrics.md"), "utf8").split("\n## Every node\n");
   const documented = [...section!.matchAll(/^\| `(varve_\w+)` \| (.+) \|$/gm)].map(([, name, help]) => `${name} ${help}`);
   expect(documented).toEqual(scraped.sort());
 });

@@ -10,9 +10,10 @@ import { withUnit } from "./reference-units.ts";
 const conventions = `## Common flags
 
 - \`--format <text|json>\`: every command takes it, and JSON has everything that the text shows. \`consume\` and \`log dump\` write one object
-  per line, the others one value. An error is \`{"error":{"code","message","help"}}\`, but unknown flags, missing arguments and most errors
+  per line, the others one value; a record has \`topic\`, \`partition\`, \`offset\`, \`timestamp\`, \`key\`, \`value\` and \`headers\`.
+  An error is \`{"error":{"code","message","help"}}\`, but unknown flags, missing arguments and most errors
   of \`varve server\` stay plain text. Bytes that are not UTF-8 are \`{"b64": "…"}\`, in both directions.
-- \`--yes\`: a destructive command prints its plan, and acts only with this flag. \`--dry-run\` overrides it.
+- \`--yes\`: a destructive command prints its plan, and acts only with this flag. Most also take \`--dry-run\`, which overrides it.
 - A flag overrides its variable, which overrides the profile and the default. The variable is \`VARVE_\`, the command and the flag, as in
   \`VARVE_TOPIC_CREATE_PARTITIONS\`. \`--format\`, the connection flags, and \`--config\` and the settings of \`varve server\` omit the command.
 - A flag that takes one value keeps the last and warns. See also [sizes, durations and paths](input.md#sizes-durations-and-paths).
@@ -32,6 +33,9 @@ const conventions = `## Common flags
 
 A time stands for the first record at or after it, or the end if there is none. Where timestamps are out of order, filter with
 [\`--where\`](replay.md#filters).`;
+
+const commandsIntro =
+  "Each command is shown by example, and each flag is described where it first occurs. `ls`, `desc` and `rm` are short for `list`, `describe` and `remove`.";
 
 const connectionFlags = Object.entries(tree.find(({ flags }) => flags.profile?.isConnection)!.flags).filter(
   ([name, flag]) => flag.isConnection || name === "bootstrap" || name === "timeout",
@@ -60,16 +64,10 @@ function flagLine(name: string, flag: Flag): string {
   return `- \`${usageOf(name, flag)}\`: ${flag.about}${shown === undefined ? "" : ` (default \`${shown}\`)`}`;
 }
 
-function link(text: string, { path }: Command): string {
-  return `[${text}](#varve-${path.join("-")})`;
-}
+const commandsByWord = Map.groupBy(tree, ({ path }) => path[0]);
 
 function index(): string {
-  const entries = [...Map.groupBy(tree, ({ path }) => path[0])].map(([word, commands]) => {
-    const subcommands = commands.flatMap(({ path }) => path.slice(1));
-    return `- ${link(word, commands[0]!)}${subcommands.length === 0 ? "" : `: ${subcommands.join(", ")}`}`;
-  });
-  return entries.join("\n");
+  return [...commandsByWord.keys()].map((word) => `[${word}](#varve-${word})`).join(" · ");
 }
 
 /** Whether "Common flags" or "Connecting" describes the flag. */
@@ -78,30 +76,37 @@ function isCommon(name: string, flag: Flag): boolean {
   return flag.setting !== undefined || connectionFlags.some((entry) => flagLine(...entry) === flagLine(name, flag));
 }
 
-/** Describes each argument and flag once. Later commands that take the same flag name it. */
+/**
+ * Renders a command as a list item.
+ * @param described the lines that earlier commands have; such a flag is only named.
+ */
+function commandItem({ path, about, arguments: args, flags, example }: Command, described: Set<string>): string {
+  const lines: string[] = [];
+  const repeated: string[] = [];
+  const describeOnce = (name: string, line: string) => {
+    if (described.has(line)) repeated.push(name);
+    else lines.push(line);
+    described.add(line);
+  };
+  // The example shows what a plain name or id is.
+  for (const { usage, about: what } of args.filter(({ about: what }) => !/^The [\w ]*\b(name|id)s?\b[\w ']*$/.test(what))) {
+    describeOnce(usage, `- \`${usage}\`: ${what}`);
+  }
+  for (const [name, flag] of Object.entries(flags).filter((entry) => !isCommon(...entry))) {
+    if (name !== "yes" && name !== "dry-run") describeOnce(`--${name}`, flagLine(name, flag));
+    else if (name === "yes" ? !example.includes("--yes") : flags.yes === undefined) repeated.push(`--${name}`);
+  }
+  if (Object.values(flags).some(({ setting }) => setting !== undefined)) lines.push("- Each [server setting](settings.md#server)");
+  if (path.join(" ") === "profile add") lines.push("- The [connection flags](#connecting)");
+  const also = repeated.length === 0 ? "" : `. Also takes \`${repeated.join(" ")}\`.`;
+  return [`- \`varve ${example}\`: ${about}${also}`, ...lines].join("\n  ");
+}
+
 function commandSections(): string[] {
   const described = new Set<string>();
-  const isNew = (line: string) => !described.has(line) && Boolean(described.add(line));
-  return tree.map(({ path, alias, about, arguments: args, flags, example }) => {
-    const lines: string[] = [];
-    const repeated: string[] = [];
-    for (const { usage, about: what } of args) {
-      const line = `- \`${usage}\`: ${what}`;
-      if (isNew(line)) lines.push(line);
-      // The example shows the required arguments.
-      else if (usage.startsWith("[")) repeated.push(usage);
-    }
-    for (const [name, flag] of Object.entries(flags).filter((entry) => !isCommon(...entry))) {
-      const line = flagLine(name, flag);
-      if (name !== "yes" && name !== "dry-run" && isNew(line)) lines.push(line);
-      else repeated.push(`--${name}`);
-    }
-    if (repeated.length > 0) lines.push(`- As above: \`${repeated.join(" ")}\``);
-    if (Object.values(flags).some(({ setting }) => setting !== undefined)) lines.push("- Each [server setting](settings.md#server)");
-    if (path.join(" ") === "profile add") lines.push("- The [connection flags](#connecting)");
-    const summary = `${about}${alias === undefined ? "" : ` (alias \`${alias}\`)`}: \`varve ${example}\``;
-    return [`### varve ${path.join(" ")}`, summary, ...lines].join("\n");
-  });
+  return [...commandsByWord].map(
+    ([word, commands]) => `### varve ${word}\n\n${commands.map((command) => commandItem(command, described)).join("\n")}`,
+  );
 }
 
 /** The exit codes of the commands, as a table. */
@@ -120,5 +125,5 @@ export function referencePage(): string {
   const exits = `## Exit codes\n\n${exitTable()}\n\n\`varve server\` has [codes of its own](operations.md#exit-codes). [Errors](errors.md) maps error codes to exit codes.`;
   const intro =
     "# The command line\n\nIn a clone, run `npm run -s varve -- COMMAND`. This page is generated from the same definitions as `--help`.";
-  return `${[intro, index(), conventions, connecting, "## Commands", ...commandSections(), exits].join("\n\n")}\n`;
+  return `${[intro, index(), conventions, connecting, "## Commands", commandsIntro, ...commandSections(), exits].join("\n\n")}\n`;
 }
