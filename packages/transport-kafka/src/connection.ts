@@ -22,6 +22,8 @@ import { byteLengthOf } from "./wire/writer.ts";
 interface Exchange {
   readonly upload: Upload;
   isPipelined: boolean;
+  /** Set once `advance` has moved on from starting it. */
+  hasYielded: boolean;
   response: readonly Uint8Array[] | undefined;
 }
 
@@ -143,11 +145,12 @@ export class Connection implements TcpEvents {
     while (this.#canStart) {
       const frame = this.#nextFrame();
       if (frame === undefined) break;
-      const exchange = { upload: this.#receiving!, isPipelined: false, response: undefined };
+      const exchange = { upload: this.#receiving!, isPipelined: false, hasYielded: false, response: undefined };
       this.#receiving = undefined;
       this.#inFlight.push(exchange);
       this.#countStart();
       void this.#serve(frame, exchange);
+      exchange.hasYielded = true;
     }
     // The socket is read until bytes queue up, so a close is noticed during a long poll.
     const hasBacklog = this.#isReading && this.#input.hasBacklog;
@@ -264,6 +267,7 @@ export class Connection implements TcpEvents {
       signal: this.#closing.signal,
       allowPipelining: () => {
         exchange.isPipelined = true;
+        if (exchange.hasYielded) void Promise.resolve().then(() => this.advance());
       },
     };
   }

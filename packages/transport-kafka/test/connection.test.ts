@@ -21,6 +21,16 @@ test("pipelined produce requests run together and are acked in order", async () 
   expect(pool.heldBytes).toBe(0);
 });
 
+test("a produce request behind one that takes several steps starts after it, before its ack", async () => {
+  const { connect, calls } = await startRig();
+  const socket = connect();
+  const partitionData = Array.from({ length: 2 * kafkaLimits.elementsPerStep }, (_, index) => ({ index }));
+  socket.send(Produce, 9, { acks: 1, topicData: [{ name: "orders", partitionData }] });
+  socket.send(Produce, 9, produceOf());
+  await tick(20);
+  expect(calls.map(({ request }) => request.acks)).toEqual(["leader", "all"]);
+});
+
 test("batches are not copied in either direction", async () => {
   const { connect, calls } = await startRig();
   const [producer, consumer, batch] = [connect(), connect(), batchOf({ bytes: 40_000 })];

@@ -8,7 +8,7 @@ import { ProtocolError } from "../../../wire/protocol-error.ts";
 const keyLengthMax = 512;
 
 /**
- * Encoding a response blocks the event loop, so made-up names must not inflate it.
+ * Made-up names must not inflate a response.
  * @throws {ProtocolError}
  */
 export function checkNameCount(count: number, what: string): void {
