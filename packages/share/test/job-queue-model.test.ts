@@ -40,13 +40,13 @@ class Model {
   }
 
   acknowledge(owner, job, { kind, delayMs }) {
-    const isLate = !job.owner && job.excused > 0 && (kind === "accept" || (kind === "return" && !job.isDead));
+    const isLate = !job.owner && job.excused > 0 && !job.isDead && (kind === "accept" || kind === "return");
     if (job.owner !== owner && !isLate) return "INVALID_RECORD_STATE";
     if (kind === "accept") this.jobs.splice(this.jobs.indexOf(job), 1);
     if (kind === "release") this.fail(job, delayMs);
     if (kind === "reject") Object.assign(job, { owner: undefined, isDead: true });
     if (kind === "renew") job.deadlineMs = this.nowMs + lockMs;
-    if (kind === "return") Object.assign(job, { owner: undefined, count: job.count - 1, excused: job.excused - Number(isLate) });
+    if (kind === "return") Object.assign(job, { owner: undefined, count: job.count - 1, excused: job.excused - Number(isLate), dueMs: 0 });
   }
 
   expire(job) {

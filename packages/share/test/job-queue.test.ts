@@ -26,6 +26,37 @@ test("an acknowledgement changes nothing unless the member holds every lock of i
   expect(queue.offsets()).toEqual([2]);
 });
 
+test("a late accept fails once the job is dead, also at the next leader", () => {
+  const queue = new StoredQueue({ "share.delivery.count.limit": 2, "share.retry.backoff.ms": 0 });
+  queue.append({}, {});
+  queue.acquire("a", 2);
+  queue.acknowledge("a", 1, accept);
+  queue.nowMs += 60_000;
+  expect(queue.acquire("b", 1)).toEqual([0]);
+  queue.acknowledge("b", 0, { kind: "reject", cause: "bad" });
+  expect(queue.acknowledge("a", 0, accept, { deliveryCount: 1 })).toBe("INVALID_RECORD_STATE");
+  queue.jobs.finishDead(0, "deadLettered");
+  queue.store();
+  queue.reload();
+  expect(queue.acknowledge("a", 0, accept, { deliveryCount: 1 })).toBe("INVALID_RECORD_STATE");
+  expect(queue.acknowledge("a", 1, accept, { deliveryCount: 1 })).toBeUndefined();
+});
+
+test("a job that is returned after its lock expired stays ahead of its key's next job", () => {
+  const queue = new StoredQueue({ "share.order": "key", "share.retry.backoff.ms": 5_000 });
+  queue.append({ keyHash: 1 }, { keyHash: 1 });
+  expect(queue.acquire("a", 2)).toEqual([0]);
+  queue.nowMs += 60_000;
+  expect(queue.acquire("b", 2)).toEqual([]);
+  expect(queue.acknowledge("a", 0, { kind: "return" })).toBeUndefined();
+  expect(queue.acquire("b", 2)).toEqual([0]);
+  queue.acknowledge("b", 0, { kind: "release", delayMs: 8_000, cause: "later" });
+  queue.nowMs += 5_000;
+  expect(queue.acquire("b", 2)).toEqual([]);
+  queue.nowMs += 3_000;
+  expect(queue.acquire("b", 2)).toEqual([0]);
+});
+
 test("a backlog of one key, or of delayed jobs, does not hold back the job behind it", () => {
   const queue = new StoredQueue({ "share.order": "key" });
   queue.append(...many(10_000, { keyHash: 1 }), ...many(10_000, { keyHash: 2, delayMs: 60_000 }), { keyHash: 2 });

@@ -29,6 +29,7 @@ export interface AcknowledgementsOptions {
 }
 
 const rememberedFailuresMax = 1_000;
+const storedFailuresMax = 32;
 
 export class Acknowledgements {
   failures: FailureRun | undefined;
@@ -74,28 +75,34 @@ export class Acknowledgements {
   }
 
   /** The job has left the queue without an accept. */
-  noteFailed(offset: number): void {
+  noteFailed({ offset, excused }: Job): void {
+    const { store } = this.#options;
+    // Only after an expiry can a worker still be running the job, and send its accept to the next leader.
+    if (excused > 0) store.history = { ...store.history, lapsed: [...store.history.lapsed, offset].slice(-storedFailuresMax) };
     this.#failed.add(offset);
     if (this.#failed.size > rememberedFailuresMax) this.#failed.delete(this.#failed.values().next().value!);
   }
 
   clear(): void {
+    const { store } = this.#options;
+    store.history = { ...store.history, lapsed: [] };
     this.#failed.clear();
     this.failures = undefined;
   }
 
   #wasAccepted(offset: number): boolean {
-    const { floor, readOffset } = this.#options.store.head;
-    return floor <= offset && offset < readOffset && !this.#failed.has(offset);
+    const { head, history } = this.#options.store;
+    return head.floor <= offset && offset < head.readOffset && !this.#failed.has(offset) && !history.lapsed.includes(offset);
   }
 
   #mayAcknowledge(owner: number, job: Job, { action, deliveryCount = job.deliveryCount }: Omit<Acknowledgement, "id">): boolean {
     const holder = this.#options.store.index.locks.ownerOf(job.offset);
     if (holder === owner && deliveryCount === job.deliveryCount) return true;
     // Otherwise the acknowledgement is late: a lock has expired, and no other worker has the job.
-    if (job.excused === 0 || (holder !== undefined && holder !== owner)) return false;
+    // A dead job's letter may be stored already, by this leader or an earlier one.
+    if (job.excused === 0 || job.state === "dead" || (holder !== undefined && holder !== owner)) return false;
     if (action.kind === "accept") return deliveryCount <= job.deliveryCount;
-    return action.kind === "return" && holder === undefined && job.state !== "dead" && deliveryCount === job.deliveryCount;
+    return action.kind === "return" && holder === undefined && deliveryCount === job.deliveryCount;
   }
 
   #applyTo(job: Job, action: JobAction, now: Instant): void {
@@ -120,7 +127,7 @@ export class Acknowledgements {
         const deliveryCount = job.deliveryCount - 1;
         if (job.state === "locked") return index.unlock({ ...job, state: "ready", deliveryCount });
         // The job never started, so it is no suspect for the expiry.
-        return index.recount({ ...job, deliveryCount, excused: job.excused - 1 });
+        return index.takeBack({ ...job, deliveryCount, excused: job.excused - 1 }, now.wallMs);
       }
     }
   }

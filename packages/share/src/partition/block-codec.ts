@@ -14,7 +14,7 @@ export interface Head {
   readonly readEpoch: number;
 }
 
-/** What a group's owner is told about its past. A reset keeps it. */
+/** A group's past. A reset keeps all but `lapsed`. */
 export interface History {
   readonly deadLettered: number;
   /** Failed jobs that had no dead-letter topic to go to. */
@@ -25,9 +25,11 @@ export interface History {
   readonly removedAtMs: number;
   /** About when a worker last asked for jobs; 0 if unknown. */
   readonly usedAtMs: number;
+  /** The offsets of the latest jobs that were dead-lettered or dropped after a lock had expired. */
+  readonly lapsed: readonly number[];
 }
 
-export const noHistory: History = { deadLettered: 0, dropped: 0, removed: 0, removedAtMs: 0, usedAtMs: 0 };
+export const noHistory: History = { deadLettered: 0, dropped: 0, removed: 0, removedAtMs: 0, usedAtMs: 0, lapsed: [] };
 
 export interface StoredJob {
   readonly job: Job;
@@ -43,7 +45,7 @@ const version = 0;
 /** Release 0.2 writes no history, and ignores one. */
 const historyAt = 21;
 const historyFields = ["deadLettered", "dropped", "removed", "removedAtMs", "usedAtMs"] as const;
-const headBytes = historyAt + 8 * historyFields.length;
+const lapsedAt = historyAt + 8 * historyFields.length;
 const states: readonly JobState[] = ["ready", "locked", "delayed", "dead"];
 const stateMask = 3;
 const hasCount = 4;
@@ -57,12 +59,13 @@ const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 let scratch: Uint8Array | undefined;
 
 export function encodeHead({ floor, readOffset, readEpoch }: Head, history: History): QueueStateBlock {
-  const view = new DataView(new ArrayBuffer(headBytes));
+  const view = new DataView(new ArrayBuffer(lapsedAt + 8 * history.lapsed.length));
   view.setUint8(0, version);
   view.setFloat64(1, floor);
   view.setFloat64(9, readOffset);
   view.setInt32(17, readEpoch);
   for (const [at, field] of historyFields.entries()) view.setFloat64(historyAt + 8 * at, history[field]);
+  for (const [at, offset] of history.lapsed.entries()) view.setFloat64(lapsedAt + 8 * at, offset);
   return { index: headIndex, bytes: new Uint8Array(view.buffer) };
 }
 
@@ -70,7 +73,9 @@ export function encodeHead({ floor, readOffset, readEpoch }: Head, history: Hist
 export function decodeHead(block: QueueStateBlock): { readonly head: Head; readonly history: History } {
   return decoding(block, (view) => {
     const head = { floor: view.getFloat64(1), readOffset: view.getFloat64(9), readEpoch: view.getInt32(17) };
-    const history = { ...noHistory };
+    const lapsed: number[] = [];
+    for (let at = lapsedAt; at < view.byteLength; at += 8) lapsed.push(view.getFloat64(at));
+    const history = { ...noHistory, lapsed };
     if (view.byteLength > historyAt)
       for (const [at, field] of historyFields.entries()) history[field] = view.getFloat64(historyAt + 8 * at);
     return { head, history };

@@ -24,7 +24,7 @@ export class JobIndex {
   readonly locks: Locks = new Locks();
   /** The causes of dead jobs, in the order in which their dead letters are to be written. */
   readonly dead: Map<number, JobFailure> = new Map();
-  /** Both heaps may hold offsets of jobs that have been removed. */
+  /** Both heaps may hold offsets of jobs that have been removed, and `#delayed` those of backoffs that ended early. */
   readonly #ready = new OffsetHeap();
   #delayed = new OffsetHeap(true);
   #order: KeyOrder | undefined;
@@ -70,7 +70,7 @@ export class JobIndex {
   promote(nowMs: number): void {
     for (let step = 0; step < stepJobs && this.#delayed.firstRank <= nowMs; step += 1) {
       const job = this.table.get(this.#delayed.pop()!);
-      if (job === undefined) continue;
+      if (job?.state !== "delayed" || job.dueMs > nowMs) continue;
       this.#delayedCount -= 1;
       this.#makeReady(job);
     }
@@ -106,9 +106,15 @@ export class JobIndex {
     this.#order?.changed(job, true);
   }
 
-  /** @param job an unlocked job, with new counts. */
-  recount(job: Job): void {
-    this.table.put(job);
+  /**
+   * Also ends a backoff, since a job without deliveries holds no key and would be overtaken.
+   * @param job an unlocked job, with new counts.
+   */
+  takeBack(job: Job, nowMs: number): void {
+    if (job.state === "delayed") {
+      this.#delayedCount -= 1;
+      this.#makeReady({ ...job, dueMs: Math.min(job.dueMs, nowMs) });
+    } else this.table.put(job);
     this.#order?.changed(job, false);
   }
 

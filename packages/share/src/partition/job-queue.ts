@@ -121,8 +121,8 @@ export class JobQueue {
 
   /** Forgets all jobs and continues at `offset`. */
   reset(offset: number, readEpoch: number): void {
-    this.#store.reset(offset, readEpoch);
     this.#acks.clear();
+    this.#store.reset(offset, readEpoch);
     this.configure(this.#settings);
   }
 
@@ -205,11 +205,11 @@ export class JobQueue {
     if (dead.delete(offset)) dead.set(offset, failure!);
   }
 
-  /** @returns false if the job is no longer dead, as after a reset or a late accept. */
+  /** @returns false if the job is no longer dead, as after a reset. */
   finishDead(offset: number, ending: "deadLettered" | "dropped"): boolean {
     if (!this.#index.dead.has(offset)) return false;
+    this.#acks.noteFailed(this.#index.table.get(offset)!);
     this.#finish(offset);
-    this.#acks.noteFailed(offset);
     this.#record({ [ending]: this.history[ending] + 1 });
     return true;
   }
