@@ -29,7 +29,9 @@ export interface LeasesOptions {
 export class Leases implements LeaseOwner {
   readonly #options: LeasesOptions;
   readonly #held = new Set<Lease>();
-  /** Jobs that were accepted after their locks may have expired, oldest first. */
+  /** Accepted jobs whose acks are on their way, and whose locks are still trusted. */
+  readonly #accepting = new Set<Lease>();
+  /** Jobs whose locks may have expired before their accepts arrived, oldest first. */
   readonly #lateAccepts = new Map<string, { readonly deliveryCount: number; readonly atMs: number }>();
   readonly #alarm: Alarm;
   #running = 0;
@@ -97,8 +99,7 @@ export class Leases implements LeaseOwner {
     if (lease.state === "running") {
       const nowMs = this.#options.clock.monotonicMs();
       this.#checkBlocked(lease, nowMs);
-      if (lease.isAccepted && nowMs >= lease.trustedUntilMs)
-        this.#lateAccepts.set(keyOf(lease), { deliveryCount: lease.deliveryCount, atMs: nowMs });
+      if (lease.isAccepted) this.#watchAccept(lease, nowMs);
       this.#running -= 1;
       this.#finished?.resolve();
       this.#finished = undefined;
@@ -106,6 +107,8 @@ export class Leases implements LeaseOwner {
     lease.state = "finished";
     this.#held.delete(lease);
     this.#options.acks.add(lease, action, (error) => {
+      if (this.#accepting.has(lease)) this.#watchAccept(lease, this.#options.clock.monotonicMs());
+      this.#accepting.delete(lease);
       if (error?.code === "INVALID_RECORD_STATE") lease.abort(error);
       if (error?.code === "INVALID_REQUEST" && action.kind === "release") this.#reopen(lease);
       done(error);
@@ -136,6 +139,16 @@ export class Leases implements LeaseOwner {
   dispose(): void {
     this.#isDisposed = true;
     this.#alarm.cancel();
+  }
+
+  #watchAccept(lease: Lease, nowMs: number): void {
+    if (nowMs < lease.trustedUntilMs) {
+      this.#accepting.add(lease);
+      if (!this.#isDisposed) this.#alarm.at(lease.trustedUntilMs);
+    } else {
+      this.#accepting.delete(lease);
+      this.#lateAccepts.set(keyOf(lease), { deliveryCount: lease.deliveryCount, atMs: nowMs });
+    }
   }
 
   /** An acquire can overtake a late accept, and deliver the job again. */
@@ -169,6 +182,7 @@ export class Leases implements LeaseOwner {
 
   #sweep(): void {
     const nowMs = this.#options.clock.monotonicMs();
+    for (const lease of this.#accepting) this.#watchAccept(lease, nowMs);
     for (const lease of this.#held) {
       if (lease.state === "running") this.#checkBlocked(lease, nowMs);
       if (!lease.isRenewing && !lease.isLost && nowMs >= lease.lockedAtMs + lease.grant.lockMs * renewFromShare) this.#renew(lease, nowMs);
