@@ -1,6 +1,7 @@
 // Coverage of a batch of seeds: maps each fault and recovery path to its trace counters.
 
 import { clusterPaths } from "./cluster-paths.ts";
+import { deliveryPaths } from "./delivery/paths.ts";
 import { clusterFaultKinds, type FaultKind, lostDataFaultKinds, serverFaultKinds } from "./faults/kinds.ts";
 import { type GroupFaultKind, groupFaultKinds } from "./groups/faults.ts";
 import type { SeedKind } from "./run-seed.ts";
@@ -83,7 +84,8 @@ export function pathCounts(kind: SeedKind, counts: ReadonlyMap<string, number>):
     const taken = [...counts].filter(([kind]) => pattern.test(kind));
     return [name, taken.reduce((sum, [, count]) => sum + count, 0)] as const;
   });
-  return new Map([...faults, ...paths, ...together]);
+  const queues = kind === "delivery" ? deliveryPaths.map((name) => [name, counts.get(`queue: ${name}`) ?? 0] as const) : [];
+  return new Map([...faults, ...paths, ...together, ...queues]);
 }
 
 /** Names of the paths that `counts` does not show. */

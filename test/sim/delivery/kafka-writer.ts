@@ -4,7 +4,7 @@
 import { ClusterError, errorName } from "@varve/model";
 import { BatchBuilder } from "@varve/record";
 import { sleep } from "@varve/runtime";
-import { schemas } from "@varve/transport-kafka";
+import { type Decoded, schemas } from "@varve/transport-kafka";
 import { connectWire } from "../../kafka/wire-client.ts";
 import type { ClientContext } from "../clients/client.ts";
 import { ledgerTopic, partitionCount } from "./topics.ts";
@@ -23,7 +23,7 @@ export async function writeKafkaTransactions(context: ClientContext, checker: Tr
   const bootstrap = random.pick(shared.configuration.servers).name;
   const metadata = await connections.call(bootstrap, "Metadata", { topics: [{ name: ledgerTopic }], allowAutoTopicCreation: false });
   const leaderOf = (partition: number) =>
-    `n${metadata.topics[0].partitions.find(({ partitionIndex }) => partitionIndex === partition)?.leaderId}`;
+    `n${metadata.topics[0]!.partitions.find(({ partitionIndex }) => partitionIndex === partition)?.leaderId}`;
   const { host: coordinator } = await connections.call(bootstrap, "FindCoordinator", { key: transactionalId, keyType: 1 });
   const init = { transactionalId, transactionTimeoutMs: timeoutMs };
   const { producerId, producerEpoch } = await connections.call(coordinator, "InitProducerId", init);
@@ -69,7 +69,11 @@ class Connections implements Disposable {
   }
 
   /** @throws {ClusterError} for any error code in the response. */
-  async call(host: string, api: keyof typeof versions, request: object) {
+  async call<Api extends keyof typeof versions>(
+    host: string,
+    api: Api,
+    request: object,
+  ): Promise<Decoded<(typeof schemas)[Api]["response"]>> {
     const { tcp, clock } = this.#context.ports;
     const timeout = new AbortController();
     const timer = clock.setTimer(requestTimeoutMs, () => {

@@ -18,6 +18,17 @@ export interface DeliveryPlan {
   readonly lockMs: number;
   readonly attempts: number;
   readonly backoffMs: number;
+  /** What deletes jobs: nothing, `retention.ms` alone, with `retention.strict`, or `retention.bytes`. */
+  readonly retention: "none" | "age" | "strict" | "bytes";
+  readonly jobDurability: "fsync" | "replicated";
+  /** A period without workers, in simulated time. */
+  readonly outage: { readonly fromMs: number; readonly untilMs: number } | undefined;
+  /** Also adds a second queue on the jobs' topic, and a downstream queue. */
+  readonly hasRedrives: boolean;
+  /** The ids of the jobs that kill their worker. */
+  readonly poisonIds: readonly number[];
+  /** Whether workers shut down in the middle of jobs. */
+  readonly hasShutdowns: boolean;
   /** Delays and lock leases hold only then. */
   readonly hasTrueClocks: boolean;
 }
@@ -34,6 +45,7 @@ export function drawDeliveryConfiguration(random: Random): Configuration {
   const servers = planServers([bothRoles, bothRoles, bothRoles], clusterId, (name) => ({
     ...drawServer(random.stream(name)),
     ...shared,
+    ...(delivery.retention !== "none" && { "log.retention.check.interval.ms": 1_000 }),
     "kafka.listener": [`${name}:${kafkaPort}`],
   }));
   return {
@@ -53,6 +65,8 @@ export function drawDeliveryConfiguration(random: Random): Configuration {
 }
 
 function drawPlan(random: Random): DeliveryPlan {
+  const retention = random.pick(["none", "age", "age", "strict", "bytes"] as const);
+  const outageFromMs = random.integer(5_000, 14_000);
   return {
     transactionalIds: random.pick([
       ["a", "b"],
@@ -66,6 +80,12 @@ function drawPlan(random: Random): DeliveryPlan {
     lockMs: random.pick([1_000, 3_000]),
     attempts: random.pick([2, 4]),
     backoffMs: random.pick([0, 200]),
+    retention,
+    jobDurability: random.chance(0.2) ? "replicated" : "fsync",
+    outage: retention !== "none" && random.chance(0.7) ? { fromMs: outageFromMs, untilMs: outageFromMs + 8_000 } : undefined,
+    hasRedrives: random.chance(0.5),
+    poisonIds: random.chance(0.5) ? [random.below(10), random.below(40)] : [],
+    hasShutdowns: random.chance(0.5),
     hasTrueClocks: random.chance(0.75),
   };
 }

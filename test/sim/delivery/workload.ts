@@ -9,9 +9,8 @@ import { describeViolation } from "../invariants/table.ts";
 import type { Simulation } from "../simulation.ts";
 import { writeKafkaTransactions } from "./kafka-writer.ts";
 import type { DeliveryPlan } from "./plan.ts";
-import { QueueChecker } from "./queue-checker.ts";
-import { queueGroup, sendJobs, work } from "./queue-clients.ts";
-import { copyTopic, deadLetterTopic, jobsTopic, ledgerTopic, topicSpecs } from "./topics.ts";
+import { QueueWorkload } from "./queue-workload.ts";
+import { copyTopic, jobsTopic, ledgerTopic, topicSpecs } from "./topics.ts";
 import { TransactionChecker } from "./transaction-checker.ts";
 import { copyLedger, Rollback, readLedger, writeTransaction } from "./transaction-clients.ts";
 
@@ -30,7 +29,7 @@ export class DeliveryWorkload {
   readonly #sim: Simulation;
   readonly #plan: DeliveryPlan;
   readonly #transactions: TransactionChecker;
-  readonly #queue: QueueChecker;
+  readonly #queues: QueueWorkload;
   readonly #writers: readonly SimClient[];
   #isSetUp = false;
   #hasConverged = false;
@@ -40,9 +39,9 @@ export class DeliveryWorkload {
     this.#plan = plan;
     const report = (violation: string) => sim.report(violation);
     const transactions = new TransactionChecker(report);
-    const queue = new QueueChecker({ ...plan, nowMs: () => sim.world.nowMs, report });
+    const queues = new QueueWorkload(sim, plan);
     this.#transactions = transactions;
-    this.#queue = queue;
+    this.#queues = queues;
     const writer = (name: string, step: Step) => this.#loop(name, () => sim.shared.isOver(), step);
     const reader = (name: string, step: Step) => this.#loop(name, () => this.#hasConverged, step);
     this.#writers = [
@@ -50,18 +49,25 @@ export class DeliveryWorkload {
         writer(`writer-${at}`, (context, varve) => writeTransaction(context, varve, transactions, plan, id)),
       ),
       writer("kafka-writer", (context) => writeKafkaTransactions(context, transactions, plan.transactionTimeoutMs)),
-      writer("job-sender", (context, varve) => sendJobs(context, varve, queue)),
+      writer("job-sender", (context, varve) => queues.send(context, varve)),
+      ...(plan.hasRedrives ? [writer("redriver", (context, varve) => queues.redrive(context, varve))] : []),
     ];
     this.clients = [
       ...this.#writers,
       reader("reader", (_, varve, signal) => readLedger(varve, transactions, signal)),
       ...[0, 1].map((at) => reader(`copier-${at}`, (context, varve, signal) => copyLedger(context, varve, transactions, signal))),
-      ...[0, 1].map((at) => reader(`worker-${at}`, (context, varve, signal) => work(context, varve, queue, plan, signal))),
+      ...[0, 1].map((at) => {
+        const worker: SimClient = reader(`worker-${at}`, (context, varve, signal) =>
+          queues.work(context, varve, signal, () => worker.replace()),
+        );
+        return worker;
+      }),
+      ...queues.bystanders.map((queue) => reader(queue.group, (context, varve, signal) => queues.watch(queue, context, varve, signal))),
     ];
   }
 
   get hasProgressed(): boolean {
-    return this.#transactions.committedCount >= progressMin && this.#queue.acceptedCount >= progressMin;
+    return this.#transactions.committedCount >= progressMin && this.#queues.acceptedCount >= progressMin;
   }
 
   start(): void {
@@ -93,9 +99,8 @@ export class DeliveryWorkload {
     const auditor = this.#once("auditor", async (_, varve) => {
       const problem = await this.#whyNotConverged(varve);
       if (problem !== undefined) this.#sim.report(`after the last restart, ${problem}`);
-      const [ledger, copy, dead] = [await read(varve, ledgerTopic), await read(varve, copyTopic), await read(varve, deadLetterTopic)];
-      this.#transactions.audit(ledger, copy);
-      this.#queue.audit(new Set(dead.get(0)?.map(Number)));
+      this.#transactions.audit(await read(varve, ledgerTopic), await read(varve, copyTopic));
+      await this.#queues.audit(varve);
     });
     await this.#sim.waitFor("the topics cannot be read", () => auditor.isDone);
   }
@@ -111,11 +116,7 @@ export class DeliveryWorkload {
     const count = async (topic: string) => [...(await read(varve, topic)).values()].flat().length;
     const [written, copied] = [await count(ledgerTopic), await count(copyTopic)];
     if (copied < written) return describeViolation("T3", `the pipeline has copied ${copied} of ${written} records`);
-    for (const { partition, status, error } of (await admin.queues.describe(queueGroup)).partitions) {
-      if (error !== undefined) throw new ClusterError(error.code, error.message);
-      if (status?.depth !== 0) return describeViolation("L7", `partition ${partition} has ${JSON.stringify(status)}`);
-    }
-    return undefined;
+    return this.#queues.whyNotDrained(varve);
   }
 
   /** A client that repeats `step` until `isOver`, which also aborts the step's signal. */

@@ -79,6 +79,11 @@ export class Invariants {
     return this.#bounds.committedEnd(id);
   }
 
+  /** Whether a leader has lacked committed records after the faults had exceeded the partition's durability. */
+  hasPermittedLoss(id: PartitionId): boolean {
+    return this.#bounds.hasPermittedLoss(id);
+  }
+
   /** Replicas may differ in their bytes below this offset. 0 unless the topic is compacted. */
   compactedEnd(id: PartitionId): number {
     return this.#histories.get(partitionKey(id))?.compactedEnd ?? 0;

@@ -10,6 +10,9 @@ export class ReplicaBoundsInvariants {
   readonly #losses: LossTracker;
   /** The true high watermark: the highest that any leader ever had. */
   readonly #committedEnds = new Map<string, number>();
+  /** The same, but it goes on after a partition's guarantee has ended. */
+  readonly #highestEnds = new Map<string, number>();
+  readonly #shortened = new Set<string>();
 
   constructor(losses: LossTracker) {
     this.#losses = losses;
@@ -19,6 +22,10 @@ export class ReplicaBoundsInvariants {
     return this.#committedEnds.get(partitionKey(id)) ?? 0;
   }
 
+  hasPermittedLoss(id: PartitionId): boolean {
+    return this.#shortened.has(partitionKey(id));
+  }
+
   /** Checks one replica after it changed. */
   changed({ id, nodeId, before, after }: ReplicaChange, context: PartitionContext): void {
     const { topic, partition } = context;
@@ -26,7 +33,15 @@ export class ReplicaBoundsInvariants {
     if (before?.role === "leader" && after.logStart < before.logStart) {
       failInvariant("P15", `${whereIs(id, nodeId)}: the log start falls from ${before.logStart} to ${after.logStart}`);
     }
-    if (topic === undefined || partition === undefined || !this.#losses.isGuaranteed(topic, partition)) return;
+    if (topic === undefined || partition === undefined) return;
+    const isGuaranteed = this.#losses.isGuaranteed(topic, partition);
+    if (after.role === "leader") {
+      const key = partitionKey(id);
+      const end = this.#highestEnds.get(key) ?? 0;
+      if (after.highWatermark > end) this.#highestEnds.set(key, after.highWatermark);
+      if (!isGuaranteed && after.logEnd < end) this.#shortened.add(key);
+    }
+    if (!isGuaranteed) return;
     const hadRecords = before !== undefined && before.logEnd > before.logStart;
     if (hadRecords && after.logEnd < Math.min(before.highWatermark, before.logEnd)) {
       failInvariant("P8", `${whereIs(id, nodeId)}: truncated to ${after.logEnd}, and it knows that ${before.highWatermark} was committed`);

@@ -141,11 +141,29 @@ export const invariantTable = {
   },
   T2: { statement: "A read-committed consumer sees every committed record once, in order.", checkedBy: [transactions], provenBy: [] },
   T3: { statement: "A pipeline processes each record exactly once.", checkedBy: [transactions, delivery], provenBy: [] },
-  Q1: { statement: "Every job ends accepted or dead-lettered.", checkedBy: [queues], provenBy: ["141-failed-dead-letter-finishes-job"] },
-  Q2: { statement: "A confirmed accept is final, and a stale one fails.", checkedBy: [queues], provenBy: ["140-job-ack-before-write"] },
+  Q1: {
+    statement: "Every job ends accepted, dead-lettered, or removed by its owner's rule and counted.",
+    checkedBy: [queues],
+    provenBy: ["141-failed-dead-letter-finishes-job", "144-retention-ignores-queues"],
+  },
+  Q2: {
+    statement: "A confirmed accept is final, and none succeeds while another worker has the job.",
+    checkedBy: [queues],
+    provenBy: ["140-job-ack-before-write"],
+  },
   Q3: { statement: "No job is delivered before it is due.", checkedBy: [queues], provenBy: ["143-delay-ends-early"] },
   Q4: { statement: "The jobs of a key run in order.", checkedBy: [queues], provenBy: ["142-key-released-in-backoff"] },
-  Q5: { statement: "A delivery count is never reused.", checkedBy: [queues], provenBy: [] },
+  Q5: { statement: "A delivery count is reused only after a shutdown interrupted that delivery.", checkedBy: [queues], provenBy: [] },
+  Q6: {
+    statement: "A job is dead-lettered only for its own failures, or for a lock that expired while it ran alone.",
+    checkedBy: [queues],
+    provenBy: ["145-expiry-charged-to-neighbours"],
+  },
+  Q7: {
+    statement: "A redrive puts its jobs back for one queue, and hides none from another.",
+    checkedBy: [queues],
+    provenBy: ["146-redrive-mark-ignores-scope"],
+  },
   K1: { statement: "A Kafka client gets no fatal error without cause.", checkedBy: ["test/sim/kafka/network-client.ts"], provenBy: [] },
   K2: { statement: "A Kafka consumer detects truncation only after data loss.", checkedBy: ["test/sim/kafka/consumer.ts"], provenBy: [] },
   K3: {

@@ -1,0 +1,30 @@
+// The queue paths that a batch of delivery seeds should take. The run's summary counts each.
+
+import type { World } from "@varve/sim";
+
+export const deliveryPaths = [
+  "job kept beyond its retention",
+  "finished jobs deleted by age",
+  "job removed by a retention rule",
+  "job accepted on a replicated topic",
+  "job lost with a replicated topic's tail",
+  "redriven job delivered",
+  "forwarded redrive mark delivered",
+  "worker killed by a job",
+  "crash beside another job",
+  "suspect delivered alone",
+  "poison job dead-lettered",
+  "job dead-lettered by a fault while alone",
+  "job interrupted by close",
+  "job interrupted by a signal",
+  "delivery count reused after an interruption",
+  "late accept confirmed",
+  "repeated accept confirmed",
+  "highly compressed job delivered",
+] as const;
+
+export type DeliveryPath = (typeof deliveryPaths)[number];
+
+export function countPath(world: World, path: DeliveryPath): void {
+  world.trace.count(`queue: ${path}`);
+}
