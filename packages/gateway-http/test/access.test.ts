@@ -171,10 +171,30 @@ test("a logout ends the tickets of its login, and their streams", async () => {
   expect((await anonymous(`GET /v1/stream?${query}`)).status).toBe(401);
 });
 
+test("a new password ends the cookies and tickets of the old one, also on a connection that logs in again", async () => {
+  const { login } = await addUser("rotated", ["read"]);
+  const agent = new Agent({ keepAlive: true, maxSockets: 1 });
+  const call = httpClient(cluster.httpUrls[0]!, { agent });
+  const logIn = async (body: unknown) => ({ cookie: (await call("POST /v1/session", body)).headers["set-cookie"]![0]!.split(";")[0]! });
+  const ticketOf = async (headers: Record<string, string>) => (await call("POST /v1/session/tickets", undefined, headers)).json.ticket;
+  // Without a WebSocket handshake, a valid ticket gets 426.
+  const statusOf = async (ticket: string) => (await call(`GET /v1/socket?ticket=${ticket}`)).status;
+  const old = await logIn(login);
+  const tickets = [await ticketOf(old), await ticketOf(basic(login))];
+  expect(await Promise.all(tickets.map(statusOf))).toEqual([426, 426]);
+
+  await varve.admin.security.setPassword("rotated", "another-secret");
+  const renewed = await logIn({ ...login, password: "another-secret" });
+  expect(await Promise.all([...tickets, await ticketOf(renewed)].map(statusOf))).toEqual([401, 401, 426]);
+  expect((await call("GET /v1/session", undefined, old)).status).toBe(401);
+  agent.destroy();
+});
+
 test("a ticket expires", () => {
   let nowMs = 0;
   const tickets = new StreamTickets({ clock: { ...nodeClock, wallMs: () => nowMs, monotonicMs: () => nowMs }, entropy: nodeEntropy() });
-  const { ticket, expiresMs } = tickets.issue({ holder: "user ann", login: undefined, expiresMs: undefined, token: () => "token" });
+  const caller = { holder: "user ann", login: undefined, expiresMs: undefined, token: () => "token", isPasswordCurrent: () => true };
+  const { ticket, expiresMs } = tickets.issue(caller);
   nowMs = streamTicketMs - 1;
   expect([tickets.find(ticket).token, expiresMs]).toEqual(["token", streamTicketMs]);
   nowMs += 1;

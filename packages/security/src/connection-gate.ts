@@ -192,7 +192,7 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
 
   /** @param isLogin false if an earlier login is resumed. */
   #open(identity: Identity, isLogin = true): Session<Services> {
-    const { policy, tokens } = this.#host;
+    const { policy, tokens, directory } = this.#host;
     const { user, mechanism, userId, expiresMs } = identity;
     const invalidity = this.#invalidity(identity);
     if (invalidity !== undefined) throw loginFailure(invalidity);
@@ -220,6 +220,7 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
       ended: ending.signal,
       retain: () => this.#retain(open),
       token: () => tokens.issue(identity),
+      watchPassword: () => (userId === undefined ? () => true : directory.watch(user)),
     };
     const open: OpenSession<Services> = { identity, caller, ending, session, uses: 0 };
     if (isLogin && policy.mode !== "off" && !this.#isRelayed) policy.audit.login(this.#connection, user, mechanism);

@@ -103,6 +103,8 @@ export interface Session<Services> {
   retain(): () => void;
   /** A bearer token for the same login. Only this broker process accepts it, for `sessionTokenMs`. */
   token(): string;
+  /** @returns a check that the user's password is still the one stored now. It always passes for a login without a password. */
+  watchPassword(): () => boolean;
 }
 
 /** The services make these checks themselves. A transport needs them only to word a response. */

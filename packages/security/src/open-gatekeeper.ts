@@ -22,6 +22,7 @@ export function openGatekeeper<Services>(services: Services): Gatekeeper<Service
         ended: new AbortController().signal,
         retain: () => () => {},
         token: noLogin,
+        watchPassword: () => () => true,
       };
       return {
         mechanisms: [],

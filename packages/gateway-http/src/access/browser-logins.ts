@@ -13,6 +13,7 @@ interface Login {
   readonly expiresMs: number;
   readonly ending: AbortController;
   readonly expiry: Timer;
+  readonly isPasswordCurrent: () => boolean;
   /** A session token. It is renewed on each use, and never leaves this process. */
   token: string;
 }
@@ -46,7 +47,7 @@ export class BrowserLogins {
     const ending = new AbortController();
     setMaxListeners(0, ending.signal);
     const expiry = this.#clock.setTimer(Math.max(0, expiresMs - nowMs), () => this.end(id, "the login has expired"));
-    this.#logins.set(id, { user, expiresMs, ending, expiry, token: session.token() });
+    this.#logins.set(id, { user, expiresMs, ending, expiry, isPasswordCurrent: session.watchPassword(), token: session.token() });
     return { id, expiresMs };
   }
 
@@ -54,6 +55,7 @@ export class BrowserLogins {
   resume(id: string | undefined, gate: Gate<unknown>): ResumedLogin | undefined {
     const login = this.#logins.get(id ?? "");
     if (login === undefined) return undefined;
+    if (!login.isPasswordCurrent()) return void this.end(id, "the user was removed, or has a new password");
     try {
       // Synchronous for a session token.
       const session = gate.headerSession(`Bearer ${login.token}`) as Session<unknown>;

@@ -20,6 +20,8 @@ export class Caller {
   readonly login: CallerLogin | undefined;
   /** As `Session.token`. */
   readonly token: () => string;
+  /** False once the user's password has changed since the request began. */
+  readonly isPasswordCurrent: () => boolean;
   /** This node's view of the ACLs. The brokers check every call of `client` themselves. */
   readonly permissions: Permissions;
   /** For records that this node sends from a shared read. The brokers charge the calls of `client` themselves. */
@@ -38,6 +40,7 @@ export class Caller {
     this.holder = holderOf(session.principal, ip);
     this.login = login && { ended: login.ended, expiresMs: login.expiresMs };
     this.token = session.token;
+    this.isPasswordCurrent = session.watchPassword();
     this.permissions = session.permissions;
     this.fetchQuota = session.fetchQuota;
     this.expiresMs = login?.expiresMs ?? session.expiresMs;

@@ -13,6 +13,7 @@ export interface Ticket {
   readonly token: string;
   /** The browser login that asked for the ticket. Its end also ends the ticket's streams. */
   readonly login: CallerLogin | undefined;
+  readonly isPasswordCurrent: () => boolean;
   /** Monotonic. */
   readonly untilMs: number;
   readonly share: Disposable;
@@ -31,12 +32,15 @@ export class StreamTickets {
   }
 
   /** @throws {PoolError} */
-  issue(caller: Pick<Caller, "holder" | "login" | "expiresMs" | "token">): { readonly ticket: string; readonly expiresMs: number } {
-    const { holder, login, expiresMs = Number.POSITIVE_INFINITY } = caller;
+  issue(caller: Pick<Caller, "holder" | "login" | "expiresMs" | "token" | "isPasswordCurrent">): {
+    readonly ticket: string;
+    readonly expiresMs: number;
+  } {
+    const { holder, login, isPasswordCurrent, expiresMs = Number.POSITIVE_INFINITY } = caller;
     this.#expire();
     const ticket = Buffer.from(this.#entropy.bytes(32)).toString("base64url");
     const untilMs = this.#clock.monotonicMs() + streamTicketMs;
-    this.#tickets.set(ticket, { token: caller.token(), login, untilMs, share: this.#pool.lease(holder) });
+    this.#tickets.set(ticket, { token: caller.token(), login, isPasswordCurrent, untilMs, share: this.#pool.lease(holder) });
     return { ticket, expiresMs: Math.min(expiresMs, Math.floor(this.#clock.wallMs()) + streamTicketMs) };
   }
 
@@ -44,8 +48,8 @@ export class StreamTickets {
   find(secret: string): Ticket {
     this.#expire();
     const ticket = this.#tickets.get(secret);
-    if (ticket !== undefined && !ticket.login?.ended.aborted) return ticket;
-    throw new HttpError(401, "SASL_AUTHENTICATION_FAILED", "the ticket has expired, or is not from this node", {
+    if (ticket !== undefined && !ticket.login?.ended.aborted && ticket.isPasswordCurrent()) return ticket;
+    throw new HttpError(401, "SASL_AUTHENTICATION_FAILED", "the ticket or its login has expired, or it is not from this node", {
       advice: "Get a new one with POST /v1/session/tickets, and open the stream at the same node with your last cursor.",
     });
   }

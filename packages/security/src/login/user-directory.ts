@@ -40,6 +40,12 @@ export class UserDirectory {
     return userId !== undefined && userId === stored.userId && this.#hashing.equal(storedKey, stored.storedKey);
   }
 
+  /** @returns `isCurrent` for the user's present credential. */
+  watch(name: string): () => boolean {
+    const stored = this.credential(name, undefined);
+    return () => this.isCurrent(name, stored);
+  }
+
   #decoy(name: string, mechanism: ScramMechanism): StoredCredential {
     const salt = this.#hashing.hmac("sha256", toUtf8(this.clusterSecret), toUtf8(`${mechanism} ${name}`)).slice(0, saltBytes);
     const key = new Uint8Array(scramKeyBytes(mechanism));
