@@ -1,4 +1,4 @@
-// The SDK splits batches by the rejections of the previous release's broker.
+// The SDK splits batches by the rejections of a 0.1.0 broker.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

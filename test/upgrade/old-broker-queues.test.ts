@@ -1,4 +1,4 @@
-// A queue worker reports that the previous release's broker has no queues.
+// A queue worker reports that a 0.1.0 broker has no queues.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
