@@ -6,7 +6,8 @@ test("docs/kafka.md lists exactly the served APIs and versions", () => {
   const page = readFileSync(new URL("../../docs/kafka.md", import.meta.url), "utf8");
   const rows = [...handlers.values()].map(({ schema, versions = schema.versions }) => {
     const range = new Set([Math.max(versions.min, schema.versions.min), versions.max]);
-    return `| ${schema.key} | ${schema.name} | ${[...range].join("–")} |`;
+    return `${schema.name} ${[...range].join("–")}`;
   });
-  expect(page.match(/^\| \d+ \|.*/gm).sort()).toEqual(rows.sort());
+  const table = page.split("| APIs and versions |")[1];
+  expect(table.match(/\w+ [\d–]+/g).sort()).toEqual(rows.sort());
 });
