@@ -1,8 +1,7 @@
 // Declarative codecs for the keys and values of Kafka's internal topics. Keys use the classic
 // encoding; values use the flexible one, with compact lengths and tagged fields (KIP-482).
 
-import { ClusterError, type TopicId, uuidFromText, uuidToText } from "@varve/model";
-import { ByteReader, ByteWriter } from "./bytes.ts";
+import { ByteReader, ByteWriter, ClusterError, type TopicId, uuidFromText, uuidToText } from "@varve/model";
 
 export interface Schema<T> {
   write(writer: ByteWriter, value: T): void;
@@ -18,40 +17,39 @@ type Fields<T> = { readonly [Name in keyof T]: Schema<T[Name]> };
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
-function int(size: number): Schema<number> {
-  return { write: (writer, value) => writer.int(value, size), read: (reader) => reader.int(size) };
+class StoredReader extends ByteReader {
+  error(problem: string): ClusterError {
+    return new ClusterError("INVALID_RECORD", `a stored record is malformed at byte ${this.position}: ${problem}`);
+  }
 }
 
-export const int8: Schema<number> = int(1);
-export const int32: Schema<number> = int(4);
+export const int8: Schema<number> = { write: (writer, value) => writer.int8(value), read: (reader) => reader.int8() };
+export const int32: Schema<number> = { write: (writer, value) => writer.int32(value), read: (reader) => reader.int32() };
 
 export const int64: Schema<bigint> = {
-  write(writer, value) {
-    writer.int(Number(value >> 32n), 4);
-    writer.int(Number(value & 0xffff_ffffn), 4);
-  },
-  read: (reader) => (BigInt(reader.int(4)) << 32n) | BigInt(reader.int(4) >>> 0),
+  write: (writer, value) => writer.int64(value),
+  read: (reader) => (BigInt(reader.int32()) << 32n) | BigInt(reader.uint32()),
 };
 
 /** An int64 that is a safe integer. */
 export const long: Schema<number> = {
-  write: (writer, value) => int64.write(writer, BigInt(value)),
-  read: (reader) => Number(int64.read(reader)),
+  write: (writer, value) => writer.int64(BigInt(value)),
+  read: (reader) => reader.int64(),
 };
 
 export const topicId: Schema<TopicId> = {
   write: (writer, value) => writer.raw(uuidFromText(value)),
-  read: (reader) => uuidToText(reader.raw(16)) as TopicId,
+  read: (reader) => uuidToText(reader.view(16)) as TopicId,
 };
 
 /** A string with an int16 length. */
 export const keyString: Schema<string> = {
   write(writer, value) {
     const bytes = encoder.encode(value);
-    writer.int(bytes.length, 2);
+    writer.int16(bytes.length);
     writer.raw(bytes);
   },
-  read: (reader) => decoder.decode(reader.raw(reader.int(2))),
+  read: (reader) => decoder.decode(reader.view(reader.int16())),
 };
 
 export const string: Schema<string> = {
@@ -60,14 +58,14 @@ export const string: Schema<string> = {
     writer.unsignedVarint(bytes.length + 1);
     writer.raw(bytes);
   },
-  read: (reader) => decoder.decode(reader.raw(reader.unsignedVarint() - 1)),
+  read: (reader) => decoder.decode(reader.view(reader.unsignedVarint() - 1)),
 };
 
 export const nullableString: Schema<string | null> = {
   write: (writer, value) => (value === null ? writer.unsignedVarint(0) : string.write(writer, value)),
   read(reader) {
     const length = reader.unsignedVarint() - 1;
-    return length < 0 ? null : decoder.decode(reader.raw(length));
+    return length < 0 ? null : decoder.decode(reader.view(length));
   },
 };
 
@@ -77,19 +75,19 @@ export const blob: Schema<Uint8Array> = {
     writer.unsignedVarint(value.length + 1);
     writer.raw(value);
   },
-  read: (reader) => new Uint8Array(reader.raw(reader.unsignedVarint() - 1)),
+  read: (reader) => new Uint8Array(reader.view(reader.unsignedVarint() - 1)),
 };
 
 /** An array with an int32 length. Reading rejects more than `lengthMax` elements. */
 export function keyArray<T>(element: Schema<T>, lengthMax: number): Schema<readonly T[]> {
   return {
     write(writer, values) {
-      writer.int(values.length, 4);
+      writer.int32(values.length);
       for (const value of values) element.write(writer, value);
     },
     read(reader) {
-      const length = reader.int(4);
-      if (length < 0 || length > lengthMax) throw new ClusterError("INVALID_RECORD", `a stored record has an array of length ${length}`);
+      const length = reader.int32();
+      if (length < 0 || length > lengthMax) throw reader.error(`an array has the length ${length}`);
       const values: T[] = [];
       while (values.length < length) values.push(element.read(reader));
       return values;
@@ -156,8 +154,8 @@ export function struct<T>(fields: Fields<T>): Schema<T> {
       const value = required.read(reader);
       for (let left = reader.unsignedVarint(); left > 0; left -= 1) {
         const name = tags.get(reader.unsignedVarint());
-        const bytes = reader.raw(reader.unsignedVarint());
-        if (name !== undefined) value[name] = fields[name].read(new ByteReader(bytes));
+        const bytes = reader.view(reader.unsignedVarint());
+        if (name !== undefined) value[name] = fields[name].read(new StoredReader(bytes));
       }
       return value;
     },
@@ -167,17 +165,17 @@ export function struct<T>(fields: Fields<T>): Schema<T> {
 /** @param prefix the record type of a key, or the version of a value. */
 export function encode<T>(prefix: number, schema: Schema<T>, value: T): Uint8Array {
   const writer = new ByteWriter();
-  writer.int(prefix, 2);
+  writer.int16(prefix);
   schema.write(writer, value);
   return writer.toBytes();
 }
 
 /** @throws {ClusterError} INVALID_RECORD */
 export function prefixOf(bytes: Uint8Array): number {
-  return new ByteReader(bytes).int(2);
+  return new StoredReader(bytes).int16();
 }
 
 /** Decodes what follows the prefix. @throws {ClusterError} INVALID_RECORD */
 export function decode<T>(schema: Schema<T>, bytes: Uint8Array): T {
-  return schema.read(new ByteReader(bytes.subarray(2)));
+  return schema.read(new StoredReader(bytes.subarray(2)));
 }

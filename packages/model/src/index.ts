@@ -1,6 +1,8 @@
 // Types that every package shares: ids, offsets, errors and settings. No I/O or dependencies.
 
 export * from "./address.ts";
+export * from "./byte-reader.ts";
+export * from "./byte-writer.ts";
 export * from "./compression.ts";
 export { inertTopicConfigTable } from "./config/inert-topic-config.ts";
 export * from "./config/property.ts";
@@ -15,6 +17,7 @@ export * from "./feature-levels.ts";
 export * from "./generation.ts";
 export * from "./groups.ts";
 export * from "./ids.ts";
+export * from "./integers.ts";
 export * from "./internal-topics.ts";
 export * from "./invariant.ts";
 export * from "./listeners.ts";

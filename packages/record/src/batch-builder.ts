@@ -1,10 +1,9 @@
 // Encodes a record batch in one pass, without allocating per record. Records are appended to a
 // growing buffer, and the header is filled in last.
 
-import { ClusterError, type Codec, type Compression, codecs, invariant } from "@varve/model";
+import { ClusterError, type Codec, type Compression, codecs, invariant, writeInt16, writeInt32, writeInt64 } from "@varve/model";
 import { suitsOlderReaders } from "./decompressed-size.ts";
 import { type BatchProducer, stampBatch, stampChecksum, writeProducer } from "./header.ts";
-import { writeInt16, writeInt32, writeInt64 } from "./integers.ts";
 import * as layout from "./layout.ts";
 import { ScratchBuffer, utf8BytesPerUnitMax } from "./text.ts";
 import { varintSize, varlongSize, writeVarint, writeVarlong } from "./varint.ts";

@@ -1,10 +1,20 @@
 // The batches that compaction writes: filtered, emptied, and gap batches. The log cleaner decides
 // which records stay. Layout: docs/formats/segment.md, "Compacted segments".
 
-import { baseBatchBytesMax, ClusterError, type Codec, type Compression, codecs, type Steps, topicConfigTable } from "@varve/model";
+import {
+  baseBatchBytesMax,
+  ClusterError,
+  type Codec,
+  type Compression,
+  codecs,
+  type Steps,
+  topicConfigTable,
+  writeInt16,
+  writeInt32,
+  writeInt64,
+} from "@varve/model";
 import { suitsOlderReaders } from "./decompressed-size.ts";
 import * as header from "./header.ts";
-import { writeInt16, writeInt32, writeInt64 } from "./integers.ts";
 import * as layout from "./layout.ts";
 import type { RecordReader } from "./record-reader.ts";
 import { varlongSize, writeVarint, writeVarlong } from "./varint.ts";

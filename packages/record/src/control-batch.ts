@@ -4,10 +4,9 @@
 //   key    version int16 (0) | type int16
 //   value  ABORT and COMMIT: version int16 (0) | coordinatorEpoch int32; otherwise type-specific
 
-import { ClusterError, type Compression } from "@varve/model";
+import { ClusterError, type Compression, readInt16, readInt32, writeInt16, writeInt32 } from "@varve/model";
 import { BatchBuilder } from "./batch-builder.ts";
 import { attributesOf, baseOffsetOf, isControl, stampBatch, stampChecksum } from "./header.ts";
-import { readInt16, readInt32, writeInt16, writeInt32 } from "./integers.ts";
 import { attributesAt, batchHeaderBytes, controlBit, none } from "./layout.ts";
 import { type LogRecord, readRecords } from "./record-reader.ts";
 

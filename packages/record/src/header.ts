@@ -1,9 +1,20 @@
 // Reads and writes batch header fields in place, given a buffer and the batch's position in it. The
 // single-field readers do not validate (see validate.ts), and round an int64 outside ±(2^53 - 1).
 
-import { ClusterError, type Codec, type Compression, codecs } from "@varve/model";
+import {
+  ClusterError,
+  type Codec,
+  type Compression,
+  codecs,
+  readInt16,
+  readInt32,
+  readInt64,
+  readUint32,
+  writeInt16,
+  writeInt32,
+  writeInt64,
+} from "@varve/model";
 import { crc32c } from "./crc32c.ts";
-import { readInt16, readInt32, readInt64, readUint32, writeInt16, writeInt32, writeInt64 } from "./integers.ts";
 import * as layout from "./layout.ts";
 
 /** Raw header fields, with -1 for absent values as in Kafka's format. */

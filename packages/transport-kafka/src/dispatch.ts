@@ -1,5 +1,6 @@
 // Decodes a request, runs its handler and encodes the response.
 
+import { runAtOnce, type Steps } from "@varve/model";
 import { type Clock, turn } from "@varve/runtime";
 import type { ClientServices, Session } from "@varve/security";
 import type { RequestContext } from "./handler.ts";
@@ -8,7 +9,7 @@ import { handlers } from "./handlers/index.ts";
 import { concurrentElementsMax } from "./limits.ts";
 import type { ConnectionLogin } from "./login.ts";
 import { ApiVersions } from "./schemas/index.ts";
-import { runAtOnce, runInSteps, type Stepped } from "./steps.ts";
+import { runInTurns } from "./steps.ts";
 import { encodeResponse, type RequestHeader, readRequest } from "./wire/frames.ts";
 import { ProtocolError } from "./wire/protocol-error.ts";
 import type { Reader } from "./wire/reader.ts";
@@ -55,17 +56,17 @@ export class Dispatcher {
     const encoded = encoding.next();
     if (encoded.done) return encoded.value;
     await turn(this.#clock);
-    return runInSteps(this.#clock, encoding);
+    return runInTurns(this.#clock, encoding);
   }
 
-  async #decodeRest<Request>(decoding: Stepped<Request>, reader: Reader): Promise<Request> {
+  async #decodeRest<Request>(decoding: Steps<Request>, reader: Reader): Promise<Request> {
     for (;;) {
       await turn(this.#clock);
       if (reader.elementCount > concurrentElementsMax) break;
       const step = decoding.next();
       if (step.done) return step.value;
     }
-    const decoded = this.#largeRequests.then(() => runInSteps(this.#clock, decoding));
+    const decoded = this.#largeRequests.then(() => runInTurns(this.#clock, decoding));
     this.#largeRequests = Promise.allSettled([decoded]).then(() => {});
     return decoded;
   }

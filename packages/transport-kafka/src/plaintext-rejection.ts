@@ -1,10 +1,10 @@
 // Makes a Java client fail when it connects to a TLS listener without TLS. Other clients report a closed
 // connection, but Java retries in silence until its timeout, unless the broker seems to lack an API.
 
+import { runAtOnce } from "@varve/model";
 import type { TcpEvents, TcpSocket } from "@varve/runtime";
 import { errorNumber } from "./handlers/values.ts";
 import { ApiVersions, SaslHandshake } from "./schemas/index.ts";
-import { runAtOnce } from "./steps.ts";
 import { FrameBuffer } from "./wire/frame-buffer.ts";
 import { encodeResponse, readRequest, readRequestHeader } from "./wire/frames.ts";
 import { ProtocolError } from "./wire/protocol-error.ts";

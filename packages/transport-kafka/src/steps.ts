@@ -1,13 +1,11 @@
 // Splits the work on a large request into event loop turns. A small request never waits.
 
+import type { Steps } from "@varve/model";
 import { type Clock, turn } from "@varve/runtime";
 import { elementsPerStep } from "./limits.ts";
 
-/** Work that yields wherever other work should get a turn. */
-export type Stepped<Result> = Generator<void, Result, void>;
-
 /** Counts the elements of one piece of work. */
-export class Steps {
+export class StepCounter {
   #elements = 0;
 
   /** Counts elements. @returns whether the step is over and the caller should yield. */
@@ -18,7 +16,7 @@ export class Steps {
     return true;
   }
 
-  *map<Item, Result>(items: Iterable<Item>, map: (item: Item, at: number) => Result): Stepped<Result[]> {
+  *map<Item, Result>(items: Iterable<Item>, map: (item: Item, at: number) => Result): Steps<Result[]> {
     const results: Result[] = [];
     for (const item of items) {
       if (this.isDue()) yield;
@@ -28,24 +26,20 @@ export class Steps {
   }
 }
 
-/** The first step starts synchronously. */
-export async function runInSteps<Result>(clock: Clock, work: Stepped<Result>): Promise<Result> {
+/** Runs one step per event loop turn. The first starts synchronously. */
+export async function runInTurns<Result>(clock: Clock, work: Steps<Result>): Promise<Result> {
   for (let step = work.next(); ; step = work.next()) {
     if (step.done) return step.value;
     await turn(clock);
   }
 }
 
-export function runAtOnce<Result>(work: Stepped<Result>): Result {
-  for (let step = work.next(); ; step = work.next()) if (step.done) return step.value;
-}
-
 export function mapInSteps<Item, Result>(clock: Clock, items: Iterable<Item>, map: (item: Item, at: number) => Result): Promise<Result[]> {
-  return runInSteps(clock, new Steps().map(items, map));
+  return runInTurns(clock, new StepCounter().map(items, map));
 }
 
 export async function forEachInSteps<Item>(clock: Clock, items: Iterable<Item>, visit: (item: Item) => void): Promise<void> {
-  const steps = new Steps();
+  const steps = new StepCounter();
   for (const item of items) {
     if (steps.isDue()) await turn(clock);
     visit(item);
@@ -85,7 +79,7 @@ export function mapTopics<Topic, Partition, PartitionResult, TopicResult>(
   mapPartition: (partition: Partition, topic: Topic) => PartitionResult,
   mapTopic: (topic: Topic, partitions: PartitionResult[]) => TopicResult,
 ): Promise<TopicResult[]> {
-  return runInSteps(clock, topicSteps(topics, partitionsOf, mapPartition, mapTopic));
+  return runInTurns(clock, topicSteps(topics, partitionsOf, mapPartition, mapTopic));
 }
 
 function* topicSteps<Topic, Partition, PartitionResult, TopicResult>(
@@ -93,8 +87,8 @@ function* topicSteps<Topic, Partition, PartitionResult, TopicResult>(
   partitionsOf: (topic: Topic) => Iterable<Partition>,
   mapPartition: (partition: Partition, topic: Topic) => PartitionResult,
   mapTopic: (topic: Topic, partitions: PartitionResult[]) => TopicResult,
-): Stepped<TopicResult[]> {
-  const steps = new Steps();
+): Steps<TopicResult[]> {
+  const steps = new StepCounter();
   const results: TopicResult[] = [];
   for (const topic of topics) {
     if (steps.isDue()) yield;

@@ -2,9 +2,9 @@
 
 import { readFileSync } from "node:fs";
 import { gunzipSync } from "node:zlib";
+import { runAtOnce } from "@varve/model";
 import { expect, test } from "vitest";
 import { schemas } from "../src/index.ts";
-import { runAtOnce } from "../src/steps.ts";
 import { decodeResponse, encodeRequest, encodeResponse, readRequest, readRequestHeader } from "../src/wire/frames.ts";
 import { ProtocolError } from "../src/wire/protocol-error.ts";
 import { Reader } from "../src/wire/reader.ts";

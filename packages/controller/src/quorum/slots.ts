@@ -14,11 +14,10 @@
 //
 // Integers are big-endian; those at 8 and 12 have 32 bits, the others 64. The slot of batch n is the file slot-<n mod 2>.
 
-import { ClusterError, type Compression, type NodeId } from "@varve/model";
+import { ClusterError, type Compression, type NodeId, readUint64, writeUint64 } from "@varve/model";
 import type { LogEnd } from "@varve/raft";
 import type { Disk, DiskFile, Ports } from "@varve/runtime";
 import { DiskError } from "@varve/runtime";
-import { getU64, putU64 } from "./integers.ts";
 
 export const slotByteLength = 64;
 const magic = 0x56534c54;
@@ -40,11 +39,11 @@ export function encodeSlot(slot: Slot, compression: Pick<Compression, "crc32c">)
   view.setUint32(0, magic);
   view.setUint32(8, version);
   view.setUint32(12, slot.vote === undefined ? 0 : slot.vote + 1);
-  putU64(view, 16, slot.batch);
-  putU64(view, 24, slot.term);
-  putU64(view, 32, slot.commitIndex);
-  putU64(view, 40, slot.end.index);
-  putU64(view, 48, slot.end.term);
+  writeUint64(bytes, 16, slot.batch);
+  writeUint64(bytes, 24, slot.term);
+  writeUint64(bytes, 32, slot.commitIndex);
+  writeUint64(bytes, 40, slot.end.index);
+  writeUint64(bytes, 48, slot.end.term);
   view.setUint32(4, compression.crc32c(bytes.subarray(8)));
   return bytes;
 }
@@ -65,11 +64,11 @@ export function decodeSlot(bytes: Uint8Array, compression: Pick<Compression, "cr
   }
   const vote = view.getUint32(12);
   return {
-    batch: getU64(view, 16),
-    term: getU64(view, 24),
+    batch: readUint64(bytes, 16),
+    term: readUint64(bytes, 24),
     vote: vote === 0 ? undefined : vote - 1,
-    commitIndex: getU64(view, 32),
-    end: { index: getU64(view, 40), term: getU64(view, 48) },
+    commitIndex: readUint64(bytes, 32),
+    end: { index: readUint64(bytes, 40), term: readUint64(bytes, 48) },
   };
 }
 

@@ -12,9 +12,8 @@
 //
 // Integers are big-endian; checksum, version, vote and number of parts have 32 bits, the others 64 unless it says otherwise.
 
-import type { Compression } from "@varve/model";
+import { type Compression, readUint64, writeUint64 } from "@varve/model";
 import { type Configuration, decodeContent, type Entry, encodeContent, type HardState, type LogEnd } from "@varve/raft";
-import { getU64, putU64 } from "./integers.ts";
 
 /** The value of the `state` key, rewritten by every batch. */
 export interface StoredState {
@@ -69,7 +68,7 @@ export function encodeValue(key: string, batch: number, payload: Uint8Array, com
   const view = new DataView(value.buffer);
   view.setUint16(4, name.length);
   value.set(name, 6);
-  putU64(view, 6 + name.length, batch);
+  writeUint64(value, 6 + name.length, batch);
   value.set(payload, 14 + name.length);
   view.setUint32(0, compression.crc32c(value.subarray(4)));
   return value;
@@ -82,7 +81,7 @@ export function decodeValue(key: string, value: Uint8Array, compression: Pick<Co
   const view = new DataView(value.buffer, value.byteOffset, value.byteLength);
   if (view.getUint32(0) !== compression.crc32c(value.subarray(4))) return undefined;
   if (view.getUint16(4) !== name.length || name.some((byte, at) => value[6 + at] !== byte)) return undefined;
-  return { batch: getU64(view, 6 + name.length), payload: value.subarray(14 + name.length) };
+  return { batch: readUint64(value, 6 + name.length), payload: value.subarray(14 + name.length) };
 }
 
 /**
@@ -92,9 +91,8 @@ export function decodeValue(key: string, value: Uint8Array, compression: Pick<Co
 export function encodeEntry({ term, content }: Entry, termBefore: number): Uint8Array {
   const encoded = encodeContent(content);
   const bytes = new Uint8Array(entryHeaderByteLength + encoded.length);
-  const view = new DataView(bytes.buffer);
-  putU64(view, 0, term);
-  putU64(view, 8, termBefore);
+  writeUint64(bytes, 0, term);
+  writeUint64(bytes, 8, termBefore);
   bytes.set(encoded, entryHeaderByteLength);
   return bytes;
 }
@@ -105,9 +103,8 @@ export function encodeEntry({ term, content }: Entry, termBefore: number): Uint8
  */
 export function decodeEntry(index: number, bytes: Uint8Array): { readonly entry: Entry; readonly termBefore: number } | undefined {
   if (bytes.length < entryHeaderByteLength) return undefined;
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const content = decodeContent(bytes.subarray(entryHeaderByteLength));
-  return { entry: { index, term: getU64(view, 0), content }, termBefore: getU64(view, 8) };
+  return { entry: { index, term: readUint64(bytes, 0), content }, termBefore: readUint64(bytes, 8) };
 }
 
 export function encodeState({ hardState, lastIndex, snapshot }: StoredState): Uint8Array {
@@ -117,14 +114,14 @@ export function encodeState({ hardState, lastIndex, snapshot }: StoredState): Ui
   const view = new DataView(bytes.buffer);
   view.setUint32(0, stateVersion);
   view.setUint32(4, vote === undefined ? 0 : vote + 1);
-  putU64(view, 8, term);
-  putU64(view, 16, commitIndex);
-  putU64(view, 24, lastIndex);
-  putU64(view, 32, snapshot.index);
-  putU64(view, 40, snapshot.term);
+  writeUint64(bytes, 8, term);
+  writeUint64(bytes, 16, commitIndex);
+  writeUint64(bytes, 24, lastIndex);
+  writeUint64(bytes, 32, snapshot.index);
+  writeUint64(bytes, 40, snapshot.term);
   view.setUint32(48, snapshot.partCount);
-  putU64(view, 56, lostEnd?.index ?? 0);
-  putU64(view, 64, lostEnd?.term ?? 0);
+  writeUint64(bytes, 56, lostEnd?.index ?? 0);
+  writeUint64(bytes, 64, lostEnd?.term ?? 0);
   bytes.set(configuration, stateByteLength);
   return bytes;
 }
@@ -142,18 +139,18 @@ export function decodeState(bytes: Uint8Array): StoredState | { readonly unknown
   const content = decodeContent(bytes.subarray(stateByteLength));
   if (content.kind !== "configuration") return undefined;
   const vote = view.getUint32(4);
-  const lostEnd = { index: getU64(view, 56), term: getU64(view, 64) };
+  const lostEnd = { index: readUint64(bytes, 56), term: readUint64(bytes, 64) };
   return {
     hardState: {
-      term: getU64(view, 8),
+      term: readUint64(bytes, 8),
       vote: vote === 0 ? undefined : vote - 1,
-      commitIndex: getU64(view, 16),
+      commitIndex: readUint64(bytes, 16),
       lostEnd: lostEnd.index === 0 ? undefined : lostEnd,
     },
-    lastIndex: getU64(view, 24),
+    lastIndex: readUint64(bytes, 24),
     snapshot: {
-      index: getU64(view, 32),
-      term: getU64(view, 40),
+      index: readUint64(bytes, 32),
+      term: readUint64(bytes, 40),
       configuration: content.configuration,
       partCount: view.getUint32(48),
     },

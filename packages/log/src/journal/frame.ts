@@ -26,12 +26,15 @@ import {
   type Offset,
   type PartitionId,
   partitionKey,
+  readInt32,
+  readInt64,
   type TopicId,
   uuidFromText,
   uuidToText,
+  writeInt32,
+  writeInt64,
 } from "@varve/model";
 import { batchSize, checksummedAt, crc32c, crcOf, joinedCrc32c } from "@varve/record";
-import { readInt32, readInt64, writeInt32, writeInt64 } from "../io/integers.ts";
 import type { LogPosition } from "../segments/position.ts";
 
 export const frameHeaderBytes = 56;

@@ -1,9 +1,9 @@
 // Looks up entries in a segment's indexes, rebuilding one that is missing, short or inconsistent.
 // Indexes have no checksum, so callers must verify an entry against its batch.
 
+import { readInt32, readInt64 } from "@varve/model";
 import { batchHeaderBytes } from "@varve/record";
 import { readSideFile } from "../io/files.ts";
-import { readInt32, readInt64 } from "../io/integers.ts";
 import { segmentPath } from "./names.ts";
 import { rebuildIndex } from "./rebuild-indexes.ts";
 import { batchBytesMax } from "./scan.ts";

@@ -2,8 +2,7 @@
 // older batches, a restart point and ended transactions. One checksum covers both.
 // Layout: docs/formats/segment.md.
 
-import { type Compression, isTransactionalProducerId, type Offset } from "@varve/model";
-import { readInt32, readInt64, writeInt32, writeInt64 } from "../io/integers.ts";
+import { type Compression, isTransactionalProducerId, type Offset, readInt32, readInt64, writeInt32, writeInt64 } from "@varve/model";
 import { decodeEndedTransactions, encodeEndedTransactions } from "../transactions/snapshot-section.ts";
 import type { EndedTransactions } from "../transactions/transaction-tracker.ts";
 import type { EpochStart } from "./epochs.ts";

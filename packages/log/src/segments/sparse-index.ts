@@ -1,8 +1,8 @@
 // The `.index` (offset → position) and `.timeindex` (timestamp → offset) formats. They have no
 // checksum, so entries are checked for consistency instead. Layout: docs/formats/segment.md.
 
+import { readInt32, readInt64, writeInt32, writeInt64 } from "@varve/model";
 import { type Disk, DiskError } from "@varve/runtime";
-import { readInt32, readInt64, writeInt32, writeInt64 } from "../io/integers.ts";
 import type { IndexCache } from "./index-cache.ts";
 
 export interface IndexFormat {

@@ -1,11 +1,10 @@
 // Truncates or resets a log. The in-memory state changes first, in one turn, so that reads never
 // see a partial result. Nothing is synced here; the journal provides durability.
 
-import { type Offset, toOffset } from "@varve/model";
+import { type Offset, readInt32, readInt64, toOffset } from "@varve/model";
 import { baseOffsetOf, lastOffsetOf, maxTimestampOf } from "@varve/record";
 import { DiskError } from "@varve/runtime";
 import { openOrCreate, unlinkIfExists } from "../io/files.ts";
-import { readInt32, readInt64 } from "../io/integers.ts";
 import { unlessUnreadable } from "../io/partial-read.ts";
 import { dropCachedAborts } from "../transactions/abort-index.ts";
 import { loadIndex } from "./index-lookup.ts";

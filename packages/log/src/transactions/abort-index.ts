@@ -1,8 +1,7 @@
 // Finds the aborted transactions that overlap a range of offsets. The active segment's are in
 // memory; a closed segment's are in the snapshot at its end, and are cached with the other indexes.
 
-import { ClusterError } from "@varve/model";
-import { readInt64, writeInt64 } from "../io/integers.ts";
+import { ClusterError, readInt64, writeInt64 } from "@varve/model";
 import { segmentPath } from "../segments/names.ts";
 import type { ProducerSnapshot } from "../segments/producer-snapshot.ts";
 import { rebuildSnapshot } from "../segments/rebuild-snapshot.ts";

@@ -1,8 +1,7 @@
 // The aborted transactions whose markers lie in one segment, as fixed-size entries in marker order.
 // Memory and snapshots use the same bytes. Layout: docs/formats/segment.md, "Transactions".
 
-import type { Offset } from "@varve/model";
-import { readInt64, writeInt64 } from "../io/integers.ts";
+import { type Offset, readInt64, writeInt64 } from "@varve/model";
 
 /** The producer's batches in [firstOffset, markerOffset) were aborted. */
 export interface AbortedRange {

@@ -1,7 +1,7 @@
 // Encodes the section of a producer snapshot that holds ended transactions.
 // Layout: docs/formats/segment.md, "Transactions".
 
-import { readInt32, readInt64, writeInt32, writeInt64 } from "../io/integers.ts";
+import { readInt32, readInt64, writeInt32, writeInt64 } from "@varve/model";
 import { abortEntryBytes } from "./abort-list.ts";
 import type { EndedTransactions } from "./transaction-tracker.ts";
 

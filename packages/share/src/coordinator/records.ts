@@ -37,21 +37,17 @@ interface Codec<Key, Value> {
   readonly value: schema.Schema<Value>;
 }
 
-const { array, blob, int32, int64, keyString, keyStruct, string, struct, topicId } = schema;
-const safeInteger: schema.Schema<number> = {
-  write: (writer, value) => int64.write(writer, BigInt(value)),
-  read: (reader) => Number(int64.read(reader)),
-};
+const { array, blob, int32, keyString, keyStruct, long, string, struct, topicId } = schema;
 const partitionFields = { groupId: keyString, topicId, partition: int32 };
 const valueVersion = 0;
 
 /** The types start at 1000 because the layouts are not those of Kafka's topic of the same name. */
 const codecs: { readonly [K in Kind]: Codec<Layouts[K][0], Layouts[K][1]> } = {
-  epoch: { type: 1000, key: keyStruct({}), value: struct({ stateEpoch: safeInteger }) },
+  epoch: { type: 1000, key: keyStruct({}), value: struct({ stateEpoch: long }) },
   group: { type: 1001, key: keyStruct({ groupId: keyString }), value: struct({ config: array(struct({ key: string, value: string })) }) },
   topic: { type: 1002, key: keyStruct({ groupId: keyString, topicId }), value: struct({ firstAddedPartition: int32 }) },
-  partition: { type: 1003, key: keyStruct(partitionFields), value: struct({ stateEpoch: safeInteger, leaderEpoch: int32 }) },
-  block: { type: 1004, key: keyStruct({ ...partitionFields, index: safeInteger }), value: struct({ bytes: blob }) },
+  partition: { type: 1003, key: keyStruct(partitionFields), value: struct({ stateEpoch: long, leaderEpoch: int32 }) },
+  block: { type: 1004, key: keyStruct({ ...partitionFields, index: long }), value: struct({ bytes: blob }) },
 };
 const kindsByType = new Map(Object.entries(codecs).map(([kind, { type }]) => [type, kind as Kind]));
 

@@ -1,7 +1,7 @@
 // Codecs for primitives and arrays, in the classic and the flexible encoding.
 
-import { uuidFromText, uuidToText } from "@varve/model";
-import { runAtOnce, type Stepped, Steps } from "../steps.ts";
+import { runAtOnce, type Steps, uuidFromText, uuidToText } from "@varve/model";
+import { StepCounter } from "../steps.ts";
 import { ProtocolError } from "./protocol-error.ts";
 import type { Reader } from "./reader.ts";
 import { type Primitives, zeroUuid } from "./schema.ts";
@@ -17,16 +17,16 @@ export interface Codec<T = unknown> {
 }
 
 export interface SteppedCodec<T> {
-  read(reader: Reader, steps: Steps): Stepped<T>;
-  write(writer: Writer, value: T, steps: Steps): Stepped<void>;
+  read(reader: Reader, steps: StepCounter): Steps<T>;
+  write(writer: Writer, value: T, steps: StepCounter): Steps<void>;
 }
 
 export function fromStepped<T>(zero: T, stepped: SteppedCodec<T>): Codec<T> {
   return {
     zero,
     stepped,
-    read: (reader) => runAtOnce(stepped.read(reader, new Steps())),
-    write: (writer, value) => runAtOnce(stepped.write(writer, value, new Steps())),
+    read: (reader) => runAtOnce(stepped.read(reader, new StepCounter())),
+    write: (writer, value) => runAtOnce(stepped.write(writer, value, new StepCounter())),
   };
 }
 

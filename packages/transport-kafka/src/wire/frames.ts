@@ -1,12 +1,13 @@
 // Request and response frames: an int32 size, a header, and the message.
 
+import { type Steps, writeInt32 } from "@varve/model";
 import { ApiVersions } from "../schemas/api-versions.ts";
-import { type Stepped, Steps } from "../steps.ts";
+import { StepCounter } from "../steps.ts";
 import { stringCodec } from "./field-codecs.ts";
 import { Reader } from "./reader.ts";
 import { type ApiSchema, type Decoded, type Draft, isFlexible, type Request, type Response } from "./schema.ts";
 import { messageCodec, skipTaggedFields } from "./struct-codec.ts";
-import { byteLengthOf, setInt32, Writer } from "./writer.ts";
+import { byteLengthOf, Writer } from "./writer.ts";
 
 export interface RequestHeader {
   readonly apiKey: number;
@@ -24,10 +25,10 @@ export function readRequestHeader(reader: Reader): RequestHeader {
 }
 
 /** Continues after `readRequestHeader`. Like Kafka, it ignores trailing bytes. */
-export function* readRequest<Api extends ApiSchema>(reader: Reader, api: Api, version: number): Stepped<Request<Api>> {
+export function* readRequest<Api extends ApiSchema>(reader: Reader, api: Api, version: number): Steps<Request<Api>> {
   if (isFlexible(api, version)) skipTaggedFields(reader);
   const codec = messageCodec(api, "request", version);
-  return (codec.stepped ? yield* codec.stepped.read(reader, new Steps()) : codec.read(reader)) as Request<Api>;
+  return (codec.stepped ? yield* codec.stepped.read(reader, new StepCounter()) : codec.read(reader)) as Request<Api>;
 }
 
 export function* encodeResponse<Api extends ApiSchema>(
@@ -35,12 +36,12 @@ export function* encodeResponse<Api extends ApiSchema>(
   version: number,
   correlationId: number,
   response: Response<Api>,
-): Stepped<readonly Uint8Array[]> {
+): Steps<readonly Uint8Array[]> {
   const writer = beginFrame();
   writer.int32(correlationId);
   if (hasFlexibleResponseHeader(api, version)) writer.unsignedVarint(0);
   const codec = messageCodec(api, "response", version);
-  if (codec.stepped) yield* codec.stepped.write(writer, response, new Steps());
+  if (codec.stepped) yield* codec.stepped.write(writer, response, new StepCounter());
   else codec.write(writer, response);
   return endFrame(writer);
 }
@@ -92,6 +93,6 @@ function beginFrame(): Writer {
 
 function endFrame(writer: Writer): readonly Uint8Array[] {
   const chunks = writer.finish();
-  setInt32(chunks[0]!, 0, byteLengthOf(chunks) - 4);
+  writeInt32(chunks[0]!, 0, byteLengthOf(chunks) - 4);
   return chunks;
 }

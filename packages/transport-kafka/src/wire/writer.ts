@@ -1,5 +1,7 @@
 // Writes big-endian primitives into chunks for a vectored write.
 
+import { PrimitiveWriter } from "@varve/model";
+
 const blockBytes = 8192;
 /** Shorter byte arrays are cheaper to copy than to write as a chunk of their own. */
 const referencedBytesMin = 1024;
@@ -9,48 +11,18 @@ const referencedBytesMin = 1024;
 const noBlock: Uint8Array = new Uint8Array(0);
 let spareBlock = noBlock;
 
-export class Writer {
+export class Writer extends PrimitiveWriter {
   readonly #chunks: Uint8Array[] = [];
-  #block = spareBlock;
-  #at = 0;
 
   constructor() {
+    super(spareBlock);
     spareBlock = noBlock;
   }
 
-  int8(value: number): void {
-    const at = this.#reserve(1);
-    this.#block[at] = value;
-  }
-
-  int16(value: number): void {
-    const at = this.#reserve(2);
-    this.#block[at] = value >> 8;
-    this.#block[at + 1] = value;
-  }
-
-  int32(value: number): void {
-    const at = this.#reserve(4);
-    setInt32(this.#block, at, value);
-  }
-
-  int64(value: number | bigint): void {
-    const isBig = typeof value === "bigint";
-    this.int32(isBig ? Number(value >> 32n) : Math.floor(value / 2 ** 32));
-    this.int32(isBig ? Number(value & 0xffff_ffffn) : value);
-  }
-
-  unsignedVarint(value: number): void {
-    let rest = value;
-    for (; rest > 0x7f; rest >>>= 7) this.int8(rest | 0x80);
-    this.int8(rest);
-  }
-
   /** `bytes` must not change until the chunks have been sent. */
-  raw(bytes: Uint8Array): void {
+  override raw(bytes: Uint8Array): void {
     if (bytes.length < referencedBytesMin) {
-      const at = this.#reserve(bytes.length);
-      this.#block.set(bytes, at);
+      super.raw(bytes);
       return;
     }
     this.#endChunk();
@@ -60,33 +32,21 @@ export class Writer {
   /** The writer must not be used afterwards. */
   finish(): readonly Uint8Array[] {
     this.#endChunk();
-    spareBlock = this.#block;
+    spareBlock = this.block;
     return this.#chunks;
   }
 
-  /** @returns where `length` contiguous bytes start in the current block. */
-  #reserve(length: number): number {
-    if (this.#at + length > this.#block.length) {
-      this.#endChunk();
-      this.#block = new Uint8Array(blockBytes);
-    }
-    this.#at += length;
-    return this.#at - length;
+  protected grow(): void {
+    this.#endChunk();
+    this.block = new Uint8Array(blockBytes);
   }
 
   #endChunk(): void {
-    if (this.#at === 0) return;
-    this.#chunks.push(this.#block.subarray(0, this.#at));
-    this.#block = this.#block.subarray(this.#at);
-    this.#at = 0;
+    if (this.at === 0) return;
+    this.#chunks.push(this.block.subarray(0, this.at));
+    this.block = this.block.subarray(this.at);
+    this.at = 0;
   }
-}
-
-export function setInt32(bytes: Uint8Array, at: number, value: number): void {
-  bytes[at] = value >> 24;
-  bytes[at + 1] = value >> 16;
-  bytes[at + 2] = value >> 8;
-  bytes[at + 3] = value;
 }
 
 export function byteLengthOf(chunks: readonly Uint8Array[]): number {

@@ -7,7 +7,7 @@ import { runInSteps, TimeSlicer, turn } from "@varve/runtime";
 import type { Handler, RequestContext } from "../../handler.ts";
 import { fetchBytesMax, fetchBytesUnderPressureMax, fetchWaitMsMax } from "../../limits.ts";
 import { Fetch } from "../../schemas/index.ts";
-import { mapTopics, Steps } from "../../steps.ts";
+import { mapTopics, StepCounter } from "../../steps.ts";
 import type { Request } from "../../wire/schema.ts";
 import { byteLengthOf } from "../../wire/writer.ts";
 import { errorNumber, isolationOf, optionalEpoch } from "../values.ts";
@@ -31,7 +31,7 @@ export const fetch: Handler<typeof Fetch> = {
     // Clients accept a response without topics if it has a throttle time (KIP-219).
     if (inheritedMs > 0) return { throttleTimeMs: inheritedMs };
     const call = new PartitionCall<FetchEntry>(context, "read");
-    const steps = new Steps();
+    const steps = new StepCounter();
     for (const { topic, topicId, partitions } of request.topics) {
       if (steps.isDue()) await turn(context.clock);
       const reference = version >= 13 ? { topicId } : { name: topic };

@@ -5,7 +5,7 @@ import type { Failure, PartitionId } from "@varve/model";
 import { turn } from "@varve/runtime";
 import type { Handler } from "../../handler.ts";
 import { ListOffsets } from "../../schemas/index.ts";
-import { mapTopics, Steps } from "../../steps.ts";
+import { mapTopics, StepCounter } from "../../steps.ts";
 import { isolationOf, optionalEpoch } from "../values.ts";
 import { PartitionCall } from "./partition-call.ts";
 import { partitionError } from "./partition-errors.ts";
@@ -27,7 +27,7 @@ export const listOffsets: Handler<typeof ListOffsets> = {
     const { api, version, signal } = context;
     const isolation = isolationOf(request.isolationLevel);
     const call = new PartitionCall<OffsetLookup>(context, "describe");
-    const steps = new Steps();
+    const steps = new StepCounter();
     for (const { name, partitions } of request.topics) {
       if (steps.isDue()) await turn(context.clock);
       const topic = { name };

@@ -4,7 +4,7 @@ import type { EpochLookup } from "@varve/api";
 import { turn } from "@varve/runtime";
 import type { Handler } from "../../handler.ts";
 import { OffsetForLeaderEpoch } from "../../schemas/index.ts";
-import { mapTopics, Steps } from "../../steps.ts";
+import { mapTopics, StepCounter } from "../../steps.ts";
 import { optionalEpoch } from "../values.ts";
 import { confirmLeader } from "./confirm-leader.ts";
 import { PartitionCall } from "./partition-call.ts";
@@ -15,7 +15,7 @@ export const offsetForLeaderEpoch: Handler<typeof OffsetForLeaderEpoch> = {
   async handle(request, context) {
     const { api } = context;
     const call = new PartitionCall<EpochLookup>(context, "describe");
-    const steps = new Steps();
+    const steps = new StepCounter();
     for (const { topic, partitions } of request.topics) {
       if (steps.isDue()) await turn(context.clock);
       const reference = { name: topic };

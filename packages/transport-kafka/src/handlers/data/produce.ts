@@ -7,7 +7,7 @@ import { runInSteps, TimeSlicer, turn } from "@varve/runtime";
 import type { ConnectionAddresses, Handler, RequestContext } from "../../handler.ts";
 import { errorTextLengthMax, produceTimeoutMsMax } from "../../limits.ts";
 import { Produce } from "../../schemas/index.ts";
-import { mapTopics, Steps } from "../../steps.ts";
+import { mapTopics, StepCounter } from "../../steps.ts";
 import { ProtocolError } from "../../wire/protocol-error.ts";
 import { earlyDenial } from "../permissions.ts";
 import { errorNumber } from "../values.ts";
@@ -44,7 +44,7 @@ export const produce: Handler<typeof Produce> = {
     const call = new PartitionCall<ProduceEntry>(context, "write");
     let hasFirstBatch = false;
     let slicer: TimeSlicer | undefined;
-    const steps = new Steps();
+    const steps = new StepCounter();
     for (const { name, topicId, partitionData } of request.topicData) {
       if (steps.isDue()) await turn(clock);
       const topic = version >= 13 ? { topicId } : { name };

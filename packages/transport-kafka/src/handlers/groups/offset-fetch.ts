@@ -1,10 +1,10 @@
 // OffsetFetch: reads committed offsets. Clients outside the group may, so the member fields of version 9 are not checked.
 
 import type { FetchedOffset, TopicReference } from "@varve/api";
-import type { Failure } from "@varve/model";
+import type { Failure, Steps } from "@varve/model";
 import type { Handler, RequestContext } from "../../handler.ts";
 import { OffsetFetch } from "../../schemas/index.ts";
-import { forEachInSteps, mapInSteps, mapTopics, runInSteps, type Stepped, Steps } from "../../steps.ts";
+import { forEachInSteps, mapInSteps, mapTopics, runInTurns, StepCounter } from "../../steps.ts";
 import type { Response } from "../../wire/schema.ts";
 import { topicDenial } from "../permissions.ts";
 import { attempt, errorNumber } from "../values.ts";
@@ -45,7 +45,7 @@ async function fetchGroup(
     const offsets = requireStable ? outcome.value : outcome.value.flatMap(ignorePending);
     return {
       groupId,
-      topics: wanted === null ? all(offsets, context) : await runInSteps(context.clock, select(offsets, wanted, denials, context)),
+      topics: wanted === null ? all(offsets, context) : await runInTurns(context.clock, select(offsets, wanted, denials, context)),
     };
   }
   // Older Java consumers do not retry COORDINATOR_NOT_AVAILABLE here.
@@ -79,11 +79,11 @@ function* select(
   wanted: readonly WantedTopic[],
   denials: readonly (Failure | undefined)[],
   context: RequestContext,
-): Stepped<TopicResult[]> {
+): Steps<TopicResult[]> {
   const committed = new Map(offsets.map((offset) => [`${offset.topicName}/${offset.partition}`, offset]));
   // Repeats are dropped, because each could add 4 KiB of metadata to the response.
   const served = new Set<string>();
-  const steps = new Steps();
+  const steps = new StepCounter();
   const topics: TopicResult[] = [];
   for (const [at, topic] of wanted.entries()) {
     if (steps.isDue()) yield;

@@ -4,7 +4,7 @@ import type { Outcome, PartitionView, TopicView } from "@varve/api";
 import type { Failure, PartitionId } from "@varve/model";
 import { turn } from "@varve/runtime";
 import type { RequestContext } from "../../../handler.ts";
-import { Steps } from "../../../steps.ts";
+import { StepCounter } from "../../../steps.ts";
 import { type BatchCall, callInBatches } from "./batches.ts";
 import { denied, failed, unknownTopic } from "./errors.ts";
 import { checkNameCount, groupBy, mapSliced } from "./items.ts";
@@ -43,7 +43,7 @@ export async function distinctPartitions<Item extends Indexed>(
   topics: readonly TopicItems<Item>[],
 ): Promise<readonly TopicItems<Item>[]> {
   const distinct: TopicItems<Item>[] = [];
-  const steps = new Steps();
+  const steps = new StepCounter();
   for (const group of groupBy(topics, ({ name }) => name)) {
     const items = new Map<number, Item>();
     for (const { partitions } of group) {

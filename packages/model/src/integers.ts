@@ -1,5 +1,8 @@
 // Reads and writes big-endian integers with shifts, which is cheaper than a DataView per batch.
 
+import { ClusterError } from "./errors.ts";
+import { InvariantError } from "./invariant.ts";
+
 /** 2^32, the weight of an int64's upper half. */
 const high = 4_294_967_296;
 
@@ -20,6 +23,13 @@ export function readInt64(bytes: Uint8Array, at: number): number {
   return readInt32(bytes, at) * high + readUint32(bytes, at + 4);
 }
 
+/** @throws {ClusterError} INVALID_REQUEST above 2^53 - 1, which `writeUint64` never writes. */
+export function readUint64(bytes: Uint8Array, at: number): number {
+  const value = readUint32(bytes, at) * high + readUint32(bytes, at + 4);
+  if (!Number.isSafeInteger(value)) throw new ClusterError("INVALID_REQUEST", `a number above 2^53 - 1 at byte ${at}`);
+  return value;
+}
+
 export function writeInt16(into: Uint8Array, at: number, value: number): void {
   into[at] = value >>> 8;
   into[at + 1] = value;
@@ -37,4 +47,9 @@ export function writeInt32(into: Uint8Array, at: number, value: number): void {
 export function writeInt64(into: Uint8Array, at: number, value: number): void {
   writeInt32(into, at, Math.floor(value / high));
   writeInt32(into, at + 4, value >>> 0);
+}
+
+export function writeUint64(into: Uint8Array, at: number, value: number): void {
+  if (!Number.isSafeInteger(value) || value < 0) throw new InvariantError(`${value} is not an unsigned safe integer`);
+  writeInt64(into, at, value);
 }
