@@ -3,9 +3,8 @@
 
 import type { ClusterDescription } from "@varve/api";
 import { ClusterError, type ErrorCode, type NodeId } from "@varve/model";
-import { type Clock, type Entropy, sleep } from "@varve/runtime";
+import { Backoff, type Clock, type Entropy, sleep } from "@varve/runtime";
 import { type FetchCall, type FetchCallEvents, isAccessError, type ProduceCall, type ProduceCallEvents } from "@varve/transport-grpc";
-import { Backoff } from "./backoff.ts";
 import { ClusterView } from "./cluster-view.ts";
 import { type Connection, Connections } from "./connections.ts";
 import { withDeadline } from "./deadline.ts";

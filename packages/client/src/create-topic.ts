@@ -1,8 +1,8 @@
 // Creates a topic that the SDK needs for its own use, such as a dead-letter topic.
 
 import { ClusterError, toFailure } from "@varve/model";
+import { Backoff } from "@varve/runtime";
 import { Admin, type TopicSpec } from "./admin.ts";
-import { Backoff } from "./backoff.ts";
 import type { ClientContext } from "./client-context.ts";
 import { retryIndefinitely } from "./consumer/locator.ts";
 

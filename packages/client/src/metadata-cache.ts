@@ -3,10 +3,9 @@
 
 import type { Outcome, TopicDescription } from "@varve/api";
 import { ClusterError, type TopicId } from "@varve/model";
-import type { Clock, Entropy } from "@varve/runtime";
+import { type Clock, type Entropy, withJitter } from "@varve/runtime";
 import { isAccessError } from "@varve/transport-grpc";
 import { Alarm } from "./alarm.ts";
-import { withJitter } from "./backoff.ts";
 import { type BrokerCall, type Brokers, isTransient } from "./brokers.ts";
 import { abandonable, withDeadline } from "./deadline.ts";
 import { TopicIds } from "./topic-ids.ts";

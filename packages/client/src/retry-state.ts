@@ -1,6 +1,6 @@
 // A partition's retry state: its backoff, and since when its leader has been suspect.
 
-import type { Backoff } from "./backoff.ts";
+import type { Backoff } from "@varve/runtime";
 
 /**
  * A response this late triggers a metadata refresh, in case the leader has died. Well above normal

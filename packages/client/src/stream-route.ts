@@ -2,7 +2,7 @@
 // partitions share one reconnect attempt, and a partition whose leader moves is not delayed.
 
 import { ClusterError } from "@varve/model";
-import type { Backoff } from "./backoff.ts";
+import type { Backoff } from "@varve/runtime";
 import type { Brokers } from "./brokers.ts";
 
 /** Events common to produce and fetch streams. */

@@ -4,7 +4,7 @@
 import type { ProduceResult } from "@varve/api";
 import type { Offset, TopicId } from "@varve/model";
 import { readRecords } from "@varve/record";
-import { Backoff } from "../src/backoff.ts";
+import { Backoff } from "@varve/runtime";
 import type { DeliveryError } from "../src/index.ts";
 import { BatchQueue } from "../src/producer/batch-queue.ts";
 import { BuilderPool } from "../src/producer/builder-pool.ts";

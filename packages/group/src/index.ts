@@ -2,4 +2,4 @@
 
 export { GroupShard, type GroupShardOptions } from "./group-shard.ts";
 export type { CommitTransaction } from "./offset-transactions.ts";
-export { offsetsTopicOf, TopicCatalog } from "./topic-catalog.ts";
+export { TopicCatalog } from "./topic-catalog.ts";

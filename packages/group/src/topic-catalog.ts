@@ -3,7 +3,7 @@
 
 import type { MemberSettings } from "@varve/api";
 import { emptyImage, type MetadataImage, type TopicImage, topicByName } from "@varve/metadata";
-import { ClusterError, internalTopicNames, offsetsTopicName, type PartitionId, type TopicId } from "@varve/model";
+import { ClusterError, internalTopicNames, type PartitionId, type TopicId } from "@varve/model";
 import { RE2JS } from "re2js";
 import { patternExpandedLengthMax, patternLengthMax, patternProgramSizeMax } from "./limits.ts";
 
@@ -16,15 +16,6 @@ interface Matches {
   readonly names: Set<string>;
   /** The topics that `names` was computed from. */
   seen: MetadataImage["topicIds"];
-}
-
-/**
- * The internal offsets topic, once it exists. Before groups existed a user could create a topic of
- * that name, but not a compacted one; such a topic stays an ordinary topic.
- */
-export function offsetsTopicOf(image: MetadataImage): TopicImage | undefined {
-  const topic = topicByName(image, offsetsTopicName);
-  return topic?.config["cleanup.policy"].includes("compact") ? topic : undefined;
 }
 
 export class TopicCatalog {

@@ -29,3 +29,4 @@ export { aclFilterProblem, credentialsProblem, quotaProblem } from "./security-r
 export { snapshotLength, snapshotRecords } from "./snapshot.ts";
 export type { Change } from "./sorted-map.ts";
 export { SortedMap } from "./sorted-map.ts";
+export { offsetsTopicOf, stateTopicOf } from "./state-topics.ts";

@@ -41,6 +41,7 @@ export { batchHeaderBytes, batchLengthOffsetBytes, checksummedAt } from "./layou
 export { murmur2, partitionForKey } from "./murmur2.ts";
 export { checkCompressedRecords, checkKeys, checkProducedBatch, checkRecords, type ProduceBounds } from "./produced-batch.ts";
 export { type LogRecord, type OpenOptions, OversizedRecordError, type RecordHeader, RecordReader, readRecords } from "./record-reader.ts";
+export { RecordRules } from "./record-rules.ts";
 export { type RedriveMark, redriveHeaders, redriveMarkOf } from "./redrive-mark.ts";
 export { sequenceMinus, sequencePlus } from "./sequence.ts";
 export { checkStoredBatch, type WalkEnd, walkBatches } from "./validate.ts";

@@ -3,9 +3,8 @@
 
 import type { ControllerApi } from "@varve/api";
 import { ClusterError, type ErrorCode, type NodeId } from "@varve/model";
-import { type Clock, type Entropy, sleep } from "@varve/runtime";
+import { Backoff, type Clock, type Entropy, shorteningJitter, sleep } from "@varve/runtime";
 import { attempt } from "../attempt.ts";
-import { Backoff } from "../backoff.ts";
 import type { KnownController } from "../cluster.ts";
 import type { Controllers } from "./controllers.ts";
 
@@ -115,7 +114,8 @@ export class ActiveController {
   ): Promise<ControllerResponse<Result>> {
     const { clock, entropy, controllers } = this.#options;
     const untilMs = clock.monotonicMs() + searchMsMax;
-    const backoff = new Backoff(entropy, backoffMsMin, backoffMsMax);
+    const backoff = new Backoff(entropy, backoffMsMin, backoffMsMax, shorteningJitter);
+    let backoffs = 0;
     for (let failures = 1; ; failures += 1) {
       const by = this.guess;
       try {
@@ -129,7 +129,7 @@ export class ActiveController {
         else this.#advancePast(by);
         if (!isOneOf(error, retryOn)) throw error;
         if (clock.monotonicMs() >= untilMs) throw noControllerError(error);
-        if (isActive || failures % controllers.all.length === 0) await sleep(clock, backoff.next(), signal);
+        if (isActive || failures % controllers.all.length === 0) await sleep(clock, backoff.delayMs(++backoffs), signal);
       }
     }
   }

@@ -1,9 +1,8 @@
 // Rejects client requests that would corrupt an internal topic.
 
 import type { ConfigChange } from "@varve/api";
-import type { MetadataImage } from "@varve/metadata";
+import { type MetadataImage, stateTopicOf } from "@varve/metadata";
 import { ClusterError, type Failure, internalTopicNames } from "@varve/model";
-import { stateTopicOf } from "./state-topic.ts";
 
 export function internalTopicFailure(topicName: string): Failure {
   const message = `${topicName} is an internal topic; change it with \`varve group\`, \`varve txn\` or \`varve queue\``;

@@ -3,14 +3,14 @@
 
 import type { CoordinatorAddress } from "@varve/api";
 import { type CoordinatorLog, partitionForId } from "@varve/coordinator";
-import { brokerAddress, type TopicImage } from "@varve/metadata";
+import { brokerAddress, stateTopicOf, type TopicImage } from "@varve/metadata";
 import { ClusterError, failureOf, type ListenerId } from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
 import { type Logger, sleep, type Timer } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import type { AppliedMetadata } from "../metadata/applied-metadata.ts";
 import { belowMinInSync, coordinatorLog } from "./coordinator-log.ts";
-import { createStateTopic, missingReplicas, type StateTopic, stateTopicOf } from "./state-topic.ts";
+import { createStateTopic, missingReplicas, type StateTopic } from "./state-topic.ts";
 
 export interface HostedShard {
   /** Aborts when the shard closes, for whatever reason. The host then loads it again. */

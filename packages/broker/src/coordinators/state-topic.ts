@@ -1,7 +1,7 @@
 // Creates a coordinator's internal topic on first use and keeps it fully replicated as the cluster grows.
 
 import type { Reassignment } from "@varve/api";
-import { type MetadataImage, type TopicImage, topicByName } from "@varve/metadata";
+import { type MetadataImage, stateTopicOf, type TopicImage } from "@varve/metadata";
 import { ClusterError, failureOf, type NodeId } from "@varve/model";
 import type { BrokerContext } from "../context.ts";
 
@@ -16,12 +16,6 @@ export interface StateTopic extends StateTopicOptions {
   readonly name: string;
   /** What needs the topic, as a plural: "transactions". */
   readonly feature: string;
-}
-
-/** Undefined also for an uncompacted topic of that name, which a user created with an older release. */
-export function stateTopicOf(image: MetadataImage, name: string): TopicImage | undefined {
-  const topic = topicByName(image, name);
-  return topic?.config["cleanup.policy"].includes("compact") ? topic : undefined;
 }
 
 /** @throws {ClusterError} COORDINATOR_NOT_AVAILABLE if a retry can help, else the cause. */

@@ -2,8 +2,8 @@
 
 import type { CoordinatorApi } from "@varve/api";
 import { partitionForId } from "@varve/coordinator";
-import { type GroupShard, offsetsTopicOf } from "@varve/group";
-import { topicByName } from "@varve/metadata";
+import type { GroupShard } from "@varve/group";
+import { offsetsTopicOf, topicByName } from "@varve/metadata";
 import { ClusterError, type ListenerId, offsetsTopicName, validateGroupId } from "@varve/model";
 import type { BrokerContext } from "../context.ts";
 import { loadedShard } from "../coordinators/loaded-shard.ts";

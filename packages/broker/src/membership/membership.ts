@@ -4,8 +4,7 @@
 import type { BrokerRegistration } from "@varve/api";
 import type { LogStore } from "@varve/log";
 import { type ErrorCode, errorTable, type Failure, failureOf, featureLevels } from "@varve/model";
-import { type Clock, type Entropy, type Logger, sleep, type Timer } from "@varve/runtime";
-import { Backoff } from "../backoff.ts";
+import { Backoff, type Clock, type Entropy, type Logger, shorteningJitter, sleep, type Timer } from "@varve/runtime";
 import { searchMsMax } from "../controller-link/active-controller.ts";
 import type { ControllerLink } from "../controller-link/controller-link.ts";
 import type { StallMonitor } from "./stall-monitor.ts";
@@ -161,9 +160,9 @@ export class Membership {
 
   async #register(registration: BrokerRegistration, signal: AbortSignal): Promise<void> {
     const { clock, entropy, link, logger } = this.#options;
-    const backoff = new Backoff(entropy, registrationBackoffMsMin, registrationBackoffMsMax);
+    const backoff = new Backoff(entropy, registrationBackoffMsMin, registrationBackoffMsMax, shorteningJitter);
     let request = registration;
-    for (;;) {
+    for (let failures = 1; ; failures += 1) {
       await this.#waitForQuorumLeader(signal);
       try {
         const { epoch } = await link.registerBroker(request, signal);
@@ -183,7 +182,7 @@ export class Membership {
         if (!errorTable[failure.code].retriable && !transientCodes.includes(failure.code)) throw error;
         this.#report("waiting to register with the controller", failure);
       }
-      await sleep(clock, backoff.next(), signal);
+      await sleep(clock, backoff.delayMs(failures), signal);
     }
   }
 

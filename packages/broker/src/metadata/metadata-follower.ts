@@ -3,8 +3,7 @@
 
 import type { ConnectPeer, ControllerApi } from "@varve/api";
 import { ClusterError, failureOf } from "@varve/model";
-import { type Clock, type Entropy, type Logger, sleep } from "@varve/runtime";
-import { Backoff } from "../backoff.ts";
+import { Backoff, type Clock, type Entropy, type Logger, shorteningJitter, sleep } from "@varve/runtime";
 import type { BrokerCluster, MetadataListener } from "../cluster.ts";
 import type { Controllers } from "../controller-link/controllers.ts";
 import { MetadataReplay } from "./metadata-replay.ts";
@@ -35,9 +34,10 @@ type Voter = BrokerCluster["voters"][number];
 /** Resolves when `signal` aborts. */
 export async function followMetadata(options: MetadataFollowerOptions, listener: MetadataListener, signal: AbortSignal): Promise<void> {
   const { clock, entropy, logger, controllers } = options;
-  const backoff = new Backoff(entropy, backoffMsMin, backoffMsMax);
+  const backoff = new Backoff(entropy, backoffMsMin, backoffMsMax, shorteningJitter);
+  let backoffs = 0;
   const onImage: MetadataListener = (image, index) => {
-    backoff.reset();
+    backoffs = 0;
     listener(image, index);
   };
   for (let at = entropy.u32(); !signal.aborted; at += 1) {
@@ -46,7 +46,7 @@ export async function followMetadata(options: MetadataFollowerOptions, listener:
     const reason = await followOne(options, voter, onImage, signal);
     if (signal.aborted) return;
     logger.info("switching the metadata stream to the next controller", { before: voter.nodeId, reason });
-    await sleep(clock, backoff.next(), signal).catch(() => {});
+    await sleep(clock, backoff.delayMs(++backoffs), signal).catch(() => {});
   }
 }
 

@@ -2,7 +2,7 @@
 
 import type { BrokerQueueApi, QueuePage, QueuePeerApi, QueueSummary } from "@varve/api";
 import { partitionForId } from "@varve/coordinator";
-import { offsetsTopicOf } from "@varve/group";
+import { offsetsTopicOf } from "@varve/metadata";
 import { ClusterError, type Failure, failureOf, partitionKey, validateGroupId } from "@varve/model";
 import { type QueueShard, queueMemberIdLengthMax, queuesPerPageMax } from "@varve/share";
 import type { ShardHost } from "../coordinators/shard-host.ts";

@@ -2,12 +2,11 @@
 
 import type { QueuePeerApi, QueueReader } from "@varve/api";
 import { partitionForId } from "@varve/coordinator";
-import type { TopicImage } from "@varve/metadata";
+import { stateTopicOf, type TopicImage } from "@varve/metadata";
 import { ClusterError, type Failure, failureOf, type NodeId, type PartitionId, queueTopicName } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import { attempt } from "../attempt.ts";
 import type { BrokerContext } from "../context.ts";
-import { stateTopicOf } from "../coordinators/state-topic.ts";
 import { queueLoadWaitMsMax } from "./limits.ts";
 
 type Call<T> = (peer: QueuePeerApi, signal: AbortSignal) => Promise<T>;

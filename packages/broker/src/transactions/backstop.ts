@@ -2,11 +2,10 @@
 // coordinators about them, and aborts those that no coordinator will end.
 
 import type { OpenTransaction } from "@varve/api";
-import { offsetsTopicOf } from "@varve/group";
+import { offsetsTopicOf, stateTopicOf } from "@varve/metadata";
 import { coordinatorPartitionOf, failureOf, offsetsTopicName, partitionKey, transactionTopicName } from "@varve/model";
 import { sleep, TimeSlicer } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
-import { stateTopicOf } from "../coordinators/state-topic.ts";
 import type { GroupCoordinator } from "../groups/group-coordinator.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
 import type { MarkerWriter, OrphanListener } from "./marker-writer.ts";

@@ -1,7 +1,7 @@
 // Appends transaction markers to the partitions that this broker leads.
 
 import type { Outcome, TransactionMarker } from "@varve/api";
-import { offsetsTopicOf } from "@varve/group";
+import { offsetsTopicOf } from "@varve/metadata";
 import { type Failure, failureOf } from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
 import { buildEndTransactionMarker, type EndTransactionMarker } from "@varve/record";

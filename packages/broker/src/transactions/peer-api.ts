@@ -1,7 +1,7 @@
 // Serves other brokers' calls about transactions, and this broker's own.
 
 import type { Outcome, TransactionPeerApi } from "@varve/api";
-import { offsetsTopicOf } from "@varve/group";
+import { offsetsTopicOf } from "@varve/metadata";
 import { coordinatorPartitionOf, failureOf } from "@varve/model";
 import type { BrokerContext } from "../context.ts";
 import { readBarrier } from "../metadata/read-barrier.ts";

@@ -2,10 +2,10 @@
 
 import type { Outcome, TransactionPeerApi, TransactionStamp, VerifyRequest } from "@varve/api";
 import { partitionForId } from "@varve/coordinator";
+import { stateTopicOf } from "@varve/metadata";
 import { ClusterError, type Failure, failureOf, type NodeId, transactionTopicName } from "@varve/model";
 import { attempt } from "../attempt.ts";
 import type { BrokerContext } from "../context.ts";
-import { stateTopicOf } from "../coordinators/state-topic.ts";
 
 /** How long a broker waits for another's response about a transaction. It exceeds every wait there. */
 export const peerCallMsMax = 4_000;

@@ -1,7 +1,7 @@
 // Expands the topics or assignments passed to `consume` into partitions with start positions.
 
 import { ClusterError, type NodeId } from "@varve/model";
-import type { Backoff } from "../backoff.ts";
+import type { Backoff } from "@varve/runtime";
 import type { ClientContext } from "../client-context.ts";
 import type { TopicPartition } from "../leader-calls.ts";
 import type { Assignment, ConsumerOptions } from "./consumer-options.ts";

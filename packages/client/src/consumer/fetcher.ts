@@ -3,9 +3,9 @@
 
 import type { FetchEntry, FetchResult, Isolation } from "@varve/api";
 import { ClusterError } from "@varve/model";
+import type { Backoff } from "@varve/runtime";
 import { entriesMax, type FetchCall, isAccessError } from "@varve/transport-grpc";
 import { Alarm } from "../alarm.ts";
-import type { Backoff } from "../backoff.ts";
 import type { ClientContext } from "../client-context.ts";
 import type { consumerBounds, Values } from "../options.ts";
 import { silentMsMax } from "../retry-state.ts";

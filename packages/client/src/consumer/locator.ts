@@ -2,8 +2,7 @@
 
 import type { Isolation } from "@varve/api";
 import type { Offset, TopicId } from "@varve/model";
-import { sleep } from "@varve/runtime";
-import type { Backoff } from "../backoff.ts";
+import { type Backoff, sleep } from "@varve/runtime";
 import { FinalError, isTransient } from "../brokers.ts";
 import type { ClientContext } from "../client-context.ts";
 import { knownTopic, type TopicPartition } from "../leader-calls.ts";

@@ -3,9 +3,8 @@
 
 import type { AbortedTransaction, Isolation } from "@varve/api";
 import { ClusterError, type Failure, type Offset } from "@varve/model";
-import { turn } from "@varve/runtime";
+import { Backoff, turn } from "@varve/runtime";
 import { isAccessError } from "@varve/transport-grpc";
-import { Backoff } from "../backoff.ts";
 import type { ClientContext } from "../client-context.ts";
 import { DamagedRecordsError } from "../errors.ts";
 import type { TopicPartition } from "../leader-calls.ts";

@@ -3,8 +3,7 @@
 
 import type { MemberSettings } from "@varve/api";
 import { ClusterError } from "@varve/model";
-import { sleep, type Timer, turn } from "@varve/runtime";
-import { Backoff } from "../backoff.ts";
+import { Backoff, sleep, type Timer, turn } from "@varve/runtime";
 import type { ClientContext } from "../client-context.ts";
 import type { ConsumedBatch } from "../consumer/consumed-batch.ts";
 import { retryIndefinitely } from "../consumer/locator.ts";

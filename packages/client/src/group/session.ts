@@ -13,9 +13,8 @@ import {
   type TopicPartitions,
 } from "@varve/api";
 import { ClusterError, type ErrorCode, uuidToText } from "@varve/model";
-import type { Timer } from "@varve/runtime";
+import { Backoff, type Timer } from "@varve/runtime";
 import { Alarm } from "../alarm.ts";
-import { Backoff } from "../backoff.ts";
 import { isTransient } from "../brokers.ts";
 import type { ClientContext } from "../client-context.ts";
 import { retryIndefinitely } from "../consumer/locator.ts";

@@ -3,9 +3,8 @@
 
 import type { ProducerIdentity } from "@varve/api";
 import { ClusterError, type Failure } from "@varve/model";
-import { type Clock, sleep } from "@varve/runtime";
+import { type Backoff, type Clock, sleep } from "@varve/runtime";
 import { isAccessError } from "@varve/transport-grpc";
-import type { Backoff } from "../backoff.ts";
 import type { BrokerCall, Brokers } from "../brokers.ts";
 
 export interface ProducerIdOwner {

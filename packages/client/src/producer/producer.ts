@@ -2,7 +2,7 @@
 
 import type { Acks } from "@varve/api";
 import { ClusterError, type Codec, codecs, type Failure, toFailure } from "@varve/model";
-import { Backoff } from "../backoff.ts";
+import { Backoff } from "@varve/runtime";
 import type { ClientContext } from "../client-context.ts";
 import { abandonable } from "../deadline.ts";
 import type { DeliveryError } from "../errors.ts";

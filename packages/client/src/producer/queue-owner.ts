@@ -2,7 +2,7 @@
 
 import type { Acks } from "@varve/api";
 import type { Codec, Compression, Failure } from "@varve/model";
-import type { Backoff } from "../backoff.ts";
+import type { Backoff } from "@varve/runtime";
 import type { DeliveryError } from "../errors.ts";
 import type { WaitWarnings } from "../wait-warnings.ts";
 import type { BuilderPool } from "./builder-pool.ts";

@@ -3,10 +3,9 @@
 
 import type { Acks, ProduceEntry, ProduceResult } from "@varve/api";
 import { ClusterError, type Failure } from "@varve/model";
-import type { Clock } from "@varve/runtime";
+import type { Backoff, Clock } from "@varve/runtime";
 import { entriesMax, isAccessError, type ProduceCall } from "@varve/transport-grpc";
 import { Alarm } from "../alarm.ts";
-import type { Backoff } from "../backoff.ts";
 import type { Brokers } from "../brokers.ts";
 import type { MetadataCache } from "../metadata-cache.ts";
 import { StreamRoute } from "../stream-route.ts";

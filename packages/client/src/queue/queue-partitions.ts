@@ -2,7 +2,7 @@
 
 import type { Outcome, QueueApi, TopicPartitions } from "@varve/api";
 import { ClusterError, type Failure, type NodeId, type PartitionId, toFailure } from "@varve/model";
-import type { Backoff } from "../backoff.ts";
+import type { Backoff } from "@varve/runtime";
 import { isTransient } from "../brokers.ts";
 import type { ClientContext } from "../client-context.ts";
 import { withDeadline } from "../deadline.ts";

@@ -3,8 +3,7 @@
 
 import type { QueueHeartbeatResponse } from "@varve/api";
 import { ClusterError, uuidToText, validateGroupId, validateTopicName } from "@varve/model";
-import { type Timer, TimeSlicer } from "@varve/runtime";
-import { Backoff } from "../backoff.ts";
+import { Backoff, type Timer, TimeSlicer } from "@varve/runtime";
 import type { CallOptions } from "../call-options.ts";
 import type { ClientContext } from "../client-context.ts";
 import { retryIndefinitely } from "../consumer/locator.ts";

@@ -1,7 +1,7 @@
 // What `run` and `pipeline` do when their handler throws: report it, retry, and dead-letter the record.
 
 import { ClusterError, toFailure } from "@varve/model";
-import { Backoff } from "../backoff.ts";
+import { Backoff } from "@varve/runtime";
 import type { ClientContext } from "../client-context.ts";
 import type { ConsumerRecord } from "../consumer/consumer-record.ts";
 import { describeFailure } from "../describe-failure.ts";

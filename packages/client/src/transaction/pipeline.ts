@@ -2,8 +2,7 @@
 // after a failure whether to rewind or to stop.
 
 import { ClusterError, codecs, transactionalIdLengthMax } from "@varve/model";
-import { sleep } from "@varve/runtime";
-import { Backoff } from "../backoff.ts";
+import { Backoff, sleep } from "@varve/runtime";
 import { retryIndefinitely } from "../consumer/locator.ts";
 import { abandonable, withDeadline } from "../deadline.ts";
 import { HandlerError } from "../errors.ts";

@@ -1,13 +1,13 @@
 // Produces the records of one request for a caller, and reports what became of each.
 
 import { DeliveryError, type ProducerRecord, type Receipt, type Settled } from "@varve/client";
-import { ClusterError, failureOf } from "@varve/model";
+import { ClusterError, type Failure, failureOf } from "@varve/model";
+import { RecordRules } from "@varve/record";
 import { TimeSlicer } from "@varve/runtime";
 import type { Session } from "@varve/security";
 import type { ClientLease } from "../client-pool.ts";
-import type { Gateway } from "../gateway.ts";
+import type { Gateway, KnownTopic } from "../gateway.ts";
 import { RecordError } from "./record-error.ts";
-import { TopicRules } from "./topic-rules.ts";
 
 export interface GatewayRecord extends ProducerRecord {
   /** Queues deliver the record no earlier than this long from now. */
@@ -36,26 +36,37 @@ export async function produceRecords(
   const denial = caller.permissions.check("write", { type: "topic", name: topic });
   if (denial !== undefined) throw new ClusterError(denial.code, denial.message);
   const { clock } = gateway.ports;
-  const rules = new TopicRules(await gateway.topic(topic), clock.wallMs());
+  const check = recordCheck(await gateway.topic(topic), clock.wallMs());
   const lease = await gateway.acquire(caller.principal);
   const slicer = new TimeSlicer(clock);
   // Not awaited: a suspended function would keep the records alive until their acks, at a cost in garbage collection.
-  return checkAll(lease, topic, records, rules, slicer)
+  return checkAll(lease, topic, records, check, slicer)
     .then((checked) => send(lease, topic, checked, slicer, signal))
     .finally(() => lease[Symbol.dispose]());
+}
+
+type RecordCheck = (record: ProducerRecord) => Failure | undefined;
+
+function recordCheck({ partitionCount, config }: KnownTopic, nowMs: number): RecordCheck {
+  const rules = new RecordRules(config, () => nowMs);
+  return (record) => {
+    const { partition } = record;
+    if (partition === undefined || partition < partitionCount) return rules.check(record);
+    return { code: "INVALID_RECORD", message: `there is no partition ${partition}; the topic has partitions 0 to ${partitionCount - 1}` };
+  };
 }
 
 async function checkAll(
   lease: ClientLease,
   topic: string,
   records: readonly GatewayRecord[],
-  rules: TopicRules,
+  check: RecordCheck,
   slicer: TimeSlicer,
 ): Promise<readonly ProducerRecord[]> {
   const checked: ProducerRecord[] = [];
   for (const given of records) {
     const record = given.delayMs === undefined ? given : await withDelay(lease, topic, given, checked.length);
-    const failure = rules.check(record);
+    const failure = check(record);
     if (failure !== undefined) throw new RecordError(failure.code, checked.length, failure.message);
     if (checked.push(record) % sliceRecords === 0 && slicer.shouldYield) await slicer.yieldNow();
   }

@@ -1,11 +1,12 @@
 // The permission that each group operation needs. A topic pattern matches on the coordinator without
 // regard to ACLs, so hidden topics are removed from every response that could name them.
 
-import type { CommitOffsetsRequest, CoordinatorApi, GroupDescription, GroupPage, TopicPartitions } from "@varve/api";
+import type { CommitOffsetsRequest, CoordinatorApi, GroupDescription, GroupSummary, TopicPartitions } from "@varve/api";
 import { type AclOperation, clusterResource } from "@varve/model";
 import { type Caller, throwIfFailed } from "../acl/caller.ts";
 import { auditEach, auditOne, runAllowed } from "./batches.ts";
 import type { TopicAccess } from "./topic-access.ts";
+import { visiblePage } from "./visible-page.ts";
 
 export function guardGroups(groups: CoordinatorApi, caller: Caller, topics: TopicAccess): CoordinatorApi {
   const requireGroup = (operation: AclOperation, name: string) => caller.require(operation, { type: "group", name });
@@ -46,16 +47,6 @@ export function guardGroups(groups: CoordinatorApi, caller: Caller, topics: Topi
       return changes.length === 0 ? [] : { ...rebalance, detail: changes.join("; "), movedPartitions: 0 };
     });
     return { ...group, members, rebalances };
-  }
-
-  /** Reads on until it has found a visible group, because a client continues after the last id of a page. */
-  async function listVisible(partition: number, after: string, signal: AbortSignal): Promise<GroupPage> {
-    for (let from = after; ; ) {
-      const page = await groups.listGroups(partition, from, signal);
-      const listed = page.groups.filter(isListed);
-      if (listed.length > 0 || !page.more) return { groups: listed, more: page.more };
-      from = page.groups.at(-1)!.groupId;
-    }
   }
 
   return {
@@ -127,7 +118,14 @@ export function guardGroups(groups: CoordinatorApi, caller: Caller, topics: Topi
       });
     },
 
-    listGroups: listVisible,
+    listGroups: (partition, after, signal) =>
+      visiblePage(
+        "groups",
+        (group: GroupSummary) => group.groupId,
+        isListed,
+        after,
+        (from) => groups.listGroups(partition, from, signal),
+      ),
     listLocalGroups: async () => (await groups.listLocalGroups()).filter(isListed),
     async describeGroup(groupId, signal) {
       requireGroup("describe", groupId);

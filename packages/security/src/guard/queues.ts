@@ -5,6 +5,7 @@ import { type AclOperation, clusterResource, failureOf, type PartitionId, type Q
 import { type Caller, throwIfFailed } from "../acl/caller.ts";
 import { auditOne, describeSettings, runAllowed } from "./batches.ts";
 import type { TopicAccess } from "./topic-access.ts";
+import { visiblePage } from "./visible-page.ts";
 
 const deadLetterTopicKey: QueueConfigKey = "errors.deadletterqueue.topic.name";
 
@@ -99,15 +100,14 @@ export function guardQueues(queues: BrokerQueueApi, caller: Caller, topics: Topi
         : auditOne(caller, "alter-queue-configs", `${request.groupId}: ${describeSettings(request)}`, change);
     },
 
-    /** Reads on until it has found a visible group, because a client continues after the last id of a page. */
-    async listQueues(after, signal) {
-      for (let from = after; ; ) {
-        const page = await queues.listQueues(from, signal);
-        const listed = page.queues.filter(isListed);
-        if (listed.length > 0 || !page.more) return { queues: listed, more: page.more };
-        from = page.queues.at(-1)!.groupId;
-      }
-    },
+    listQueues: (after, signal) =>
+      visiblePage(
+        "queues",
+        ({ groupId }) => groupId,
+        isListed,
+        after,
+        (from) => queues.listQueues(from, signal),
+      ),
     listLocalQueues: async (signal) => (await queues.listLocalQueues(signal)).filter(isListed),
     async describeQueue(groupId, signal) {
       requireGroup("describe", groupId);

@@ -5,6 +5,7 @@ import { type AclOperation, type AclResource, clusterResource, offsetsTopicName 
 import { type Caller, throwIfFailed } from "../acl/caller.ts";
 import { auditOne, runAllowed } from "./batches.ts";
 import type { TopicAccess } from "./topic-access.ts";
+import { visiblePage } from "./visible-page.ts";
 
 export function guardTransactions(transactions: BrokerTransactionApi, caller: Caller, topics: TopicAccess): BrokerTransactionApi {
   const resourceOf = (name: string): AclResource => ({ type: "transactional-id", name });
@@ -59,15 +60,14 @@ export function guardTransactions(transactions: BrokerTransactionApi, caller: Ca
       return transactions.endTransaction(request, signal);
     },
 
-    /** Reads on until it has found a visible id, because a client continues after the last id of a page. */
-    async listTransactions(partition, after, signal) {
-      for (let from = after; ; ) {
-        const page = await transactions.listTransactions(partition, from, signal);
-        const listed = page.transactions.filter(isListed);
-        if (listed.length > 0 || !page.more) return { transactions: listed, more: page.more };
-        from = page.transactions.at(-1)!.transactionalId;
-      }
-    },
+    listTransactions: (partition, after, signal) =>
+      visiblePage(
+        "transactions",
+        ({ transactionalId }) => transactionalId,
+        isListed,
+        after,
+        (from) => transactions.listTransactions(partition, from, signal),
+      ),
     listLocalTransactions: async () => (await transactions.listLocalTransactions()).filter(isListed),
     async describeTransaction(transactionalId, signal) {
       caller.require("describe", resourceOf(transactionalId));

@@ -1,37 +1,48 @@
-// Checks a record against its topic's settings, so that a bad one fails its request before any is sent.
+// Predicts from a topic's settings whether the broker would reject a record, before it is in a batch.
 
-import type { ProducerRecord } from "@varve/client";
-import type { Failure } from "@varve/model";
-import type { KnownTopic } from "../gateway.ts";
+import type { Failure, TopicConfig } from "@varve/model";
+import type { RecordField } from "./batch-builder.ts";
 
-type Field = ProducerRecord["key"];
+type Field = RecordField | undefined;
+
+export interface UnsentRecord {
+  readonly key?: Field;
+  readonly value?: Field;
+  readonly headers?: readonly (readonly [string, Field])[] | Readonly<Record<string, Field>> | undefined;
+  readonly timestamp?: number | undefined;
+}
+
+export type RuleConfig = Pick<
+  TopicConfig,
+  | "max.message.bytes"
+  | "segment.bytes"
+  | "cleanup.policy"
+  | "message.timestamp.type"
+  | "message.timestamp.before.max.ms"
+  | "message.timestamp.after.max.ms"
+>;
 
 /** Upper bounds for the framing of a batch with one record, and of a header. */
 const batchOverheadBytes = 82;
 const headerOverheadBytes = 10;
 const encoder = new TextEncoder();
 
-export class TopicRules {
-  readonly #topic: KnownTopic;
-  readonly #nowMs: number;
+export class RecordRules {
+  readonly #config: RuleConfig;
+  readonly #wallMs: () => number;
   readonly #bytesMax: number;
   readonly #needsKey: boolean;
 
-  constructor(topic: KnownTopic, nowMs: number) {
-    const { config } = topic;
-    this.#topic = topic;
-    this.#nowMs = nowMs;
+  constructor(config: RuleConfig, wallMs: () => number) {
+    this.#config = config;
+    this.#wallMs = wallMs;
     this.#bytesMax = Math.min(config["max.message.bytes"], config["segment.bytes"]);
     this.#needsKey = config["cleanup.policy"].includes("compact");
   }
 
-  /** @returns why the broker would reject the record, if it would. */
-  check(record: ProducerRecord): Failure | undefined {
-    const { key = null, partition, timestamp } = record;
-    const { partitionCount } = this.#topic;
-    if (partition !== undefined && partition >= partitionCount) {
-      return { code: "INVALID_RECORD", message: `there is no partition ${partition}; the topic has partitions 0 to ${partitionCount - 1}` };
-    }
+  /** @returns why the broker would reject the record uncompressed, if it would. */
+  check(record: UnsentRecord): Failure | undefined {
+    const { key = null, timestamp } = record;
     if (key === null && this.#needsKey) return { code: "INVALID_RECORD", message: "the topic is compacted, so each record needs a key" };
     // Measuring text exactly takes a copy, so try an upper bound first.
     if (sizeOf(record, boundOf) > this.#bytesMax && sizeOf(record, byteLengthOf) > this.#bytesMax) {
@@ -42,14 +53,15 @@ export class TopicRules {
   }
 
   #checkTimestamp(timestamp: number): Failure | undefined {
-    const { config } = this.#topic;
-    const key = timestamp > this.#nowMs ? "message.timestamp.after.max.ms" : "message.timestamp.before.max.ms";
-    if (config["message.timestamp.type"] !== "CreateTime" || Math.abs(timestamp - this.#nowMs) <= config[key]) return undefined;
+    const config = this.#config;
+    const nowMs = this.#wallMs();
+    const key = timestamp > nowMs ? "message.timestamp.after.max.ms" : "message.timestamp.before.max.ms";
+    if (config["message.timestamp.type"] !== "CreateTime" || Math.abs(timestamp - nowMs) <= config[key]) return undefined;
     return { code: "INVALID_TIMESTAMP", message: `its timestamp ${timestamp} is further from now than ${key}=${config[key]} allows` };
   }
 }
 
-function sizeOf({ key, value, headers }: ProducerRecord, measure: (field: Field) => number): number {
+function sizeOf({ key, value, headers }: UnsentRecord, measure: (field: Field) => number): number {
   let bytes = batchOverheadBytes + measure(key) + measure(value);
   if (headers === undefined) return bytes;
   const pairs: readonly (readonly [string, Field])[] = Array.isArray(headers) ? headers : Object.entries(headers);

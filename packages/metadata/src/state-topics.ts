@@ -1,0 +1,14 @@
+// Finds the internal topics that hold the coordinators' state.
+
+import { offsetsTopicName } from "@varve/model";
+import { type MetadataImage, type TopicImage, topicByName } from "./image.ts";
+
+/** Undefined also for an uncompacted topic of that name, which a user created with an older release. */
+export function stateTopicOf(image: MetadataImage, name: string): TopicImage | undefined {
+  const topic = topicByName(image, name);
+  return topic?.config["cleanup.policy"].includes("compact") ? topic : undefined;
+}
+
+export function offsetsTopicOf(image: MetadataImage): TopicImage | undefined {
+  return stateTopicOf(image, offsetsTopicName);
+}
