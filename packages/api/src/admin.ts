@@ -1,10 +1,7 @@
 // Request and response types for administration: topics, configs, offsets and cluster health.
 
-import type { AclResource, Failure, NodeId, Offset, PartitionId, TopicId } from "@varve/model";
+import type { AclResource, NodeId, Offset, PartitionId, TopicId } from "@varve/model";
 import type { Isolation } from "./data.ts";
-
-/** The result for one item of a batched request. */
-export type Outcome<T> = { readonly kind: "ok"; readonly value: T } | { readonly kind: "failed"; readonly failure: Failure };
 
 export interface BrokerDescription {
   readonly id: NodeId;
@@ -204,11 +201,6 @@ export interface ListedOffset {
   readonly leaderEpoch: number;
   /** With "latest", if the log ends in transaction markers: the offset of the first of them. */
   readonly recordsEnd?: Offset | undefined;
-}
-
-export interface ProducerIdentity {
-  readonly producerId: number;
-  readonly producerEpoch: number;
 }
 
 export interface QuorumReplica {

@@ -7,12 +7,12 @@ import type {
   ListedOffset,
   ListOffsetsEntry,
   OffsetPosition,
-  Outcome,
   TopicReference,
   TopicSummary,
 } from "./admin.ts";
 import type { ClusterApi } from "./cluster-api.ts";
 import type { InspectionApi } from "./inspection-api.ts";
+import type { Outcome } from "./outcome.ts";
 
 export interface OffsetLookup extends Omit<ListOffsetsEntry, "position"> {
   /** "max-timestamp" finds the first record with the highest timestamp. */

@@ -12,9 +12,7 @@ import type {
   ListedOffset,
   ListOffsetsEntry,
   NewTopic,
-  Outcome,
   PartitionTarget,
-  ProducerIdentity,
   RangeChecksum,
   ReplicaRange,
   TopicDescription,
@@ -24,6 +22,8 @@ import type {
 } from "./admin.ts";
 import type { ElectionKind, Reassignment } from "./controller-api.ts";
 import type { FetchRequest, FetchResult, ProduceRequest, ProduceResult } from "./data.ts";
+import type { Outcome } from "./outcome.ts";
+import type { ProducerIdentity } from "./transactions.ts";
 
 /**
  * A call that fails as a whole rejects with `ClusterError`. Batched calls return one result per

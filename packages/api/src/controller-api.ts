@@ -1,16 +1,8 @@
 // Requests from brokers to the active controller, made in process or through a transport.
 
 import type { FeatureLevelRange, Generation, NamedListener, NodeId, PartitionId, TopicId } from "@varve/model";
-import type {
-  ConfigChange,
-  DeletedTopic,
-  NewTopic,
-  Outcome,
-  PartitionTarget,
-  QuorumDescription,
-  TopicReference,
-  TopicSummary,
-} from "./admin.ts";
+import type { ConfigChange, DeletedTopic, NewTopic, PartitionTarget, QuorumDescription, TopicReference, TopicSummary } from "./admin.ts";
+import type { Outcome } from "./outcome.ts";
 import type { SecurityChanges } from "./security.ts";
 
 export interface BrokerRegistration {

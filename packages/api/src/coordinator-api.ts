@@ -1,8 +1,8 @@
 // The group operations that only Kafka clients use: the classic protocol, KIP-848 heartbeats with
 // partial updates, and offsets addressed by topic name.
 
-import type { Outcome } from "./admin.ts";
 import type { GroupApi, GroupState, TopicPartitions } from "./groups.ts";
+import type { Outcome } from "./outcome.ts";
 
 export type ClassicGroupState = "Empty" | "PreparingRebalance" | "CompletingRebalance" | "Stable";
 

@@ -1,7 +1,7 @@
 // Consumer group operations: membership (KIP-848), committed offsets and administration.
 
 import type { NodeId, Offset, PartitionId, TopicId } from "@varve/model";
-import type { Outcome } from "./admin.ts";
+import type { Outcome } from "./outcome.ts";
 
 /** The `memberEpoch` of a heartbeat that joins the group. */
 export const joinEpoch = 0;

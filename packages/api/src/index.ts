@@ -8,6 +8,7 @@ export * from "./coordinator-api.ts";
 export * from "./data.ts";
 export * from "./groups.ts";
 export * from "./inspection-api.ts";
+export * from "./outcome.ts";
 export * from "./peers.ts";
 export * from "./queue-peers.ts";
 export * from "./queues.ts";

@@ -2,7 +2,7 @@
 // blocks, which only the partition's leader interprets.
 
 import type { Offset, PartitionId } from "@varve/model";
-import type { Outcome } from "./admin.ts";
+import type { Outcome } from "./outcome.ts";
 import type { QueueConfig, QueueGroupApi, QueuePage, QueuePartitionStatus } from "./queues.ts";
 
 export interface QueueStateBlock {

@@ -4,9 +4,9 @@
 // coordinator before it responds, so locks and delivery counts survive a change of leader.
 
 import type { Offset, PartitionId, TopicId } from "@varve/model";
-import type { Outcome } from "./admin.ts";
 import type { ClientIdentity } from "./coordinator-api.ts";
 import type { TopicPartitions } from "./groups.ts";
+import type { Outcome } from "./outcome.ts";
 
 export type QueueStart = "earliest" | "latest";
 

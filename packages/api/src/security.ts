@@ -11,7 +11,7 @@ import type {
   ScramCredential,
   ScramMechanism,
 } from "@varve/model";
-import type { Outcome } from "./admin.ts";
+import type { Outcome } from "./outcome.ts";
 
 export interface UserDescription {
   readonly name: string;

@@ -1,9 +1,9 @@
 // Transactions: what clients ask of a coordinator, and what brokers ask of each other.
 
 import type { PartitionId } from "@varve/model";
-import type { Outcome, ProducerIdentity } from "./admin.ts";
 import type { MemberGeneration, NamedOffset } from "./coordinator-api.ts";
 import type { CommitOffsetsRequest, CoordinatorAddress } from "./groups.ts";
+import type { Outcome } from "./outcome.ts";
 
 export type TransactionOutcome = "commit" | "abort";
 
@@ -165,4 +165,9 @@ export interface TransactionPeerApi {
    * write a marker there. False means that a marker or the coordinator's state was lost.
    */
   checkTransactions(open: readonly OpenTransaction[], signal: AbortSignal): Promise<readonly Outcome<boolean>[]>;
+}
+
+export interface ProducerIdentity {
+  readonly producerId: number;
+  readonly producerEpoch: number;
 }

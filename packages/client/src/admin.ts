@@ -17,6 +17,7 @@ import type {
   TopicSummary,
 } from "@varve/api";
 import { ClusterError, type LogPlaceInput, type NodeId, type Offset, type PartitionId } from "@varve/model";
+import type { ChangeOptions, ConfigChanges, TopicSpec } from "./admin-options.ts";
 import type { CallOptions } from "./call-options.ts";
 import type { ClientContext } from "./client-context.ts";
 import type { Connection } from "./connections.ts";
@@ -31,31 +32,9 @@ import { TransactionAdmin } from "./transaction-admin.ts";
 
 const topicsPerPage = 1_000;
 
-export interface ChangeOptions extends CallOptions {
-  /** Validates the change without applying it. */
-  readonly validateOnly?: boolean | undefined;
-}
-
-export interface TopicSpec {
-  readonly name: string;
-  /** Defaults to the cluster's setting, as does `replicationFactor`. */
-  readonly partitions?: number | undefined;
-  readonly replicationFactor?: number | undefined;
-  /** Topic settings: Kafka's keys, plus `durability`. */
-  readonly config?: Readonly<Record<string, string | number | boolean>> | undefined;
-  /** If the topic exists, returns it unchanged instead of failing with TOPIC_ALREADY_EXISTS. */
-  readonly ifNotExists?: boolean | undefined;
-}
-
 export interface CreateTopicOptions extends ChangeOptions {
   /** The default of each topic's `ifNotExists`. */
   readonly ifNotExists?: boolean | undefined;
-}
-
-export interface ConfigChanges {
-  readonly set?: Readonly<Record<string, string | number | boolean>> | undefined;
-  /** Keys to reset to their defaults. */
-  readonly unset?: readonly string[] | undefined;
 }
 
 export interface RecordsBefore {

@@ -2,7 +2,8 @@
 
 import { ClusterError, toFailure } from "@varve/model";
 import { Backoff } from "@varve/runtime";
-import { Admin, type TopicSpec } from "./admin.ts";
+import { Admin } from "./admin.ts";
+import type { TopicSpec } from "./admin-options.ts";
 import type { ClientContext } from "./client-context.ts";
 import { retryIndefinitely } from "./consumer/locator.ts";
 

@@ -1,13 +1,13 @@
 // Finds the partitions whose readers an open transaction holds back, and that transaction.
 
-import type { Isolation } from "@varve/api";
+import type { Isolation, TransactionDescription, TransactionSummary } from "@varve/api";
 import { ClusterError, type Offset } from "@varve/model";
+import type { CallOptions } from "./call-options.ts";
 import type { ClientContext } from "./client-context.ts";
 import { withDeadline } from "./deadline.ts";
 import { keyOf } from "./group-admin/partition-ranges.ts";
 import type { TopicPartition } from "./leader-calls.ts";
 import { listPositions } from "./list-positions.ts";
-import type { TransactionAdmin } from "./transaction-admin.ts";
 
 export interface HoldingTransaction {
   readonly transactionalId: string;
@@ -29,7 +29,10 @@ export interface HeldPartition extends TopicPartition {
   readonly transaction: HoldingTransaction | undefined;
 }
 
-type Transactions = Pick<TransactionAdmin, "list" | "describe">;
+interface Transactions {
+  list(options: CallOptions): Promise<readonly TransactionSummary[]>;
+  describe(transactionalId: string, options: CallOptions): Promise<TransactionDescription>;
+}
 
 /** The time for naming the transactions. */
 const lookupMsMax = 2_000;

@@ -43,16 +43,8 @@ export {
 } from "@varve/model";
 export type { RecordField, RecordHeader } from "@varve/record";
 export { ConnectionQuotaError, TlsError } from "@varve/transport-grpc";
-export {
-  Admin,
-  type ChangeOptions,
-  type ConfigChanges,
-  type CreateTopicOptions,
-  type PartitionMove,
-  type RecordsBefore,
-  type ReplicaOffsets,
-  type TopicSpec,
-} from "./admin.ts";
+export { Admin, type CreateTopicOptions, type PartitionMove, type RecordsBefore, type ReplicaOffsets } from "./admin.ts";
+export type { ChangeOptions, ConfigChanges, TopicSpec } from "./admin-options.ts";
 export type { CallOptions } from "./call-options.ts";
 export type { ClientPorts } from "./client-context.ts";
 export { connect, defaultPort } from "./connect.ts";

@@ -1,7 +1,8 @@
 // Warns of options that the SDK ignores: typos, and the names that other Kafka clients use.
 // The tables are typed by the option interfaces, so a new option does not compile until it is listed.
 
-import type { ChangeOptions, ConfigChanges, RecordsBefore, TopicSpec } from "./admin.ts";
+import type { RecordsBefore } from "./admin.ts";
+import type { ChangeOptions, ConfigChanges, TopicSpec } from "./admin-options.ts";
 import type { CallOptions } from "./call-options.ts";
 import type { OptionChecker, OptionPlace } from "./client-context.ts";
 import type { AuthOptions, ConnectOptions, TlsOptions } from "./connect-options.ts";

@@ -1,36 +1,13 @@
 // A node's gateway: gives each authenticated caller an SDK client that acts as that caller.
 
-import { type ClientPorts, ClusterError, connect, type TopicId } from "@varve/client";
-import { type NodeId, type TopicConfig, topicNameProblem } from "@varve/model";
-import { type Logger, type MessageNetwork, type Metrics, sleep } from "@varve/runtime";
+import { ClusterError, connect } from "@varve/client";
+import { type NodeId, topicNameProblem } from "@varve/model";
+import { sleep } from "@varve/runtime";
 import type { Principal } from "@varve/security";
 import { type ClientLease, ClientPool } from "./client-pool.ts";
 import { gatewayRequestMs } from "./limits.ts";
+import type { GatewayOptions, GatewayPorts, KnownTopic } from "./options.ts";
 import { Subscriptions } from "./subscriptions/subscriptions.ts";
-
-export interface GatewayPorts extends Omit<ClientPorts, "network"> {
-  readonly logger: Logger;
-  readonly metrics: Metrics;
-}
-
-export interface KnownTopic {
-  readonly topicId: TopicId;
-  readonly partitionCount: number;
-  readonly config: TopicConfig;
-}
-
-export interface GatewayOptions {
-  readonly ports: GatewayPorts;
-  readonly nodeId: NodeId;
-  /** This node's address on the networks of `networkOf`. */
-  readonly bootstrap: string;
-  /** A network on which every broker treats each connection as `principal`. */
-  readonly networkOf: (principal: Principal) => MessageNetwork;
-  /** From this node's metadata, without regard to ACLs. */
-  readonly topicOf: (name: string) => KnownTopic | undefined;
-  /** From the same metadata. Each member is replaced when its contents change. */
-  readonly catalog: () => { readonly topicIds: { keys(): Iterable<string> }; readonly acls: object };
-}
 
 /** Long enough for a topic that was just created through another node to arrive here. */
 const unknownTopicMs = 200;

@@ -3,8 +3,9 @@
 export { excerpt, membersOf } from "@varve/record";
 export type { ClientLease } from "./client-pool.ts";
 export { anonymousHolder, FairPool, holderOf, PoolError } from "./fairness/fair-pool.ts";
-export { Gateway, type GatewayOptions, type GatewayPorts, type KnownTopic } from "./gateway.ts";
+export { Gateway } from "./gateway.ts";
 export * from "./limits.ts";
+export type { GatewayOptions, GatewayPorts, KnownTopic } from "./options.ts";
 export { compileBoundedFilter } from "./reading/bounded-filter.ts";
 export { type Cursor, decodeCursor, encodeCursor } from "./reading/cursor.ts";
 export { type Page, type PageQuery, readPage } from "./reading/page.ts";

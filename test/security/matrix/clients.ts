@@ -8,7 +8,7 @@ import { type MessageNetwork, splitAddress, type TcpNetwork, type TlsMaterial } 
 import { nodeClock } from "@varve/runtime/node";
 import { grpcCaller, loadHttp2Network } from "@varve/transport-grpc";
 import { connectWire, type WireClient } from "../../kafka/wire-client.ts";
-import type { GrpcClient } from "./grpc-rules.ts";
+import type { GrpcClient } from "./rule.ts";
 
 const http2 = await loadHttp2Network();
 

@@ -1,8 +1,7 @@
 // The authorization matrix of the Transactions and Queues services, by `Service/Method`.
 
 import { toOffset } from "@varve/model";
-import type { GrpcClient } from "./grpc-rules.ts";
-import type { Rules, Target } from "./rule.ts";
+import type { GrpcClient, Rules, Target } from "./rule.ts";
 
 const { signal } = new AbortController();
 const start = toOffset(0);

@@ -3,13 +3,9 @@
 import type { MemberSettings, TransactionalWrite } from "@varve/api";
 import { type Acl, clusterResource, toOffset } from "@varve/model";
 import { gatewayMethods, loadPackageDefinition, securityMethods } from "@varve/proto";
-import type { MessageNetwork } from "@varve/runtime";
-import type { GrpcCaller } from "@varve/transport-grpc";
 import { batchOf } from "../../bad-input/batches.ts";
 import { coordinationRules } from "./coordination-rules.ts";
-import type { Rules, Target } from "./rule.ts";
-
-export type GrpcClient = GrpcCaller & { readonly network: MessageNetwork };
+import type { GrpcClient, Rules, Target } from "./rule.ts";
 
 const { Publish, Subscribe } = (await loadPackageDefinition())["varve.v1.Records"];
 /** A ServerReflectionRequest with `list_services`. */

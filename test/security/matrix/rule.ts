@@ -2,6 +2,8 @@
 
 import type { TransactionalProducer } from "@varve/api";
 import type { AclOperation, AclResourceType, PartitionId, TopicId } from "@varve/model";
+import type { MessageNetwork } from "@varve/runtime";
+import type { GrpcCaller } from "@varve/transport-grpc";
 
 /** Made for one operation: a topic with a record, a group with an offset in it, a queue of the same name, and a transactional id. */
 export interface Target {
@@ -29,3 +31,5 @@ export interface Rule<Client> {
 
 /** An operation with several forms has a rule for each. */
 export type Rules<Client> = Readonly<Record<string, Rule<Client> | readonly Rule<Client>[]>>;
+
+export type GrpcClient = GrpcCaller & { readonly network: MessageNetwork };

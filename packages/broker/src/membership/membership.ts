@@ -162,7 +162,7 @@ export class Membership {
     const { clock, entropy, link, logger } = this.#options;
     const backoff = new Backoff(entropy, registrationBackoffMsMin, registrationBackoffMsMax, shorteningJitter);
     let request = registration;
-    for (let failures = 1; ; failures += 1) {
+    for (let backoffs = 0; ; ) {
       await this.#waitForQuorumLeader(signal);
       try {
         const { epoch } = await link.registerBroker(request, signal);
@@ -182,7 +182,7 @@ export class Membership {
         if (!errorTable[failure.code].retriable && !transientCodes.includes(failure.code)) throw error;
         this.#report("waiting to register with the controller", failure);
       }
-      await sleep(clock, backoff.delayMs(failures), signal);
+      await sleep(clock, backoff.delayMs(++backoffs), signal);
     }
   }
 

@@ -4,7 +4,7 @@ import type { Acknowledgement, AcknowledgeRequest, Outcome } from "@varve/api";
 import { acknowledgementsMax, ClusterError, type Failure, failureOf, partitionKey } from "@varve/model";
 import { acknowledgedOffsetsMax } from "./limits.ts";
 import type { LoadedQueue } from "./loaded-queue.ts";
-import { failed } from "./queue-context.ts";
+import { failed } from "./outcomes.ts";
 import type { QueueRegistry } from "./queue-registry.ts";
 
 const done: Outcome<void> = { kind: "ok", value: undefined };

@@ -7,7 +7,8 @@ import { type Clock, turn } from "@varve/runtime";
 import { RecordEncoder } from "./committed-records.ts";
 import { acquireBytesMax, acquireWaitMsMax } from "./limits.ts";
 import type { Allowance, LoadedQueue, Share, TakenJob } from "./loaded-queue.ts";
-import { failed, instant, type QueueContext } from "./queue-context.ts";
+import { failed } from "./outcomes.ts";
+import { instant, type QueueContext } from "./queue-context.ts";
 import { isStale, type QueueRegistry } from "./queue-registry.ts";
 
 /** One partition's part of a request. */

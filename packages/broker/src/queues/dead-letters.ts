@@ -6,8 +6,8 @@ import { ClusterError, failureOf } from "@varve/model";
 import { BatchBuilder, type LogRecord } from "@varve/record";
 import { sleep } from "@varve/runtime";
 import { type DeadJob, deadLetterHeaders, type JobQueue } from "@varve/share";
-import type { QueueContext } from "./queue-context.ts";
-import type { QueuePlace, QueueSource } from "./queue-source.ts";
+import type { QueueContext, QueuePlace } from "./queue-context.ts";
+import type { QueueSource } from "./queue-source.ts";
 
 const batchJobsMax = 1_000;
 const batchBytesTarget = 524_288;

@@ -2,8 +2,7 @@
 
 import { featureLevels } from "@varve/model";
 import { type LogRecord, redriveMarkOf } from "@varve/record";
-import type { QueueContext } from "./queue-context.ts";
-import type { QueuePlace } from "./queue-source.ts";
+import type { QueueContext, QueuePlace } from "./queue-context.ts";
 
 /** Per read. Marks that name further groups are ignored. */
 const lookUpsMax = 16;

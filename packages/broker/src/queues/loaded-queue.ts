@@ -10,9 +10,9 @@ import { recordBytes } from "./committed-records.ts";
 import { DeadLetters } from "./dead-letters.ts";
 import { GroupCommit } from "./group-commit.ts";
 import { queueIdleMsMax } from "./limits.ts";
-import { instant, type QueueContext } from "./queue-context.ts";
+import { instant, type QueueContext, type QueuePlace } from "./queue-context.ts";
 import { queueProblems } from "./queue-problems.ts";
-import { type QueuePlace, QueueSource } from "./queue-source.ts";
+import { QueueSource } from "./queue-source.ts";
 import { RecordCache } from "./record-cache.ts";
 import { writeBytesMax } from "./state-writes.ts";
 

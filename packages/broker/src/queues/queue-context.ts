@@ -1,7 +1,6 @@
 // What the parts of a broker's queue service share.
 
-import type { Outcome } from "@varve/api";
-import { type Failure, failureOf } from "@varve/model";
+import type { Leadership, Partition } from "@varve/partition";
 import type { Clock, Logger } from "@varve/runtime";
 import type { Instant } from "@varve/share";
 import type { BrokerContext } from "../context.ts";
@@ -27,14 +26,13 @@ export function instant(clock: Clock): Instant {
   return { wallMs: clock.wallMs(), monotonicMs: clock.monotonicMs() };
 }
 
-export function failed(failure: Failure): Outcome<never> {
-  return { kind: "failed", failure };
-}
-
-/** Rethrows anything other than a `ClusterError`. */
-export function outcomeOf<T>(work: Promise<T>): Promise<Outcome<T>> {
-  return work.then(
-    (value) => ({ kind: "ok", value }),
-    (error) => failed(failureOf(error)),
-  );
+/** One group's view of a partition that this broker leads. */
+export interface QueuePlace {
+  readonly groupId: string;
+  readonly partition: Partition;
+  readonly leadership: Leadership;
+  /** Names the group and the partition. */
+  readonly logger: Logger;
+  /** Aborts with the error for pending requests when the queue partition is unloaded. */
+  readonly signal: AbortSignal;
 }

@@ -5,8 +5,7 @@ import { topicByName } from "@varve/metadata";
 import type { Partition } from "@varve/partition";
 import type { Instant, JobQueue } from "@varve/share";
 import { longTransactionMs } from "../health/transaction-findings.ts";
-import type { QueueContext } from "./queue-context.ts";
-import type { QueuePlace } from "./queue-source.ts";
+import type { QueueContext, QueuePlace } from "./queue-context.ts";
 
 export interface QueueCondition {
   readonly place: QueuePlace;

@@ -9,9 +9,8 @@ import { attempt } from "../attempt.ts";
 import { internalTopicFailure, isInternal } from "../coordinators/internal-topic.ts";
 import { queueLoadWaitMsMax } from "./limits.ts";
 import { LoadedQueue } from "./loaded-queue.ts";
-import { instant, type QueueContext } from "./queue-context.ts";
+import { instant, type QueueContext, type QueuePlace } from "./queue-context.ts";
 import { unavailable } from "./queue-router.ts";
-import type { QueuePlace } from "./queue-source.ts";
 
 interface Entry {
   readonly loading: Promise<LoadedQueue>;

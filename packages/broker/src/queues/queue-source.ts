@@ -3,27 +3,15 @@
 
 import type { JobSummary } from "@varve/api";
 import type { Offset } from "@varve/model";
-import type { Leadership, Partition } from "@varve/partition";
 import type { LogRecord } from "@varve/record";
-import { type Logger, turn } from "@varve/runtime";
+import { turn } from "@varve/runtime";
 import { type JobQueue, type NewJob, toJob } from "@varve/share";
 import { type CommittedRecords, type JobRecord, readCommittedRecords, recordBytes } from "./committed-records.ts";
 import { withoutForeignCopies } from "./foreign-copies.ts";
 import { delayMsMax, jobBytesMax, jobHeadersMax } from "./limits.ts";
-import type { QueueContext } from "./queue-context.ts";
+import type { QueueContext, QueuePlace } from "./queue-context.ts";
 import type { LossCause } from "./queue-metrics.ts";
 import type { RecordCache } from "./record-cache.ts";
-
-/** One group's view of a partition that this broker leads. */
-export interface QueuePlace {
-  readonly groupId: string;
-  readonly partition: Partition;
-  readonly leadership: Leadership;
-  /** Names the group and the partition. */
-  readonly logger: Logger;
-  /** Aborts with the error for pending requests when the queue partition is unloaded. */
-  readonly signal: AbortSignal;
-}
 
 const peekReadsMax = 256;
 

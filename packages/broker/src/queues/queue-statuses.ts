@@ -3,7 +3,8 @@
 import type { QueueDescription } from "@varve/api";
 import { failureOf, type NodeId } from "@varve/model";
 import type { StoredQueue } from "@varve/share";
-import { failed, type QueueContext } from "./queue-context.ts";
+import { failed } from "./outcomes.ts";
+import type { QueueContext } from "./queue-context.ts";
 
 type Row = QueueDescription["partitions"][number];
 

@@ -4,7 +4,7 @@ import type { Outcome, QueueConfig, QueueStateWrite } from "@varve/api";
 import { ClusterError, failureOf, type NodeId } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 import { blockCost } from "@varve/share";
-import { failed } from "./queue-context.ts";
+import { failed } from "./outcomes.ts";
 import { isCoordinatorMoving, type QueueRouter } from "./queue-router.ts";
 
 /** The cost of the blocks in one write. Larger changes take several. */

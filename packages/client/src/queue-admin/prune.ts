@@ -1,7 +1,6 @@
 // Deletes unused queues in bulk, with the dead-letter topics that were created for them and hold nothing.
 
 import { toFailure } from "@varve/model";
-import type { Admin } from "../admin.ts";
 import type { CallOptions } from "../call-options.ts";
 import type { ClientContext } from "../client-context.ts";
 import { describeTopics, partitionsOf, rangesOf } from "../group-admin/partition-ranges.ts";
@@ -30,7 +29,7 @@ export interface PrunedQueue {
 export interface PruneTargets {
   readonly groupIds: readonly string[];
   deleteQueue(groupId: string): Promise<void>;
-  readonly topics: Pick<Admin, "deleteTopic">;
+  deleteTopic(name: string): Promise<unknown>;
 }
 
 export async function prune(
@@ -49,7 +48,7 @@ export async function prune(
     if (!dryRun && (await unlessChanged(targets.deleteQueue(groupId).then(() => true))) === undefined) return undefined;
     // Checked after the deletion, when no further dead letter can arrive.
     const deadLetterTopic = isOwn && (await isEmpty(context, name, signal)) ? name : undefined;
-    if (!dryRun && deadLetterTopic !== undefined) await targets.topics.deleteTopic(name, { signal });
+    if (!dryRun && deadLetterTopic !== undefined) await targets.deleteTopic(name);
     return { groupId, depth: depthOf(queue), deadLetterTopic };
   });
 }

@@ -2,7 +2,7 @@
 
 import type { QueueSummary } from "@varve/api";
 import { ClusterError, type Offset, toFailure, topicConfigTable } from "@varve/model";
-import type { Admin, ChangeOptions, ConfigChanges } from "../admin.ts";
+import type { ChangeOptions, ConfigChanges, TopicSpec } from "../admin-options.ts";
 import type { CallOptions } from "../call-options.ts";
 import type { ClientContext } from "../client-context.ts";
 import { describeTopics } from "../group-admin/partition-ranges.ts";
@@ -30,15 +30,21 @@ const pruneBounds = {
 };
 const parallelResetsMax = 16;
 
+/** What `Admin` provides for dead-letter topics. */
+interface TopicAdmin {
+  createTopic(spec: TopicSpec, options: CallOptions): Promise<unknown>;
+  deleteTopic(name: string, options: CallOptions): Promise<unknown>;
+}
+
 /**
  * A queue is a share group, named by its group id. Calls about an unknown one throw GROUP_ID_NOT_FOUND,
  * except `config` and `configure`. A change is sent once; its `ChangeError` says whether it may have applied.
  */
 export class QueueAdmin {
   readonly #context: ClientContext;
-  readonly #topics: Pick<Admin, "createTopic" | "deleteTopic">;
+  readonly #topics: TopicAdmin;
 
-  constructor(context: ClientContext, topics: Pick<Admin, "createTopic" | "deleteTopic">) {
+  constructor(context: ClientContext, topics: TopicAdmin) {
     this.#topics = topics;
     this.#context = context;
   }
@@ -160,7 +166,8 @@ export class QueueAdmin {
     const { idleMs } = withDefaults(pruneBounds, options);
     const groupIds = (await this.list({ signal })).map(({ groupId }) => groupId);
     const deleteQueue = (groupId: string) => this.delete(groupId, { signal });
-    return prune(this.#context, { groupIds, deleteQueue, topics: this.#topics }, { ...options, idleMs });
+    const deleteTopic = (name: string) => this.#topics.deleteTopic(name, { signal: options.signal });
+    return prune(this.#context, { groupIds, deleteQueue, deleteTopic }, { ...options, idleMs });
   }
 
   /**

@@ -6,7 +6,8 @@ import { RecordRules } from "@varve/record";
 import { TimeSlicer } from "@varve/runtime";
 import type { Session } from "@varve/security";
 import type { ClientLease } from "../client-pool.ts";
-import type { Gateway, KnownTopic } from "../gateway.ts";
+import type { Gateway } from "../gateway.ts";
+import type { KnownTopic } from "../options.ts";
 import { RecordError } from "./record-error.ts";
 
 export interface GatewayRecord extends ProducerRecord {

@@ -5,7 +5,8 @@ import { DamagedRecordsError } from "@varve/client";
 import type { RecordFilter } from "@varve/replay";
 import { type Clock, TimeSlicer } from "@varve/runtime";
 import { sizeOf } from "../reading/scan.ts";
-import type { GapReason } from "./contract.ts";
+
+export type GapReason = "retention" | "corruption" | "sample";
 
 export type RecordEncoder<Encoded extends string | Uint8Array> = (record: ConsumerRecord) => Encoded;
 

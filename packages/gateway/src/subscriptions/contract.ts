@@ -2,7 +2,7 @@
 
 import type { LogPlace } from "@varve/model";
 import type { Session } from "@varve/security";
-import type { SharedRecord } from "./chunk.ts";
+import type { GapReason, SharedRecord } from "./chunk.ts";
 
 export interface Subscriber extends Pick<Session<unknown>, "principal" | "permissions" | "fetchQuota"> {
   /** From `holderOf`. Give it if you know the address, which the principal lacks while access control is off. */
@@ -31,8 +31,6 @@ export interface RecordsEvent {
   /** The cursor that resumes after one of the records. Valid only during `send`. */
   cursorAfter(record: SharedRecord): string;
 }
-
-export type GapReason = "retention" | "corruption" | "sample";
 
 /** The offsets from `from` up to but excluding `to` are left out. */
 export interface GapEvent {

@@ -4,7 +4,7 @@ import type { TopicId, Varve } from "@varve/client";
 import type { Principal } from "@varve/security";
 import type { ClientLease } from "../client-pool.ts";
 import { FairPool } from "../fairness/fair-pool.ts";
-import type { Gateway, GatewayOptions, KnownTopic } from "../gateway.ts";
+import type { GatewayOptions, GatewayPorts, KnownTopic } from "../options.ts";
 import { CatchUpReads } from "./catch-up.ts";
 import { ChunkCache } from "./chunk-cache.ts";
 import { Feed } from "./feed.ts";
@@ -13,7 +13,11 @@ import { matcherOf } from "./selector.ts";
 import { TopicReader } from "./topic-reader.ts";
 
 export interface FeedsOptions extends Pick<GatewayOptions, "topicOf" | "catalog"> {
-  readonly gateway: Pick<Gateway, "ports" | "acquire" | "topic">;
+  readonly gateway: {
+    readonly ports: GatewayPorts;
+    acquire(principal: Principal): Promise<ClientLease>;
+    topic(name: string): Promise<KnownTopic>;
+  };
   /** Default `streamCacheBytesMax`. */
   readonly cacheBytes?: number | undefined;
 }

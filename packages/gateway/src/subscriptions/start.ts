@@ -1,7 +1,7 @@
 // Resolves where a new subscription starts in each partition, from its start position or its cursor.
 
 import { ClusterError } from "@varve/model";
-import type { KnownTopic } from "../gateway.ts";
+import type { KnownTopic } from "../options.ts";
 import type { SubscriptionQuery } from "./contract.ts";
 import type { Feed } from "./feed.ts";
 import type { Feeds } from "./feeds.ts";

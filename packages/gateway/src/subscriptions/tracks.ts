@@ -2,7 +2,7 @@
 
 import { ClusterError, type Failure } from "@varve/model";
 import type { Permissions } from "@varve/security";
-import type { KnownTopic } from "../gateway.ts";
+import type { KnownTopic } from "../options.ts";
 import { topicTagLength } from "../reading/cursor.ts";
 import type { TopicEvent } from "./contract.ts";
 import type { Feed } from "./feed.ts";

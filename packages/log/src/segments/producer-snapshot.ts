@@ -6,8 +6,8 @@ import { type Compression, isTransactionalProducerId, type Offset, readInt32, re
 import { decodeEndedTransactions, encodeEndedTransactions } from "../transactions/snapshot-section.ts";
 import type { EndedTransactions } from "../transactions/transaction-tracker.ts";
 import type { EpochStart } from "./epochs.ts";
+import { emptyProducer, type Producer, producerBatchesMax } from "./producer.ts";
 import type { EvictedBounds } from "./producer-eviction.ts";
-import { emptyProducer, type Producer, producerBatchesMax } from "./producers.ts";
 
 /** A larger file is treated as corrupt. */
 export const snapshotBytesMax = 16_777_216;

@@ -18,11 +18,10 @@ import {
 } from "@varve/record";
 import { checkMarker, checkTransactionalBatch, readMarker } from "../transactions/append-rules.ts";
 import { noEndedTransactions, TransactionTracker } from "../transactions/transaction-tracker.ts";
+import { emptyProducer, none, type Producer, producerBatchesMax } from "./producer.ts";
 import { EvictionGuard, ProducerBudget } from "./producer-eviction.ts";
 import type { ProducerSnapshot } from "./producer-snapshot.ts";
 
-/** Batches remembered per producer: as many as a client may have in flight. */
-export const producerBatchesMax = 5;
 /**
  * Producers per partition. Beyond it the least recent writer without an open transaction
  * is evicted. See producer-eviction.ts.
@@ -34,27 +33,7 @@ export type ProducerCheck =
   | { readonly kind: "duplicate"; readonly baseOffset: Offset; readonly lastOffset: Offset; readonly appendTimeMs: number }
   | { readonly kind: "refused"; readonly failure: Failure };
 
-/** The parallel arrays describe the producer's last batches, oldest first. */
-export interface Producer {
-  readonly id: number;
-  epoch: number;
-  readonly lastSequences: number[];
-  readonly lastOffsets: number[];
-  /** Records in the batch minus one. */
-  readonly offsetDeltas: number[];
-  readonly timestampsMs: number[];
-  /** The max timestamp of its last batch or marker, or -1. */
-  lastTimestampMs: number;
-  /** When it last wrote or was loaded. Monotonic, so that a clock jump cannot expire it. */
-  lastSeenMs: number;
-  /** -1 until the first transaction marker. */
-  coordinatorEpoch: number;
-  /** The first offset of its open transaction, or -1. */
-  transactionStart: number;
-}
-
 const isNew: ProducerCheck = { kind: "new" };
-const none = -1;
 
 export class ProducerTable {
   /** Least recent writer first. */
@@ -244,22 +223,6 @@ export class ProducerTable {
     if (this.#producers.size < producersMax) return;
     for (const { id, transactionStart } of this.#producers.values()) if (transactionStart === none) return this.evict(id, nowMs);
   }
-}
-
-/** A producer with no batches yet. */
-export function emptyProducer(id: number, epoch: number): Producer {
-  return {
-    id,
-    epoch,
-    lastSequences: [],
-    lastOffsets: [],
-    offsetDeltas: [],
-    timestampsMs: [],
-    lastTimestampMs: none,
-    lastSeenMs: none,
-    coordinatorEpoch: none,
-    transactionStart: none,
-  };
 }
 
 function forgetBatches(producer: Producer, epoch: number): void {

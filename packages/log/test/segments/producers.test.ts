@@ -4,8 +4,9 @@ import { toOffset } from "@varve/model";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { createSegmentedLog, openSegmentedLog } from "../../src/segments/disk-segmented-log.ts";
+import { producerBatchesMax } from "../../src/segments/producer.ts";
 import { decodeProducerSnapshot, encodeProducerSnapshot, type RestartPoint } from "../../src/segments/producer-snapshot.ts";
-import { ProducerTable, producerBatchesMax, producersMax } from "../../src/segments/producers.ts";
+import { ProducerTable, producersMax } from "../../src/segments/producers.ts";
 import { batchAt, compression, contextOf, folder, machine, topicConfig } from "./harness.ts";
 
 const dayMs = 86_400_000;

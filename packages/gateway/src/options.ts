@@ -1,0 +1,30 @@
+// What a gateway needs from its node.
+
+import type { ClientPorts, TopicId } from "@varve/client";
+import type { NodeId, TopicConfig } from "@varve/model";
+import type { Logger, MessageNetwork, Metrics } from "@varve/runtime";
+import type { Principal } from "@varve/security";
+
+export interface GatewayPorts extends Omit<ClientPorts, "network"> {
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+}
+
+export interface KnownTopic {
+  readonly topicId: TopicId;
+  readonly partitionCount: number;
+  readonly config: TopicConfig;
+}
+
+export interface GatewayOptions {
+  readonly ports: GatewayPorts;
+  readonly nodeId: NodeId;
+  /** This node's address on the networks of `networkOf`. */
+  readonly bootstrap: string;
+  /** A network on which every broker treats each connection as `principal`. */
+  readonly networkOf: (principal: Principal) => MessageNetwork;
+  /** From this node's metadata, without regard to ACLs. */
+  readonly topicOf: (name: string) => KnownTopic | undefined;
+  /** From the same metadata. Each member is replaced when its contents change. */
+  readonly catalog: () => { readonly topicIds: { keys(): Iterable<string> }; readonly acls: object };
+}
