@@ -6,6 +6,7 @@ import { type Caller, throwIfFailed } from "../acl/caller.ts";
 import { auditEach, auditOne, describeSettings, runAllowed } from "./batches.ts";
 import { guardInspection } from "./inspection.ts";
 import type { TopicAccess } from "./topic-access.ts";
+import { visiblePage } from "./visible-page.ts";
 
 /** Clients list groups and transactions through the leaders of these topics, so anyone may describe them. */
 const coordinatorTopics: readonly string[] = [offsetsTopicName, transactionTopicName];
@@ -144,7 +145,6 @@ export function guardBroker(api: BrokerApi, caller: Caller, topics: TopicAccess)
   return Object.assign(guardInspection(api, caller, topics), operations);
 }
 
-/** Reads on until it has found a visible topic, because a client continues after the last name of a page. */
 async function listVisibleTopics(
   api: BrokerApi,
   access: TopicAccess,
@@ -152,11 +152,13 @@ async function listVisibleTopics(
   limit: number | undefined,
   signal: AbortSignal,
 ): Promise<TopicPage> {
-  for (let from = after; ; ) {
-    const page = await api.listTopics(from, undefined, signal);
-    const topics: readonly TopicSummary[] = page.topics.filter(({ name }) => access.isVisible(name));
-    if (topics.length > 0 || !page.more)
-      return { topics: topics.slice(0, limit), more: page.more || topics.length > (limit ?? topics.length) };
-    from = page.topics.at(-1)!.name;
-  }
+  const isVisible = ({ name }: TopicSummary) => access.isVisible(name);
+  const { topics, more } = await visiblePage(
+    "topics",
+    ({ name }) => name,
+    isVisible,
+    after,
+    (from) => api.listTopics(from, undefined, signal),
+  );
+  return { topics: topics.slice(0, limit), more: more || topics.length > (limit ?? topics.length) };
 }
