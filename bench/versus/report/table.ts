@@ -20,8 +20,7 @@ interface Table {
 }
 
 const tables: readonly Table[] = [
-  { title: "Each system with its own client", columns: [sdkOnVarve, javaOnKafka] },
-  { title: "Kafka's Java client on both systems", columns: [javaOnVarve, javaOnKafka] },
+  { title: "The SDK and Kafka's Java client", columns: [sdkOnVarve, javaOnVarve, javaOnKafka] },
   { title: "Node clients", columns: [sdkOnVarve, kafkajsOnKafka, platformaticOnKafka] },
   { title: operations, columns: [kafkajsOnVarve, kafkajsOnKafka] },
 ];

@@ -76,11 +76,25 @@ function isCommon(name: string, flag: Flag): boolean {
   return flag.setting !== undefined || connectionFlags.some((entry) => flagLine(...entry) === flagLine(name, flag));
 }
 
+function flagLines({ flags }: Command): string[] {
+  return Object.entries(flags).flatMap((entry) => (isCommon(...entry) ? [] : flagLine(...entry)));
+}
+
+/** The nearest earlier command that has many flags, all of which this one takes too. */
+function baseOf(command: Command): Command | undefined {
+  const own = flagLines(command);
+  return tree
+    .slice(0, tree.indexOf(command))
+    .findLast((other) => flagLines(other).length > 5 && flagLines(other).every((line) => own.includes(line)));
+}
+
 /**
  * Renders a command as a list item.
  * @param described the lines that earlier commands have; such a flag is only named.
  */
-function commandItem({ path, about, arguments: args, flags, example }: Command, described: Set<string>): string {
+function commandItem(command: Command, described: Set<string>): string {
+  const { path, about, arguments: args, flags, example } = command;
+  const base = baseOf(command);
   const lines: string[] = [];
   const repeated: string[] = [];
   const describeOnce = (name: string, line: string) => {
@@ -92,13 +106,14 @@ function commandItem({ path, about, arguments: args, flags, example }: Command, 
   for (const { usage, about: what } of args.filter(({ about: what }) => !/^The [\w ]*\b(name|id)s?\b[\w ']*$/.test(what))) {
     describeOnce(usage, `- \`${usage}\`: ${what}`);
   }
-  for (const [name, flag] of Object.entries(flags).filter((entry) => !isCommon(...entry))) {
+  for (const [name, flag] of Object.entries(flags).filter((entry) => !isCommon(...entry) && base?.flags[entry[0]] === undefined)) {
     if (name !== "yes" && name !== "dry-run") describeOnce(`--${name}`, flagLine(name, flag));
     else if (name === "yes" ? !example.includes("--yes") : flags.yes === undefined) repeated.push(`--${name}`);
   }
   if (Object.values(flags).some(({ setting }) => setting !== undefined)) lines.push("- Each [server setting](settings.md#server)");
   if (path.join(" ") === "profile add") lines.push("- The [connection flags](#connecting)");
-  const also = repeated.length === 0 ? "" : `. Also takes \`${repeated.join(" ")}\`.`;
+  const others = [base && `the flags of \`${base.path.join(" ")}\``, repeated.length > 0 && `\`${repeated.join(" ")}\``].filter(Boolean);
+  const also = others.length === 0 ? "" : `. Also takes ${others.join(" and ")}.`;
   return [`- \`varve ${example}\`: ${about}${also}`, ...lines].join("\n  ");
 }
 
