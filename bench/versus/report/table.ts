@@ -20,7 +20,7 @@ interface Table {
 }
 
 const tables: readonly Table[] = [
-  { title: "The SDK and Kafka's Java client", columns: [sdkOnVarve, javaOnVarve, javaOnKafka] },
+  { title: "The SDK against Kafka's Java client", columns: [sdkOnVarve, javaOnVarve, javaOnKafka] },
   { title: "Node clients", columns: [sdkOnVarve, kafkajsOnKafka, platformaticOnKafka] },
   { title: operations, columns: [kafkajsOnVarve, kafkajsOnKafka] },
 ];

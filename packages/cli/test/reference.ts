@@ -31,8 +31,7 @@ const conventions = `## Common flags
 | \`2026-05-01\`, \`2026-05-01T12:00:00+02:00\`, \`1777636800000\` | A time, in UTC unless it names a zone, or in Unix milliseconds |
 | \`now\`, \`-2h\`, \`-1h30m\` | A time relative to now, in \`ms\`, \`s\`, \`m\`, \`h\`, \`d\` or \`w\` |
 
-A time stands for the first record at or after it, or the end if there is none. Where timestamps are out of order, filter with
-[\`--where\`](replay.md#filters).`;
+A time stands for the first record at or after it, or the end if there is none. To select by timestamp, use [\`--where\`](replay.md#filters).`;
 
 const commandsIntro =
   "Each command is shown by example, and each flag is described where it first occurs. `ls`, `desc` and `rm` are short for `list`, `describe` and `remove`.";
@@ -98,8 +97,8 @@ function commandItem(command: Command, described: Set<string>): string {
   const lines: string[] = [];
   const repeated: string[] = [];
   const describeOnce = (name: string, line: string) => {
-    if (described.has(line)) repeated.push(name);
-    else lines.push(line);
+    if (!described.has(line)) lines.push(line);
+    else if (!name.startsWith("<")) repeated.push(name);
     described.add(line);
   };
   // The example shows what a plain name or id is.
