@@ -3,7 +3,7 @@
 
 import type { Offset, PartitionId } from "@varve/model";
 import type { Outcome } from "./outcome.ts";
-import type { QueueConfig, QueueGroupApi, QueuePage, QueuePartitionStatus } from "./queues.ts";
+import type { ForwardedQueueApi, QueueConfig, QueuePage, QueuePartitionStatus } from "./queues.ts";
 
 export interface QueueStateBlock {
   /** A non-negative safe integer. */
@@ -49,7 +49,7 @@ export interface QueueReader {
 }
 
 /** Calls go to the group's coordinator, unless they say otherwise. */
-export interface QueuePeerApi extends QueueGroupApi {
+export interface QueuePeerApi extends ForwardedQueueApi {
   loadQueueState(query: QueueStateQuery, signal: AbortSignal): Promise<QueueStatePage>;
   /** One outcome per write, once it is committed: the group's settings, or FENCED_STATE_EPOCH. */
   writeQueueState(writes: readonly QueueStateWrite[], signal: AbortSignal): Promise<readonly Outcome<QueueConfig>[]>;
@@ -59,8 +59,6 @@ export interface QueuePeerApi extends QueueGroupApi {
   queueReaders(shard: number, id: PartitionId, signal: AbortSignal): Promise<readonly QueueReader[]>;
   /** Goes to the partitions' leader. One outcome per partition. */
   queueStatus(groupId: string, partitions: readonly PartitionId[], signal: AbortSignal): Promise<readonly Outcome<QueuePartitionStatus>[]>;
-  /** `QueueApi.resetQueue`, forwarded to the partition's leader. */
-  resetQueue(groupId: string, id: PartitionId, to: Offset | "latest", signal: AbortSignal): Promise<Offset>;
   /**
    * Appends one batch without a producer id, with acks=all. Goes to the partition's leader.
    * @throws {ClusterError} the errors of a produce request

@@ -176,8 +176,8 @@ export interface QueueHeartbeatResponse {
   readonly missingTopic: string;
 }
 
-/** Served by a group's queue coordinator. Any broker forwards these calls to it. */
-export interface QueueGroupApi {
+/** Any broker forwards these calls to the group's queue coordinator, unless they say otherwise. */
+export interface ForwardedQueueApi {
   /** Only lists the member; jobs do not depend on it. */
   queueHeartbeat(request: QueueHeartbeatRequest, signal: AbortSignal): Promise<QueueHeartbeatResponse>;
   /** Empty for an unknown group. */
@@ -191,6 +191,12 @@ export interface QueueGroupApi {
    * @throws {ClusterError} GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP
    */
   deleteQueue(groupId: string, topicIds: readonly TopicId[] | undefined, signal: AbortSignal): Promise<void>;
+  /**
+   * Drops all state of the partition, including locks, and continues at `to`. "latest" is a purge.
+   * Goes to the partition's leader.
+   * @returns the new start offset.
+   */
+  resetQueue(groupId: string, id: PartitionId, to: Offset | "latest", signal: AbortSignal): Promise<Offset>;
 }
 
 /**
@@ -198,7 +204,7 @@ export interface QueueGroupApi {
  * or with COORDINATOR_NOT_AVAILABLE, which is retriable. Calls reject with UNSUPPORTED_VERSION until
  * every node supports queues. The first call that writes creates the queue topic.
  */
-export interface QueueApi extends QueueGroupApi {
+export interface QueueApi extends ForwardedQueueApi {
   /**
    * Locks jobs. One outcome per partition. Jobs whose response is lost return when their lock expires.
    * If the signal aborts before the response, the broker returns them at once.
@@ -213,12 +219,6 @@ export interface QueueApi extends QueueGroupApi {
   acknowledge(request: AcknowledgeRequest, signal: AbortSignal): Promise<readonly Outcome<void>[]>;
   /** The first unfinished jobs at or above `from`. Changes nothing. @throws {ClusterError} GROUP_ID_NOT_FOUND */
   peekQueue(groupId: string, id: PartitionId, from: Offset, limit: number, signal: AbortSignal): Promise<readonly JobSummary[]>;
-  /**
-   * Drops all state of the partition, including locks, and continues at `to`. "latest" is a purge.
-   * Any broker forwards it to the leader.
-   * @returns the new start offset.
-   */
-  resetQueue(groupId: string, id: PartitionId, to: Offset | "latest", signal: AbortSignal): Promise<Offset>;
   /** The groups of all coordinators with ids after `after`, in order. Any broker responds. */
   listQueues(after: string, signal: AbortSignal): Promise<QueuePage>;
 }

@@ -15,6 +15,14 @@ export interface MessageCodec<Input, Output> {
   decode(message: Uint8Array): Output;
 }
 
+/** A method whose messages go through protobufjs. Between nodes, `request` covers the `content` of a `CallerMessage`. */
+export interface MethodCodec<RequestInput, Request, ResponseInput, Response> {
+  /** `/package.Service/Method`. */
+  readonly path: string;
+  readonly request: MessageCodec<RequestInput, Request>;
+  readonly response: MessageCodec<ResponseInput, Response>;
+}
+
 /** The static methods of a pbjs message class. */
 interface GeneratedMessage {
   encode(message: object): { finish(): Uint8Array };
@@ -43,4 +51,18 @@ export function messageCodec<Input extends object, Output extends object>(genera
       }
     },
   };
+}
+
+/** Builds a table of methods.gen.ts from the names of each method's messages. */
+export function methodCodecs<Table>(
+  service: string,
+  messages: Readonly<Record<string, unknown>>,
+  methods: Readonly<Record<string, readonly [request: string, response: string]>>,
+): Table {
+  const codec = (name: string) => messageCodec(messages[name], name);
+  const entries = Object.entries(methods).map(([name, [request, response]]) => [
+    name,
+    { path: `/${service}/${name}`, request: codec(request), response: codec(response) },
+  ]);
+  return Object.fromEntries(entries);
 }

@@ -59,24 +59,6 @@ break;
 }
 return m;
 };
-Error.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.Error)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.Error: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.Error();
-if (d.code != null) {
-m.code = d.code | 0;
-}
-if (d.message != null) {
-m.message = String(d.message);
-}
-return m;
-};
 Error.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -96,9 +78,6 @@ if (m.message != null && Object.hasOwnProperty.call(m, "message")) {
 d.message = m.message;
 }
 return d;
-};
-Error.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return Error;
 })();
@@ -138,16 +117,8 @@ break;
 }
 return m;
 };
-DescribeClusterRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.DescribeClusterRequest)
-return d;
-return new $root.varve.v1.DescribeClusterRequest();
-};
 DescribeClusterRequest.toObject = function toObject() {
 return {};
-};
-DescribeClusterRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return DescribeClusterRequest;
 })();
@@ -213,34 +184,6 @@ break;
 }
 return m;
 };
-DescribeClusterResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.DescribeClusterResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.DescribeClusterResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.DescribeClusterResponse();
-if (d.clusterId != null) {
-m.clusterId = String(d.clusterId);
-}
-if (d.controllerId != null) {
-m.controllerId = d.controllerId | 0;
-}
-if (d.brokers) {
-if (!Array.isArray(d.brokers))
-throw TypeError(".varve.v1.DescribeClusterResponse.brokers: array expected");
-m.brokers = [];
-for (var i = 0; i < d.brokers.length; ++i) {
-if (!$util.isObject(d.brokers[i]))
-throw TypeError(".varve.v1.DescribeClusterResponse.brokers: object expected");
-m.brokers[i] = $root.varve.v1.Broker.fromObject(d.brokers[i], n + 1);
-}
-}
-return m;
-};
 DescribeClusterResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -269,9 +212,6 @@ d.brokers[j] = $root.varve.v1.Broker.toObject(m.brokers[j], o, q + 1);
 }
 }
 return d;
-};
-DescribeClusterResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return DescribeClusterResponse;
 })();
@@ -332,34 +272,6 @@ break;
 }
 return m;
 };
-Broker.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.Broker)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.Broker: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.Broker();
-if (d.id != null) {
-m.id = d.id | 0;
-}
-if (d.address != null) {
-m.address = String(d.address);
-}
-if (d.epoch != null) {
-if ($util.Long)
-m.epoch = $util.Long.fromValue(d.epoch, false);
-else if (typeof d.epoch === "string")
-m.epoch = parseInt(d.epoch, 10);
-else if (typeof d.epoch === "number")
-m.epoch = d.epoch;
-else if (typeof d.epoch === "object")
-m.epoch = new $util.LongBits(d.epoch.low >>> 0, d.epoch.high >>> 0).toNumber();
-}
-return m;
-};
 Broker.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -392,9 +304,6 @@ else
 d.epoch = o.longs === String ? $util.Long.prototype.toString.call(m.epoch) : o.longs === Number ? new $util.LongBits(m.epoch.low >>> 0, m.epoch.high >>> 0).toNumber() : m.epoch;
 }
 return d;
-};
-Broker.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return Broker;
 })();
@@ -448,24 +357,6 @@ break;
 }
 return m;
 };
-ListTopicsRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ListTopicsRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ListTopicsRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ListTopicsRequest();
-if (d.after != null) {
-m.after = String(d.after);
-}
-if (d.limit != null) {
-m.limit = d.limit >>> 0;
-}
-return m;
-};
 ListTopicsRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -485,9 +376,6 @@ if (m.limit != null && Object.hasOwnProperty.call(m, "limit")) {
 d.limit = m.limit;
 }
 return d;
-};
-ListTopicsRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ListTopicsRequest;
 })();
@@ -546,31 +434,6 @@ break;
 }
 return m;
 };
-ListTopicsResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ListTopicsResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ListTopicsResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ListTopicsResponse();
-if (d.topics) {
-if (!Array.isArray(d.topics))
-throw TypeError(".varve.v1.ListTopicsResponse.topics: array expected");
-m.topics = [];
-for (var i = 0; i < d.topics.length; ++i) {
-if (!$util.isObject(d.topics[i]))
-throw TypeError(".varve.v1.ListTopicsResponse.topics: object expected");
-m.topics[i] = $root.varve.v1.TopicSummary.fromObject(d.topics[i], n + 1);
-}
-}
-if (d.more != null) {
-m.more = Boolean(d.more);
-}
-return m;
-};
 ListTopicsResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -595,9 +458,6 @@ if (m.more != null && Object.hasOwnProperty.call(m, "more")) {
 d.more = m.more;
 }
 return d;
-};
-ListTopicsResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ListTopicsResponse;
 })();
@@ -665,33 +525,6 @@ break;
 }
 return m;
 };
-TopicSummary.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.TopicSummary)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.TopicSummary: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.TopicSummary();
-if (d.name != null) {
-m.name = String(d.name);
-}
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-if (d.partitionCount != null) {
-m.partitionCount = d.partitionCount >>> 0;
-}
-if (d.replicationFactor != null) {
-m.replicationFactor = d.replicationFactor >>> 0;
-}
-return m;
-};
 TopicSummary.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -725,9 +558,6 @@ if (m.replicationFactor != null && Object.hasOwnProperty.call(m, "replicationFac
 d.replicationFactor = m.replicationFactor;
 }
 return d;
-};
-TopicSummary.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return TopicSummary;
 })();
@@ -791,37 +621,6 @@ break;
 }
 return m;
 };
-DescribeTopicsRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.DescribeTopicsRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.DescribeTopicsRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.DescribeTopicsRequest();
-if (d.names) {
-if (!Array.isArray(d.names))
-throw TypeError(".varve.v1.DescribeTopicsRequest.names: array expected");
-m.names = [];
-for (var i = 0; i < d.names.length; ++i) {
-m.names[i] = String(d.names[i]);
-}
-}
-if (d.topicIds) {
-if (!Array.isArray(d.topicIds))
-throw TypeError(".varve.v1.DescribeTopicsRequest.topicIds: array expected");
-m.topicIds = [];
-for (var i = 0; i < d.topicIds.length; ++i) {
-if (typeof d.topicIds[i] === "string")
-$util.base64.decode(d.topicIds[i], m.topicIds[i] = $util.newBuffer($util.base64.length(d.topicIds[i])), 0);
-else if (d.topicIds[i].length >= 0)
-m.topicIds[i] = d.topicIds[i];
-}
-}
-return m;
-};
 DescribeTopicsRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -847,9 +646,6 @@ d.topicIds[j] = o.bytes === String ? $util.base64.encode(m.topicIds[j], 0, m.top
 }
 }
 return d;
-};
-DescribeTopicsRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return DescribeTopicsRequest;
 })();
@@ -901,28 +697,6 @@ break;
 }
 return m;
 };
-DescribeTopicsResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.DescribeTopicsResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.DescribeTopicsResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.DescribeTopicsResponse();
-if (d.topics) {
-if (!Array.isArray(d.topics))
-throw TypeError(".varve.v1.DescribeTopicsResponse.topics: array expected");
-m.topics = [];
-for (var i = 0; i < d.topics.length; ++i) {
-if (!$util.isObject(d.topics[i]))
-throw TypeError(".varve.v1.DescribeTopicsResponse.topics: object expected");
-m.topics[i] = $root.varve.v1.TopicDescription.fromObject(d.topics[i], n + 1);
-}
-}
-return m;
-};
 DescribeTopicsResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -941,9 +715,6 @@ d.topics[j] = $root.varve.v1.TopicDescription.toObject(m.topics[j], o, q + 1);
 }
 }
 return d;
-};
-DescribeTopicsResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return DescribeTopicsResponse;
 })();
@@ -1016,42 +787,6 @@ break;
 }
 return m;
 };
-TopicDescription.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.TopicDescription)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.TopicDescription: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.TopicDescription();
-if (d.error != null) {
-if (!$util.isObject(d.error))
-throw TypeError(".varve.v1.TopicDescription.error: object expected");
-m.error = $root.varve.v1.Error.fromObject(d.error, n + 1);
-}
-if (d.name != null) {
-m.name = String(d.name);
-}
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-if (d.partitions) {
-if (!Array.isArray(d.partitions))
-throw TypeError(".varve.v1.TopicDescription.partitions: array expected");
-m.partitions = [];
-for (var i = 0; i < d.partitions.length; ++i) {
-if (!$util.isObject(d.partitions[i]))
-throw TypeError(".varve.v1.TopicDescription.partitions: object expected");
-m.partitions[i] = $root.varve.v1.PartitionDescription.fromObject(d.partitions[i], n + 1);
-}
-}
-return m;
-};
 TopicDescription.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -1090,9 +825,6 @@ d.partitions[j] = $root.varve.v1.PartitionDescription.toObject(m.partitions[j], 
 }
 }
 return d;
-};
-TopicDescription.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return TopicDescription;
 })();
@@ -1216,51 +948,6 @@ break;
 }
 return m;
 };
-PartitionDescription.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.PartitionDescription)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.PartitionDescription: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.PartitionDescription();
-if (d.partition != null) {
-m.partition = d.partition | 0;
-}
-if (d.leaderId != null) {
-m.leaderId = d.leaderId | 0;
-}
-if (d.leaderEpoch != null) {
-m.leaderEpoch = d.leaderEpoch | 0;
-}
-if (d.replicas) {
-if (!Array.isArray(d.replicas))
-throw TypeError(".varve.v1.PartitionDescription.replicas: array expected");
-m.replicas = [];
-for (var i = 0; i < d.replicas.length; ++i) {
-m.replicas[i] = d.replicas[i] | 0;
-}
-}
-if (d.inSyncReplicas) {
-if (!Array.isArray(d.inSyncReplicas))
-throw TypeError(".varve.v1.PartitionDescription.inSyncReplicas: array expected");
-m.inSyncReplicas = [];
-for (var i = 0; i < d.inSyncReplicas.length; ++i) {
-m.inSyncReplicas[i] = d.inSyncReplicas[i] | 0;
-}
-}
-if (d.targetReplicas) {
-if (!Array.isArray(d.targetReplicas))
-throw TypeError(".varve.v1.PartitionDescription.targetReplicas: array expected");
-m.targetReplicas = [];
-for (var i = 0; i < d.targetReplicas.length; ++i) {
-m.targetReplicas[i] = d.targetReplicas[i] | 0;
-}
-}
-return m;
-};
 PartitionDescription.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -1308,9 +995,6 @@ d.targetReplicas[j] = m.targetReplicas[j];
 }
 }
 return d;
-};
-PartitionDescription.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return PartitionDescription;
 })();
@@ -1369,31 +1053,6 @@ break;
 }
 return m;
 };
-CreateTopicsRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.CreateTopicsRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.CreateTopicsRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.CreateTopicsRequest();
-if (d.topics) {
-if (!Array.isArray(d.topics))
-throw TypeError(".varve.v1.CreateTopicsRequest.topics: array expected");
-m.topics = [];
-for (var i = 0; i < d.topics.length; ++i) {
-if (!$util.isObject(d.topics[i]))
-throw TypeError(".varve.v1.CreateTopicsRequest.topics: object expected");
-m.topics[i] = $root.varve.v1.NewTopic.fromObject(d.topics[i], n + 1);
-}
-}
-if (d.validateOnly != null) {
-m.validateOnly = Boolean(d.validateOnly);
-}
-return m;
-};
 CreateTopicsRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -1418,9 +1077,6 @@ if (m.validateOnly != null && Object.hasOwnProperty.call(m, "validateOnly")) {
 d.validateOnly = m.validateOnly;
 }
 return d;
-};
-CreateTopicsRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return CreateTopicsRequest;
 })();
@@ -1525,47 +1181,6 @@ break;
 }
 return m;
 };
-NewTopic.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.NewTopic)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.NewTopic: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.NewTopic();
-if (d.name != null) {
-m.name = String(d.name);
-}
-if (d.partitionCount != null) {
-m.partitionCount = d.partitionCount | 0;
-}
-if (d.replicationFactor != null) {
-m.replicationFactor = d.replicationFactor | 0;
-}
-if (d.config) {
-if (!$util.isObject(d.config))
-throw TypeError(".varve.v1.NewTopic.config: object expected");
-m.config = {};
-for (var ks = Object.keys(d.config), i = 0; i < ks.length; ++i) {
-if (ks[i] === "__proto__")
-$util.makeProp(m.config, ks[i]);
-m.config[ks[i]] = String(d.config[ks[i]]);
-}
-}
-if (d.assignments) {
-if (!Array.isArray(d.assignments))
-throw TypeError(".varve.v1.NewTopic.assignments: array expected");
-m.assignments = [];
-for (var i = 0; i < d.assignments.length; ++i) {
-if (!$util.isObject(d.assignments[i]))
-throw TypeError(".varve.v1.NewTopic.assignments: object expected");
-m.assignments[i] = $root.varve.v1.ReplicaList.fromObject(d.assignments[i], n + 1);
-}
-}
-return m;
-};
 NewTopic.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -1610,9 +1225,6 @@ d.assignments[j] = $root.varve.v1.ReplicaList.toObject(m.assignments[j], o, q + 
 }
 }
 return d;
-};
-NewTopic.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return NewTopic;
 })();
@@ -1671,26 +1283,6 @@ break;
 }
 return m;
 };
-ReplicaList.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ReplicaList)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ReplicaList: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ReplicaList();
-if (d.replicas) {
-if (!Array.isArray(d.replicas))
-throw TypeError(".varve.v1.ReplicaList.replicas: array expected");
-m.replicas = [];
-for (var i = 0; i < d.replicas.length; ++i) {
-m.replicas[i] = d.replicas[i] | 0;
-}
-}
-return m;
-};
 ReplicaList.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -1709,9 +1301,6 @@ d.replicas[j] = m.replicas[j];
 }
 }
 return d;
-};
-ReplicaList.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ReplicaList;
 })();
@@ -1763,28 +1352,6 @@ break;
 }
 return m;
 };
-CreateTopicsResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.CreateTopicsResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.CreateTopicsResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.CreateTopicsResponse();
-if (d.topics) {
-if (!Array.isArray(d.topics))
-throw TypeError(".varve.v1.CreateTopicsResponse.topics: array expected");
-m.topics = [];
-for (var i = 0; i < d.topics.length; ++i) {
-if (!$util.isObject(d.topics[i]))
-throw TypeError(".varve.v1.CreateTopicsResponse.topics: object expected");
-m.topics[i] = $root.varve.v1.CreatedTopic.fromObject(d.topics[i], n + 1);
-}
-}
-return m;
-};
 CreateTopicsResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -1803,9 +1370,6 @@ d.topics[j] = $root.varve.v1.CreatedTopic.toObject(m.topics[j], o, q + 1);
 }
 }
 return d;
-};
-CreateTopicsResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return CreateTopicsResponse;
 })();
@@ -1880,38 +1444,6 @@ break;
 }
 return m;
 };
-CreatedTopic.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.CreatedTopic)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.CreatedTopic: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.CreatedTopic();
-if (d.error != null) {
-if (!$util.isObject(d.error))
-throw TypeError(".varve.v1.CreatedTopic.error: object expected");
-m.error = $root.varve.v1.Error.fromObject(d.error, n + 1);
-}
-if (d.name != null) {
-m.name = String(d.name);
-}
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-if (d.partitionCount != null) {
-m.partitionCount = d.partitionCount | 0;
-}
-if (d.replicationFactor != null) {
-m.replicationFactor = d.replicationFactor | 0;
-}
-return m;
-};
 CreatedTopic.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -1949,9 +1481,6 @@ if (m.replicationFactor != null && Object.hasOwnProperty.call(m, "replicationFac
 d.replicationFactor = m.replicationFactor;
 }
 return d;
-};
-CreatedTopic.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return CreatedTopic;
 })();
@@ -2015,37 +1544,6 @@ break;
 }
 return m;
 };
-DeleteTopicsRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.DeleteTopicsRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.DeleteTopicsRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.DeleteTopicsRequest();
-if (d.names) {
-if (!Array.isArray(d.names))
-throw TypeError(".varve.v1.DeleteTopicsRequest.names: array expected");
-m.names = [];
-for (var i = 0; i < d.names.length; ++i) {
-m.names[i] = String(d.names[i]);
-}
-}
-if (d.topicIds) {
-if (!Array.isArray(d.topicIds))
-throw TypeError(".varve.v1.DeleteTopicsRequest.topicIds: array expected");
-m.topicIds = [];
-for (var i = 0; i < d.topicIds.length; ++i) {
-if (typeof d.topicIds[i] === "string")
-$util.base64.decode(d.topicIds[i], m.topicIds[i] = $util.newBuffer($util.base64.length(d.topicIds[i])), 0);
-else if (d.topicIds[i].length >= 0)
-m.topicIds[i] = d.topicIds[i];
-}
-}
-return m;
-};
 DeleteTopicsRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -2071,9 +1569,6 @@ d.topicIds[j] = o.bytes === String ? $util.base64.encode(m.topicIds[j], 0, m.top
 }
 }
 return d;
-};
-DeleteTopicsRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return DeleteTopicsRequest;
 })();
@@ -2125,28 +1620,6 @@ break;
 }
 return m;
 };
-DeleteTopicsResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.DeleteTopicsResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.DeleteTopicsResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.DeleteTopicsResponse();
-if (d.topics) {
-if (!Array.isArray(d.topics))
-throw TypeError(".varve.v1.DeleteTopicsResponse.topics: array expected");
-m.topics = [];
-for (var i = 0; i < d.topics.length; ++i) {
-if (!$util.isObject(d.topics[i]))
-throw TypeError(".varve.v1.DeleteTopicsResponse.topics: object expected");
-m.topics[i] = $root.varve.v1.DeletedTopic.fromObject(d.topics[i], n + 1);
-}
-}
-return m;
-};
 DeleteTopicsResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -2165,9 +1638,6 @@ d.topics[j] = $root.varve.v1.DeletedTopic.toObject(m.topics[j], o, q + 1);
 }
 }
 return d;
-};
-DeleteTopicsResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return DeleteTopicsResponse;
 })();
@@ -2228,32 +1698,6 @@ break;
 }
 return m;
 };
-DeletedTopic.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.DeletedTopic)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.DeletedTopic: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.DeletedTopic();
-if (d.error != null) {
-if (!$util.isObject(d.error))
-throw TypeError(".varve.v1.DeletedTopic.error: object expected");
-m.error = $root.varve.v1.Error.fromObject(d.error, n + 1);
-}
-if (d.name != null) {
-m.name = String(d.name);
-}
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-return m;
-};
 DeletedTopic.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -2283,9 +1727,6 @@ if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
 d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
 }
 return d;
-};
-DeletedTopic.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return DeletedTopic;
 })();
@@ -2358,37 +1799,6 @@ break;
 }
 return m;
 };
-CreatePartitionsRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.CreatePartitionsRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.CreatePartitionsRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.CreatePartitionsRequest();
-if (d.name != null) {
-m.name = String(d.name);
-}
-if (d.partitionCount != null) {
-m.partitionCount = d.partitionCount | 0;
-}
-if (d.validateOnly != null) {
-m.validateOnly = Boolean(d.validateOnly);
-}
-if (d.assignments) {
-if (!Array.isArray(d.assignments))
-throw TypeError(".varve.v1.CreatePartitionsRequest.assignments: array expected");
-m.assignments = [];
-for (var i = 0; i < d.assignments.length; ++i) {
-if (!$util.isObject(d.assignments[i]))
-throw TypeError(".varve.v1.CreatePartitionsRequest.assignments: object expected");
-m.assignments[i] = $root.varve.v1.ReplicaList.fromObject(d.assignments[i], n + 1);
-}
-}
-return m;
-};
 CreatePartitionsRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -2421,9 +1831,6 @@ d.assignments[j] = $root.varve.v1.ReplicaList.toObject(m.assignments[j], o, q + 
 }
 }
 return d;
-};
-CreatePartitionsRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return CreatePartitionsRequest;
 })();
@@ -2463,16 +1870,8 @@ break;
 }
 return m;
 };
-CreatePartitionsResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.CreatePartitionsResponse)
-return d;
-return new $root.varve.v1.CreatePartitionsResponse();
-};
 CreatePartitionsResponse.toObject = function toObject() {
 return {};
-};
-CreatePartitionsResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return CreatePartitionsResponse;
 })();
@@ -2519,21 +1918,6 @@ break;
 }
 return m;
 };
-DescribeConfigsRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.DescribeConfigsRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.DescribeConfigsRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.DescribeConfigsRequest();
-if (d.topicName != null) {
-m.topicName = String(d.topicName);
-}
-return m;
-};
 DescribeConfigsRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -2549,9 +1933,6 @@ if (m.topicName != null && Object.hasOwnProperty.call(m, "topicName")) {
 d.topicName = m.topicName;
 }
 return d;
-};
-DescribeConfigsRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return DescribeConfigsRequest;
 })();
@@ -2603,28 +1984,6 @@ break;
 }
 return m;
 };
-DescribeConfigsResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.DescribeConfigsResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.DescribeConfigsResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.DescribeConfigsResponse();
-if (d.entries) {
-if (!Array.isArray(d.entries))
-throw TypeError(".varve.v1.DescribeConfigsResponse.entries: array expected");
-m.entries = [];
-for (var i = 0; i < d.entries.length; ++i) {
-if (!$util.isObject(d.entries[i]))
-throw TypeError(".varve.v1.DescribeConfigsResponse.entries: object expected");
-m.entries[i] = $root.varve.v1.ConfigEntry.fromObject(d.entries[i], n + 1);
-}
-}
-return m;
-};
 DescribeConfigsResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -2643,9 +2002,6 @@ d.entries[j] = $root.varve.v1.ConfigEntry.toObject(m.entries[j], o, q + 1);
 }
 }
 return d;
-};
-DescribeConfigsResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return DescribeConfigsResponse;
 })();
@@ -2720,33 +2076,6 @@ break;
 }
 return m;
 };
-ConfigEntry.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ConfigEntry)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ConfigEntry: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ConfigEntry();
-if (d.key != null) {
-m.key = String(d.key);
-}
-if (d.value != null) {
-m.value = String(d.value);
-}
-if (d.isSet != null) {
-m.isSet = Boolean(d.isSet);
-}
-if (d.defaultValue != null) {
-m.defaultValue = String(d.defaultValue);
-}
-if (d.about != null) {
-m.about = String(d.about);
-}
-return m;
-};
 ConfigEntry.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -2778,9 +2107,6 @@ if (m.about != null && Object.hasOwnProperty.call(m, "about")) {
 d.about = m.about;
 }
 return d;
-};
-ConfigEntry.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ConfigEntry;
 })();
@@ -2878,42 +2204,6 @@ break;
 }
 return m;
 };
-AlterConfigsRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.AlterConfigsRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.AlterConfigsRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.AlterConfigsRequest();
-if (d.topicName != null) {
-m.topicName = String(d.topicName);
-}
-if (d.set) {
-if (!$util.isObject(d.set))
-throw TypeError(".varve.v1.AlterConfigsRequest.set: object expected");
-m.set = {};
-for (var ks = Object.keys(d.set), i = 0; i < ks.length; ++i) {
-if (ks[i] === "__proto__")
-$util.makeProp(m.set, ks[i]);
-m.set[ks[i]] = String(d.set[ks[i]]);
-}
-}
-if (d.unset) {
-if (!Array.isArray(d.unset))
-throw TypeError(".varve.v1.AlterConfigsRequest.unset: array expected");
-m.unset = [];
-for (var i = 0; i < d.unset.length; ++i) {
-m.unset[i] = String(d.unset[i]);
-}
-}
-if (d.validateOnly != null) {
-m.validateOnly = Boolean(d.validateOnly);
-}
-return m;
-};
 AlterConfigsRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -2955,9 +2245,6 @@ d.validateOnly = m.validateOnly;
 }
 return d;
 };
-AlterConfigsRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
-};
 return AlterConfigsRequest;
 })();
 v1.AlterConfigsResponse = (function() {
@@ -2996,16 +2283,8 @@ break;
 }
 return m;
 };
-AlterConfigsResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.AlterConfigsResponse)
-return d;
-return new $root.varve.v1.AlterConfigsResponse();
-};
 AlterConfigsResponse.toObject = function toObject() {
 return {};
-};
-AlterConfigsResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return AlterConfigsResponse;
 })();
@@ -3057,28 +2336,6 @@ break;
 }
 return m;
 };
-DeleteRecordsRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.DeleteRecordsRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.DeleteRecordsRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.DeleteRecordsRequest();
-if (d.entries) {
-if (!Array.isArray(d.entries))
-throw TypeError(".varve.v1.DeleteRecordsRequest.entries: array expected");
-m.entries = [];
-for (var i = 0; i < d.entries.length; ++i) {
-if (!$util.isObject(d.entries[i]))
-throw TypeError(".varve.v1.DeleteRecordsRequest.entries: object expected");
-m.entries[i] = $root.varve.v1.DeleteRecordsEntry.fromObject(d.entries[i], n + 1);
-}
-}
-return m;
-};
 DeleteRecordsRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -3097,9 +2354,6 @@ d.entries[j] = $root.varve.v1.DeleteRecordsEntry.toObject(m.entries[j], o, q + 1
 }
 }
 return d;
-};
-DeleteRecordsRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return DeleteRecordsRequest;
 })();
@@ -3166,37 +2420,6 @@ break;
 }
 return m;
 };
-DeleteRecordsEntry.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.DeleteRecordsEntry)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.DeleteRecordsEntry: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.DeleteRecordsEntry();
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-if (d.partition != null) {
-m.partition = d.partition | 0;
-}
-if (d.beforeOffset != null) {
-if ($util.Long)
-m.beforeOffset = $util.Long.fromValue(d.beforeOffset, false);
-else if (typeof d.beforeOffset === "string")
-m.beforeOffset = parseInt(d.beforeOffset, 10);
-else if (typeof d.beforeOffset === "number")
-m.beforeOffset = d.beforeOffset;
-else if (typeof d.beforeOffset === "object")
-m.beforeOffset = new $util.LongBits(d.beforeOffset.low >>> 0, d.beforeOffset.high >>> 0).toNumber();
-}
-return m;
-};
 DeleteRecordsEntry.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -3232,9 +2455,6 @@ if (o.oneofs)
 d._beforeOffset = "beforeOffset";
 }
 return d;
-};
-DeleteRecordsEntry.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return DeleteRecordsEntry;
 })();
@@ -3286,28 +2506,6 @@ break;
 }
 return m;
 };
-DeleteRecordsResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.DeleteRecordsResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.DeleteRecordsResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.DeleteRecordsResponse();
-if (d.results) {
-if (!Array.isArray(d.results))
-throw TypeError(".varve.v1.DeleteRecordsResponse.results: array expected");
-m.results = [];
-for (var i = 0; i < d.results.length; ++i) {
-if (!$util.isObject(d.results[i]))
-throw TypeError(".varve.v1.DeleteRecordsResponse.results: object expected");
-m.results[i] = $root.varve.v1.DeleteRecordsResult.fromObject(d.results[i], n + 1);
-}
-}
-return m;
-};
 DeleteRecordsResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -3326,9 +2524,6 @@ d.results[j] = $root.varve.v1.DeleteRecordsResult.toObject(m.results[j], o, q + 
 }
 }
 return d;
-};
-DeleteRecordsResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return DeleteRecordsResponse;
 })();
@@ -3382,33 +2577,6 @@ break;
 }
 return m;
 };
-DeleteRecordsResult.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.DeleteRecordsResult)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.DeleteRecordsResult: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.DeleteRecordsResult();
-if (d.error != null) {
-if (!$util.isObject(d.error))
-throw TypeError(".varve.v1.DeleteRecordsResult.error: object expected");
-m.error = $root.varve.v1.Error.fromObject(d.error, n + 1);
-}
-if (d.logStartOffset != null) {
-if ($util.Long)
-m.logStartOffset = $util.Long.fromValue(d.logStartOffset, false);
-else if (typeof d.logStartOffset === "string")
-m.logStartOffset = parseInt(d.logStartOffset, 10);
-else if (typeof d.logStartOffset === "number")
-m.logStartOffset = d.logStartOffset;
-else if (typeof d.logStartOffset === "object")
-m.logStartOffset = new $util.LongBits(d.logStartOffset.low >>> 0, d.logStartOffset.high >>> 0).toNumber();
-}
-return m;
-};
 DeleteRecordsResult.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -3437,9 +2605,6 @@ else
 d.logStartOffset = o.longs === String ? $util.Long.prototype.toString.call(m.logStartOffset) : o.longs === Number ? new $util.LongBits(m.logStartOffset.low >>> 0, m.logStartOffset.high >>> 0).toNumber() : m.logStartOffset;
 }
 return d;
-};
-DeleteRecordsResult.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return DeleteRecordsResult;
 })();
@@ -3491,28 +2656,6 @@ break;
 }
 return m;
 };
-ListOffsetsRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ListOffsetsRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ListOffsetsRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ListOffsetsRequest();
-if (d.entries) {
-if (!Array.isArray(d.entries))
-throw TypeError(".varve.v1.ListOffsetsRequest.entries: array expected");
-m.entries = [];
-for (var i = 0; i < d.entries.length; ++i) {
-if (!$util.isObject(d.entries[i]))
-throw TypeError(".varve.v1.ListOffsetsRequest.entries: object expected");
-m.entries[i] = $root.varve.v1.ListOffsetsEntry.fromObject(d.entries[i], n + 1);
-}
-}
-return m;
-};
 ListOffsetsRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -3531,9 +2674,6 @@ d.entries[j] = $root.varve.v1.ListOffsetsEntry.toObject(m.entries[j], o, q + 1);
 }
 }
 return d;
-};
-ListOffsetsRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ListOffsetsRequest;
 })();
@@ -3632,53 +2772,6 @@ break;
 }
 return m;
 };
-ListOffsetsEntry.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ListOffsetsEntry)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ListOffsetsEntry: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ListOffsetsEntry();
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-if (d.partition != null) {
-m.partition = d.partition | 0;
-}
-if (d.earliest != null) {
-if (!$util.isObject(d.earliest))
-throw TypeError(".varve.v1.ListOffsetsEntry.earliest: object expected");
-m.earliest = $root.varve.v1.Earliest.fromObject(d.earliest, n + 1);
-}
-if (d.latest != null) {
-if (!$util.isObject(d.latest))
-throw TypeError(".varve.v1.ListOffsetsEntry.latest: object expected");
-m.latest = $root.varve.v1.Latest.fromObject(d.latest, n + 1);
-}
-if (d.timestampMs != null) {
-if ($util.Long)
-m.timestampMs = $util.Long.fromValue(d.timestampMs, false);
-else if (typeof d.timestampMs === "string")
-m.timestampMs = parseInt(d.timestampMs, 10);
-else if (typeof d.timestampMs === "number")
-m.timestampMs = d.timestampMs;
-else if (typeof d.timestampMs === "object")
-m.timestampMs = new $util.LongBits(d.timestampMs.low >>> 0, d.timestampMs.high >>> 0).toNumber();
-}
-if (d.leaderEpoch != null) {
-m.leaderEpoch = d.leaderEpoch | 0;
-}
-if (d.readCommitted != null) {
-m.readCommitted = Boolean(d.readCommitted);
-}
-return m;
-};
 ListOffsetsEntry.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -3734,9 +2827,6 @@ d.readCommitted = m.readCommitted;
 }
 return d;
 };
-ListOffsetsEntry.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
-};
 return ListOffsetsEntry;
 })();
 v1.Earliest = (function() {
@@ -3775,16 +2865,8 @@ break;
 }
 return m;
 };
-Earliest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.Earliest)
-return d;
-return new $root.varve.v1.Earliest();
-};
 Earliest.toObject = function toObject() {
 return {};
-};
-Earliest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return Earliest;
 })();
@@ -3824,16 +2906,8 @@ break;
 }
 return m;
 };
-Latest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.Latest)
-return d;
-return new $root.varve.v1.Latest();
-};
 Latest.toObject = function toObject() {
 return {};
-};
-Latest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return Latest;
 })();
@@ -3885,28 +2959,6 @@ break;
 }
 return m;
 };
-ListOffsetsResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ListOffsetsResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ListOffsetsResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ListOffsetsResponse();
-if (d.results) {
-if (!Array.isArray(d.results))
-throw TypeError(".varve.v1.ListOffsetsResponse.results: array expected");
-m.results = [];
-for (var i = 0; i < d.results.length; ++i) {
-if (!$util.isObject(d.results[i]))
-throw TypeError(".varve.v1.ListOffsetsResponse.results: object expected");
-m.results[i] = $root.varve.v1.ListOffsetsResult.fromObject(d.results[i], n + 1);
-}
-}
-return m;
-};
 ListOffsetsResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -3925,9 +2977,6 @@ d.results[j] = $root.varve.v1.ListOffsetsResult.toObject(m.results[j], o, q + 1)
 }
 }
 return d;
-};
-ListOffsetsResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ListOffsetsResponse;
 })();
@@ -4018,56 +3067,6 @@ break;
 }
 return m;
 };
-ListOffsetsResult.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ListOffsetsResult)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ListOffsetsResult: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ListOffsetsResult();
-if (d.error != null) {
-if (!$util.isObject(d.error))
-throw TypeError(".varve.v1.ListOffsetsResult.error: object expected");
-m.error = $root.varve.v1.Error.fromObject(d.error, n + 1);
-}
-if (d.offset != null) {
-if ($util.Long)
-m.offset = $util.Long.fromValue(d.offset, false);
-else if (typeof d.offset === "string")
-m.offset = parseInt(d.offset, 10);
-else if (typeof d.offset === "number")
-m.offset = d.offset;
-else if (typeof d.offset === "object")
-m.offset = new $util.LongBits(d.offset.low >>> 0, d.offset.high >>> 0).toNumber();
-}
-if (d.timestampMs != null) {
-if ($util.Long)
-m.timestampMs = $util.Long.fromValue(d.timestampMs, false);
-else if (typeof d.timestampMs === "string")
-m.timestampMs = parseInt(d.timestampMs, 10);
-else if (typeof d.timestampMs === "number")
-m.timestampMs = d.timestampMs;
-else if (typeof d.timestampMs === "object")
-m.timestampMs = new $util.LongBits(d.timestampMs.low >>> 0, d.timestampMs.high >>> 0).toNumber();
-}
-if (d.leaderEpoch != null) {
-m.leaderEpoch = d.leaderEpoch | 0;
-}
-if (d.recordsEndOffset != null) {
-if ($util.Long)
-m.recordsEndOffset = $util.Long.fromValue(d.recordsEndOffset, false);
-else if (typeof d.recordsEndOffset === "string")
-m.recordsEndOffset = parseInt(d.recordsEndOffset, 10);
-else if (typeof d.recordsEndOffset === "number")
-m.recordsEndOffset = d.recordsEndOffset;
-else if (typeof d.recordsEndOffset === "object")
-m.recordsEndOffset = new $util.LongBits(d.recordsEndOffset.low >>> 0, d.recordsEndOffset.high >>> 0).toNumber();
-}
-return m;
-};
 ListOffsetsResult.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -4118,9 +3117,6 @@ d._recordsEndOffset = "recordsEndOffset";
 }
 return d;
 };
-ListOffsetsResult.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
-};
 return ListOffsetsResult;
 })();
 v1.InitProducerIdRequest = (function() {
@@ -4159,16 +3155,8 @@ break;
 }
 return m;
 };
-InitProducerIdRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.InitProducerIdRequest)
-return d;
-return new $root.varve.v1.InitProducerIdRequest();
-};
 InitProducerIdRequest.toObject = function toObject() {
 return {};
-};
-InitProducerIdRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return InitProducerIdRequest;
 })();
@@ -4222,31 +3210,6 @@ break;
 }
 return m;
 };
-InitProducerIdResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.InitProducerIdResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.InitProducerIdResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.InitProducerIdResponse();
-if (d.producerId != null) {
-if ($util.Long)
-m.producerId = $util.Long.fromValue(d.producerId, false);
-else if (typeof d.producerId === "string")
-m.producerId = parseInt(d.producerId, 10);
-else if (typeof d.producerId === "number")
-m.producerId = d.producerId;
-else if (typeof d.producerId === "object")
-m.producerId = new $util.LongBits(d.producerId.low >>> 0, d.producerId.high >>> 0).toNumber();
-}
-if (d.producerEpoch != null) {
-m.producerEpoch = d.producerEpoch | 0;
-}
-return m;
-};
 InitProducerIdResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -4275,9 +3238,6 @@ if (m.producerEpoch != null && Object.hasOwnProperty.call(m, "producerEpoch")) {
 d.producerEpoch = m.producerEpoch;
 }
 return d;
-};
-InitProducerIdResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return InitProducerIdResponse;
 })();
@@ -4317,16 +3277,8 @@ break;
 }
 return m;
 };
-DescribeHealthRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.DescribeHealthRequest)
-return d;
-return new $root.varve.v1.DescribeHealthRequest();
-};
 DescribeHealthRequest.toObject = function toObject() {
 return {};
-};
-DescribeHealthRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return DescribeHealthRequest;
 })();
@@ -4462,75 +3414,6 @@ break;
 }
 return m;
 };
-DescribeHealthResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.DescribeHealthResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.DescribeHealthResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.DescribeHealthResponse();
-if (d.clusterId != null) {
-m.clusterId = String(d.clusterId);
-}
-if (d.controllerId != null) {
-m.controllerId = d.controllerId | 0;
-}
-if (d.brokers) {
-if (!Array.isArray(d.brokers))
-throw TypeError(".varve.v1.DescribeHealthResponse.brokers: array expected");
-m.brokers = [];
-for (var i = 0; i < d.brokers.length; ++i) {
-if (!$util.isObject(d.brokers[i]))
-throw TypeError(".varve.v1.DescribeHealthResponse.brokers: object expected");
-m.brokers[i] = $root.varve.v1.BrokerHealth.fromObject(d.brokers[i], n + 1);
-}
-}
-if (d.partitionCount != null) {
-m.partitionCount = d.partitionCount >>> 0;
-}
-if (d.leaderless != null) {
-if (!$util.isObject(d.leaderless))
-throw TypeError(".varve.v1.DescribeHealthResponse.leaderless: object expected");
-m.leaderless = $root.varve.v1.AffectedPartitions.fromObject(d.leaderless, n + 1);
-}
-if (d.underReplicated != null) {
-if (!$util.isObject(d.underReplicated))
-throw TypeError(".varve.v1.DescribeHealthResponse.underReplicated: object expected");
-m.underReplicated = $root.varve.v1.AffectedPartitions.fromObject(d.underReplicated, n + 1);
-}
-if (d.belowMinInSync != null) {
-if (!$util.isObject(d.belowMinInSync))
-throw TypeError(".varve.v1.DescribeHealthResponse.belowMinInSync: object expected");
-m.belowMinInSync = $root.varve.v1.AffectedPartitions.fromObject(d.belowMinInSync, n + 1);
-}
-if (d.controllers) {
-if (!Array.isArray(d.controllers))
-throw TypeError(".varve.v1.DescribeHealthResponse.controllers: array expected");
-m.controllers = [];
-for (var i = 0; i < d.controllers.length; ++i) {
-if (!$util.isObject(d.controllers[i]))
-throw TypeError(".varve.v1.DescribeHealthResponse.controllers: object expected");
-m.controllers[i] = $root.varve.v1.ControllerHealth.fromObject(d.controllers[i], n + 1);
-}
-}
-if (d.featureLevel != null) {
-m.featureLevel = d.featureLevel | 0;
-}
-if (d.findings) {
-if (!Array.isArray(d.findings))
-throw TypeError(".varve.v1.DescribeHealthResponse.findings: array expected");
-m.findings = [];
-for (var i = 0; i < d.findings.length; ++i) {
-if (!$util.isObject(d.findings[i]))
-throw TypeError(".varve.v1.DescribeHealthResponse.findings: object expected");
-m.findings[i] = $root.varve.v1.HealthFinding.fromObject(d.findings[i], n + 1);
-}
-}
-return m;
-};
 DescribeHealthResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -4595,9 +3478,6 @@ d.findings[j] = $root.varve.v1.HealthFinding.toObject(m.findings[j], o, q + 1);
 }
 }
 return d;
-};
-DescribeHealthResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return DescribeHealthResponse;
 })();
@@ -4708,57 +3588,6 @@ break;
 }
 return m;
 };
-HealthFinding.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.HealthFinding)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.HealthFinding: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.HealthFinding();
-if (d.kind != null) {
-m.kind = String(d.kind);
-}
-if (d.isProblem != null) {
-m.isProblem = Boolean(d.isProblem);
-}
-if (d.what != null) {
-m.what = String(d.what);
-}
-if (d.next != null) {
-m.next = String(d.next);
-}
-if (d.brokerId != null) {
-m.brokerId = d.brokerId | 0;
-}
-if (d.topicNames) {
-if (!Array.isArray(d.topicNames))
-throw TypeError(".varve.v1.HealthFinding.topicNames: array expected");
-m.topicNames = [];
-for (var i = 0; i < d.topicNames.length; ++i) {
-m.topicNames[i] = String(d.topicNames[i]);
-}
-}
-if (d.groupIds) {
-if (!Array.isArray(d.groupIds))
-throw TypeError(".varve.v1.HealthFinding.groupIds: array expected");
-m.groupIds = [];
-for (var i = 0; i < d.groupIds.length; ++i) {
-m.groupIds[i] = String(d.groupIds[i]);
-}
-}
-if (d.transactionalIds) {
-if (!Array.isArray(d.transactionalIds))
-throw TypeError(".varve.v1.HealthFinding.transactionalIds: array expected");
-m.transactionalIds = [];
-for (var i = 0; i < d.transactionalIds.length; ++i) {
-m.transactionalIds[i] = String(d.transactionalIds[i]);
-}
-}
-return m;
-};
 HealthFinding.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -4814,9 +3643,6 @@ d.transactionalIds[j] = m.transactionalIds[j];
 }
 return d;
 };
-HealthFinding.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
-};
 return HealthFinding;
 })();
 v1.ControllerHealth = (function() {
@@ -4869,24 +3695,6 @@ break;
 }
 return m;
 };
-ControllerHealth.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ControllerHealth)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ControllerHealth: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ControllerHealth();
-if (d.id != null) {
-m.id = d.id | 0;
-}
-if (d.isUp != null) {
-m.isUp = Boolean(d.isUp);
-}
-return m;
-};
 ControllerHealth.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -4906,9 +3714,6 @@ if (m.isUp != null && Object.hasOwnProperty.call(m, "isUp")) {
 d.isUp = m.isUp;
 }
 return d;
-};
-ControllerHealth.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ControllerHealth;
 })();
@@ -4997,46 +3802,6 @@ break;
 }
 return m;
 };
-BrokerHealth.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.BrokerHealth)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.BrokerHealth: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.BrokerHealth();
-if (d.id != null) {
-m.id = d.id | 0;
-}
-if (d.address != null) {
-m.address = String(d.address);
-}
-if (d.epoch != null) {
-if ($util.Long)
-m.epoch = $util.Long.fromValue(d.epoch, false);
-else if (typeof d.epoch === "string")
-m.epoch = parseInt(d.epoch, 10);
-else if (typeof d.epoch === "number")
-m.epoch = d.epoch;
-else if (typeof d.epoch === "object")
-m.epoch = new $util.LongBits(d.epoch.low >>> 0, d.epoch.high >>> 0).toNumber();
-}
-if (d.rack != null) {
-m.rack = String(d.rack);
-}
-if (d.host != null) {
-m.host = String(d.host);
-}
-if (d.isFenced != null) {
-m.isFenced = Boolean(d.isFenced);
-}
-if (d.isDraining != null) {
-m.isDraining = Boolean(d.isDraining);
-}
-return m;
-};
 BrokerHealth.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -5085,9 +3850,6 @@ if (m.isDraining != null && Object.hasOwnProperty.call(m, "isDraining")) {
 d.isDraining = m.isDraining;
 }
 return d;
-};
-BrokerHealth.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return BrokerHealth;
 })();
@@ -5146,31 +3908,6 @@ break;
 }
 return m;
 };
-AffectedPartitions.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.AffectedPartitions)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.AffectedPartitions: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.AffectedPartitions();
-if (d.count != null) {
-m.count = d.count >>> 0;
-}
-if (d.first) {
-if (!Array.isArray(d.first))
-throw TypeError(".varve.v1.AffectedPartitions.first: array expected");
-m.first = [];
-for (var i = 0; i < d.first.length; ++i) {
-if (!$util.isObject(d.first[i]))
-throw TypeError(".varve.v1.AffectedPartitions.first: object expected");
-m.first[i] = $root.varve.v1.AffectedPartition.fromObject(d.first[i], n + 1);
-}
-}
-return m;
-};
 AffectedPartitions.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -5195,9 +3932,6 @@ d.first[j] = $root.varve.v1.AffectedPartition.toObject(m.first[j], o, q + 1);
 }
 }
 return d;
-};
-AffectedPartitions.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return AffectedPartitions;
 })();
@@ -5258,30 +3992,6 @@ break;
 }
 return m;
 };
-AffectedPartition.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.AffectedPartition)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.AffectedPartition: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.AffectedPartition();
-if (d.topicName != null) {
-m.topicName = String(d.topicName);
-}
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-if (d.partition != null) {
-m.partition = d.partition | 0;
-}
-return m;
-};
 AffectedPartition.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -5311,9 +4021,6 @@ if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
 d.partition = m.partition;
 }
 return d;
-};
-AffectedPartition.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return AffectedPartition;
 })();
@@ -5372,31 +4079,6 @@ break;
 }
 return m;
 };
-ElectLeadersRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ElectLeadersRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ElectLeadersRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ElectLeadersRequest();
-if (d.partitions) {
-if (!Array.isArray(d.partitions))
-throw TypeError(".varve.v1.ElectLeadersRequest.partitions: array expected");
-m.partitions = [];
-for (var i = 0; i < d.partitions.length; ++i) {
-if (!$util.isObject(d.partitions[i]))
-throw TypeError(".varve.v1.ElectLeadersRequest.partitions: object expected");
-m.partitions[i] = $root.varve.v1.PartitionToElect.fromObject(d.partitions[i], n + 1);
-}
-}
-if (d.isUnclean != null) {
-m.isUnclean = Boolean(d.isUnclean);
-}
-return m;
-};
 ElectLeadersRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -5421,9 +4103,6 @@ if (m.isUnclean != null && Object.hasOwnProperty.call(m, "isUnclean")) {
 d.isUnclean = m.isUnclean;
 }
 return d;
-};
-ElectLeadersRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ElectLeadersRequest;
 })();
@@ -5477,27 +4156,6 @@ break;
 }
 return m;
 };
-PartitionToElect.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.PartitionToElect)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.PartitionToElect: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.PartitionToElect();
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-if (d.partition != null) {
-m.partition = d.partition | 0;
-}
-return m;
-};
 PartitionToElect.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -5523,9 +4181,6 @@ if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
 d.partition = m.partition;
 }
 return d;
-};
-PartitionToElect.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return PartitionToElect;
 })();
@@ -5577,28 +4232,6 @@ break;
 }
 return m;
 };
-ElectLeadersResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ElectLeadersResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ElectLeadersResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ElectLeadersResponse();
-if (d.results) {
-if (!Array.isArray(d.results))
-throw TypeError(".varve.v1.ElectLeadersResponse.results: array expected");
-m.results = [];
-for (var i = 0; i < d.results.length; ++i) {
-if (!$util.isObject(d.results[i]))
-throw TypeError(".varve.v1.ElectLeadersResponse.results: object expected");
-m.results[i] = $root.varve.v1.ElectedLeader.fromObject(d.results[i], n + 1);
-}
-}
-return m;
-};
 ElectLeadersResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -5617,9 +4250,6 @@ d.results[j] = $root.varve.v1.ElectedLeader.toObject(m.results[j], o, q + 1);
 }
 }
 return d;
-};
-ElectLeadersResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ElectLeadersResponse;
 })();
@@ -5687,35 +4317,6 @@ break;
 }
 return m;
 };
-ElectedLeader.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ElectedLeader)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ElectedLeader: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ElectedLeader();
-if (d.error != null) {
-if (!$util.isObject(d.error))
-throw TypeError(".varve.v1.ElectedLeader.error: object expected");
-m.error = $root.varve.v1.Error.fromObject(d.error, n + 1);
-}
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-if (d.partition != null) {
-m.partition = d.partition | 0;
-}
-if (d.leaderId != null) {
-m.leaderId = d.leaderId | 0;
-}
-return m;
-};
 ElectedLeader.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -5749,9 +4350,6 @@ if (m.leaderId != null && Object.hasOwnProperty.call(m, "leaderId")) {
 d.leaderId = m.leaderId;
 }
 return d;
-};
-ElectedLeader.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ElectedLeader;
 })();
@@ -5803,28 +4401,6 @@ break;
 }
 return m;
 };
-ReassignPartitionsRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ReassignPartitionsRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ReassignPartitionsRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ReassignPartitionsRequest();
-if (d.changes) {
-if (!Array.isArray(d.changes))
-throw TypeError(".varve.v1.ReassignPartitionsRequest.changes: array expected");
-m.changes = [];
-for (var i = 0; i < d.changes.length; ++i) {
-if (!$util.isObject(d.changes[i]))
-throw TypeError(".varve.v1.ReassignPartitionsRequest.changes: object expected");
-m.changes[i] = $root.varve.v1.Reassignment.fromObject(d.changes[i], n + 1);
-}
-}
-return m;
-};
 ReassignPartitionsRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -5843,9 +4419,6 @@ d.changes[j] = $root.varve.v1.Reassignment.toObject(m.changes[j], o, q + 1);
 }
 }
 return d;
-};
-ReassignPartitionsRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ReassignPartitionsRequest;
 })();
@@ -5918,35 +4491,6 @@ break;
 }
 return m;
 };
-Reassignment.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.Reassignment)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.Reassignment: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.Reassignment();
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-if (d.partition != null) {
-m.partition = d.partition | 0;
-}
-if (d.replicas) {
-if (!Array.isArray(d.replicas))
-throw TypeError(".varve.v1.Reassignment.replicas: array expected");
-m.replicas = [];
-for (var i = 0; i < d.replicas.length; ++i) {
-m.replicas[i] = d.replicas[i] | 0;
-}
-}
-return m;
-};
 Reassignment.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -5981,9 +4525,6 @@ d.replicas[j] = m.replicas[j];
 }
 }
 return d;
-};
-Reassignment.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return Reassignment;
 })();
@@ -6035,28 +4576,6 @@ break;
 }
 return m;
 };
-ReassignPartitionsResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ReassignPartitionsResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ReassignPartitionsResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ReassignPartitionsResponse();
-if (d.results) {
-if (!Array.isArray(d.results))
-throw TypeError(".varve.v1.ReassignPartitionsResponse.results: array expected");
-m.results = [];
-for (var i = 0; i < d.results.length; ++i) {
-if (!$util.isObject(d.results[i]))
-throw TypeError(".varve.v1.ReassignPartitionsResponse.results: object expected");
-m.results[i] = $root.varve.v1.ReassignedPartition.fromObject(d.results[i], n + 1);
-}
-}
-return m;
-};
 ReassignPartitionsResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -6075,9 +4594,6 @@ d.results[j] = $root.varve.v1.ReassignedPartition.toObject(m.results[j], o, q + 
 }
 }
 return d;
-};
-ReassignPartitionsResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ReassignPartitionsResponse;
 })();
@@ -6124,23 +4640,6 @@ break;
 }
 return m;
 };
-ReassignedPartition.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ReassignedPartition)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ReassignedPartition: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ReassignedPartition();
-if (d.error != null) {
-if (!$util.isObject(d.error))
-throw TypeError(".varve.v1.ReassignedPartition.error: object expected");
-m.error = $root.varve.v1.Error.fromObject(d.error, n + 1);
-}
-return m;
-};
 ReassignedPartition.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -6156,9 +4655,6 @@ if (m.error != null && Object.hasOwnProperty.call(m, "error")) {
 d.error = $root.varve.v1.Error.toObject(m.error, o, q + 1);
 }
 return d;
-};
-ReassignedPartition.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ReassignedPartition;
 })();
@@ -6205,21 +4701,6 @@ break;
 }
 return m;
 };
-DescribeTrafficRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.DescribeTrafficRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.DescribeTrafficRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.DescribeTrafficRequest();
-if (d.brokerId != null) {
-m.brokerId = d.brokerId | 0;
-}
-return m;
-};
 DescribeTrafficRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -6235,9 +4716,6 @@ if (m.brokerId != null && Object.hasOwnProperty.call(m, "brokerId")) {
 d.brokerId = m.brokerId;
 }
 return d;
-};
-DescribeTrafficRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return DescribeTrafficRequest;
 })();
@@ -6305,58 +4783,6 @@ break;
 }
 return m;
 };
-DescribeTrafficResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.DescribeTrafficResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.DescribeTrafficResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.DescribeTrafficResponse();
-if (d.timeMs != null) {
-if ($util.Long)
-m.timeMs = $util.Long.fromValue(d.timeMs, false);
-else if (typeof d.timeMs === "string")
-m.timeMs = parseInt(d.timeMs, 10);
-else if (typeof d.timeMs === "number")
-m.timeMs = d.timeMs;
-else if (typeof d.timeMs === "object")
-m.timeMs = new $util.LongBits(d.timeMs.low >>> 0, d.timeMs.high >>> 0).toNumber();
-}
-if (d.producedRecords != null) {
-if ($util.Long)
-m.producedRecords = $util.Long.fromValue(d.producedRecords, false);
-else if (typeof d.producedRecords === "string")
-m.producedRecords = parseInt(d.producedRecords, 10);
-else if (typeof d.producedRecords === "number")
-m.producedRecords = d.producedRecords;
-else if (typeof d.producedRecords === "object")
-m.producedRecords = new $util.LongBits(d.producedRecords.low >>> 0, d.producedRecords.high >>> 0).toNumber();
-}
-if (d.producedBytes != null) {
-if ($util.Long)
-m.producedBytes = $util.Long.fromValue(d.producedBytes, false);
-else if (typeof d.producedBytes === "string")
-m.producedBytes = parseInt(d.producedBytes, 10);
-else if (typeof d.producedBytes === "number")
-m.producedBytes = d.producedBytes;
-else if (typeof d.producedBytes === "object")
-m.producedBytes = new $util.LongBits(d.producedBytes.low >>> 0, d.producedBytes.high >>> 0).toNumber();
-}
-if (d.fetchedBytes != null) {
-if ($util.Long)
-m.fetchedBytes = $util.Long.fromValue(d.fetchedBytes, false);
-else if (typeof d.fetchedBytes === "string")
-m.fetchedBytes = parseInt(d.fetchedBytes, 10);
-else if (typeof d.fetchedBytes === "number")
-m.fetchedBytes = d.fetchedBytes;
-else if (typeof d.fetchedBytes === "object")
-m.fetchedBytes = new $util.LongBits(d.fetchedBytes.low >>> 0, d.fetchedBytes.high >>> 0).toNumber();
-}
-return m;
-};
 DescribeTrafficResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -6421,9 +4847,6 @@ d.fetchedBytes = o.longs === String ? $util.Long.prototype.toString.call(m.fetch
 }
 return d;
 };
-DescribeTrafficResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
-};
 return DescribeTrafficResponse;
 })();
 v1.SetDrainingRequest = (function() {
@@ -6476,24 +4899,6 @@ break;
 }
 return m;
 };
-SetDrainingRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.SetDrainingRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.SetDrainingRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.SetDrainingRequest();
-if (d.brokerId != null) {
-m.brokerId = d.brokerId | 0;
-}
-if (d.isDraining != null) {
-m.isDraining = Boolean(d.isDraining);
-}
-return m;
-};
 SetDrainingRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -6513,9 +4918,6 @@ if (m.isDraining != null && Object.hasOwnProperty.call(m, "isDraining")) {
 d.isDraining = m.isDraining;
 }
 return d;
-};
-SetDrainingRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return SetDrainingRequest;
 })();
@@ -6555,16 +4957,8 @@ break;
 }
 return m;
 };
-SetDrainingResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.SetDrainingResponse)
-return d;
-return new $root.varve.v1.SetDrainingResponse();
-};
 SetDrainingResponse.toObject = function toObject() {
 return {};
-};
-SetDrainingResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return SetDrainingResponse;
 })();
@@ -6611,21 +5005,6 @@ break;
 }
 return m;
 };
-RemoveBrokerRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.RemoveBrokerRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.RemoveBrokerRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.RemoveBrokerRequest();
-if (d.brokerId != null) {
-m.brokerId = d.brokerId | 0;
-}
-return m;
-};
 RemoveBrokerRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -6641,9 +5020,6 @@ if (m.brokerId != null && Object.hasOwnProperty.call(m, "brokerId")) {
 d.brokerId = m.brokerId;
 }
 return d;
-};
-RemoveBrokerRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return RemoveBrokerRequest;
 })();
@@ -6683,16 +5059,8 @@ break;
 }
 return m;
 };
-RemoveBrokerResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.RemoveBrokerResponse)
-return d;
-return new $root.varve.v1.RemoveBrokerResponse();
-};
 RemoveBrokerResponse.toObject = function toObject() {
 return {};
-};
-RemoveBrokerResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return RemoveBrokerResponse;
 })();
@@ -6746,24 +5114,6 @@ break;
 }
 return m;
 };
-AddControllerRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.AddControllerRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.AddControllerRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.AddControllerRequest();
-if (d.nodeId != null) {
-m.nodeId = d.nodeId | 0;
-}
-if (d.address != null) {
-m.address = String(d.address);
-}
-return m;
-};
 AddControllerRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -6783,9 +5133,6 @@ if (m.address != null && Object.hasOwnProperty.call(m, "address")) {
 d.address = m.address;
 }
 return d;
-};
-AddControllerRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return AddControllerRequest;
 })();
@@ -6825,16 +5172,8 @@ break;
 }
 return m;
 };
-AddControllerResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.AddControllerResponse)
-return d;
-return new $root.varve.v1.AddControllerResponse();
-};
 AddControllerResponse.toObject = function toObject() {
 return {};
-};
-AddControllerResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return AddControllerResponse;
 })();
@@ -6909,50 +5248,6 @@ break;
 }
 return m;
 };
-ChecksumRecordsRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ChecksumRecordsRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ChecksumRecordsRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ChecksumRecordsRequest();
-if (d.brokerId != null) {
-m.brokerId = d.brokerId | 0;
-}
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-if (d.partition != null) {
-m.partition = d.partition | 0;
-}
-if (d.fromOffset != null) {
-if ($util.Long)
-m.fromOffset = $util.Long.fromValue(d.fromOffset, false);
-else if (typeof d.fromOffset === "string")
-m.fromOffset = parseInt(d.fromOffset, 10);
-else if (typeof d.fromOffset === "number")
-m.fromOffset = d.fromOffset;
-else if (typeof d.fromOffset === "object")
-m.fromOffset = new $util.LongBits(d.fromOffset.low >>> 0, d.fromOffset.high >>> 0).toNumber();
-}
-if (d.belowOffset != null) {
-if ($util.Long)
-m.belowOffset = $util.Long.fromValue(d.belowOffset, false);
-else if (typeof d.belowOffset === "string")
-m.belowOffset = parseInt(d.belowOffset, 10);
-else if (typeof d.belowOffset === "number")
-m.belowOffset = d.belowOffset;
-else if (typeof d.belowOffset === "object")
-m.belowOffset = new $util.LongBits(d.belowOffset.low >>> 0, d.belowOffset.high >>> 0).toNumber();
-}
-return m;
-};
 ChecksumRecordsRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -7008,9 +5303,6 @@ else
 d.belowOffset = o.longs === String ? $util.Long.prototype.toString.call(m.belowOffset) : o.longs === Number ? new $util.LongBits(m.belowOffset.low >>> 0, m.belowOffset.high >>> 0).toNumber() : m.belowOffset;
 }
 return d;
-};
-ChecksumRecordsRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ChecksumRecordsRequest;
 })();
@@ -7078,51 +5370,6 @@ break;
 }
 return m;
 };
-ChecksumRecordsResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ChecksumRecordsResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ChecksumRecordsResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ChecksumRecordsResponse();
-if (d.checksum != null) {
-m.checksum = d.checksum >>> 0;
-}
-if (d.nextOffset != null) {
-if ($util.Long)
-m.nextOffset = $util.Long.fromValue(d.nextOffset, false);
-else if (typeof d.nextOffset === "string")
-m.nextOffset = parseInt(d.nextOffset, 10);
-else if (typeof d.nextOffset === "number")
-m.nextOffset = d.nextOffset;
-else if (typeof d.nextOffset === "object")
-m.nextOffset = new $util.LongBits(d.nextOffset.low >>> 0, d.nextOffset.high >>> 0).toNumber();
-}
-if (d.byteLength != null) {
-if ($util.Long)
-m.byteLength = $util.Long.fromValue(d.byteLength, false);
-else if (typeof d.byteLength === "string")
-m.byteLength = parseInt(d.byteLength, 10);
-else if (typeof d.byteLength === "number")
-m.byteLength = d.byteLength;
-else if (typeof d.byteLength === "object")
-m.byteLength = new $util.LongBits(d.byteLength.low >>> 0, d.byteLength.high >>> 0).toNumber();
-}
-if (d.cleanedOffset != null) {
-if ($util.Long)
-m.cleanedOffset = $util.Long.fromValue(d.cleanedOffset, false);
-else if (typeof d.cleanedOffset === "string")
-m.cleanedOffset = parseInt(d.cleanedOffset, 10);
-else if (typeof d.cleanedOffset === "number")
-m.cleanedOffset = d.cleanedOffset;
-else if (typeof d.cleanedOffset === "object")
-m.cleanedOffset = new $util.LongBits(d.cleanedOffset.low >>> 0, d.cleanedOffset.high >>> 0).toNumber();
-}
-return m;
-};
 ChecksumRecordsResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -7177,9 +5424,6 @@ else
 d.cleanedOffset = o.longs === String ? $util.Long.prototype.toString.call(m.cleanedOffset) : o.longs === Number ? new $util.LongBits(m.cleanedOffset.low >>> 0, m.cleanedOffset.high >>> 0).toNumber() : m.cleanedOffset;
 }
 return d;
-};
-ChecksumRecordsResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ChecksumRecordsResponse;
 })();
@@ -7254,36 +5498,6 @@ break;
 }
 return m;
 };
-Hello.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.Hello)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.Hello: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.Hello();
-if (d.clusterId != null) {
-m.clusterId = String(d.clusterId);
-}
-if (d.nodeId != null) {
-m.nodeId = d.nodeId | 0;
-}
-if (d.incarnation != null) {
-if (typeof d.incarnation === "string")
-$util.base64.decode(d.incarnation, m.incarnation = $util.newBuffer($util.base64.length(d.incarnation)), 0);
-else if (d.incarnation.length >= 0)
-m.incarnation = d.incarnation;
-}
-if (d.expectedNodeId != null) {
-m.expectedNodeId = d.expectedNodeId | 0;
-}
-if (d.address != null) {
-m.address = String(d.address);
-}
-return m;
-};
 Hello.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -7321,9 +5535,6 @@ if (m.address != null && Object.hasOwnProperty.call(m, "address")) {
 d.address = m.address;
 }
 return d;
-};
-Hello.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return Hello;
 })();
@@ -7384,34 +5595,6 @@ break;
 }
 return m;
 };
-CallerMessage.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.CallerMessage)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.CallerMessage: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.CallerMessage();
-if (d.hello != null) {
-if (!$util.isObject(d.hello))
-throw TypeError(".varve.v1.CallerMessage.hello: object expected");
-m.hello = $root.varve.v1.Hello.fromObject(d.hello, n + 1);
-}
-if (d.failure != null) {
-if (!$util.isObject(d.failure))
-throw TypeError(".varve.v1.CallerMessage.failure: object expected");
-m.failure = $root.varve.v1.Error.fromObject(d.failure, n + 1);
-}
-if (d.content != null) {
-if (typeof d.content === "string")
-$util.base64.decode(d.content, m.content = $util.newBuffer($util.base64.length(d.content)), 0);
-else if (d.content.length >= 0)
-m.content = d.content;
-}
-return m;
-};
 CallerMessage.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -7441,9 +5624,6 @@ if (m.content != null && Object.hasOwnProperty.call(m, "content")) {
 d.content = o.bytes === String ? $util.base64.encode(m.content, 0, m.content.length) : o.bytes === Array ? Array.prototype.slice.call(m.content) : m.content;
 }
 return d;
-};
-CallerMessage.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return CallerMessage;
 })();
@@ -7483,16 +5663,8 @@ break;
 }
 return m;
 };
-Nothing.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.Nothing)
-return d;
-return new $root.varve.v1.Nothing();
-};
 Nothing.toObject = function toObject() {
 return {};
-};
-Nothing.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return Nothing;
 })();
@@ -7539,21 +5711,6 @@ break;
 }
 return m;
 };
-RemoveControllerRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.RemoveControllerRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.RemoveControllerRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.RemoveControllerRequest();
-if (d.nodeId != null) {
-m.nodeId = d.nodeId | 0;
-}
-return m;
-};
 RemoveControllerRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -7569,9 +5726,6 @@ if (m.nodeId != null && Object.hasOwnProperty.call(m, "nodeId")) {
 d.nodeId = m.nodeId;
 }
 return d;
-};
-RemoveControllerRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return RemoveControllerRequest;
 })();
@@ -7618,21 +5772,6 @@ break;
 }
 return m;
 };
-RemoveControllerResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.RemoveControllerResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.RemoveControllerResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.RemoveControllerResponse();
-if (d.removed != null) {
-m.removed = Boolean(d.removed);
-}
-return m;
-};
 RemoveControllerResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -7648,9 +5787,6 @@ if (m.removed != null && Object.hasOwnProperty.call(m, "removed")) {
 d.removed = m.removed;
 }
 return d;
-};
-RemoveControllerResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return RemoveControllerResponse;
 })();
@@ -7808,94 +5944,6 @@ break;
 }
 return m;
 };
-RegisterBrokerRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.RegisterBrokerRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.RegisterBrokerRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.RegisterBrokerRequest();
-if (d.clusterId != null) {
-m.clusterId = String(d.clusterId);
-}
-if (d.brokerId != null) {
-m.brokerId = d.brokerId | 0;
-}
-if (d.incarnation != null) {
-if (typeof d.incarnation === "string")
-$util.base64.decode(d.incarnation, m.incarnation = $util.newBuffer($util.base64.length(d.incarnation)), 0);
-else if (d.incarnation.length >= 0)
-m.incarnation = d.incarnation;
-}
-if (d.addresses) {
-if (!Array.isArray(d.addresses))
-throw TypeError(".varve.v1.RegisterBrokerRequest.addresses: array expected");
-m.addresses = [];
-for (var i = 0; i < d.addresses.length; ++i) {
-m.addresses[i] = String(d.addresses[i]);
-}
-}
-if (d.clusterAddress != null) {
-m.clusterAddress = String(d.clusterAddress);
-}
-if (d.rack != null) {
-m.rack = String(d.rack);
-}
-if (d.host != null) {
-m.host = String(d.host);
-}
-if (d.directoryId != null) {
-if (typeof d.directoryId === "string")
-$util.base64.decode(d.directoryId, m.directoryId = $util.newBuffer($util.base64.length(d.directoryId)), 0);
-else if (d.directoryId.length >= 0)
-m.directoryId = d.directoryId;
-}
-if (d.startedClean != null) {
-m.startedClean = Boolean(d.startedClean);
-}
-if (d.lostPartitions) {
-if (!Array.isArray(d.lostPartitions))
-throw TypeError(".varve.v1.RegisterBrokerRequest.lostPartitions: array expected");
-m.lostPartitions = [];
-for (var i = 0; i < d.lostPartitions.length; ++i) {
-if (!$util.isObject(d.lostPartitions[i]))
-throw TypeError(".varve.v1.RegisterBrokerRequest.lostPartitions: object expected");
-m.lostPartitions[i] = $root.varve.v1.LostPartition.fromObject(d.lostPartitions[i], n + 1);
-}
-}
-if (d.featureLevels != null) {
-if (!$util.isObject(d.featureLevels))
-throw TypeError(".varve.v1.RegisterBrokerRequest.featureLevels: object expected");
-m.featureLevels = $root.varve.v1.FeatureLevelRange.fromObject(d.featureLevels, n + 1);
-}
-if (d.listeners) {
-if (!Array.isArray(d.listeners))
-throw TypeError(".varve.v1.RegisterBrokerRequest.listeners: array expected");
-m.listeners = [];
-for (var i = 0; i < d.listeners.length; ++i) {
-if (!$util.isObject(d.listeners[i]))
-throw TypeError(".varve.v1.RegisterBrokerRequest.listeners: object expected");
-m.listeners[i] = $root.varve.v1.NamedListener.fromObject(d.listeners[i], n + 1);
-}
-}
-if (d.generations) {
-if (!Array.isArray(d.generations))
-throw TypeError(".varve.v1.RegisterBrokerRequest.generations: array expected");
-m.generations = [];
-for (var i = 0; i < d.generations.length; ++i) {
-if (!$util.isObject(d.generations[i]))
-throw TypeError(".varve.v1.RegisterBrokerRequest.generations: object expected");
-m.generations[i] = $root.varve.v1.Generation.fromObject(d.generations[i], n + 1);
-}
-}
-if (d.confirmsStale != null) {
-m.confirmsStale = Boolean(d.confirmsStale);
-}
-return m;
-};
 RegisterBrokerRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -7990,9 +6038,6 @@ d.confirmsStale = m.confirmsStale;
 }
 return d;
 };
-RegisterBrokerRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
-};
 return RegisterBrokerRequest;
 })();
 v1.LostPartition = (function() {
@@ -8045,27 +6090,6 @@ break;
 }
 return m;
 };
-LostPartition.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.LostPartition)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.LostPartition: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.LostPartition();
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-if (d.partition != null) {
-m.partition = d.partition | 0;
-}
-return m;
-};
 LostPartition.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -8091,9 +6115,6 @@ if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
 d.partition = m.partition;
 }
 return d;
-};
-LostPartition.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return LostPartition;
 })();
@@ -8140,28 +6161,6 @@ break;
 }
 return m;
 };
-RegisterBrokerResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.RegisterBrokerResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.RegisterBrokerResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.RegisterBrokerResponse();
-if (d.epoch != null) {
-if ($util.Long)
-m.epoch = $util.Long.fromValue(d.epoch, false);
-else if (typeof d.epoch === "string")
-m.epoch = parseInt(d.epoch, 10);
-else if (typeof d.epoch === "number")
-m.epoch = d.epoch;
-else if (typeof d.epoch === "object")
-m.epoch = new $util.LongBits(d.epoch.low >>> 0, d.epoch.high >>> 0).toNumber();
-}
-return m;
-};
 RegisterBrokerResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -8186,9 +6185,6 @@ else
 d.epoch = o.longs === String ? $util.Long.prototype.toString.call(m.epoch) : o.longs === Number ? new $util.LongBits(m.epoch.low >>> 0, m.epoch.high >>> 0).toNumber() : m.epoch;
 }
 return d;
-};
-RegisterBrokerResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return RegisterBrokerResponse;
 })();
@@ -8281,52 +6277,6 @@ break;
 }
 return m;
 };
-HeartbeatRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.HeartbeatRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.HeartbeatRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.HeartbeatRequest();
-if (d.brokerId != null) {
-m.brokerId = d.brokerId | 0;
-}
-if (d.brokerEpoch != null) {
-if ($util.Long)
-m.brokerEpoch = $util.Long.fromValue(d.brokerEpoch, false);
-else if (typeof d.brokerEpoch === "string")
-m.brokerEpoch = parseInt(d.brokerEpoch, 10);
-else if (typeof d.brokerEpoch === "number")
-m.brokerEpoch = d.brokerEpoch;
-else if (typeof d.brokerEpoch === "object")
-m.brokerEpoch = new $util.LongBits(d.brokerEpoch.low >>> 0, d.brokerEpoch.high >>> 0).toNumber();
-}
-if (d.draining != null) {
-m.draining = Boolean(d.draining);
-}
-if (d.problem != null) {
-m.problem = String(d.problem);
-}
-if (d.listeners) {
-if (!Array.isArray(d.listeners))
-throw TypeError(".varve.v1.HeartbeatRequest.listeners: array expected");
-m.listeners = [];
-for (var i = 0; i < d.listeners.length; ++i) {
-if (!$util.isObject(d.listeners[i]))
-throw TypeError(".varve.v1.HeartbeatRequest.listeners: object expected");
-m.listeners[i] = $root.varve.v1.NamedListener.fromObject(d.listeners[i], n + 1);
-}
-}
-if (d.generation != null) {
-if (!$util.isObject(d.generation))
-throw TypeError(".varve.v1.HeartbeatRequest.generation: object expected");
-m.generation = $root.varve.v1.Generation.fromObject(d.generation, n + 1);
-}
-return m;
-};
 HeartbeatRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -8377,9 +6327,6 @@ if (m.generation != null && Object.hasOwnProperty.call(m, "generation")) {
 d.generation = $root.varve.v1.Generation.toObject(m.generation, o, q + 1);
 }
 return d;
-};
-HeartbeatRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return HeartbeatRequest;
 })();
@@ -8433,24 +6380,6 @@ break;
 }
 return m;
 };
-HeartbeatResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.HeartbeatResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.HeartbeatResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.HeartbeatResponse();
-if (d.fenced != null) {
-m.fenced = Boolean(d.fenced);
-}
-if (d.leaderCount != null) {
-m.leaderCount = d.leaderCount >>> 0;
-}
-return m;
-};
 HeartbeatResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -8470,9 +6399,6 @@ if (m.leaderCount != null && Object.hasOwnProperty.call(m, "leaderCount")) {
 d.leaderCount = m.leaderCount;
 }
 return d;
-};
-HeartbeatResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return HeartbeatResponse;
 })();
@@ -8531,32 +6457,6 @@ break;
 }
 return m;
 };
-ConfirmRemovalRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ConfirmRemovalRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ConfirmRemovalRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ConfirmRemovalRequest();
-if (d.brokerId != null) {
-m.brokerId = d.brokerId | 0;
-}
-if (d.topicIds) {
-if (!Array.isArray(d.topicIds))
-throw TypeError(".varve.v1.ConfirmRemovalRequest.topicIds: array expected");
-m.topicIds = [];
-for (var i = 0; i < d.topicIds.length; ++i) {
-if (typeof d.topicIds[i] === "string")
-$util.base64.decode(d.topicIds[i], m.topicIds[i] = $util.newBuffer($util.base64.length(d.topicIds[i])), 0);
-else if (d.topicIds[i].length >= 0)
-m.topicIds[i] = d.topicIds[i];
-}
-}
-return m;
-};
 ConfirmRemovalRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -8581,9 +6481,6 @@ d.topicIds[j] = o.bytes === String ? $util.base64.encode(m.topicIds[j], 0, m.top
 }
 }
 return d;
-};
-ConfirmRemovalRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ConfirmRemovalRequest;
 })();
@@ -8623,16 +6520,8 @@ break;
 }
 return m;
 };
-ConfirmRemovalResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ConfirmRemovalResponse)
-return d;
-return new $root.varve.v1.ConfirmRemovalResponse();
-};
 ConfirmRemovalResponse.toObject = function toObject() {
 return {};
-};
-ConfirmRemovalResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ConfirmRemovalResponse;
 })();
@@ -8672,16 +6561,8 @@ break;
 }
 return m;
 };
-AllocateProducerIdsRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.AllocateProducerIdsRequest)
-return d;
-return new $root.varve.v1.AllocateProducerIdsRequest();
-};
 AllocateProducerIdsRequest.toObject = function toObject() {
 return {};
-};
-AllocateProducerIdsRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return AllocateProducerIdsRequest;
 })();
@@ -8735,31 +6616,6 @@ break;
 }
 return m;
 };
-AllocateProducerIdsResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.AllocateProducerIdsResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.AllocateProducerIdsResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.AllocateProducerIdsResponse();
-if (d.first != null) {
-if ($util.Long)
-m.first = $util.Long.fromValue(d.first, false);
-else if (typeof d.first === "string")
-m.first = parseInt(d.first, 10);
-else if (typeof d.first === "number")
-m.first = d.first;
-else if (typeof d.first === "object")
-m.first = new $util.LongBits(d.first.low >>> 0, d.first.high >>> 0).toNumber();
-}
-if (d.count != null) {
-m.count = d.count >>> 0;
-}
-return m;
-};
 AllocateProducerIdsResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -8788,9 +6644,6 @@ if (m.count != null && Object.hasOwnProperty.call(m, "count")) {
 d.count = m.count;
 }
 return d;
-};
-AllocateProducerIdsResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return AllocateProducerIdsResponse;
 })();
@@ -8856,41 +6709,6 @@ break;
 }
 return m;
 };
-ReportDamageRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ReportDamageRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ReportDamageRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ReportDamageRequest();
-if (d.brokerId != null) {
-m.brokerId = d.brokerId | 0;
-}
-if (d.brokerEpoch != null) {
-if ($util.Long)
-m.brokerEpoch = $util.Long.fromValue(d.brokerEpoch, false);
-else if (typeof d.brokerEpoch === "string")
-m.brokerEpoch = parseInt(d.brokerEpoch, 10);
-else if (typeof d.brokerEpoch === "number")
-m.brokerEpoch = d.brokerEpoch;
-else if (typeof d.brokerEpoch === "object")
-m.brokerEpoch = new $util.LongBits(d.brokerEpoch.low >>> 0, d.brokerEpoch.high >>> 0).toNumber();
-}
-if (d.replicas) {
-if (!Array.isArray(d.replicas))
-throw TypeError(".varve.v1.ReportDamageRequest.replicas: array expected");
-m.replicas = [];
-for (var i = 0; i < d.replicas.length; ++i) {
-if (!$util.isObject(d.replicas[i]))
-throw TypeError(".varve.v1.ReportDamageRequest.replicas: object expected");
-m.replicas[i] = $root.varve.v1.DamagedReplica.fromObject(d.replicas[i], n + 1);
-}
-}
-return m;
-};
 ReportDamageRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -8928,9 +6746,6 @@ d.replicas[j] = $root.varve.v1.DamagedReplica.toObject(m.replicas[j], o, q + 1);
 }
 }
 return d;
-};
-ReportDamageRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ReportDamageRequest;
 })();
@@ -8991,30 +6806,6 @@ break;
 }
 return m;
 };
-DamagedReplica.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.DamagedReplica)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.DamagedReplica: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.DamagedReplica();
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-if (d.partition != null) {
-m.partition = d.partition | 0;
-}
-if (d.leaderEpoch != null) {
-m.leaderEpoch = d.leaderEpoch | 0;
-}
-return m;
-};
 DamagedReplica.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -9044,9 +6835,6 @@ if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch")) {
 d.leaderEpoch = m.leaderEpoch;
 }
 return d;
-};
-DamagedReplica.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return DamagedReplica;
 })();
@@ -9098,28 +6886,6 @@ break;
 }
 return m;
 };
-ReportDamageResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ReportDamageResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ReportDamageResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ReportDamageResponse();
-if (d.results) {
-if (!Array.isArray(d.results))
-throw TypeError(".varve.v1.ReportDamageResponse.results: array expected");
-m.results = [];
-for (var i = 0; i < d.results.length; ++i) {
-if (!$util.isObject(d.results[i]))
-throw TypeError(".varve.v1.ReportDamageResponse.results: object expected");
-m.results[i] = $root.varve.v1.DamageResult.fromObject(d.results[i], n + 1);
-}
-}
-return m;
-};
 ReportDamageResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -9138,9 +6904,6 @@ d.results[j] = $root.varve.v1.DamageResult.toObject(m.results[j], o, q + 1);
 }
 }
 return d;
-};
-ReportDamageResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ReportDamageResponse;
 })();
@@ -9194,26 +6957,6 @@ break;
 }
 return m;
 };
-DamageResult.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.DamageResult)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.DamageResult: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.DamageResult();
-if (d.error != null) {
-if (!$util.isObject(d.error))
-throw TypeError(".varve.v1.DamageResult.error: object expected");
-m.error = $root.varve.v1.Error.fromObject(d.error, n + 1);
-}
-if (d.leaderEpoch != null) {
-m.leaderEpoch = d.leaderEpoch | 0;
-}
-return m;
-};
 DamageResult.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -9233,9 +6976,6 @@ if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch")) {
 d.leaderEpoch = m.leaderEpoch;
 }
 return d;
-};
-DamageResult.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return DamageResult;
 })();
@@ -9301,41 +7041,6 @@ break;
 }
 return m;
 };
-AlterInSyncRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.AlterInSyncRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.AlterInSyncRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.AlterInSyncRequest();
-if (d.brokerId != null) {
-m.brokerId = d.brokerId | 0;
-}
-if (d.brokerEpoch != null) {
-if ($util.Long)
-m.brokerEpoch = $util.Long.fromValue(d.brokerEpoch, false);
-else if (typeof d.brokerEpoch === "string")
-m.brokerEpoch = parseInt(d.brokerEpoch, 10);
-else if (typeof d.brokerEpoch === "number")
-m.brokerEpoch = d.brokerEpoch;
-else if (typeof d.brokerEpoch === "object")
-m.brokerEpoch = new $util.LongBits(d.brokerEpoch.low >>> 0, d.brokerEpoch.high >>> 0).toNumber();
-}
-if (d.changes) {
-if (!Array.isArray(d.changes))
-throw TypeError(".varve.v1.AlterInSyncRequest.changes: array expected");
-m.changes = [];
-for (var i = 0; i < d.changes.length; ++i) {
-if (!$util.isObject(d.changes[i]))
-throw TypeError(".varve.v1.AlterInSyncRequest.changes: object expected");
-m.changes[i] = $root.varve.v1.InSyncChange.fromObject(d.changes[i], n + 1);
-}
-}
-return m;
-};
 AlterInSyncRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -9373,9 +7078,6 @@ d.changes[j] = $root.varve.v1.InSyncChange.toObject(m.changes[j], o, q + 1);
 }
 }
 return d;
-};
-AlterInSyncRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return AlterInSyncRequest;
 })();
@@ -9455,43 +7157,6 @@ break;
 }
 return m;
 };
-InSyncChange.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.InSyncChange)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.InSyncChange: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.InSyncChange();
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-if (d.partition != null) {
-m.partition = d.partition | 0;
-}
-if (d.leaderEpoch != null) {
-m.leaderEpoch = d.leaderEpoch | 0;
-}
-if (d.partitionEpoch != null) {
-m.partitionEpoch = d.partitionEpoch | 0;
-}
-if (d.inSyncReplicas) {
-if (!Array.isArray(d.inSyncReplicas))
-throw TypeError(".varve.v1.InSyncChange.inSyncReplicas: array expected");
-m.inSyncReplicas = [];
-for (var i = 0; i < d.inSyncReplicas.length; ++i) {
-if (!$util.isObject(d.inSyncReplicas[i]))
-throw TypeError(".varve.v1.InSyncChange.inSyncReplicas: object expected");
-m.inSyncReplicas[i] = $root.varve.v1.InSyncReplica.fromObject(d.inSyncReplicas[i], n + 1);
-}
-}
-return m;
-};
 InSyncChange.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -9534,9 +7199,6 @@ d.inSyncReplicas[j] = $root.varve.v1.InSyncReplica.toObject(m.inSyncReplicas[j],
 }
 }
 return d;
-};
-InSyncChange.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return InSyncChange;
 })();
@@ -9590,27 +7252,6 @@ break;
 }
 return m;
 };
-InSyncReplica.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.InSyncReplica)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.InSyncReplica: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.InSyncReplica();
-if (d.nodeId != null) {
-m.nodeId = d.nodeId | 0;
-}
-if (d.incarnation != null) {
-if (typeof d.incarnation === "string")
-$util.base64.decode(d.incarnation, m.incarnation = $util.newBuffer($util.base64.length(d.incarnation)), 0);
-else if (d.incarnation.length >= 0)
-m.incarnation = d.incarnation;
-}
-return m;
-};
 InSyncReplica.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -9636,9 +7277,6 @@ if (m.incarnation != null && Object.hasOwnProperty.call(m, "incarnation")) {
 d.incarnation = o.bytes === String ? $util.base64.encode(m.incarnation, 0, m.incarnation.length) : o.bytes === Array ? Array.prototype.slice.call(m.incarnation) : m.incarnation;
 }
 return d;
-};
-InSyncReplica.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return InSyncReplica;
 })();
@@ -9690,28 +7328,6 @@ break;
 }
 return m;
 };
-AlterInSyncResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.AlterInSyncResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.AlterInSyncResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.AlterInSyncResponse();
-if (d.results) {
-if (!Array.isArray(d.results))
-throw TypeError(".varve.v1.AlterInSyncResponse.results: array expected");
-m.results = [];
-for (var i = 0; i < d.results.length; ++i) {
-if (!$util.isObject(d.results[i]))
-throw TypeError(".varve.v1.AlterInSyncResponse.results: object expected");
-m.results[i] = $root.varve.v1.InSyncResult.fromObject(d.results[i], n + 1);
-}
-}
-return m;
-};
 AlterInSyncResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -9730,9 +7346,6 @@ d.results[j] = $root.varve.v1.InSyncResult.toObject(m.results[j], o, q + 1);
 }
 }
 return d;
-};
-AlterInSyncResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return AlterInSyncResponse;
 })();
@@ -9786,26 +7399,6 @@ break;
 }
 return m;
 };
-InSyncResult.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.InSyncResult)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.InSyncResult: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.InSyncResult();
-if (d.error != null) {
-if (!$util.isObject(d.error))
-throw TypeError(".varve.v1.InSyncResult.error: object expected");
-m.error = $root.varve.v1.Error.fromObject(d.error, n + 1);
-}
-if (d.partitionEpoch != null) {
-m.partitionEpoch = d.partitionEpoch | 0;
-}
-return m;
-};
 InSyncResult.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -9825,9 +7418,6 @@ if (m.partitionEpoch != null && Object.hasOwnProperty.call(m, "partitionEpoch"))
 d.partitionEpoch = m.partitionEpoch;
 }
 return d;
-};
-InSyncResult.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return InSyncResult;
 })();
@@ -9867,16 +7457,8 @@ break;
 }
 return m;
 };
-DescribeQuorumRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.DescribeQuorumRequest)
-return d;
-return new $root.varve.v1.DescribeQuorumRequest();
-};
 DescribeQuorumRequest.toObject = function toObject() {
 return {};
-};
-DescribeQuorumRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return DescribeQuorumRequest;
 })();
@@ -9949,51 +7531,6 @@ break;
 }
 return m;
 };
-DescribeQuorumResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.DescribeQuorumResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.DescribeQuorumResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.DescribeQuorumResponse();
-if (d.leaderId != null) {
-m.leaderId = d.leaderId | 0;
-}
-if (d.term != null) {
-if ($util.Long)
-m.term = $util.Long.fromValue(d.term, false);
-else if (typeof d.term === "string")
-m.term = parseInt(d.term, 10);
-else if (typeof d.term === "number")
-m.term = d.term;
-else if (typeof d.term === "object")
-m.term = new $util.LongBits(d.term.low >>> 0, d.term.high >>> 0).toNumber();
-}
-if (d.commitIndex != null) {
-if ($util.Long)
-m.commitIndex = $util.Long.fromValue(d.commitIndex, false);
-else if (typeof d.commitIndex === "string")
-m.commitIndex = parseInt(d.commitIndex, 10);
-else if (typeof d.commitIndex === "number")
-m.commitIndex = d.commitIndex;
-else if (typeof d.commitIndex === "object")
-m.commitIndex = new $util.LongBits(d.commitIndex.low >>> 0, d.commitIndex.high >>> 0).toNumber();
-}
-if (d.replicas) {
-if (!Array.isArray(d.replicas))
-throw TypeError(".varve.v1.DescribeQuorumResponse.replicas: array expected");
-m.replicas = [];
-for (var i = 0; i < d.replicas.length; ++i) {
-if (!$util.isObject(d.replicas[i]))
-throw TypeError(".varve.v1.DescribeQuorumResponse.replicas: object expected");
-m.replicas[i] = $root.varve.v1.QuorumReplica.fromObject(d.replicas[i], n + 1);
-}
-}
-return m;
-};
 DescribeQuorumResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -10044,9 +7581,6 @@ d.replicas[j] = $root.varve.v1.QuorumReplica.toObject(m.replicas[j], o, q + 1);
 }
 }
 return d;
-};
-DescribeQuorumResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return DescribeQuorumResponse;
 })();
@@ -10114,37 +7648,6 @@ break;
 }
 return m;
 };
-QuorumReplica.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.QuorumReplica)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.QuorumReplica: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.QuorumReplica();
-if (d.nodeId != null) {
-m.nodeId = d.nodeId | 0;
-}
-if (d.address != null) {
-m.address = String(d.address);
-}
-if (d.isVoter != null) {
-m.isVoter = Boolean(d.isVoter);
-}
-if (d.matchIndex != null) {
-if ($util.Long)
-m.matchIndex = $util.Long.fromValue(d.matchIndex, false);
-else if (typeof d.matchIndex === "string")
-m.matchIndex = parseInt(d.matchIndex, 10);
-else if (typeof d.matchIndex === "number")
-m.matchIndex = d.matchIndex;
-else if (typeof d.matchIndex === "object")
-m.matchIndex = new $util.LongBits(d.matchIndex.low >>> 0, d.matchIndex.high >>> 0).toNumber();
-}
-return m;
-};
 QuorumReplica.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -10181,9 +7684,6 @@ else
 d.matchIndex = o.longs === String ? $util.Long.prototype.toString.call(m.matchIndex) : o.longs === Number ? new $util.LongBits(m.matchIndex.low >>> 0, m.matchIndex.high >>> 0).toNumber() : m.matchIndex;
 }
 return d;
-};
-QuorumReplica.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return QuorumReplica;
 })();
@@ -10223,16 +7723,8 @@ break;
 }
 return m;
 };
-CommittedIndexRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.CommittedIndexRequest)
-return d;
-return new $root.varve.v1.CommittedIndexRequest();
-};
 CommittedIndexRequest.toObject = function toObject() {
 return {};
-};
-CommittedIndexRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return CommittedIndexRequest;
 })();
@@ -10279,28 +7771,6 @@ break;
 }
 return m;
 };
-CommittedIndexResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.CommittedIndexResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.CommittedIndexResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.CommittedIndexResponse();
-if (d.index != null) {
-if ($util.Long)
-m.index = $util.Long.fromValue(d.index, false);
-else if (typeof d.index === "string")
-m.index = parseInt(d.index, 10);
-else if (typeof d.index === "number")
-m.index = d.index;
-else if (typeof d.index === "object")
-m.index = new $util.LongBits(d.index.low >>> 0, d.index.high >>> 0).toNumber();
-}
-return m;
-};
 CommittedIndexResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -10325,9 +7795,6 @@ else
 d.index = o.longs === String ? $util.Long.prototype.toString.call(m.index) : o.longs === Number ? new $util.LongBits(m.index.low >>> 0, m.index.high >>> 0).toNumber() : m.index;
 }
 return d;
-};
-CommittedIndexResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return CommittedIndexResponse;
 })();
@@ -10381,24 +7848,6 @@ break;
 }
 return m;
 };
-FeatureLevelRange.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.FeatureLevelRange)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.FeatureLevelRange: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.FeatureLevelRange();
-if (d.min != null) {
-m.min = d.min | 0;
-}
-if (d.max != null) {
-m.max = d.max | 0;
-}
-return m;
-};
 FeatureLevelRange.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -10418,9 +7867,6 @@ if (m.max != null && Object.hasOwnProperty.call(m, "max")) {
 d.max = m.max;
 }
 return d;
-};
-FeatureLevelRange.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return FeatureLevelRange;
 })();
@@ -10460,16 +7906,8 @@ break;
 }
 return m;
 };
-DescribeNodeRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.DescribeNodeRequest)
-return d;
-return new $root.varve.v1.DescribeNodeRequest();
-};
 DescribeNodeRequest.toObject = function toObject() {
 return {};
-};
-DescribeNodeRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return DescribeNodeRequest;
 })();
@@ -10523,29 +7961,6 @@ break;
 }
 return m;
 };
-DescribeNodeResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.DescribeNodeResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.DescribeNodeResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.DescribeNodeResponse();
-if (d.incarnation != null) {
-if (typeof d.incarnation === "string")
-$util.base64.decode(d.incarnation, m.incarnation = $util.newBuffer($util.base64.length(d.incarnation)), 0);
-else if (d.incarnation.length >= 0)
-m.incarnation = d.incarnation;
-}
-if (d.featureLevels != null) {
-if (!$util.isObject(d.featureLevels))
-throw TypeError(".varve.v1.DescribeNodeResponse.featureLevels: object expected");
-m.featureLevels = $root.varve.v1.FeatureLevelRange.fromObject(d.featureLevels, n + 1);
-}
-return m;
-};
 DescribeNodeResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -10571,9 +7986,6 @@ if (m.featureLevels != null && Object.hasOwnProperty.call(m, "featureLevels")) {
 d.featureLevels = $root.varve.v1.FeatureLevelRange.toObject(m.featureLevels, o, q + 1);
 }
 return d;
-};
-DescribeNodeResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return DescribeNodeResponse;
 })();
@@ -10625,28 +8037,6 @@ break;
 }
 return m;
 };
-LogBoundsRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.LogBoundsRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.LogBoundsRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.LogBoundsRequest();
-if (d.partitions) {
-if (!Array.isArray(d.partitions))
-throw TypeError(".varve.v1.LogBoundsRequest.partitions: array expected");
-m.partitions = [];
-for (var i = 0; i < d.partitions.length; ++i) {
-if (!$util.isObject(d.partitions[i]))
-throw TypeError(".varve.v1.LogBoundsRequest.partitions: object expected");
-m.partitions[i] = $root.varve.v1.LogBoundsPartition.fromObject(d.partitions[i], n + 1);
-}
-}
-return m;
-};
 LogBoundsRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -10665,9 +8055,6 @@ d.partitions[j] = $root.varve.v1.LogBoundsPartition.toObject(m.partitions[j], o,
 }
 }
 return d;
-};
-LogBoundsRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return LogBoundsRequest;
 })();
@@ -10721,27 +8108,6 @@ break;
 }
 return m;
 };
-LogBoundsPartition.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.LogBoundsPartition)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.LogBoundsPartition: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.LogBoundsPartition();
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-if (d.partition != null) {
-m.partition = d.partition | 0;
-}
-return m;
-};
 LogBoundsPartition.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -10767,9 +8133,6 @@ if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
 d.partition = m.partition;
 }
 return d;
-};
-LogBoundsPartition.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return LogBoundsPartition;
 })();
@@ -10821,28 +8184,6 @@ break;
 }
 return m;
 };
-LogBoundsResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.LogBoundsResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.LogBoundsResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.LogBoundsResponse();
-if (d.results) {
-if (!Array.isArray(d.results))
-throw TypeError(".varve.v1.LogBoundsResponse.results: array expected");
-m.results = [];
-for (var i = 0; i < d.results.length; ++i) {
-if (!$util.isObject(d.results[i]))
-throw TypeError(".varve.v1.LogBoundsResponse.results: object expected");
-m.results[i] = $root.varve.v1.LogBoundsResult.fromObject(d.results[i], n + 1);
-}
-}
-return m;
-};
 LogBoundsResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -10861,9 +8202,6 @@ d.results[j] = $root.varve.v1.LogBoundsResult.toObject(m.results[j], o, q + 1);
 }
 }
 return d;
-};
-LogBoundsResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return LogBoundsResponse;
 })();
@@ -10931,47 +8269,6 @@ break;
 }
 return m;
 };
-LogBoundsResult.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.LogBoundsResult)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.LogBoundsResult: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.LogBoundsResult();
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-if (d.partition != null) {
-m.partition = d.partition | 0;
-}
-if (d.logStart != null) {
-if ($util.Long)
-m.logStart = $util.Long.fromValue(d.logStart, false);
-else if (typeof d.logStart === "string")
-m.logStart = parseInt(d.logStart, 10);
-else if (typeof d.logStart === "number")
-m.logStart = d.logStart;
-else if (typeof d.logStart === "object")
-m.logStart = new $util.LongBits(d.logStart.low >>> 0, d.logStart.high >>> 0).toNumber();
-}
-if (d.highWatermark != null) {
-if ($util.Long)
-m.highWatermark = $util.Long.fromValue(d.highWatermark, false);
-else if (typeof d.highWatermark === "string")
-m.highWatermark = parseInt(d.highWatermark, 10);
-else if (typeof d.highWatermark === "number")
-m.highWatermark = d.highWatermark;
-else if (typeof d.highWatermark === "object")
-m.highWatermark = new $util.LongBits(d.highWatermark.low >>> 0, d.highWatermark.high >>> 0).toNumber();
-}
-return m;
-};
 LogBoundsResult.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -11024,9 +8321,6 @@ d.highWatermark = o.longs === String ? $util.Long.prototype.toString.call(m.high
 }
 return d;
 };
-LogBoundsResult.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
-};
 return LogBoundsResult;
 })();
 v1.HealthFindingsRequest = (function() {
@@ -11065,16 +8359,8 @@ break;
 }
 return m;
 };
-HealthFindingsRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.HealthFindingsRequest)
-return d;
-return new $root.varve.v1.HealthFindingsRequest();
-};
 HealthFindingsRequest.toObject = function toObject() {
 return {};
-};
-HealthFindingsRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return HealthFindingsRequest;
 })();
@@ -11126,28 +8412,6 @@ break;
 }
 return m;
 };
-HealthFindingsResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.HealthFindingsResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.HealthFindingsResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.HealthFindingsResponse();
-if (d.findings) {
-if (!Array.isArray(d.findings))
-throw TypeError(".varve.v1.HealthFindingsResponse.findings: array expected");
-m.findings = [];
-for (var i = 0; i < d.findings.length; ++i) {
-if (!$util.isObject(d.findings[i]))
-throw TypeError(".varve.v1.HealthFindingsResponse.findings: object expected");
-m.findings[i] = $root.varve.v1.HealthFinding.fromObject(d.findings[i], n + 1);
-}
-}
-return m;
-};
 HealthFindingsResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -11166,9 +8430,6 @@ d.findings[j] = $root.varve.v1.HealthFinding.toObject(m.findings[j], o, q + 1);
 }
 }
 return d;
-};
-HealthFindingsResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return HealthFindingsResponse;
 })();
@@ -11220,28 +8481,6 @@ break;
 }
 return m;
 };
-LogPositionsRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.LogPositionsRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.LogPositionsRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.LogPositionsRequest();
-if (d.queries) {
-if (!Array.isArray(d.queries))
-throw TypeError(".varve.v1.LogPositionsRequest.queries: array expected");
-m.queries = [];
-for (var i = 0; i < d.queries.length; ++i) {
-if (!$util.isObject(d.queries[i]))
-throw TypeError(".varve.v1.LogPositionsRequest.queries: object expected");
-m.queries[i] = $root.varve.v1.LogPositionQuery.fromObject(d.queries[i], n + 1);
-}
-}
-return m;
-};
 LogPositionsRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -11260,9 +8499,6 @@ d.queries[j] = $root.varve.v1.LogPositionQuery.toObject(m.queries[j], o, q + 1);
 }
 }
 return d;
-};
-LogPositionsRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return LogPositionsRequest;
 })();
@@ -11323,30 +8559,6 @@ break;
 }
 return m;
 };
-LogPositionQuery.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.LogPositionQuery)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.LogPositionQuery: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.LogPositionQuery();
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-if (d.partition != null) {
-m.partition = d.partition | 0;
-}
-if (d.epoch != null) {
-m.epoch = d.epoch | 0;
-}
-return m;
-};
 LogPositionQuery.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -11376,9 +8588,6 @@ if (m.epoch != null && Object.hasOwnProperty.call(m, "epoch")) {
 d.epoch = m.epoch;
 }
 return d;
-};
-LogPositionQuery.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return LogPositionQuery;
 })();
@@ -11430,28 +8639,6 @@ break;
 }
 return m;
 };
-LogPositionsResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.LogPositionsResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.LogPositionsResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.LogPositionsResponse();
-if (d.positions) {
-if (!Array.isArray(d.positions))
-throw TypeError(".varve.v1.LogPositionsResponse.positions: array expected");
-m.positions = [];
-for (var i = 0; i < d.positions.length; ++i) {
-if (!$util.isObject(d.positions[i]))
-throw TypeError(".varve.v1.LogPositionsResponse.positions: object expected");
-m.positions[i] = $root.varve.v1.LogPosition.fromObject(d.positions[i], n + 1);
-}
-}
-return m;
-};
 LogPositionsResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -11470,9 +8657,6 @@ d.positions[j] = $root.varve.v1.LogPosition.toObject(m.positions[j], o, q + 1);
 }
 }
 return d;
-};
-LogPositionsResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return LogPositionsResponse;
 })();
@@ -11568,76 +8752,6 @@ break;
 }
 return m;
 };
-LogPosition.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.LogPosition)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.LogPosition: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.LogPosition();
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-if (d.partition != null) {
-m.partition = d.partition | 0;
-}
-if (d.incarnation != null) {
-if (typeof d.incarnation === "string")
-$util.base64.decode(d.incarnation, m.incarnation = $util.newBuffer($util.base64.length(d.incarnation)), 0);
-else if (d.incarnation.length >= 0)
-m.incarnation = d.incarnation;
-}
-if (d.logStart != null) {
-if ($util.Long)
-m.logStart = $util.Long.fromValue(d.logStart, false);
-else if (typeof d.logStart === "string")
-m.logStart = parseInt(d.logStart, 10);
-else if (typeof d.logStart === "number")
-m.logStart = d.logStart;
-else if (typeof d.logStart === "object")
-m.logStart = new $util.LongBits(d.logStart.low >>> 0, d.logStart.high >>> 0).toNumber();
-}
-if (d.durableEnd != null) {
-if ($util.Long)
-m.durableEnd = $util.Long.fromValue(d.durableEnd, false);
-else if (typeof d.durableEnd === "string")
-m.durableEnd = parseInt(d.durableEnd, 10);
-else if (typeof d.durableEnd === "number")
-m.durableEnd = d.durableEnd;
-else if (typeof d.durableEnd === "object")
-m.durableEnd = new $util.LongBits(d.durableEnd.low >>> 0, d.durableEnd.high >>> 0).toNumber();
-}
-if (d.lastEpoch != null) {
-m.lastEpoch = d.lastEpoch | 0;
-}
-if (d.epochEnd != null) {
-if ($util.Long)
-m.epochEnd = $util.Long.fromValue(d.epochEnd, false);
-else if (typeof d.epochEnd === "string")
-m.epochEnd = parseInt(d.epochEnd, 10);
-else if (typeof d.epochEnd === "number")
-m.epochEnd = d.epochEnd;
-else if (typeof d.epochEnd === "object")
-m.epochEnd = new $util.LongBits(d.epochEnd.low >>> 0, d.epochEnd.high >>> 0).toNumber();
-}
-if (d.logEnd != null) {
-if ($util.Long)
-m.logEnd = $util.Long.fromValue(d.logEnd, false);
-else if (typeof d.logEnd === "string")
-m.logEnd = parseInt(d.logEnd, 10);
-else if (typeof d.logEnd === "number")
-m.logEnd = d.logEnd;
-else if (typeof d.logEnd === "object")
-m.logEnd = new $util.LongBits(d.logEnd.low >>> 0, d.logEnd.high >>> 0).toNumber();
-}
-return m;
-};
 LogPosition.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -11730,9 +8844,6 @@ d.logEnd = o.longs === String ? $util.Long.prototype.toString.call(m.logEnd) : o
 }
 return d;
 };
-LogPosition.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
-};
 return LogPosition;
 })();
 v1.MetadataUpdate = (function() {
@@ -11790,28 +8901,6 @@ break;
 }
 return m;
 };
-MetadataUpdate.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.MetadataUpdate)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.MetadataUpdate: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.MetadataUpdate();
-if (d.snapshot != null) {
-if (!$util.isObject(d.snapshot))
-throw TypeError(".varve.v1.MetadataUpdate.snapshot: object expected");
-m.snapshot = $root.varve.v1.MetadataSnapshotPart.fromObject(d.snapshot, n + 1);
-}
-if (d.entry != null) {
-if (!$util.isObject(d.entry))
-throw TypeError(".varve.v1.MetadataUpdate.entry: object expected");
-m.entry = $root.varve.v1.MetadataEntry.fromObject(d.entry, n + 1);
-}
-return m;
-};
 MetadataUpdate.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -11831,9 +8920,6 @@ if (o.oneofs)
 d.kind = "entry";
 }
 return d;
-};
-MetadataUpdate.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return MetadataUpdate;
 })();
@@ -11894,37 +8980,6 @@ break;
 }
 return m;
 };
-MetadataSnapshotPart.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.MetadataSnapshotPart)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.MetadataSnapshotPart: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.MetadataSnapshotPart();
-if (d.index != null) {
-if ($util.Long)
-m.index = $util.Long.fromValue(d.index, false);
-else if (typeof d.index === "string")
-m.index = parseInt(d.index, 10);
-else if (typeof d.index === "number")
-m.index = d.index;
-else if (typeof d.index === "object")
-m.index = new $util.LongBits(d.index.low >>> 0, d.index.high >>> 0).toNumber();
-}
-if (d.records != null) {
-if (typeof d.records === "string")
-$util.base64.decode(d.records, m.records = $util.newBuffer($util.base64.length(d.records)), 0);
-else if (d.records.length >= 0)
-m.records = d.records;
-}
-if (d.last != null) {
-m.last = Boolean(d.last);
-}
-return m;
-};
 MetadataSnapshotPart.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -11963,9 +9018,6 @@ if (m.last != null && Object.hasOwnProperty.call(m, "last")) {
 d.last = m.last;
 }
 return d;
-};
-MetadataSnapshotPart.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return MetadataSnapshotPart;
 })();
@@ -12019,34 +9071,6 @@ break;
 }
 return m;
 };
-MetadataEntry.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.MetadataEntry)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.MetadataEntry: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.MetadataEntry();
-if (d.index != null) {
-if ($util.Long)
-m.index = $util.Long.fromValue(d.index, false);
-else if (typeof d.index === "string")
-m.index = parseInt(d.index, 10);
-else if (typeof d.index === "number")
-m.index = d.index;
-else if (typeof d.index === "object")
-m.index = new $util.LongBits(d.index.low >>> 0, d.index.high >>> 0).toNumber();
-}
-if (d.records != null) {
-if (typeof d.records === "string")
-$util.base64.decode(d.records, m.records = $util.newBuffer($util.base64.length(d.records)), 0);
-else if (d.records.length >= 0)
-m.records = d.records;
-}
-return m;
-};
 MetadataEntry.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -12081,9 +9105,6 @@ if (m.records != null && Object.hasOwnProperty.call(m, "records")) {
 d.records = o.bytes === String ? $util.base64.encode(m.records, 0, m.records.length) : o.bytes === Array ? Array.prototype.slice.call(m.records) : m.records;
 }
 return d;
-};
-MetadataEntry.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return MetadataEntry;
 })();
@@ -12156,48 +9177,6 @@ break;
 }
 return m;
 };
-FollowerMessage.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.FollowerMessage)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.FollowerMessage: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.FollowerMessage();
-if (d.hello != null) {
-if (!$util.isObject(d.hello))
-throw TypeError(".varve.v1.FollowerMessage.hello: object expected");
-m.hello = $root.varve.v1.Hello.fromObject(d.hello, n + 1);
-}
-if (d.failure != null) {
-if (!$util.isObject(d.failure))
-throw TypeError(".varve.v1.FollowerMessage.failure: object expected");
-m.failure = $root.varve.v1.Error.fromObject(d.failure, n + 1);
-}
-if (d.entries) {
-if (!Array.isArray(d.entries))
-throw TypeError(".varve.v1.FollowerMessage.entries: array expected");
-m.entries = [];
-for (var i = 0; i < d.entries.length; ++i) {
-if (!$util.isObject(d.entries[i]))
-throw TypeError(".varve.v1.FollowerMessage.entries: object expected");
-m.entries[i] = $root.varve.v1.FollowerEntry.fromObject(d.entries[i], n + 1);
-}
-}
-if (d.creditBytes != null) {
-if ($util.Long)
-m.creditBytes = $util.Long.fromValue(d.creditBytes, true);
-else if (typeof d.creditBytes === "string")
-m.creditBytes = parseInt(d.creditBytes, 10);
-else if (typeof d.creditBytes === "number")
-m.creditBytes = d.creditBytes;
-else if (typeof d.creditBytes === "object")
-m.creditBytes = new $util.LongBits(d.creditBytes.low >>> 0, d.creditBytes.high >>> 0).toNumber(true);
-}
-return m;
-};
 FollowerMessage.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -12239,9 +9218,6 @@ else
 d.creditBytes = o.longs === String ? $util.Long.prototype.toString.call(m.creditBytes) : o.longs === Number ? new $util.LongBits(m.creditBytes.low >>> 0, m.creditBytes.high >>> 0).toNumber(true) : m.creditBytes;
 }
 return d;
-};
-FollowerMessage.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return FollowerMessage;
 })();
@@ -12335,48 +9311,6 @@ break;
 }
 return m;
 };
-FollowerEntry.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.FollowerEntry)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.FollowerEntry: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.FollowerEntry();
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-if (d.partition != null) {
-m.partition = d.partition | 0;
-}
-if (d.leaderEpoch != null) {
-m.leaderEpoch = d.leaderEpoch | 0;
-}
-if (d.generation != null) {
-m.generation = d.generation >>> 0;
-}
-if (d.position != null) {
-if (!$util.isObject(d.position))
-throw TypeError(".varve.v1.FollowerEntry.position: object expected");
-m.position = $root.varve.v1.ReplicaPosition.fromObject(d.position, n + 1);
-}
-if (d.progress != null) {
-if (!$util.isObject(d.progress))
-throw TypeError(".varve.v1.FollowerEntry.progress: object expected");
-m.progress = $root.varve.v1.ReplicaProgress.fromObject(d.progress, n + 1);
-}
-if (d.leave != null) {
-if (!$util.isObject(d.leave))
-throw TypeError(".varve.v1.FollowerEntry.leave: object expected");
-m.leave = $root.varve.v1.ReplicaLeave.fromObject(d.leave, n + 1);
-}
-return m;
-};
 FollowerEntry.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -12425,9 +9359,6 @@ if (o.oneofs)
 d.kind = "leave";
 }
 return d;
-};
-FollowerEntry.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return FollowerEntry;
 })();
@@ -12518,61 +9449,6 @@ break;
 }
 return m;
 };
-ReplicaPosition.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ReplicaPosition)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ReplicaPosition: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ReplicaPosition();
-if (d.lastEpoch != null) {
-m.lastEpoch = d.lastEpoch | 0;
-}
-if (d.logEnd != null) {
-if ($util.Long)
-m.logEnd = $util.Long.fromValue(d.logEnd, false);
-else if (typeof d.logEnd === "string")
-m.logEnd = parseInt(d.logEnd, 10);
-else if (typeof d.logEnd === "number")
-m.logEnd = d.logEnd;
-else if (typeof d.logEnd === "object")
-m.logEnd = new $util.LongBits(d.logEnd.low >>> 0, d.logEnd.high >>> 0).toNumber();
-}
-if (d.durableEnd != null) {
-if ($util.Long)
-m.durableEnd = $util.Long.fromValue(d.durableEnd, false);
-else if (typeof d.durableEnd === "string")
-m.durableEnd = parseInt(d.durableEnd, 10);
-else if (typeof d.durableEnd === "number")
-m.durableEnd = d.durableEnd;
-else if (typeof d.durableEnd === "object")
-m.durableEnd = new $util.LongBits(d.durableEnd.low >>> 0, d.durableEnd.high >>> 0).toNumber();
-}
-if (d.logStart != null) {
-if ($util.Long)
-m.logStart = $util.Long.fromValue(d.logStart, false);
-else if (typeof d.logStart === "string")
-m.logStart = parseInt(d.logStart, 10);
-else if (typeof d.logStart === "number")
-m.logStart = d.logStart;
-else if (typeof d.logStart === "object")
-m.logStart = new $util.LongBits(d.logStart.low >>> 0, d.logStart.high >>> 0).toNumber();
-}
-if (d.cleanedOffset != null) {
-if ($util.Long)
-m.cleanedOffset = $util.Long.fromValue(d.cleanedOffset, false);
-else if (typeof d.cleanedOffset === "string")
-m.cleanedOffset = parseInt(d.cleanedOffset, 10);
-else if (typeof d.cleanedOffset === "number")
-m.cleanedOffset = d.cleanedOffset;
-else if (typeof d.cleanedOffset === "object")
-m.cleanedOffset = new $util.LongBits(d.cleanedOffset.low >>> 0, d.cleanedOffset.high >>> 0).toNumber();
-}
-return m;
-};
 ReplicaPosition.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -12635,9 +9511,6 @@ if (o.oneofs)
 d._cleanedOffset = "cleanedOffset";
 }
 return d;
-};
-ReplicaPosition.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ReplicaPosition;
 })();
@@ -12716,58 +9589,6 @@ break;
 }
 return m;
 };
-ReplicaProgress.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ReplicaProgress)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ReplicaProgress: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ReplicaProgress();
-if (d.logEnd != null) {
-if ($util.Long)
-m.logEnd = $util.Long.fromValue(d.logEnd, false);
-else if (typeof d.logEnd === "string")
-m.logEnd = parseInt(d.logEnd, 10);
-else if (typeof d.logEnd === "number")
-m.logEnd = d.logEnd;
-else if (typeof d.logEnd === "object")
-m.logEnd = new $util.LongBits(d.logEnd.low >>> 0, d.logEnd.high >>> 0).toNumber();
-}
-if (d.durableEnd != null) {
-if ($util.Long)
-m.durableEnd = $util.Long.fromValue(d.durableEnd, false);
-else if (typeof d.durableEnd === "string")
-m.durableEnd = parseInt(d.durableEnd, 10);
-else if (typeof d.durableEnd === "number")
-m.durableEnd = d.durableEnd;
-else if (typeof d.durableEnd === "object")
-m.durableEnd = new $util.LongBits(d.durableEnd.low >>> 0, d.durableEnd.high >>> 0).toNumber();
-}
-if (d.logStart != null) {
-if ($util.Long)
-m.logStart = $util.Long.fromValue(d.logStart, false);
-else if (typeof d.logStart === "string")
-m.logStart = parseInt(d.logStart, 10);
-else if (typeof d.logStart === "number")
-m.logStart = d.logStart;
-else if (typeof d.logStart === "object")
-m.logStart = new $util.LongBits(d.logStart.low >>> 0, d.logStart.high >>> 0).toNumber();
-}
-if (d.cleanedOffset != null) {
-if ($util.Long)
-m.cleanedOffset = $util.Long.fromValue(d.cleanedOffset, false);
-else if (typeof d.cleanedOffset === "string")
-m.cleanedOffset = parseInt(d.cleanedOffset, 10);
-else if (typeof d.cleanedOffset === "number")
-m.cleanedOffset = d.cleanedOffset;
-else if (typeof d.cleanedOffset === "object")
-m.cleanedOffset = new $util.LongBits(d.cleanedOffset.low >>> 0, d.cleanedOffset.high >>> 0).toNumber();
-}
-return m;
-};
 ReplicaProgress.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -12826,9 +9647,6 @@ d._cleanedOffset = "cleanedOffset";
 }
 return d;
 };
-ReplicaProgress.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
-};
 return ReplicaProgress;
 })();
 v1.ReplicaLeave = (function() {
@@ -12867,16 +9685,8 @@ break;
 }
 return m;
 };
-ReplicaLeave.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ReplicaLeave)
-return d;
-return new $root.varve.v1.ReplicaLeave();
-};
 ReplicaLeave.toObject = function toObject() {
 return {};
-};
-ReplicaLeave.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ReplicaLeave;
 })();
@@ -12928,28 +9738,6 @@ break;
 }
 return m;
 };
-LeaderMessage.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.LeaderMessage)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.LeaderMessage: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.LeaderMessage();
-if (d.entries) {
-if (!Array.isArray(d.entries))
-throw TypeError(".varve.v1.LeaderMessage.entries: array expected");
-m.entries = [];
-for (var i = 0; i < d.entries.length; ++i) {
-if (!$util.isObject(d.entries[i]))
-throw TypeError(".varve.v1.LeaderMessage.entries: object expected");
-m.entries[i] = $root.varve.v1.LeaderEntry.fromObject(d.entries[i], n + 1);
-}
-}
-return m;
-};
 LeaderMessage.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -12968,9 +9756,6 @@ d.entries[j] = $root.varve.v1.LeaderEntry.toObject(m.entries[j], o, q + 1);
 }
 }
 return d;
-};
-LeaderMessage.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return LeaderMessage;
 })();
@@ -13071,53 +9856,6 @@ break;
 }
 return m;
 };
-LeaderEntry.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.LeaderEntry)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.LeaderEntry: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.LeaderEntry();
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-if (d.partition != null) {
-m.partition = d.partition | 0;
-}
-if (d.leaderEpoch != null) {
-m.leaderEpoch = d.leaderEpoch | 0;
-}
-if (d.generation != null) {
-m.generation = d.generation >>> 0;
-}
-if (d.batches != null) {
-if (!$util.isObject(d.batches))
-throw TypeError(".varve.v1.LeaderEntry.batches: object expected");
-m.batches = $root.varve.v1.ReplicaBatches.fromObject(d.batches, n + 1);
-}
-if (d.diverging != null) {
-if (!$util.isObject(d.diverging))
-throw TypeError(".varve.v1.LeaderEntry.diverging: object expected");
-m.diverging = $root.varve.v1.ReplicaDiverging.fromObject(d.diverging, n + 1);
-}
-if (d.outOfRange != null) {
-if (!$util.isObject(d.outOfRange))
-throw TypeError(".varve.v1.LeaderEntry.outOfRange: object expected");
-m.outOfRange = $root.varve.v1.ReplicaOutOfRange.fromObject(d.outOfRange, n + 1);
-}
-if (d.refused != null) {
-if (!$util.isObject(d.refused))
-throw TypeError(".varve.v1.LeaderEntry.refused: object expected");
-m.refused = $root.varve.v1.Error.fromObject(d.refused, n + 1);
-}
-return m;
-};
 LeaderEntry.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -13171,9 +9909,6 @@ if (o.oneofs)
 d.kind = "refused";
 }
 return d;
-};
-LeaderEntry.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return LeaderEntry;
 })();
@@ -13259,64 +9994,6 @@ break;
 }
 return m;
 };
-ReplicaBatches.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ReplicaBatches)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ReplicaBatches: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ReplicaBatches();
-if (d.highWatermark != null) {
-if ($util.Long)
-m.highWatermark = $util.Long.fromValue(d.highWatermark, false);
-else if (typeof d.highWatermark === "string")
-m.highWatermark = parseInt(d.highWatermark, 10);
-else if (typeof d.highWatermark === "number")
-m.highWatermark = d.highWatermark;
-else if (typeof d.highWatermark === "object")
-m.highWatermark = new $util.LongBits(d.highWatermark.low >>> 0, d.highWatermark.high >>> 0).toNumber();
-}
-if (d.logStartOffset != null) {
-if ($util.Long)
-m.logStartOffset = $util.Long.fromValue(d.logStartOffset, false);
-else if (typeof d.logStartOffset === "string")
-m.logStartOffset = parseInt(d.logStartOffset, 10);
-else if (typeof d.logStartOffset === "number")
-m.logStartOffset = d.logStartOffset;
-else if (typeof d.logStartOffset === "object")
-m.logStartOffset = new $util.LongBits(d.logStartOffset.low >>> 0, d.logStartOffset.high >>> 0).toNumber();
-}
-if (d.batches != null) {
-if (typeof d.batches === "string")
-$util.base64.decode(d.batches, m.batches = $util.newBuffer($util.base64.length(d.batches)), 0);
-else if (d.batches.length >= 0)
-m.batches = d.batches;
-}
-if (d.cleanTarget != null) {
-if ($util.Long)
-m.cleanTarget = $util.Long.fromValue(d.cleanTarget, false);
-else if (typeof d.cleanTarget === "string")
-m.cleanTarget = parseInt(d.cleanTarget, 10);
-else if (typeof d.cleanTarget === "number")
-m.cleanTarget = d.cleanTarget;
-else if (typeof d.cleanTarget === "object")
-m.cleanTarget = new $util.LongBits(d.cleanTarget.low >>> 0, d.cleanTarget.high >>> 0).toNumber();
-}
-if (d.cleanedByAll != null) {
-if ($util.Long)
-m.cleanedByAll = $util.Long.fromValue(d.cleanedByAll, false);
-else if (typeof d.cleanedByAll === "string")
-m.cleanedByAll = parseInt(d.cleanedByAll, 10);
-else if (typeof d.cleanedByAll === "number")
-m.cleanedByAll = d.cleanedByAll;
-else if (typeof d.cleanedByAll === "object")
-m.cleanedByAll = new $util.LongBits(d.cleanedByAll.low >>> 0, d.cleanedByAll.high >>> 0).toNumber();
-}
-return m;
-};
 ReplicaBatches.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -13385,9 +10062,6 @@ d._cleanedByAll = "cleanedByAll";
 }
 return d;
 };
-ReplicaBatches.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
-};
 return ReplicaBatches;
 })();
 v1.ReplicaDiverging = (function() {
@@ -13446,31 +10120,6 @@ break;
 }
 return m;
 };
-ReplicaDiverging.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ReplicaDiverging)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ReplicaDiverging: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ReplicaDiverging();
-if (d.epoch != null) {
-m.epoch = d.epoch | 0;
-}
-if (d.endOffset != null) {
-if ($util.Long)
-m.endOffset = $util.Long.fromValue(d.endOffset, false);
-else if (typeof d.endOffset === "string")
-m.endOffset = parseInt(d.endOffset, 10);
-else if (typeof d.endOffset === "number")
-m.endOffset = d.endOffset;
-else if (typeof d.endOffset === "object")
-m.endOffset = new $util.LongBits(d.endOffset.low >>> 0, d.endOffset.high >>> 0).toNumber();
-}
-return m;
-};
 ReplicaDiverging.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -13500,9 +10149,6 @@ else
 d.endOffset = o.longs === String ? $util.Long.prototype.toString.call(m.endOffset) : o.longs === Number ? new $util.LongBits(m.endOffset.low >>> 0, m.endOffset.high >>> 0).toNumber() : m.endOffset;
 }
 return d;
-};
-ReplicaDiverging.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ReplicaDiverging;
 })();
@@ -13549,28 +10195,6 @@ break;
 }
 return m;
 };
-ReplicaOutOfRange.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ReplicaOutOfRange)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ReplicaOutOfRange: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ReplicaOutOfRange();
-if (d.logStartOffset != null) {
-if ($util.Long)
-m.logStartOffset = $util.Long.fromValue(d.logStartOffset, false);
-else if (typeof d.logStartOffset === "string")
-m.logStartOffset = parseInt(d.logStartOffset, 10);
-else if (typeof d.logStartOffset === "number")
-m.logStartOffset = d.logStartOffset;
-else if (typeof d.logStartOffset === "object")
-m.logStartOffset = new $util.LongBits(d.logStartOffset.low >>> 0, d.logStartOffset.high >>> 0).toNumber();
-}
-return m;
-};
 ReplicaOutOfRange.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -13595,9 +10219,6 @@ else
 d.logStartOffset = o.longs === String ? $util.Long.prototype.toString.call(m.logStartOffset) : o.longs === Number ? new $util.LongBits(m.logStartOffset.low >>> 0, m.logStartOffset.high >>> 0).toNumber() : m.logStartOffset;
 }
 return d;
-};
-ReplicaOutOfRange.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ReplicaOutOfRange;
 })();
@@ -13768,108 +10389,6 @@ break;
 }
 return m;
 };
-MetadataRecord.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.MetadataRecord)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.MetadataRecord: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.MetadataRecord();
-if (d.cluster != null) {
-if (!$util.isObject(d.cluster))
-throw TypeError(".varve.v1.MetadataRecord.cluster: object expected");
-m.cluster = $root.varve.v1.ClusterRecord.fromObject(d.cluster, n + 1);
-}
-if (d.broker != null) {
-if (!$util.isObject(d.broker))
-throw TypeError(".varve.v1.MetadataRecord.broker: object expected");
-m.broker = $root.varve.v1.BrokerRecord.fromObject(d.broker, n + 1);
-}
-if (d.topic != null) {
-if (!$util.isObject(d.topic))
-throw TypeError(".varve.v1.MetadataRecord.topic: object expected");
-m.topic = $root.varve.v1.TopicRecord.fromObject(d.topic, n + 1);
-}
-if (d.partition != null) {
-if (!$util.isObject(d.partition))
-throw TypeError(".varve.v1.MetadataRecord.partition: object expected");
-m.partition = $root.varve.v1.PartitionRecord.fromObject(d.partition, n + 1);
-}
-if (d.partitionChange != null) {
-if (!$util.isObject(d.partitionChange))
-throw TypeError(".varve.v1.MetadataRecord.partitionChange: object expected");
-m.partitionChange = $root.varve.v1.PartitionRecord.fromObject(d.partitionChange, n + 1);
-}
-if (d.removeTopic != null) {
-if (!$util.isObject(d.removeTopic))
-throw TypeError(".varve.v1.MetadataRecord.removeTopic: object expected");
-m.removeTopic = $root.varve.v1.RemoveTopicRecord.fromObject(d.removeTopic, n + 1);
-}
-if (d.topicConfig != null) {
-if (!$util.isObject(d.topicConfig))
-throw TypeError(".varve.v1.MetadataRecord.topicConfig: object expected");
-m.topicConfig = $root.varve.v1.TopicConfigRecord.fromObject(d.topicConfig, n + 1);
-}
-if (d.producerIds != null) {
-if (!$util.isObject(d.producerIds))
-throw TypeError(".varve.v1.MetadataRecord.producerIds: object expected");
-m.producerIds = $root.varve.v1.ProducerIdsRecord.fromObject(d.producerIds, n + 1);
-}
-if (d.removedTopic != null) {
-if (!$util.isObject(d.removedTopic))
-throw TypeError(".varve.v1.MetadataRecord.removedTopic: object expected");
-m.removedTopic = $root.varve.v1.RemovedTopicRecord.fromObject(d.removedTopic, n + 1);
-}
-if (d.removeBroker != null) {
-if (!$util.isObject(d.removeBroker))
-throw TypeError(".varve.v1.MetadataRecord.removeBroker: object expected");
-m.removeBroker = $root.varve.v1.RemoveBrokerRecord.fromObject(d.removeBroker, n + 1);
-}
-if (d.brokerEpochs != null) {
-if (!$util.isObject(d.brokerEpochs))
-throw TypeError(".varve.v1.MetadataRecord.brokerEpochs: object expected");
-m.brokerEpochs = $root.varve.v1.BrokerEpochsRecord.fromObject(d.brokerEpochs, n + 1);
-}
-if (d.controllers != null) {
-if (!$util.isObject(d.controllers))
-throw TypeError(".varve.v1.MetadataRecord.controllers: object expected");
-m.controllers = $root.varve.v1.ControllersRecord.fromObject(d.controllers, n + 1);
-}
-if (d.featureLevel != null) {
-if (!$util.isObject(d.featureLevel))
-throw TypeError(".varve.v1.MetadataRecord.featureLevel: object expected");
-m.featureLevel = $root.varve.v1.FeatureLevelRecord.fromObject(d.featureLevel, n + 1);
-}
-if (d.user != null) {
-if (!$util.isObject(d.user))
-throw TypeError(".varve.v1.MetadataRecord.user: object expected");
-m.user = $root.varve.v1.UserRecord.fromObject(d.user, n + 1);
-}
-if (d.removeUser != null) {
-if (!$util.isObject(d.removeUser))
-throw TypeError(".varve.v1.MetadataRecord.removeUser: object expected");
-m.removeUser = $root.varve.v1.RemoveUserRecord.fromObject(d.removeUser, n + 1);
-}
-if (d.acl != null) {
-if (!$util.isObject(d.acl))
-throw TypeError(".varve.v1.MetadataRecord.acl: object expected");
-m.acl = $root.varve.v1.AclRecord.fromObject(d.acl, n + 1);
-}
-if (d.removeAcl != null) {
-if (!$util.isObject(d.removeAcl))
-throw TypeError(".varve.v1.MetadataRecord.removeAcl: object expected");
-m.removeAcl = $root.varve.v1.AclRecord.fromObject(d.removeAcl, n + 1);
-}
-if (d.quota != null) {
-if (!$util.isObject(d.quota))
-throw TypeError(".varve.v1.MetadataRecord.quota: object expected");
-m.quota = $root.varve.v1.QuotaRecord.fromObject(d.quota, n + 1);
-}
-return m;
-};
 MetadataRecord.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -13970,9 +10489,6 @@ d.kind = "quota";
 }
 return d;
 };
-MetadataRecord.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
-};
 return MetadataRecord;
 })();
 v1.ClusterRecord = (function() {
@@ -14018,21 +10534,6 @@ break;
 }
 return m;
 };
-ClusterRecord.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ClusterRecord)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ClusterRecord: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ClusterRecord();
-if (d.clusterId != null) {
-m.clusterId = String(d.clusterId);
-}
-return m;
-};
 ClusterRecord.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -14048,9 +10549,6 @@ if (m.clusterId != null && Object.hasOwnProperty.call(m, "clusterId")) {
 d.clusterId = m.clusterId;
 }
 return d;
-};
-ClusterRecord.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ClusterRecord;
 })();
@@ -14104,27 +10602,6 @@ break;
 }
 return m;
 };
-FeatureLevelRecord.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.FeatureLevelRecord)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.FeatureLevelRecord: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.FeatureLevelRecord();
-if (d.level != null) {
-m.level = d.level | 0;
-}
-if (d.quorumId != null) {
-if (typeof d.quorumId === "string")
-$util.base64.decode(d.quorumId, m.quorumId = $util.newBuffer($util.base64.length(d.quorumId)), 0);
-else if (d.quorumId.length >= 0)
-m.quorumId = d.quorumId;
-}
-return m;
-};
 FeatureLevelRecord.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -14150,9 +10627,6 @@ if (m.quorumId != null && Object.hasOwnProperty.call(m, "quorumId")) {
 d.quorumId = o.bytes === String ? $util.base64.encode(m.quorumId, 0, m.quorumId.length) : o.bytes === Array ? Array.prototype.slice.call(m.quorumId) : m.quorumId;
 }
 return d;
-};
-FeatureLevelRecord.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return FeatureLevelRecord;
 })();
@@ -14286,81 +10760,6 @@ break;
 }
 return m;
 };
-BrokerRecord.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.BrokerRecord)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.BrokerRecord: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.BrokerRecord();
-if (d.brokerId != null) {
-m.brokerId = d.brokerId | 0;
-}
-if (d.incarnation != null) {
-if (typeof d.incarnation === "string")
-$util.base64.decode(d.incarnation, m.incarnation = $util.newBuffer($util.base64.length(d.incarnation)), 0);
-else if (d.incarnation.length >= 0)
-m.incarnation = d.incarnation;
-}
-if (d.epoch != null) {
-if ($util.Long)
-m.epoch = $util.Long.fromValue(d.epoch, false);
-else if (typeof d.epoch === "string")
-m.epoch = parseInt(d.epoch, 10);
-else if (typeof d.epoch === "number")
-m.epoch = d.epoch;
-else if (typeof d.epoch === "object")
-m.epoch = new $util.LongBits(d.epoch.low >>> 0, d.epoch.high >>> 0).toNumber();
-}
-if (d.addresses) {
-if (!Array.isArray(d.addresses))
-throw TypeError(".varve.v1.BrokerRecord.addresses: array expected");
-m.addresses = [];
-for (var i = 0; i < d.addresses.length; ++i) {
-m.addresses[i] = String(d.addresses[i]);
-}
-}
-if (d.clusterAddress != null) {
-m.clusterAddress = String(d.clusterAddress);
-}
-if (d.rack != null) {
-m.rack = String(d.rack);
-}
-if (d.host != null) {
-m.host = String(d.host);
-}
-if (d.directoryId != null) {
-if (typeof d.directoryId === "string")
-$util.base64.decode(d.directoryId, m.directoryId = $util.newBuffer($util.base64.length(d.directoryId)), 0);
-else if (d.directoryId.length >= 0)
-m.directoryId = d.directoryId;
-}
-if (d.fenced != null) {
-m.fenced = Boolean(d.fenced);
-}
-if (d.draining != null) {
-m.draining = Boolean(d.draining);
-}
-if (d.listeners) {
-if (!Array.isArray(d.listeners))
-throw TypeError(".varve.v1.BrokerRecord.listeners: array expected");
-m.listeners = [];
-for (var i = 0; i < d.listeners.length; ++i) {
-if (!$util.isObject(d.listeners[i]))
-throw TypeError(".varve.v1.BrokerRecord.listeners: object expected");
-m.listeners[i] = $root.varve.v1.NamedListener.fromObject(d.listeners[i], n + 1);
-}
-}
-if (d.generation != null) {
-if (!$util.isObject(d.generation))
-throw TypeError(".varve.v1.BrokerRecord.generation: object expected");
-m.generation = $root.varve.v1.Generation.fromObject(d.generation, n + 1);
-}
-return m;
-};
 BrokerRecord.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -14450,9 +10849,6 @@ d.generation = $root.varve.v1.Generation.toObject(m.generation, o, q + 1);
 }
 return d;
 };
-BrokerRecord.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
-};
 return BrokerRecord;
 })();
 v1.Generation = (function() {
@@ -14505,24 +10901,6 @@ break;
 }
 return m;
 };
-Generation.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.Generation)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.Generation: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.Generation();
-if (d.number != null) {
-m.number = d.number >>> 0;
-}
-if (d.salt != null) {
-m.salt = d.salt >>> 0;
-}
-return m;
-};
 Generation.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -14542,9 +10920,6 @@ if (m.salt != null && Object.hasOwnProperty.call(m, "salt")) {
 d.salt = m.salt;
 }
 return d;
-};
-Generation.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return Generation;
 })();
@@ -14612,30 +10987,6 @@ break;
 }
 return m;
 };
-NamedListener.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.NamedListener)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.NamedListener: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.NamedListener();
-if (d.name != null) {
-m.name = String(d.name);
-}
-if (d.protocol != null) {
-m.protocol = String(d.protocol);
-}
-if (d.security != null) {
-m.security = String(d.security);
-}
-if (d.address != null) {
-m.address = String(d.address);
-}
-return m;
-};
 NamedListener.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -14663,9 +11014,6 @@ if (m.address != null && Object.hasOwnProperty.call(m, "address")) {
 d.address = m.address;
 }
 return d;
-};
-NamedListener.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return NamedListener;
 })();
@@ -14712,21 +11060,6 @@ break;
 }
 return m;
 };
-RemoveBrokerRecord.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.RemoveBrokerRecord)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.RemoveBrokerRecord: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.RemoveBrokerRecord();
-if (d.brokerId != null) {
-m.brokerId = d.brokerId | 0;
-}
-return m;
-};
 RemoveBrokerRecord.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -14742,9 +11075,6 @@ if (m.brokerId != null && Object.hasOwnProperty.call(m, "brokerId")) {
 d.brokerId = m.brokerId;
 }
 return d;
-};
-RemoveBrokerRecord.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return RemoveBrokerRecord;
 })();
@@ -14791,28 +11121,6 @@ break;
 }
 return m;
 };
-BrokerEpochsRecord.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.BrokerEpochsRecord)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.BrokerEpochsRecord: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.BrokerEpochsRecord();
-if (d.lastBrokerEpoch != null) {
-if ($util.Long)
-m.lastBrokerEpoch = $util.Long.fromValue(d.lastBrokerEpoch, false);
-else if (typeof d.lastBrokerEpoch === "string")
-m.lastBrokerEpoch = parseInt(d.lastBrokerEpoch, 10);
-else if (typeof d.lastBrokerEpoch === "number")
-m.lastBrokerEpoch = d.lastBrokerEpoch;
-else if (typeof d.lastBrokerEpoch === "object")
-m.lastBrokerEpoch = new $util.LongBits(d.lastBrokerEpoch.low >>> 0, d.lastBrokerEpoch.high >>> 0).toNumber();
-}
-return m;
-};
 BrokerEpochsRecord.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -14837,9 +11145,6 @@ else
 d.lastBrokerEpoch = o.longs === String ? $util.Long.prototype.toString.call(m.lastBrokerEpoch) : o.longs === Number ? new $util.LongBits(m.lastBrokerEpoch.low >>> 0, m.lastBrokerEpoch.high >>> 0).toNumber() : m.lastBrokerEpoch;
 }
 return d;
-};
-BrokerEpochsRecord.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return BrokerEpochsRecord;
 })();
@@ -14891,28 +11196,6 @@ break;
 }
 return m;
 };
-ControllersRecord.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ControllersRecord)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ControllersRecord: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ControllersRecord();
-if (d.controllers) {
-if (!Array.isArray(d.controllers))
-throw TypeError(".varve.v1.ControllersRecord.controllers: array expected");
-m.controllers = [];
-for (var i = 0; i < d.controllers.length; ++i) {
-if (!$util.isObject(d.controllers[i]))
-throw TypeError(".varve.v1.ControllersRecord.controllers: object expected");
-m.controllers[i] = $root.varve.v1.ControllerPlace.fromObject(d.controllers[i], n + 1);
-}
-}
-return m;
-};
 ControllersRecord.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -14931,9 +11214,6 @@ d.controllers[j] = $root.varve.v1.ControllerPlace.toObject(m.controllers[j], o, 
 }
 }
 return d;
-};
-ControllersRecord.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ControllersRecord;
 })();
@@ -14987,24 +11267,6 @@ break;
 }
 return m;
 };
-ControllerPlace.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ControllerPlace)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ControllerPlace: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ControllerPlace();
-if (d.nodeId != null) {
-m.nodeId = d.nodeId | 0;
-}
-if (d.address != null) {
-m.address = String(d.address);
-}
-return m;
-};
 ControllerPlace.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -15024,9 +11286,6 @@ if (m.address != null && Object.hasOwnProperty.call(m, "address")) {
 d.address = m.address;
 }
 return d;
-};
-ControllerPlace.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ControllerPlace;
 })();
@@ -15087,37 +11346,6 @@ break;
 }
 return m;
 };
-TopicRecord.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.TopicRecord)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.TopicRecord: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.TopicRecord();
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-if (d.name != null) {
-m.name = String(d.name);
-}
-if (d.relaxedUntilEpoch != null) {
-if ($util.Long)
-m.relaxedUntilEpoch = $util.Long.fromValue(d.relaxedUntilEpoch, false);
-else if (typeof d.relaxedUntilEpoch === "string")
-m.relaxedUntilEpoch = parseInt(d.relaxedUntilEpoch, 10);
-else if (typeof d.relaxedUntilEpoch === "number")
-m.relaxedUntilEpoch = d.relaxedUntilEpoch;
-else if (typeof d.relaxedUntilEpoch === "object")
-m.relaxedUntilEpoch = new $util.LongBits(d.relaxedUntilEpoch.low >>> 0, d.relaxedUntilEpoch.high >>> 0).toNumber();
-}
-return m;
-};
 TopicRecord.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -15156,9 +11384,6 @@ else
 d.relaxedUntilEpoch = o.longs === String ? $util.Long.prototype.toString.call(m.relaxedUntilEpoch) : o.longs === Number ? new $util.LongBits(m.relaxedUntilEpoch.low >>> 0, m.relaxedUntilEpoch.high >>> 0).toNumber() : m.relaxedUntilEpoch;
 }
 return d;
-};
-TopicRecord.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return TopicRecord;
 })();
@@ -15353,84 +11578,6 @@ break;
 }
 return m;
 };
-PartitionRecord.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.PartitionRecord)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.PartitionRecord: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.PartitionRecord();
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-if (d.partition != null) {
-m.partition = d.partition | 0;
-}
-if (d.replicas) {
-if (!Array.isArray(d.replicas))
-throw TypeError(".varve.v1.PartitionRecord.replicas: array expected");
-m.replicas = [];
-for (var i = 0; i < d.replicas.length; ++i) {
-m.replicas[i] = d.replicas[i] | 0;
-}
-}
-if (d.inSyncReplicas) {
-if (!Array.isArray(d.inSyncReplicas))
-throw TypeError(".varve.v1.PartitionRecord.inSyncReplicas: array expected");
-m.inSyncReplicas = [];
-for (var i = 0; i < d.inSyncReplicas.length; ++i) {
-m.inSyncReplicas[i] = d.inSyncReplicas[i] | 0;
-}
-}
-if (d.leaderId != null) {
-m.leaderId = d.leaderId | 0;
-}
-if (d.leaderEpoch != null) {
-m.leaderEpoch = d.leaderEpoch | 0;
-}
-if (d.partitionEpoch != null) {
-m.partitionEpoch = d.partitionEpoch | 0;
-}
-if (d.eligibleReplicas) {
-if (!Array.isArray(d.eligibleReplicas))
-throw TypeError(".varve.v1.PartitionRecord.eligibleReplicas: array expected");
-m.eligibleReplicas = [];
-for (var i = 0; i < d.eligibleReplicas.length; ++i) {
-m.eligibleReplicas[i] = d.eligibleReplicas[i] | 0;
-}
-}
-if (d.targetReplicas) {
-if (!Array.isArray(d.targetReplicas))
-throw TypeError(".varve.v1.PartitionRecord.targetReplicas: array expected");
-m.targetReplicas = [];
-for (var i = 0; i < d.targetReplicas.length; ++i) {
-m.targetReplicas[i] = d.targetReplicas[i] | 0;
-}
-}
-if (d.addingReplicas) {
-if (!Array.isArray(d.addingReplicas))
-throw TypeError(".varve.v1.PartitionRecord.addingReplicas: array expected");
-m.addingReplicas = [];
-for (var i = 0; i < d.addingReplicas.length; ++i) {
-m.addingReplicas[i] = d.addingReplicas[i] | 0;
-}
-}
-if (d.lostReplicas) {
-if (!Array.isArray(d.lostReplicas))
-throw TypeError(".varve.v1.PartitionRecord.lostReplicas: array expected");
-m.lostReplicas = [];
-for (var i = 0; i < d.lostReplicas.length; ++i) {
-m.lostReplicas[i] = d.lostReplicas[i] | 0;
-}
-}
-return m;
-};
 PartitionRecord.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -15514,9 +11661,6 @@ d.lostReplicas[j] = m.lostReplicas[j];
 }
 return d;
 };
-PartitionRecord.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
-};
 return PartitionRecord;
 })();
 v1.RemoveTopicRecord = (function() {
@@ -15562,24 +11706,6 @@ break;
 }
 return m;
 };
-RemoveTopicRecord.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.RemoveTopicRecord)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.RemoveTopicRecord: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.RemoveTopicRecord();
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-return m;
-};
 RemoveTopicRecord.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -15601,9 +11727,6 @@ if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
 d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
 }
 return d;
-};
-RemoveTopicRecord.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return RemoveTopicRecord;
 })();
@@ -15669,32 +11792,6 @@ break;
 }
 return m;
 };
-RemovedTopicRecord.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.RemovedTopicRecord)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.RemovedTopicRecord: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.RemovedTopicRecord();
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-if (d.holders) {
-if (!Array.isArray(d.holders))
-throw TypeError(".varve.v1.RemovedTopicRecord.holders: array expected");
-m.holders = [];
-for (var i = 0; i < d.holders.length; ++i) {
-m.holders[i] = d.holders[i] | 0;
-}
-}
-return m;
-};
 RemovedTopicRecord.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -15725,9 +11822,6 @@ d.holders[j] = m.holders[j];
 }
 }
 return d;
-};
-RemovedTopicRecord.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return RemovedTopicRecord;
 })();
@@ -15794,30 +11888,6 @@ break;
 }
 return m;
 };
-TopicConfigRecord.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.TopicConfigRecord)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.TopicConfigRecord: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.TopicConfigRecord();
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-if (d.key != null) {
-m.key = String(d.key);
-}
-if (d.value != null) {
-m.value = String(d.value);
-}
-return m;
-};
 TopicConfigRecord.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -15848,9 +11918,6 @@ if (o.oneofs)
 d._value = "value";
 }
 return d;
-};
-TopicConfigRecord.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return TopicConfigRecord;
 })();
@@ -15897,28 +11964,6 @@ break;
 }
 return m;
 };
-ProducerIdsRecord.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ProducerIdsRecord)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ProducerIdsRecord: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ProducerIdsRecord();
-if (d.nextProducerId != null) {
-if ($util.Long)
-m.nextProducerId = $util.Long.fromValue(d.nextProducerId, false);
-else if (typeof d.nextProducerId === "string")
-m.nextProducerId = parseInt(d.nextProducerId, 10);
-else if (typeof d.nextProducerId === "number")
-m.nextProducerId = d.nextProducerId;
-else if (typeof d.nextProducerId === "object")
-m.nextProducerId = new $util.LongBits(d.nextProducerId.low >>> 0, d.nextProducerId.high >>> 0).toNumber();
-}
-return m;
-};
 ProducerIdsRecord.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -15943,9 +11988,6 @@ else
 d.nextProducerId = o.longs === String ? $util.Long.prototype.toString.call(m.nextProducerId) : o.longs === Number ? new $util.LongBits(m.nextProducerId.low >>> 0, m.nextProducerId.high >>> 0).toNumber() : m.nextProducerId;
 }
 return d;
-};
-ProducerIdsRecord.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ProducerIdsRecord;
 })();
@@ -16011,37 +12053,6 @@ break;
 }
 return m;
 };
-UserRecord.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.UserRecord)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.UserRecord: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.UserRecord();
-if (d.name != null) {
-m.name = String(d.name);
-}
-if (d.userId != null) {
-if (typeof d.userId === "string")
-$util.base64.decode(d.userId, m.userId = $util.newBuffer($util.base64.length(d.userId)), 0);
-else if (d.userId.length >= 0)
-m.userId = d.userId;
-}
-if (d.credentials) {
-if (!Array.isArray(d.credentials))
-throw TypeError(".varve.v1.UserRecord.credentials: array expected");
-m.credentials = [];
-for (var i = 0; i < d.credentials.length; ++i) {
-if (!$util.isObject(d.credentials[i]))
-throw TypeError(".varve.v1.UserRecord.credentials: object expected");
-m.credentials[i] = $root.varve.v1.StoredCredential.fromObject(d.credentials[i], n + 1);
-}
-}
-return m;
-};
 UserRecord.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -16076,9 +12087,6 @@ d.credentials[j] = $root.varve.v1.StoredCredential.toObject(m.credentials[j], o,
 }
 }
 return d;
-};
-UserRecord.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return UserRecord;
 })();
@@ -16153,42 +12161,6 @@ break;
 }
 return m;
 };
-StoredCredential.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.StoredCredential)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.StoredCredential: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.StoredCredential();
-if (d.mechanism != null) {
-m.mechanism = String(d.mechanism);
-}
-if (d.salt != null) {
-if (typeof d.salt === "string")
-$util.base64.decode(d.salt, m.salt = $util.newBuffer($util.base64.length(d.salt)), 0);
-else if (d.salt.length >= 0)
-m.salt = d.salt;
-}
-if (d.iterations != null) {
-m.iterations = d.iterations | 0;
-}
-if (d.storedKey != null) {
-if (typeof d.storedKey === "string")
-$util.base64.decode(d.storedKey, m.storedKey = $util.newBuffer($util.base64.length(d.storedKey)), 0);
-else if (d.storedKey.length >= 0)
-m.storedKey = d.storedKey;
-}
-if (d.serverKey != null) {
-if (typeof d.serverKey === "string")
-$util.base64.decode(d.serverKey, m.serverKey = $util.newBuffer($util.base64.length(d.serverKey)), 0);
-else if (d.serverKey.length >= 0)
-m.serverKey = d.serverKey;
-}
-return m;
-};
 StoredCredential.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -16239,9 +12211,6 @@ d.serverKey = o.bytes === String ? $util.base64.encode(m.serverKey, 0, m.serverK
 }
 return d;
 };
-StoredCredential.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
-};
 return StoredCredential;
 })();
 v1.RemoveUserRecord = (function() {
@@ -16287,21 +12256,6 @@ break;
 }
 return m;
 };
-RemoveUserRecord.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.RemoveUserRecord)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.RemoveUserRecord: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.RemoveUserRecord();
-if (d.name != null) {
-m.name = String(d.name);
-}
-return m;
-};
 RemoveUserRecord.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -16317,9 +12271,6 @@ if (m.name != null && Object.hasOwnProperty.call(m, "name")) {
 d.name = m.name;
 }
 return d;
-};
-RemoveUserRecord.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return RemoveUserRecord;
 })();
@@ -16408,39 +12359,6 @@ break;
 }
 return m;
 };
-AclRecord.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.AclRecord)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.AclRecord: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.AclRecord();
-if (d.principal != null) {
-m.principal = String(d.principal);
-}
-if (d.host != null) {
-m.host = String(d.host);
-}
-if (d.permission != null) {
-m.permission = String(d.permission);
-}
-if (d.operation != null) {
-m.operation = String(d.operation);
-}
-if (d.resourceType != null) {
-m.resourceType = String(d.resourceType);
-}
-if (d.resourceName != null) {
-m.resourceName = String(d.resourceName);
-}
-if (d.patternType != null) {
-m.patternType = String(d.patternType);
-}
-return m;
-};
 AclRecord.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -16480,9 +12398,6 @@ if (m.patternType != null && Object.hasOwnProperty.call(m, "patternType")) {
 d.patternType = m.patternType;
 }
 return d;
-};
-AclRecord.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return AclRecord;
 })();
@@ -16566,51 +12481,6 @@ break;
 }
 return m;
 };
-QuotaRecord.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.QuotaRecord)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.QuotaRecord: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.QuotaRecord();
-if (d.user != null) {
-m.user = String(d.user);
-}
-if (d.producerByteRate != null) {
-if ($util.Long)
-m.producerByteRate = $util.Long.fromValue(d.producerByteRate, false);
-else if (typeof d.producerByteRate === "string")
-m.producerByteRate = parseInt(d.producerByteRate, 10);
-else if (typeof d.producerByteRate === "number")
-m.producerByteRate = d.producerByteRate;
-else if (typeof d.producerByteRate === "object")
-m.producerByteRate = new $util.LongBits(d.producerByteRate.low >>> 0, d.producerByteRate.high >>> 0).toNumber();
-}
-if (d.consumerByteRate != null) {
-if ($util.Long)
-m.consumerByteRate = $util.Long.fromValue(d.consumerByteRate, false);
-else if (typeof d.consumerByteRate === "string")
-m.consumerByteRate = parseInt(d.consumerByteRate, 10);
-else if (typeof d.consumerByteRate === "number")
-m.consumerByteRate = d.consumerByteRate;
-else if (typeof d.consumerByteRate === "object")
-m.consumerByteRate = new $util.LongBits(d.consumerByteRate.low >>> 0, d.consumerByteRate.high >>> 0).toNumber();
-}
-if (d.connections != null) {
-if ($util.Long)
-m.connections = $util.Long.fromValue(d.connections, false);
-else if (typeof d.connections === "string")
-m.connections = parseInt(d.connections, 10);
-else if (typeof d.connections === "number")
-m.connections = d.connections;
-else if (typeof d.connections === "object")
-m.connections = new $util.LongBits(d.connections.low >>> 0, d.connections.high >>> 0).toNumber();
-}
-return m;
-};
 QuotaRecord.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -16656,9 +12526,6 @@ if (o.oneofs)
 d._connections = "connections";
 }
 return d;
-};
-QuotaRecord.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return QuotaRecord;
 })();
@@ -16712,27 +12579,6 @@ break;
 }
 return m;
 };
-LoginRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.LoginRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.LoginRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.LoginRequest();
-if (d.mechanism != null) {
-m.mechanism = String(d.mechanism);
-}
-if (d.message != null) {
-if (typeof d.message === "string")
-$util.base64.decode(d.message, m.message = $util.newBuffer($util.base64.length(d.message)), 0);
-else if (d.message.length >= 0)
-m.message = d.message;
-}
-return m;
-};
 LoginRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -16758,9 +12604,6 @@ if (m.message != null && Object.hasOwnProperty.call(m, "message")) {
 d.message = o.bytes === String ? $util.base64.encode(m.message, 0, m.message.length) : o.bytes === Array ? Array.prototype.slice.call(m.message) : m.message;
 }
 return d;
-};
-LoginRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return LoginRequest;
 })();
@@ -16821,37 +12664,6 @@ break;
 }
 return m;
 };
-LoginResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.LoginResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.LoginResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.LoginResponse();
-if (d.message != null) {
-if (typeof d.message === "string")
-$util.base64.decode(d.message, m.message = $util.newBuffer($util.base64.length(d.message)), 0);
-else if (d.message.length >= 0)
-m.message = d.message;
-}
-if (d.sessionToken != null) {
-m.sessionToken = String(d.sessionToken);
-}
-if (d.tokenLifetimeMs != null) {
-if ($util.Long)
-m.tokenLifetimeMs = $util.Long.fromValue(d.tokenLifetimeMs, true);
-else if (typeof d.tokenLifetimeMs === "string")
-m.tokenLifetimeMs = parseInt(d.tokenLifetimeMs, 10);
-else if (typeof d.tokenLifetimeMs === "number")
-m.tokenLifetimeMs = d.tokenLifetimeMs;
-else if (typeof d.tokenLifetimeMs === "object")
-m.tokenLifetimeMs = new $util.LongBits(d.tokenLifetimeMs.low >>> 0, d.tokenLifetimeMs.high >>> 0).toNumber(true);
-}
-return m;
-};
 LoginResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -16891,9 +12703,6 @@ d.tokenLifetimeMs = o.longs === String ? $util.Long.prototype.toString.call(m.to
 }
 return d;
 };
-LoginResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
-};
 return LoginResponse;
 })();
 v1.DescribeCallerRequest = (function() {
@@ -16932,16 +12741,8 @@ break;
 }
 return m;
 };
-DescribeCallerRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.DescribeCallerRequest)
-return d;
-return new $root.varve.v1.DescribeCallerRequest();
-};
 DescribeCallerRequest.toObject = function toObject() {
 return {};
-};
-DescribeCallerRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return DescribeCallerRequest;
 })();
@@ -17009,30 +12810,6 @@ break;
 }
 return m;
 };
-DescribeCallerResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.DescribeCallerResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.DescribeCallerResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.DescribeCallerResponse();
-if (d.user != null) {
-m.user = String(d.user);
-}
-if (d.mechanism != null) {
-m.mechanism = String(d.mechanism);
-}
-if (d.isSuperUser != null) {
-m.isSuperUser = Boolean(d.isSuperUser);
-}
-if (d.accessControl != null) {
-m.accessControl = String(d.accessControl);
-}
-return m;
-};
 DescribeCallerResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -17060,9 +12837,6 @@ if (m.accessControl != null && Object.hasOwnProperty.call(m, "accessControl")) {
 d.accessControl = m.accessControl;
 }
 return d;
-};
-DescribeCallerResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return DescribeCallerResponse;
 })();
@@ -17109,23 +12883,6 @@ break;
 }
 return m;
 };
-SecurityChangeResult.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.SecurityChangeResult)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.SecurityChangeResult: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.SecurityChangeResult();
-if (d.error != null) {
-if (!$util.isObject(d.error))
-throw TypeError(".varve.v1.SecurityChangeResult.error: object expected");
-m.error = $root.varve.v1.Error.fromObject(d.error, n + 1);
-}
-return m;
-};
 SecurityChangeResult.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -17141,9 +12898,6 @@ if (m.error != null && Object.hasOwnProperty.call(m, "error")) {
 d.error = $root.varve.v1.Error.toObject(m.error, o, q + 1);
 }
 return d;
-};
-SecurityChangeResult.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return SecurityChangeResult;
 })();
@@ -17183,16 +12937,8 @@ break;
 }
 return m;
 };
-ListUsersRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ListUsersRequest)
-return d;
-return new $root.varve.v1.ListUsersRequest();
-};
 ListUsersRequest.toObject = function toObject() {
 return {};
-};
-ListUsersRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ListUsersRequest;
 })();
@@ -17244,28 +12990,6 @@ break;
 }
 return m;
 };
-ListUsersResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ListUsersResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ListUsersResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ListUsersResponse();
-if (d.users) {
-if (!Array.isArray(d.users))
-throw TypeError(".varve.v1.ListUsersResponse.users: array expected");
-m.users = [];
-for (var i = 0; i < d.users.length; ++i) {
-if (!$util.isObject(d.users[i]))
-throw TypeError(".varve.v1.ListUsersResponse.users: object expected");
-m.users[i] = $root.varve.v1.UserDescription.fromObject(d.users[i], n + 1);
-}
-}
-return m;
-};
 ListUsersResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -17284,9 +13008,6 @@ d.users[j] = $root.varve.v1.UserDescription.toObject(m.users[j], o, q + 1);
 }
 }
 return d;
-};
-ListUsersResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ListUsersResponse;
 })();
@@ -17345,31 +13066,6 @@ break;
 }
 return m;
 };
-UserDescription.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.UserDescription)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.UserDescription: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.UserDescription();
-if (d.name != null) {
-m.name = String(d.name);
-}
-if (d.credentials) {
-if (!Array.isArray(d.credentials))
-throw TypeError(".varve.v1.UserDescription.credentials: array expected");
-m.credentials = [];
-for (var i = 0; i < d.credentials.length; ++i) {
-if (!$util.isObject(d.credentials[i]))
-throw TypeError(".varve.v1.UserDescription.credentials: object expected");
-m.credentials[i] = $root.varve.v1.CredentialDescription.fromObject(d.credentials[i], n + 1);
-}
-}
-return m;
-};
 UserDescription.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -17394,9 +13090,6 @@ d.credentials[j] = $root.varve.v1.CredentialDescription.toObject(m.credentials[j
 }
 }
 return d;
-};
-UserDescription.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return UserDescription;
 })();
@@ -17450,24 +13143,6 @@ break;
 }
 return m;
 };
-CredentialDescription.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.CredentialDescription)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.CredentialDescription: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.CredentialDescription();
-if (d.mechanism != null) {
-m.mechanism = String(d.mechanism);
-}
-if (d.iterations != null) {
-m.iterations = d.iterations | 0;
-}
-return m;
-};
 CredentialDescription.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -17487,9 +13162,6 @@ if (m.iterations != null && Object.hasOwnProperty.call(m, "iterations")) {
 d.iterations = m.iterations;
 }
 return d;
-};
-CredentialDescription.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return CredentialDescription;
 })();
@@ -17541,28 +13213,6 @@ break;
 }
 return m;
 };
-AlterUsersRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.AlterUsersRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.AlterUsersRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.AlterUsersRequest();
-if (d.changes) {
-if (!Array.isArray(d.changes))
-throw TypeError(".varve.v1.AlterUsersRequest.changes: array expected");
-m.changes = [];
-for (var i = 0; i < d.changes.length; ++i) {
-if (!$util.isObject(d.changes[i]))
-throw TypeError(".varve.v1.AlterUsersRequest.changes: object expected");
-m.changes[i] = $root.varve.v1.UserChange.fromObject(d.changes[i], n + 1);
-}
-}
-return m;
-};
 AlterUsersRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -17581,9 +13231,6 @@ d.changes[j] = $root.varve.v1.UserChange.toObject(m.changes[j], o, q + 1);
 }
 }
 return d;
-};
-AlterUsersRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return AlterUsersRequest;
 })();
@@ -17674,45 +13321,6 @@ break;
 }
 return m;
 };
-UserChange.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.UserChange)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.UserChange: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.UserChange();
-if (d.name != null) {
-m.name = String(d.name);
-}
-if (d.set) {
-if (!Array.isArray(d.set))
-throw TypeError(".varve.v1.UserChange.set: array expected");
-m.set = [];
-for (var i = 0; i < d.set.length; ++i) {
-if (!$util.isObject(d.set[i]))
-throw TypeError(".varve.v1.UserChange.set: object expected");
-m.set[i] = $root.varve.v1.ScramCredential.fromObject(d.set[i], n + 1);
-}
-}
-if (d.remove) {
-if (!Array.isArray(d.remove))
-throw TypeError(".varve.v1.UserChange.remove: array expected");
-m.remove = [];
-for (var i = 0; i < d.remove.length; ++i) {
-m.remove[i] = String(d.remove[i]);
-}
-}
-if (d.removeAll != null) {
-m.removeAll = Boolean(d.removeAll);
-}
-if (d.requires != null) {
-m.requires = String(d.requires);
-}
-return m;
-};
 UserChange.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -17753,9 +13361,6 @@ if (o.oneofs)
 d._requires = "requires";
 }
 return d;
-};
-UserChange.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return UserChange;
 })();
@@ -17830,42 +13435,6 @@ break;
 }
 return m;
 };
-ScramCredential.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ScramCredential)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ScramCredential: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ScramCredential();
-if (d.mechanism != null) {
-m.mechanism = String(d.mechanism);
-}
-if (d.salt != null) {
-if (typeof d.salt === "string")
-$util.base64.decode(d.salt, m.salt = $util.newBuffer($util.base64.length(d.salt)), 0);
-else if (d.salt.length >= 0)
-m.salt = d.salt;
-}
-if (d.iterations != null) {
-m.iterations = d.iterations | 0;
-}
-if (d.storedKey != null) {
-if (typeof d.storedKey === "string")
-$util.base64.decode(d.storedKey, m.storedKey = $util.newBuffer($util.base64.length(d.storedKey)), 0);
-else if (d.storedKey.length >= 0)
-m.storedKey = d.storedKey;
-}
-if (d.serverKey != null) {
-if (typeof d.serverKey === "string")
-$util.base64.decode(d.serverKey, m.serverKey = $util.newBuffer($util.base64.length(d.serverKey)), 0);
-else if (d.serverKey.length >= 0)
-m.serverKey = d.serverKey;
-}
-return m;
-};
 ScramCredential.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -17915,9 +13484,6 @@ if (m.serverKey != null && Object.hasOwnProperty.call(m, "serverKey")) {
 d.serverKey = o.bytes === String ? $util.base64.encode(m.serverKey, 0, m.serverKey.length) : o.bytes === Array ? Array.prototype.slice.call(m.serverKey) : m.serverKey;
 }
 return d;
-};
-ScramCredential.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ScramCredential;
 })();
@@ -17969,28 +13535,6 @@ break;
 }
 return m;
 };
-AlterUsersResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.AlterUsersResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.AlterUsersResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.AlterUsersResponse();
-if (d.results) {
-if (!Array.isArray(d.results))
-throw TypeError(".varve.v1.AlterUsersResponse.results: array expected");
-m.results = [];
-for (var i = 0; i < d.results.length; ++i) {
-if (!$util.isObject(d.results[i]))
-throw TypeError(".varve.v1.AlterUsersResponse.results: object expected");
-m.results[i] = $root.varve.v1.SecurityChangeResult.fromObject(d.results[i], n + 1);
-}
-}
-return m;
-};
 AlterUsersResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -18009,9 +13553,6 @@ d.results[j] = $root.varve.v1.SecurityChangeResult.toObject(m.results[j], o, q +
 }
 }
 return d;
-};
-AlterUsersResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return AlterUsersResponse;
 })();
@@ -18100,39 +13641,6 @@ break;
 }
 return m;
 };
-Acl.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.Acl)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.Acl: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.Acl();
-if (d.principal != null) {
-m.principal = String(d.principal);
-}
-if (d.host != null) {
-m.host = String(d.host);
-}
-if (d.permission != null) {
-m.permission = String(d.permission);
-}
-if (d.operation != null) {
-m.operation = String(d.operation);
-}
-if (d.resourceType != null) {
-m.resourceType = String(d.resourceType);
-}
-if (d.resourceName != null) {
-m.resourceName = String(d.resourceName);
-}
-if (d.patternType != null) {
-m.patternType = String(d.patternType);
-}
-return m;
-};
 Acl.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -18172,9 +13680,6 @@ if (m.patternType != null && Object.hasOwnProperty.call(m, "patternType")) {
 d.patternType = m.patternType;
 }
 return d;
-};
-Acl.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return Acl;
 })();
@@ -18299,39 +13804,6 @@ break;
 }
 return m;
 };
-AclFilter.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.AclFilter)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.AclFilter: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.AclFilter();
-if (d.principal != null) {
-m.principal = String(d.principal);
-}
-if (d.host != null) {
-m.host = String(d.host);
-}
-if (d.permission != null) {
-m.permission = String(d.permission);
-}
-if (d.operation != null) {
-m.operation = String(d.operation);
-}
-if (d.resourceType != null) {
-m.resourceType = String(d.resourceType);
-}
-if (d.resourceName != null) {
-m.resourceName = String(d.resourceName);
-}
-if (d.patternType != null) {
-m.patternType = String(d.patternType);
-}
-return m;
-};
 AclFilter.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -18376,9 +13848,6 @@ if (o.oneofs)
 d._patternType = "patternType";
 }
 return d;
-};
-AclFilter.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return AclFilter;
 })();
@@ -18425,23 +13894,6 @@ break;
 }
 return m;
 };
-ListAclsRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ListAclsRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ListAclsRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ListAclsRequest();
-if (d.filter != null) {
-if (!$util.isObject(d.filter))
-throw TypeError(".varve.v1.ListAclsRequest.filter: object expected");
-m.filter = $root.varve.v1.AclFilter.fromObject(d.filter, n + 1);
-}
-return m;
-};
 ListAclsRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -18457,9 +13909,6 @@ if (m.filter != null && Object.hasOwnProperty.call(m, "filter")) {
 d.filter = $root.varve.v1.AclFilter.toObject(m.filter, o, q + 1);
 }
 return d;
-};
-ListAclsRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ListAclsRequest;
 })();
@@ -18511,28 +13960,6 @@ break;
 }
 return m;
 };
-ListAclsResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ListAclsResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ListAclsResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ListAclsResponse();
-if (d.acls) {
-if (!Array.isArray(d.acls))
-throw TypeError(".varve.v1.ListAclsResponse.acls: array expected");
-m.acls = [];
-for (var i = 0; i < d.acls.length; ++i) {
-if (!$util.isObject(d.acls[i]))
-throw TypeError(".varve.v1.ListAclsResponse.acls: object expected");
-m.acls[i] = $root.varve.v1.Acl.fromObject(d.acls[i], n + 1);
-}
-}
-return m;
-};
 ListAclsResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -18551,9 +13978,6 @@ d.acls[j] = $root.varve.v1.Acl.toObject(m.acls[j], o, q + 1);
 }
 }
 return d;
-};
-ListAclsResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ListAclsResponse;
 })();
@@ -18605,28 +14029,6 @@ break;
 }
 return m;
 };
-CreateAclsRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.CreateAclsRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.CreateAclsRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.CreateAclsRequest();
-if (d.acls) {
-if (!Array.isArray(d.acls))
-throw TypeError(".varve.v1.CreateAclsRequest.acls: array expected");
-m.acls = [];
-for (var i = 0; i < d.acls.length; ++i) {
-if (!$util.isObject(d.acls[i]))
-throw TypeError(".varve.v1.CreateAclsRequest.acls: object expected");
-m.acls[i] = $root.varve.v1.Acl.fromObject(d.acls[i], n + 1);
-}
-}
-return m;
-};
 CreateAclsRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -18645,9 +14047,6 @@ d.acls[j] = $root.varve.v1.Acl.toObject(m.acls[j], o, q + 1);
 }
 }
 return d;
-};
-CreateAclsRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return CreateAclsRequest;
 })();
@@ -18699,28 +14098,6 @@ break;
 }
 return m;
 };
-CreateAclsResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.CreateAclsResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.CreateAclsResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.CreateAclsResponse();
-if (d.results) {
-if (!Array.isArray(d.results))
-throw TypeError(".varve.v1.CreateAclsResponse.results: array expected");
-m.results = [];
-for (var i = 0; i < d.results.length; ++i) {
-if (!$util.isObject(d.results[i]))
-throw TypeError(".varve.v1.CreateAclsResponse.results: object expected");
-m.results[i] = $root.varve.v1.SecurityChangeResult.fromObject(d.results[i], n + 1);
-}
-}
-return m;
-};
 CreateAclsResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -18739,9 +14116,6 @@ d.results[j] = $root.varve.v1.SecurityChangeResult.toObject(m.results[j], o, q +
 }
 }
 return d;
-};
-CreateAclsResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return CreateAclsResponse;
 })();
@@ -18793,28 +14167,6 @@ break;
 }
 return m;
 };
-DeleteAclsRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.DeleteAclsRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.DeleteAclsRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.DeleteAclsRequest();
-if (d.filters) {
-if (!Array.isArray(d.filters))
-throw TypeError(".varve.v1.DeleteAclsRequest.filters: array expected");
-m.filters = [];
-for (var i = 0; i < d.filters.length; ++i) {
-if (!$util.isObject(d.filters[i]))
-throw TypeError(".varve.v1.DeleteAclsRequest.filters: object expected");
-m.filters[i] = $root.varve.v1.AclFilter.fromObject(d.filters[i], n + 1);
-}
-}
-return m;
-};
 DeleteAclsRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -18833,9 +14185,6 @@ d.filters[j] = $root.varve.v1.AclFilter.toObject(m.filters[j], o, q + 1);
 }
 }
 return d;
-};
-DeleteAclsRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return DeleteAclsRequest;
 })();
@@ -18887,28 +14236,6 @@ break;
 }
 return m;
 };
-DeleteAclsResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.DeleteAclsResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.DeleteAclsResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.DeleteAclsResponse();
-if (d.results) {
-if (!Array.isArray(d.results))
-throw TypeError(".varve.v1.DeleteAclsResponse.results: array expected");
-m.results = [];
-for (var i = 0; i < d.results.length; ++i) {
-if (!$util.isObject(d.results[i]))
-throw TypeError(".varve.v1.DeleteAclsResponse.results: object expected");
-m.results[i] = $root.varve.v1.DeletedAcls.fromObject(d.results[i], n + 1);
-}
-}
-return m;
-};
 DeleteAclsResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -18927,9 +14254,6 @@ d.results[j] = $root.varve.v1.DeletedAcls.toObject(m.results[j], o, q + 1);
 }
 }
 return d;
-};
-DeleteAclsResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return DeleteAclsResponse;
 })();
@@ -18988,33 +14312,6 @@ break;
 }
 return m;
 };
-DeletedAcls.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.DeletedAcls)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.DeletedAcls: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.DeletedAcls();
-if (d.error != null) {
-if (!$util.isObject(d.error))
-throw TypeError(".varve.v1.DeletedAcls.error: object expected");
-m.error = $root.varve.v1.Error.fromObject(d.error, n + 1);
-}
-if (d.acls) {
-if (!Array.isArray(d.acls))
-throw TypeError(".varve.v1.DeletedAcls.acls: array expected");
-m.acls = [];
-for (var i = 0; i < d.acls.length; ++i) {
-if (!$util.isObject(d.acls[i]))
-throw TypeError(".varve.v1.DeletedAcls.acls: object expected");
-m.acls[i] = $root.varve.v1.Acl.fromObject(d.acls[i], n + 1);
-}
-}
-return m;
-};
 DeletedAcls.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -19039,9 +14336,6 @@ d.acls[j] = $root.varve.v1.Acl.toObject(m.acls[j], o, q + 1);
 }
 }
 return d;
-};
-DeletedAcls.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return DeletedAcls;
 })();
@@ -19081,16 +14375,8 @@ break;
 }
 return m;
 };
-ListQuotasRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ListQuotasRequest)
-return d;
-return new $root.varve.v1.ListQuotasRequest();
-};
 ListQuotasRequest.toObject = function toObject() {
 return {};
-};
-ListQuotasRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ListQuotasRequest;
 })();
@@ -19142,28 +14428,6 @@ break;
 }
 return m;
 };
-ListQuotasResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ListQuotasResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ListQuotasResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ListQuotasResponse();
-if (d.quotas) {
-if (!Array.isArray(d.quotas))
-throw TypeError(".varve.v1.ListQuotasResponse.quotas: array expected");
-m.quotas = [];
-for (var i = 0; i < d.quotas.length; ++i) {
-if (!$util.isObject(d.quotas[i]))
-throw TypeError(".varve.v1.ListQuotasResponse.quotas: object expected");
-m.quotas[i] = $root.varve.v1.Quota.fromObject(d.quotas[i], n + 1);
-}
-}
-return m;
-};
 ListQuotasResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -19182,9 +14446,6 @@ d.quotas[j] = $root.varve.v1.Quota.toObject(m.quotas[j], o, q + 1);
 }
 }
 return d;
-};
-ListQuotasResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ListQuotasResponse;
 })();
@@ -19243,31 +14504,6 @@ break;
 }
 return m;
 };
-Quota.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.Quota)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.Quota: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.Quota();
-if (d.user != null) {
-m.user = String(d.user);
-}
-if (d.values) {
-if (!Array.isArray(d.values))
-throw TypeError(".varve.v1.Quota.values: array expected");
-m.values = [];
-for (var i = 0; i < d.values.length; ++i) {
-if (!$util.isObject(d.values[i]))
-throw TypeError(".varve.v1.Quota.values: object expected");
-m.values[i] = $root.varve.v1.QuotaValue.fromObject(d.values[i], n + 1);
-}
-}
-return m;
-};
 Quota.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -19292,9 +14528,6 @@ d.values[j] = $root.varve.v1.QuotaValue.toObject(m.values[j], o, q + 1);
 }
 }
 return d;
-};
-Quota.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return Quota;
 })();
@@ -19348,24 +14581,6 @@ break;
 }
 return m;
 };
-QuotaValue.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.QuotaValue)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.QuotaValue: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.QuotaValue();
-if (d.key != null) {
-m.key = String(d.key);
-}
-if (d.value != null) {
-m.value = Number(d.value);
-}
-return m;
-};
 QuotaValue.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -19385,9 +14600,6 @@ if (m.value != null && Object.hasOwnProperty.call(m, "value")) {
 d.value = o.json && !isFinite(m.value) ? String(m.value) : m.value;
 }
 return d;
-};
-QuotaValue.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return QuotaValue;
 })();
@@ -19446,31 +14658,6 @@ break;
 }
 return m;
 };
-AlterQuotasRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.AlterQuotasRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.AlterQuotasRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.AlterQuotasRequest();
-if (d.changes) {
-if (!Array.isArray(d.changes))
-throw TypeError(".varve.v1.AlterQuotasRequest.changes: array expected");
-m.changes = [];
-for (var i = 0; i < d.changes.length; ++i) {
-if (!$util.isObject(d.changes[i]))
-throw TypeError(".varve.v1.AlterQuotasRequest.changes: object expected");
-m.changes[i] = $root.varve.v1.QuotaChange.fromObject(d.changes[i], n + 1);
-}
-}
-if (d.validateOnly != null) {
-m.validateOnly = Boolean(d.validateOnly);
-}
-return m;
-};
 AlterQuotasRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -19495,9 +14682,6 @@ if (m.validateOnly != null && Object.hasOwnProperty.call(m, "validateOnly")) {
 d.validateOnly = m.validateOnly;
 }
 return d;
-};
-AlterQuotasRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return AlterQuotasRequest;
 })();
@@ -19568,39 +14752,6 @@ break;
 }
 return m;
 };
-QuotaChange.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.QuotaChange)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.QuotaChange: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.QuotaChange();
-if (d.user != null) {
-m.user = String(d.user);
-}
-if (d.set) {
-if (!Array.isArray(d.set))
-throw TypeError(".varve.v1.QuotaChange.set: array expected");
-m.set = [];
-for (var i = 0; i < d.set.length; ++i) {
-if (!$util.isObject(d.set[i]))
-throw TypeError(".varve.v1.QuotaChange.set: object expected");
-m.set[i] = $root.varve.v1.QuotaValue.fromObject(d.set[i], n + 1);
-}
-}
-if (d.unset) {
-if (!Array.isArray(d.unset))
-throw TypeError(".varve.v1.QuotaChange.unset: array expected");
-m.unset = [];
-for (var i = 0; i < d.unset.length; ++i) {
-m.unset[i] = String(d.unset[i]);
-}
-}
-return m;
-};
 QuotaChange.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -19632,9 +14783,6 @@ d.unset[j] = m.unset[j];
 }
 }
 return d;
-};
-QuotaChange.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return QuotaChange;
 })();
@@ -19686,28 +14834,6 @@ break;
 }
 return m;
 };
-AlterQuotasResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.AlterQuotasResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.AlterQuotasResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.AlterQuotasResponse();
-if (d.results) {
-if (!Array.isArray(d.results))
-throw TypeError(".varve.v1.AlterQuotasResponse.results: array expected");
-m.results = [];
-for (var i = 0; i < d.results.length; ++i) {
-if (!$util.isObject(d.results[i]))
-throw TypeError(".varve.v1.AlterQuotasResponse.results: object expected");
-m.results[i] = $root.varve.v1.SecurityChangeResult.fromObject(d.results[i], n + 1);
-}
-}
-return m;
-};
 AlterQuotasResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -19726,9 +14852,6 @@ d.results[j] = $root.varve.v1.SecurityChangeResult.toObject(m.results[j], o, q +
 }
 }
 return d;
-};
-AlterQuotasResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return AlterQuotasResponse;
 })();
@@ -19768,16 +14891,8 @@ break;
 }
 return m;
 };
-SyncAccessRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.SyncAccessRequest)
-return d;
-return new $root.varve.v1.SyncAccessRequest();
-};
 SyncAccessRequest.toObject = function toObject() {
 return {};
-};
-SyncAccessRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return SyncAccessRequest;
 })();
@@ -19817,16 +14932,8 @@ break;
 }
 return m;
 };
-SyncAccessResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.SyncAccessResponse)
-return d;
-return new $root.varve.v1.SyncAccessResponse();
-};
 SyncAccessResponse.toObject = function toObject() {
 return {};
-};
-SyncAccessResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return SyncAccessResponse;
 })();
@@ -19912,33 +15019,6 @@ break;
 }
 return m;
 };
-TestAccessRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.TestAccessRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.TestAccessRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.TestAccessRequest();
-if (d.user != null) {
-m.user = String(d.user);
-}
-if (d.host != null) {
-m.host = String(d.host);
-}
-if (d.operation != null) {
-m.operation = String(d.operation);
-}
-if (d.resourceType != null) {
-m.resourceType = String(d.resourceType);
-}
-if (d.resourceName != null) {
-m.resourceName = String(d.resourceName);
-}
-return m;
-};
 TestAccessRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -19972,9 +15052,6 @@ if (m.resourceName != null && Object.hasOwnProperty.call(m, "resourceName")) {
 d.resourceName = m.resourceName;
 }
 return d;
-};
-TestAccessRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return TestAccessRequest;
 })();
@@ -20035,29 +15112,6 @@ break;
 }
 return m;
 };
-TestAccessResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.TestAccessResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.TestAccessResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.TestAccessResponse();
-if (d.allowed != null) {
-m.allowed = Boolean(d.allowed);
-}
-if (d.reason != null) {
-m.reason = String(d.reason);
-}
-if (d.acl != null) {
-if (!$util.isObject(d.acl))
-throw TypeError(".varve.v1.TestAccessResponse.acl: object expected");
-m.acl = $root.varve.v1.Acl.fromObject(d.acl, n + 1);
-}
-return m;
-};
 TestAccessResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -20081,9 +15135,6 @@ if (m.acl != null && Object.hasOwnProperty.call(m, "acl")) {
 d.acl = $root.varve.v1.Acl.toObject(m.acl, o, q + 1);
 }
 return d;
-};
-TestAccessResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return TestAccessResponse;
 })();
@@ -20135,28 +15186,6 @@ break;
 }
 return m;
 };
-VerifyTransactionsRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.VerifyTransactionsRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.VerifyTransactionsRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.VerifyTransactionsRequest();
-if (d.transactions) {
-if (!Array.isArray(d.transactions))
-throw TypeError(".varve.v1.VerifyTransactionsRequest.transactions: array expected");
-m.transactions = [];
-for (var i = 0; i < d.transactions.length; ++i) {
-if (!$util.isObject(d.transactions[i]))
-throw TypeError(".varve.v1.VerifyTransactionsRequest.transactions: object expected");
-m.transactions[i] = $root.varve.v1.TransactionToVerify.fromObject(d.transactions[i], n + 1);
-}
-}
-return m;
-};
 VerifyTransactionsRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -20175,9 +15204,6 @@ d.transactions[j] = $root.varve.v1.TransactionToVerify.toObject(m.transactions[j
 }
 }
 return d;
-};
-VerifyTransactionsRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return VerifyTransactionsRequest;
 })();
@@ -20250,39 +15276,6 @@ break;
 }
 return m;
 };
-TransactionToVerify.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.TransactionToVerify)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.TransactionToVerify: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.TransactionToVerify();
-if (d.transactionalId != null) {
-m.transactionalId = String(d.transactionalId);
-}
-if (d.producer != null) {
-if (!$util.isObject(d.producer))
-throw TypeError(".varve.v1.TransactionToVerify.producer: object expected");
-m.producer = $root.varve.v1.ProducerIdentity.fromObject(d.producer, n + 1);
-}
-if (d.protocol != null) {
-m.protocol = d.protocol | 0;
-}
-if (d.partitions) {
-if (!Array.isArray(d.partitions))
-throw TypeError(".varve.v1.TransactionToVerify.partitions: array expected");
-m.partitions = [];
-for (var i = 0; i < d.partitions.length; ++i) {
-if (!$util.isObject(d.partitions[i]))
-throw TypeError(".varve.v1.TransactionToVerify.partitions: object expected");
-m.partitions[i] = $root.varve.v1.PartitionId.fromObject(d.partitions[i], n + 1);
-}
-}
-return m;
-};
 TransactionToVerify.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -20315,9 +15308,6 @@ d.partitions[j] = $root.varve.v1.PartitionId.toObject(m.partitions[j], o, q + 1)
 }
 }
 return d;
-};
-TransactionToVerify.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return TransactionToVerify;
 })();
@@ -20369,28 +15359,6 @@ break;
 }
 return m;
 };
-VerifyTransactionsResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.VerifyTransactionsResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.VerifyTransactionsResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.VerifyTransactionsResponse();
-if (d.results) {
-if (!Array.isArray(d.results))
-throw TypeError(".varve.v1.VerifyTransactionsResponse.results: array expected");
-m.results = [];
-for (var i = 0; i < d.results.length; ++i) {
-if (!$util.isObject(d.results[i]))
-throw TypeError(".varve.v1.VerifyTransactionsResponse.results: object expected");
-m.results[i] = $root.varve.v1.VerifiedTransaction.fromObject(d.results[i], n + 1);
-}
-}
-return m;
-};
 VerifyTransactionsResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -20409,9 +15377,6 @@ d.results[j] = $root.varve.v1.VerifiedTransaction.toObject(m.results[j], o, q + 
 }
 }
 return d;
-};
-VerifyTransactionsResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return VerifyTransactionsResponse;
 })();
@@ -20472,36 +15437,6 @@ break;
 }
 return m;
 };
-VerifiedTransaction.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.VerifiedTransaction)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.VerifiedTransaction: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.VerifiedTransaction();
-if (d.error != null) {
-if (!$util.isObject(d.error))
-throw TypeError(".varve.v1.VerifiedTransaction.error: object expected");
-m.error = $root.varve.v1.Error.fromObject(d.error, n + 1);
-}
-if (d.transactionNumber != null) {
-if ($util.Long)
-m.transactionNumber = $util.Long.fromValue(d.transactionNumber, false);
-else if (typeof d.transactionNumber === "string")
-m.transactionNumber = parseInt(d.transactionNumber, 10);
-else if (typeof d.transactionNumber === "number")
-m.transactionNumber = d.transactionNumber;
-else if (typeof d.transactionNumber === "object")
-m.transactionNumber = new $util.LongBits(d.transactionNumber.low >>> 0, d.transactionNumber.high >>> 0).toNumber();
-}
-if (d.coordinatorEpoch != null) {
-m.coordinatorEpoch = d.coordinatorEpoch | 0;
-}
-return m;
-};
 VerifiedTransaction.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -20534,9 +15469,6 @@ if (m.coordinatorEpoch != null && Object.hasOwnProperty.call(m, "coordinatorEpoc
 d.coordinatorEpoch = m.coordinatorEpoch;
 }
 return d;
-};
-VerifiedTransaction.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return VerifiedTransaction;
 })();
@@ -20588,28 +15520,6 @@ break;
 }
 return m;
 };
-WriteMarkersRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.WriteMarkersRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.WriteMarkersRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.WriteMarkersRequest();
-if (d.markers) {
-if (!Array.isArray(d.markers))
-throw TypeError(".varve.v1.WriteMarkersRequest.markers: array expected");
-m.markers = [];
-for (var i = 0; i < d.markers.length; ++i) {
-if (!$util.isObject(d.markers[i]))
-throw TypeError(".varve.v1.WriteMarkersRequest.markers: object expected");
-m.markers[i] = $root.varve.v1.TransactionMarker.fromObject(d.markers[i], n + 1);
-}
-}
-return m;
-};
 WriteMarkersRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -20628,9 +15538,6 @@ d.markers[j] = $root.varve.v1.TransactionMarker.toObject(m.markers[j], o, q + 1)
 }
 }
 return d;
-};
-WriteMarkersRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return WriteMarkersRequest;
 })();
@@ -20719,51 +15626,6 @@ break;
 }
 return m;
 };
-TransactionMarker.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.TransactionMarker)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.TransactionMarker: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.TransactionMarker();
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-if (d.partition != null) {
-m.partition = d.partition | 0;
-}
-if (d.leaderEpoch != null) {
-m.leaderEpoch = d.leaderEpoch | 0;
-}
-if (d.producer != null) {
-if (!$util.isObject(d.producer))
-throw TypeError(".varve.v1.TransactionMarker.producer: object expected");
-m.producer = $root.varve.v1.ProducerIdentity.fromObject(d.producer, n + 1);
-}
-if (d.outcome != null) {
-m.outcome = String(d.outcome);
-}
-if (d.coordinatorEpoch != null) {
-m.coordinatorEpoch = d.coordinatorEpoch | 0;
-}
-if (d.transactionNumber != null) {
-if ($util.Long)
-m.transactionNumber = $util.Long.fromValue(d.transactionNumber, false);
-else if (typeof d.transactionNumber === "string")
-m.transactionNumber = parseInt(d.transactionNumber, 10);
-else if (typeof d.transactionNumber === "number")
-m.transactionNumber = d.transactionNumber;
-else if (typeof d.transactionNumber === "object")
-m.transactionNumber = new $util.LongBits(d.transactionNumber.low >>> 0, d.transactionNumber.high >>> 0).toNumber();
-}
-return m;
-};
 TransactionMarker.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -20819,9 +15681,6 @@ d.transactionNumber = o.longs === String ? $util.Long.prototype.toString.call(m.
 }
 return d;
 };
-TransactionMarker.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
-};
 return TransactionMarker;
 })();
 v1.WriteMarkersResponse = (function() {
@@ -20872,28 +15731,6 @@ break;
 }
 return m;
 };
-WriteMarkersResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.WriteMarkersResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.WriteMarkersResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.WriteMarkersResponse();
-if (d.results) {
-if (!Array.isArray(d.results))
-throw TypeError(".varve.v1.WriteMarkersResponse.results: array expected");
-m.results = [];
-for (var i = 0; i < d.results.length; ++i) {
-if (!$util.isObject(d.results[i]))
-throw TypeError(".varve.v1.WriteMarkersResponse.results: object expected");
-m.results[i] = $root.varve.v1.WrittenMarker.fromObject(d.results[i], n + 1);
-}
-}
-return m;
-};
 WriteMarkersResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -20912,9 +15749,6 @@ d.results[j] = $root.varve.v1.WrittenMarker.toObject(m.results[j], o, q + 1);
 }
 }
 return d;
-};
-WriteMarkersResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return WriteMarkersResponse;
 })();
@@ -20961,23 +15795,6 @@ break;
 }
 return m;
 };
-WrittenMarker.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.WrittenMarker)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.WrittenMarker: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.WrittenMarker();
-if (d.error != null) {
-if (!$util.isObject(d.error))
-throw TypeError(".varve.v1.WrittenMarker.error: object expected");
-m.error = $root.varve.v1.Error.fromObject(d.error, n + 1);
-}
-return m;
-};
 WrittenMarker.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -20993,9 +15810,6 @@ if (m.error != null && Object.hasOwnProperty.call(m, "error")) {
 d.error = $root.varve.v1.Error.toObject(m.error, o, q + 1);
 }
 return d;
-};
-WrittenMarker.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return WrittenMarker;
 })();
@@ -21047,28 +15861,6 @@ break;
 }
 return m;
 };
-CheckTransactionsRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.CheckTransactionsRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.CheckTransactionsRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.CheckTransactionsRequest();
-if (d.transactions) {
-if (!Array.isArray(d.transactions))
-throw TypeError(".varve.v1.CheckTransactionsRequest.transactions: array expected");
-m.transactions = [];
-for (var i = 0; i < d.transactions.length; ++i) {
-if (!$util.isObject(d.transactions[i]))
-throw TypeError(".varve.v1.CheckTransactionsRequest.transactions: object expected");
-m.transactions[i] = $root.varve.v1.OpenTransaction.fromObject(d.transactions[i], n + 1);
-}
-}
-return m;
-};
 CheckTransactionsRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -21087,9 +15879,6 @@ d.transactions[j] = $root.varve.v1.OpenTransaction.toObject(m.transactions[j], o
 }
 }
 return d;
-};
-CheckTransactionsRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return CheckTransactionsRequest;
 })();
@@ -21150,32 +15939,6 @@ break;
 }
 return m;
 };
-OpenTransaction.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.OpenTransaction)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.OpenTransaction: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.OpenTransaction();
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-if (d.partition != null) {
-m.partition = d.partition | 0;
-}
-if (d.producer != null) {
-if (!$util.isObject(d.producer))
-throw TypeError(".varve.v1.OpenTransaction.producer: object expected");
-m.producer = $root.varve.v1.ProducerIdentity.fromObject(d.producer, n + 1);
-}
-return m;
-};
 OpenTransaction.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -21205,9 +15968,6 @@ if (m.producer != null && Object.hasOwnProperty.call(m, "producer")) {
 d.producer = $root.varve.v1.ProducerIdentity.toObject(m.producer, o, q + 1);
 }
 return d;
-};
-OpenTransaction.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return OpenTransaction;
 })();
@@ -21259,28 +16019,6 @@ break;
 }
 return m;
 };
-CheckTransactionsResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.CheckTransactionsResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.CheckTransactionsResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.CheckTransactionsResponse();
-if (d.results) {
-if (!Array.isArray(d.results))
-throw TypeError(".varve.v1.CheckTransactionsResponse.results: array expected");
-m.results = [];
-for (var i = 0; i < d.results.length; ++i) {
-if (!$util.isObject(d.results[i]))
-throw TypeError(".varve.v1.CheckTransactionsResponse.results: object expected");
-m.results[i] = $root.varve.v1.CheckedTransaction.fromObject(d.results[i], n + 1);
-}
-}
-return m;
-};
 CheckTransactionsResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -21299,9 +16037,6 @@ d.results[j] = $root.varve.v1.CheckedTransaction.toObject(m.results[j], o, q + 1
 }
 }
 return d;
-};
-CheckTransactionsResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return CheckTransactionsResponse;
 })();
@@ -21355,26 +16090,6 @@ break;
 }
 return m;
 };
-CheckedTransaction.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.CheckedTransaction)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.CheckedTransaction: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.CheckedTransaction();
-if (d.error != null) {
-if (!$util.isObject(d.error))
-throw TypeError(".varve.v1.CheckedTransaction.error: object expected");
-m.error = $root.varve.v1.Error.fromObject(d.error, n + 1);
-}
-if (d.isOrphaned != null) {
-m.isOrphaned = Boolean(d.isOrphaned);
-}
-return m;
-};
 CheckedTransaction.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -21394,9 +16109,6 @@ if (m.isOrphaned != null && Object.hasOwnProperty.call(m, "isOrphaned")) {
 d.isOrphaned = m.isOrphaned;
 }
 return d;
-};
-CheckedTransaction.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return CheckedTransaction;
 })();
@@ -21450,34 +16162,6 @@ break;
 }
 return m;
 };
-QueueStateBlock.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.QueueStateBlock)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.QueueStateBlock: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.QueueStateBlock();
-if (d.index != null) {
-if ($util.Long)
-m.index = $util.Long.fromValue(d.index, false);
-else if (typeof d.index === "string")
-m.index = parseInt(d.index, 10);
-else if (typeof d.index === "number")
-m.index = d.index;
-else if (typeof d.index === "object")
-m.index = new $util.LongBits(d.index.low >>> 0, d.index.high >>> 0).toNumber();
-}
-if (d.content != null) {
-if (typeof d.content === "string")
-$util.base64.decode(d.content, m.content = $util.newBuffer($util.base64.length(d.content)), 0);
-else if (d.content.length >= 0)
-m.content = d.content;
-}
-return m;
-};
 QueueStateBlock.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -21512,9 +16196,6 @@ if (m.content != null && Object.hasOwnProperty.call(m, "content")) {
 d.content = o.bytes === String ? $util.base64.encode(m.content, 0, m.content.length) : o.bytes === Array ? Array.prototype.slice.call(m.content) : m.content;
 }
 return d;
-};
-QueueStateBlock.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return QueueStateBlock;
 })();
@@ -21596,41 +16277,6 @@ break;
 }
 return m;
 };
-LoadQueueStateRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.LoadQueueStateRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.LoadQueueStateRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.LoadQueueStateRequest();
-if (d.groupId != null) {
-m.groupId = String(d.groupId);
-}
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-if (d.partition != null) {
-m.partition = d.partition | 0;
-}
-if (d.leaderEpoch != null) {
-m.leaderEpoch = d.leaderEpoch | 0;
-}
-if (d.create != null) {
-m.create = Boolean(d.create);
-}
-if (d.resume != null) {
-if (!$util.isObject(d.resume))
-throw TypeError(".varve.v1.LoadQueueStateRequest.resume: object expected");
-m.resume = $root.varve.v1.QueueStateCursor.fromObject(d.resume, n + 1);
-}
-return m;
-};
 LoadQueueStateRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -21672,9 +16318,6 @@ if (m.resume != null && Object.hasOwnProperty.call(m, "resume")) {
 d.resume = $root.varve.v1.QueueStateCursor.toObject(m.resume, o, q + 1);
 }
 return d;
-};
-LoadQueueStateRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return LoadQueueStateRequest;
 })();
@@ -21728,38 +16371,6 @@ break;
 }
 return m;
 };
-QueueStateCursor.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.QueueStateCursor)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.QueueStateCursor: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.QueueStateCursor();
-if (d.stateEpoch != null) {
-if ($util.Long)
-m.stateEpoch = $util.Long.fromValue(d.stateEpoch, false);
-else if (typeof d.stateEpoch === "string")
-m.stateEpoch = parseInt(d.stateEpoch, 10);
-else if (typeof d.stateEpoch === "number")
-m.stateEpoch = d.stateEpoch;
-else if (typeof d.stateEpoch === "object")
-m.stateEpoch = new $util.LongBits(d.stateEpoch.low >>> 0, d.stateEpoch.high >>> 0).toNumber();
-}
-if (d.afterIndex != null) {
-if ($util.Long)
-m.afterIndex = $util.Long.fromValue(d.afterIndex, false);
-else if (typeof d.afterIndex === "string")
-m.afterIndex = parseInt(d.afterIndex, 10);
-else if (typeof d.afterIndex === "number")
-m.afterIndex = d.afterIndex;
-else if (typeof d.afterIndex === "object")
-m.afterIndex = new $util.LongBits(d.afterIndex.low >>> 0, d.afterIndex.high >>> 0).toNumber();
-}
-return m;
-};
 QueueStateCursor.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -21797,9 +16408,6 @@ else
 d.afterIndex = o.longs === String ? $util.Long.prototype.toString.call(m.afterIndex) : o.longs === Number ? new $util.LongBits(m.afterIndex.low >>> 0, m.afterIndex.high >>> 0).toNumber() : m.afterIndex;
 }
 return d;
-};
-QueueStateCursor.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return QueueStateCursor;
 })();
@@ -21904,54 +16512,6 @@ break;
 }
 return m;
 };
-LoadQueueStateResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.LoadQueueStateResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.LoadQueueStateResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.LoadQueueStateResponse();
-if (d.stateEpoch != null) {
-if ($util.Long)
-m.stateEpoch = $util.Long.fromValue(d.stateEpoch, false);
-else if (typeof d.stateEpoch === "string")
-m.stateEpoch = parseInt(d.stateEpoch, 10);
-else if (typeof d.stateEpoch === "number")
-m.stateEpoch = d.stateEpoch;
-else if (typeof d.stateEpoch === "object")
-m.stateEpoch = new $util.LongBits(d.stateEpoch.low >>> 0, d.stateEpoch.high >>> 0).toNumber();
-}
-if (d.config) {
-if (!$util.isObject(d.config))
-throw TypeError(".varve.v1.LoadQueueStateResponse.config: object expected");
-m.config = {};
-for (var ks = Object.keys(d.config), i = 0; i < ks.length; ++i) {
-if (ks[i] === "__proto__")
-$util.makeProp(m.config, ks[i]);
-m.config[ks[i]] = String(d.config[ks[i]]);
-}
-}
-if (d.isAddedPartition != null) {
-m.isAddedPartition = Boolean(d.isAddedPartition);
-}
-if (d.blocks) {
-if (!Array.isArray(d.blocks))
-throw TypeError(".varve.v1.LoadQueueStateResponse.blocks: array expected");
-m.blocks = [];
-for (var i = 0; i < d.blocks.length; ++i) {
-if (!$util.isObject(d.blocks[i]))
-throw TypeError(".varve.v1.LoadQueueStateResponse.blocks: object expected");
-m.blocks[i] = $root.varve.v1.QueueStateBlock.fromObject(d.blocks[i], n + 1);
-}
-}
-if (d.more != null) {
-m.more = Boolean(d.more);
-}
-return m;
-};
 LoadQueueStateResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -22006,9 +16566,6 @@ d.more = m.more;
 }
 return d;
 };
-LoadQueueStateResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
-};
 return LoadQueueStateResponse;
 })();
 v1.WriteQueueStateRequest = (function() {
@@ -22059,28 +16616,6 @@ break;
 }
 return m;
 };
-WriteQueueStateRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.WriteQueueStateRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.WriteQueueStateRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.WriteQueueStateRequest();
-if (d.writes) {
-if (!Array.isArray(d.writes))
-throw TypeError(".varve.v1.WriteQueueStateRequest.writes: array expected");
-m.writes = [];
-for (var i = 0; i < d.writes.length; ++i) {
-if (!$util.isObject(d.writes[i]))
-throw TypeError(".varve.v1.WriteQueueStateRequest.writes: object expected");
-m.writes[i] = $root.varve.v1.QueueStateWrite.fromObject(d.writes[i], n + 1);
-}
-}
-return m;
-};
 WriteQueueStateRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -22099,9 +16634,6 @@ d.writes[j] = $root.varve.v1.QueueStateWrite.toObject(m.writes[j], o, q + 1);
 }
 }
 return d;
-};
-WriteQueueStateRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return WriteQueueStateRequest;
 })();
@@ -22181,50 +16713,6 @@ break;
 }
 return m;
 };
-QueueStateWrite.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.QueueStateWrite)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.QueueStateWrite: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.QueueStateWrite();
-if (d.groupId != null) {
-m.groupId = String(d.groupId);
-}
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-if (d.partition != null) {
-m.partition = d.partition | 0;
-}
-if (d.stateEpoch != null) {
-if ($util.Long)
-m.stateEpoch = $util.Long.fromValue(d.stateEpoch, false);
-else if (typeof d.stateEpoch === "string")
-m.stateEpoch = parseInt(d.stateEpoch, 10);
-else if (typeof d.stateEpoch === "number")
-m.stateEpoch = d.stateEpoch;
-else if (typeof d.stateEpoch === "object")
-m.stateEpoch = new $util.LongBits(d.stateEpoch.low >>> 0, d.stateEpoch.high >>> 0).toNumber();
-}
-if (d.blocks) {
-if (!Array.isArray(d.blocks))
-throw TypeError(".varve.v1.QueueStateWrite.blocks: array expected");
-m.blocks = [];
-for (var i = 0; i < d.blocks.length; ++i) {
-if (!$util.isObject(d.blocks[i]))
-throw TypeError(".varve.v1.QueueStateWrite.blocks: object expected");
-m.blocks[i] = $root.varve.v1.QueueStateBlock.fromObject(d.blocks[i], n + 1);
-}
-}
-return m;
-};
 QueueStateWrite.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -22277,9 +16765,6 @@ d.blocks[j] = $root.varve.v1.QueueStateBlock.toObject(m.blocks[j], o, q + 1);
 }
 return d;
 };
-QueueStateWrite.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
-};
 return QueueStateWrite;
 })();
 v1.WriteQueueStateResponse = (function() {
@@ -22330,28 +16815,6 @@ break;
 }
 return m;
 };
-WriteQueueStateResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.WriteQueueStateResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.WriteQueueStateResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.WriteQueueStateResponse();
-if (d.results) {
-if (!Array.isArray(d.results))
-throw TypeError(".varve.v1.WriteQueueStateResponse.results: array expected");
-m.results = [];
-for (var i = 0; i < d.results.length; ++i) {
-if (!$util.isObject(d.results[i]))
-throw TypeError(".varve.v1.WriteQueueStateResponse.results: object expected");
-m.results[i] = $root.varve.v1.WrittenQueueState.fromObject(d.results[i], n + 1);
-}
-}
-return m;
-};
 WriteQueueStateResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -22370,9 +16833,6 @@ d.results[j] = $root.varve.v1.WrittenQueueState.toObject(m.results[j], o, q + 1)
 }
 }
 return d;
-};
-WriteQueueStateResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return WriteQueueStateResponse;
 })();
@@ -22451,33 +16911,6 @@ break;
 }
 return m;
 };
-WrittenQueueState.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.WrittenQueueState)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.WrittenQueueState: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.WrittenQueueState();
-if (d.error != null) {
-if (!$util.isObject(d.error))
-throw TypeError(".varve.v1.WrittenQueueState.error: object expected");
-m.error = $root.varve.v1.Error.fromObject(d.error, n + 1);
-}
-if (d.config) {
-if (!$util.isObject(d.config))
-throw TypeError(".varve.v1.WrittenQueueState.config: object expected");
-m.config = {};
-for (var ks = Object.keys(d.config), i = 0; i < ks.length; ++i) {
-if (ks[i] === "__proto__")
-$util.makeProp(m.config, ks[i]);
-m.config[ks[i]] = String(d.config[ks[i]]);
-}
-}
-return m;
-};
 WrittenQueueState.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -22505,9 +16938,6 @@ d.config[ks2[j]] = m.config[ks2[j]];
 }
 }
 return d;
-};
-WrittenQueueState.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return WrittenQueueState;
 })();
@@ -22561,24 +16991,6 @@ break;
 }
 return m;
 };
-ListShardQueuesRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ListShardQueuesRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ListShardQueuesRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ListShardQueuesRequest();
-if (d.partition != null) {
-m.partition = d.partition | 0;
-}
-if (d.after != null) {
-m.after = String(d.after);
-}
-return m;
-};
 ListShardQueuesRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -22598,9 +17010,6 @@ if (m.after != null && Object.hasOwnProperty.call(m, "after")) {
 d.after = m.after;
 }
 return d;
-};
-ListShardQueuesRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ListShardQueuesRequest;
 })();
@@ -22659,31 +17068,6 @@ break;
 }
 return m;
 };
-ListShardQueuesResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ListShardQueuesResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ListShardQueuesResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ListShardQueuesResponse();
-if (d.queues) {
-if (!Array.isArray(d.queues))
-throw TypeError(".varve.v1.ListShardQueuesResponse.queues: array expected");
-m.queues = [];
-for (var i = 0; i < d.queues.length; ++i) {
-if (!$util.isObject(d.queues[i]))
-throw TypeError(".varve.v1.ListShardQueuesResponse.queues: object expected");
-m.queues[i] = $root.varve.v1.QueueSummary.fromObject(d.queues[i], n + 1);
-}
-}
-if (d.more != null) {
-m.more = Boolean(d.more);
-}
-return m;
-};
 ListShardQueuesResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -22708,9 +17092,6 @@ if (m.more != null && Object.hasOwnProperty.call(m, "more")) {
 d.more = m.more;
 }
 return d;
-};
-ListShardQueuesResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ListShardQueuesResponse;
 })();
@@ -22771,30 +17152,6 @@ break;
 }
 return m;
 };
-QueueReadersRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.QueueReadersRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.QueueReadersRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.QueueReadersRequest();
-if (d.shard != null) {
-m.shard = d.shard | 0;
-}
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-if (d.partition != null) {
-m.partition = d.partition | 0;
-}
-return m;
-};
 QueueReadersRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -22824,9 +17181,6 @@ if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
 d.partition = m.partition;
 }
 return d;
-};
-QueueReadersRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return QueueReadersRequest;
 })();
@@ -22878,28 +17232,6 @@ break;
 }
 return m;
 };
-QueueReadersResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.QueueReadersResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.QueueReadersResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.QueueReadersResponse();
-if (d.readers) {
-if (!Array.isArray(d.readers))
-throw TypeError(".varve.v1.QueueReadersResponse.readers: array expected");
-m.readers = [];
-for (var i = 0; i < d.readers.length; ++i) {
-if (!$util.isObject(d.readers[i]))
-throw TypeError(".varve.v1.QueueReadersResponse.readers: object expected");
-m.readers[i] = $root.varve.v1.QueueReader.fromObject(d.readers[i], n + 1);
-}
-}
-return m;
-};
 QueueReadersResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -22918,9 +17250,6 @@ d.readers[j] = $root.varve.v1.QueueReader.toObject(m.readers[j], o, q + 1);
 }
 }
 return d;
-};
-QueueReadersResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return QueueReadersResponse;
 })();
@@ -22974,31 +17303,6 @@ break;
 }
 return m;
 };
-QueueReader.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.QueueReader)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.QueueReader: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.QueueReader();
-if (d.groupId != null) {
-m.groupId = String(d.groupId);
-}
-if (d.startOffset != null) {
-if ($util.Long)
-m.startOffset = $util.Long.fromValue(d.startOffset, false);
-else if (typeof d.startOffset === "string")
-m.startOffset = parseInt(d.startOffset, 10);
-else if (typeof d.startOffset === "number")
-m.startOffset = d.startOffset;
-else if (typeof d.startOffset === "object")
-m.startOffset = new $util.LongBits(d.startOffset.low >>> 0, d.startOffset.high >>> 0).toNumber();
-}
-return m;
-};
 QueueReader.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -23027,9 +17331,6 @@ else
 d.startOffset = o.longs === String ? $util.Long.prototype.toString.call(m.startOffset) : o.longs === Number ? new $util.LongBits(m.startOffset.low >>> 0, m.startOffset.high >>> 0).toNumber() : m.startOffset;
 }
 return d;
-};
-QueueReader.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return QueueReader;
 })();
@@ -23088,31 +17389,6 @@ break;
 }
 return m;
 };
-QueueStatusRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.QueueStatusRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.QueueStatusRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.QueueStatusRequest();
-if (d.groupId != null) {
-m.groupId = String(d.groupId);
-}
-if (d.partitions) {
-if (!Array.isArray(d.partitions))
-throw TypeError(".varve.v1.QueueStatusRequest.partitions: array expected");
-m.partitions = [];
-for (var i = 0; i < d.partitions.length; ++i) {
-if (!$util.isObject(d.partitions[i]))
-throw TypeError(".varve.v1.QueueStatusRequest.partitions: object expected");
-m.partitions[i] = $root.varve.v1.PartitionId.fromObject(d.partitions[i], n + 1);
-}
-}
-return m;
-};
 QueueStatusRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -23137,9 +17413,6 @@ d.partitions[j] = $root.varve.v1.PartitionId.toObject(m.partitions[j], o, q + 1)
 }
 }
 return d;
-};
-QueueStatusRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return QueueStatusRequest;
 })();
@@ -23191,28 +17464,6 @@ break;
 }
 return m;
 };
-QueueStatusResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.QueueStatusResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.QueueStatusResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.QueueStatusResponse();
-if (d.results) {
-if (!Array.isArray(d.results))
-throw TypeError(".varve.v1.QueueStatusResponse.results: array expected");
-m.results = [];
-for (var i = 0; i < d.results.length; ++i) {
-if (!$util.isObject(d.results[i]))
-throw TypeError(".varve.v1.QueueStatusResponse.results: object expected");
-m.results[i] = $root.varve.v1.QueuePartitionStatus.fromObject(d.results[i], n + 1);
-}
-}
-return m;
-};
 QueueStatusResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -23231,9 +17482,6 @@ d.results[j] = $root.varve.v1.QueuePartitionStatus.toObject(m.results[j], o, q +
 }
 }
 return d;
-};
-QueueStatusResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return QueueStatusResponse;
 })();
@@ -23294,33 +17542,6 @@ break;
 }
 return m;
 };
-AppendDeadLettersRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.AppendDeadLettersRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.AppendDeadLettersRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.AppendDeadLettersRequest();
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-if (d.partition != null) {
-m.partition = d.partition | 0;
-}
-if (d.batch != null) {
-if (typeof d.batch === "string")
-$util.base64.decode(d.batch, m.batch = $util.newBuffer($util.base64.length(d.batch)), 0);
-else if (d.batch.length >= 0)
-m.batch = d.batch;
-}
-return m;
-};
 AppendDeadLettersRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -23356,9 +17577,6 @@ if (m.batch != null && Object.hasOwnProperty.call(m, "batch")) {
 d.batch = o.bytes === String ? $util.base64.encode(m.batch, 0, m.batch.length) : o.bytes === Array ? Array.prototype.slice.call(m.batch) : m.batch;
 }
 return d;
-};
-AppendDeadLettersRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return AppendDeadLettersRequest;
 })();
@@ -23398,16 +17616,8 @@ break;
 }
 return m;
 };
-AppendDeadLettersResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.AppendDeadLettersResponse)
-return d;
-return new $root.varve.v1.AppendDeadLettersResponse();
-};
 AppendDeadLettersResponse.toObject = function toObject() {
 return {};
-};
-AppendDeadLettersResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return AppendDeadLettersResponse;
 })();
@@ -23461,27 +17671,6 @@ break;
 }
 return m;
 };
-PartitionId.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.PartitionId)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.PartitionId: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.PartitionId();
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-if (d.partition != null) {
-m.partition = d.partition | 0;
-}
-return m;
-};
 PartitionId.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -23507,9 +17696,6 @@ if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
 d.partition = m.partition;
 }
 return d;
-};
-PartitionId.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return PartitionId;
 })();
@@ -23610,49 +17796,6 @@ break;
 }
 return m;
 };
-AcquireRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.AcquireRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.AcquireRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.AcquireRequest();
-if (d.groupId != null) {
-m.groupId = String(d.groupId);
-}
-if (d.memberId != null) {
-m.memberId = String(d.memberId);
-}
-if (d.partitions) {
-if (!Array.isArray(d.partitions))
-throw TypeError(".varve.v1.AcquireRequest.partitions: array expected");
-m.partitions = [];
-for (var i = 0; i < d.partitions.length; ++i) {
-if (!$util.isObject(d.partitions[i]))
-throw TypeError(".varve.v1.AcquireRequest.partitions: object expected");
-m.partitions[i] = $root.varve.v1.PartitionId.fromObject(d.partitions[i], n + 1);
-}
-}
-if (d.fromLatest != null) {
-m.fromLatest = Boolean(d.fromLatest);
-}
-if (d.maxRecords != null) {
-m.maxRecords = d.maxRecords >>> 0;
-}
-if (d.maxBytes != null) {
-m.maxBytes = d.maxBytes >>> 0;
-}
-if (d.maxWaitMs != null) {
-m.maxWaitMs = d.maxWaitMs >>> 0;
-}
-if (d.concurrency != null) {
-m.concurrency = d.concurrency >>> 0;
-}
-return m;
-};
 AcquireRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -23701,9 +17844,6 @@ if (m.concurrency != null && Object.hasOwnProperty.call(m, "concurrency")) {
 d.concurrency = m.concurrency;
 }
 return d;
-};
-AcquireRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return AcquireRequest;
 })();
@@ -23755,28 +17895,6 @@ break;
 }
 return m;
 };
-AcquireResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.AcquireResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.AcquireResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.AcquireResponse();
-if (d.results) {
-if (!Array.isArray(d.results))
-throw TypeError(".varve.v1.AcquireResponse.results: array expected");
-m.results = [];
-for (var i = 0; i < d.results.length; ++i) {
-if (!$util.isObject(d.results[i]))
-throw TypeError(".varve.v1.AcquireResponse.results: object expected");
-m.results[i] = $root.varve.v1.AcquireResult.fromObject(d.results[i], n + 1);
-}
-}
-return m;
-};
 AcquireResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -23795,9 +17913,6 @@ d.results[j] = $root.varve.v1.AcquireResult.toObject(m.results[j], o, q + 1);
 }
 }
 return d;
-};
-AcquireResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return AcquireResponse;
 })();
@@ -23884,48 +17999,6 @@ break;
 }
 return m;
 };
-AcquireResult.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.AcquireResult)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.AcquireResult: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.AcquireResult();
-if (d.error != null) {
-if (!$util.isObject(d.error))
-throw TypeError(".varve.v1.AcquireResult.error: object expected");
-m.error = $root.varve.v1.Error.fromObject(d.error, n + 1);
-}
-if (d.ranges) {
-if (!Array.isArray(d.ranges))
-throw TypeError(".varve.v1.AcquireResult.ranges: array expected");
-m.ranges = [];
-for (var i = 0; i < d.ranges.length; ++i) {
-if (!$util.isObject(d.ranges[i]))
-throw TypeError(".varve.v1.AcquireResult.ranges: object expected");
-m.ranges[i] = $root.varve.v1.AcquiredRange.fromObject(d.ranges[i], n + 1);
-}
-}
-if (d.batches != null) {
-if (typeof d.batches === "string")
-$util.base64.decode(d.batches, m.batches = $util.newBuffer($util.base64.length(d.batches)), 0);
-else if (d.batches.length >= 0)
-m.batches = d.batches;
-}
-if (d.lockMs != null) {
-m.lockMs = d.lockMs >>> 0;
-}
-if (d.waitedMs != null) {
-m.waitedMs = d.waitedMs >>> 0;
-}
-if (d.hasSuspects != null) {
-m.hasSuspects = Boolean(d.hasSuspects);
-}
-return m;
-};
 AcquireResult.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -23972,9 +18045,6 @@ if (m.hasSuspects != null && Object.hasOwnProperty.call(m, "hasSuspects")) {
 d.hasSuspects = m.hasSuspects;
 }
 return d;
-};
-AcquireResult.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return AcquireResult;
 })();
@@ -24035,41 +18105,6 @@ break;
 }
 return m;
 };
-AcquiredRange.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.AcquiredRange)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.AcquiredRange: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.AcquiredRange();
-if (d.firstOffset != null) {
-if ($util.Long)
-m.firstOffset = $util.Long.fromValue(d.firstOffset, false);
-else if (typeof d.firstOffset === "string")
-m.firstOffset = parseInt(d.firstOffset, 10);
-else if (typeof d.firstOffset === "number")
-m.firstOffset = d.firstOffset;
-else if (typeof d.firstOffset === "object")
-m.firstOffset = new $util.LongBits(d.firstOffset.low >>> 0, d.firstOffset.high >>> 0).toNumber();
-}
-if (d.lastOffset != null) {
-if ($util.Long)
-m.lastOffset = $util.Long.fromValue(d.lastOffset, false);
-else if (typeof d.lastOffset === "string")
-m.lastOffset = parseInt(d.lastOffset, 10);
-else if (typeof d.lastOffset === "number")
-m.lastOffset = d.lastOffset;
-else if (typeof d.lastOffset === "object")
-m.lastOffset = new $util.LongBits(d.lastOffset.low >>> 0, d.lastOffset.high >>> 0).toNumber();
-}
-if (d.deliveryCount != null) {
-m.deliveryCount = d.deliveryCount | 0;
-}
-return m;
-};
 AcquiredRange.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -24111,9 +18146,6 @@ if (m.deliveryCount != null && Object.hasOwnProperty.call(m, "deliveryCount")) {
 d.deliveryCount = m.deliveryCount;
 }
 return d;
-};
-AcquiredRange.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return AcquiredRange;
 })();
@@ -24179,34 +18211,6 @@ break;
 }
 return m;
 };
-AcknowledgeRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.AcknowledgeRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.AcknowledgeRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.AcknowledgeRequest();
-if (d.groupId != null) {
-m.groupId = String(d.groupId);
-}
-if (d.memberId != null) {
-m.memberId = String(d.memberId);
-}
-if (d.acknowledgements) {
-if (!Array.isArray(d.acknowledgements))
-throw TypeError(".varve.v1.AcknowledgeRequest.acknowledgements: array expected");
-m.acknowledgements = [];
-for (var i = 0; i < d.acknowledgements.length; ++i) {
-if (!$util.isObject(d.acknowledgements[i]))
-throw TypeError(".varve.v1.AcknowledgeRequest.acknowledgements: object expected");
-m.acknowledgements[i] = $root.varve.v1.Acknowledgement.fromObject(d.acknowledgements[i], n + 1);
-}
-}
-return m;
-};
 AcknowledgeRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -24235,9 +18239,6 @@ d.acknowledgements[j] = $root.varve.v1.Acknowledgement.toObject(m.acknowledgemen
 }
 }
 return d;
-};
-AcknowledgeRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return AcknowledgeRequest;
 })();
@@ -24351,98 +18352,6 @@ break;
 }
 return m;
 };
-Acknowledgement.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.Acknowledgement)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.Acknowledgement: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.Acknowledgement();
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-if (d.partition != null) {
-m.partition = d.partition | 0;
-}
-if (d.firstOffset != null) {
-if ($util.Long)
-m.firstOffset = $util.Long.fromValue(d.firstOffset, false);
-else if (typeof d.firstOffset === "string")
-m.firstOffset = parseInt(d.firstOffset, 10);
-else if (typeof d.firstOffset === "number")
-m.firstOffset = d.firstOffset;
-else if (typeof d.firstOffset === "object")
-m.firstOffset = new $util.LongBits(d.firstOffset.low >>> 0, d.firstOffset.high >>> 0).toNumber();
-}
-if (d.lastOffset != null) {
-if ($util.Long)
-m.lastOffset = $util.Long.fromValue(d.lastOffset, false);
-else if (typeof d.lastOffset === "string")
-m.lastOffset = parseInt(d.lastOffset, 10);
-else if (typeof d.lastOffset === "number")
-m.lastOffset = d.lastOffset;
-else if (typeof d.lastOffset === "object")
-m.lastOffset = new $util.LongBits(d.lastOffset.low >>> 0, d.lastOffset.high >>> 0).toNumber();
-}
-switch (d.action) {
-default:
-if (typeof d.action === "number") {
-m.action = d.action;
-break;
-}
-break;
-case "JOB_ACTION_UNSPECIFIED":
-case 0:
-m.action = 0;
-break;
-case "JOB_ACTION_ACCEPT":
-case 1:
-m.action = 1;
-break;
-case "JOB_ACTION_RELEASE":
-case 2:
-m.action = 2;
-break;
-case "JOB_ACTION_REJECT":
-case 3:
-m.action = 3;
-break;
-case "JOB_ACTION_RENEW":
-case 4:
-m.action = 4;
-break;
-case "JOB_ACTION_RETURN":
-case 5:
-m.action = 5;
-break;
-}
-if (d.deliveryCount != null) {
-m.deliveryCount = d.deliveryCount | 0;
-}
-if (d.delayMs != null) {
-if ($util.Long)
-m.delayMs = $util.Long.fromValue(d.delayMs, false);
-else if (typeof d.delayMs === "string")
-m.delayMs = parseInt(d.delayMs, 10);
-else if (typeof d.delayMs === "number")
-m.delayMs = d.delayMs;
-else if (typeof d.delayMs === "object")
-m.delayMs = new $util.LongBits(d.delayMs.low >>> 0, d.delayMs.high >>> 0).toNumber();
-}
-if (d.cause != null) {
-m.cause = String(d.cause);
-}
-if (d.stack != null) {
-m.stack = String(d.stack);
-}
-return m;
-};
 Acknowledgement.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -24522,9 +18431,6 @@ d.stack = m.stack;
 }
 return d;
 };
-Acknowledgement.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
-};
 return Acknowledgement;
 })();
 v1.JobAction = (function() {
@@ -24585,28 +18491,6 @@ break;
 }
 return m;
 };
-AcknowledgeResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.AcknowledgeResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.AcknowledgeResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.AcknowledgeResponse();
-if (d.results) {
-if (!Array.isArray(d.results))
-throw TypeError(".varve.v1.AcknowledgeResponse.results: array expected");
-m.results = [];
-for (var i = 0; i < d.results.length; ++i) {
-if (!$util.isObject(d.results[i]))
-throw TypeError(".varve.v1.AcknowledgeResponse.results: object expected");
-m.results[i] = $root.varve.v1.AcknowledgeResult.fromObject(d.results[i], n + 1);
-}
-}
-return m;
-};
 AcknowledgeResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -24625,9 +18509,6 @@ d.results[j] = $root.varve.v1.AcknowledgeResult.toObject(m.results[j], o, q + 1)
 }
 }
 return d;
-};
-AcknowledgeResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return AcknowledgeResponse;
 })();
@@ -24674,23 +18555,6 @@ break;
 }
 return m;
 };
-AcknowledgeResult.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.AcknowledgeResult)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.AcknowledgeResult: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.AcknowledgeResult();
-if (d.error != null) {
-if (!$util.isObject(d.error))
-throw TypeError(".varve.v1.AcknowledgeResult.error: object expected");
-m.error = $root.varve.v1.Error.fromObject(d.error, n + 1);
-}
-return m;
-};
 AcknowledgeResult.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -24706,9 +18570,6 @@ if (m.error != null && Object.hasOwnProperty.call(m, "error")) {
 d.error = $root.varve.v1.Error.toObject(m.error, o, q + 1);
 }
 return d;
-};
-AcknowledgeResult.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return AcknowledgeResult;
 })();
@@ -24783,43 +18644,6 @@ break;
 }
 return m;
 };
-PeekQueueRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.PeekQueueRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.PeekQueueRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.PeekQueueRequest();
-if (d.groupId != null) {
-m.groupId = String(d.groupId);
-}
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-if (d.partition != null) {
-m.partition = d.partition | 0;
-}
-if (d.fromOffset != null) {
-if ($util.Long)
-m.fromOffset = $util.Long.fromValue(d.fromOffset, false);
-else if (typeof d.fromOffset === "string")
-m.fromOffset = parseInt(d.fromOffset, 10);
-else if (typeof d.fromOffset === "number")
-m.fromOffset = d.fromOffset;
-else if (typeof d.fromOffset === "object")
-m.fromOffset = new $util.LongBits(d.fromOffset.low >>> 0, d.fromOffset.high >>> 0).toNumber();
-}
-if (d.limit != null) {
-m.limit = d.limit >>> 0;
-}
-return m;
-};
 PeekQueueRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -24866,9 +18690,6 @@ if (m.limit != null && Object.hasOwnProperty.call(m, "limit")) {
 d.limit = m.limit;
 }
 return d;
-};
-PeekQueueRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return PeekQueueRequest;
 })();
@@ -24920,28 +18741,6 @@ break;
 }
 return m;
 };
-PeekQueueResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.PeekQueueResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.PeekQueueResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.PeekQueueResponse();
-if (d.jobs) {
-if (!Array.isArray(d.jobs))
-throw TypeError(".varve.v1.PeekQueueResponse.jobs: array expected");
-m.jobs = [];
-for (var i = 0; i < d.jobs.length; ++i) {
-if (!$util.isObject(d.jobs[i]))
-throw TypeError(".varve.v1.PeekQueueResponse.jobs: object expected");
-m.jobs[i] = $root.varve.v1.JobSummary.fromObject(d.jobs[i], n + 1);
-}
-}
-return m;
-};
 PeekQueueResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -24960,9 +18759,6 @@ d.jobs[j] = $root.varve.v1.JobSummary.toObject(m.jobs[j], o, q + 1);
 }
 }
 return d;
-};
-PeekQueueResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return PeekQueueResponse;
 })();
@@ -25036,44 +18832,6 @@ break;
 }
 return m;
 };
-JobSummary.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.JobSummary)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.JobSummary: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.JobSummary();
-if (d.offset != null) {
-if ($util.Long)
-m.offset = $util.Long.fromValue(d.offset, false);
-else if (typeof d.offset === "string")
-m.offset = parseInt(d.offset, 10);
-else if (typeof d.offset === "number")
-m.offset = d.offset;
-else if (typeof d.offset === "object")
-m.offset = new $util.LongBits(d.offset.low >>> 0, d.offset.high >>> 0).toNumber();
-}
-if (d.state != null) {
-m.state = String(d.state);
-}
-if (d.deliveryCount != null) {
-m.deliveryCount = d.deliveryCount | 0;
-}
-if (d.dueTimeMs != null) {
-if ($util.Long)
-m.dueTimeMs = $util.Long.fromValue(d.dueTimeMs, false);
-else if (typeof d.dueTimeMs === "string")
-m.dueTimeMs = parseInt(d.dueTimeMs, 10);
-else if (typeof d.dueTimeMs === "number")
-m.dueTimeMs = d.dueTimeMs;
-else if (typeof d.dueTimeMs === "object")
-m.dueTimeMs = new $util.LongBits(d.dueTimeMs.low >>> 0, d.dueTimeMs.high >>> 0).toNumber();
-}
-return m;
-};
 JobSummary.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -25116,9 +18874,6 @@ if (o.oneofs)
 d._dueTimeMs = "dueTimeMs";
 }
 return d;
-};
-JobSummary.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return JobSummary;
 })();
@@ -25198,45 +18953,6 @@ break;
 }
 return m;
 };
-ResetQueueRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ResetQueueRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ResetQueueRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ResetQueueRequest();
-if (d.groupId != null) {
-m.groupId = String(d.groupId);
-}
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-if (d.partition != null) {
-m.partition = d.partition | 0;
-}
-if (d.offset != null) {
-if ($util.Long)
-m.offset = $util.Long.fromValue(d.offset, false);
-else if (typeof d.offset === "string")
-m.offset = parseInt(d.offset, 10);
-else if (typeof d.offset === "number")
-m.offset = d.offset;
-else if (typeof d.offset === "object")
-m.offset = new $util.LongBits(d.offset.low >>> 0, d.offset.high >>> 0).toNumber();
-}
-if (d.latest != null) {
-if (!$util.isObject(d.latest))
-throw TypeError(".varve.v1.ResetQueueRequest.latest: object expected");
-m.latest = $root.varve.v1.Latest.fromObject(d.latest, n + 1);
-}
-return m;
-};
 ResetQueueRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -25281,9 +18997,6 @@ if (o.oneofs)
 d.position = "latest";
 }
 return d;
-};
-ResetQueueRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ResetQueueRequest;
 })();
@@ -25330,28 +19043,6 @@ break;
 }
 return m;
 };
-ResetQueueResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ResetQueueResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ResetQueueResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ResetQueueResponse();
-if (d.startOffset != null) {
-if ($util.Long)
-m.startOffset = $util.Long.fromValue(d.startOffset, false);
-else if (typeof d.startOffset === "string")
-m.startOffset = parseInt(d.startOffset, 10);
-else if (typeof d.startOffset === "number")
-m.startOffset = d.startOffset;
-else if (typeof d.startOffset === "object")
-m.startOffset = new $util.LongBits(d.startOffset.low >>> 0, d.startOffset.high >>> 0).toNumber();
-}
-return m;
-};
 ResetQueueResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -25376,9 +19067,6 @@ else
 d.startOffset = o.longs === String ? $util.Long.prototype.toString.call(m.startOffset) : o.longs === Number ? new $util.LongBits(m.startOffset.low >>> 0, m.startOffset.high >>> 0).toNumber() : m.startOffset;
 }
 return d;
-};
-ResetQueueResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ResetQueueResponse;
 })();
@@ -25451,35 +19139,6 @@ break;
 }
 return m;
 };
-QueueMember.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.QueueMember)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.QueueMember: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.QueueMember();
-if (d.memberId != null) {
-m.memberId = String(d.memberId);
-}
-if (d.clientId != null) {
-m.clientId = String(d.clientId);
-}
-if (d.clientHost != null) {
-m.clientHost = String(d.clientHost);
-}
-if (d.topicNames) {
-if (!Array.isArray(d.topicNames))
-throw TypeError(".varve.v1.QueueMember.topicNames: array expected");
-m.topicNames = [];
-for (var i = 0; i < d.topicNames.length; ++i) {
-m.topicNames[i] = String(d.topicNames[i]);
-}
-}
-return m;
-};
 QueueMember.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -25512,9 +19171,6 @@ d.topicNames[j] = m.topicNames[j];
 }
 }
 return d;
-};
-QueueMember.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return QueueMember;
 })();
@@ -25575,29 +19231,6 @@ break;
 }
 return m;
 };
-QueueHeartbeatRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.QueueHeartbeatRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.QueueHeartbeatRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.QueueHeartbeatRequest();
-if (d.groupId != null) {
-m.groupId = String(d.groupId);
-}
-if (d.member != null) {
-if (!$util.isObject(d.member))
-throw TypeError(".varve.v1.QueueHeartbeatRequest.member: object expected");
-m.member = $root.varve.v1.QueueMember.fromObject(d.member, n + 1);
-}
-if (d.isLeaving != null) {
-m.isLeaving = Boolean(d.isLeaving);
-}
-return m;
-};
 QueueHeartbeatRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -25621,9 +19254,6 @@ if (m.isLeaving != null && Object.hasOwnProperty.call(m, "isLeaving")) {
 d.isLeaving = m.isLeaving;
 }
 return d;
-};
-QueueHeartbeatRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return QueueHeartbeatRequest;
 })();
@@ -25701,44 +19331,6 @@ break;
 }
 return m;
 };
-QueueHeartbeatResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.QueueHeartbeatResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.QueueHeartbeatResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.QueueHeartbeatResponse();
-if (d.heartbeatIntervalMs != null) {
-m.heartbeatIntervalMs = d.heartbeatIntervalMs | 0;
-}
-if (d.assignment) {
-if (!Array.isArray(d.assignment))
-throw TypeError(".varve.v1.QueueHeartbeatResponse.assignment: array expected");
-m.assignment = [];
-for (var i = 0; i < d.assignment.length; ++i) {
-if (!$util.isObject(d.assignment[i]))
-throw TypeError(".varve.v1.QueueHeartbeatResponse.assignment: object expected");
-m.assignment[i] = $root.varve.v1.TopicPartitions.fromObject(d.assignment[i], n + 1);
-}
-}
-if (d.problems) {
-if (!Array.isArray(d.problems))
-throw TypeError(".varve.v1.QueueHeartbeatResponse.problems: array expected");
-m.problems = [];
-for (var i = 0; i < d.problems.length; ++i) {
-if (!$util.isObject(d.problems[i]))
-throw TypeError(".varve.v1.QueueHeartbeatResponse.problems: object expected");
-m.problems[i] = $root.varve.v1.QueueProblem.fromObject(d.problems[i], n + 1);
-}
-}
-if (d.missingTopic != null) {
-m.missingTopic = String(d.missingTopic);
-}
-return m;
-};
 QueueHeartbeatResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -25774,9 +19366,6 @@ if (m.missingTopic != null && Object.hasOwnProperty.call(m, "missingTopic")) {
 d.missingTopic = m.missingTopic;
 }
 return d;
-};
-QueueHeartbeatResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return QueueHeartbeatResponse;
 })();
@@ -25823,21 +19412,6 @@ break;
 }
 return m;
 };
-DescribeQueueConfigRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.DescribeQueueConfigRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.DescribeQueueConfigRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.DescribeQueueConfigRequest();
-if (d.groupId != null) {
-m.groupId = String(d.groupId);
-}
-return m;
-};
 DescribeQueueConfigRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -25853,9 +19427,6 @@ if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
 d.groupId = m.groupId;
 }
 return d;
-};
-DescribeQueueConfigRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return DescribeQueueConfigRequest;
 })();
@@ -25927,28 +19498,6 @@ break;
 }
 return m;
 };
-DescribeQueueConfigResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.DescribeQueueConfigResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.DescribeQueueConfigResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.DescribeQueueConfigResponse();
-if (d.config) {
-if (!$util.isObject(d.config))
-throw TypeError(".varve.v1.DescribeQueueConfigResponse.config: object expected");
-m.config = {};
-for (var ks = Object.keys(d.config), i = 0; i < ks.length; ++i) {
-if (ks[i] === "__proto__")
-$util.makeProp(m.config, ks[i]);
-m.config[ks[i]] = String(d.config[ks[i]]);
-}
-}
-return m;
-};
 DescribeQueueConfigResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -25970,9 +19519,6 @@ d.config[ks2[j]] = m.config[ks2[j]];
 }
 }
 return d;
-};
-DescribeQueueConfigResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return DescribeQueueConfigResponse;
 })();
@@ -26070,42 +19616,6 @@ break;
 }
 return m;
 };
-AlterQueueConfigRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.AlterQueueConfigRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.AlterQueueConfigRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.AlterQueueConfigRequest();
-if (d.groupId != null) {
-m.groupId = String(d.groupId);
-}
-if (d.set) {
-if (!$util.isObject(d.set))
-throw TypeError(".varve.v1.AlterQueueConfigRequest.set: object expected");
-m.set = {};
-for (var ks = Object.keys(d.set), i = 0; i < ks.length; ++i) {
-if (ks[i] === "__proto__")
-$util.makeProp(m.set, ks[i]);
-m.set[ks[i]] = String(d.set[ks[i]]);
-}
-}
-if (d.unset) {
-if (!Array.isArray(d.unset))
-throw TypeError(".varve.v1.AlterQueueConfigRequest.unset: array expected");
-m.unset = [];
-for (var i = 0; i < d.unset.length; ++i) {
-m.unset[i] = String(d.unset[i]);
-}
-}
-if (d.validateOnly != null) {
-m.validateOnly = Boolean(d.validateOnly);
-}
-return m;
-};
 AlterQueueConfigRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -26147,9 +19657,6 @@ d.validateOnly = m.validateOnly;
 }
 return d;
 };
-AlterQueueConfigRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
-};
 return AlterQueueConfigRequest;
 })();
 v1.AlterQueueConfigResponse = (function() {
@@ -26188,16 +19695,8 @@ break;
 }
 return m;
 };
-AlterQueueConfigResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.AlterQueueConfigResponse)
-return d;
-return new $root.varve.v1.AlterQueueConfigResponse();
-};
 AlterQueueConfigResponse.toObject = function toObject() {
 return {};
-};
-AlterQueueConfigResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return AlterQueueConfigResponse;
 })();
@@ -26244,21 +19743,6 @@ break;
 }
 return m;
 };
-ListQueuesRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ListQueuesRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ListQueuesRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ListQueuesRequest();
-if (d.after != null) {
-m.after = String(d.after);
-}
-return m;
-};
 ListQueuesRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -26274,9 +19758,6 @@ if (m.after != null && Object.hasOwnProperty.call(m, "after")) {
 d.after = m.after;
 }
 return d;
-};
-ListQueuesRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ListQueuesRequest;
 })();
@@ -26335,31 +19816,6 @@ break;
 }
 return m;
 };
-ListQueuesResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ListQueuesResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ListQueuesResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ListQueuesResponse();
-if (d.queues) {
-if (!Array.isArray(d.queues))
-throw TypeError(".varve.v1.ListQueuesResponse.queues: array expected");
-m.queues = [];
-for (var i = 0; i < d.queues.length; ++i) {
-if (!$util.isObject(d.queues[i]))
-throw TypeError(".varve.v1.ListQueuesResponse.queues: object expected");
-m.queues[i] = $root.varve.v1.QueueSummary.fromObject(d.queues[i], n + 1);
-}
-}
-if (d.more != null) {
-m.more = Boolean(d.more);
-}
-return m;
-};
 ListQueuesResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -26384,9 +19840,6 @@ if (m.more != null && Object.hasOwnProperty.call(m, "more")) {
 d.more = m.more;
 }
 return d;
-};
-ListQueuesResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ListQueuesResponse;
 })();
@@ -26440,24 +19893,6 @@ break;
 }
 return m;
 };
-QueueSummary.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.QueueSummary)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.QueueSummary: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.QueueSummary();
-if (d.groupId != null) {
-m.groupId = String(d.groupId);
-}
-if (d.memberCount != null) {
-m.memberCount = d.memberCount | 0;
-}
-return m;
-};
 QueueSummary.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -26477,9 +19912,6 @@ if (m.memberCount != null && Object.hasOwnProperty.call(m, "memberCount")) {
 d.memberCount = m.memberCount;
 }
 return d;
-};
-QueueSummary.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return QueueSummary;
 })();
@@ -26526,21 +19958,6 @@ break;
 }
 return m;
 };
-DescribeQueueRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.DescribeQueueRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.DescribeQueueRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.DescribeQueueRequest();
-if (d.groupId != null) {
-m.groupId = String(d.groupId);
-}
-return m;
-};
 DescribeQueueRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -26556,9 +19973,6 @@ if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
 d.groupId = m.groupId;
 }
 return d;
-};
-DescribeQueueRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return DescribeQueueRequest;
 })();
@@ -26661,51 +20075,6 @@ break;
 }
 return m;
 };
-DescribeQueueResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.DescribeQueueResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.DescribeQueueResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.DescribeQueueResponse();
-if (d.groupId != null) {
-m.groupId = String(d.groupId);
-}
-if (d.config) {
-if (!$util.isObject(d.config))
-throw TypeError(".varve.v1.DescribeQueueResponse.config: object expected");
-m.config = {};
-for (var ks = Object.keys(d.config), i = 0; i < ks.length; ++i) {
-if (ks[i] === "__proto__")
-$util.makeProp(m.config, ks[i]);
-m.config[ks[i]] = String(d.config[ks[i]]);
-}
-}
-if (d.members) {
-if (!Array.isArray(d.members))
-throw TypeError(".varve.v1.DescribeQueueResponse.members: array expected");
-m.members = [];
-for (var i = 0; i < d.members.length; ++i) {
-if (!$util.isObject(d.members[i]))
-throw TypeError(".varve.v1.DescribeQueueResponse.members: object expected");
-m.members[i] = $root.varve.v1.QueueMember.fromObject(d.members[i], n + 1);
-}
-}
-if (d.partitions) {
-if (!Array.isArray(d.partitions))
-throw TypeError(".varve.v1.DescribeQueueResponse.partitions: array expected");
-m.partitions = [];
-for (var i = 0; i < d.partitions.length; ++i) {
-if (!$util.isObject(d.partitions[i]))
-throw TypeError(".varve.v1.DescribeQueueResponse.partitions: object expected");
-m.partitions[i] = $root.varve.v1.QueuePartition.fromObject(d.partitions[i], n + 1);
-}
-}
-return m;
-};
 DescribeQueueResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -26749,9 +20118,6 @@ d.partitions[j] = $root.varve.v1.QueuePartition.toObject(m.partitions[j], o, q +
 }
 }
 return d;
-};
-DescribeQueueResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return DescribeQueueResponse;
 })();
@@ -26819,35 +20185,6 @@ break;
 }
 return m;
 };
-QueuePartition.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.QueuePartition)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.QueuePartition: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.QueuePartition();
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-if (d.partition != null) {
-m.partition = d.partition | 0;
-}
-if (d.topicName != null) {
-m.topicName = String(d.topicName);
-}
-if (d.status != null) {
-if (!$util.isObject(d.status))
-throw TypeError(".varve.v1.QueuePartition.status: object expected");
-m.status = $root.varve.v1.QueuePartitionStatus.fromObject(d.status, n + 1);
-}
-return m;
-};
 QueuePartition.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -26881,9 +20218,6 @@ if (m.status != null && Object.hasOwnProperty.call(m, "status")) {
 d.status = $root.varve.v1.QueuePartitionStatus.toObject(m.status, o, q + 1);
 }
 return d;
-};
-QueuePartition.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return QueuePartition;
 })();
@@ -27016,136 +20350,6 @@ default:
 r.skipType(t & 7, n);
 break;
 }
-}
-return m;
-};
-QueuePartitionStatus.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.QueuePartitionStatus)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.QueuePartitionStatus: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.QueuePartitionStatus();
-if (d.error != null) {
-if (!$util.isObject(d.error))
-throw TypeError(".varve.v1.QueuePartitionStatus.error: object expected");
-m.error = $root.varve.v1.Error.fromObject(d.error, n + 1);
-}
-if (d.startOffset != null) {
-if ($util.Long)
-m.startOffset = $util.Long.fromValue(d.startOffset, false);
-else if (typeof d.startOffset === "string")
-m.startOffset = parseInt(d.startOffset, 10);
-else if (typeof d.startOffset === "number")
-m.startOffset = d.startOffset;
-else if (typeof d.startOffset === "object")
-m.startOffset = new $util.LongBits(d.startOffset.low >>> 0, d.startOffset.high >>> 0).toNumber();
-}
-if (d.depth != null) {
-if ($util.Long)
-m.depth = $util.Long.fromValue(d.depth, false);
-else if (typeof d.depth === "string")
-m.depth = parseInt(d.depth, 10);
-else if (typeof d.depth === "number")
-m.depth = d.depth;
-else if (typeof d.depth === "object")
-m.depth = new $util.LongBits(d.depth.low >>> 0, d.depth.high >>> 0).toNumber();
-}
-if (d.locked != null) {
-if ($util.Long)
-m.locked = $util.Long.fromValue(d.locked, false);
-else if (typeof d.locked === "string")
-m.locked = parseInt(d.locked, 10);
-else if (typeof d.locked === "number")
-m.locked = d.locked;
-else if (typeof d.locked === "object")
-m.locked = new $util.LongBits(d.locked.low >>> 0, d.locked.high >>> 0).toNumber();
-}
-if (d.delayed != null) {
-if ($util.Long)
-m.delayed = $util.Long.fromValue(d.delayed, false);
-else if (typeof d.delayed === "string")
-m.delayed = parseInt(d.delayed, 10);
-else if (typeof d.delayed === "number")
-m.delayed = d.delayed;
-else if (typeof d.delayed === "object")
-m.delayed = new $util.LongBits(d.delayed.low >>> 0, d.delayed.high >>> 0).toNumber();
-}
-if (d.oldestAgeMs != null) {
-if ($util.Long)
-m.oldestAgeMs = $util.Long.fromValue(d.oldestAgeMs, false);
-else if (typeof d.oldestAgeMs === "string")
-m.oldestAgeMs = parseInt(d.oldestAgeMs, 10);
-else if (typeof d.oldestAgeMs === "number")
-m.oldestAgeMs = d.oldestAgeMs;
-else if (typeof d.oldestAgeMs === "object")
-m.oldestAgeMs = new $util.LongBits(d.oldestAgeMs.low >>> 0, d.oldestAgeMs.high >>> 0).toNumber();
-}
-if (d.heldBack != null) {
-if ($util.Long)
-m.heldBack = $util.Long.fromValue(d.heldBack, false);
-else if (typeof d.heldBack === "string")
-m.heldBack = parseInt(d.heldBack, 10);
-else if (typeof d.heldBack === "number")
-m.heldBack = d.heldBack;
-else if (typeof d.heldBack === "object")
-m.heldBack = new $util.LongBits(d.heldBack.low >>> 0, d.heldBack.high >>> 0).toNumber();
-}
-if (d.deadLettered != null) {
-if ($util.Long)
-m.deadLettered = $util.Long.fromValue(d.deadLettered, false);
-else if (typeof d.deadLettered === "string")
-m.deadLettered = parseInt(d.deadLettered, 10);
-else if (typeof d.deadLettered === "number")
-m.deadLettered = d.deadLettered;
-else if (typeof d.deadLettered === "object")
-m.deadLettered = new $util.LongBits(d.deadLettered.low >>> 0, d.deadLettered.high >>> 0).toNumber();
-}
-if (d.dropped != null) {
-if ($util.Long)
-m.dropped = $util.Long.fromValue(d.dropped, false);
-else if (typeof d.dropped === "string")
-m.dropped = parseInt(d.dropped, 10);
-else if (typeof d.dropped === "number")
-m.dropped = d.dropped;
-else if (typeof d.dropped === "object")
-m.dropped = new $util.LongBits(d.dropped.low >>> 0, d.dropped.high >>> 0).toNumber();
-}
-if (d.removed != null) {
-if ($util.Long)
-m.removed = $util.Long.fromValue(d.removed, false);
-else if (typeof d.removed === "string")
-m.removed = parseInt(d.removed, 10);
-else if (typeof d.removed === "number")
-m.removed = d.removed;
-else if (typeof d.removed === "object")
-m.removed = new $util.LongBits(d.removed.low >>> 0, d.removed.high >>> 0).toNumber();
-}
-if (d.idleMs != null) {
-if ($util.Long)
-m.idleMs = $util.Long.fromValue(d.idleMs, false);
-else if (typeof d.idleMs === "string")
-m.idleMs = parseInt(d.idleMs, 10);
-else if (typeof d.idleMs === "number")
-m.idleMs = d.idleMs;
-else if (typeof d.idleMs === "object")
-m.idleMs = new $util.LongBits(d.idleMs.low >>> 0, d.idleMs.high >>> 0).toNumber();
-}
-if (d.problems) {
-if (!Array.isArray(d.problems))
-throw TypeError(".varve.v1.QueuePartitionStatus.problems: array expected");
-m.problems = [];
-for (var i = 0; i < d.problems.length; ++i) {
-if (!$util.isObject(d.problems[i]))
-throw TypeError(".varve.v1.QueuePartitionStatus.problems: object expected");
-m.problems[i] = $root.varve.v1.QueueProblem.fromObject(d.problems[i], n + 1);
-}
-}
-if (d.lastError != null) {
-m.lastError = String(d.lastError);
 }
 return m;
 };
@@ -27308,9 +20512,6 @@ d.lastError = m.lastError;
 }
 return d;
 };
-QueuePartitionStatus.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
-};
 return QueuePartitionStatus;
 })();
 v1.QueueProblem = (function() {
@@ -27370,27 +20571,6 @@ break;
 }
 return m;
 };
-QueueProblem.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.QueueProblem)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.QueueProblem: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.QueueProblem();
-if (d.kind != null) {
-m.kind = String(d.kind);
-}
-if (d.what != null) {
-m.what = String(d.what);
-}
-if (d.next != null) {
-m.next = String(d.next);
-}
-return m;
-};
 QueueProblem.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -27414,9 +20594,6 @@ if (m.next != null && Object.hasOwnProperty.call(m, "next")) {
 d.next = m.next;
 }
 return d;
-};
-QueueProblem.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return QueueProblem;
 })();
@@ -27470,26 +20647,6 @@ break;
 }
 return m;
 };
-DeleteQueueRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.DeleteQueueRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.DeleteQueueRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.DeleteQueueRequest();
-if (d.groupId != null) {
-m.groupId = String(d.groupId);
-}
-if (d.topics != null) {
-if (!$util.isObject(d.topics))
-throw TypeError(".varve.v1.DeleteQueueRequest.topics: object expected");
-m.topics = $root.varve.v1.TopicIdSet.fromObject(d.topics, n + 1);
-}
-return m;
-};
 DeleteQueueRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -27509,9 +20666,6 @@ if (m.topics != null && Object.hasOwnProperty.call(m, "topics")) {
 d.topics = $root.varve.v1.TopicIdSet.toObject(m.topics, o, q + 1);
 }
 return d;
-};
-DeleteQueueRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return DeleteQueueRequest;
 })();
@@ -27563,29 +20717,6 @@ break;
 }
 return m;
 };
-TopicIdSet.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.TopicIdSet)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.TopicIdSet: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.TopicIdSet();
-if (d.topicIds) {
-if (!Array.isArray(d.topicIds))
-throw TypeError(".varve.v1.TopicIdSet.topicIds: array expected");
-m.topicIds = [];
-for (var i = 0; i < d.topicIds.length; ++i) {
-if (typeof d.topicIds[i] === "string")
-$util.base64.decode(d.topicIds[i], m.topicIds[i] = $util.newBuffer($util.base64.length(d.topicIds[i])), 0);
-else if (d.topicIds[i].length >= 0)
-m.topicIds[i] = d.topicIds[i];
-}
-}
-return m;
-};
 TopicIdSet.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -27604,9 +20735,6 @@ d.topicIds[j] = o.bytes === String ? $util.base64.encode(m.topicIds[j], 0, m.top
 }
 }
 return d;
-};
-TopicIdSet.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return TopicIdSet;
 })();
@@ -27646,16 +20774,8 @@ break;
 }
 return m;
 };
-DeleteQueueResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.DeleteQueueResponse)
-return d;
-return new $root.varve.v1.DeleteQueueResponse();
-};
 DeleteQueueResponse.toObject = function toObject() {
 return {};
-};
-DeleteQueueResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return DeleteQueueResponse;
 })();
@@ -27702,21 +20822,6 @@ break;
 }
 return m;
 };
-FindCoordinatorRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.FindCoordinatorRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.FindCoordinatorRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.FindCoordinatorRequest();
-if (d.groupId != null) {
-m.groupId = String(d.groupId);
-}
-return m;
-};
 FindCoordinatorRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -27732,9 +20837,6 @@ if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
 d.groupId = m.groupId;
 }
 return d;
-};
-FindCoordinatorRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return FindCoordinatorRequest;
 })();
@@ -27788,24 +20890,6 @@ break;
 }
 return m;
 };
-FindCoordinatorResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.FindCoordinatorResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.FindCoordinatorResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.FindCoordinatorResponse();
-if (d.nodeId != null) {
-m.nodeId = d.nodeId | 0;
-}
-if (d.address != null) {
-m.address = String(d.address);
-}
-return m;
-};
 FindCoordinatorResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -27825,9 +20909,6 @@ if (m.address != null && Object.hasOwnProperty.call(m, "address")) {
 d.address = m.address;
 }
 return d;
-};
-FindCoordinatorResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return FindCoordinatorResponse;
 })();
@@ -27893,32 +20974,6 @@ break;
 }
 return m;
 };
-TopicPartitions.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.TopicPartitions)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.TopicPartitions: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.TopicPartitions();
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-if (d.partitions) {
-if (!Array.isArray(d.partitions))
-throw TypeError(".varve.v1.TopicPartitions.partitions: array expected");
-m.partitions = [];
-for (var i = 0; i < d.partitions.length; ++i) {
-m.partitions[i] = d.partitions[i] | 0;
-}
-}
-return m;
-};
 TopicPartitions.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -27949,9 +21004,6 @@ d.partitions[j] = m.partitions[j];
 }
 }
 return d;
-};
-TopicPartitions.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return TopicPartitions;
 })();
@@ -28003,28 +21055,6 @@ break;
 }
 return m;
 };
-PartitionSet.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.PartitionSet)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.PartitionSet: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.PartitionSet();
-if (d.topics) {
-if (!Array.isArray(d.topics))
-throw TypeError(".varve.v1.PartitionSet.topics: array expected");
-m.topics = [];
-for (var i = 0; i < d.topics.length; ++i) {
-if (!$util.isObject(d.topics[i]))
-throw TypeError(".varve.v1.PartitionSet.topics: object expected");
-m.topics[i] = $root.varve.v1.TopicPartitions.fromObject(d.topics[i], n + 1);
-}
-}
-return m;
-};
 PartitionSet.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -28043,9 +21073,6 @@ d.topics[j] = $root.varve.v1.TopicPartitions.toObject(m.topics[j], o, q + 1);
 }
 }
 return d;
-};
-PartitionSet.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return PartitionSet;
 })();
@@ -28125,38 +21152,6 @@ break;
 }
 return m;
 };
-AssignedTopic.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.AssignedTopic)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.AssignedTopic: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.AssignedTopic();
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-if (d.partitions) {
-if (!Array.isArray(d.partitions))
-throw TypeError(".varve.v1.AssignedTopic.partitions: array expected");
-m.partitions = [];
-for (var i = 0; i < d.partitions.length; ++i) {
-m.partitions[i] = d.partitions[i] | 0;
-}
-}
-if (d.topicName != null) {
-m.topicName = String(d.topicName);
-}
-if (d.firstAddedPartition != null) {
-m.firstAddedPartition = d.firstAddedPartition | 0;
-}
-return m;
-};
 AssignedTopic.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -28195,9 +21190,6 @@ if (m.firstAddedPartition != null && Object.hasOwnProperty.call(m, "firstAddedPa
 d.firstAddedPartition = m.firstAddedPartition;
 }
 return d;
-};
-AssignedTopic.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return AssignedTopic;
 })();
@@ -28249,28 +21241,6 @@ break;
 }
 return m;
 };
-MemberAssignment.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.MemberAssignment)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.MemberAssignment: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.MemberAssignment();
-if (d.topics) {
-if (!Array.isArray(d.topics))
-throw TypeError(".varve.v1.MemberAssignment.topics: array expected");
-m.topics = [];
-for (var i = 0; i < d.topics.length; ++i) {
-if (!$util.isObject(d.topics[i]))
-throw TypeError(".varve.v1.MemberAssignment.topics: object expected");
-m.topics[i] = $root.varve.v1.AssignedTopic.fromObject(d.topics[i], n + 1);
-}
-}
-return m;
-};
 MemberAssignment.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -28289,9 +21259,6 @@ d.topics[j] = $root.varve.v1.AssignedTopic.toObject(m.topics[j], o, q + 1);
 }
 }
 return d;
-};
-MemberAssignment.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return MemberAssignment;
 })();
@@ -28408,47 +21375,6 @@ break;
 }
 return m;
 };
-MemberSettings.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.MemberSettings)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.MemberSettings: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.MemberSettings();
-if (d.topicNames) {
-if (!Array.isArray(d.topicNames))
-throw TypeError(".varve.v1.MemberSettings.topicNames: array expected");
-m.topicNames = [];
-for (var i = 0; i < d.topicNames.length; ++i) {
-m.topicNames[i] = String(d.topicNames[i]);
-}
-}
-if (d.topicPattern != null) {
-m.topicPattern = String(d.topicPattern);
-}
-if (d.assignor != null) {
-m.assignor = String(d.assignor);
-}
-if (d.instanceId != null) {
-m.instanceId = String(d.instanceId);
-}
-if (d.clientId != null) {
-m.clientId = String(d.clientId);
-}
-if (d.sessionTimeoutMs != null) {
-m.sessionTimeoutMs = d.sessionTimeoutMs | 0;
-}
-if (d.rebalanceTimeoutMs != null) {
-m.rebalanceTimeoutMs = d.rebalanceTimeoutMs | 0;
-}
-if (d.disconnectTimeoutMs != null) {
-m.disconnectTimeoutMs = d.disconnectTimeoutMs | 0;
-}
-return m;
-};
 MemberSettings.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -28501,9 +21427,6 @@ d.disconnectTimeoutMs = m.disconnectTimeoutMs;
 }
 return d;
 };
-MemberSettings.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
-};
 return MemberSettings;
 })();
 v1.GroupHeartbeatRequest = (function() {
@@ -28554,28 +21477,6 @@ break;
 }
 return m;
 };
-GroupHeartbeatRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.GroupHeartbeatRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.GroupHeartbeatRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.GroupHeartbeatRequest();
-if (d.heartbeats) {
-if (!Array.isArray(d.heartbeats))
-throw TypeError(".varve.v1.GroupHeartbeatRequest.heartbeats: array expected");
-m.heartbeats = [];
-for (var i = 0; i < d.heartbeats.length; ++i) {
-if (!$util.isObject(d.heartbeats[i]))
-throw TypeError(".varve.v1.GroupHeartbeatRequest.heartbeats: object expected");
-m.heartbeats[i] = $root.varve.v1.MemberHeartbeat.fromObject(d.heartbeats[i], n + 1);
-}
-}
-return m;
-};
 GroupHeartbeatRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -28594,9 +21495,6 @@ d.heartbeats[j] = $root.varve.v1.MemberHeartbeat.toObject(m.heartbeats[j], o, q 
 }
 }
 return d;
-};
-GroupHeartbeatRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return GroupHeartbeatRequest;
 })();
@@ -28705,56 +21603,6 @@ break;
 }
 return m;
 };
-MemberHeartbeat.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.MemberHeartbeat)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.MemberHeartbeat: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.MemberHeartbeat();
-if (d.correlation != null) {
-m.correlation = d.correlation >>> 0;
-}
-if (d.groupId != null) {
-m.groupId = String(d.groupId);
-}
-if (d.memberId != null) {
-m.memberId = String(d.memberId);
-}
-if (d.memberEpoch != null) {
-m.memberEpoch = d.memberEpoch | 0;
-}
-if (d.assignmentVersion != null) {
-if ($util.Long)
-m.assignmentVersion = $util.Long.fromValue(d.assignmentVersion, false);
-else if (typeof d.assignmentVersion === "string")
-m.assignmentVersion = parseInt(d.assignmentVersion, 10);
-else if (typeof d.assignmentVersion === "number")
-m.assignmentVersion = d.assignmentVersion;
-else if (typeof d.assignmentVersion === "object")
-m.assignmentVersion = new $util.LongBits(d.assignmentVersion.low >>> 0, d.assignmentVersion.high >>> 0).toNumber();
-}
-if (d.settings != null) {
-if (!$util.isObject(d.settings))
-throw TypeError(".varve.v1.MemberHeartbeat.settings: object expected");
-m.settings = $root.varve.v1.MemberSettings.fromObject(d.settings, n + 1);
-}
-if (d.owned != null) {
-if (!$util.isObject(d.owned))
-throw TypeError(".varve.v1.MemberHeartbeat.owned: object expected");
-m.owned = $root.varve.v1.PartitionSet.fromObject(d.owned, n + 1);
-}
-if (d.waitMs != null) {
-m.waitMs = d.waitMs | 0;
-}
-if (d.reason != null) {
-m.reason = String(d.reason);
-}
-return m;
-};
 MemberHeartbeat.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -28813,9 +21661,6 @@ d._reason = "reason";
 }
 return d;
 };
-MemberHeartbeat.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
-};
 return MemberHeartbeat;
 })();
 v1.GroupHeartbeatResponse = (function() {
@@ -28866,28 +21711,6 @@ break;
 }
 return m;
 };
-GroupHeartbeatResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.GroupHeartbeatResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.GroupHeartbeatResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.GroupHeartbeatResponse();
-if (d.results) {
-if (!Array.isArray(d.results))
-throw TypeError(".varve.v1.GroupHeartbeatResponse.results: array expected");
-m.results = [];
-for (var i = 0; i < d.results.length; ++i) {
-if (!$util.isObject(d.results[i]))
-throw TypeError(".varve.v1.GroupHeartbeatResponse.results: object expected");
-m.results[i] = $root.varve.v1.MemberHeartbeatResult.fromObject(d.results[i], n + 1);
-}
-}
-return m;
-};
 GroupHeartbeatResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -28906,9 +21729,6 @@ d.results[j] = $root.varve.v1.MemberHeartbeatResult.toObject(m.results[j], o, q 
 }
 }
 return d;
-};
-GroupHeartbeatResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return GroupHeartbeatResponse;
 })();
@@ -28983,44 +21803,6 @@ break;
 }
 return m;
 };
-MemberHeartbeatResult.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.MemberHeartbeatResult)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.MemberHeartbeatResult: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.MemberHeartbeatResult();
-if (d.correlation != null) {
-m.correlation = d.correlation >>> 0;
-}
-if (d.error != null) {
-if (!$util.isObject(d.error))
-throw TypeError(".varve.v1.MemberHeartbeatResult.error: object expected");
-m.error = $root.varve.v1.Error.fromObject(d.error, n + 1);
-}
-if (d.memberEpoch != null) {
-m.memberEpoch = d.memberEpoch | 0;
-}
-if (d.assignmentVersion != null) {
-if ($util.Long)
-m.assignmentVersion = $util.Long.fromValue(d.assignmentVersion, false);
-else if (typeof d.assignmentVersion === "string")
-m.assignmentVersion = parseInt(d.assignmentVersion, 10);
-else if (typeof d.assignmentVersion === "number")
-m.assignmentVersion = d.assignmentVersion;
-else if (typeof d.assignmentVersion === "object")
-m.assignmentVersion = new $util.LongBits(d.assignmentVersion.low >>> 0, d.assignmentVersion.high >>> 0).toNumber();
-}
-if (d.assignment != null) {
-if (!$util.isObject(d.assignment))
-throw TypeError(".varve.v1.MemberHeartbeatResult.assignment: object expected");
-m.assignment = $root.varve.v1.MemberAssignment.fromObject(d.assignment, n + 1);
-}
-return m;
-};
 MemberHeartbeatResult.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -29061,9 +21843,6 @@ if (m.assignment != null && Object.hasOwnProperty.call(m, "assignment")) {
 d.assignment = $root.varve.v1.MemberAssignment.toObject(m.assignment, o, q + 1);
 }
 return d;
-};
-MemberHeartbeatResult.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return MemberHeartbeatResult;
 })();
@@ -29142,46 +21921,6 @@ break;
 }
 return m;
 };
-CommitOffsetsRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.CommitOffsetsRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.CommitOffsetsRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.CommitOffsetsRequest();
-if (d.groupId != null) {
-m.groupId = String(d.groupId);
-}
-if (d.member != null) {
-if (!$util.isObject(d.member))
-throw TypeError(".varve.v1.CommitOffsetsRequest.member: object expected");
-m.member = $root.varve.v1.CommittingMember.fromObject(d.member, n + 1);
-}
-if (d.offsets) {
-if (!Array.isArray(d.offsets))
-throw TypeError(".varve.v1.CommitOffsetsRequest.offsets: array expected");
-m.offsets = [];
-for (var i = 0; i < d.offsets.length; ++i) {
-if (!$util.isObject(d.offsets[i]))
-throw TypeError(".varve.v1.CommitOffsetsRequest.offsets: object expected");
-m.offsets[i] = $root.varve.v1.OffsetCommit.fromObject(d.offsets[i], n + 1);
-}
-}
-if (d.sequence != null) {
-if ($util.Long)
-m.sequence = $util.Long.fromValue(d.sequence, false);
-else if (typeof d.sequence === "string")
-m.sequence = parseInt(d.sequence, 10);
-else if (typeof d.sequence === "number")
-m.sequence = d.sequence;
-else if (typeof d.sequence === "object")
-m.sequence = new $util.LongBits(d.sequence.low >>> 0, d.sequence.high >>> 0).toNumber();
-}
-return m;
-};
 CommitOffsetsRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -29220,9 +21959,6 @@ if (o.oneofs)
 d._sequence = "sequence";
 }
 return d;
-};
-CommitOffsetsRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return CommitOffsetsRequest;
 })();
@@ -29276,24 +22012,6 @@ break;
 }
 return m;
 };
-CommittingMember.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.CommittingMember)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.CommittingMember: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.CommittingMember();
-if (d.memberId != null) {
-m.memberId = String(d.memberId);
-}
-if (d.memberEpoch != null) {
-m.memberEpoch = d.memberEpoch | 0;
-}
-return m;
-};
 CommittingMember.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -29313,9 +22031,6 @@ if (m.memberEpoch != null && Object.hasOwnProperty.call(m, "memberEpoch")) {
 d.memberEpoch = m.memberEpoch;
 }
 return d;
-};
-CommittingMember.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return CommittingMember;
 })();
@@ -29396,43 +22111,6 @@ break;
 }
 return m;
 };
-OffsetCommit.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.OffsetCommit)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.OffsetCommit: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.OffsetCommit();
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-if (d.partition != null) {
-m.partition = d.partition | 0;
-}
-if (d.offset != null) {
-if ($util.Long)
-m.offset = $util.Long.fromValue(d.offset, false);
-else if (typeof d.offset === "string")
-m.offset = parseInt(d.offset, 10);
-else if (typeof d.offset === "number")
-m.offset = d.offset;
-else if (typeof d.offset === "object")
-m.offset = new $util.LongBits(d.offset.low >>> 0, d.offset.high >>> 0).toNumber();
-}
-if (d.leaderEpoch != null) {
-m.leaderEpoch = d.leaderEpoch | 0;
-}
-if (d.metadata != null) {
-m.metadata = String(d.metadata);
-}
-return m;
-};
 OffsetCommit.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -29480,9 +22158,6 @@ if (m.metadata != null && Object.hasOwnProperty.call(m, "metadata")) {
 d.metadata = m.metadata;
 }
 return d;
-};
-OffsetCommit.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return OffsetCommit;
 })();
@@ -29534,28 +22209,6 @@ break;
 }
 return m;
 };
-CommitOffsetsResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.CommitOffsetsResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.CommitOffsetsResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.CommitOffsetsResponse();
-if (d.results) {
-if (!Array.isArray(d.results))
-throw TypeError(".varve.v1.CommitOffsetsResponse.results: array expected");
-m.results = [];
-for (var i = 0; i < d.results.length; ++i) {
-if (!$util.isObject(d.results[i]))
-throw TypeError(".varve.v1.CommitOffsetsResponse.results: object expected");
-m.results[i] = $root.varve.v1.OffsetCommitResult.fromObject(d.results[i], n + 1);
-}
-}
-return m;
-};
 CommitOffsetsResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -29574,9 +22227,6 @@ d.results[j] = $root.varve.v1.OffsetCommitResult.toObject(m.results[j], o, q + 1
 }
 }
 return d;
-};
-CommitOffsetsResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return CommitOffsetsResponse;
 })();
@@ -29623,23 +22273,6 @@ break;
 }
 return m;
 };
-OffsetCommitResult.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.OffsetCommitResult)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.OffsetCommitResult: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.OffsetCommitResult();
-if (d.error != null) {
-if (!$util.isObject(d.error))
-throw TypeError(".varve.v1.OffsetCommitResult.error: object expected");
-m.error = $root.varve.v1.Error.fromObject(d.error, n + 1);
-}
-return m;
-};
 OffsetCommitResult.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -29655,9 +22288,6 @@ if (m.error != null && Object.hasOwnProperty.call(m, "error")) {
 d.error = $root.varve.v1.Error.toObject(m.error, o, q + 1);
 }
 return d;
-};
-OffsetCommitResult.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return OffsetCommitResult;
 })();
@@ -29711,26 +22341,6 @@ break;
 }
 return m;
 };
-FetchOffsetsRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.FetchOffsetsRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.FetchOffsetsRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.FetchOffsetsRequest();
-if (d.groupId != null) {
-m.groupId = String(d.groupId);
-}
-if (d.partitions != null) {
-if (!$util.isObject(d.partitions))
-throw TypeError(".varve.v1.FetchOffsetsRequest.partitions: object expected");
-m.partitions = $root.varve.v1.PartitionSet.fromObject(d.partitions, n + 1);
-}
-return m;
-};
 FetchOffsetsRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -29750,9 +22360,6 @@ if (m.partitions != null && Object.hasOwnProperty.call(m, "partitions")) {
 d.partitions = $root.varve.v1.PartitionSet.toObject(m.partitions, o, q + 1);
 }
 return d;
-};
-FetchOffsetsRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return FetchOffsetsRequest;
 })();
@@ -29804,28 +22411,6 @@ break;
 }
 return m;
 };
-FetchOffsetsResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.FetchOffsetsResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.FetchOffsetsResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.FetchOffsetsResponse();
-if (d.offsets) {
-if (!Array.isArray(d.offsets))
-throw TypeError(".varve.v1.FetchOffsetsResponse.offsets: array expected");
-m.offsets = [];
-for (var i = 0; i < d.offsets.length; ++i) {
-if (!$util.isObject(d.offsets[i]))
-throw TypeError(".varve.v1.FetchOffsetsResponse.offsets: object expected");
-m.offsets[i] = $root.varve.v1.CommittedOffset.fromObject(d.offsets[i], n + 1);
-}
-}
-return m;
-};
 FetchOffsetsResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -29844,9 +22429,6 @@ d.offsets[j] = $root.varve.v1.CommittedOffset.toObject(m.offsets[j], o, q + 1);
 }
 }
 return d;
-};
-FetchOffsetsResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return FetchOffsetsResponse;
 })();
@@ -29941,56 +22523,6 @@ break;
 }
 return m;
 };
-CommittedOffset.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.CommittedOffset)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.CommittedOffset: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.CommittedOffset();
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-if (d.partition != null) {
-m.partition = d.partition | 0;
-}
-if (d.offset != null) {
-if ($util.Long)
-m.offset = $util.Long.fromValue(d.offset, false);
-else if (typeof d.offset === "string")
-m.offset = parseInt(d.offset, 10);
-else if (typeof d.offset === "number")
-m.offset = d.offset;
-else if (typeof d.offset === "object")
-m.offset = new $util.LongBits(d.offset.low >>> 0, d.offset.high >>> 0).toNumber();
-}
-if (d.leaderEpoch != null) {
-m.leaderEpoch = d.leaderEpoch | 0;
-}
-if (d.metadata != null) {
-m.metadata = String(d.metadata);
-}
-if (d.topicName != null) {
-m.topicName = String(d.topicName);
-}
-if (d.commitTimeMs != null) {
-if ($util.Long)
-m.commitTimeMs = $util.Long.fromValue(d.commitTimeMs, false);
-else if (typeof d.commitTimeMs === "string")
-m.commitTimeMs = parseInt(d.commitTimeMs, 10);
-else if (typeof d.commitTimeMs === "number")
-m.commitTimeMs = d.commitTimeMs;
-else if (typeof d.commitTimeMs === "object")
-m.commitTimeMs = new $util.LongBits(d.commitTimeMs.low >>> 0, d.commitTimeMs.high >>> 0).toNumber();
-}
-return m;
-};
 CommittedOffset.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -30056,9 +22588,6 @@ d.commitTimeMs = o.longs === String ? $util.Long.prototype.toString.call(m.commi
 }
 return d;
 };
-CommittedOffset.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
-};
 return CommittedOffset;
 })();
 v1.DeleteOffsetsRequest = (function() {
@@ -30116,31 +22645,6 @@ break;
 }
 return m;
 };
-DeleteOffsetsRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.DeleteOffsetsRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.DeleteOffsetsRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.DeleteOffsetsRequest();
-if (d.groupId != null) {
-m.groupId = String(d.groupId);
-}
-if (d.topics) {
-if (!Array.isArray(d.topics))
-throw TypeError(".varve.v1.DeleteOffsetsRequest.topics: array expected");
-m.topics = [];
-for (var i = 0; i < d.topics.length; ++i) {
-if (!$util.isObject(d.topics[i]))
-throw TypeError(".varve.v1.DeleteOffsetsRequest.topics: object expected");
-m.topics[i] = $root.varve.v1.TopicPartitions.fromObject(d.topics[i], n + 1);
-}
-}
-return m;
-};
 DeleteOffsetsRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -30165,9 +22669,6 @@ d.topics[j] = $root.varve.v1.TopicPartitions.toObject(m.topics[j], o, q + 1);
 }
 }
 return d;
-};
-DeleteOffsetsRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return DeleteOffsetsRequest;
 })();
@@ -30207,16 +22708,8 @@ break;
 }
 return m;
 };
-DeleteOffsetsResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.DeleteOffsetsResponse)
-return d;
-return new $root.varve.v1.DeleteOffsetsResponse();
-};
 DeleteOffsetsResponse.toObject = function toObject() {
 return {};
-};
-DeleteOffsetsResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return DeleteOffsetsResponse;
 })();
@@ -30270,24 +22763,6 @@ break;
 }
 return m;
 };
-ListGroupsRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ListGroupsRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ListGroupsRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ListGroupsRequest();
-if (d.partition != null) {
-m.partition = d.partition | 0;
-}
-if (d.after != null) {
-m.after = String(d.after);
-}
-return m;
-};
 ListGroupsRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -30307,9 +22782,6 @@ if (m.after != null && Object.hasOwnProperty.call(m, "after")) {
 d.after = m.after;
 }
 return d;
-};
-ListGroupsRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ListGroupsRequest;
 })();
@@ -30368,31 +22840,6 @@ break;
 }
 return m;
 };
-ListGroupsResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ListGroupsResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ListGroupsResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ListGroupsResponse();
-if (d.groups) {
-if (!Array.isArray(d.groups))
-throw TypeError(".varve.v1.ListGroupsResponse.groups: array expected");
-m.groups = [];
-for (var i = 0; i < d.groups.length; ++i) {
-if (!$util.isObject(d.groups[i]))
-throw TypeError(".varve.v1.ListGroupsResponse.groups: object expected");
-m.groups[i] = $root.varve.v1.GroupSummary.fromObject(d.groups[i], n + 1);
-}
-}
-if (d.more != null) {
-m.more = Boolean(d.more);
-}
-return m;
-};
 ListGroupsResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -30417,9 +22864,6 @@ if (m.more != null && Object.hasOwnProperty.call(m, "more")) {
 d.more = m.more;
 }
 return d;
-};
-ListGroupsResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ListGroupsResponse;
 })();
@@ -30480,27 +22924,6 @@ break;
 }
 return m;
 };
-GroupSummary.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.GroupSummary)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.GroupSummary: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.GroupSummary();
-if (d.groupId != null) {
-m.groupId = String(d.groupId);
-}
-if (d.state != null) {
-m.state = String(d.state);
-}
-if (d.memberCount != null) {
-m.memberCount = d.memberCount | 0;
-}
-return m;
-};
 GroupSummary.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -30524,9 +22947,6 @@ if (m.memberCount != null && Object.hasOwnProperty.call(m, "memberCount")) {
 d.memberCount = m.memberCount;
 }
 return d;
-};
-GroupSummary.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return GroupSummary;
 })();
@@ -30573,21 +22993,6 @@ break;
 }
 return m;
 };
-DescribeGroupRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.DescribeGroupRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.DescribeGroupRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.DescribeGroupRequest();
-if (d.groupId != null) {
-m.groupId = String(d.groupId);
-}
-return m;
-};
 DescribeGroupRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -30603,9 +23008,6 @@ if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
 d.groupId = m.groupId;
 }
 return d;
-};
-DescribeGroupRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return DescribeGroupRequest;
 })();
@@ -30722,56 +23124,6 @@ break;
 }
 return m;
 };
-DescribeGroupResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.DescribeGroupResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.DescribeGroupResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.DescribeGroupResponse();
-if (d.groupId != null) {
-m.groupId = String(d.groupId);
-}
-if (d.state != null) {
-m.state = String(d.state);
-}
-if (d.groupEpoch != null) {
-m.groupEpoch = d.groupEpoch | 0;
-}
-if (d.assignor != null) {
-m.assignor = String(d.assignor);
-}
-if (d.members) {
-if (!Array.isArray(d.members))
-throw TypeError(".varve.v1.DescribeGroupResponse.members: array expected");
-m.members = [];
-for (var i = 0; i < d.members.length; ++i) {
-if (!$util.isObject(d.members[i]))
-throw TypeError(".varve.v1.DescribeGroupResponse.members: object expected");
-m.members[i] = $root.varve.v1.MemberDescription.fromObject(d.members[i], n + 1);
-}
-}
-if (d.rebalances) {
-if (!Array.isArray(d.rebalances))
-throw TypeError(".varve.v1.DescribeGroupResponse.rebalances: array expected");
-m.rebalances = [];
-for (var i = 0; i < d.rebalances.length; ++i) {
-if (!$util.isObject(d.rebalances[i]))
-throw TypeError(".varve.v1.DescribeGroupResponse.rebalances: object expected");
-m.rebalances[i] = $root.varve.v1.Rebalance.fromObject(d.rebalances[i], n + 1);
-}
-}
-if (d.classicProtocolType != null) {
-m.classicProtocolType = String(d.classicProtocolType);
-}
-if (d.writeProblem != null) {
-m.writeProblem = String(d.writeProblem);
-}
-return m;
-};
 DescribeGroupResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -30825,9 +23177,6 @@ if (o.oneofs)
 d._writeProblem = "writeProblem";
 }
 return d;
-};
-DescribeGroupResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return DescribeGroupResponse;
 })();
@@ -30924,59 +23273,6 @@ break;
 }
 return m;
 };
-MemberDescription.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.MemberDescription)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.MemberDescription: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.MemberDescription();
-if (d.memberId != null) {
-m.memberId = String(d.memberId);
-}
-if (d.memberEpoch != null) {
-m.memberEpoch = d.memberEpoch | 0;
-}
-if (d.settings != null) {
-if (!$util.isObject(d.settings))
-throw TypeError(".varve.v1.MemberDescription.settings: object expected");
-m.settings = $root.varve.v1.MemberSettings.fromObject(d.settings, n + 1);
-}
-if (d.assigned) {
-if (!Array.isArray(d.assigned))
-throw TypeError(".varve.v1.MemberDescription.assigned: array expected");
-m.assigned = [];
-for (var i = 0; i < d.assigned.length; ++i) {
-if (!$util.isObject(d.assigned[i]))
-throw TypeError(".varve.v1.MemberDescription.assigned: object expected");
-m.assigned[i] = $root.varve.v1.AssignedTopic.fromObject(d.assigned[i], n + 1);
-}
-}
-if (d.revoking) {
-if (!Array.isArray(d.revoking))
-throw TypeError(".varve.v1.MemberDescription.revoking: array expected");
-m.revoking = [];
-for (var i = 0; i < d.revoking.length; ++i) {
-if (!$util.isObject(d.revoking[i]))
-throw TypeError(".varve.v1.MemberDescription.revoking: object expected");
-m.revoking[i] = $root.varve.v1.AssignedTopic.fromObject(d.revoking[i], n + 1);
-}
-}
-if (d.target) {
-if (!Array.isArray(d.target))
-throw TypeError(".varve.v1.MemberDescription.target: array expected");
-m.target = [];
-for (var i = 0; i < d.target.length; ++i) {
-if (!$util.isObject(d.target[i]))
-throw TypeError(".varve.v1.MemberDescription.target: object expected");
-m.target[i] = $root.varve.v1.AssignedTopic.fromObject(d.target[i], n + 1);
-}
-}
-return m;
-};
 MemberDescription.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -31023,9 +23319,6 @@ d.target[j] = $root.varve.v1.AssignedTopic.toObject(m.target[j], o, q + 1);
 }
 }
 return d;
-};
-MemberDescription.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return MemberDescription;
 })();
@@ -31100,40 +23393,6 @@ break;
 }
 return m;
 };
-Rebalance.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.Rebalance)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.Rebalance: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.Rebalance();
-if (d.groupEpoch != null) {
-m.groupEpoch = d.groupEpoch | 0;
-}
-if (d.timeMs != null) {
-if ($util.Long)
-m.timeMs = $util.Long.fromValue(d.timeMs, false);
-else if (typeof d.timeMs === "string")
-m.timeMs = parseInt(d.timeMs, 10);
-else if (typeof d.timeMs === "number")
-m.timeMs = d.timeMs;
-else if (typeof d.timeMs === "object")
-m.timeMs = new $util.LongBits(d.timeMs.low >>> 0, d.timeMs.high >>> 0).toNumber();
-}
-if (d.cause != null) {
-m.cause = String(d.cause);
-}
-if (d.detail != null) {
-m.detail = String(d.detail);
-}
-if (d.movedPartitions != null) {
-m.movedPartitions = d.movedPartitions | 0;
-}
-return m;
-};
 Rebalance.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -31174,9 +23433,6 @@ if (m.movedPartitions != null && Object.hasOwnProperty.call(m, "movedPartitions"
 d.movedPartitions = m.movedPartitions;
 }
 return d;
-};
-Rebalance.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return Rebalance;
 })();
@@ -31223,21 +23479,6 @@ break;
 }
 return m;
 };
-DeleteGroupRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.DeleteGroupRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.DeleteGroupRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.DeleteGroupRequest();
-if (d.groupId != null) {
-m.groupId = String(d.groupId);
-}
-return m;
-};
 DeleteGroupRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -31253,9 +23494,6 @@ if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
 d.groupId = m.groupId;
 }
 return d;
-};
-DeleteGroupRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return DeleteGroupRequest;
 })();
@@ -31295,16 +23533,8 @@ break;
 }
 return m;
 };
-DeleteGroupResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.DeleteGroupResponse)
-return d;
-return new $root.varve.v1.DeleteGroupResponse();
-};
 DeleteGroupResponse.toObject = function toObject() {
 return {};
-};
-DeleteGroupResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return DeleteGroupResponse;
 })();
@@ -31358,31 +23588,6 @@ break;
 }
 return m;
 };
-ProducerIdentity.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ProducerIdentity)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ProducerIdentity: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ProducerIdentity();
-if (d.producerId != null) {
-if ($util.Long)
-m.producerId = $util.Long.fromValue(d.producerId, false);
-else if (typeof d.producerId === "string")
-m.producerId = parseInt(d.producerId, 10);
-else if (typeof d.producerId === "number")
-m.producerId = d.producerId;
-else if (typeof d.producerId === "object")
-m.producerId = new $util.LongBits(d.producerId.low >>> 0, d.producerId.high >>> 0).toNumber();
-}
-if (d.producerEpoch != null) {
-m.producerEpoch = d.producerEpoch | 0;
-}
-return m;
-};
 ProducerIdentity.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -31411,9 +23616,6 @@ if (m.producerEpoch != null && Object.hasOwnProperty.call(m, "producerEpoch")) {
 d.producerEpoch = m.producerEpoch;
 }
 return d;
-};
-ProducerIdentity.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ProducerIdentity;
 })();
@@ -31460,21 +23662,6 @@ break;
 }
 return m;
 };
-FindTransactionCoordinatorRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.FindTransactionCoordinatorRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.FindTransactionCoordinatorRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.FindTransactionCoordinatorRequest();
-if (d.transactionalId != null) {
-m.transactionalId = String(d.transactionalId);
-}
-return m;
-};
 FindTransactionCoordinatorRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -31490,9 +23677,6 @@ if (m.transactionalId != null && Object.hasOwnProperty.call(m, "transactionalId"
 d.transactionalId = m.transactionalId;
 }
 return d;
-};
-FindTransactionCoordinatorRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return FindTransactionCoordinatorRequest;
 })();
@@ -31546,24 +23730,6 @@ break;
 }
 return m;
 };
-FindTransactionCoordinatorResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.FindTransactionCoordinatorResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.FindTransactionCoordinatorResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.FindTransactionCoordinatorResponse();
-if (d.nodeId != null) {
-m.nodeId = d.nodeId | 0;
-}
-if (d.address != null) {
-m.address = String(d.address);
-}
-return m;
-};
 FindTransactionCoordinatorResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -31583,9 +23749,6 @@ if (m.address != null && Object.hasOwnProperty.call(m, "address")) {
 d.address = m.address;
 }
 return d;
-};
-FindTransactionCoordinatorResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return FindTransactionCoordinatorResponse;
 })();
@@ -31653,32 +23816,6 @@ break;
 }
 return m;
 };
-InitTransactionsRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.InitTransactionsRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.InitTransactionsRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.InitTransactionsRequest();
-if (d.transactionalId != null) {
-m.transactionalId = String(d.transactionalId);
-}
-if (d.timeoutMs != null) {
-m.timeoutMs = d.timeoutMs | 0;
-}
-if (d.current != null) {
-if (!$util.isObject(d.current))
-throw TypeError(".varve.v1.InitTransactionsRequest.current: object expected");
-m.current = $root.varve.v1.ProducerIdentity.fromObject(d.current, n + 1);
-}
-if (d.producerKey != null) {
-m.producerKey = String(d.producerKey);
-}
-return m;
-};
 InitTransactionsRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -31706,9 +23843,6 @@ if (m.producerKey != null && Object.hasOwnProperty.call(m, "producerKey")) {
 d.producerKey = m.producerKey;
 }
 return d;
-};
-InitTransactionsRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return InitTransactionsRequest;
 })();
@@ -31755,23 +23889,6 @@ break;
 }
 return m;
 };
-InitTransactionsResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.InitTransactionsResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.InitTransactionsResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.InitTransactionsResponse();
-if (d.producer != null) {
-if (!$util.isObject(d.producer))
-throw TypeError(".varve.v1.InitTransactionsResponse.producer: object expected");
-m.producer = $root.varve.v1.ProducerIdentity.fromObject(d.producer, n + 1);
-}
-return m;
-};
 InitTransactionsResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -31787,9 +23904,6 @@ if (m.producer != null && Object.hasOwnProperty.call(m, "producer")) {
 d.producer = $root.varve.v1.ProducerIdentity.toObject(m.producer, o, q + 1);
 }
 return d;
-};
-InitTransactionsResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return InitTransactionsResponse;
 })();
@@ -31850,31 +23964,6 @@ break;
 }
 return m;
 };
-CommitOffsetsInTransactionRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.CommitOffsetsInTransactionRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.CommitOffsetsInTransactionRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.CommitOffsetsInTransactionRequest();
-if (d.transactionalId != null) {
-m.transactionalId = String(d.transactionalId);
-}
-if (d.producer != null) {
-if (!$util.isObject(d.producer))
-throw TypeError(".varve.v1.CommitOffsetsInTransactionRequest.producer: object expected");
-m.producer = $root.varve.v1.ProducerIdentity.fromObject(d.producer, n + 1);
-}
-if (d.commit != null) {
-if (!$util.isObject(d.commit))
-throw TypeError(".varve.v1.CommitOffsetsInTransactionRequest.commit: object expected");
-m.commit = $root.varve.v1.CommitOffsetsRequest.fromObject(d.commit, n + 1);
-}
-return m;
-};
 CommitOffsetsInTransactionRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -31898,9 +23987,6 @@ if (m.commit != null && Object.hasOwnProperty.call(m, "commit")) {
 d.commit = $root.varve.v1.CommitOffsetsRequest.toObject(m.commit, o, q + 1);
 }
 return d;
-};
-CommitOffsetsInTransactionRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return CommitOffsetsInTransactionRequest;
 })();
@@ -31952,28 +24038,6 @@ break;
 }
 return m;
 };
-CommitOffsetsInTransactionResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.CommitOffsetsInTransactionResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.CommitOffsetsInTransactionResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.CommitOffsetsInTransactionResponse();
-if (d.results) {
-if (!Array.isArray(d.results))
-throw TypeError(".varve.v1.CommitOffsetsInTransactionResponse.results: array expected");
-m.results = [];
-for (var i = 0; i < d.results.length; ++i) {
-if (!$util.isObject(d.results[i]))
-throw TypeError(".varve.v1.CommitOffsetsInTransactionResponse.results: object expected");
-m.results[i] = $root.varve.v1.OffsetCommitResult.fromObject(d.results[i], n + 1);
-}
-}
-return m;
-};
 CommitOffsetsInTransactionResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -31992,9 +24056,6 @@ d.results[j] = $root.varve.v1.OffsetCommitResult.toObject(m.results[j], o, q + 1
 }
 }
 return d;
-};
-CommitOffsetsInTransactionResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return CommitOffsetsInTransactionResponse;
 })();
@@ -32062,32 +24123,6 @@ break;
 }
 return m;
 };
-EndTransactionRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.EndTransactionRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.EndTransactionRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.EndTransactionRequest();
-if (d.transactionalId != null) {
-m.transactionalId = String(d.transactionalId);
-}
-if (d.producer != null) {
-if (!$util.isObject(d.producer))
-throw TypeError(".varve.v1.EndTransactionRequest.producer: object expected");
-m.producer = $root.varve.v1.ProducerIdentity.fromObject(d.producer, n + 1);
-}
-if (d.outcome != null) {
-m.outcome = String(d.outcome);
-}
-if (d.protocol != null) {
-m.protocol = d.protocol | 0;
-}
-return m;
-};
 EndTransactionRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -32115,9 +24150,6 @@ if (m.protocol != null && Object.hasOwnProperty.call(m, "protocol")) {
 d.protocol = m.protocol;
 }
 return d;
-};
-EndTransactionRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return EndTransactionRequest;
 })();
@@ -32164,23 +24196,6 @@ break;
 }
 return m;
 };
-EndTransactionResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.EndTransactionResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.EndTransactionResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.EndTransactionResponse();
-if (d.producer != null) {
-if (!$util.isObject(d.producer))
-throw TypeError(".varve.v1.EndTransactionResponse.producer: object expected");
-m.producer = $root.varve.v1.ProducerIdentity.fromObject(d.producer, n + 1);
-}
-return m;
-};
 EndTransactionResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -32196,9 +24211,6 @@ if (m.producer != null && Object.hasOwnProperty.call(m, "producer")) {
 d.producer = $root.varve.v1.ProducerIdentity.toObject(m.producer, o, q + 1);
 }
 return d;
-};
-EndTransactionResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return EndTransactionResponse;
 })();
@@ -32252,24 +24264,6 @@ break;
 }
 return m;
 };
-ListTransactionsRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ListTransactionsRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ListTransactionsRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ListTransactionsRequest();
-if (d.partition != null) {
-m.partition = d.partition | 0;
-}
-if (d.after != null) {
-m.after = String(d.after);
-}
-return m;
-};
 ListTransactionsRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -32289,9 +24283,6 @@ if (m.after != null && Object.hasOwnProperty.call(m, "after")) {
 d.after = m.after;
 }
 return d;
-};
-ListTransactionsRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ListTransactionsRequest;
 })();
@@ -32350,31 +24341,6 @@ break;
 }
 return m;
 };
-ListTransactionsResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ListTransactionsResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ListTransactionsResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ListTransactionsResponse();
-if (d.transactions) {
-if (!Array.isArray(d.transactions))
-throw TypeError(".varve.v1.ListTransactionsResponse.transactions: array expected");
-m.transactions = [];
-for (var i = 0; i < d.transactions.length; ++i) {
-if (!$util.isObject(d.transactions[i]))
-throw TypeError(".varve.v1.ListTransactionsResponse.transactions: object expected");
-m.transactions[i] = $root.varve.v1.TransactionSummary.fromObject(d.transactions[i], n + 1);
-}
-}
-if (d.more != null) {
-m.more = Boolean(d.more);
-}
-return m;
-};
 ListTransactionsResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -32399,9 +24365,6 @@ if (m.more != null && Object.hasOwnProperty.call(m, "more")) {
 d.more = m.more;
 }
 return d;
-};
-ListTransactionsResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ListTransactionsResponse;
 })();
@@ -32475,44 +24438,6 @@ break;
 }
 return m;
 };
-TransactionSummary.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.TransactionSummary)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.TransactionSummary: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.TransactionSummary();
-if (d.transactionalId != null) {
-m.transactionalId = String(d.transactionalId);
-}
-if (d.producerId != null) {
-if ($util.Long)
-m.producerId = $util.Long.fromValue(d.producerId, false);
-else if (typeof d.producerId === "string")
-m.producerId = parseInt(d.producerId, 10);
-else if (typeof d.producerId === "number")
-m.producerId = d.producerId;
-else if (typeof d.producerId === "object")
-m.producerId = new $util.LongBits(d.producerId.low >>> 0, d.producerId.high >>> 0).toNumber();
-}
-if (d.state != null) {
-m.state = String(d.state);
-}
-if (d.startTimeMs != null) {
-if ($util.Long)
-m.startTimeMs = $util.Long.fromValue(d.startTimeMs, false);
-else if (typeof d.startTimeMs === "string")
-m.startTimeMs = parseInt(d.startTimeMs, 10);
-else if (typeof d.startTimeMs === "number")
-m.startTimeMs = d.startTimeMs;
-else if (typeof d.startTimeMs === "object")
-m.startTimeMs = new $util.LongBits(d.startTimeMs.low >>> 0, d.startTimeMs.high >>> 0).toNumber();
-}
-return m;
-};
 TransactionSummary.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -32555,9 +24480,6 @@ if (o.oneofs)
 d._startTimeMs = "startTimeMs";
 }
 return d;
-};
-TransactionSummary.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return TransactionSummary;
 })();
@@ -32604,21 +24526,6 @@ break;
 }
 return m;
 };
-DescribeTransactionRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.DescribeTransactionRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.DescribeTransactionRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.DescribeTransactionRequest();
-if (d.transactionalId != null) {
-m.transactionalId = String(d.transactionalId);
-}
-return m;
-};
 DescribeTransactionRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -32634,9 +24541,6 @@ if (m.transactionalId != null && Object.hasOwnProperty.call(m, "transactionalId"
 d.transactionalId = m.transactionalId;
 }
 return d;
-};
-DescribeTransactionRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return DescribeTransactionRequest;
 })();
@@ -32709,39 +24613,6 @@ break;
 }
 return m;
 };
-DescribeTransactionResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.DescribeTransactionResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.DescribeTransactionResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.DescribeTransactionResponse();
-if (d.summary != null) {
-if (!$util.isObject(d.summary))
-throw TypeError(".varve.v1.DescribeTransactionResponse.summary: object expected");
-m.summary = $root.varve.v1.TransactionSummary.fromObject(d.summary, n + 1);
-}
-if (d.producerEpoch != null) {
-m.producerEpoch = d.producerEpoch | 0;
-}
-if (d.timeoutMs != null) {
-m.timeoutMs = d.timeoutMs | 0;
-}
-if (d.partitions) {
-if (!Array.isArray(d.partitions))
-throw TypeError(".varve.v1.DescribeTransactionResponse.partitions: array expected");
-m.partitions = [];
-for (var i = 0; i < d.partitions.length; ++i) {
-if (!$util.isObject(d.partitions[i]))
-throw TypeError(".varve.v1.DescribeTransactionResponse.partitions: object expected");
-m.partitions[i] = $root.varve.v1.TransactionPartition.fromObject(d.partitions[i], n + 1);
-}
-}
-return m;
-};
 DescribeTransactionResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -32774,9 +24645,6 @@ d.partitions[j] = $root.varve.v1.TransactionPartition.toObject(m.partitions[j], 
 }
 }
 return d;
-};
-DescribeTransactionResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return DescribeTransactionResponse;
 })();
@@ -32837,30 +24705,6 @@ break;
 }
 return m;
 };
-TransactionPartition.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.TransactionPartition)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.TransactionPartition: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.TransactionPartition();
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-if (d.partition != null) {
-m.partition = d.partition | 0;
-}
-if (d.topicName != null) {
-m.topicName = String(d.topicName);
-}
-return m;
-};
 TransactionPartition.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -32890,9 +24734,6 @@ if (m.topicName != null && Object.hasOwnProperty.call(m, "topicName")) {
 d.topicName = m.topicName;
 }
 return d;
-};
-TransactionPartition.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return TransactionPartition;
 })();
@@ -32939,21 +24780,6 @@ break;
 }
 return m;
 };
-AbortTransactionRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.AbortTransactionRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.AbortTransactionRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.AbortTransactionRequest();
-if (d.transactionalId != null) {
-m.transactionalId = String(d.transactionalId);
-}
-return m;
-};
 AbortTransactionRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -32969,9 +24795,6 @@ if (m.transactionalId != null && Object.hasOwnProperty.call(m, "transactionalId"
 d.transactionalId = m.transactionalId;
 }
 return d;
-};
-AbortTransactionRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return AbortTransactionRequest;
 })();
@@ -33018,21 +24841,6 @@ break;
 }
 return m;
 };
-AbortTransactionResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.AbortTransactionResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.AbortTransactionResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.AbortTransactionResponse();
-if (d.aborted != null) {
-m.aborted = Boolean(d.aborted);
-}
-return m;
-};
 AbortTransactionResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -33048,9 +24856,6 @@ if (m.aborted != null && Object.hasOwnProperty.call(m, "aborted")) {
 d.aborted = m.aborted;
 }
 return d;
-};
-AbortTransactionResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return AbortTransactionResponse;
 })();
@@ -33107,21 +24912,6 @@ break;
 }
 return m;
 };
-HealthCheckRequest.fromObject = function fromObject(d, n) {
-if (d instanceof $root.grpc.health.v1.HealthCheckRequest)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".grpc.health.v1.HealthCheckRequest: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.grpc.health.v1.HealthCheckRequest();
-if (d.service != null) {
-m.service = String(d.service);
-}
-return m;
-};
 HealthCheckRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -33137,9 +24927,6 @@ if (m.service != null && Object.hasOwnProperty.call(m, "service")) {
 d.service = m.service;
 }
 return d;
-};
-HealthCheckRequest.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return HealthCheckRequest;
 })();
@@ -33186,42 +24973,6 @@ break;
 }
 return m;
 };
-HealthCheckResponse.fromObject = function fromObject(d, n) {
-if (d instanceof $root.grpc.health.v1.HealthCheckResponse)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".grpc.health.v1.HealthCheckResponse: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.grpc.health.v1.HealthCheckResponse();
-switch (d.status) {
-default:
-if (typeof d.status === "number") {
-m.status = d.status;
-break;
-}
-break;
-case "UNKNOWN":
-case 0:
-m.status = 0;
-break;
-case "SERVING":
-case 1:
-m.status = 1;
-break;
-case "NOT_SERVING":
-case 2:
-m.status = 2;
-break;
-case "SERVICE_UNKNOWN":
-case 3:
-m.status = 3;
-break;
-}
-return m;
-};
 HealthCheckResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
@@ -33237,9 +24988,6 @@ if (m.status != null && Object.hasOwnProperty.call(m, "status")) {
 d.status = o.enums === String ? $root.grpc.health.v1.HealthCheckResponse.ServingStatus[m.status] === undefined ? m.status : $root.grpc.health.v1.HealthCheckResponse.ServingStatus[m.status] : m.status;
 }
 return d;
-};
-HealthCheckResponse.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 HealthCheckResponse.ServingStatus = (function() {
 var valuesById = {}, values = Object.create(valuesById);

@@ -9,13 +9,8 @@ const source = fileURLToPath(new URL("../src/", import.meta.url));
 const generated = await generate();
 
 test("the generated files match the .proto files", () => {
-  expect([...generated.keys()].sort()).toEqual(
-    readdirSync(source)
-      .filter((name) => name.endsWith(".gen.ts"))
-      .sort(),
-  );
-  for (const [name, text] of generated)
-    expect(readFileSync(source + name, "utf8"), `run node packages/proto/generate.ts: ${name}`).toBe(text);
+  for (const name of readdirSync(source).filter((name) => name.endsWith(".gen.ts"))) expect([...generated.keys()]).toContain(source + name);
+  for (const [path, text] of generated) expect(readFileSync(path, "utf8"), `run node packages/proto/generate.ts: ${path}`).toBe(text);
 });
 
 test("the generated files have no enum and no permissive form that the encoders would not take", () => {

@@ -2,7 +2,7 @@
 
 import { ClusterError, type ErrorCode } from "@varve/model";
 import type { Clock, MessageConnection } from "@varve/runtime";
-import type { Operation } from "./admin/operation.ts";
+import type { CallOperation } from "./operations/table.ts";
 import { fromStatus } from "./status.ts";
 
 export interface UnaryCalls {
@@ -14,15 +14,11 @@ export interface UnaryCalls {
 }
 
 /** Rejects as `callUnary` does. */
-export type CallOperation = <Api, Request, Result>(
-  operation: Operation<Api, Request, Result>,
-  request: Request,
-  signal: AbortSignal,
-) => Promise<Result>;
-
 export function operationCaller(calls: UnaryCalls): CallOperation {
-  return async (operation, request, signal) =>
-    operation.decodeResult(await callUnary(calls, operation.path, operation.encodeRequest(request), signal));
+  return async (operation, args, signal) => {
+    const timeoutMs = calls.timeoutMs + (operation.waitMs?.(...args) ?? 0);
+    return operation.decodeResult(await callUnary({ ...calls, timeoutMs }, operation.path, operation.encodeRequest(args), signal));
+  };
 }
 
 /**

@@ -1,25 +1,21 @@
 // gRPC client for one broker: unary calls, and produce and fetch streams. It
 // connects on first use and after a lost connection, but never retries a request.
 
-import type { ClusterApi, GroupApi, QueueApi, SecurityApi, TransactionApi } from "@varve/api";
+import type { GroupApi, QueueApi, SecurityApi, TransactionApi } from "@varve/api";
 import { healthMethods, servingStatus } from "@varve/proto";
 import type { Clock, MessageNetwork } from "@varve/runtime";
-import { checksumRecords } from "./admin/checksums.ts";
-import { describeCluster, initProducerId } from "./admin/cluster.ts";
-import { alterConfigs, describeConfigs } from "./admin/configs.ts";
-import { addController, describeHealth, describeTraffic, removeBroker, setDraining } from "./admin/health.ts";
-import { deleteRecords, listOffsets } from "./admin/offsets.ts";
-import { electLeaders, reassignPartitions } from "./admin/partitions.ts";
-import { createPartitions, createTopics, deleteTopics, describeTopics, inRequestOrder, listTopics } from "./admin/topics.ts";
 import { callUnary, operationCaller, type UnaryCalls } from "./call-unary.ts";
 import { type FetchCall, type FetchCallEvents, openFetchCall } from "./fetch-call.ts";
-import { groupCaller } from "./groups/caller.ts";
+import { HeartbeatCall } from "./groups/heartbeat-call.ts";
 import { callerCallMsDefault, fetchWindowBytesDefault, messageBytesMax } from "./limits.ts";
+import { type AdminApi, adminOperations } from "./operations/admin.ts";
+import { groupOperations } from "./operations/groups.ts";
+import { queueOperations } from "./operations/queues.ts";
+import { securityOperations } from "./operations/security.ts";
+import { callerOf } from "./operations/table.ts";
+import { transactionOperations } from "./operations/transactions.ts";
 import { openProduceCall, type ProduceCall, type ProduceCallEvents } from "./produce-call.ts";
-import { queueCaller } from "./queues/caller.ts";
-import { securityCaller } from "./security/caller.ts";
 import { TopicIds } from "./topic-ids.ts";
-import { transactionCaller } from "./transactions/caller.ts";
 
 export interface GrpcCallerOptions {
   readonly network: MessageNetwork;
@@ -38,7 +34,7 @@ export interface GrpcCaller {
    * Calls reject with the server's `ClusterError`, NETWORK_EXCEPTION on a transport failure, or the
    * signal's reason on abort.
    */
-  readonly admin: Omit<ClusterApi, "produce" | "fetch">;
+  readonly admin: AdminApi;
   /**
    * Rejects as `admin` does. All heartbeats share one stream, which stays open when a heartbeat is
    * aborted. Heartbeats have no timeout of their own.
@@ -70,13 +66,21 @@ export function grpcCaller(options: GrpcCallerOptions): GrpcCaller {
   const topicIds = new TopicIds();
   const timeoutMs = options.callTimeoutMs ?? callerCallMsDefault;
   const calls: UnaryCalls = { connection, clock, timeoutMs, timeoutCode: "REQUEST_TIMED_OUT" };
+  const call = operationCaller(calls);
+  let heartbeats: HeartbeatCall | undefined;
   return {
     address,
-    admin: adminCaller(calls),
-    groups: groupCaller(calls),
-    transactions: transactionCaller(calls),
-    queues: queueCaller(calls),
-    security: securityCaller(calls),
+    admin: callerOf(adminOperations, call),
+    groups: {
+      ...callerOf(groupOperations, call),
+      heartbeat(request, signal) {
+        if (heartbeats === undefined || heartbeats.isClosed) heartbeats = new HeartbeatCall(connection, clock);
+        return heartbeats.send(request, signal);
+      },
+    },
+    transactions: callerOf(transactionOperations, call),
+    queues: callerOf(queueOperations, call),
+    security: callerOf(securityOperations, call),
     receivedBytes: () => connection.receivedBytes ?? 0,
     openProduce: (events) => openProduceCall(connection, clock, topicIds, events),
     openFetch: (events, windowBytes = fetchWindowBytesDefault) => openFetchCall(connection, clock, topicIds, windowBytes, events),
@@ -86,30 +90,5 @@ export function grpcCaller(options: GrpcCallerOptions): GrpcCaller {
       return status === servingStatus.SERVING;
     },
     close: () => connection.close(),
-  };
-}
-
-function adminCaller(calls: UnaryCalls): Omit<ClusterApi, "produce" | "fetch"> {
-  const call = operationCaller(calls);
-  return {
-    describeCluster: (signal) => call(describeCluster, {}, signal),
-    listTopics: (after, limit, signal) => call(listTopics, { after, limit }, signal),
-    describeTopics: async (topics, signal) => inRequestOrder(topics, await call(describeTopics, topics, signal)),
-    createTopics: (topics, validateOnly, signal) => call(createTopics, { topics, validateOnly }, signal),
-    deleteTopics: async (topics, signal) => inRequestOrder(topics, await call(deleteTopics, topics, signal)),
-    createPartitions: (topicName, target, validateOnly, signal) => call(createPartitions, { topicName, target, validateOnly }, signal),
-    describeConfigs: (topicName, signal) => call(describeConfigs, topicName, signal),
-    alterConfigs: (change, signal) => call(alterConfigs, change, signal),
-    deleteRecords: (entries, signal) => call(deleteRecords, entries, signal),
-    listOffsets: (entries, signal) => call(listOffsets, entries, signal),
-    initProducerId: (signal) => call(initProducerId, {}, signal),
-    describeHealth: (signal) => call(describeHealth, {}, signal),
-    describeTraffic: (brokerId, signal) => call(describeTraffic, brokerId, signal),
-    electLeaders: (partitions, kind, signal) => call(electLeaders, { partitions, kind }, signal),
-    reassignPartitions: (changes, signal) => call(reassignPartitions, changes, signal),
-    setDraining: (brokerId, isDraining, signal) => call(setDraining, { brokerId, isDraining }, signal),
-    removeBroker: (brokerId, signal) => call(removeBroker, brokerId, signal),
-    addController: (nodeId, address, signal) => call(addController, { nodeId, address }, signal),
-    checksumRecords: (brokerId, range, signal) => call(checksumRecords, { brokerId, range }, signal),
   };
 }

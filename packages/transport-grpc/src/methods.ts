@@ -1,22 +1,21 @@
 // Routes a stream that has a session to its method's handler.
 
-import type { QueueGroupApi } from "@varve/api";
+import type { ForwardedQueueApi } from "@varve/api";
 import { hostOf } from "@varve/model";
 import { fetchMethod, groupMethods, produceMethod } from "@varve/proto";
 import type { IncomingStream, StreamStatus } from "@varve/runtime";
-import type { Operation } from "./admin/operation.ts";
-import { operations } from "./admin/operations.ts";
 import { FetchStream } from "./fetch-stream.ts";
 import { HeartbeatStream } from "./groups/heartbeat-stream.ts";
-import { groupOperations } from "./groups/operations.ts";
+import { adminOperations } from "./operations/admin.ts";
+import { groupOperations } from "./operations/groups.ts";
+import { queueOperations } from "./operations/queues.ts";
+import { securityOperations } from "./operations/security.ts";
+import { invoke, type Operation } from "./operations/table.ts";
+import { transactionOperations } from "./operations/transactions.ts";
 import { ProduceStream } from "./produce-stream.ts";
 import { AcquireCall } from "./queues/acquire-call.ts";
-import { queueGroupOperations } from "./queues/group-operations.ts";
-import { acquire, queueOperations } from "./queues/operations.ts";
-import { securityOperations } from "./security/operations.ts";
 import { UnaryCall } from "./serve-unary.ts";
 import type { GrpcSession, ServedContext, ServedStream } from "./served-stream.ts";
-import { transactionOperations } from "./transactions/operations.ts";
 import type { ServedMethod } from "./transport-metrics.ts";
 
 /** Returns undefined if the session lacks the method's service. */
@@ -31,14 +30,16 @@ let routes: ReadonlyMap<string, Route> | undefined;
 
 /** Built on first use, so that a bundler can drop the handlers from a client. */
 function routeTable(): ReadonlyMap<string, Route> {
-  routes ??= new Map<string, Route>([
+  if (routes !== undefined) return routes;
+  const { acquire, queueHeartbeat, ...otherQueueOperations } = queueOperations;
+  routes = new Map<string, Route>([
     [produceMethod, (stream, context, session, onClosed) => new ProduceStream(stream, context, onClosed, session)],
     [fetchMethod, (stream, context, session, onClosed) => new FetchStream(stream, context, onClosed, session)],
     [
       groupMethods.Heartbeat.path,
       (stream, context, { services: { groups } }, onClosed) => groups && new HeartbeatStream(stream, context, onClosed, groups),
     ],
-    ...unaryRoutes(operations.values(), "admin", ({ services }) => services.api),
+    ...unaryRoutes(adminOperations, "admin", ({ services }) => services.api),
     ...unaryRoutes(groupOperations, "groups", ({ services }) => services.groups),
     ...unaryRoutes(transactionOperations, "transactions", ({ services }) => services.transactions),
     [
@@ -46,8 +47,8 @@ function routeTable(): ReadonlyMap<string, Route> {
       (stream, context, { services: { queues }, fetchQuota }, onClosed) =>
         queues && new AcquireCall(stream, context, onClosed, queues, context.throttles.of(fetchQuota)),
     ],
-    ...unaryRoutes(queueOperations, "queues", ({ services }) => services.queues),
-    ...unaryRoutes(queueGroupOperations, "queues", ({ services: { queues } }, stream) => queues && withClientHost(queues, stream)),
+    ...unaryRoutes(otherQueueOperations, "queues", ({ services }) => services.queues),
+    ...unaryRoutes({ queueHeartbeat }, "queues", ({ services: { queues } }, stream) => queues && withClientHost(queues, stream)),
     ...unaryRoutes(securityOperations, "security", ({ services }) => services.security),
   ]);
   return routes;
@@ -73,29 +74,23 @@ export function serveMethod(
 }
 
 /** A member's host comes from its connection, whatever the request claims. */
-function withClientHost(queues: QueueGroupApi, { connection }: IncomingStream): QueueGroupApi {
+function withClientHost(queues: ForwardedQueueApi, { connection }: IncomingStream): Pick<ForwardedQueueApi, "queueHeartbeat"> {
   const clientHost = hostOf(connection.address) ?? "";
-  return {
-    queueHeartbeat: (request, signal) => queues.queueHeartbeat({ ...request, clientHost }, signal),
-    describeQueueConfig: (groupId, signal) => queues.describeQueueConfig(groupId, signal),
-    alterQueueConfig: (change, signal) => queues.alterQueueConfig(change, signal),
-    describeQueue: (groupId, signal) => queues.describeQueue(groupId, signal),
-    deleteQueue: (groupId, topicIds, signal) => queues.deleteQueue(groupId, topicIds, signal),
-  };
+  return { queueHeartbeat: (request, signal) => queues.queueHeartbeat({ ...request, clientHost }, signal) };
 }
 
-function unaryRoutes<Api>(
-  served: Iterable<Operation<Api, unknown, unknown>>,
+function unaryRoutes<Name extends string>(
+  operations: Readonly<Record<Name, Operation>>,
   label: ServedMethod,
-  apiOf: (session: GrpcSession, stream: IncomingStream) => Api | undefined,
+  apiOf: (session: GrpcSession, stream: IncomingStream) => NoInfer<Record<Name, unknown>> | undefined,
 ): readonly (readonly [string, Route])[] {
-  return Array.from(served, (operation) => [
+  return Object.values<Operation>(operations).map((operation) => [
     operation.path,
     (stream, context, session, onClosed) => {
       const api = apiOf(session, stream);
       if (api === undefined) return undefined;
       return new UnaryCall(stream, context, onClosed, label, async (bytes, signal) =>
-        operation.encodeResult(await operation.call(api, operation.decodeRequest(bytes), signal)),
+        operation.encodeResult(await invoke(api, operation, operation.decodeRequest(bytes), signal)),
       );
     },
   ]);

@@ -12,7 +12,7 @@ import {
   grpcCaller,
   throttledFetchMsMax,
 } from "../src/index.ts";
-import { acquire } from "../src/queues/operations.ts";
+import { queueOperations } from "../src/operations/queues.ts";
 import { type Call, onStage, RecordedStream, type Stage, topicId } from "./rig.ts";
 
 const { signal } = new AbortController();
@@ -29,7 +29,13 @@ const jobsOf = (bytes: number) =>
   [
     {
       kind: "ok",
-      value: { ranges: [{ firstOffset: 4, lastOffset: 6, deliveryCount: 2 }], batches: new Uint8Array(bytes), lockMs: 900, waitedMs: 7 },
+      value: {
+        ranges: [{ firstOffset: 4, lastOffset: 6, deliveryCount: 2 }],
+        batches: new Uint8Array(bytes),
+        lockMs: 900,
+        waitedMs: 7,
+        hasSuspects: false,
+      },
     },
   ] as Outcome<AcquiredJobs>[];
 
@@ -126,7 +132,7 @@ test("a response that is not read shrinks the others, until its stream closes", 
     async ({ world, connect, queues, polls }) => {
       const unread = new RecordedStream(connect(), queueMethods.Acquire.path);
       unread.stream.pause();
-      unread.write(acquire.encodeRequest(request));
+      unread.write(queueOperations.acquire.encodeRequest([request]));
       unread.stream.end();
       await world.runFor(100);
       queues.acquire(request, signal).catch(() => {});

@@ -16,7 +16,9 @@ const producer = { transactionalId: "pay", ...identity };
 const summary = { transactionalId: "pay", producerId: identity.producerId, state: "Ongoing", startTimeMs: 1_800_000_000_000 };
 const stamp = { coordinatorEpoch: 2, transactionNumber: 2 ** 40 };
 const config = new Map([["share.order", "key"]]);
-const status = { startOffset: 2 ** 40, depth: 5, locked: 1, delayed: 2, oldestAgeMs: 900 };
+const problems = [{ kind: "failing-jobs", what: "3 jobs failed", next: "see the last error" }];
+const counts = { depth: 5, locked: 1, delayed: 2, heldBack: 3, deadLettered: 4, dropped: 6, removed: 7 };
+const status = { startOffset: 2 ** 40, ...counts, oldestAgeMs: 900, idleMs: 80, problems, lastError: "boom" };
 const member = { memberId: "m", clientId: "mailer", clientHost: "10.0.0.1", topicNames: ["mail"] };
 const range = { firstOffset: 7, lastOffset: 9 };
 const blocks = [
@@ -97,7 +99,7 @@ const peerRows: readonly Row[] = [
     "queues",
     "queueHeartbeat",
     [{ groupId: "g", ...member, isLeaving: true }],
-    { heartbeatIntervalMs: 5_000, assignment: [{ topicId, partitions: [0, 1] }] },
+    { heartbeatIntervalMs: 5_000, assignment: [{ topicId, partitions: [0, 1] }], problems, missingTopic: "mail.dead" },
   ],
   ...forwardedRows,
 ];

@@ -3,7 +3,8 @@
 import type { SecurityApi } from "@varve/api";
 import { securityMethods } from "@varve/proto";
 import { expect, test } from "vitest";
-import { securityOperations } from "../src/security/operations.ts";
+import { securityOperations } from "../src/operations/security.ts";
+import { invoke, type Operation } from "../src/operations/table.ts";
 
 const { signal } = new AbortController();
 const key = new Uint8Array(32).fill(1);
@@ -26,33 +27,31 @@ const users = [
 const quotas = [{ user: "*", set: { producer_byte_rate: 2 ** 53 - 1, consumer_byte_rate: -1.5 }, unset: ["connections"] }];
 const query = { user: "alice", host: "::1", operation: "read", resource: { type: "topic", name: "t" } };
 
-const operationOf = (name: string) => securityOperations.find(({ path }) => path.toLowerCase().endsWith(`/${name.toLowerCase()}`))!;
-
-test.each<[keyof SecurityApi, unknown, unknown]>([
-  ["listUsers", {}, [{ name: "a", credentials: [{ mechanism: "SCRAM-SHA-512", iterations: 4_096 }] }]],
-  ["alterUsers", users, [ok(), failed]],
-  ["listAcls", { ...acl, patternType: "match" }, [acl]],
-  ["createAcls", [acl], [failed]],
-  ["deleteAcls", [{}, { principal: "", host: "", resourceName: "" }, acl], [ok([acl]), ok([]), failed]],
-  ["listQuotas", {}, [{ user: "a", values: { connections: 1 } }]],
-  ["alterQuotas", { changes: quotas, validateOnly: true }, [ok()]],
-  ["syncAccess", {}, undefined],
-  ["testAccess", query, { allowed: false, reason: "acl", acl }],
-  ["testAccess", { ...query, user: undefined, host: undefined }, { allowed: true, reason: "super-user" }],
-  ["testAccess", query, { allowed: false, reason: "default-deny" }],
-  ["describeCaller", {}, { user: "a", mechanism: "certificate", isSuperUser: true, accessControl: "permissive" }],
+test.each<[keyof SecurityApi, unknown[], unknown]>([
+  ["listUsers", [], [{ name: "a", credentials: [{ mechanism: "SCRAM-SHA-512", iterations: 4_096 }] }]],
+  ["alterUsers", [users], [ok(), failed]],
+  ["listAcls", [{ ...acl, patternType: "match" }], [acl]],
+  ["createAcls", [[acl]], [failed]],
+  ["deleteAcls", [[{}, { principal: "", host: "", resourceName: "" }, acl]], [ok([acl]), ok([]), failed]],
+  ["listQuotas", [], [{ user: "a", values: { connections: 1 } }]],
+  ["alterQuotas", [quotas, true], [ok()]],
+  ["syncAccess", [], undefined],
+  ["testAccess", [query], { allowed: false, reason: "acl", acl }],
+  ["testAccess", [{ ...query, user: undefined, host: undefined }], { allowed: true, reason: "super-user" }],
+  ["testAccess", [query], { allowed: false, reason: "default-deny" }],
+  ["describeCaller", [], { user: "a", mechanism: "certificate", isSuperUser: true, accessControl: "permissive" }],
 ])("%s round-trips its request and result (%#)", async (name, request, result) => {
-  const operation = operationOf(name);
+  const operation: Operation = securityOperations[name];
   const decoded = operation.decodeRequest(Uint8Array.from(operation.encodeRequest(request)));
   expect(decoded).toEqual(request);
   const api = { [name]: async () => result } as unknown as SecurityApi;
-  expect(operation.decodeResult(operation.encodeResult(await operation.call(api, decoded, signal)))).toEqual(result);
+  expect(operation.decodeResult(operation.encodeResult(await invoke(api, operation, decoded, signal)))).toEqual(result);
 });
 
 test("every unary method has an operation", () => {
   const { Login: _, ...unary } = securityMethods;
   const paths = (methods: readonly { readonly path: string }[]) => methods.map(({ path }) => path).sort();
-  expect(paths(securityOperations)).toEqual(paths(Object.values(unary)));
+  expect(paths(Object.values(securityOperations))).toEqual(paths(Object.values(unary)));
 });
 
 const unknownValues = ["permission", "operation", "resourceType", "patternType"].flatMap((field) =>
@@ -70,12 +69,12 @@ test.each<[keyof SecurityApi, unknown]>([
   ["alterUsers", [{ ...users[0], requires: "" }]],
   ["alterUsers", [{ ...users[0], remove: ["PLAIN"] }]],
   ["alterUsers", [{ ...users[0], set: [{ ...credential, mechanism: "" }] }]],
-  ["alterQuotas", { changes: [{ user: "a", set: { other: 1 }, unset: [] }] }],
-  ["alterQuotas", { changes: [{ user: "a", set: {}, unset: ["other"] }] }],
+  ["alterQuotas", [{ user: "a", set: { other: 1 }, unset: [] }]],
+  ["alterQuotas", [{ user: "a", set: {}, unset: ["other"] }]],
   ["testAccess", { ...query, operation: "" }],
   ["testAccess", { ...query, resource: { type: "user", name: "t" } }],
 ])("%s rejects an invalid request (%#)", (name, request) => {
-  const operation = operationOf(name);
-  const bytes = operation.encodeRequest(request);
+  const operation: Operation = securityOperations[name];
+  const bytes = operation.encodeRequest([request]);
   expect(() => operation.decodeRequest(bytes)).toThrow(expect.objectContaining({ code: "INVALID_REQUEST" }));
 });

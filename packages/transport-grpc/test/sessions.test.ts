@@ -3,9 +3,9 @@
 import { fetchMethod, groupMethods, healthMethods, produceMethod, securityMethods } from "@varve/proto";
 import { loginMessageBytesMax, loginMsMax, sessionTokenMs } from "@varve/security";
 import { expect, test } from "vitest";
-import { listTopics } from "../src/admin/topics.ts";
 import { sessionlessStreamsMax } from "../src/limits.ts";
 import { sessionMethods } from "../src/methods.ts";
+import { adminOperations } from "../src/operations/admin.ts";
 import { decodeProduceResponse } from "../src/produce-codec.ts";
 import { RecordedStream, stored } from "./rig.ts";
 import { basic, fetchRequest, onSecureStage, produceRequest } from "./secure-rig.ts";
@@ -60,10 +60,10 @@ test("one connection carries calls with many tokens, and loses no stream to them
     const open = (method: string) => new RecordedStream(connection, method, `Bearer alice:${expiresMs++}`);
     const lasting = open(produceMethod);
     for (let wave = 0; wave < 2; wave += 1) {
-      const calls = Array.from({ length: 90 }, () => open(listTopics.path));
+      const calls = Array.from({ length: 90 }, () => open(adminOperations.listTopics.path));
       await world.runFor(500);
       for (const call of calls) {
-        call.write(listTopics.encodeRequest({ after: "", limit: 1 }));
+        call.write(adminOperations.listTopics.encodeRequest(["", 1]));
         call.stream.end();
       }
       await world.runFor(500);
@@ -141,11 +141,11 @@ test("removing a user ends its streams, after the acks of what was accepted", ()
     api.admin.listTopics = () => page.promise;
     const connection = connect();
     const open = (method: string, user = "alice") => new RecordedStream(connection, method, basic(user));
-    const [producer, running, other] = [open(produceMethod), open(listTopics.path), open(produceMethod, "bob")];
-    const idle = [open(fetchMethod), open(groupMethods.Heartbeat.path), open(listTopics.path)];
+    const [producer, running, other] = [open(produceMethod), open(adminOperations.listTopics.path), open(produceMethod, "bob")];
+    const idle = [open(fetchMethod), open(groupMethods.Heartbeat.path), open(adminOperations.listTopics.path)];
     idle[0]!.write(fetchRequest(1));
     producer.write(produceRequest(1));
-    running.write(listTopics.encodeRequest({ after: "", limit: 1 }));
+    running.write(adminOperations.listTopics.encodeRequest(["", 1]));
     running.stream.end();
     await world.runFor(500);
     removeUser("alice");

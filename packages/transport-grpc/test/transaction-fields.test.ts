@@ -3,8 +3,8 @@
 import type { FetchRequest, FetchResult, ProduceRequest } from "@varve/api";
 import { toOffset } from "@varve/model";
 import { expect, test } from "vitest";
-import { listOffsets } from "../src/admin/offsets.ts";
 import { decodeFetchRequest, decodeFetchResponse, encodeFetchRequest, encodeFetchResponse } from "../src/fetch-codec.ts";
+import { adminOperations } from "../src/operations/admin.ts";
 import { decodeProduceRequest, encodeProduceRequest } from "../src/produce-codec.ts";
 import { TopicIds } from "../src/topic-ids.ts";
 import { encodeTheirs, sent, theirs } from "./contract.ts";
@@ -57,6 +57,7 @@ test("listing offsets carries the isolation level, and a records end of 0", () =
   const results = [
     { kind: "ok", value: { offset: toOffset(1), timestampMs: undefined, leaderEpoch: 0, recordsEnd: toOffset(0) } },
   ] as const;
-  expect(listOffsets.decodeRequest(listOffsets.encodeRequest(entries))).toEqual(entries);
+  const { listOffsets } = adminOperations;
+  expect(listOffsets.decodeRequest(listOffsets.encodeRequest([entries]))).toEqual([entries]);
   expect(listOffsets.decodeResult(listOffsets.encodeResult(results))).toEqual(results);
 });

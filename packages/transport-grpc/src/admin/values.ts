@@ -13,7 +13,7 @@ import {
   uuidToText,
 } from "@varve/model";
 import type { contract } from "@varve/proto";
-import { entriesMax } from "../limits.ts";
+import { entriesMax, topicConfigEntriesMax } from "../limits.ts";
 
 const idLength = 16;
 
@@ -51,6 +51,36 @@ export function toOffset(value: number, field: string): Offset {
 export function toSafeInteger(value: number, field: string): number {
   if (!Number.isSafeInteger(value)) throw invalidRequest(`${field} is not within ±2^53`);
   return value;
+}
+
+/** @throws {ClusterError} INVALID_REQUEST unless `value` is a safe integer of at least `min`. */
+export function atLeast(min: number, value: number, field: string): number {
+  if (!Number.isSafeInteger(value) || value < min) throw invalidRequest(`${field} must be an integer in [${min}, 2^53), not ${value}`);
+  return value;
+}
+
+export function required<T>(value: T | undefined, field: string): T {
+  if (value === undefined) throw invalidRequest(`${field} is required`);
+  return value;
+}
+
+/** protobufjs may return a `Buffer`, whose `slice` does not copy, or an array for an absent field. */
+export function toBytes(field: Uint8Array): Uint8Array {
+  return field.length === 0 ? new Uint8Array(0) : new Uint8Array(field.buffer, field.byteOffset, field.length);
+}
+
+/** Returns a Map, so that client-supplied keys cannot collide with `Object.prototype`. */
+export function toConfig(config: Readonly<Record<string, string>>): ReadonlyMap<string, string> {
+  const entries = Object.entries(config);
+  if (entries.length > topicConfigEntriesMax) {
+    throw invalidRequest(`the config has ${entries.length} keys, the limit is ${topicConfigEntriesMax}`);
+  }
+  return new Map(entries);
+}
+
+/** Converts the value of each outcome that has one. */
+export function mapOutcomes<From, To>(outcomes: readonly Outcome<From>[], convert: (value: From) => To): readonly Outcome<To>[] {
+  return outcomes.map((outcome) => (outcome.kind === "failed" ? outcome : { kind: "ok", value: convert(outcome.value) }));
 }
 
 /** @throws {ClusterError} INVALID_REQUEST if there are more than `max` items. */

@@ -3,10 +3,10 @@
 
 import { type GroupHeartbeatRequest, type GroupHeartbeatResponse, type Outcome, staticLeaveEpoch } from "@varve/api";
 import { type contract, groupMethods } from "@varve/proto";
-import { fromOutcome, invalidRequest, toOutcome } from "../admin/values.ts";
+import { atLeast, fromOutcome, invalidRequest, toOutcome } from "../admin/values.ts";
 import { adminRequestBytesMax, entriesMax } from "../limits.ts";
 import { WireReader } from "../wire-reader.ts";
-import { atLeast, fromTopics, toAssignedTopics, toSettings, toTopicPartitions } from "./values.ts";
+import { fromTopics, toAssignedTopics, toSettings, toTopicPartitions } from "./values.ts";
 
 const codec = groupMethods.Heartbeat;
 

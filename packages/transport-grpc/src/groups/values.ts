@@ -3,23 +3,24 @@
 import type { AssignedTopic, MemberSettings, TopicPartitions } from "@varve/api";
 import { ClusterError } from "@varve/model";
 import type { contract } from "@varve/proto";
-import { bounded, fromTopicId, invalidRequest, toTopicId } from "../admin/values.ts";
+import { atLeast, bounded, fromTopicId, invalidRequest, toTopicId } from "../admin/values.ts";
 import { groupPartitionsMax, groupTopicsMax } from "../limits.ts";
 
-/** @throws {ClusterError} INVALID_REQUEST unless `value` is a safe integer of at least `min`. */
-export function atLeast(min: number, value: number, field: string): number {
-  if (!Number.isSafeInteger(value) || value < min) throw invalidRequest(`${field} must be an integer in [${min}, 2^53), not ${value}`);
-  return value;
-}
-
-export function toTopicPartitions(topics: readonly contract.TopicPartitions[]): readonly TopicPartitions[] {
+/** @throws {ClusterError} INVALID_REQUEST for too many partitions or a negative one. */
+export function checkPartitions(topics: readonly TopicPartitions[]): readonly TopicPartitions[] {
   let count = 0;
-  return bounded(topics, "topics", groupTopicsMax).map(({ topicId, partitions }) => {
+  for (const { partitions } of topics) {
     count += partitions.length;
     if (count > groupPartitionsMax) throw invalidRequest(`the request names more than ${groupPartitionsMax} partitions`);
     for (const partition of partitions) atLeast(0, partition, "partition");
-    return { topicId: toTopicId(topicId, "topic_id"), partitions };
-  });
+  }
+  return topics;
+}
+
+export function toTopicPartitions(topics: readonly contract.TopicPartitions[]): readonly TopicPartitions[] {
+  return checkPartitions(
+    bounded(topics, "topics", groupTopicsMax).map(({ topicId, partitions }) => ({ topicId: toTopicId(topicId, "topic_id"), partitions })),
+  );
 }
 
 export function toAssignedTopics(topics: readonly contract.AssignedTopic[]): readonly AssignedTopic[] {

@@ -16,20 +16,18 @@ import type {
   StreamEvents,
   StreamStatus,
 } from "@varve/runtime";
-import type { Operation } from "../admin/operation.ts";
 import { controllerRequestBytesMax, defaultPeerLimits, type PeerLimits, peerContentBytesMax, peerMessageBytesMax } from "../limits.ts";
+import { controllerOperations, nodeOperations } from "../operations/cluster.ts";
+import { queuePeerOperations, transactionPeerOperations } from "../operations/coordination.ts";
+import { invoke, type Operation } from "../operations/table.ts";
 import { type CallContext, UnaryCall, type UnaryHandler } from "../serve-unary.ts";
 import { drainingMessage } from "../served-stream.ts";
 import { failedStatus } from "../status.ts";
 import { type PeerMethod, transportMetrics } from "../transport-metrics.ts";
 import { AcceptedStream, type AcceptedStreamContext, type AcceptPeerStream } from "./accepted-stream.ts";
-import { alterInSync, confirmRemoval, controllerOperations, heartbeat, registerBroker, reportDamage } from "./controller-operations.ts";
 import { verifyHello } from "./handshake.ts";
-import { describeNode, healthFindings, logBounds, logPositions } from "./node-operations.ts";
 import { checkCaller, listenerTls, TlsFailureLog } from "./peer-tls.ts";
-import { appendDeadLetters, queuePeerOperations, writeQueueState } from "./queue-operations.ts";
 import { type StreamKind, streamKinds } from "./stream-kinds.ts";
-import { transactionPeerOperations } from "./transaction-operations.ts";
 
 export interface ServePeersOptions {
   readonly network: MessageNetwork;
@@ -79,11 +77,6 @@ interface Served extends StreamEvents {
 
 type Serve = (stream: IncomingStream) => Served;
 
-/** The calls in which a broker speaks for itself. Their requests have a `brokerId`. */
-const ownCalls: ReadonlySet<string> = new Set(
-  [registerBroker, heartbeat, alterInSync, reportDamage, confirmRemoval].map(({ path }) => path),
-);
-
 /** Lets the calls in flight on such a connection get their own errors. */
 const wrongCertificateLingerMs = 100;
 
@@ -93,6 +86,8 @@ class PeerServer implements PeerListener {
   readonly #context: AcceptedStreamContext;
   /** Handlers by method path. */
   readonly #handlers: ReadonlyMap<string, Serve>;
+  /** The paths of the operations with large requests. */
+  readonly #largeRequests: string[] = [];
   readonly #open = new Set<Served>();
   readonly #streamsOfPeer = new Map<string, number>();
   readonly #failures: TlsFailureLog;
@@ -115,13 +110,10 @@ class PeerServer implements PeerListener {
     };
     const kinds = streamKinds();
     this.#handlers = new Map([
-      ...controllerOperations.map((operation) => this.#unary(operation, api.controller)),
-      this.#unary(describeNode, api.node),
-      this.#unary(healthFindings, api.node),
-      this.#unary(logBounds, api.node),
-      this.#unary(logPositions, api.node),
-      ...transactionPeerOperations.map((operation) => this.#coordination(operation, () => api.node.transactions)),
-      ...queuePeerOperations.map((operation) => this.#coordination(operation, () => api.node.queues)),
+      ...this.#unary(controllerOperations, "controller", () => api.controller),
+      ...this.#unary(nodeOperations, "controller", () => api.node),
+      ...this.#unary(transactionPeerOperations, "coordination", () => api.node.transactions),
+      ...this.#unary(queuePeerOperations, "coordination", () => api.node.queues),
       this.#stream(kinds.quorum, (from, stream) => api.acceptQuorum(from, stream)),
       this.#stream(kinds.snapshot, (from, stream) => api.acceptSnapshot(from, stream)),
       this.#stream(kinds.metadata, (from, stream) => api.acceptMetadata(from, stream)),
@@ -144,7 +136,7 @@ class PeerServer implements PeerListener {
         messageBytesMax: peerMessageBytesMax,
         streamsPerConnectionMax,
         methods,
-        bulkMethods: [quorumMethod, snapshotMethod, writeQueueState.path, appendDeadLetters.path],
+        bulkMethods: [quorumMethod, snapshotMethod, ...this.#largeRequests],
         tls: tls && listenerTls(tls, identity.clusterId),
       },
       (stream) => this.#accept(stream),
@@ -214,33 +206,30 @@ class PeerServer implements PeerListener {
   }
 
   /** @param apiOf throws on a node that is not a broker. */
-  #coordination<Api>(operation: Operation<Api, unknown, unknown>, apiOf: () => Api): readonly [string, Serve] {
-    const call = (_: undefined, request: unknown, signal: AbortSignal) => operation.call(apiOf(), request, signal);
-    return this.#unary({ ...operation, call }, undefined, "coordination", { ...this.#context, callBytesMax: peerContentBytesMax });
-  }
-
-  #unary<Api, Request, Result>(
-    operation: Operation<Api, Request, Result>,
-    api: Api,
-    label: PeerMethod = "controller",
-    context: CallContext = this.#context,
-  ): readonly [string, Serve] {
-    const isOwnCall = ownCalls.has(operation.path);
-    const handler =
-      (connection: IncomingConnection): UnaryHandler =>
-      async (bytes, signal) => {
-        const { hello, content } = callerMessage.decode(bytes);
-        const from = this.#identify(hello, connection);
-        const request = operation.decodeRequest(content);
-        if (isOwnCall && connection.isTls) requireOwnId(from, request as { readonly brokerId: NodeId });
-        return operation.encodeResult(await operation.call(api, request, signal));
-      };
-    const serve: Serve = (stream) =>
-      new UnaryCall(stream, context, (ended) => this.#ended(ended, stream.peer), label, handler(stream.connection));
-    return [operation.path, serve];
+  #unary<Name extends string>(
+    operations: Readonly<Record<Name, Operation>>,
+    label: PeerMethod,
+    apiOf: () => NoInfer<Record<Name, unknown>>,
+  ): readonly (readonly [string, Serve])[] {
+    const context: CallContext = label === "coordination" ? { ...this.#context, callBytesMax: peerContentBytesMax } : this.#context;
+    return Object.values<Operation>(operations).map((operation) => {
+      if (operation.large === "request") this.#largeRequests.push(operation.path);
+      const handler =
+        (connection: IncomingConnection): UnaryHandler =>
+        async (bytes, signal) => {
+          const { hello, content } = callerMessage.decode(bytes);
+          const from = this.#identify(hello, connection);
+          const args = operation.decodeRequest(content);
+          if (operation.actsAs !== undefined && connection.isTls) requireOwnId(from, operation.actsAs(...args));
+          return operation.encodeResult(await invoke(apiOf(), operation, args, signal));
+        };
+      const serve: Serve = (stream) =>
+        new UnaryCall(stream, context, (ended) => this.#ended(ended, stream.peer), label, handler(stream.connection));
+      return [operation.path, serve];
+    });
   }
 }
 
-function requireOwnId({ nodeId }: PeerIdentity, { brokerId }: { readonly brokerId: NodeId }): void {
+function requireOwnId({ nodeId }: PeerIdentity, brokerId: NodeId): void {
   if (brokerId !== nodeId) throw new ClusterError("CLUSTER_AUTHORIZATION_FAILED", `node ${nodeId} may not act as broker ${brokerId}`);
 }

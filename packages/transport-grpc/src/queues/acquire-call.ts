@@ -6,10 +6,10 @@ import { ClusterError } from "@varve/model";
 import type { IncomingStream, StreamStatus } from "@varve/runtime";
 import { fetchBytesMaxNow } from "../fetch-responses.ts";
 import { throttledFetchMsMax } from "../limits.ts";
+import { queueOperations } from "../operations/queues.ts";
 import { UnaryCall } from "../serve-unary.ts";
 import { drainingStatus, type ServedContext, type ServedStream } from "../served-stream.ts";
 import type { Throttle } from "../throttle.ts";
-import { acquire } from "./operations.ts";
 
 const noJobs: Outcome<AcquiredJobs> = {
   kind: "ok",
@@ -58,7 +58,7 @@ export class AcquireCall extends UnaryCall {
     }
     fetches.count += 1;
     try {
-      const response = acquire.encodeResult(await this.#acquire(bytes, signal));
+      const response = queueOperations.acquire.encodeResult(await this.#acquire(bytes, signal));
       signal.throwIfAborted();
       this.#unsentBytes = response.length;
       fetches.unsentBytes += response.length;
@@ -69,7 +69,7 @@ export class AcquireCall extends UnaryCall {
   }
 
   async #acquire(bytes: Uint8Array, signal: AbortSignal): Promise<readonly Outcome<AcquiredJobs>[]> {
-    const request = acquire.decodeRequest(bytes);
+    const [request] = queueOperations.acquire.decodeRequest(bytes);
     const { clock } = this.#context;
     const { quota } = this.#throttle;
     const receivedMs = clock.monotonicMs();

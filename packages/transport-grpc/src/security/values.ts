@@ -1,7 +1,7 @@
 // Converts and validates the values that several messages of security.proto share. An unknown
 // enumerated value is rejected: a default in its place could make a filter select every ACL.
 
-import type { Outcome, UserChange } from "@varve/api";
+import type { AccessDecision, QuotaChange, UserChange } from "@varve/api";
 import {
   type Acl,
   type AclFilter,
@@ -10,10 +10,11 @@ import {
   type QuotaKey,
   type QuotaValues,
   quotaKeys,
+  type ScramMechanism,
   scramMechanisms,
 } from "@varve/model";
-import type { contract } from "@varve/proto";
-import { bounded, fromOutcome, invalidRequest, toOutcome } from "../admin/values.ts";
+import { invalidRequest } from "../admin/values.ts";
+import type * as wire from "../operations/values.gen.ts";
 
 const permissions = ["allow", "deny"] as const;
 const patternTypes = ["literal", "prefixed"] as const;
@@ -33,7 +34,7 @@ function optionalOneOf<const Choice extends string>(
   return value === undefined ? undefined : oneOf(choices, value, field);
 }
 
-export function toAcl({ principal, host, permission, operation, resourceType, resourceName, patternType }: contract.Acl): Acl {
+export function toAcl({ principal, host, permission, operation, resourceType, resourceName, patternType }: wire.Acl): Acl {
   return {
     principal,
     host,
@@ -45,7 +46,7 @@ export function toAcl({ principal, host, permission, operation, resourceType, re
   };
 }
 
-export function toAclFilter(filter: contract.AclFilter): AclFilter {
+export function toAclFilter(filter: wire.AclFilterInput): AclFilter {
   return {
     principal: filter.principal,
     host: filter.host,
@@ -57,21 +58,27 @@ export function toAclFilter(filter: contract.AclFilter): AclFilter {
   };
 }
 
-export function toUserChange({ name, set, remove, removeAll, requires }: contract.UserChange): UserChange {
+export function withMechanism<Credential extends { readonly mechanism: string }>(
+  credential: Credential,
+): Credential & { readonly mechanism: ScramMechanism } {
+  return { ...credential, mechanism: oneOf(scramMechanisms, credential.mechanism, "mechanism") };
+}
+
+export function toUserChange({ name, set, remove, removeAll, requires }: wire.UserChange): UserChange {
   if (removeAll && remove.length > 0) throw invalidRequest("remove must be empty if remove_all is set");
   return {
     name,
-    set: bounded(set, "set").map((credential) => ({ ...credential, mechanism: oneOf(scramMechanisms, credential.mechanism, "mechanism") })),
-    remove: removeAll ? "all" : bounded(remove, "remove").map((mechanism) => oneOf(scramMechanisms, mechanism, "remove")),
+    set: set.map(withMechanism),
+    remove: removeAll ? "all" : remove.map((mechanism) => oneOf(scramMechanisms, mechanism, "remove")),
     requires: optionalOneOf(["absent", "present"], requires, "requires"),
   };
 }
 
-export function fromUserChange({ remove, ...change }: UserChange): contract.UserChangeInput {
+export function fromUserChange({ remove, ...change }: UserChange): wire.UserChangeInput {
   return remove === "all" ? { ...change, removeAll: true } : { ...change, remove };
 }
 
-export function toQuotaValues(entries: readonly contract.QuotaValue[]): QuotaValues {
+export function toQuotaValues(entries: readonly wire.QuotaValue[]): QuotaValues {
   const values: { [Key in QuotaKey]?: number } = {};
   for (const entry of entries) {
     const key = oneOf(quotaKeys, entry.key, "key");
@@ -81,16 +88,18 @@ export function toQuotaValues(entries: readonly contract.QuotaValue[]): QuotaVal
   return values;
 }
 
-export function fromQuotaValues(values: QuotaValues): readonly contract.QuotaValueInput[] {
+export function toQuotaChange({ user, set, unset }: wire.QuotaChange): QuotaChange {
+  return { user, set: toQuotaValues(set), unset: unset.map((key) => oneOf(quotaKeys, key, "unset")) };
+}
+
+export function fromQuotaValues(values: QuotaValues): readonly wire.QuotaValueInput[] {
   return Object.entries(values).flatMap(([key, value]) => (value === undefined ? [] : { key, value }));
 }
 
-export function toChangeOutcomes({ results }: { readonly results: readonly contract.SecurityChangeResult[] }): readonly Outcome<void>[] {
-  return results.map((result) => toOutcome(result, () => undefined));
-}
-
-export function fromChangeOutcomes(outcomes: readonly Outcome<void>[]): {
-  readonly results: readonly contract.SecurityChangeResultInput[];
-} {
-  return { results: outcomes.map((outcome) => fromOutcome(outcome, () => ({}))) };
+export function toAccessDecision({ allowed, reason: text, acl }: wire.TestAccessResponse): AccessDecision {
+  const reason = oneOf(["super-user", "no-acl-found", "acl", "default-deny"], text, "reason");
+  if (reason === "default-deny") return { allowed: false, reason };
+  if (reason !== "acl") return { allowed: true, reason };
+  if (acl === undefined) throw invalidRequest("the decision lacks its ACL");
+  return { allowed, reason, acl: toAcl(acl) };
 }

@@ -1,10 +1,8 @@
 // Converts and validates the values that several transaction messages share.
 
-import type { ProducerIdentity, TransactionOutcome, TransactionProtocol, TransactionState, TransactionSummary } from "@varve/api";
+import type { ProducerIdentity, TransactionOutcome, TransactionProtocol } from "@varve/api";
 import { validateTransactionalId } from "@varve/model";
-import type { contract } from "@varve/proto";
-import { invalidRequest, toSafeInteger } from "../admin/values.ts";
-import { atLeast } from "../groups/values.ts";
+import { atLeast, invalidRequest, required } from "../admin/values.ts";
 
 /** A record batch stores the epoch as an int16. */
 const producerEpochMax = 32_767;
@@ -16,9 +14,8 @@ export function toTransactionalId(id: string): string {
   return id;
 }
 
-export function toProducer(message: contract.ProducerIdentity | null): ProducerIdentity {
-  if (message === null) throw invalidRequest("producer is required");
-  const { producerId, producerEpoch } = message;
+export function toProducer(producer: ProducerIdentity | undefined): ProducerIdentity {
+  const { producerId, producerEpoch } = required(producer, "producer");
   if (producerEpoch < 0 || producerEpoch > producerEpochMax) throw invalidRequest(`producer_epoch is not in [0, ${producerEpochMax}]`);
   return { producerId: atLeast(0, producerId, "producer_id"), producerEpoch };
 }
@@ -31,18 +28,6 @@ export function toProtocol(protocol: number): TransactionProtocol {
 export function toTransactionOutcome(outcome: string): TransactionOutcome {
   if (outcome === "commit" || outcome === "abort") return outcome;
   throw invalidRequest(`outcome must be commit or abort, not ${JSON.stringify(outcome.slice(0, 100))}`);
-}
-
-/** States are only displayed, so names from a newer broker pass through. */
-export function toSummary(message: contract.TransactionSummary | null): TransactionSummary {
-  if (message === null) throw invalidRequest("summary is required");
-  const { transactionalId, producerId, state, startTimeMs } = message;
-  return {
-    transactionalId,
-    producerId: toSafeInteger(producerId, "producer_id"),
-    state: state as TransactionState,
-    startTimeMs: startTimeMs === undefined ? undefined : toSafeInteger(startTimeMs, "start_time_ms"),
-  };
 }
 
 export function toProducerKey(key: string): string | undefined {

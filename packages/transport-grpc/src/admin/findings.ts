@@ -1,0 +1,26 @@
+// Converts health findings, whose resources are three lists of names on the wire.
+
+import type { HealthFinding } from "@varve/api";
+import type { AclResourceType } from "@varve/model";
+import type { contract } from "@varve/proto";
+
+export function toFinding({ kind, isProblem, what, next, brokerId, ...names }: contract.HealthFinding): HealthFinding {
+  const typed = (type: AclResourceType, list: readonly string[]) => list.map((name) => ({ type, name }));
+  const resources = [
+    ...typed("topic", names.topicNames),
+    ...typed("group", names.groupIds),
+    ...typed("transactional-id", names.transactionalIds),
+  ];
+  return { kind, severity: isProblem ? "problem" : "warning", what, next, brokerId, resources };
+}
+
+export function fromFinding({ severity, resources, ...finding }: HealthFinding): contract.HealthFindingInput {
+  const named = (type: AclResourceType) => resources.filter((resource) => resource.type === type).map(({ name }) => name);
+  return {
+    ...finding,
+    isProblem: severity === "problem",
+    topicNames: named("topic"),
+    groupIds: named("group"),
+    transactionalIds: named("transactional-id"),
+  };
+}

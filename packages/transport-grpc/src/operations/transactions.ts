@@ -1,0 +1,89 @@
+// The rows of the Transactions service. See table.ts.
+
+import type { TransactionApi } from "@varve/api";
+import { commitOffsetsMax } from "@varve/model";
+import { onePerItem, required } from "../admin/values.ts";
+import { toProducer, toProducerKey, toProtocol, toTransactionalId, toTransactionOutcome } from "../transactions/values.ts";
+import { defineOperations, type Operations } from "./table.ts";
+import type * as values from "./values.gen.ts";
+import { type TransactionService, transactionService } from "./values.gen.ts";
+
+const byTransactionalId = {
+  decode: ({ transactionalId }: values.AbortTransactionRequest): [string] => [toTransactionalId(transactionalId)],
+  encode: (transactionalId: string) => ({ transactionalId }),
+};
+
+const producerResult = {
+  decode: ({ producer }: values.EndTransactionResponse) => toProducer(producer),
+  encode: (producer: values.ProducerIdentity) => ({ producer }),
+};
+
+export const transactionOperations: Operations<TransactionApi> = defineOperations<TransactionApi, TransactionService>(
+  transactionService(),
+  {
+    findTransactionCoordinator: { route: "any", request: byTransactionalId, result: "*" },
+    initTransactions: {
+      route: "coordinator",
+      request: {
+        decode: ({ transactionalId, timeoutMs, current, producerKey }) => [
+          {
+            transactionalId: toTransactionalId(transactionalId),
+            timeoutMs,
+            current: current && toProducer(current),
+            producerKey: toProducerKey(producerKey),
+          },
+        ],
+        // A larger timeout would wrap around to one that the coordinator might accept.
+        encode: (request) => ({ ...request, timeoutMs: Math.min(request.timeoutMs, 0x7fff_ffff) }),
+      },
+      result: producerResult,
+    },
+    commitOffsetsInTransaction: {
+      route: "coordinator",
+      request: {
+        decode: ({ transactionalId, producer, commit }) => [
+          { transactionalId: toTransactionalId(transactionalId), ...toProducer(producer) },
+          required(commit, "commit"),
+        ],
+        encode: (producer, commit) => ({ transactionalId: producer.transactionalId, producer, commit }),
+      },
+      bounds: { offsets: commitOffsetsMax },
+      result: "results",
+      send: async (call, producer, commit) => onePerItem(commit.offsets, await call(producer, commit)),
+    },
+    endTransaction: {
+      route: "coordinator",
+      request: {
+        decode: ({ transactionalId, producer, outcome, protocol }) => [
+          {
+            transactionalId: toTransactionalId(transactionalId),
+            ...toProducer(producer),
+            outcome: toTransactionOutcome(outcome),
+            protocol: toProtocol(protocol),
+          },
+        ],
+        encode: (request) => ({ ...request, producer: request }),
+      },
+      result: producerResult,
+    },
+    listTransactions: { route: "leader", request: ["partition", "after"], result: "*" },
+    describeTransaction: {
+      route: "coordinator",
+      request: byTransactionalId,
+      result: {
+        decode: ({ summary, producerEpoch, timeoutMs, partitions }) => ({
+          ...required(summary, "summary"),
+          producerEpoch,
+          timeoutMs,
+          partitions: partitions.map(({ id, topicName }) => ({ ...id, topicName })),
+        }),
+        encode: (transaction) => ({
+          ...transaction,
+          summary: transaction,
+          partitions: transaction.partitions.map(({ topicName, ...id }) => ({ id, topicName })),
+        }),
+      },
+    },
+    abortTransaction: { route: "coordinator", request: byTransactionalId, result: "aborted" },
+  },
+);

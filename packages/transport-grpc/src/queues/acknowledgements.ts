@@ -1,0 +1,78 @@
+// Converts acknowledgements, and splits them into requests.
+
+import type { Acknowledgement, JobAction, OffsetRange } from "@varve/api";
+import { acknowledgementsMax, deadLetterCauseLengthMax, deadLetterStackLengthMax } from "@varve/model";
+import { type contract, jobActions } from "@varve/proto";
+import { atLeast, invalidRequest } from "../admin/values.ts";
+import { adminRequestBytesMax } from "../limits.ts";
+import type * as values from "../operations/values.gen.ts";
+
+/** Upper bounds of the encoded sizes, without causes. */
+const requestHeadBytes = 2_048;
+const acknowledgementBytes = 80;
+
+export function checkRange<Range extends OffsetRange>(range: Range): Range {
+  const { firstOffset, lastOffset } = range;
+  if (lastOffset < firstOffset) throw invalidRequest(`last_offset ${lastOffset} is below first_offset ${firstOffset}`);
+  return range;
+}
+
+export function toAcknowledgement(message: values.Acknowledgement): Acknowledgement {
+  const { id, firstOffset, lastOffset, deliveryCount } = checkRange(message);
+  return { id, firstOffset, lastOffset, action: toAction(message), deliveryCount };
+}
+
+function toAction({ action, delayMs, cause, stack }: values.Acknowledgement): JobAction {
+  switch (action) {
+    case jobActions.JOB_ACTION_ACCEPT:
+      return { kind: "accept" };
+    case jobActions.JOB_ACTION_RELEASE:
+      return { kind: "release", delayMs: delayMs === undefined ? undefined : atLeast(0, delayMs, "delay_ms"), ...shortened(cause, stack) };
+    case jobActions.JOB_ACTION_REJECT:
+      return { kind: "reject", ...shortened(cause, stack) };
+    case jobActions.JOB_ACTION_RENEW:
+      return { kind: "renew" };
+    case jobActions.JOB_ACTION_RETURN:
+      return { kind: "return" };
+    default:
+      throw invalidRequest(`${action} is not a job action`);
+  }
+}
+
+const actionNumbers: Readonly<Record<JobAction["kind"], contract.JobAction>> = {
+  accept: jobActions.JOB_ACTION_ACCEPT,
+  release: jobActions.JOB_ACTION_RELEASE,
+  reject: jobActions.JOB_ACTION_REJECT,
+  renew: jobActions.JOB_ACTION_RENEW,
+  return: jobActions.JOB_ACTION_RETURN,
+};
+
+export function fromAcknowledgement({ id, firstOffset, lastOffset, action, deliveryCount }: Acknowledgement): values.AcknowledgementInput {
+  const delayMs = action.kind === "release" ? action.delayMs : undefined;
+  const { cause, stack } = "cause" in action ? shortened(action.cause, action.stack) : noFailure;
+  return { id, firstOffset, lastOffset, action: actionNumbers[action.kind], deliveryCount, delayMs, cause, stack };
+}
+
+const noFailure = { cause: undefined, stack: undefined };
+
+/** A surrogate pair that is split here must not make the message invalid UTF-8. */
+function shortened(cause: string, stack: string | undefined): { cause: string; stack: string | undefined } {
+  const shorten = (text: string, lengthMax: number) => text.slice(0, lengthMax).replaceAll(/\p{Cs}/gu, "\uFFFD");
+  return { cause: shorten(cause, deadLetterCauseLengthMax), stack: stack ? shorten(stack, deadLetterStackLengthMax) : undefined };
+}
+
+/** Splits acknowledgements into requests. A few hundred long causes are enough to fill one. */
+export function* withinRequestLimits(acknowledgements: readonly Acknowledgement[]): Iterable<readonly Acknowledgement[]> {
+  let start = 0;
+  let bytes = requestHeadBytes;
+  for (const [at, { action }] of acknowledgements.entries()) {
+    const size = acknowledgementBytes + ("cause" in action ? 3 * Math.min(action.cause.length, deadLetterCauseLengthMax) : 0);
+    if (bytes + size > adminRequestBytesMax || at - start === acknowledgementsMax) {
+      yield acknowledgements.slice(start, at);
+      start = at;
+      bytes = requestHeadBytes;
+    }
+    bytes += size;
+  }
+  yield acknowledgements.slice(start);
+}
