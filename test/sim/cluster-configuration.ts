@@ -11,12 +11,12 @@ import {
   drawTopic,
   type FaultPlan,
   type ServerPlan,
-  type Timing,
   type TopicPlan,
 } from "./configuration.ts";
 import { clusterFaultKinds, lostDataFaultKinds, serverFaultKinds } from "./faults/kinds.ts";
 import { drawGroupSettings, drawGroupsPlan } from "./groups/plan.ts";
 import { bootstrapOf, bothRoles, planServers, type Roles } from "./server-plans.ts";
+import type { Timing } from "./timing.ts";
 
 const timing: Timing = { busyMs: 75_000, faultsFromMs: 6_000, faultsUntilMs: 46_000, graceMs: 15_000 };
 const pace = { producerPausesMs: [150, 400], consumerPausesMs: [150, 400] };

@@ -10,21 +10,12 @@ import { type FaultKind, serverFaultKinds } from "./faults/kinds.ts";
 import type { GroupsPlan } from "./groups/plan.ts";
 import type { KafkaPlan } from "./kafka/plan.ts";
 import type { SecurityPlan } from "./security/plan.ts";
+import type { Timing } from "./timing.ts";
 
 export interface ServerPlan {
   /** Also the host name. */
   readonly name: string;
   readonly config: ServerConfig;
-}
-
-/** The phases of a run, in simulated time. */
-export interface Timing {
-  /** Minimum duration of the client workload. */
-  readonly busyMs: number;
-  readonly faultsFromMs: number;
-  readonly faultsUntilMs: number;
-  /** Grace period after the faults, during which pending timeouts may still fail operations. */
-  readonly graceMs: number;
 }
 
 export interface TopicPlan {

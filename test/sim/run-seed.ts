@@ -6,10 +6,10 @@ import { whyInconclusive } from "../workload/checker/inconclusive.ts";
 import type { HistoryEvent } from "../workload/history.ts";
 import { drawClusterConfiguration } from "./cluster-configuration.ts";
 import { type Configuration, drawConfiguration } from "./configuration.ts";
-import { drawDeliveryConfiguration } from "./delivery/plan.ts";
-import { drawKafkaConfiguration } from "./kafka/plan.ts";
+import { drawDeliveryConfiguration } from "./delivery/configuration.ts";
+import { drawKafkaConfiguration } from "./kafka/configuration.ts";
 import { runDeliveryPhases, runPhases } from "./phases.ts";
-import { drawSecureConfiguration } from "./security/plan.ts";
+import { drawSecureConfiguration } from "./security/configuration.ts";
 import { failedSendsAfterRecovery } from "./sends-after-recovery.ts";
 import { Simulation } from "./simulation.ts";
 

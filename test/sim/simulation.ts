@@ -27,6 +27,7 @@ import { LossTracker } from "./loss-tracker.ts";
 import { SecurityWorkload } from "./security/workload.ts";
 import { SupervisedServer } from "./supervised-server.ts";
 import { turn } from "./turn.ts";
+import type { WorkloadHost } from "./workload-host.ts";
 
 /** Timeout of each wind-down step, in simulated time. */
 const finishMsMax = 400_000;
@@ -36,7 +37,7 @@ const openFilesMax = 65_536;
 const eventsMax = 5_000_000;
 const pollMs = 50;
 
-export class Simulation implements Disposable {
+export class Simulation implements WorkloadHost, Disposable {
   readonly world: World;
   readonly configuration: Configuration;
   readonly history: History;

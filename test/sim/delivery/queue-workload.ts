@@ -6,7 +6,7 @@ import { ClusterError, deadLetterHeaderPrefix } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import type { ClientContext } from "../clients/client.ts";
 import { describeViolation } from "../invariants/table.ts";
-import type { Simulation } from "../simulation.ts";
+import type { WorkloadHost } from "../workload-host.ts";
 import { acceptJob, handleJob } from "./job-handlers.ts";
 import { forwardJob, headerOf, padding, sendJobs, storedJobOf } from "./job-sender.ts";
 import { countPath, type DeliveryPath } from "./paths.ts";
@@ -28,7 +28,7 @@ const mainGroup = "workers";
 
 export class QueueWorkload {
   readonly bystanders: readonly Queue[];
-  readonly #sim: Simulation;
+  readonly #sim: WorkloadHost;
   readonly #plan: DeliveryPlan;
   readonly #main: Queue;
   readonly #queues: readonly Queue[];
@@ -38,7 +38,7 @@ export class QueueWorkload {
   readonly #toForward: ConsumerRecord[] = [];
   #redriven = 0;
 
-  constructor(sim: Simulation, plan: DeliveryPlan) {
+  constructor(sim: WorkloadHost, plan: DeliveryPlan) {
     this.#sim = sim;
     this.#plan = plan;
     this.#main = this.#queue(mainGroup, jobsTopic, this.#sent);

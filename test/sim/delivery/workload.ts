@@ -6,7 +6,7 @@ import { sleep } from "@varve/runtime";
 import { type ClientContext, SimClient } from "../clients/client.ts";
 import { connectWithRetry } from "../clients/producer.ts";
 import { describeViolation } from "../invariants/table.ts";
-import type { Simulation } from "../simulation.ts";
+import type { WorkloadHost } from "../workload-host.ts";
 import { writeKafkaTransactions } from "./kafka-writer.ts";
 import type { DeliveryPlan } from "./plan.ts";
 import { QueueWorkload } from "./queue-workload.ts";
@@ -26,7 +26,7 @@ const progressMin = 5;
 export class DeliveryWorkload {
   /** Those that faults may hit. */
   readonly clients: readonly SimClient[];
-  readonly #sim: Simulation;
+  readonly #sim: WorkloadHost;
   readonly #plan: DeliveryPlan;
   readonly #transactions: TransactionChecker;
   readonly #queues: QueueWorkload;
@@ -34,7 +34,7 @@ export class DeliveryWorkload {
   #isSetUp = false;
   #hasConverged = false;
 
-  constructor(sim: Simulation, plan: DeliveryPlan) {
+  constructor(sim: WorkloadHost, plan: DeliveryPlan) {
     this.#sim = sim;
     this.#plan = plan;
     const report = (violation: string) => sim.report(violation);

@@ -2,10 +2,10 @@
 // seed's other faults.
 
 import { offsetsTopicName } from "@varve/model";
-import type { Timing } from "../configuration.ts";
 import { isolate } from "../faults/network-partitions.ts";
 import { type ClientNode, type FaultContext, undoLater } from "../faults/server-faults.ts";
 import type { SupervisedServer } from "../supervised-server.ts";
+import type { Timing } from "../timing.ts";
 
 const groupFaults = {
   "member-kill": (_, member) => member.replace(),

@@ -9,7 +9,7 @@ import { dial } from "../clients/dial.ts";
 import { Operator } from "../clients/operator.ts";
 import { connectWithRetry } from "../clients/producer.ts";
 import { describeViolation } from "../invariants/table.ts";
-import type { Simulation } from "../simulation.ts";
+import type { WorkloadHost } from "../workload-host.ts";
 import { scheduleGroupFaults } from "./faults.ts";
 import { GroupChecker } from "./group-checker.ts";
 import { GroupMember } from "./member.ts";
@@ -27,14 +27,14 @@ const eventPartitionsMax = 4;
 
 export class GroupWorkload {
   readonly members: readonly SimClient[];
-  readonly #sim: Simulation;
+  readonly #sim: WorkloadHost;
   readonly #plan: GroupsPlan;
   readonly #writer: Writer;
   readonly #checkers = new Map<string, GroupChecker>();
   readonly #drivers: readonly SimClient[];
   #isOver = false;
 
-  constructor(sim: Simulation, plan: GroupsPlan) {
+  constructor(sim: WorkloadHost, plan: GroupsPlan) {
     this.#sim = sim;
     this.#plan = plan;
     this.#writer = new Writer(plan);

@@ -3,7 +3,7 @@
 import { sleep } from "@varve/runtime";
 import { type ClientLoop, SimClient } from "../clients/client.ts";
 import { scheduleGroupFaults } from "../groups/faults.ts";
-import type { Simulation } from "../simulation.ts";
+import type { WorkloadHost } from "../workload-host.ts";
 import { ClassicMember } from "./classic-member.ts";
 import { kafkaConsumerLoop } from "./consumer.ts";
 import { CoordinatorClient } from "./coordinator-client.ts";
@@ -21,11 +21,11 @@ export class KafkaWorkload {
   /** Producers, consumers and group members. The simulation starts them. */
   readonly clients: readonly SimClient[];
   readonly #members: readonly SimClient[];
-  readonly #sim: Simulation;
+  readonly #sim: WorkloadHost;
   readonly #checker: GenerationChecker;
   #hasConverged = false;
 
-  constructor(sim: Simulation, { producers, consumers, members }: KafkaPlan) {
+  constructor(sim: WorkloadHost, { producers, consumers, members }: KafkaPlan) {
     this.#sim = sim;
     const instanceIds = members.flatMap(({ instanceId }) => instanceId ?? []);
     this.#checker = new GenerationChecker(instanceIds, (violation) => sim.report(`group ${groupId}: ${violation}`));

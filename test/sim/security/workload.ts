@@ -7,7 +7,7 @@ import { ClusterError } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import { type ClientContext, type ClientLoop, SimClient } from "../clients/client.ts";
 import { describeViolation } from "../invariants/table.ts";
-import type { Simulation } from "../simulation.ts";
+import type { WorkloadHost } from "../workload-host.ts";
 import { SecurityChanges } from "./changes.ts";
 import { type Login, type SecurityPlan, simulatedHashing, superUser } from "./plan.ts";
 import { type ProbeOutcome, Prober } from "./prober.ts";
@@ -32,12 +32,12 @@ interface Outsider {
 export class SecurityWorkload {
   /** The simulation starts them. */
   readonly clients: readonly SimClient[];
-  readonly #sim: Simulation;
+  readonly #sim: WorkloadHost;
   readonly #plan: SecurityPlan;
   readonly #changes = new SecurityChanges();
   #isSetUp = false;
 
-  constructor(sim: Simulation, plan: SecurityPlan) {
+  constructor(sim: WorkloadHost, plan: SecurityPlan) {
     this.#sim = sim;
     this.#plan = plan;
     this.clients = [
