@@ -407,6 +407,9 @@ importers:
 
   packages/console:
     dependencies:
+      '@varve/rest-api':
+        specifier: workspace:*
+        version: link:../rest-api
       preact:
         specifier: 'catalog:'
         version: 11.3.0
@@ -537,6 +540,9 @@ importers:
       '@varve/replay':
         specifier: workspace:*
         version: link:../replay
+      '@varve/rest-api':
+        specifier: workspace:*
+        version: link:../rest-api
       '@varve/runtime':
         specifier: workspace:*
         version: link:../runtime
@@ -713,6 +719,12 @@ importers:
       '@varve/testing':
         specifier: workspace:*
         version: link:../testing
+
+  packages/rest-api:
+    dependencies:
+      '@varve/model':
+        specifier: workspace:*
+        version: link:../model
 
   packages/runtime:
     dependencies:

@@ -18,7 +18,7 @@ const outside: readonly RegExp[] = [
   /^packages\/load\//,
   /^packages\/replay\//,
   // Clients of the SDK that keep no durable state.
-  /^packages\/(gateway|gateway-grpc|gateway-http|console)\//,
+  /^packages\/(gateway|gateway-grpc|gateway-http|rest-api|console)\//,
   // For other people's tests; it runs the same servers.
   /^packages\/testing\//,
   /^packages\/server\/src\/http\//,

@@ -18,7 +18,8 @@ const belowServer = [
 
 export const packageRules: Readonly<Record<string, PackageRule>> = {
   model: { layer: 0, job: "shared types: ids, offsets, error table, configuration tables", mayImport: [] },
-  console: { layer: 0, job: "the web console, which knows only the REST API", mayImport: [] },
+  "rest-api": { layer: 1, job: "the REST API's schemas and their types", mayImport: ["model"] },
+  console: { layer: 2, job: "the web console, which knows only the REST API", mayImport: ["rest-api"] },
   runtime: { layer: 1, job: "the outside world as ports, and their Node implementations", mayImport: ["model"] },
   record: { layer: 1, job: "record batches as bytes", mayImport: ["model"] },
   raft: { layer: 1, job: "consensus; no I/O, no clock, no promises", mayImport: ["model"] },
@@ -81,7 +82,7 @@ export const packageRules: Readonly<Record<string, PackageRule>> = {
   "gateway-http": {
     layer: 8,
     job: "the gateway over HTTP",
-    mayImport: ["model", "runtime", "api", "security", "client", "replay", "gateway", "console"],
+    mayImport: ["model", "runtime", "api", "security", "client", "replay", "gateway", "rest-api", "console"],
   },
   server: {
     layer: 9,

@@ -3,6 +3,7 @@
 import { execFileSync } from "node:child_process";
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { replayCommand } from "../src/page/replay/commands.ts";
 import { cliPosition, commandLine } from "../src/page/text/cli.ts";
 import { preview, visible } from "../src/page/text/fields.ts";
 import { time } from "../src/page/text/format.ts";
@@ -22,6 +23,13 @@ test("a shell passes each word of a command on unchanged", () => {
 test("flags are repeated or left out, and a name with a leading dash follows --", () => {
   const flags = { config: ["a=1", "b=2"], partition: 0, where: "", yes: true, follow: false, rate: undefined };
   expect(commandLine({ path: "x", args: ["-t"], flags })).toBe("varve x --config a=1 --config b=2 --partition 0 --yes -- -t");
+});
+
+test("a replay's command has the options that only the API can set", () => {
+  const spec = { topic: "a", to: { topic: "b" }, from: { group: "billing" }, until: "42", partitions: [0, 2], skipExpired: true, speed: 2 };
+  expect(commandLine(replayCommand(spec, false))).toBe(
+    "varve replay run a --from group:billing --until @42 --partition 0,2 --skip-expired --to-topic b --speed 2",
+  );
 });
 
 test.each(["\u001b[201~", "\u0003", "\r", "\u009b"])("a command with the control character in %j is not written", (text) => {

@@ -1,6 +1,9 @@
 // What the route modules share.
 
+import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Gateway } from "@varve/gateway";
+import type { Static } from "@varve/rest-api";
+import type { FastifyBaseLogger, FastifyInstance, FastifyTypeProvider } from "fastify";
 import type { BrowserLogins } from "./access/browser-logins.ts";
 import type { Caller } from "./access/caller.ts";
 import type { RequestSource } from "./access/proxies.ts";
@@ -8,6 +11,14 @@ import type { StreamTickets } from "./access/stream-tickets.ts";
 import type { Connections } from "./connections.ts";
 import type { MemoryBudget } from "./memory-budget.ts";
 import type { HttpGatewayOptions } from "./options.ts";
+
+/** Types each handler's parameters, query, body and result from its route's schemas. */
+interface SchemaTypes extends FastifyTypeProvider {
+  readonly validator: Static<this["schema"]>;
+  readonly serializer: Static<this["schema"]>;
+}
+
+export type App = FastifyInstance<Server, IncomingMessage, ServerResponse, FastifyBaseLogger, SchemaTypes>;
 
 export interface AppContext {
   readonly options: HttpGatewayOptions;

@@ -1,12 +1,12 @@
 // Serves the OpenAPI description, which is generated from the routes' schemas.
 
 import swagger from "@fastify/swagger";
+import { logRecordSchema, problemSchema } from "@varve/rest-api";
 import type { FastifyInstance } from "fastify";
-import { components } from "./schemas.ts";
 
 /** Call before any route is added. */
 export async function registerOpenApi(app: FastifyInstance): Promise<void> {
-  for (const [$id, schema] of Object.entries(components)) app.addSchema({ $id, ...schema });
+  for (const [$id, schema] of Object.entries({ Problem: problemSchema, Record: logRecordSchema })) app.addSchema({ $id, ...schema });
   await app.register(swagger, {
     openapi: {
       openapi: "3.1.0",

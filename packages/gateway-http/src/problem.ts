@@ -6,17 +6,9 @@ import type { Duplex } from "node:stream";
 import { ChangeError } from "@varve/client";
 import { RecordError } from "@varve/gateway";
 import { ClusterError, type ErrorCode, errorTable, withoutRelayAddresses } from "@varve/model";
+import type { Problem } from "@varve/rest-api";
 import type { Logger } from "@varve/runtime";
 import type { FastifyReply, FastifyRequest } from "fastify";
-
-export interface Problem {
-  readonly title: string;
-  readonly status: number;
-  readonly code: ErrorCode;
-  readonly detail: string;
-  readonly advice: string;
-  readonly retriable: boolean;
-}
 
 interface ProblemExtras {
   /** Replaces the error table's advice. */

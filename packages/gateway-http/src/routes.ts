@@ -1,7 +1,6 @@
 // Lists the route modules. Each gets its own fastify scope, behind the site and login checks.
 
-import type { FastifyInstance } from "fastify";
-import type { AppContext } from "./context.ts";
+import type { App, AppContext } from "./context.ts";
 import { clusterRoutes } from "./routes/cluster.ts";
 import { consoleRoutes } from "./routes/console.ts";
 import { diffRoute } from "./routes/diff.ts";
@@ -18,7 +17,7 @@ import { transactionRoutes } from "./routes/transactions.ts";
 import { workerRoutes } from "./routes/workers.ts";
 import { streamRoutes } from "./streams/routes.ts";
 
-export type RouteModule = (app: FastifyInstance, context: AppContext) => void | Promise<void>;
+export type RouteModule = (app: App, context: AppContext) => void | Promise<void>;
 
 export const routeModules: readonly RouteModule[] = [
   // Logins

@@ -1,9 +1,9 @@
 // Validates requests against their routes' JSON schemas. A schema is compiled on its first use.
 
 import { ClusterError } from "@varve/model";
+import type { Schema } from "@varve/rest-api";
 import { Ajv, type ValidateFunction } from "ajv";
 import type { FastifySchemaCompiler, FastifySchemaValidationError } from "fastify";
-import type { Schema } from "./schemas.ts";
 
 /** Marks a body schema that only documents, because the handler parses the body. */
 export const documentationOnly = "x-parsed-by-handler";

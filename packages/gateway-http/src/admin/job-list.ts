@@ -3,13 +3,10 @@
 import { Buffer } from "node:buffer";
 import type { ConsumerRecord } from "@varve/client";
 import { recordJson } from "@varve/gateway";
+import type { ValueFormat } from "@varve/rest-api";
 import type { FastifyReply } from "fastify";
 import type { MemoryBudget } from "../memory-budget.ts";
 import { onRequestEnd } from "../request-end.ts";
-import { type Schema, text } from "../schemas.ts";
-
-export type ValueFormat = "text" | "json";
-export const valueFormat: Schema = text("json embeds values that are JSON objects or arrays.", { enum: ["text", "json"], default: "text" });
 
 /** Has at least one other field. */
 interface Job {

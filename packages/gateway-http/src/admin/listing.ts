@@ -1,30 +1,11 @@
 // Pages through a sorted list, and measures its rows within a time limit.
 
 import { ClusterError } from "@varve/model";
+import type { ListQuery } from "@varve/rest-api";
 import { withinDeadline } from "../deadline.ts";
-import { array, integer, nullable, object, type Schema, text } from "../schemas.ts";
-import { listMeasureMs, listRowsMax } from "./limits.ts";
-
-export interface ListQuery {
-  readonly search: string;
-  readonly after: string;
-  readonly limit: number;
-}
-
-export const listQuery: Schema = object(
-  {},
-  {
-    search: text("Only ids that contain this text, in any case.", { default: "" }),
-    after: text("The `next` of the previous page.", { default: "" }),
-    limit: integer(undefined, { default: 50, minimum: 1, maximum: listRowsMax }),
-  },
-);
+import { listMeasureMs } from "./limits.ts";
 
 const concurrentMeasurements = 8;
-
-export function listSchema(name: string, row: Schema): Schema {
-  return object({ [name]: array(row), total: integer("Matches in all pages."), next: nullable(text("Null on the last page.")) });
-}
 
 export function pageOf<Row>(
   all: readonly Row[],

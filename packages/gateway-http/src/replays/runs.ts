@@ -4,12 +4,13 @@
 import { compileBoundedFilter } from "@varve/gateway";
 import { ClusterError, uuidToText } from "@varve/model";
 import { type ReplayPlan, type ReplayProgress, type ReplaySpec, runReplay } from "@varve/replay";
+import type { Problem, ReplayRequest } from "@varve/rest-api";
 import { formatAddress, plaintextConnection } from "@varve/runtime";
 import type { Principal } from "@varve/security";
 import type { Caller } from "../access/caller.ts";
 import { endedReplaysMax, replayMsMax, runningReplaysMax, runningReplaysPerUserMax } from "../admin/limits.ts";
 import type { AppContext } from "../context.ts";
-import { HttpError, type Problem, problemOf } from "../problem.ts";
+import { HttpError, problemOf } from "../problem.ts";
 import { rethrowAsProblem } from "./selection.ts";
 
 export interface Run {
@@ -17,7 +18,7 @@ export interface Run {
   readonly owner: Principal;
   readonly holder: string;
   /** As the caller sent it. */
-  readonly request: unknown;
+  readonly request: ReplayRequest;
   readonly startedMs: number;
   readonly stop: AbortController;
   state: "running" | "finished" | "failed" | "cancelled";
@@ -53,7 +54,7 @@ export class ReplayRuns {
   }
 
   /** Resolves once the range is known, before the first write. @throws what keeps the replay from starting. */
-  async start(caller: Caller, spec: ReplaySpec, request: unknown): Promise<Run> {
+  async start(caller: Caller, spec: ReplaySpec, request: ReplayRequest): Promise<Run> {
     const { clock, entropy } = this.#context.gateway.ports;
     const { principal: owner, holder, expiresMs = Number.POSITIVE_INFINITY } = caller;
     this.#admit(holder);

@@ -2,46 +2,17 @@
 
 import type { ErrorCode } from "@varve/model";
 import { type Bound, ReplayError, type ReplayErrorKind, type Selection } from "@varve/replay";
+import type { ReplayRange } from "@varve/rest-api";
 import type { Caller } from "../access/caller.ts";
 import { requirePermission } from "../admin/permissions.ts";
-import { groupId, partitionNumbers, position } from "../admin/schemas.ts";
 import { HttpError } from "../problem.ts";
 import { parsePlace } from "../records/positions.ts";
-import { boolean, object, type Schema, text, topicName } from "../schemas.ts";
-
-export interface SelectionBody {
-  readonly topic: string;
-  readonly from?: string | { readonly group: string };
-  readonly until?: string | { readonly group: string };
-  readonly partitions?: readonly number[];
-  readonly filter?: string;
-  readonly skipExpired?: boolean;
-}
-
-function bound(about: string): Schema {
-  const description = `${position.description} An object names a group's committed offsets. ${about}`;
-  return { ...object({ group: groupId }), type: ["string", "object"], description, examples: position.examples };
-}
-
-export function selectionSchema(required: Readonly<Record<string, Schema>> = {}, optional: Readonly<Record<string, Schema>> = {}): Schema {
-  return object(
-    { topic: topicName, ...required },
-    {
-      from: bound("Default: start."),
-      until: { ...bound("Exclusive. Default: end."), examples: ["end"] },
-      partitions: partitionNumbers,
-      filter: text("A CEL expression, as for reading records."),
-      skipExpired: boolean("Skips offsets that retention has deleted instead of failing."),
-      ...optional,
-    },
-  );
-}
 
 /**
  * The filter is unchecked: give replay `compileBoundedFilter` with it.
  * @throws {ClusterError} for a bad position, or a topic that the caller may not read.
  */
-export function toSelection(caller: Caller, body: SelectionBody, nowMs: number): Selection {
+export function toSelection(caller: Caller, body: ReplayRange, nowMs: number): Selection {
   const { topic, from = "start", until = "end", partitions, skipExpired } = body;
   requirePermission(caller, "read", { type: "topic", name: topic });
   const where = body.filter?.trim() || undefined;

@@ -2,54 +2,19 @@
 
 import { type AffectedPartitions, type ClusterHealth, healthProblems, healthWarnings } from "@varve/client";
 import { ClusterError, clusterResource } from "@varve/model";
-import type { FastifyInstance } from "fastify";
-import { groupRow, withLag } from "../admin/group-rows.ts";
+import { array, type Cluster, clusterSchema, groupRowSchema, integer, object, responses, trafficSchema } from "@varve/rest-api";
+import { withLag } from "../admin/group-rows.ts";
 import { listRowsMax } from "../admin/limits.ts";
 import { requirePermission } from "../admin/permissions.ts";
-import { topicPartition } from "../admin/schemas.ts";
+import type { App } from "../context.ts";
 import { withinDeadline } from "../deadline.ts";
-import { array, boolean, integer, nullable, object, responses, text } from "../schemas.ts";
 
 const tags = ["cluster"];
-const affected = object({ count: integer(), first: array(topicPartition, "Up to 100, of the topics that the caller may see.") });
-const advice = object({ what: text(), next: text("What to do.") });
-const description = object({
-  clusterId: text(),
-  featureLevel: integer(),
-  controllerId: nullable(integer("The active controller.")),
-  status: text("unavailable: some reads, writes or changes fail.", { enum: ["healthy", "degraded", "unavailable"] }),
-  problems: array(advice),
-  warnings: array(advice, "These need attention, but do not change the status."),
-  nodes: array(
-    object({
-      nodeId: integer(),
-      isUp: boolean(),
-      isBroker: boolean(),
-      isController: boolean(),
-      isActiveController: boolean(),
-      isDraining: boolean(),
-      address: nullable(text("A broker's gRPC address.")),
-      rack: text(),
-      host: text(),
-    }),
-  ),
-  partitionCount: integer(),
-  leaderless: affected,
-  underReplicated: affected,
-  belowMinInSync: affected,
-});
-const counters = object({ timeMs: integer(), producedRecords: integer(), producedBytes: integer(), fetchedBytes: integer() });
-const traffic = object({
-  nodes: array(
-    object({ nodeId: integer(), counters: nullable(counters) }),
-    "The live brokers, with totals since each started. The counters of one that did not respond are null.",
-  ),
-});
 
 /** A stalled broker must not hold up a chart. */
 const trafficMs = 1_000;
 
-export function clusterRoutes(app: FastifyInstance): void {
+export function clusterRoutes(app: App): void {
   app.get(
     "/v1/cluster",
     {
@@ -57,7 +22,7 @@ export function clusterRoutes(app: FastifyInstance): void {
         operationId: "describeCluster",
         summary: "Describe the cluster's health and nodes",
         tags,
-        response: responses({ 200: description }),
+        response: responses({ 200: clusterSchema }),
       },
     },
     async ({ caller }) => describe(await (await caller.client()).admin.describeHealth({ signal: caller.signal })),
@@ -70,7 +35,7 @@ export function clusterRoutes(app: FastifyInstance): void {
         operationId: "describeTraffic",
         summary: "Read each broker's produce and fetch counters",
         tags,
-        response: responses({ 200: traffic }),
+        response: responses({ 200: trafficSchema }),
       },
     },
     async ({ caller }) => {
@@ -86,7 +51,7 @@ export function clusterRoutes(app: FastifyInstance): void {
     },
   );
 
-  app.get<{ Querystring: { limit: number } }>(
+  app.get(
     "/v1/cluster/lag",
     {
       schema: {
@@ -96,7 +61,7 @@ export function clusterRoutes(app: FastifyInstance): void {
         querystring: object({}, { limit: integer(undefined, { default: 5, minimum: 1, maximum: listRowsMax }) }),
         response: responses({
           200: object({
-            groups: array(groupRow, "Largest lag first."),
+            groups: array(groupRowSchema, "Largest lag first."),
             total: integer("Groups that the caller may list."),
             measured: integer("Those whose lag was measured in time. Groups with members go first."),
           }),
@@ -112,7 +77,7 @@ export function clusterRoutes(app: FastifyInstance): void {
   );
 }
 
-function describe(health: ClusterHealth) {
+function describe(health: ClusterHealth): Cluster {
   const { clusterId, featureLevel = 1, controllerId = null, partitionCount, leaderless, underReplicated, belowMinInSync } = health;
   const problems = healthProblems(health);
   // One full broker among several hands its leaderships over.

@@ -5,7 +5,7 @@ import { createHash } from "node:crypto";
 import { promisify } from "node:util";
 import { gzip } from "node:zlib";
 import { type ConsoleFiles, loadConsole } from "@varve/console";
-import type { FastifyInstance } from "fastify";
+import type { App } from "../context.ts";
 
 interface StaticFile {
   readonly plain: Buffer;
@@ -31,7 +31,7 @@ const policy = [
   "trusted-types 'none'",
 ].join("; ");
 
-export function consoleRoutes(app: FastifyInstance): void {
+export function consoleRoutes(app: App): void {
   let loading: Promise<ReadonlyMap<string, StaticFile>> | undefined;
   for (const [name, type] of Object.entries(contentTypes)) {
     app.get(

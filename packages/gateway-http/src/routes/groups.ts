@@ -1,67 +1,36 @@
 // /v1/groups: list, describe and delete consumer groups, and read their lag.
 
 import { type AssignedTopic, type GroupDescription, rebalanceNotes } from "@varve/client";
-import type { FastifyInstance } from "fastify";
-import { groupRow, groupState, withLag } from "../admin/group-rows.ts";
-import { type ListQuery, listQuery, listSchema, pageOf } from "../admin/listing.ts";
-import { type GroupRequest, groupParams } from "../admin/schemas.ts";
-import { array, integer, noContent, nullable, object, responses, text } from "../schemas.ts";
+import {
+  array,
+  type Group,
+  groupLagSchema,
+  groupParams,
+  groupRowSchema,
+  groupSchema,
+  listQuery,
+  noContent,
+  object,
+  pageFields,
+  responses,
+} from "@varve/rest-api";
+import { withLag } from "../admin/group-rows.ts";
+import { listRowsMax } from "../admin/limits.ts";
+import { pageOf } from "../admin/listing.ts";
+import type { App } from "../context.ts";
 
 const tags = ["groups"];
-const assignment = (description: string) => array(object({ topic: text(), partitions: array(integer()) }), description);
-const description = object({
-  groupId: text(),
-  state: groupState,
-  groupEpoch: integer(),
-  assignor: text(),
-  protocol: text("classic is Kafka's JoinGroup protocol.", { enum: ["consumer", "classic"] }),
-  members: array(
-    object({
-      memberId: text(),
-      clientId: text(),
-      clientHost: nullable(text("Known only for Kafka clients.")),
-      instanceId: nullable(text("Set for a static member.")),
-      topics: array(text()),
-      topicPattern: nullable(text()),
-      assigned: assignment("What the member owns."),
-      revoking: assignment("What it has yet to give up."),
-      target: assignment("What it will own after the rebalance."),
-    }),
-  ),
-  rebalances: array(
-    object({ groupEpoch: integer(), timeMs: integer(), cause: text(), detail: text(), movedPartitions: integer() }),
-    "The most recent ones, oldest first.",
-  ),
-  notes: array(text(), "What a rebalance waits for, and how to avoid the ones above."),
-});
-const lag = object({
-  groupId: text(),
-  state: groupState,
-  lag: integer(),
-  partitions: array(
-    object({
-      topic: text(),
-      partition: integer(),
-      startOffset: integer(),
-      endOffset: integer(),
-      committed: nullable(integer()),
-      lag: integer("With compaction or transactions, an upper bound on the number of records."),
-      memberId: nullable(text("The owner.")),
-    }),
-  ),
-  notes: array(text(), "Why the lag cannot shrink: an open transaction, or a coordinator that cannot write."),
-});
 
-export function groupRoutes(app: FastifyInstance): void {
-  app.get<{ Querystring: ListQuery }>(
+export function groupRoutes(app: App): void {
+  app.get(
     "/v1/groups",
     {
       schema: {
         operationId: "listGroups",
         summary: "List consumer groups by id, with their lag",
         tags,
-        querystring: listQuery,
-        response: responses({ 200: listSchema("groups", groupRow) }),
+        querystring: listQuery(listRowsMax),
+        response: responses({ 200: object({ groups: array(groupRowSchema), ...pageFields }) }),
       },
     },
     async ({ caller, query }) => {
@@ -71,7 +40,7 @@ export function groupRoutes(app: FastifyInstance): void {
     },
   );
 
-  app.get<GroupRequest>(
+  app.get(
     "/v1/groups/:group",
     {
       schema: {
@@ -79,13 +48,13 @@ export function groupRoutes(app: FastifyInstance): void {
         summary: "Describe a group's members and recent rebalances",
         tags,
         params: groupParams,
-        response: responses({ 200: description }),
+        response: responses({ 200: groupSchema }),
       },
     },
     async ({ caller, params }) => describe(await (await caller.client()).admin.groups.describe(params.group, { signal: caller.signal })),
   );
 
-  app.get<GroupRequest>(
+  app.get(
     "/v1/groups/:group/lag",
     {
       schema: {
@@ -93,7 +62,7 @@ export function groupRoutes(app: FastifyInstance): void {
         summary: "Read a group's committed offset and lag in each partition",
         tags,
         params: groupParams,
-        response: responses({ 200: lag }),
+        response: responses({ 200: groupLagSchema }),
       },
     },
     async ({ caller, params }) => {
@@ -112,7 +81,7 @@ export function groupRoutes(app: FastifyInstance): void {
     },
   );
 
-  app.delete<GroupRequest>(
+  app.delete(
     "/v1/groups/:group",
     {
       schema: {
@@ -131,7 +100,7 @@ export function groupRoutes(app: FastifyInstance): void {
   );
 }
 
-function describe(group: GroupDescription) {
+function describe(group: GroupDescription): Group {
   const { groupId, state, groupEpoch, assignor, classicProtocolType, rebalances } = group;
   const named = (topics: readonly AssignedTopic[]) => topics.map(({ topicName, partitions }) => ({ topic: topicName, partitions }));
   const members = group.members.map(({ memberId, settings, assigned, revoking, target }) => ({

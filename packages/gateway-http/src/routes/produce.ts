@@ -2,12 +2,11 @@
 
 import { DeliveryError } from "@varve/client";
 import { type Delivery, type GatewayRecord, parseJsonRecords, produceRecords } from "@varve/gateway";
-import type { FastifyInstance } from "fastify";
+import { array, boolean, integer, nullable, object, responses, serialized, text, topicParams } from "@varve/rest-api";
 import { readBody } from "../body.ts";
-import type { AppContext } from "../context.ts";
+import type { App, AppContext } from "../context.ts";
 import { recordsBodyBytesMax } from "../limits.ts";
 import { HttpError, statusOf } from "../problem.ts";
-import { array, boolean, integer, nullable, object, responses, text, topicParams } from "../schemas.ts";
 import { documentationOnly } from "../validation.ts";
 
 /** The objects that hold a record until its response is written. */
@@ -45,20 +44,22 @@ const schema = {
   ),
   body: { [documentationOnly]: true, anyOf: [envelope, array(envelope)], examples: [{ key: "c42", value: { total: 19.9 } }] },
   response: responses({
-    200: object(
-      {
-        topic: text(),
-        records: array(object({ partition: integer(), offset: nullable(integer()) }), "In the request's order."),
-      },
-      { warning: text() },
+    200: serialized(
+      object(
+        {
+          topic: text(),
+          records: array(object({ partition: integer(), offset: nullable(integer()) }), "In the request's order."),
+        },
+        { warning: text() },
+      ),
     ),
   }),
 };
 
-export function produceRoute(app: FastifyInstance, { gateway, memory }: AppContext): void {
+export function produceRoute(app: App, { gateway, memory }: AppContext): void {
   const { clock, metrics } = gateway.ports;
   const stored = metrics.counter({ name: "varve_http_produced_records_total", help: "Records stored through the REST API." });
-  app.post<{ Params: { topic: string }; Querystring: { input: string; repartition: boolean } }>(
+  app.post(
     "/v1/topics/:topic/records",
     { schema, config: { readsBody: true } },
     async ({ caller, params: { topic }, query, raw }, reply) => {

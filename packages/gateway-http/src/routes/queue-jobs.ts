@@ -1,23 +1,27 @@
 // An operator's view of a queue's jobs: peek at them and at the dead letters, redrive and purge.
 
-import type { QueueScope, RedriveOptions } from "@varve/client";
 import { pageBytesMax } from "@varve/gateway";
-import type { FastifyInstance } from "fastify";
-import { sendJobs, type ValueFormat, valueFormat } from "../admin/job-list.ts";
+import {
+  array,
+  boolean,
+  integer,
+  jobSchema,
+  object,
+  partitionNumbers,
+  queueParams,
+  redriveSchema,
+  responses,
+  serialized,
+  text,
+  topicNames,
+  valueFormat,
+} from "@varve/rest-api";
+import { sendJobs } from "../admin/job-list.ts";
 import { jobsPerRequestMax, redriveJobsMax } from "../admin/limits.ts";
 import { LongRequests } from "../admin/long-requests.ts";
 import { requirePermission } from "../admin/permissions.ts";
-import { partitionNumbers, type QueueRequest, queueParams, topicNames } from "../admin/schemas.ts";
-import type { AppContext } from "../context.ts";
+import type { App, AppContext } from "../context.ts";
 import { ReadSlots } from "../records/read-slots.ts";
-import { array, boolean, integer, nullable, object, recordSchema, responses, text } from "../schemas.ts";
-
-interface PeekQuery {
-  readonly limit: number;
-  readonly topic?: readonly string[];
-  readonly partition?: readonly number[];
-  readonly values: ValueFormat;
-}
 
 const tags = ["queues"];
 const peekQuery = object(
@@ -29,30 +33,18 @@ const peekQuery = object(
     values: valueFormat,
   },
 );
-const peeked = object({
-  jobs: array(
-    object({
-      state: text("blocked waits for an earlier job with its key; dead waits for its dead letter to be stored.", {
-        enum: ["ready", "locked", "delayed", "blocked", "dead", "dead-lettered"],
-      }),
-      deliveryCount: integer(),
-      dueTimeMs: nullable(integer("When a delayed job is due.")),
-      error: nullable(text("Why a dead letter's last delivery failed.")),
-      record: recordSchema,
-    }),
-  ),
-});
+const peeked = serialized(object({ jobs: array(jobSchema) }));
 const peeks = [
   { path: "jobs", deadLetters: false, operationId: "peekJobs", summary: "Show the first unfinished jobs without locking them" },
   { path: "dead-letters", deadLetters: true, operationId: "peekDeadLetters", summary: "Show the first dead letters that await a redrive" },
 ];
 
-export function queueJobRoutes(app: FastifyInstance, { memory }: AppContext): void {
+export function queueJobRoutes(app: App, { memory }: AppContext): void {
   const slots = new ReadSlots();
   const redrives = new LongRequests("redrive", "Its progress is kept. Send the request again, with a lower limit.");
 
   for (const { path, deadLetters, ...about } of peeks) {
-    app.get<QueueRequest & { Querystring: PeekQuery }>(
+    app.get(
       `/v1/queues/:queue/${path}`,
       { schema: { ...about, tags, params: queueParams, querystring: peekQuery, response: responses({ 200: peeked }) } },
       async ({ caller, params, query }, reply) => {
@@ -66,7 +58,7 @@ export function queueJobRoutes(app: FastifyInstance, { memory }: AppContext): vo
     );
   }
 
-  app.post<QueueRequest & { Body: RedriveOptions }>(
+  app.post(
     "/v1/queues/:queue/redrive",
     {
       schema: {
@@ -82,15 +74,7 @@ export function queueJobRoutes(app: FastifyInstance, { memory }: AppContext): vo
             skipOrphans: boolean("Passes over dead letters from topics that the queue no longer reads."),
           },
         ),
-        response: responses({
-          200: object({
-            deadLetterTopic: text(),
-            redriven: integer(),
-            skipped: integer("Dead letters of other queues in the same topic."),
-            orphans: integer(),
-            more: boolean("The limit stopped the redrive. The next one continues there."),
-          }),
-        }),
+        response: responses({ 200: redriveSchema }),
       },
     },
     async ({ caller, params, body }) => {
@@ -101,7 +85,7 @@ export function queueJobRoutes(app: FastifyInstance, { memory }: AppContext): vo
     },
   );
 
-  app.post<QueueRequest & { Body: QueueScope }>(
+  app.post(
     "/v1/queues/:queue/purge",
     {
       schema: {

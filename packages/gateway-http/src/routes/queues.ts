@@ -2,55 +2,38 @@
 
 import type { QueueDetails } from "@varve/client";
 import { printValue, queueConfigTable } from "@varve/model";
-import type { FastifyInstance } from "fastify";
-import { type ListQuery, listQuery, listSchema, measureEach, pageOf } from "../admin/listing.ts";
-import { type QueueRequest, queueParams } from "../admin/schemas.ts";
-import { array, integer, noContent, nullable, object, responses, text } from "../schemas.ts";
-import { changesOf, type SettingChanges, settingChanges, settingList } from "../settings.ts";
+import {
+  array,
+  listQuery,
+  noContent,
+  object,
+  pageFields,
+  type QueueRow,
+  queueParams,
+  queueRowSchema,
+  queueSchema,
+  responses,
+  settingChanges,
+  settingList,
+} from "@varve/rest-api";
+import { listRowsMax } from "../admin/limits.ts";
+import { measureEach, pageOf } from "../admin/listing.ts";
+import type { App } from "../context.ts";
+import { changesOf } from "../settings.ts";
 
 const tags = ["queues"];
-const figures = {
-  depth: nullable(integer("Unfinished jobs. This and the next three are null if they are unknown.")),
-  locked: nullable(integer()),
-  delayed: nullable(integer()),
-  oldestAgeMs: nullable(integer("How long the oldest unfinished job has been due.")),
-};
 const unknownFigures = { depth: null, locked: null, delayed: null, oldestAgeMs: null };
-const summary = {
-  groupId: text(),
-  memberCount: integer("Workers that send heartbeats, which workers over HTTP do not."),
-  topics: array(text()),
-  deadLetterTopic: nullable(text()),
-  ...figures,
-};
-const description = object({
-  ...summary,
-  deadLettered: integer("This and the next two count jobs since the queue began, in the partitions that gave figures."),
-  dropped: integer("Failed jobs that had no dead-letter topic to go to."),
-  removed: integer("Unfinished jobs whose records were deleted, compacted or lost."),
-  problems: array(object({ kind: text(), what: text(), next: text("What to do about it.") })),
-  members: array(object({ memberId: text(), clientId: text(), clientHost: text(), topics: array(text()) })),
-  partitions: array(
-    object({
-      topic: text(),
-      partition: integer(),
-      startOffset: nullable(integer("Every job below it is finished.")),
-      ...figures,
-      error: nullable(text("Why the leader gave no figures.")),
-    }),
-  ),
-});
 
-export function queueRoutes(app: FastifyInstance): void {
-  app.get<{ Querystring: ListQuery }>(
+export function queueRoutes(app: App): void {
+  app.get(
     "/v1/queues",
     {
       schema: {
         operationId: "listQueues",
         summary: "List queues by id, with their depth",
         tags,
-        querystring: listQuery,
-        response: responses({ 200: listSchema("queues", object(summary)) }),
+        querystring: listQuery(listRowsMax),
+        response: responses({ 200: object({ queues: array(queueRowSchema), ...pageFields }) }),
       },
     },
     async ({ caller, query }) => {
@@ -64,7 +47,7 @@ export function queueRoutes(app: FastifyInstance): void {
     },
   );
 
-  app.get<QueueRequest>(
+  app.get(
     "/v1/queues/:queue",
     {
       schema: {
@@ -72,7 +55,7 @@ export function queueRoutes(app: FastifyInstance): void {
         summary: "Describe a queue's workers and the depth of each partition",
         tags,
         params: queueParams,
-        response: responses({ 200: description }),
+        response: responses({ 200: queueSchema }),
       },
     },
     async ({ caller, params }) => {
@@ -100,7 +83,7 @@ export function queueRoutes(app: FastifyInstance): void {
     },
   );
 
-  app.delete<QueueRequest>(
+  app.delete(
     "/v1/queues/:queue",
     {
       schema: {
@@ -118,7 +101,7 @@ export function queueRoutes(app: FastifyInstance): void {
     },
   );
 
-  app.get<QueueRequest>(
+  app.get(
     "/v1/queues/:queue/settings",
     {
       schema: {
@@ -140,7 +123,7 @@ export function queueRoutes(app: FastifyInstance): void {
     },
   );
 
-  app.patch<QueueRequest & { Body: SettingChanges }>(
+  app.patch(
     "/v1/queues/:queue/settings",
     {
       schema: {
@@ -164,7 +147,7 @@ function sumOf({ partitions }: QueueDetails, figure: "depth" | "locked" | "delay
   return partitions.reduce((total, { status }) => total + (status?.[figure] ?? 0), 0);
 }
 
-function summarize(queue: QueueDetails) {
+function summarize(queue: QueueDetails): QueueRow {
   const { groupId, config, members, partitions } = queue;
   const statuses = partitions.flatMap(({ status }) => status ?? []);
   const oldestAgeMs = statuses.reduce((oldest, status) => Math.max(oldest, status.oldestAgeMs), 0);

@@ -4,41 +4,18 @@ import { Buffer } from "node:buffer";
 import { Readable } from "node:stream";
 import type { ConsumerRecord } from "@varve/client";
 import { compileBoundedFilter, encodeCursor, locateRange, pageRecordsMax, readPage, recordJson } from "@varve/gateway";
+import { array, int32Max, integer, object, recordPageSchema, responses, serialized, text, topicParams, valueFormat } from "@varve/rest-api";
 import { type Clock, TimeSlicer } from "@varve/runtime";
-import type { FastifyInstance } from "fastify";
 import { requirePermission } from "../admin/permissions.ts";
-import type { AppContext } from "../context.ts";
+import type { App, AppContext } from "../context.ts";
 import { csvHeader, csvRow } from "../records/csv.ts";
 import { exportPages, type ReadNextPage } from "../records/export.ts";
 import { failIfCutShort } from "../records/failed-download.ts";
 import { parsePlace, parseStart } from "../records/positions.ts";
 import { ReadSlots } from "../records/read-slots.ts";
-import { array, boolean, int32Max, integer, object, recordSchema, responses, text, topicParams } from "../schemas.ts";
-
-interface ReadQuery {
-  readonly from: string;
-  readonly until: string;
-  readonly cursor?: string;
-  readonly partition?: readonly number[];
-  readonly limit?: number;
-  readonly filter?: string;
-  readonly values: "text" | "json";
-  readonly format?: "json" | keyof typeof exportTypes;
-}
 
 const exportTypes = { jsonl: "application/x-ndjson", csv: "text/csv" } as const;
 const defaultLimit = 100;
-
-const page = object(
-  {
-    records: array(recordSchema, "Oldest first."),
-    cursor: text("Continues with newer records."),
-    previous: text("A cursor for older records."),
-    more: boolean("The range goes on in the direction of the read, even if this page is short or empty."),
-    scanned: integer("Records read, including those that the page leaves out."),
-  },
-  { warning: text("The filter could not evaluate some records, or retention has overtaken the cursor.") },
-);
 
 const schema = {
   operationId: "read",
@@ -58,22 +35,26 @@ const schema = {
         minimum: 1,
       }),
       filter: text("A CEL expression over key, value, text, headers, partition, offset and timestamp."),
-      values: text("json embeds values that are JSON objects or arrays.", { enum: ["text", "json"], default: "text" }),
-      format: text("Defaults to the accept header's type, or json.", { enum: ["json", ...Object.keys(exportTypes)] }),
+      values: valueFormat,
+      format: text("Defaults to the accept header's type, or json.", { enum: ["json", "jsonl", "csv"] }),
     },
   ),
   response: responses({
     200: {
       description: "A page, or an export.",
-      content: { "application/json": { schema: page }, [exportTypes.jsonl]: { schema: {} }, [exportTypes.csv]: { schema: text() } },
+      content: {
+        "application/json": { schema: serialized(recordPageSchema) },
+        [exportTypes.jsonl]: { schema: {} },
+        [exportTypes.csv]: { schema: text() },
+      },
     },
   }),
 };
 
-export function readRoute(app: FastifyInstance, { gateway, memory }: AppContext): void {
+export function readRoute(app: App, { gateway, memory }: AppContext): void {
   const { clock } = gateway.ports;
   const slots = new ReadSlots();
-  app.get<{ Params: { topic: string }; Querystring: ReadQuery }>("/v1/topics/:topic/records", { schema }, async (request, reply) => {
+  app.get("/v1/topics/:topic/records", { schema }, async (request, reply) => {
     const { caller, query, params } = request;
     const { topic } = params;
     const { signal } = caller;
@@ -118,7 +99,7 @@ export function readRoute(app: FastifyInstance, { gateway, memory }: AppContext)
   });
 }
 
-function formatOf(accept = ""): NonNullable<ReadQuery["format"]> {
+function formatOf(accept = ""): "json" | keyof typeof exportTypes {
   if (accept.includes("application/json")) return "json";
   return accept.includes(exportTypes.csv) ? "csv" : accept.includes(exportTypes.jsonl) ? "jsonl" : "json";
 }

@@ -2,31 +2,39 @@
 
 import type { SeekTarget } from "@varve/client";
 import { commitOffsetsMax } from "@varve/model";
-import type { FastifyInstance } from "fastify";
-import { type GroupRequest, groupId, groupParams, partitionNumber, partitionNumbers, position, topicNames } from "../admin/schemas.ts";
-import type { AppContext } from "../context.ts";
+import {
+  array,
+  boolean,
+  groupId,
+  groupParams,
+  integer,
+  object,
+  partitionNumber,
+  partitionNumbers,
+  position,
+  responses,
+  seekResultSchema,
+  textOr,
+  topicName,
+  topicNames,
+} from "@varve/rest-api";
+import type { App, AppContext } from "../context.ts";
 import { parsePlace } from "../records/positions.ts";
-import { array, boolean, integer, nullable, object, responses, text, topicName } from "../schemas.ts";
-
-interface Seek {
-  readonly to: string | SeekTarget;
-  readonly topics?: readonly string[];
-  readonly partitions?: readonly number[];
-  readonly dryRun?: boolean;
-}
 
 const offset = object({ topic: topicName, partition: partitionNumber, offset: integer(undefined, { minimum: 0 }) });
 const target = {
-  ...object(
-    {},
-    {
-      shift: integer("Relative to each committed offset; negative goes back."),
-      group: { ...groupId, description: "Copies this group's offsets." },
-      offsets: { ...array(offset), minItems: 1, maxItems: commitOffsetsMax },
-    },
+  ...textOr(
+    object(
+      {},
+      {
+        shift: integer("Relative to each committed offset; negative goes back."),
+        group: { ...groupId, description: "Copies this group's offsets." },
+        offsets: { ...array(offset), minItems: 1, maxItems: commitOffsetsMax },
+      },
+    ),
   ),
-  ...position,
-  type: ["string", "object"],
+  description: position.description,
+  examples: position.examples,
   minProperties: 1,
   maxProperties: 1,
 };
@@ -44,31 +52,14 @@ const schema = {
       dryRun: boolean("Only previews, also while the group has members."),
     },
   ),
-  response: responses({
-    200: object({
-      groupId: text(),
-      applied: boolean(),
-      isNewGroup: boolean(),
-      memberCount: integer(),
-      partitions: array(
-        object({
-          topic: text(),
-          partition: integer(),
-          startOffset: integer(),
-          endOffset: integer(),
-          committed: nullable(integer("Before the seek.")),
-          requested: integer(),
-          offset: integer("After the seek: `requested`, kept within the log."),
-        }),
-      ),
-    }),
-  }),
+  response: responses({ 200: seekResultSchema }),
 };
 
-export function seekRoute(app: FastifyInstance, { gateway }: AppContext): void {
-  app.post<GroupRequest & { Body: Seek }>("/v1/groups/:group/seek", { schema }, async ({ caller, params, body }) => {
+export function seekRoute(app: App, { gateway }: AppContext): void {
+  app.post("/v1/groups/:group/seek", { schema }, async ({ caller, params, body }) => {
     const { signal } = caller;
-    const to = typeof body.to === "string" ? parsePlace("to", body.to, gateway.ports.clock.wallMs()) : body.to;
+    // The schema allows exactly one field.
+    const to = typeof body.to === "string" ? parsePlace("to", body.to, gateway.ports.clock.wallMs()) : (body.to as SeekTarget);
     const { groups } = (await caller.client()).admin;
     const plan = await groups.planSeek(params.group, to, { topics: body.topics, partitions: body.partitions, signal });
     if (!body.dryRun) await groups.applySeek(plan, { signal });

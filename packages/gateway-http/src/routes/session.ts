@@ -2,22 +2,11 @@
 
 import { Buffer } from "node:buffer";
 import { ClusterError } from "@varve/model";
+import { anyOf, integer, noContent, object, responses, type Static, sessionSchema, text } from "@varve/rest-api";
 import type { Principal } from "@varve/security";
-import type { FastifyInstance } from "fastify";
 import { loginCookie, loginIdOf } from "../access/cookie.ts";
-import type { AppContext } from "../context.ts";
+import type { App, AppContext } from "../context.ts";
 import { HttpError } from "../problem.ts";
-import { integer, noContent, nullable, object, responses, text } from "../schemas.ts";
-
-type Credentials = { readonly username: string; readonly password: string } | { readonly token: string };
-
-const sessionSchema = object({
-  user: text(),
-  mechanism: text('How the user logged in: "PLAIN", "OAUTHBEARER", "certificate" or "none".'),
-  accessControl: text(undefined, { enum: ["off", "permissive", "enforce"] }),
-  expiresMs: nullable(integer("When the login ends, in Unix time.")),
-  nodeId: integer("The node that responded."),
-});
 
 const ticketSchema = object({
   ticket: text("For the `ticket` parameter of /v1/stream and /v1/socket."),
@@ -25,9 +14,9 @@ const ticketSchema = object({
 });
 
 const secret = text(undefined, { minLength: 1, maxLength: 16_384 });
-const credentialsSchema = { anyOf: [object({ username: text(undefined, { minLength: 1 }), password: secret }), object({ token: secret })] };
+const credentialsSchema = anyOf(object({ username: text(undefined, { minLength: 1 }), password: secret }), object({ token: secret }));
 
-export function sessionRoutes(app: FastifyInstance, { options, gateway, connections, logins, tickets }: AppContext): void {
+export function sessionRoutes(app: App, { options, gateway, connections, logins, tickets }: AppContext): void {
   const { accessControl } = options;
   const tags = ["session"];
   const describe = ({ user, mechanism }: Principal, expiresMs: number | undefined) => ({
@@ -44,7 +33,7 @@ export function sessionRoutes(app: FastifyInstance, { options, gateway, connecti
     async ({ caller }) => describe(caller.principal, caller.expiresMs),
   );
 
-  app.post<{ Body: Credentials }>(
+  app.post(
     "/v1/session",
     {
       config: { isPublic: true },
@@ -104,7 +93,7 @@ export function sessionRoutes(app: FastifyInstance, { options, gateway, connecti
   );
 }
 
-function authorizationOf(credentials: Credentials): string {
+function authorizationOf(credentials: Static<typeof credentialsSchema>): string {
   if ("token" in credentials) return `Bearer ${credentials.token.trim()}`;
   const { username, password } = credentials;
   // Basic cannot carry such a name.

@@ -1,42 +1,37 @@
 // /v1/topics: list, create, describe and delete topics, change their settings, and add partitions.
 
-import type { PartitionDescription, TopicSpec, Varve } from "@varve/client";
+import type { PartitionDescription, Varve } from "@varve/client";
 import { ClusterError, internalTopicNames } from "@varve/model";
-import type { FastifyInstance } from "fastify";
+import {
+  array,
+  boolean,
+  int32Max,
+  integer,
+  noContent,
+  object,
+  pageFields,
+  responses,
+  settingChanges,
+  settingList,
+  settingValues,
+  text,
+  topicName,
+  topicParams,
+  topicRowSchema,
+  topicSchema,
+} from "@varve/rest-api";
+import type { App } from "../context.ts";
 import { withinDeadline } from "../deadline.ts";
-import { array, boolean, int32Max, integer, noContent, nullable, object, responses, text, topicName, topicParams } from "../schemas.ts";
-import { changesOf, type SettingChanges, settingChanges, settingList, settingTypes } from "../settings.ts";
-
-interface TopicRequest {
-  Params: { readonly topic: string };
-}
+import { changesOf } from "../settings.ts";
 
 const tags = ["topics"];
 const count = { minimum: 1, maximum: int32Max };
-const summary = object({ name: text(), topicId: text(), partitionCount: integer(), replicationFactor: integer() });
-const nodeIds = array(integer());
-const description = object({
-  name: text(),
-  topicId: text(),
-  partitions: array(
-    object({
-      partition: integer(),
-      leader: nullable(integer()),
-      leaderEpoch: integer(),
-      replicas: nodeIds,
-      inSyncReplicas: nodeIds,
-      targetReplicas: array(integer(), "The target of a reassignment in progress."),
-      startOffset: nullable(integer("Null if the leader did not respond.")),
-      endOffset: nullable(integer("The high watermark. Null if the leader did not respond.")),
-    }),
-  ),
-});
 
 /** A description does not wait longer for offsets, so that it stays quick during an outage. */
 const offsetsMs = 2_000;
 
-export function topicRoutes(app: FastifyInstance): void {
-  app.get<{ Querystring: { search: string; after: string; limit: number; internal: boolean } }>(
+export function topicRoutes(app: App): void {
+  app.get(
     "/v1/topics",
     {
       schema: {
@@ -52,9 +47,7 @@ export function topicRoutes(app: FastifyInstance): void {
             internal: boolean("Includes the cluster's own topics.", { default: false }),
           },
         ),
-        response: responses({
-          200: object({ topics: array(summary), total: integer("Matches in all pages."), next: nullable(text("Null on the last page.")) }),
-        }),
+        response: responses({ 200: object({ topics: array(topicRowSchema), ...pageFields }) }),
       },
     },
     async ({ caller, query: { search, after, limit, internal } }) => {
@@ -67,7 +60,7 @@ export function topicRoutes(app: FastifyInstance): void {
     },
   );
 
-  app.post<{ Body: TopicSpec }>(
+  app.post(
     "/v1/topics",
     {
       schema: {
@@ -79,10 +72,10 @@ export function topicRoutes(app: FastifyInstance): void {
           {
             partitions: integer("Defaults to the cluster's setting.", count),
             replicationFactor: integer("Defaults to the cluster's setting.", { minimum: 1, maximum: 32_767 }),
-            config: { type: "object", description: "Topic settings.", additionalProperties: { type: settingTypes } },
+            config: { ...settingValues, description: "Topic settings." },
           },
         ),
-        response: responses({ 201: summary }),
+        response: responses({ 201: topicRowSchema }),
       },
     },
     async ({ caller, body }, reply) => {
@@ -92,7 +85,7 @@ export function topicRoutes(app: FastifyInstance): void {
     },
   );
 
-  app.get<TopicRequest>(
+  app.get(
     "/v1/topics/:topic",
     {
       schema: {
@@ -100,13 +93,13 @@ export function topicRoutes(app: FastifyInstance): void {
         summary: "Describe a topic's partitions, with leader, ISR and offsets",
         tags,
         params: topicParams,
-        response: responses({ 200: description }),
+        response: responses({ 200: topicSchema }),
       },
     },
     async ({ caller, params }) => describeTopic(await caller.client(), params.topic, caller.signal),
   );
 
-  app.delete<TopicRequest>(
+  app.delete(
     "/v1/topics/:topic",
     {
       schema: {
@@ -124,7 +117,7 @@ export function topicRoutes(app: FastifyInstance): void {
     },
   );
 
-  app.get<TopicRequest>(
+  app.get(
     "/v1/topics/:topic/settings",
     {
       schema: {
@@ -141,7 +134,7 @@ export function topicRoutes(app: FastifyInstance): void {
     },
   );
 
-  app.patch<TopicRequest & { Body: SettingChanges }>(
+  app.patch(
     "/v1/topics/:topic/settings",
     {
       schema: {
@@ -160,7 +153,7 @@ export function topicRoutes(app: FastifyInstance): void {
     },
   );
 
-  app.post<TopicRequest & { Body: { readonly partitions: number } }>(
+  app.post(
     "/v1/topics/:topic/partitions",
     {
       schema: {

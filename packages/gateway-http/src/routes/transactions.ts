@@ -1,14 +1,10 @@
 // /v1/transactions: list, describe and abort transactions.
 
 import { transactionalIdLengthMax } from "@varve/model";
-import type { FastifyInstance } from "fastify";
-import { type ListQuery, listQuery, listSchema, pageOf } from "../admin/listing.ts";
-import { topicPartition } from "../admin/schemas.ts";
-import { array, boolean, integer, nullable, object, responses, text } from "../schemas.ts";
-
-interface TransactionRequest {
-  Params: { readonly id: string };
-}
+import { array, boolean, integer, listQuery, nullable, object, pageFields, responses, text, topicPartition } from "@varve/rest-api";
+import { listRowsMax } from "../admin/limits.ts";
+import { pageOf } from "../admin/listing.ts";
+import type { App } from "../context.ts";
 
 const tags = ["transactions"];
 const params = object({ id: text("The transactional id.", { minLength: 1, maxLength: transactionalIdLengthMax, examples: ["payments"] }) });
@@ -19,16 +15,16 @@ const summary = {
   startTimeMs: nullable(integer("Null unless a transaction is open or being completed.")),
 };
 
-export function transactionRoutes(app: FastifyInstance): void {
-  app.get<{ Querystring: ListQuery }>(
+export function transactionRoutes(app: App): void {
+  app.get(
     "/v1/transactions",
     {
       schema: {
         operationId: "listTransactions",
         summary: "List transactional ids, with the state of their latest transaction",
         tags,
-        querystring: listQuery,
-        response: responses({ 200: listSchema("transactions", object(summary)) }),
+        querystring: listQuery(listRowsMax),
+        response: responses({ 200: object({ transactions: array(object(summary)), ...pageFields }) }),
       },
     },
     async ({ caller, query }) => {
@@ -38,7 +34,7 @@ export function transactionRoutes(app: FastifyInstance): void {
     },
   );
 
-  app.get<TransactionRequest>(
+  app.get(
     "/v1/transactions/:id",
     {
       schema: {
@@ -58,7 +54,7 @@ export function transactionRoutes(app: FastifyInstance): void {
     },
   );
 
-  app.post<TransactionRequest>(
+  app.post(
     "/v1/transactions/:id/abort",
     {
       schema: {

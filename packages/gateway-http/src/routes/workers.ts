@@ -1,31 +1,28 @@
 // A worker's routes: take jobs from a queue, and acknowledge them. The node keeps no state between the two.
 
 import { ClusterError, deadLetterCauseLengthMax } from "@varve/model";
-import type { FastifyInstance } from "fastify";
-import { sendJobs, type ValueFormat, valueFormat } from "../admin/job-list.ts";
+import {
+  array,
+  int32Max,
+  integer,
+  noContent,
+  object,
+  queueParams,
+  recordRef,
+  responses,
+  type Static,
+  serialized,
+  text,
+  topicName,
+  valueFormat,
+} from "@varve/rest-api";
+import { sendJobs } from "../admin/job-list.ts";
 import { jobsPerRequestMax, takeWaitMsMax } from "../admin/limits.ts";
 import { requirePermission } from "../admin/permissions.ts";
 import { decodeReceipt, encodeReceipt } from "../admin/receipts.ts";
-import { type QueueRequest, queueParams } from "../admin/schemas.ts";
-import type { AppContext } from "../context.ts";
+import type { App, AppContext } from "../context.ts";
 import { HttpError, statusOf } from "../problem.ts";
 import { whenSent } from "../request-end.ts";
-import { array, int32Max, integer, noContent, object, recordSchema, responses, text, topicName } from "../schemas.ts";
-
-interface Take {
-  readonly topic: string;
-  readonly limit: number;
-  readonly waitMs: number;
-  readonly from: "start" | "end";
-  readonly values: ValueFormat;
-}
-
-interface Acks {
-  readonly receipts: readonly string[];
-  readonly action: "accept" | "release" | "reject" | "renew";
-  readonly delayMs?: number;
-  readonly cause?: string;
-}
 
 const takeSchema = {
   operationId: "takeJobs",
@@ -42,16 +39,18 @@ const takeSchema = {
     },
   ),
   response: responses({
-    200: object({
-      jobs: array(
-        object({
-          receipt: text("Acknowledges this delivery, at any node."),
-          deliveryCount: integer("1 for the first delivery."),
-          lockMs: integer("Without an acknowledgement, the job returns to the queue after this long."),
-          record: recordSchema,
-        }),
-      ),
-    }),
+    200: serialized(
+      object({
+        jobs: array(
+          object({
+            receipt: text("Acknowledges this delivery, at any node."),
+            deliveryCount: integer("1 for the first delivery."),
+            lockMs: integer("Without an acknowledgement, the job returns to the queue after this long."),
+            record: recordRef,
+          }),
+        ),
+      }),
+    ),
   }),
 };
 
@@ -74,8 +73,8 @@ const acksSchema = {
   response: responses({ 204: noContent }),
 };
 
-export function workerRoutes(app: FastifyInstance, { gateway, memory, draining }: AppContext): void {
-  app.post<QueueRequest & { Body: Take }>("/v1/queues/:queue/take", { schema: takeSchema }, async ({ caller, params, body }, reply) => {
+export function workerRoutes(app: App, { gateway, memory, draining }: AppContext): void {
+  app.post("/v1/queues/:queue/take", { schema: takeSchema }, async ({ caller, params, body }, reply) => {
     const { topic, limit, waitMs } = body;
     // A take may create the queue and its dead-letter topic before a broker checks these.
     requirePermission(caller, "read", { type: "group", name: params.queue });
@@ -102,7 +101,7 @@ export function workerRoutes(app: FastifyInstance, { gateway, memory, draining }
     return reply;
   });
 
-  app.post<QueueRequest & { Body: Acks }>("/v1/queues/:queue/acks", { schema: acksSchema }, async ({ caller, params, body }, reply) => {
+  app.post("/v1/queues/:queue/acks", { schema: acksSchema }, async ({ caller, params, body }, reply) => {
     const { raw } = await caller.client();
     const results = await raw.jobs.acknowledge(params.queue, body.receipts.map(decodeReceipt), actionOf(body), { signal: caller.signal });
     const failed = results.flatMap((failure, index) => (failure === undefined ? [] : [{ index, ...failure }]));
@@ -129,7 +128,7 @@ function firstOf(signals: readonly AbortSignal[]): Disposable & { readonly signa
   };
 }
 
-function actionOf({ action: kind, delayMs, cause }: Acks) {
+function actionOf({ action: kind, delayMs, cause }: Static<typeof acksSchema.body>) {
   if (delayMs !== undefined && kind !== "release")
     throw new ClusterError("INVALID_REQUEST", `delayMs needs the action release, not ${kind}`);
   const given = cause?.slice(0, deadLetterCauseLengthMax).toWellFormed();

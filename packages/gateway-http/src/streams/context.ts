@@ -1,7 +1,7 @@
 // What the SSE streams and WebSockets of a listener share.
 
+import type { Problem } from "@varve/rest-api";
 import type { AppContext } from "../context.ts";
-import type { Problem } from "../problem.ts";
 import type { Outlets } from "./outlet.ts";
 
 export interface StreamsContext extends AppContext {

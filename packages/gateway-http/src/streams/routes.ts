@@ -1,7 +1,6 @@
 // Registers the routes for live streams, and ends their streams at shutdown.
 
-import type { FastifyInstance } from "fastify";
-import type { AppContext } from "../context.ts";
+import type { App, AppContext } from "../context.ts";
 import { problemOf } from "../problem.ts";
 import type { StreamsContext } from "./context.ts";
 import { streamsUnsentBytesMax } from "./limits.ts";
@@ -9,7 +8,7 @@ import { Outlets } from "./outlet.ts";
 import { socketRoute } from "./socket-route.ts";
 import { sseRoute } from "./sse.ts";
 
-export async function streamRoutes(app: FastifyInstance, appContext: AppContext): Promise<void> {
+export async function streamRoutes(app: App, appContext: AppContext): Promise<void> {
   const { gateway, draining } = appContext;
   const { metrics, logger } = gateway.ports;
   const evictions = metrics.counter({ name: "varve_stream_evictions_total", help: "Stalled streams that were closed to free memory." });

@@ -3,47 +3,15 @@
 import type { Buffer } from "node:buffer";
 import { checkJson, excerpt, membersOf } from "@varve/gateway";
 import { ClusterError } from "@varve/model";
-import { int32Max, integer, object, text, topicName } from "../schemas.ts";
+import { type ClientMessage, clientMessageSchemas, type MessageId } from "@varve/rest-api";
 import { schemaError, schemaValidator } from "../validation.ts";
-import { optionSchemas, partitionsSchema, type StreamOptions, topicsSchema } from "./query.ts";
-
-/** Chosen by the client, and repeated in the responses. */
-export type MessageId = string | number;
-
-export interface SubscribeMessage extends StreamOptions {
-  readonly type: "subscribe";
-  readonly id: MessageId;
-  readonly topics: readonly string[];
-  readonly partitions?: readonly number[];
-  readonly credit: number;
-}
-
-export interface ProduceMessage {
-  readonly type: "produce";
-  readonly id: MessageId;
-  readonly topic: string;
-  /** JSON text, since parsing it would round numbers. */
-  readonly records: string;
-}
-
-export type ClientMessage =
-  | SubscribeMessage
-  | ProduceMessage
-  | { readonly type: "credit"; readonly id: MessageId; readonly credit: number }
-  | { readonly type: "unsubscribe"; readonly id: MessageId };
+import { topicsSchema } from "./query.ts";
 
 /** A message whose other fields are not validated yet. */
 export type Envelope = Readonly<Record<string, unknown>> & { readonly id: MessageId };
 
 const idLengthMax = 100;
-const common = { type: text(), id: {} };
-const credit = integer(undefined, { minimum: 0, maximum: int32Max });
-const schemas = {
-  subscribe: object({ ...common, topics: topicsSchema, credit }, { ...optionSchemas, partitions: partitionsSchema }),
-  credit: object({ ...common, credit }),
-  unsubscribe: object(common),
-  produce: object({ ...common, topic: topicName, records: text() }),
-};
+const schemas = clientMessageSchemas(topicsSchema);
 const compile = schemaValidator();
 const validators = new Map(
   Object.entries(schemas).map(([type, schema]) => [type, compile({ schema, httpPart: "body", method: "GET", url: "" })]),

@@ -3,11 +3,11 @@
 
 import { Buffer } from "node:buffer";
 import { type Delivery, type GatewayRecord, parseJsonRecords, produceRecords, RecordError } from "@varve/gateway";
+import type { ProduceMessage } from "@varve/rest-api";
 import type { Caller } from "../access/caller.ts";
 import type { AppContext } from "../context.ts";
 import type { Reservation } from "../memory-budget.ts";
 import { receiptsJson, recordOverheadBytes, warningMember } from "../routes/produce.ts";
-import type { ProduceMessage } from "./socket-messages.ts";
 
 interface Pending extends PromiseWithResolvers<readonly Delivery[]> {
   readonly source: string;

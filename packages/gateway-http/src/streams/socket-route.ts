@@ -1,9 +1,9 @@
 // GET /v1/socket: upgrades to a WebSocket, after the site and login checks that every route has.
 
 import websocket from "@fastify/websocket";
-import type { FastifyInstance } from "fastify";
+import { openObject, responses } from "@varve/rest-api";
+import type { App } from "../context.ts";
 import { HttpError } from "../problem.ts";
-import { responses } from "../schemas.ts";
 import type { StreamsContext } from "./context.ts";
 import { socketMessageBytesMax } from "./limits.ts";
 import { ticketSchema } from "./query.ts";
@@ -15,11 +15,11 @@ const schema = {
   summary: "Produce and consume over a WebSocket",
   description: "Messages are JSON objects of type subscribe, credit, unsubscribe or produce. See docs/streams.md.",
   tags: ["streams"],
-  querystring: { type: "object", properties: { ticket: ticketSchema } },
+  querystring: openObject({}, { ticket: ticketSchema }),
   response: responses({ 101: { description: "The connection is now a WebSocket.", type: "null" } }),
 };
 
-export async function socketRoute(app: FastifyInstance, context: StreamsContext): Promise<void> {
+export async function socketRoute(app: App, context: StreamsContext): Promise<void> {
   await app.register(websocket, {
     options: { maxPayload: socketMessageBytesMax, clientTracking: false, autoPong: false },
     // The library has already sent the close code for a bad frame, and the session sets a deadline.

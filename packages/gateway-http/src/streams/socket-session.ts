@@ -4,12 +4,13 @@ import type { Buffer } from "node:buffer";
 import type { Socket } from "node:net";
 import type { WebSocket } from "@fastify/websocket";
 import { ClusterError } from "@varve/model";
+import type { ProduceMessage } from "@varve/rest-api";
 import type { Caller } from "../access/caller.ts";
 import type { Reservation } from "../memory-budget.ts";
 import type { StreamsContext } from "./context.ts";
 import { socketInFlightBytesMax, socketMessageBytesMax, socketPingMs, socketProducesMax, streamCloseMs } from "./limits.ts";
 import { Outlet, type OutletTransport } from "./outlet.ts";
-import { type Envelope, type ProduceMessage, parseEnvelope, validateMessage } from "./socket-messages.ts";
+import { type Envelope, parseEnvelope, validateMessage } from "./socket-messages.ts";
 import { SocketProducer } from "./socket-producer.ts";
 import { SocketSubscriptions } from "./socket-subscriptions.ts";
 

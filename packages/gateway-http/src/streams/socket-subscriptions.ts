@@ -2,12 +2,12 @@
 
 import type { StreamSink, Subscription } from "@varve/gateway";
 import { ClusterError } from "@varve/model";
+import type { MessageId, SubscribeMessage } from "@varve/rest-api";
 import type { Caller } from "../access/caller.ts";
 import type { StreamsContext } from "./context.ts";
 import { socketSubscriptionsMax } from "./limits.ts";
 import type { Outlet } from "./outlet.ts";
 import { encoders, queryOf, recordsJson } from "./query.ts";
-import type { MessageId, SubscribeMessage } from "./socket-messages.ts";
 
 interface Entry {
   readonly ending: AbortController;

@@ -2,28 +2,14 @@
 
 import type { OutgoingHttpHeaders, ServerResponse } from "node:http";
 import { type RecordEncoder, type StreamEvent, type StreamSink, type Subscription, streamEventBytesMax } from "@varve/gateway";
-import type { FastifyInstance, FastifyReply } from "fastify";
+import { boolean, object, responses, type Static, streamOptions, streamPartitions, text } from "@varve/rest-api";
+import type { FastifyReply } from "fastify";
+import type { App } from "../context.ts";
 import { problemOf } from "../problem.ts";
-import { boolean, object, responses, text } from "../schemas.ts";
 import type { StreamsContext } from "./context.ts";
 import { streamCloseMs } from "./limits.ts";
 import { Outlet, type OutletTransport } from "./outlet.ts";
-import {
-  encoders,
-  optionSchemas,
-  partitionsSchema,
-  queryOf,
-  recordsJson,
-  type StreamOptions,
-  ticketSchema,
-  topicsSchema,
-} from "./query.ts";
-
-interface SseQuery extends StreamOptions {
-  readonly topic: readonly string[];
-  readonly partition?: readonly number[];
-  readonly batch: boolean;
-}
+import { encoders, queryOf, recordsJson, ticketSchema, topicsSchema } from "./query.ts";
 
 const eventStream = "text/event-stream";
 /** Sets how soon an EventSource reconnects. */
@@ -37,8 +23,8 @@ const schema = {
   querystring: object(
     { topic: topicsSchema },
     {
-      ...optionSchemas,
-      partition: partitionsSchema,
+      ...streamOptions,
+      partition: streamPartitions,
       ticket: ticketSchema,
       batch: boolean("Each event holds an array of records.", { default: false }),
     },
@@ -46,10 +32,10 @@ const schema = {
   response: responses({ 200: { description: "Events, without an end.", content: { [eventStream]: { schema: text() } } } }),
 };
 
-export function sseRoute(app: FastifyInstance, context: StreamsContext): void {
+export function sseRoute(app: App, context: StreamsContext): void {
   const { gateway, draining } = context;
   const options = { schema, exposeHeadRoute: false, config: { takesTicket: true } };
-  app.get<{ Querystring: SseQuery }>("/v1/stream", options, async ({ caller, query, headers }, reply) => {
+  app.get("/v1/stream", options, async ({ caller, query, headers }, reply) => {
     const cursor = (headers["last-event-id"] as string | undefined) || query.cursor;
     let subscription: Subscription;
     try {
@@ -83,7 +69,12 @@ class EventStream implements StreamSink, OutletTransport {
   readonly #isBatched: boolean;
   #cursorLength = 0;
 
-  constructor(context: StreamsContext, response: ServerResponse, subscription: Subscription, { values, batch }: SseQuery) {
+  constructor(
+    context: StreamsContext,
+    response: ServerResponse,
+    subscription: Subscription,
+    { values, batch }: Static<typeof schema.querystring>,
+  ) {
     this.#context = context;
     this.#response = response;
     this.#subscription = subscription;

@@ -1,14 +1,10 @@
 // Calls the REST API of the node that served the page.
 
+import type { Problem as FullProblem } from "@varve/rest-api";
 import { Store } from "../store.ts";
 
-export interface Problem {
-  /** 0 if no response arrived. */
-  readonly status: number;
-  readonly code: string;
-  readonly detail: string;
-  readonly advice: string;
-}
+/** `status` is 0 if no response arrived. */
+export type Problem = Pick<FullProblem, "status" | "code" | "detail" | "advice">;
 
 export class ApiError extends Error {
   readonly problem: Problem;

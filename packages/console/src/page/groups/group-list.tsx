@@ -1,6 +1,6 @@
 // Lists and searches the consumer groups.
 
-import type { GroupRow } from "../api/responses.ts";
+import type { GroupRow } from "@varve/rest-api";
 import { url } from "../api/url.ts";
 import { CopyCli } from "../ui/copy-cli.tsx";
 import { Badge, PageHeader, TopicLinks } from "../ui/page.tsx";

@@ -1,6 +1,6 @@
 // One consumer group: its lag, members and rebalances.
 
-import type { Assignment, Group, GroupLag } from "../api/responses.ts";
+import type { Assignment, Group, GroupLag } from "@varve/rest-api";
 import { url } from "../api/url.ts";
 import { pollMs, useResource } from "../api/use-resource.ts";
 import { compact, count, sentence, time } from "../text/format.ts";

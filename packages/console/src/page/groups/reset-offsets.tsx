@@ -1,8 +1,8 @@
 // The dialog that previews a seek, and then commits exactly the previewed offsets.
 
+import type { SeekResult } from "@varve/rest-api";
 import { useState } from "preact/hooks";
 import { request } from "../api/request.ts";
-import type { Seek } from "../api/responses.ts";
 import { url } from "../api/url.ts";
 import { positionHint } from "../messages/search-form.tsx";
 import { cliPosition } from "../text/cli.ts";
@@ -14,7 +14,7 @@ import { Empty, Notice } from "../ui/states.tsx";
 import { column, numberColumn, Table } from "../ui/table.tsx";
 import { showToast } from "../ui/toast.tsx";
 
-type Move = Seek["partitions"][number];
+type Move = SeekResult["partitions"][number];
 
 const columns = [
   column<Move>("Topic", ({ topic }) => topic),
@@ -39,7 +39,7 @@ export function ResetOffsets({
   onClose(): void;
 }) {
   const [fields, bind] = useFields({ to: "", topic: "" });
-  const [previewed, setPreviewed] = useState<{ fields: object; seek: Seek }>();
+  const [previewed, setPreviewed] = useState<{ fields: object; seek: SeekResult }>();
   const seek = previewed?.fields === fields ? previewed.seek : undefined;
   const path = url`/groups/${id}/seek`;
   const to = fields.to.trim();
@@ -47,7 +47,7 @@ export function ResetOffsets({
     if (seek === undefined) {
       setPreviewed({
         fields,
-        seek: await request<Seek>("POST", path, { to, topics: fields.topic ? [fields.topic] : undefined, dryRun: true }),
+        seek: await request<SeekResult>("POST", path, { to, topics: fields.topic ? [fields.topic] : undefined, dryRun: true }),
       });
       return "stay";
     }

@@ -1,7 +1,7 @@
 // A topic's records: the live tail, or a page from a time or offset.
 
+import type { RecordPage, Topic } from "@varve/rest-api";
 import { useMemo, useState } from "preact/hooks";
-import type { RecordPage, Topic } from "../api/responses.ts";
 import { type Query, url, withQuery } from "../api/url.ts";
 import { useResource } from "../api/use-resource.ts";
 import { setQuery, useRoute } from "../shell/router.ts";

@@ -1,8 +1,8 @@
 // A table of records, and the details of the one that is open.
 
+import type { Field, LogRecord } from "@varve/rest-api";
 import type { ComponentChildren } from "preact";
 import { useMemo, useRef, useState } from "preact/hooks";
-import type { Field, LogRecord } from "../api/responses.ts";
 import { preview } from "../text/fields.ts";
 import { time } from "../text/format.ts";
 import { RecordDetails } from "./record-details.tsx";

@@ -1,7 +1,7 @@
 // One record in full, as JSON, text or hex.
 
+import type { Field, LogRecord } from "@varve/rest-api";
 import { useMemo, useState } from "preact/hooks";
-import type { Field, LogRecord } from "../api/responses.ts";
 import { url } from "../api/url.ts";
 import { bytesOf, hexDump, textOf, visible } from "../text/fields.ts";
 import { bytes, time } from "../text/format.ts";

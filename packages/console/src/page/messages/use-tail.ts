@@ -1,9 +1,9 @@
 // Continues a page of records with the live stream. The node samples a fast topic, and the page
 // keeps only the newest records and renders a few times a second, so any rate costs about the same.
 
+import type { LogRecord, RecordPage } from "@varve/rest-api";
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { apiUrl, isTransient, type Problem } from "../api/request.ts";
-import type { LogRecord, RecordPage } from "../api/responses.ts";
 import { type Query, withQuery } from "../api/url.ts";
 import { pollMs } from "../api/use-resource.ts";
 import { Store, useStore } from "../store.ts";

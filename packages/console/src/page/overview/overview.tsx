@@ -1,6 +1,6 @@
 // The first screen: health with its reasons, throughput, nodes, and the groups that lag most.
 
-import type { Cluster, ClusterNode, GroupRow } from "../api/responses.ts";
+import type { Cluster, ClusterNode, GroupRow } from "@varve/rest-api";
 import { pollMs, slowPollMs, useResource } from "../api/use-resource.ts";
 import { groupColumns } from "../groups/group-list.tsx";
 import { count } from "../text/format.ts";

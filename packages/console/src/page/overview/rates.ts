@@ -1,6 +1,6 @@
 // Turns two readings of the brokers' counters into the cluster's rates.
 
-import type { Counters, Traffic } from "../api/responses.ts";
+import type { Counters, Traffic } from "@varve/rest-api";
 
 /** Per second. Leaves out brokers that were down or have restarted; null if that is all of them. */
 export function rateOf(counter: Exclude<keyof Counters, "timeMs">, before: Traffic, after: Traffic): number | null {

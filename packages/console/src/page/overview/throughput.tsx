@@ -1,7 +1,7 @@
 // Charts of the records and bytes per second of all brokers together.
 
+import type { Traffic } from "@varve/rest-api";
 import { useMemo, useRef } from "preact/hooks";
-import type { Traffic } from "../api/responses.ts";
 import { useResource } from "../api/use-resource.ts";
 import { bytes, compact } from "../text/format.ts";
 import { Chart } from "../ui/chart.tsx";

@@ -1,6 +1,6 @@
 // A queue's oldest unfinished jobs, and its dead letters.
 
-import type { Job } from "../api/responses.ts";
+import type { Job } from "@varve/rest-api";
 import { url } from "../api/url.ts";
 import { type Resource, slowPollMs, useResource } from "../api/use-resource.ts";
 import { RecordBrowser } from "../messages/record-browser.tsx";

@@ -1,6 +1,6 @@
 // Lists and searches the queues.
 
-import type { QueueRow } from "../api/responses.ts";
+import type { QueueRow } from "@varve/rest-api";
 import { url } from "../api/url.ts";
 import { duration } from "../text/format.ts";
 import { CopyCli } from "../ui/copy-cli.tsx";

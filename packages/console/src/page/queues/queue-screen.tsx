@@ -1,6 +1,6 @@
 // One queue, with tabs for its depth and workers, jobs, dead letters and settings.
 
-import type { Queue } from "../api/responses.ts";
+import type { Queue } from "@varve/rest-api";
 import { url } from "../api/url.ts";
 import { pollMs, useResource } from "../api/use-resource.ts";
 import { compact, count, duration } from "../text/format.ts";

@@ -1,8 +1,8 @@
 // The dialog that counts a queue's dead letters, and then puts them back as new jobs.
 
+import type { Redrive } from "@varve/rest-api";
 import { useEffect, useState } from "preact/hooks";
 import { request } from "../api/request.ts";
-import type { Redrive } from "../api/responses.ts";
 import { url } from "../api/url.ts";
 import { useAction } from "../api/use-action.ts";
 import { plural } from "../text/format.ts";

@@ -1,13 +1,18 @@
 // The command-line form of a replay.
 
-import type { ReplaySpec, Selection } from "../api/responses.ts";
+import type { ReplayRange, ReplayRequest } from "@varve/rest-api";
 import { type Command, cliPosition } from "../text/cli.ts";
 
-export function selectionFlags({ from, until, filter }: Selection): NonNullable<Command["flags"]> {
-  return { from: cliPosition(from), until: cliPosition(until), where: filter };
+export function selectionFlags({ from, until, partitions, filter, skipExpired }: ReplayRange): NonNullable<Command["flags"]> {
+  const bound = (given: typeof from) => (typeof given === "object" ? `group:${given.group}` : cliPosition(given));
+  return { from: bound(from), until: bound(until), partition: partitions?.join(","), where: filter, "skip-expired": skipExpired };
 }
 
 /** Without `--yes`, it prints the plan. */
-export function replayCommand(spec: ReplaySpec, yes: boolean): Command {
-  return { path: "replay run", args: [spec.topic], flags: { ...selectionFlags(spec), "to-topic": spec.to.topic, rate: spec.rate, yes } };
+export function replayCommand(spec: ReplayRequest, yes: boolean): Command {
+  return {
+    path: "replay run",
+    args: [spec.topic],
+    flags: { ...selectionFlags(spec), "to-topic": spec.to.topic, rate: spec.rate, speed: spec.speed, yes },
+  };
 }

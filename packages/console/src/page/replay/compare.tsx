@@ -1,8 +1,8 @@
 // Compares a range of one topic with another topic.
 
+import type { Diff, DiffPlace } from "@varve/rest-api";
 import { useState } from "preact/hooks";
 import { request } from "../api/request.ts";
-import type { Diff, DiffPlace } from "../api/responses.ts";
 import { useAction } from "../api/use-action.ts";
 import { recordHref } from "../messages/record-details.tsx";
 import { preview } from "../text/fields.ts";

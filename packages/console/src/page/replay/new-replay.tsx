@@ -1,8 +1,8 @@
 // Plans a replay into a topic, and starts it once the user has seen the plan.
 
+import type { ReplayPlan, ReplayRequest, ReplayRun } from "@varve/rest-api";
 import { useState } from "preact/hooks";
 import { request } from "../api/request.ts";
-import type { ReplayPlan, ReplayRun, ReplaySpec } from "../api/responses.ts";
 import { url } from "../api/url.ts";
 import { useAction } from "../api/use-action.ts";
 import { navigate } from "../shell/router.ts";
@@ -17,7 +17,7 @@ import { SelectionForm, useSelection } from "./selection-form.tsx";
 export function NewReplay() {
   const form = useSelection();
   const { fields, bind, selection } = form;
-  const spec: ReplaySpec = { ...selection, to: { topic: fields.target }, rate: optionalNumber(fields.rate) };
+  const spec: ReplayRequest = { ...selection, to: { topic: fields.target }, rate: optionalNumber(fields.rate) };
   const [planned, setPlanned] = useState<{ fields: object; plan: ReplayPlan }>();
   const plan = planned?.fields === fields ? planned.plan : undefined;
   return (
@@ -37,7 +37,7 @@ export function NewReplay() {
   );
 }
 
-function Plan({ spec, plan }: { spec: ReplaySpec; plan: ReplayPlan }) {
+function Plan({ spec, plan }: { spec: ReplayRequest; plan: ReplayPlan }) {
   const action = useAction();
   const start = async () => navigate(url`#/replay/runs/${(await request<ReplayRun>("POST", "/replays", spec)).id}`);
   // A topic name keeps its case at the start of a sentence.

@@ -1,6 +1,6 @@
 // The range that a replay reads from each partition.
 
-import type { ReplayPlan } from "../api/responses.ts";
+import type { ReplayPlan } from "@varve/rest-api";
 import { Empty } from "../ui/states.tsx";
 import { column, numberColumn, Table } from "../ui/table.tsx";
 

@@ -1,6 +1,6 @@
 // The replay section: plan and start a replay, list the runs, and compare two topics.
 
-import type { ReplayRun } from "../api/responses.ts";
+import type { ReplayRun } from "@varve/rest-api";
 import { url } from "../api/url.ts";
 import { pollMs, useResource } from "../api/use-resource.ts";
 import { time } from "../text/format.ts";

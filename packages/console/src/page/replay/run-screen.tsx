@@ -1,8 +1,8 @@
 // The progress of one replay.
 
+import type { ReplayRun } from "@varve/rest-api";
 import { useEffect, useState } from "preact/hooks";
 import { request } from "../api/request.ts";
-import type { ReplayRun } from "../api/responses.ts";
 import { url, withQuery } from "../api/url.ts";
 import { useAction } from "../api/use-action.ts";
 import { useResource } from "../api/use-resource.ts";

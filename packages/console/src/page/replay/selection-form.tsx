@@ -1,7 +1,7 @@
 // The form that a replay and a diff share: two topics, and a range of the first.
 
+import type { ReplayRange } from "@varve/rest-api";
 import type { ComponentChildren } from "preact";
-import type { Selection } from "../api/responses.ts";
 import type { Action } from "../api/use-action.ts";
 import { filterExample, positionHint } from "../messages/search-form.tsx";
 import { setQuery, useRoute } from "../shell/router.ts";
@@ -15,7 +15,12 @@ export function useSelection() {
   const { source = "", target = "", from = "", until = "", filter = "", rate = "" } = useRoute().query;
   const [fields, bind] = useFields({ source, target, from, until, filter, rate });
   const given = (text: string) => text.trim() || undefined;
-  const selection: Selection = { topic: fields.source, from: given(fields.from), until: given(fields.until), filter: given(fields.filter) };
+  const selection: ReplayRange = {
+    topic: fields.source,
+    from: given(fields.from),
+    until: given(fields.until),
+    filter: given(fields.filter),
+  };
   return { fields, bind, selection };
 }
 

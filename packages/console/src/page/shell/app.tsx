@@ -1,8 +1,8 @@
 // Finds out who the user is, and shows the login form or the console.
 
+import type { Session } from "@varve/rest-api";
 import { useEffect } from "preact/hooks";
 import { isReachable, needsLogin } from "../api/request.ts";
-import type { Session } from "../api/responses.ts";
 import { pollMs, useResource } from "../api/use-resource.ts";
 import { useStore } from "../store.ts";
 import { findBootstrap } from "../ui/copy-cli.tsx";

@@ -1,7 +1,7 @@
 // Navigation, the theme, and the current user.
 
+import type { Session } from "@varve/rest-api";
 import { needsLogin, request } from "../api/request.ts";
-import type { Session } from "../api/responses.ts";
 import { useAction } from "../api/use-action.ts";
 import { useStore } from "../store.ts";
 import { Segmented } from "../ui/controls.tsx";

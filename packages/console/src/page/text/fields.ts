@@ -1,6 +1,6 @@
 // Renders a record's key, value or header as text or as a hex dump.
 
-import type { Field } from "../api/responses.ts";
+import type { Field } from "@varve/rest-api";
 
 export function bytesOf(field: NonNullable<Field>): Uint8Array {
   return typeof field === "string" ? new TextEncoder().encode(field) : Uint8Array.from(atob(field.b64), (char) => char.charCodeAt(0));

@@ -1,6 +1,6 @@
 // A topic's partitions with their leaders, ISRs and offsets.
 
-import type { Partition, Topic } from "../api/responses.ts";
+import type { Partition, Topic } from "@varve/rest-api";
 import { url } from "../api/url.ts";
 import { Badge, Card } from "../ui/page.tsx";
 import { column, numberColumn, Table } from "../ui/table.tsx";

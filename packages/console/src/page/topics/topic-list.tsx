@@ -1,6 +1,6 @@
 // Lists and searches the topics.
 
-import type { TopicRow } from "../api/responses.ts";
+import type { TopicRow } from "@varve/rest-api";
 import { url } from "../api/url.ts";
 import { setQuery, useRoute } from "../shell/router.ts";
 import { CopyCli } from "../ui/copy-cli.tsx";

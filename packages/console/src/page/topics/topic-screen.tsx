@@ -1,6 +1,6 @@
 // One topic, with tabs for its messages, partitions and settings.
 
-import type { Topic } from "../api/responses.ts";
+import type { Topic } from "@varve/rest-api";
 import { url } from "../api/url.ts";
 import { pollMs, slowPollMs, useResource } from "../api/use-resource.ts";
 import { Messages } from "../messages/messages.tsx";

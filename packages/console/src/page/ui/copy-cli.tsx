@@ -1,7 +1,7 @@
 // Buttons that copy text or a `varve` command to the clipboard.
 
+import type { Cluster, Session } from "@varve/rest-api";
 import { problemOf, request } from "../api/request.ts";
-import type { Cluster, Session } from "../api/responses.ts";
 import { type Command, commandLine } from "../text/cli.ts";
 import { sentence } from "../text/format.ts";
 import { showToast } from "./toast.tsx";

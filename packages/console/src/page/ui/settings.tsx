@@ -1,8 +1,8 @@
 // Lists and edits the settings of a topic or a queue.
 
+import type { Setting } from "@varve/rest-api";
 import { useState } from "preact/hooks";
 import { request } from "../api/request.ts";
-import type { Setting } from "../api/responses.ts";
 import { url } from "../api/url.ts";
 import { useResource } from "../api/use-resource.ts";
 import { bytes, duration } from "../text/format.ts";

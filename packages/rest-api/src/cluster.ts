@@ -1,0 +1,46 @@
+// The cluster's health, nodes and traffic.
+
+import { topicPartition } from "./names.ts";
+import { array, boolean, integer, nullable, object, type Static, text } from "./schema.ts";
+
+const affected = object({ count: integer(), first: array(topicPartition, "Up to 100, of the topics that the caller may see.") });
+const advice = object({ what: text(), next: text("What to do.") });
+
+export type ClusterNode = Cluster["nodes"][number];
+export type Cluster = Static<typeof clusterSchema>;
+export const clusterSchema = object({
+  clusterId: text(),
+  featureLevel: integer(),
+  controllerId: nullable(integer("The active controller.")),
+  status: text("unavailable: some reads, writes or changes fail.", { enum: ["healthy", "degraded", "unavailable"] }),
+  problems: array(advice),
+  warnings: array(advice, "These need attention, but do not change the status."),
+  nodes: array(
+    object({
+      nodeId: integer(),
+      isUp: boolean(),
+      isBroker: boolean(),
+      isController: boolean(),
+      isActiveController: boolean(),
+      isDraining: boolean(),
+      address: nullable(text("A broker's gRPC address.")),
+      rack: text(),
+      host: text(),
+    }),
+  ),
+  partitionCount: integer(),
+  leaderless: affected,
+  underReplicated: affected,
+  belowMinInSync: affected,
+});
+
+export type Counters = Static<typeof counters>;
+const counters = object({ timeMs: integer(), producedRecords: integer(), producedBytes: integer(), fetchedBytes: integer() });
+
+export type Traffic = Static<typeof trafficSchema>;
+export const trafficSchema = object({
+  nodes: array(
+    object({ nodeId: integer(), counters: nullable(counters) }),
+    "The live brokers, with totals since each started. The counters of one that did not respond are null.",
+  ),
+});

@@ -1,0 +1,82 @@
+// Consumer groups: their members, their lag, and the result of a seek.
+
+import { array, boolean, integer, nullable, object, type Static, text } from "./schema.ts";
+
+const groupState = text(undefined, { enum: ["empty", "reconciling", "stable"] });
+
+export type GroupRow = Static<typeof groupRowSchema>;
+export const groupRowSchema = object({
+  groupId: text(),
+  state: groupState,
+  memberCount: integer(),
+  lag: nullable(integer("Over the topics that the caller may see. Null if it could not be measured.")),
+  topics: array(text()),
+});
+
+export type Assignment = Static<ReturnType<typeof assignment>>;
+const assignment = (description: string) => array(object({ topic: text(), partitions: array(integer()) }), description);
+
+export type Group = Static<typeof groupSchema>;
+export const groupSchema = object({
+  groupId: text(),
+  state: groupState,
+  groupEpoch: integer(),
+  assignor: text(),
+  protocol: text("classic is Kafka's JoinGroup protocol.", { enum: ["consumer", "classic"] }),
+  members: array(
+    object({
+      memberId: text(),
+      clientId: text(),
+      clientHost: nullable(text("Known only for Kafka clients.")),
+      instanceId: nullable(text("Set for a static member.")),
+      topics: array(text()),
+      topicPattern: nullable(text()),
+      assigned: assignment("What the member owns."),
+      revoking: assignment("What it has yet to give up."),
+      target: assignment("What it will own after the rebalance."),
+    }),
+  ),
+  rebalances: array(
+    object({ groupEpoch: integer(), timeMs: integer(), cause: text(), detail: text(), movedPartitions: integer() }),
+    "The most recent ones, oldest first.",
+  ),
+  notes: array(text(), "What a rebalance waits for, and how to avoid the ones above."),
+});
+
+export type GroupLag = Static<typeof groupLagSchema>;
+export const groupLagSchema = object({
+  groupId: text(),
+  state: groupState,
+  lag: integer(),
+  partitions: array(
+    object({
+      topic: text(),
+      partition: integer(),
+      startOffset: integer(),
+      endOffset: integer(),
+      committed: nullable(integer()),
+      lag: integer("With compaction or transactions, an upper bound on the number of records."),
+      memberId: nullable(text("The owner.")),
+    }),
+  ),
+  notes: array(text(), "Why the lag cannot shrink: an open transaction, or a coordinator that cannot write."),
+});
+
+export type SeekResult = Static<typeof seekResultSchema>;
+export const seekResultSchema = object({
+  groupId: text(),
+  applied: boolean(),
+  isNewGroup: boolean(),
+  memberCount: integer(),
+  partitions: array(
+    object({
+      topic: text(),
+      partition: integer(),
+      startOffset: integer(),
+      endOffset: integer(),
+      committed: nullable(integer("Before the seek.")),
+      requested: integer(),
+      offset: integer("After the seek: `requested`, kept within the log."),
+    }),
+  ),
+});

@@ -1,0 +1,16 @@
+// The REST API's schemas that several routes or the console share, and their types. The gateway
+// derives validation, handler types and OpenAPI from them; the console imports only the types.
+
+export * from "./cluster.ts";
+export * from "./groups.ts";
+export * from "./lists.ts";
+export * from "./names.ts";
+export * from "./queues.ts";
+export * from "./records.ts";
+export * from "./replays.ts";
+export * from "./responses.ts";
+export * from "./schema.ts";
+export * from "./session.ts";
+export * from "./settings.ts";
+export * from "./streams.ts";
+export * from "./topics.ts";

@@ -1,0 +1,89 @@
+// Replays and diffs: their ranges, plans, progress and results.
+
+import { groupId, partitionNumbers, position, topicName } from "./names.ts";
+import { problemRef } from "./responses.ts";
+import { anyOf, array, boolean, integer, nullable, number, object, type Static, text, textOr, unchecked } from "./schema.ts";
+
+function bound(about: string, example: string) {
+  const description = `${position.description} An object names a group's committed offsets. ${about}`;
+  return { ...textOr(object({ group: groupId })), description, examples: [example] };
+}
+
+const rangeOptions = {
+  from: bound("Default: start.", "start"),
+  until: bound("Exclusive. Default: end.", "end"),
+  partitions: partitionNumbers,
+  filter: text("A CEL expression, as for reading records."),
+  skipExpired: boolean("Skips offsets that retention has deleted instead of failing."),
+};
+
+export type ReplayRange = Static<typeof replayRangeSchema>;
+export const replayRangeSchema = object({ topic: topicName }, rangeOptions);
+
+const positive = (description: string) => number(description, { minimum: 0.001, maximum: 1e9 });
+const target = object({ topic: { ...topicName, description: "Created like the source if it is missing.", examples: ["orders-copy"] } });
+
+export type ReplayRequest = Static<typeof replayRequestSchema>;
+export const replayRequestSchema = object(
+  { topic: topicName, to: target },
+  {
+    ...rangeOptions,
+    rate: positive("At most this many records per second."),
+    speed: positive("Reproduces the original timing, this many times faster."),
+  },
+);
+
+export type ReplayPlan = Static<typeof replayPlanSchema>;
+export const replayPlanSchema = object({
+  source: text(),
+  target: text(),
+  total: integer("Offsets in the range. A filter, compaction or transactions leave fewer records."),
+  partitions: array(object({ partition: integer(), from: integer(), until: integer("Exclusive.") })),
+  notes: array(text()),
+});
+
+export type ReplayRun = Static<typeof replayRunSchema>;
+export const replayRunSchema = object({
+  id: text(),
+  nodeId: integer("Only this node knows the replay."),
+  spec: replayRequestSchema,
+  plan: replayPlanSchema,
+  state: text(undefined, { enum: ["running", "finished", "failed", "cancelled"] }),
+  startedMs: integer(),
+  endedMs: nullable(integer()),
+  progress: object({
+    total: integer("Offsets in the range."),
+    remaining: integer(),
+    written: integer("Records that the target has acknowledged. After a cancel or a failure it may hold more."),
+    bytes: integer(),
+    filtered: integer(),
+    expired: integer(),
+    timeLeftMs: nullable(integer()),
+  }),
+  warning: nullable(text("The filter could not evaluate some records.")),
+  error: anyOf(problemRef, unchecked<null>({ type: "null" })),
+});
+
+export type DiffPlace = Static<typeof location>;
+const location = nullable(object({ partition: integer(), offset: integer() }));
+
+export type Diff = Static<typeof diffSchema>;
+export const diffSchema = object({
+  equal: boolean(),
+  sourceRecords: integer(),
+  targetRecords: integer(),
+  missing: integer("Only in the source."),
+  extra: integer("Only in the target."),
+  changed: integer("Same key, other content."),
+  reordered: integer(),
+  orderChecked: boolean("False if the partition counts differ."),
+  differences: array(
+    object({
+      kind: text(undefined, { enum: ["missing", "extra", "changed", "reordered"] }),
+      key: nullable(text("The first 64 bytes.")),
+      source: location,
+      target: location,
+    }),
+  ),
+  notes: array(text()),
+});

@@ -1,0 +1,21 @@
+// The settings of a topic or queue, and changes to them.
+
+import { array, boolean, object, type Schema, type Static, text, unchecked } from "./schema.ts";
+
+type SettingValue = string | number | boolean;
+const valueTypes = ["string", "number", "boolean"];
+
+export type Setting = Static<typeof setting>;
+const setting = object({ key: text(), value: text(), isSet: boolean(), defaultValue: text(), about: text() });
+export const settingList = object({ settings: array(setting) });
+
+export const settingValues = unchecked<Readonly<Record<string, SettingValue>>>({
+  type: "object",
+  additionalProperties: { type: valueTypes },
+});
+
+/** Null resets a setting to its default. */
+export type SettingChanges = Readonly<Record<string, SettingValue | null>>;
+export function settingChanges(example: SettingChanges): Schema<SettingChanges> {
+  return { type: "object", additionalProperties: { type: [...valueTypes, "null"] }, examples: [example] };
+}
