@@ -34,6 +34,8 @@ export const filterLengthMax = 2_000;
 export const filterTermsMax = 100;
 /** A filter with at most this many terms, and no loop or pattern, is simple: any number of subscribers may each have their own. */
 export const simpleFilterTermsMax = 20;
+/** Characters of a simple filter. A parsed literal takes up to 32 bytes for each. */
+export const simpleFilterLengthMax = 256;
 /** Uses of `+` in a filter, each of which may copy a part of the record. */
 export const filterAdditionsMax = 8;
 /** Characters of a filter's regular expressions, with their repeats written out. */

@@ -1,13 +1,30 @@
 // Which filters a caller may run on a broker.
 
-import { expect, test } from "vitest";
-import { compileBoundedFilter } from "../src/index.ts";
+import { Environment } from "@marcbachmann/cel-js";
+import { expect, test, vi } from "vitest";
+import { compileBoundedFilter, simpleFilterLengthMax } from "../src/index.ts";
 
 function record(value: unknown) {
   return { offset: 0, timestamp: 0, key: null, value: new TextEncoder().encode(JSON.stringify(value)), headers: () => [] };
 }
 
 const order = record({ id: "ab-12", items: [{ count: 2, tags: ["new"] }] });
+
+test.each([
+  ['key == "matches"', true],
+  ['key.matches("a")', false],
+  [`key == "\\n${"x".repeat(simpleFilterLengthMax)}"`, false],
+])("only a filter that takes little memory is simple (%#)", async (expression, isSimple) => {
+  expect(await compileBoundedFilter(expression)).toMatchObject({ isSimple });
+});
+
+test("only a filter that calls matches gets an environment of its own", async () => {
+  using clone = vi.spyOn(Environment.prototype, "clone");
+  await compileBoundedFilter('key == "a.matches(b)"');
+  expect(clone).not.toHaveBeenCalled();
+  await compileBoundedFilter('key.matches("a")');
+  expect(clone).toHaveBeenCalledOnce();
+});
 
 test.each([
   'has(value.id) && value.id.startsWith("ab") && value.?refund.orValue(0) == 0',

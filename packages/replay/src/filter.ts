@@ -1,8 +1,8 @@
 // Record filters written in CEL (Common Expression Language). The library loads on first use.
 
-import type { ASTNode, Environment } from "@marcbachmann/cel-js";
+import type { Environment } from "@marcbachmann/cel-js";
 import { ClusterError, type RecordView } from "@varve/client";
-import { useRe2 } from "./filter-regex.ts";
+import { methodCalls, parseWithRe2 } from "./filter-regex.ts";
 
 /** Records that a filter left out because it could not evaluate them. */
 export interface FilterFailures {
@@ -41,9 +41,7 @@ let sharedEnvironment: Promise<Environment> | undefined;
  */
 export async function compileFilter(expression: string, recordBytesMax?: number): Promise<RecordFilter> {
   sharedEnvironment ??= loadEnvironment();
-  const mayMatch = expression.includes("matches");
-  const environment = mayMatch ? (await sharedEnvironment).clone() : await sharedEnvironment;
-  const redirectMatches = mayMatch ? await useRe2(environment) : undefined;
+  const environment = await sharedEnvironment;
   const { error, type } = environment.check(expression);
   if (error !== undefined) {
     const hint = error.code === "unknown_variable" ? `\nA filter can use ${Object.keys(variableTypes).join(", ")}.` : "";
@@ -52,9 +50,10 @@ export async function compileFilter(expression: string, recordBytesMax?: number)
   if (type !== "bool" && type !== "dyn") {
     throw new ClusterError("INVALID_CONFIG", `invalid filter: ${expression} has type ${type}; a filter must be true or false`);
   }
-  const evaluate = environment.parse(expression);
-  redirectMatches?.(evaluate.ast);
-  redirectAsciiCalls(evaluate.ast);
+  let evaluate = environment.parse(expression);
+  if (methodCalls(evaluate.ast, "matches").length > 0) evaluate = await parseWithRe2(environment, expression);
+  // The library's own functions change all of Unicode, and cannot be replaced.
+  for (const name of asciiFunctions.keys()) for (const call of methodCalls(evaluate.ast, name)) call.args[0] = `${name}Only`;
   const failures: FilterFailures = { notJson: 0, missingField: 0, otherError: 0 };
   let first: string | undefined;
   return {
@@ -114,13 +113,6 @@ const asciiFunctions: ReadonlyMap<string, (text: string) => string> = new Map([
   ["lowerAscii", (text: string) => (nonAscii.test(text) ? text.replace(/[A-Z]+/g, (run) => run.toLowerCase()) : text.toLowerCase())],
   ["upperAscii", (text: string) => (nonAscii.test(text) ? text.replace(/[a-z]+/g, (run) => run.toUpperCase()) : text.toUpperCase())],
 ]);
-
-/** The library's own functions change all of Unicode, and cannot be replaced. */
-function redirectAsciiCalls(node: ASTNode): void {
-  if (node.op === "value") return;
-  for (const child of [node.args].flat(2)) if (typeof child === "object") redirectAsciiCalls(child);
-  if (node.op === "rcall" && asciiFunctions.has(node.args[0])) node.args[0] += "Only";
-}
 
 const arithmetic: Readonly<Record<string, (left: number, right: number) => number>> = {
   "+": (left, right) => left + right,

@@ -10,6 +10,7 @@ import {
   filterRegexSizeMax,
   filterSubstringLengthMax,
   filterTermsMax,
+  simpleFilterLengthMax,
   simpleFilterTermsMax,
 } from "../limits.ts";
 
@@ -25,7 +26,7 @@ const scalarVariables = ["key", "text", "partition", "offset", "timestamp"];
 const conversions = ["string", "int", "uint", "double", "bool"];
 
 export interface BoundedFilter extends RecordFilter {
-  /** It has few terms, and no loop or pattern, so it takes little memory. */
+  /** It is short, with few terms and no loop or pattern, so it takes little memory. */
   readonly isSimple: boolean;
 }
 
@@ -45,7 +46,7 @@ export async function compileBoundedFilter(expression: string): Promise<BoundedF
   const filter = await compileFilter(expression, check.hasLoop ? filterLoopBytesMax : undefined).catch((error: Error) => {
     throw new ClusterError("INVALID_REQUEST", error.message);
   });
-  return { ...filter, isSimple: !check.hasLoop && check.terms <= simpleFilterTermsMax };
+  return { ...filter, isSimple: !check.hasLoop && check.terms <= simpleFilterTermsMax && expression.length <= simpleFilterLengthMax };
 }
 
 class CostCheck {
