@@ -123,7 +123,8 @@ export class Connections {
   #add(socket: Socket, security: ConnectionSecurity): boolean {
     if (this.#open.size >= httpConnectionsMax && !this.#evict()) return false;
     this.#open.set(socket, { security, gate: undefined, requests: 0 });
-    socket.once("close", () => this.#remove(socket));
+    // Each request in progress listens for the close, and `track` bounds their number.
+    socket.setMaxListeners(0).once("close", () => this.#remove(socket));
     return true;
   }
 

@@ -115,6 +115,16 @@ test.each([
   expect(await text(socket)).toMatch(new RegExp(`^HTTP/1.1 ${status} .*"code":"INVALID_REQUEST"`, "s"));
 });
 
+test("requests that are pipelined within the limit cause no warning of a listener leak", async () => {
+  using warn = vi.spyOn(process, "emitWarning");
+  const request = `${produce} HTTP/1.1\r\nhost: localhost\r\ncontent-length: 11\r\n\r\n{"value":1}`;
+  const socket = connect(splitAddress(listener.address));
+  socket.write(request.repeat(httpPipelinedRequestsMax));
+  await takePosted(httpPipelinedRequestsMax);
+  socket.destroy();
+  expect(warn).not.toHaveBeenCalled();
+});
+
 test("a connection that pipelines too many requests is closed", async () => {
   const socket = connect(splitAddress(listener.address)).on("error", () => {});
   socket.resume().write("GET /v1/session HTTP/1.1\r\nhost: localhost\r\n\r\n".repeat(httpPipelinedRequestsMax + 1));
