@@ -45,6 +45,8 @@ interface OpenSession<Services> {
 }
 
 const sessionTokenHeader = `Bearer ${sessionTokenPrefix}`;
+/** A closure would keep its connection in memory for as long as a cookie or ticket lasts. */
+const noPassword = () => true;
 
 export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
   readonly #host: GateHost;
@@ -220,7 +222,7 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
       ended: ending.signal,
       retain: () => this.#retain(open),
       token: () => tokens.issue(identity),
-      watchPassword: () => (userId === undefined ? () => true : directory.watch(user)),
+      watchPassword: () => (userId === undefined ? noPassword : directory.watch(user)),
     };
     const open: OpenSession<Services> = { identity, caller, ending, session, uses: 0 };
     if (isLogin && policy.mode !== "off" && !this.#isRelayed) policy.audit.login(this.#connection, user, mechanism);
