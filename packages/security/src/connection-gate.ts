@@ -195,12 +195,12 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
   /** @param isLogin false if an earlier login is resumed. */
   #open(identity: Identity, isLogin = true): Session<Services> {
     const { policy, tokens, directory } = this.#host;
-    const { user, mechanism, userId, expiresMs } = identity;
+    const { user, mechanism, userId, passwordVersion, expiresMs } = identity;
     const invalidity = this.#invalidity(identity);
     if (invalidity !== undefined) throw loginFailure(invalidity);
     // An acks=0 producer may close its connection before its last requests have run.
     if (this.#isClosed && policy.mode === "enforce" && mechanism !== "certificate") throw loginFailure("the connection has closed");
-    const key = JSON.stringify([user, mechanism, userId, expiresMs]);
+    const key = JSON.stringify([user, mechanism, userId, passwordVersion, expiresMs]);
     const known = this.#sessions.get(key);
     if (known !== undefined) {
       this.#sessions.delete(key);
@@ -222,7 +222,7 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
       ended: ending.signal,
       retain: () => this.#retain(open),
       token: () => tokens.issue(identity),
-      watchPassword: () => (userId === undefined ? noPassword : directory.watch(user)),
+      watchPassword: () => (userId === undefined ? noPassword : directory.watch(user, passwordVersion)),
     };
     const open: OpenSession<Services> = { identity, caller, ending, session, uses: 0 };
     if (isLogin && policy.mode !== "off" && !this.#isRelayed) policy.audit.login(this.#connection, user, mechanism);

@@ -19,9 +19,19 @@ test("a changed password stops working on a connection that has used it", async 
   expect(gate.headerSession(basic("bob:old")), "another user's change costs no new check").toBe(session);
   await rig.addUser("bob", "new", "bob-id");
   await expect(present(rig, gate, basic("bob:old"))).rejects.toThrow("wrong user name or password");
-  expect(await present(rig, gate, basic("bob:new"))).toBe(session);
+  expect((await present(rig, gate, basic("bob:new"))).user).toBe("bob");
   await expect(present(rig, gate, basic("bob:old"))).rejects.toThrow("wrong user name or password");
   expect(session.ended.aborted).toBe(false);
+});
+
+test("a session token from before a password change cannot pass for a login with the new password", async () => {
+  using rig = new Rig();
+  await rig.addUser("bob", "old", "bob-id");
+  const token = (await present(rig, rig.connect(), basic("bob:old"))).token();
+  await rig.addUser("bob", "new", "bob-id");
+  const gate = rig.connect();
+  const sessions = [await present(rig, gate, basic("bob:new")), await present(rig, gate, `Bearer ${token}`)];
+  expect(sessions.map((session) => session.watchPassword()())).toEqual([true, false]);
 });
 
 test("a SCRAM login fails if the password changes after its challenge", async () => {

@@ -8,6 +8,8 @@ export interface Identity {
   readonly mechanism: CallerDescription["mechanism"];
   /** Set for a stored user, whose removal ends the session. */
   readonly userId?: string | undefined;
+  /** `UserDirectory.passwordVersion` at the login. Session tokens carry it, so that one cannot renew the login of an old password. */
+  readonly passwordVersion?: string | undefined;
   /** Unix time. */
   readonly expiresMs?: number | undefined;
 }

@@ -42,6 +42,10 @@ export class PasswordChecker {
     if (!hashing.equal(storedKey, stored.storedKey) || stored.userId === undefined) throw wrongPassword();
     const isCurrent = () => this.#directory.isCurrent(user, stored);
     // The password may have changed while it was being hashed.
-    return isCurrent() ? { identity: { user, mechanism: "PLAIN", userId: stored.userId }, isCurrent } : this.#verify(user, password);
+    if (!isCurrent()) return this.#verify(user, password);
+    return {
+      identity: { user, mechanism: "PLAIN", userId: stored.userId, passwordVersion: this.#directory.passwordVersion(user) },
+      isCurrent,
+    };
   }
 }

@@ -9,7 +9,7 @@ import { type UserDirectory, wrongPassword } from "./user-directory.ts";
 
 export interface ScramServerOptions {
   readonly hashing: Hashing;
-  readonly directory: Pick<UserDirectory, "credential">;
+  readonly directory: Pick<UserDirectory, "credential" | "passwordVersion">;
   readonly mechanism: ScramMechanism;
   /** The server's part of the nonce. */
   readonly nonce: string;
@@ -44,9 +44,13 @@ export async function* scramServer(
   const hash = hashOf(mechanism);
   // Read again, so that a password that has changed since the challenge no longer matches.
   const { storedKey, serverKey, userId } = directory.credential(user, mechanism);
+  const passwordVersion = directory.passwordVersion(user);
   await attempt.throttled(user, async () => {
     const clientKey = xor(proof, hashing.hmac(hash, storedKey, signed));
     if (!hashing.equal(hashing.hash(hash, clientKey), storedKey) || userId === undefined) throw wrongPassword();
   });
-  return { identity: { user, mechanism, userId }, response: toUtf8(`v=${toBase64(hashing.hmac(hash, serverKey, signed))}`) };
+  return {
+    identity: { user, mechanism, userId, passwordVersion },
+    response: toUtf8(`v=${toBase64(hashing.hmac(hash, serverKey, signed))}`),
+  };
 }

@@ -2,7 +2,7 @@
 
 import { type ClusterError, type ScramCredential, type ScramMechanism, scramIterationsMax, scramKeyBytes, type User } from "@varve/model";
 import type { Hashing } from "@varve/runtime";
-import { loginFailure, toUtf8 } from "./encoding.ts";
+import { loginFailure, toBase64, toUtf8 } from "./encoding.ts";
 import { saltBytes } from "./scram-keys.ts";
 
 export interface StoredCredential extends ScramCredential {
@@ -40,10 +40,16 @@ export class UserDirectory {
     return userId !== undefined && userId === stored.userId && this.#hashing.equal(storedKey, stored.storedKey);
   }
 
-  /** @returns `isCurrent` for the user's present credential. */
-  watch(name: string): () => boolean {
+  /** The salt, which is public, and which clients draw again for each password. */
+  passwordVersion(name: string): string {
+    return toBase64(this.credential(name, undefined).salt);
+  }
+
+  /** @returns a check that the password is the present one, and that this is the one of `version`. */
+  watch(name: string, version: string | undefined): () => boolean {
     const stored = this.credential(name, undefined);
-    return () => this.isCurrent(name, stored);
+    const wasCurrent = version === undefined || version === toBase64(stored.salt);
+    return () => wasCurrent && this.isCurrent(name, stored);
   }
 
   #decoy(name: string, mechanism: ScramMechanism): StoredCredential {
