@@ -1,10 +1,14 @@
 // The standard gRPC health service: Check and Watch.
 
 import { healthMethods, servingStatus } from "@varve/proto";
-import type { IncomingStream } from "@varve/runtime";
+import type { IncomingStream, StreamStatus, Timer } from "@varve/runtime";
+import type { Gate } from "@varve/security";
+import { unaryCallMsMax } from "./limits.ts";
 import type { UnaryHandler } from "./serve-unary.ts";
 import { drainingMessage, type ServedContext, type ServedStream } from "./served-stream.ts";
 import { failedStatus, toClusterError } from "./status.ts";
+
+type LoginDeadline = Pick<Gate<unknown>, "suspendDeadline">;
 
 /** Known service names; "" is the whole server. */
 const services: ReadonlySet<string> = new Set([
@@ -53,56 +57,81 @@ export function checkHealth(health: Health): UnaryHandler {
   };
 }
 
-/** Handles Watch: sends the current status, then every change. */
+/** Handles Watch: sends the current status, then every change. From its request on, the connection need not log in. */
 export class HealthWatch implements ServedStream {
   readonly #stream: IncomingStream;
   readonly #context: ServedContext;
   readonly #onClosed: (stream: ServedStream) => void;
   readonly #health: Health;
-  #stop: (() => void) | undefined;
-  #state: "open" | "finished" = "open";
+  readonly #gate: LoginDeadline;
+  readonly #requestDeadline: Timer;
+  /** Undo what the request started. */
+  readonly #stops: (() => void)[] = [];
+  #state: "open" | "watching" | "finished" = "open";
 
-  constructor(stream: IncomingStream, context: ServedContext, onClosed: (stream: ServedStream) => void, health: Health) {
+  constructor(
+    stream: IncomingStream,
+    context: ServedContext,
+    onClosed: (stream: ServedStream) => void,
+    health: Health,
+    gate: LoginDeadline,
+  ) {
     this.#stream = stream;
     this.#context = context;
     this.#onClosed = onClosed;
     this.#health = health;
+    this.#gate = gate;
+    this.#requestDeadline = context.clock.setTimer(unaryCallMsMax, () =>
+      this.#finish(failedStatus("REQUEST_TIMED_OUT", `no request within ${unaryCallMsMax} ms`)),
+    );
   }
 
   message(bytes: Uint8Array): void {
-    if (this.#state === "finished" || this.#stop !== undefined) return;
+    if (this.#state !== "open") return;
     try {
       const { service } = healthMethods.Watch.request.decode(bytes);
-      this.#stop = services.has(service) ? this.#health.watch(() => this.#send(statusOf(this.#health))) : () => {};
+      this.#state = "watching";
+      this.#requestDeadline.cancel();
+      this.#stops.push(this.#gate.suspendDeadline());
+      if (services.has(service)) this.#stops.push(this.#health.watch(() => this.#send(statusOf(this.#health))));
       this.#send(services.has(service) ? statusOf(this.#health) : servingStatus.SERVICE_UNKNOWN);
     } catch (error) {
       const { code, message } = toClusterError(error);
-      this.#state = "finished";
-      this.#stream.finish(failedStatus(code, message));
+      this.#finish(failedStatus(code, message));
     }
   }
 
   /** Updates are rare and small, so backpressure is ignored. */
   room(): void {}
 
-  /** The client's half-close does not end a server-streaming call. */
-  ended(): void {}
+  /** After the request, the client's half-close does not end a server-streaming call. */
+  ended(): void {
+    if (this.#state === "open") this.#finish(failedStatus("INVALID_REQUEST", "the call ended without a request"));
+  }
 
   closed(): void {
-    this.#state = "finished";
-    this.#stop?.();
+    this.#end();
     this.#onClosed(this);
   }
 
   drain(): void {
-    if (this.#state === "finished") return;
-    this.#state = "finished";
-    this.#stop?.();
-    this.#stream.finish({ status: "UNAVAILABLE", message: drainingMessage });
+    this.#finish({ status: "UNAVAILABLE", message: drainingMessage });
   }
 
   /** A watch has no idle timeout. */
   sweep(): void {}
+
+  #finish(status: StreamStatus): void {
+    if (this.#state === "finished") return;
+    this.#end();
+    this.#stream.finish(status);
+  }
+
+  #end(): void {
+    this.#state = "finished";
+    this.#requestDeadline.cancel();
+    for (const stop of this.#stops.splice(0)) stop();
+  }
 
   #send(status: 1 | 2 | 3): void {
     if (this.#state === "finished") return;

@@ -3,7 +3,7 @@
 import { fetchMethod, groupMethods, healthMethods, produceMethod, securityMethods } from "@varve/proto";
 import { loginMessageBytesMax, loginMsMax, sessionTokenMs } from "@varve/security";
 import { expect, test } from "vitest";
-import { sessionlessStreamsMax } from "../src/limits.ts";
+import { sessionlessStreamsMax, unaryCallMsMax } from "../src/limits.ts";
 import { sessionMethods } from "../src/methods.ts";
 import { adminOperations } from "../src/operations/admin.ts";
 import { decodeProduceResponse } from "../src/produce-codec.ts";
@@ -38,6 +38,19 @@ test("a health watch needs no login for as long as it lasts, and then the deadli
     expect(unauthenticatedConnections()).toBe(1);
     await world.runFor(loginMsMax);
     expect(unauthenticatedConnections()).toBe(0);
+  }));
+
+test("a health watch without a request ends, and does not suspend the login deadline", () =>
+  onSecureStage(async ({ world, connect, connectAs, server }) => {
+    const [halfClosed, silent, loggedIn] = [connect(), connect(), connectAs("alice")].map(
+      (connection) => new RecordedStream(connection, healthMethods.Watch.path),
+    );
+    halfClosed!.stream.end();
+    await world.runFor(2 * loginMsMax);
+    expect(halfClosed!.status).toMatchObject({ message: "the call ended without a request" });
+    expect([silent!.status?.status, server.ports.metrics.value("varve_unauthenticated_connections")]).toEqual(["UNAVAILABLE", 0]);
+    await world.runFor(unaryCallMsMax);
+    expect(loggedIn!.status).toMatchObject({ message: `no request within ${unaryCallMsMax} ms` });
   }));
 
 test("a changed password opens no more streams on a connection that used it, and leaves open ones alone", () =>

@@ -52,7 +52,7 @@ export class Admission {
     if (isHealthMethod(method)) {
       const serve: Serve = (onClosed) =>
         method === healthMethods.Watch.path
-          ? this.#watchHealth(stream, onClosed)
+          ? new HealthWatch(stream, context, onClosed, health, gate)
           : new UnaryCall(stream, context, onClosed, "health", checkHealth(health));
       return gate.isAuthenticated ? this.#counted(stream, serve) : this.#sessionless(serve);
     }
@@ -63,15 +63,6 @@ export class Admission {
     } catch (error) {
       return errorStatus(error);
     }
-  }
-
-  #watchHealth(stream: IncomingStream, onClosed: (stream: ServedStream) => void): ServedStream {
-    const resumeDeadline = this.#gate.suspendDeadline();
-    const closed = (watch: ServedStream) => {
-      resumeDeadline();
-      onClosed(watch);
-    };
-    return new HealthWatch(stream, this.#host.context, closed, this.#host.health);
   }
 
   /** Only the transport's limit on streams per connection applies while the header is verified or the gateway loads. */
