@@ -11,6 +11,7 @@ import { connectionUnsentBytesMax, requestsInFlightMax, stallMsMax, transferByte
 import { ConnectionLogin } from "./login.ts";
 import type { CloseReason } from "./metrics.ts";
 import { requestSizeProblem } from "./request-size.ts";
+import { Produce } from "./schemas/index.ts";
 import { ConnectionThrottle } from "./throttle.ts";
 import { Upload } from "./upload.ts";
 import { FrameBuffer } from "./wire/frame-buffer.ts";
@@ -21,6 +22,7 @@ import { byteLengthOf } from "./wire/writer.ts";
 
 interface Exchange {
   readonly upload: Upload;
+  isProduce: boolean;
   isPipelined: boolean;
   /** Set once `advance` has moved on from starting it. */
   hasYielded: boolean;
@@ -119,8 +121,20 @@ export class Connection implements TcpEvents {
     this.destroy();
   }
 
-  /** Call when the pool is full. With a backlog, the request waits for the broker rather than its client. */
+  /** Pool memory of the requests that can wait for as long as their client likes, such as long polls and joins. */
+  get waitingBytes(): number {
+    return this.#isReading ? this.#waiting.reduce((bytes, { upload }) => bytes + upload.pooledBytes, 0) : 0;
+  }
+
+  dropWaitingRequests(): void {
+    this.#fail("stalled", "a large request was waiting while others needed its memory");
+  }
+
+  /** Call when the pool is full. */
   dropSlowUpload(): void {
+    // It would keep the other partly received requests from completing.
+    if (this.#waiting.some(({ upload }) => upload === this.#overdrawn && upload.mustYield(this.#nowMs))) this.dropWaitingRequests();
+    // With a backlog, the request waits for the broker rather than its client.
     if (this.#input.hasBacklog) return;
     if (this.#receiving?.mustYield(this.#nowMs)) this.#fail("stalled", "a request arrived too slowly while others needed its memory");
   }
@@ -145,7 +159,7 @@ export class Connection implements TcpEvents {
     while (this.#canStart) {
       const frame = this.#nextFrame();
       if (frame === undefined) break;
-      const exchange = { upload: this.#receiving!, isPipelined: false, hasYielded: false, response: undefined };
+      const exchange = { upload: this.#receiving!, isProduce: false, isPipelined: false, hasYielded: false, response: undefined };
       this.#receiving = undefined;
       this.#inFlight.push(exchange);
       this.#countStart();
@@ -167,6 +181,10 @@ export class Connection implements TcpEvents {
 
   get #nowMs(): number {
     return this.#host.services.clock.monotonicMs();
+  }
+
+  get #waiting(): Exchange[] {
+    return this.#inFlight.filter(({ isProduce, response }) => !isProduce && response === undefined);
   }
 
   get #canStart(): boolean {
@@ -281,6 +299,7 @@ export class Connection implements TcpEvents {
         const reader = new Reader(frame);
         header = readRequestHeader(reader);
         this.#clientId = header.clientId ?? "";
+        exchange.isProduce = header.apiKey === Produce.key;
         this.#host.metrics.requests.add(1, { api: apiName(header.apiKey) });
         exchange.response = await this.#host.dispatcher.dispatch(header, reader, this.#login, (session) =>
           this.#contextOf(session, header!, exchange),

@@ -20,6 +20,8 @@ export const stallMsMax = 60_000;
 export const contendedStallMsMax = 2_000;
 /** While the pool is full, a request must arrive at a rate that fills the memory it holds within this time. */
 export const contendedUploadMsMax = 20_000;
+/** While the pool is full, complete requests other than Produce may hold this part of it. The connections with the most are closed. */
+export const waitingPoolShareMax = 0.25;
 /** Large transfers get extra time, as on a link of 200 kbit/s. */
 export const transferBytesPerMsMin = 25;
 /** Log lines about closed connections that had not logged in. Further ones are only counted. */

@@ -6,7 +6,7 @@ import { CloseLog } from "./close-log.ts";
 import { Connection } from "./connection.ts";
 import type { ConnectionHost } from "./connection-host.ts";
 import { Dispatcher } from "./dispatch.ts";
-import { defaultKafkaLimits, type KafkaLimits } from "./limits.ts";
+import { defaultKafkaLimits, type KafkaLimits, waitingPoolShareMax } from "./limits.ts";
 import { kafkaMetrics } from "./metrics.ts";
 import { rejectPlaintext } from "./plaintext-rejection.ts";
 import { ShareSessions } from "./share-sessions.ts";
@@ -109,7 +109,7 @@ class KafkaServer implements KafkaListener {
         if (this.#connections.size === 0) this.#onEmpty?.();
       },
     };
-    this.#stopReclaiming = options.pool.onShortage(() => this.#dropSlowUploads());
+    this.#stopReclaiming = options.pool.onShortage(() => this.#reclaimMemory());
   }
 
   get addresses(): readonly string[] {
@@ -169,11 +169,22 @@ class KafkaServer implements KafkaListener {
     }
   }
 
-  #dropSlowUploads(): void {
+  #reclaimMemory(): void {
     const nowMs = this.#options.clock.monotonicMs();
     if (nowMs < this.#nextReclaimMs) return;
     this.#nextReclaimMs = nowMs + reclaimIntervalMs;
     for (const connection of this.#connections) connection.dropSlowUpload();
+    this.#dropLargestWaiting();
+  }
+
+  #dropLargestWaiting(): void {
+    const holders = Array.from(this.#connections, (connection) => ({ connection, bytes: connection.waitingBytes }));
+    let excessBytes = holders.reduce((sum, { bytes }) => sum + bytes, 0) - waitingPoolShareMax * this.#shared.pool.limits.poolBytesMax;
+    for (const { connection, bytes } of holders.sort((one, other) => other.bytes - one.bytes)) {
+      if (excessBytes <= 0) return;
+      excessBytes -= bytes;
+      connection.dropWaitingRequests();
+    }
   }
 
   #scheduleDeadlineCheck(): void {

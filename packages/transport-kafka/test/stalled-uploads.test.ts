@@ -1,10 +1,10 @@
-// Partly received requests and the memory pool, which has 1 MiB here.
+// Partly received or waiting requests and the memory pool, which has 1 MiB here.
 
 import { expect, test } from "vitest";
 import { schemas } from "../src/index.ts";
-import { batchOf, produceOf, startRig, stored, tick } from "./rig.ts";
+import { batchOf, failed, fetchOf, produceOf, startRig, stored, tick } from "./rig.ts";
 
-const { Produce } = schemas;
+const { Fetch, Produce } = schemas;
 
 /** Returns a function that sends the next bytes of one Produce request. */
 function uploader(socket, batch) {
@@ -67,4 +67,46 @@ test("uploads that together exceed the pool all complete, in bounded memory", as
   expect(calls.map(({ request }) => Buffer.compare(request.entries[0].batch, batch))).toEqual(senders.map(() => 0));
   expect([logged, pool.heldBytes]).toEqual([[], 0]);
   expect(peakBytes).toBeLessThanOrEqual(3 * pool.limits.poolBytesMax);
+});
+
+/** A rig whose fetches wait until their connection closes, and a way to start one of a given size. */
+async function startLongPolls() {
+  const rig = await startRig();
+  rig.api.fetch = (_, signal) => new Promise((resolve) => signal.addEventListener("abort", () => resolve(failed("NETWORK_EXCEPTION"))));
+  const frameOf = (socket, bytes) => {
+    const forgottenTopicsData = Array.from({ length: bytes / 10_000 }, () => ({ topic: "x".repeat(10_000), partitions: [] }));
+    return socket.encode(Fetch, 12, { ...fetchOf(), maxWaitMs: 60_000, forgottenTopicsData });
+  };
+  return { ...rig, frameOf };
+}
+
+test("padded long polls that fill the pool yield to a write, the largest first", async () => {
+  const { connect, calls, frameOf } = await startLongPolls();
+  const polls = [100_000, 450_000, 450_000].map((bytes) => {
+    const socket = connect();
+    socket.events.data(frameOf(socket, bytes));
+    return socket;
+  });
+  await tick(10);
+  expect(polls.some(({ isClosed }) => isClosed)).toBe(false);
+  connect().send(Produce, 9, produceOf(batchOf({ bytes: 400_000 })));
+  await tick(10);
+  expect([calls.length, ...polls.map(({ isClosed }) => isClosed)]).toEqual([1, false, true, true]);
+});
+
+test("a long poll that overdrew the pool does not keep other uploads from completing", async () => {
+  const { connect, calls, pool, frameOf } = await startLongPolls();
+  const [poll, writer] = [connect(), connect()];
+  const other = pool.join();
+  other.overdraw(2 * pool.limits.poolBytesMax - 20_000);
+  const frame = frameOf(poll, 100_000);
+  const send = uploader(writer, batchOf({ bytes: 100_000 }));
+  poll.events.data(frame.subarray(0, 1_000));
+  send(1_000);
+  poll.events.data(frame.subarray(1_000));
+  send(200_000);
+  await tick(1_000);
+  expect(calls).toEqual([]);
+  await tick(2_000);
+  expect([calls.length, poll.isClosed]).toEqual([1, true]);
 });
