@@ -1,9 +1,9 @@
 // Copies a partition's dead jobs to the group's dead-letter topic, and only then finishes them. A
 // crash in between writes the dead letter again.
 
-import { type TopicImage, topicByName } from "@varve/metadata";
-import { ClusterError, failureOf } from "@varve/model";
-import { BatchBuilder, type LogRecord } from "@varve/record";
+import { topicByName } from "@varve/metadata";
+import { ClusterError, failureOf, featureLevels } from "@varve/model";
+import { BatchBuilder, decompressedBytesMax, type LogRecord } from "@varve/record";
 import { sleep } from "@varve/runtime";
 import { type DeadJob, deadLetterHeaders, type JobQueue } from "@varve/share";
 import type { QueueContext, QueuePlace } from "./queue-context.ts";
@@ -22,6 +22,8 @@ export class DeadLetters {
   readonly #jobs: JobQueue;
   readonly #source: QueueSource;
   readonly #commit: () => Promise<void>;
+  /** By offset, the limit that a job's dead letter exceeded even compressed. Compressing it on every retry would be costly. */
+  readonly #oversized = new Map<number, string>();
   #isRunning = false;
   /** Since the last success. */
   #failures = 0;
@@ -50,7 +52,7 @@ export class DeadLetters {
       this.#isRunning = dead.length > 0;
       // Stores what the last round finished, and keeps a deposed leader from writing dead letters.
       await this.#commit();
-      if (dead.length === 0) return;
+      if (dead.length === 0) return this.#oversized.clear();
       try {
         await this.#write(dead);
         this.#failures = 0;
@@ -74,20 +76,21 @@ export class DeadLetters {
     const topic = topicByName(broker.metadata.image, name);
     if (topic === undefined)
       throw new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", `the dead-letter topic ${name} does not exist; create it`);
-    const { builder, offsets } = await this.#build(dead, topic);
+    const bytesMax = topic.config["max.message.bytes"];
+    const { builder, offsets } = await this.#build(dead, bytesMax);
     if (offsets.length === 0) return;
+    const batch = builder.sizeBytes <= bytesMax ? builder.finish() : this.#compress(builder, offsets[0]!, bytesMax);
     // A retry tries the next partition, in case this one is offline.
     const id = { topicId: topic.topicId, partition: (partition.id.partition + this.#failures) % topic.partitions.size };
-    await router.toLeader(id, signal, (peer, within) => peer.appendDeadLetters(id, builder.finish(), within));
+    await router.toLeader(id, signal, (peer, within) => peer.appendDeadLetters(id, batch, within));
     for (const offset of offsets) this.#jobs.finishDead(offset, "deadLettered");
     metrics.jobs.add(offsets.length, { event: "dead-lettered" });
   }
 
-  async #build(dead: readonly DeadJob[], { config }: TopicImage): Promise<{ builder: BatchBuilder; offsets: number[] }> {
+  async #build(dead: readonly DeadJob[], bytesMax: number): Promise<{ builder: BatchBuilder; offsets: number[] }> {
     const { clock, compression } = this.#context.broker;
     const { groupId: group, partition } = this.#place;
-    const bytesMax = config["max.message.bytes"];
-    const builder = new BatchBuilder({ bytesTarget: Math.min(batchBytesTarget, bytesMax), bytesMax }, compression);
+    const builder = new BatchBuilder({ bytesTarget: Math.min(batchBytesTarget, bytesMax), bytesMax: decompressedBytesMax }, compression);
     const offsets: number[] = [];
     for (const job of dead) {
       const record = await this.#recordOf(job.offset);
@@ -101,12 +104,24 @@ export class DeadLetters {
     return { builder, offsets };
   }
 
+  /** A job may have fitted its own topic only compressed. @param builder holds one record. */
+  #compress(builder: BatchBuilder, offset: number, bytesMax: number): Uint8Array {
+    const allowsAnyRatio = this.#context.broker.metadata.image.featureLevel >= featureLevels.anyCompressionRatio;
+    const limit = `${bytesMax} ${allowsAnyRatio}`;
+    if (this.#oversized.get(offset) !== limit) {
+      const batch = builder.finish({ codec: "gzip", uncompressedBytesMax: allowsAnyRatio ? bytesMax : undefined });
+      if (batch.length <= bytesMax) return batch;
+      this.#oversized.set(offset, limit);
+    }
+    throw new ClusterError("MESSAGE_TOO_LARGE", `the dead letter of offset ${offset} exceeds the dead-letter topic's max.message.bytes`);
+  }
+
   #append(builder: BatchBuilder, nowMs: number, record: LogRecord, headers: Parameters<BatchBuilder["append"]>[3]): boolean {
     try {
       return builder.append(nowMs, record.key, record.value, headers);
     } catch (error) {
       const { code } = failureOf(error);
-      throw new ClusterError(code, `the dead letter of offset ${record.offset} exceeds the dead-letter topic's max.message.bytes`);
+      throw new ClusterError(code, `the dead letter of offset ${record.offset} exceeds ${decompressedBytesMax} bytes`);
     }
   }
 

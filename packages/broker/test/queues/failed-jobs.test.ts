@@ -1,5 +1,6 @@
 // Dead letters, and jobs whose records are removed from the log.
 
+import { randomBytes } from "node:crypto";
 import { batchHeaderBytes, stampChecksum } from "@varve/record";
 import { nodeCompression } from "@varve/runtime/node";
 import { expect, test } from "vitest";
@@ -48,8 +49,9 @@ test("a job waits for a missing dead-letter topic, across a change of leader", (
 test("a dead letter that is too large for its topic blocks no other", () =>
   withQueues(async (rig) => {
     await rig.commit(setting(dlq, "max.message.bytes", "1000"));
+    const incompressible = randomBytes(2_000).toString("base64");
     await rig.configure({ [deadLetterTopic]: "dlq" });
-    await rig.send(["x".repeat(2_000), "small"]);
+    await rig.send([incompressible, "small"]);
     await rig.acquire();
     await rig.ack(0, "reject", { lastOffset: 1 });
     await rig.sleep(3_000);

@@ -25,6 +25,10 @@ export class BatchSplitter {
     this.#options = options;
   }
 
+  get isCompressing(): boolean {
+    return this.#options.codec !== "none";
+  }
+
   /** @param asOfMs when the request that revealed the limit was sent. */
   setLimit(limit: SizeLimit | undefined, asOfMs: number): void {
     if (limit === undefined || asOfMs < this.#limitMs) return;
@@ -42,7 +46,7 @@ export class BatchSplitter {
 
   /** Whether a rejected batch was left uncompressed for older readers, and might fit if compressed. */
   mayCompress(batch: PendingBatch): boolean {
-    const isUncompressed = this.#options.codec !== "none" && codecOf(attributesOf(batch.bytes!, 0)) === "none";
+    const isUncompressed = this.isCompressing && codecOf(attributesOf(batch.bytes!, 0)) === "none";
     return isUncompressed && this.#limit?.allowsAnyRatio === true && batch.sizeBytes > this.#bytesMax(batch);
   }
 

@@ -41,8 +41,18 @@ export class Producer implements AsyncDisposable {
   /** See `QueueOptions`. */
   #progressMs = Number.NEGATIVE_INFINITY;
 
-  /** Made by `varve.producer`. @throws {ClusterError} INVALID_CONFIG. */
-  constructor(context: ClientContext, options: ProducerOptions, onClosed: (producer: Producer) => void, transaction?: TransactionLink) {
+  /**
+   * Made by `varve.producer`.
+   * @param recordBytesMax replaces `batchBytesMax` for copies of stored records, which compression may have let exceed its range.
+   * @throws {ClusterError} INVALID_CONFIG.
+   */
+  constructor(
+    context: ClientContext,
+    options: ProducerOptions,
+    onClosed: (producer: Producer) => void,
+    transaction?: TransactionLink,
+    recordBytesMax?: number,
+  ) {
     const { acks = "all", compression: codec = "none", idempotent, stopOnError = false } = options;
     const { extendOnProgress = options.deliveryTimeoutMs === undefined } = options;
     context.unknownOptions.check("producer", options);
@@ -68,7 +78,7 @@ export class Producer implements AsyncDisposable {
     this.#onClosed = onClosed;
     this.#waiters = new BufferWaiters(settings.waitingSendsMax);
     const backoff = new Backoff(entropy, retryBackoffMs, retryBackoffMsMax);
-    const builders = new BuilderPool({ bytesTarget: settings.batchBytes, bytesMax: settings.batchBytesMax }, compression);
+    const builders = new BuilderPool({ bytesTarget: settings.batchBytes, bytesMax: recordBytesMax ?? settings.batchBytesMax }, compression);
     const { lingerMs, deliveryTimeoutMs, inFlightMax, bufferBytes, batchBytes, requestTimeoutMs, requestBytes } = settings;
     const now = () => clock.monotonicMs();
     const generation = () => this.#accumulator.flushes.generation;

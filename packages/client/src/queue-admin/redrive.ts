@@ -2,12 +2,11 @@
 // copies are stored, so an interrupted redrive may repeat a job but never loses one.
 
 import { ClusterError, isQueueHeader, type TopicId } from "@varve/model";
-import { redriveHeaders } from "@varve/record";
+import { decompressedBytesMax, redriveHeaders } from "@varve/record";
 import type { CallOptions } from "../call-options.ts";
 import type { ClientContext } from "../client-context.ts";
 import type { ConsumerRecord } from "../consumer/consumer-record.ts";
 import { keyOf } from "../group-admin/partition-ranges.ts";
-import { producerBounds } from "../options.ts";
 import { Producer } from "../producer/producer.ts";
 import type { ProducerRecord } from "../producer/producer-record.ts";
 import { DeadLetters, originOf } from "./dead-letters.ts";
@@ -45,8 +44,7 @@ export async function redrive(context: ClientContext, queue: QueueDetails, optio
   const partitions = new Set(queue.partitions.map(keyOf));
   const letters = await DeadLetters.open(context, queue, signal);
   // A job may have fitted its topic only compressed, or only without the headers that a redrive adds.
-  const producerOptions = { batchBytesMax: producerBounds.batchBytesMax.max, compression: "gzip", stopOnError: true } as const;
-  const producer = new Producer(context, producerOptions, () => {});
+  const producer = new Producer(context, { compression: "gzip", stopOnError: true }, () => {}, undefined, decompressedBytesMax);
   const result = { deadLetterTopic: letters.topic, redriven: 0, skipped: 0, orphans: 0, more: false };
 
   /** @returns the first record that is left for a later redrive. */
