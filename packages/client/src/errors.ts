@@ -102,11 +102,14 @@ export class HandlerError extends Error {
   readonly topic: string;
   readonly partition: number;
   readonly offset: Offset;
+  /** The `code` of `cause`, if it has one. Release 0.2 ended a pipeline with the handler's own error, and callers test its code. */
+  declare readonly code?: unknown;
 
   constructor({ topic, partition, offset }: Pick<HandlerError, "topic" | "partition" | "offset">, problem: string, cause: unknown) {
     super(`${topic}-${partition} offset ${offset}: ${problem}: ${toFailure(cause).message}`, { cause });
     this.topic = topic;
     this.partition = partition;
     this.offset = offset;
+    if (typeof cause === "object" && cause !== null && "code" in cause) this.code = cause.code;
   }
 }

@@ -60,13 +60,14 @@ test("closing commits the current record, and the next pipeline continues after 
 test("a handler's error aborts the transaction and ends the pipeline", () =>
   scenario({}, async ({ cluster, varve, write, read, committed }) => {
     await write(0, 0, 10);
-    const boom = new Error("boom");
+    const boom = Object.assign(new Error("boom"), { code: "E_BOOM" });
     const failing = varve.pipeline({ ...endless, commitRecordsMax: 4 }, async (record, tx) => {
       await copy(record, tx);
       await cluster.pass(5);
       if (record.offset === 6) throw boom;
     });
     expect(await errorOf(failing)).toMatchObject({ name: "HandlerError", topic: "orders", partition: 0, offset: 6, cause: boom });
+    expect(await errorOf(failing)).toMatchObject({ code: "E_BOOM", message: expect.stringContaining("boom") });
     expect([await read("out"), await committed()]).toEqual([values(0, 0, 4), [4]]);
   }));
 
