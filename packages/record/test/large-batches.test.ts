@@ -92,7 +92,10 @@ test("a scan decompresses little between yields, also inside a record", () => {
 test.each(allCodecs)("Produce stores ordinary %s unopened, and rejects a batch that decompresses past the limit", (codec) => {
   const check = (sizes: readonly number[]) => checkCompressedRecords(batchOf(codec, sizes), bounds, false, 5, nodeCompression);
   expect(check([4 * mebibyte, 100])).toBeUndefined();
-  expect(runAtOnce(check([32 * mebibyte, 32 * mebibyte])!)).toMatchObject({ code: "MESSAGE_TOO_LARGE", message: /limit of 67108864/ });
+  expect(runAtOnce(check([32 * mebibyte, 32 * mebibyte])!)).toMatchObject({
+    code: "MESSAGE_TOO_LARGE",
+    message: expect.stringContaining("limit of 67108864"),
+  });
 });
 
 test("compaction keeps a highly compressed batch compressed", () => {

@@ -28,7 +28,9 @@ describe("a stored batch", () => {
     const refused = invalid.filter((line) => line.kafka.iterate.ok && line.kafka.iterate.batches === 1 && !line.kafka.ensureValid.ok);
     expect(refused.length).toBeGreaterThan(10);
     for (const line of refused)
-      expect({ id: line.id, failure: checkStoredBatch(fromHex(line.hex), 0, nodeCompression) }).toMatchObject({ failure: { code: /./ } });
+      expect({ id: line.id, failure: checkStoredBatch(fromHex(line.hex), 0, nodeCompression) }).toMatchObject({
+        failure: { code: expect.any(String) },
+      });
   });
 
   test("may start at any position", () => {
