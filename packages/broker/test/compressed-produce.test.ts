@@ -1,8 +1,10 @@
 // Produce requests whose batches take several steps to check.
 
+import type { Partition } from "@varve/partition";
 import { BatchBuilder } from "@varve/record";
 import { nodeCompression } from "@varve/runtime/node";
 import { expect, test } from "vitest";
+import { delayWrite, hasDelayedWrite } from "../src/handlers/produce-order.ts";
 import { batchOf, machine, orders, ordersPartition, type Rig, signal, topicRecords, withBroker } from "./broker-rig.ts";
 import { FakeController } from "./fake-controller.ts";
 
@@ -40,3 +42,10 @@ test("a compacted topic checks the keys of a large batch, and later requests do 
       3,
     ]);
   }));
+
+test("a delayed request that throws fails alone, and leaves its partition open", async () => {
+  const partition = {} as Partition;
+  const requests = [delayWrite([partition], () => Promise.reject(new Error("bug"))), delayWrite([partition], async () => {})];
+  expect((await Promise.allSettled(requests)).map(({ status }) => status)).toEqual(["rejected", "fulfilled"]);
+  expect(hasDelayedWrite(partition)).toBe(false);
+});

@@ -10,11 +10,16 @@ export function hasDelayedWrite(partition: Partition): boolean {
   return lastDelayed.has(partition);
 }
 
-/** Runs `request` after the delayed requests that share a partition with it. */
-export function delayWrite(partitions: readonly Partition[], request: () => Promise<void>): void {
-  const done = Promise.all(partitions.map((partition) => lastDelayed.get(partition))).then(async () => {
+/** Runs `request` after the delayed requests that share a partition with it, however those end, and settles as it does. */
+export async function delayWrite(partitions: readonly Partition[], request: () => Promise<void>): Promise<void> {
+  const earlier = partitions.map((partition) => lastDelayed.get(partition));
+  const done = Promise.withResolvers<void>();
+  for (const partition of partitions) lastDelayed.set(partition, done.promise);
+  try {
+    await Promise.all(earlier);
     await request();
-    for (const partition of partitions) if (lastDelayed.get(partition) === done) lastDelayed.delete(partition);
-  });
-  for (const partition of partitions) lastDelayed.set(partition, done);
+  } finally {
+    for (const partition of partitions) if (lastDelayed.get(partition) === done.promise) lastDelayed.delete(partition);
+    done.resolve();
+  }
 }

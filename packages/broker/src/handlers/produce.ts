@@ -33,7 +33,7 @@ const mixedProducers: Failure = { code: "INVALID_RECORD", message: "a request's 
 
 /** @param gate without it, transactional batches are rejected. */
 export function produce(context: BrokerContext, request: ProduceRequest, gate?: WriteGate): Promise<readonly ProduceResult[]> {
-  return new Promise((resolve) => {
+  return new Promise((resolve, reject) => {
     const pending = new PendingProduce(context, request, resolve);
     const { acks, entries } = request;
     const targets = entries.map((entry) => validate(context, acks, entry));
@@ -47,7 +47,7 @@ export function produce(context: BrokerContext, request: ProduceRequest, gate?: 
         }
         const current = targets.map((target, index) => ("code" in target ? target : findTarget(context, acks, entries[index]!)));
         submit(context, request, current, pending, gate);
-      });
+      }).catch(reject);
     }
     pending.markSubmitted();
   });
