@@ -193,8 +193,8 @@ export class Brokers {
   }
 
   /** @throws as `lookUp`. */
-  async describeCluster(what: string, signal?: AbortSignal): Promise<ClusterDescription> {
-    return (await this.#findLiveBroker(what, signal)).value;
+  async describeCluster(what: string, signal?: AbortSignal, wait?: Wait): Promise<ClusterDescription> {
+    return (await this.#findLiveBroker(what, signal, wait)).value;
   }
 
   /**
@@ -277,13 +277,13 @@ export class Brokers {
     await this.#connections.close();
   }
 
-  #findLiveBroker(what: string, signal: AbortSignal | undefined): Promise<BrokerResponse<ClusterDescription>> {
+  #findLiveBroker(what: string, signal: AbortSignal | undefined, wait?: Wait): Promise<BrokerResponse<ClusterDescription>> {
     const describe: BrokerCall<ClusterDescription> = async ({ address, admin }, within) => {
       const cluster = await admin.describeCluster(within);
       this.updateCluster(cluster, address);
       return cluster;
     };
-    return this.retry(what, (within) => this.callAny(describe, within), signal);
+    return this.retry(what, (within) => this.callAny(describe, within), signal, 0, wait);
   }
 
   /** Advertised addresses, then the bootstrap addresses in case every known broker is gone. */

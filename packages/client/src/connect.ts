@@ -1,6 +1,6 @@
 // `connect`: parses bootstrap addresses, builds the client and waits for a broker to respond.
 
-import { ClusterError } from "@varve/model";
+import { ClusterError, type Failure } from "@varve/model";
 import { grpcCaller, loadGrpcNetwork, secureNetwork } from "@varve/transport-grpc";
 import { Brokers } from "./brokers.ts";
 import type { ClientPorts } from "./client-context.ts";
@@ -13,7 +13,7 @@ import { MetadataCache } from "./metadata-cache.ts";
 import { connectBounds, withDefaults } from "./options.ts";
 import { UnknownOptions } from "./unknown-options.ts";
 import { Varve } from "./varve.ts";
-import { WaitWarnings } from "./wait-warnings.ts";
+import { type Wait, type WaitCause, WaitWarnings } from "./wait-warnings.ts";
 import { resolveWildcardHosts } from "./wildcard-hosts.ts";
 
 /** Used for an address without a port. */
@@ -57,12 +57,6 @@ export async function connect(bootstrap: string | readonly string[], options: Co
   const network = tls === undefined && login === undefined ? ports.network : secureNetwork(ports.network, { clock, tls, login });
   const { requestTimeoutMs, retryBackoffMs, retryBackoffMsMax } = settings;
   const waits = new WaitWarnings(clock, warn);
-  let lastFailure: ClusterError | undefined;
-  const rememberFailure = (_: string, error: ClusterError) => {
-    lastFailure = error;
-  };
-  // A caller with its own handler or ports reports outages itself.
-  const shouldWarn = onUnreachable === undefined && given === undefined;
   const brokers = new Brokers({
     clock,
     entropy,
@@ -71,7 +65,7 @@ export async function connect(bootstrap: string | readonly string[], options: Co
     retryBackoffMs,
     retryBackoffMsMax,
     waits,
-    onUnreachable: shouldWarn ? rememberFailure : onUnreachable,
+    onUnreachable,
     dial: (address, isData = false) =>
       resolveWildcardHosts(grpcCaller({ network, address, clock, callTimeoutMs: requestTimeoutMs, isData })),
   });
@@ -91,13 +85,22 @@ export async function connect(bootstrap: string | readonly string[], options: Co
     retryBackoffMs,
     retryBackoffMsMax,
   });
+  let lastFailure: WaitCause | undefined;
+  // Replaces the general warning, which needs a failed attempt and so would miss a silent address.
+  const wait: Wait = {
+    retrying(cause) {
+      lastFailure = cause;
+    },
+    end() {},
+  };
   const warnOfSilence = () => {
     const waiting = `connect: no response from ${addresses.join(", ")} yet; trying for up to ${requestTimeoutMs} ms. Is a broker running there?`;
     warn(lastFailure === undefined ? waiting : `${waiting} ${withPortHint(lastFailure)}`);
   };
-  const slow = shouldWarn ? clock.setTimer(slowConnectMs, warnOfSilence) : undefined;
+  // A caller with its own handler or ports reports outages itself.
+  const slow = onUnreachable === undefined && given === undefined ? clock.setTimer(slowConnectMs, warnOfSilence) : undefined;
   try {
-    await brokers.describeCluster("connecting", signal);
+    await brokers.describeCluster("connecting", signal, wait);
   } catch (error) {
     await varve.close();
     if (signal?.aborted || !(error instanceof ClusterError) || !isBrokerUnavailable(error)) throw error;
@@ -108,7 +111,7 @@ export async function connect(bootstrap: string | readonly string[], options: Co
   return varve;
 }
 
-function withPortHint({ message, details }: ClusterError): string {
+function withPortHint({ message, details }: Pick<Failure, "message" | "details">): string {
   if (details?.reason !== "not-http2") return message;
   return `${message.trimEnd()}\nIs this a Kafka port? Varve's SDK and CLI connect to the gRPC listener, on port ${defaultPort} by default.`;
 }

@@ -48,6 +48,14 @@ test("connect skips a dead broker, and times out if all are dead", () =>
     expect(world.nowMs - before).toBeLessThan(2_100);
   }));
 
+test("a slow connect does not add the general warning about retries to its own", () =>
+  withBroker(async ({ client: { ports }, run, world }) => {
+    world.node("empty").boot();
+    const warnings: string[] = [];
+    const connecting = connect("empty:7070", { ports, requestTimeoutMs: 25_000, onWarning: (message) => warnings.push(message) });
+    expect([await run(rejection(connecting)), warnings]).toMatchObject([{ name: "ConnectError" }, []]);
+  }));
+
 test("an aborted connect rejects at once with the signal's reason", () =>
   withBroker(async ({ client, run, world }) => {
     world.node("empty").boot();
