@@ -8,7 +8,10 @@ import { TokenBucket } from "@varve/security";
 import { streamResets, unauthenticatedStreamResets } from "../settings.ts";
 
 /** Session options that keep nghttp2's own limit out of the way. */
-export const nghttp2ResetLimit = { streamResetBurst: 2 * streamResets.burst, streamResetRate: 2 * streamResets.perSecond } as const;
+export const nghttp2ResetLimit: Readonly<Record<"streamResetBurst" | "streamResetRate", number>> = {
+  streamResetBurst: 2 * streamResets.burst,
+  streamResetRate: 2 * streamResets.perSecond,
+};
 
 /** Older versions ignore `nghttp2ResetLimit`, and allow 1,000 resets plus 33 per second. */
 const [major = 0, minor = 0] = process.versions.node.split(".").map(Number);
