@@ -1,6 +1,7 @@
-// Writes big-endian primitives into chunks for a vectored write.
+// Writes big-endian primitives into chunks for a vectored write. Sharing a base class with the
+// model's `ByteWriter` would make these hot calls polymorphic, and about 10% slower.
 
-import { PrimitiveWriter } from "@varve/model";
+import { writeInt16, writeInt32 } from "@varve/model";
 
 const blockBytes = 8192;
 /** Shorter byte arrays are cheaper to copy than to write as a chunk of their own. */
@@ -11,18 +12,47 @@ const referencedBytesMin = 1024;
 const noBlock: Uint8Array = new Uint8Array(0);
 let spareBlock = noBlock;
 
-export class Writer extends PrimitiveWriter {
+export class Writer {
   readonly #chunks: Uint8Array[] = [];
+  #block = spareBlock;
+  #at = 0;
 
   constructor() {
-    super(spareBlock);
     spareBlock = noBlock;
   }
 
+  int8(value: number): void {
+    const at = this.#reserve(1);
+    this.#block[at] = value;
+  }
+
+  int16(value: number): void {
+    const at = this.#reserve(2);
+    writeInt16(this.#block, at, value);
+  }
+
+  int32(value: number): void {
+    const at = this.#reserve(4);
+    writeInt32(this.#block, at, value);
+  }
+
+  int64(value: number | bigint): void {
+    const isBig = typeof value === "bigint";
+    this.int32(isBig ? Number(value >> 32n) : Math.floor(value / 2 ** 32));
+    this.int32(isBig ? Number(value & 0xffff_ffffn) : value);
+  }
+
+  unsignedVarint(value: number): void {
+    let rest = value;
+    for (; rest > 0x7f; rest >>>= 7) this.int8(rest | 0x80);
+    this.int8(rest);
+  }
+
   /** `bytes` must not change until the chunks have been sent. */
-  override raw(bytes: Uint8Array): void {
+  raw(bytes: Uint8Array): void {
     if (bytes.length < referencedBytesMin) {
-      super.raw(bytes);
+      const at = this.#reserve(bytes.length);
+      this.#block.set(bytes, at);
       return;
     }
     this.#endChunk();
@@ -32,20 +62,25 @@ export class Writer extends PrimitiveWriter {
   /** The writer must not be used afterwards. */
   finish(): readonly Uint8Array[] {
     this.#endChunk();
-    spareBlock = this.block;
+    spareBlock = this.#block;
     return this.#chunks;
   }
 
-  protected grow(): void {
-    this.#endChunk();
-    this.block = new Uint8Array(blockBytes);
+  /** @returns where `length` contiguous bytes start in the current block. */
+  #reserve(length: number): number {
+    if (this.#at + length > this.#block.length) {
+      this.#endChunk();
+      this.#block = new Uint8Array(blockBytes);
+    }
+    this.#at += length;
+    return this.#at - length;
   }
 
   #endChunk(): void {
-    if (this.at === 0) return;
-    this.#chunks.push(this.block.subarray(0, this.at));
-    this.block = this.block.subarray(this.at);
-    this.at = 0;
+    if (this.#at === 0) return;
+    this.#chunks.push(this.#block.subarray(0, this.#at));
+    this.#block = this.#block.subarray(this.#at);
+    this.#at = 0;
   }
 }
 
