@@ -8,7 +8,10 @@ import { copyTopic, ledgerTopic, partitionCount } from "./topics.ts";
 import type { TransactionChecker } from "./transaction-checker.ts";
 
 /** Thrown by a workload on purpose. */
-export class Rollback extends Error {}
+export class Rollback extends Error {
+  /** A worker sends this to the broker, so it must not depend on where the tree is checked out. */
+  override stack = "";
+}
 
 /** Runs one transaction. Some abort, and some outlast their timeout. */
 export async function writeTransaction(
