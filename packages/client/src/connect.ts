@@ -111,8 +111,9 @@ export async function connect(bootstrap: string | readonly string[], options: Co
   return varve;
 }
 
+/** A peer that does not speak HTTP/2 accepts the connection and then breaks it. */
 function withPortHint({ message, details }: Pick<Failure, "message" | "details">): string {
-  if (details?.reason !== "not-http2") return message;
+  if (details?.reason !== "connection-broken") return message;
   return `${message.trimEnd()}\nIs this a Kafka port? Varve's SDK and CLI connect to the gRPC listener, on port ${defaultPort} by default.`;
 }
 

@@ -11,7 +11,7 @@ export type ErrorReason =
   | "message.timestamp.after.max.ms"
   | "connection-quota"
   | "client-certificate"
-  | "not-http2"
+  | "connection-broken"
   | "unknown-method";
 
 /** What a program needs to know about an error beyond its code. A newer peer may send other reasons. */

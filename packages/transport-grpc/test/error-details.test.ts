@@ -66,7 +66,7 @@ describe("a status", () => {
   });
 
   test("tells a peer that does not speak HTTP/2 from a closed port", () => {
-    expect(fromStatus(connectionFailure("read ECONNRESET"), "n1:9092").details).toEqual({ reason: "not-http2" });
+    expect(fromStatus(connectionFailure("read ECONNRESET"), "n1:9092").details).toEqual({ reason: "connection-broken" });
     expect(fromStatus(connectionFailure("connect ECONNREFUSED"), "n1:9092").details).toBeUndefined();
   });
 });

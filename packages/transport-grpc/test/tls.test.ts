@@ -79,13 +79,16 @@ describe.each([
     ["foreign", "optional", () => issue(alice, hours(-1, 1), foreignAuthority), /client's certificate is not signed by a trusted CA/],
   ] as const)("names a client certificate that is %s", async (_, clientCertificate, material, cause) => {
     const { address, connections, rejections } = await listen(serverTls(valid, { clientCertificate }));
-    expect(await call(connect(address, clientTls(await material())))).toEqual(failure(cause));
+    expect(await call(connect(address, clientTls(await material())))).toEqual({ ...failure(cause), reason: "client-certificate" });
     expect([connections, rejections]).toEqual([[], [expect.stringMatching(cause)]]);
   });
 
   test("names a key that does not match the client's certificate", async () => {
     const { address } = await listen(serverTls(valid));
-    expect(await call(connect(address, clientTls({ ...valid, key: foreign.key })))).toEqual(failure(/cannot load .*mismatch/));
+    expect(await call(connect(address, clientTls({ ...valid, key: foreign.key })))).toEqual({
+      ...failure(/cannot load .*mismatch/),
+      reason: "client-certificate",
+    });
   });
 
   test("names plaintext on a TLS port, and TLS on a plaintext port", async () => {
@@ -129,6 +132,10 @@ describe.each([
     onTestFinished(() => void tcp.close());
     if (how === "refuses") tcp.close();
     const status = await call(connect(`127.0.0.1:${port}`, clientTls(trustOnly, { allowPlaintext: true }), 100));
-    expect(status).toEqual({ status: "UNAVAILABLE", message: expect.any(String) });
+    expect(status).toEqual({
+      status: "UNAVAILABLE",
+      message: expect.any(String),
+      reason: how === "resets" ? "connection-broken" : undefined,
+    });
   });
 });

@@ -48,7 +48,7 @@ export function tlsFailure({ message, reason }: TlsFailure): StreamStatus {
 /** @param cause an error message of Node or grpc-js, which quotes Node's errors only as text. */
 export function connectionFailure(cause: string): StreamStatus {
   const status = { status: "UNAVAILABLE", message: `the connection failed: ${cause}` } as const;
-  return /HTTP\/2 handshake|ECONNRESET|EPIPE|Protocol error/.test(cause) ? { ...status, reason: "not-http2" } : status;
+  return /HTTP\/2 handshake|ECONNRESET|EPIPE|Protocol error/.test(cause) ? { ...status, reason: "connection-broken" } : status;
 }
 
 /** Percent-encodes the message, and truncates the result between two characters. */
