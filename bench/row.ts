@@ -58,7 +58,7 @@ export function bareCell(
   cell: BareCell,
   options: Partial<BareOptions> = {},
 ): Promise<BareResult> {
-  return runCell(cell, { warmupSeconds, seconds, ...(directory === "" ? {} : { folder: directory }), ...options });
+  return runCell(cell, { warmupSeconds, seconds, ...(directory === "" ? {} : { directory }), ...options });
 }
 
 /** A job without the fields that the run context supplies. */

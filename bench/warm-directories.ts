@@ -65,7 +65,7 @@ export function warmBrokerDirectory(directory: string): Promise<string> {
 export function warmClusterDirectory(directory: string): Promise<string> {
   return getOrCreate(clusterDirectories, directory, async (dataDirectory) => {
     const cluster = await startCluster({ directory, dataDirectory });
-    await Promise.all(cluster.nodeDirectories.map((nodeFolder) => journalGrown(nodeFolder)));
+    await Promise.all(cluster.nodeDirectories.map((nodeDirectory) => journalGrown(nodeDirectory)));
     await cluster.end();
     cluster.nodeDirectories.forEach(fillJournal);
   });

@@ -9,20 +9,20 @@ import { exampleAddress, exampleOutput, examplesOf, selfContainedPages } from ".
 
 const root = join(import.meta.dirname, "..");
 // Below test/, so that the packages are found as a user of the workspace finds them.
-const folder = join(import.meta.dirname, ".cache", "readme");
-const file = join(folder, "example.ts");
-const testingFolder = join(import.meta.dirname, ".cache", "examples");
+const directory = join(import.meta.dirname, ".cache", "readme");
+const file = join(directory, "example.ts");
+const testingDirectory = join(import.meta.dirname, ".cache", "examples");
 
 let server: ServerProcess;
 
 beforeAll(async () => {
-  for (const made of [folder, testingFolder]) mkdirSync(made, { recursive: true });
+  for (const made of [directory, testingDirectory]) mkdirSync(made, { recursive: true });
   server = await startServer();
 });
 
 afterAll(async () => {
   await server.stop();
-  for (const made of [folder, testingFolder]) rmSync(made, { recursive: true, force: true });
+  for (const made of [directory, testingDirectory]) rmSync(made, { recursive: true, force: true });
 });
 
 interface Ended {
@@ -43,8 +43,8 @@ test("the README's example compiles", () => {
   expect(examplesOf("README.md")).toHaveLength(1);
   writeFileSync(file, examplesOf("README.md")[0]!);
   const settings = { extends: "../../tsconfig.json", include: [".", "../../../packages/model/src/ambient.d.ts"] };
-  writeFileSync(join(folder, "tsconfig.json"), JSON.stringify(settings));
-  const { stdout, stderr, status } = spawnSync(process.execPath, [join(root, "node_modules/typescript/bin/tsc"), "-p", folder], {
+  writeFileSync(join(directory, "tsconfig.json"), JSON.stringify(settings));
+  const { stdout, stderr, status } = spawnSync(process.execPath, [join(root, "node_modules/typescript/bin/tsc"), "-p", directory], {
     encoding: "utf8",
   });
   expect({ output: stdout + stderr, status }).toEqual({ output: "", status: 0 });
@@ -60,7 +60,7 @@ test("the README's example stores a record and reads it back", async () => {
 const examples = selfContainedPages.flatMap((page) => examplesOf(page).map((text, at) => ({ page, number: at + 1, text })));
 
 test.each(examples)("example $number of $page runs and exits", async ({ text }) => {
-  const path = join(testingFolder, "example.ts");
+  const path = join(testingDirectory, "example.ts");
   writeFileSync(path, text);
   expect(await run(path)).toMatchObject({ output: expect.not.stringContaining("Error"), code: 0 });
 });

@@ -27,7 +27,7 @@ const alsoShown: readonly BareCell[] = ["produce-16k-durable", "fetch-1m", "roun
 const tolerance = 2;
 
 const repetitions = Number(process.argv[2] ?? 7);
-const folder = process.argv[3] ?? "";
+const directory = process.argv[3] ?? "";
 /** How long each cell waits for an idle machine before running anyway. */
 const quietWaitMsMax = Number(process.argv[4] ?? 20_000);
 const cells = [...new Set([...expectations.flatMap(({ cell, against }) => [against, cell]), ...alsoShown])];
@@ -41,7 +41,7 @@ let noisyCells = 0;
 for (let repetition = 0; repetition < repetitions; repetition++) {
   for (const cell of cells) {
     if (!(await waitForQuiet(quietWaitMsMax))) noisyCells += 1;
-    const result = await runCell(cell, folder === "" ? {} : { folder });
+    const result = await runCell(cell, directory === "" ? {} : { directory });
     const figures = figuresOf(cell);
     figures.throughput.push(result.bytesPerSecond / 1e6);
     figures.cpu.push(result.serverCpuSecondsPerGb);

@@ -13,7 +13,7 @@ const options = serverOptions();
 const { bytes, ringBytes } = options;
 const isRead = options.batchBytes > 0;
 const batchBytes = isRead ? options.batchBytes : bytes;
-const path = join(options.folder, "warm");
+const path = join(options.directory, "warm");
 const file = openSync(path, "w+");
 unlinkSync(path);
 const batch = Buffer.alloc(batchBytes, 1);

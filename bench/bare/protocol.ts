@@ -20,7 +20,7 @@ export type BareLoop = keyof typeof bareLoops;
 
 export interface BareOptions {
   /** A directory on the disk under test. The loop removes its files afterwards. */
-  readonly folder: string;
+  readonly directory: string;
   /** Bytes of a frame or message. */
   readonly bytes: number;
   /** Frames or messages in flight. */
@@ -46,7 +46,7 @@ export interface BareOptions {
 }
 
 export const bareDefaults: BareOptions = {
-  folder: "",
+  directory: "",
   bytes: 16_384,
   depth: 8,
   perSecond: 0,

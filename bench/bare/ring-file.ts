@@ -13,9 +13,9 @@ export class RingFile {
   readonly #extend: boolean;
   #at = 0;
 
-  constructor({ folder, ringBytes, extend }: BareOptions) {
+  constructor({ directory, ringBytes, extend }: BareOptions) {
     // Several servers may share the directory.
-    const path = join(folder, `ring-${process.pid}`);
+    const path = join(directory, `ring-${process.pid}`);
     this.#descriptor = openSync(path, "w+");
     // The open descriptor keeps the file alive until the process exits.
     unlinkSync(path);

@@ -23,9 +23,9 @@ const runs: Readonly<Record<BareLoop, (options: BareOptions) => BareResult | Pro
 
 const [name = "", ...flags] = process.argv.slice(2);
 const { loop, options } = parseCommand(name, flags);
-const folder = mkdtempSync(join(options.folder || tmpdir(), "varve-bare-"));
+const directory = mkdtempSync(join(options.directory || tmpdir(), "varve-bare-"));
 try {
-  process.stdout.write(`${JSON.stringify(await runs[loop]({ ...options, folder }))}\n`);
+  process.stdout.write(`${JSON.stringify(await runs[loop]({ ...options, directory }))}\n`);
 } finally {
-  rmSync(folder, { recursive: true });
+  rmSync(directory, { recursive: true });
 }

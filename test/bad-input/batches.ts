@@ -47,13 +47,13 @@ const good = batchOf(["one", "two", "three"]);
 const hourMs = 3_600_000;
 
 export const badBatches: readonly BadBatch[] = [
-  { what: "no byte", code: "INVALID_RECORD", batch: Buffer.alloc(0) },
+  { what: "an empty batch", code: "INVALID_RECORD", batch: Buffer.alloc(0) },
   { what: "60 bytes of a header", code: "INVALID_RECORD", batch: good.subarray(0, 60) },
   { what: "a batch without its last byte", code: "INVALID_RECORD", batch: good.subarray(0, -1) },
   { what: "a byte after the batch", code: "INVALID_RECORD", batch: Buffer.concat([good, Buffer.of(0)]) },
   { what: "two batches", code: "INVALID_RECORD", batch: Buffer.concat([good, good]) },
   { what: "zeros", code: "UNSUPPORTED_FOR_MESSAGE_FORMAT", batch: Buffer.alloc(200) },
-  { what: "0xff over and over", code: "CORRUPT_MESSAGE", batch: Buffer.alloc(200, 0xff) },
+  { what: "only 0xff bytes", code: "CORRUPT_MESSAGE", batch: Buffer.alloc(200, 0xff) },
   { what: "text", code: "CORRUPT_MESSAGE", batch: Buffer.from("GET / HTTP/1.1\r\nHost: varve\r\n\r\n".repeat(4)) },
   { what: "a flipped bit", code: "CORRUPT_MESSAGE", batch: flipped(good, good.length - 1) },
   { what: "a wrong checksum", code: "CORRUPT_MESSAGE", batch: flipped(good, 17) },

@@ -38,7 +38,7 @@ test("an out-of-range or fractional setting is INVALID_CONFIG and names its boun
     await open("producer", {});
   }));
 
-test("a hundred addresses may be named, one more is INVALID_CONFIG", () =>
+test("the client accepts 100 bootstrap addresses, and one more is INVALID_CONFIG", () =>
   onRealServer(async ({ address }) => {
     const hundred = new Array<string>(100).fill(address);
     await (await connect(hundred)).close();
@@ -49,12 +49,12 @@ test("with a full buffer, post fails and send waits, up to the waiter limit", ()
   withVarve(async (varve) => {
     await using producer = varve.producer({ bufferBytes: 50_000, batchBytes: 16_384, waitingSendsMax: 2 });
     const record = { value: "x".repeat(4_000), partition: 0 };
-    // The look-up of the topic ends first, so that what follows happens in one turn.
+    // Finish the topic lookup first, so that the rest runs in one event loop turn.
     await producer.send("orders", record);
     let posted = 0;
     while (producer.post("orders", record)) posted += 1;
     expect(posted).toBeLessThan(13);
-    // The record that fills it may begin a batch more.
+    // The record that fills the buffer may open one more batch.
     expect(producer.bufferedBytes).toBeLessThanOrEqual(50_000 + 16_384);
     const sends = [1, 2, 3].map(() => producer.send("orders", record));
     const ends = await Promise.allSettled(sends);

@@ -10,14 +10,14 @@ interface Scene {
   readonly server: RealServer;
   readonly clients: NaiveClients;
   readonly topicId: Buffer;
-  /** One request on a stream of its own. @returns the results, or the code that ended the stream. */
+  /** Sends one request on a new stream. @returns the results, or the code that ended the stream. */
   fetch(entries: readonly NaiveMessage[], rest?: NaiveMessage): Promise<readonly NaiveMessage[] | string>;
 }
 
 const wireMax = "9223372036854775807";
 const wireMin = "-9223372036854775808";
 
-/** With the topic `orders` of one partition that holds the offsets 0 to 2. */
+/** Creates the topic `orders` with one partition, which holds offsets 0 to 2. */
 function withRecords(play: (scene: Scene) => Promise<void>): Promise<void> {
   return onRealServer((server) =>
     onNaiveClients(server.address, async (clients) => {
@@ -37,7 +37,7 @@ function withRecords(play: (scene: Scene) => Promise<void>): Promise<void> {
           const stream = clients.data.Fetch!();
           const recording = recordNaively(stream);
           stream.write({ correlation: 1, maxBytes: 1_000_000, ...rest, entries });
-          await eventually(() => recording.messages.length === 1 || recording.status !== undefined, "the answer");
+          await eventually(() => recording.messages.length === 1 || recording.status !== undefined, "the response");
           stream.end();
           return recording.messages[0]?.results ?? String(recording.status!.metadata.get("varve-error")[0]);
         },
@@ -89,7 +89,7 @@ test("excessive waits, sizes and credit are clamped, and 0 stays 0", () =>
     const bytes = batchOf(["a", "b", "c"]).length;
     const most = { maxWaitMs: 4_294_967_295, minBytes: 1, maxBytes: 4_294_967_295, creditBytes: "18446744073709551615" };
     expect(codesOf(await fetch([{ ...entry, maxBytes: 4_294_967_295 }], most))).toEqual([bytes]);
-    // A first batch comes whole, however little is asked for.
+    // The first batch is returned whole, even if it exceeds the size limit.
     expect(codesOf(await fetch([{ ...entry, maxBytes: 0 }], { maxBytes: 0, maxWaitMs: 0 }))).toEqual([bytes]);
     expect(codesOf(await fetch([{ ...entry, maxBytes: 1 }], { minBytes: 4_294_967_295, maxWaitMs: 10, maxBytes: 1 }))).toEqual([bytes]);
   }));
@@ -103,15 +103,15 @@ test("a waiting fetch ends when its stream is cancelled or its topic is deleted"
       stream.write({ correlation: 1, maxWaitMs: 60_000, minBytes: 1, maxBytes: 1_000_000, entries });
       return { stream, recording };
     });
-    // A connection has 16 such streams at once; the others are refused with an error that says so.
-    await eventually(() => waiting.filter(({ recording }) => recording.status !== undefined).length === 4, "four refusals");
+    // A connection may have 16 such streams open; the server rejects the rest.
+    await eventually(() => waiting.filter(({ recording }) => recording.status !== undefined).length === 4, "four rejections");
     await eventually(() => server.gauge("varve_grpc_streams") === 16, "sixteen waits");
     for (const { stream } of waiting.slice(0, 8)) stream.cancel();
     await eventually(() => server.gauge("varve_grpc_streams") === 8, "eight waits");
     await callNaively(clients.admin, "DeleteTopics", { names: ["orders"] });
-    const answered = () => waiting.flatMap(({ recording }) => recording.messages);
-    await eventually(() => answered().length === 8, "eight answers");
-    for (const { results } of answered()) expect(codesOf(results)).toEqual(["UNKNOWN_TOPIC_ID"]);
+    const responses = () => waiting.flatMap(({ recording }) => recording.messages);
+    await eventually(() => responses().length === 8, "eight responses");
+    for (const { results } of responses()) expect(codesOf(results)).toEqual(["UNKNOWN_TOPIC_ID"]);
     for (const { stream } of waiting) stream.end();
   }));
 

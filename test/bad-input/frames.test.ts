@@ -20,7 +20,7 @@ const headersOf = (path: string, encoding = "identity") => ({
   te: "trailers",
 });
 
-/** A gRPC frame that says `length`, and `flag`. */
+/** Builds a gRPC frame with the given `length` and `flag` in its header. */
 function frame(bytes: Uint8Array, length: number = bytes.length, flag = 0): Buffer {
   const header = Buffer.alloc(5);
   header.writeUInt8(flag, 0);
@@ -28,7 +28,7 @@ function frame(bytes: Uint8Array, length: number = bytes.length, flag = 0): Buff
   return Buffer.concat([header, bytes]);
 }
 
-/** Opens a stream, sends the bytes, and resolves with its status when it is over, or when the server has nothing to say to it. */
+/** Sends the bytes on a new stream. Resolves when the stream ends or the server stays silent. */
 function send(
   session: ClientHttp2Session,
   path: string,
@@ -63,7 +63,7 @@ async function withHttp2(address: string, play: (session: ClientHttp2Session) =>
   }
 }
 
-/** Plays a scene beside a client that writes without a pause; then all that it was told is read back, and nothing else is there. */
+/** Runs a scenario while a client writes, then checks that the log holds only its acked records. */
 function besideAGoodClient(play: (address: string, topicId: Buffer) => Promise<void>): Promise<void> {
   return onRealServer((server) =>
     onNaiveClients(server.address, async ({ admin, data }) => {
@@ -71,14 +71,14 @@ function besideAGoodClient(play: (address: string, topicId: Buffer) => Promise<v
       const topicId: Buffer = created.topics[0].topicId;
       const writing = data.Produce!();
       const { messages } = recordNaively(writing);
-      const answers = () => messages.flatMap((message) => message.answers);
+      const acks = () => messages.flatMap((message) => message.answers);
       let isOver = false;
       let written = 0;
       const write = async () => {
         while (!isOver || written === 0) {
           written += 1;
           writing.write({ correlation: written, entries: [{ topicId, partition: 1, batch: batchOf([`value ${written}`]) }] });
-          await eventually(() => answers().length === written, "the good client's answer");
+          await eventually(() => acks().length === written, "the good client's ack");
         }
       };
       const good = write();
@@ -86,7 +86,7 @@ function besideAGoodClient(play: (address: string, topicId: Buffer) => Promise<v
       isOver = true;
       await good;
       writing.end();
-      expect(answers().map(({ results }) => results[0].errorCode)).toEqual(new Array(written).fill(0));
+      expect(acks().map(({ results }) => results[0].errorCode)).toEqual(new Array(written).fill(0));
       for (const [partition, count] of [
         [0, 0],
         [1, written],
@@ -127,11 +127,11 @@ test("garbage, wrong lengths and unknown encodings fail only their own stream", 
   besideAGoodClient((address, topicId) =>
     withHttp2(address, async (session) => {
       const request = goodRequest(topicId);
-      // Messages that break off inside their only entry, so that whatever is decoded of them is no write.
-      const cut = request.subarray(0, request.length - 1);
+      // These messages are truncated inside their only entry, so none decodes to a write.
+      const truncated = request.subarray(0, request.length - 1);
       const bad: readonly (readonly [bytes: Buffer, encoding: string])[] = [
         [frame(Buffer.alloc(100, 0xff)), "identity"],
-        [frame(cut), "identity"],
+        [frame(truncated), "identity"],
         [frame(request, 0xffff_ffff), "identity"],
         [frame(request, 12_582_913), "identity"],
         [frame(gzipSync(Buffer.alloc(67_108_864)), undefined, 1), "gzip"],
@@ -169,7 +169,7 @@ test("all methods reject an undecodable message as INVALID_ARGUMENT", () =>
     }),
   ));
 
-/** What a message may get that decodes but names nothing. INTERNAL, UNKNOWN and no status at all are never right. */
+/** Valid statuses for a message that decodes but names no resource. Never INTERNAL or UNKNOWN. */
 function expectedStatuses(path: string): readonly string[] {
   const common = ["OK", "INVALID_ARGUMENT", "NOT_FOUND", "FAILED_PRECONDITION"];
   if (path === securityMethods.Login.path) return ["INVALID_ARGUMENT", "UNAUTHENTICATED"];

@@ -60,9 +60,9 @@ const plain = (value: string) => bytesOf(batchOf([value], { timestampMs: nowMs }
 const produced = (id: number, baseSequence: number) =>
   bytesOf(batchOf(["x"], { timestampMs: nowMs, producer: { id, epoch: 0, baseSequence } }));
 
-/** Appends when there is room, as the broker does. */
+/** Appends when there is capacity, as the broker does. */
 async function append(log: PartitionLog, batch: Uint8Array, leaderEpoch = 0) {
-  for (let room = log.checkCapacity(batch.length); room !== true; room = log.checkCapacity(batch.length)) await room;
+  for (let capacity = log.checkCapacity(batch.length); capacity !== true; capacity = log.checkCapacity(batch.length)) await capacity;
   return log.appendAsLeader(batch, leaderEpoch, nowMs);
 }
 
@@ -102,7 +102,7 @@ test("an idle producer expires and an active one does not", () =>
     async (logs, { clock }) => {
       const log = await make(logs);
       const again = async () => {
-        for (let room = log.checkCapacity(100); room !== true; room = log.checkCapacity(100)) await room;
+        for (let capacity = log.checkCapacity(100); capacity !== true; capacity = log.checkCapacity(100)) await capacity;
         return log.appendAsLeader(produced(7, 0), 0, nowMs).kind;
       };
       await append(log, produced(7, 0));
@@ -183,7 +183,7 @@ test("more segments than the open file limit can be read in any order", async ()
       const log = await make(logs, 0, { "segment.bytes": 4_096 });
       for (let batch = 0; batch < 100; batch += 1) {
         await append(log, plain("x".repeat(3_000)));
-        // A segment that ends stays open until it is synced in the background; these are synced before more come.
+        // A rolled segment stays open until its background sync, so sync these before rolling more.
         if (batch % 10 === 9) await new Promise<void>((resolve) => ports.clock.setTimer(12_000, resolve));
       }
       await until(ports, () => log.durableEnd === 100);
@@ -235,7 +235,7 @@ test("each of 65 corrupt ranges is isolated, including the one evicted from memo
     host,
     async (logs) => {
       const log = logs.get({ topicId, partition: 0 })!;
-      for (let round = 0; round < 2; round += 1) {
+      for (let pass = 0; pass < 2; pass += 1) {
         for (let from = 0; from < batches - 1; from += 1) {
           const result = await read(log, from);
           if (from % 2 === 0) expect(result).toMatchObject({ kind: "damaged", resumeAt: from + 1 });
@@ -268,7 +268,7 @@ test("more readers than cached positions all resume correctly", () =>
       for (let batch = 0; batch < 200; batch += 1) await append(log, plain(`value ${batch}`));
       await until(ports, () => log.durableEnd === 200);
       const readers = Array.from({ length: 17 }, (_, reader) => reader * 9);
-      for (let round = 0; round < 20; round += 1) {
+      for (let pass = 0; pass < 20; pass += 1) {
         for (const [reader, from] of readers.entries()) {
           const result = await read(log, from);
           expect(result).toMatchObject({ kind: "batches", nextOffset: from + 1 });
@@ -317,8 +317,8 @@ test("a batch that would overflow a segment or its index rolls the segment", asy
 });
 
 async function segmentNames(ports: MachinePorts): Promise<readonly string[]> {
-  const folder = `${topicId}-0`;
-  return (await ports.disk.list(folder)).filter((name) => name.endsWith(".log")).map((name) => `${folder}/${name}`);
+  const directory = `${topicId}-0`;
+  return (await ports.disk.list(directory)).filter((name) => name.endsWith(".log")).map((name) => `${directory}/${name}`);
 }
 
 async function segmentPath(host: DiskOnly): Promise<string> {

@@ -17,28 +17,28 @@ const later = timestampMs + 1_000;
 const record = Buffer.from([14, 0, 0, 0, 1, 2, 0x78, 0]);
 const recordOf = (bytes: readonly number[]) => Buffer.from([bytes.length * 2, ...bytes]);
 
-/** In each the header says a time that a look-up must open the batch for. */
+/** Each header's timestamp forces a timestamp lookup to decode the batch. */
 const broken: readonly { readonly what: string; readonly batch: Buffer; readonly code: ErrorCode }[] = [
   {
     what: "three records in the compressed bytes of one",
     batch: batchOfBytes(Buffer.concat([record, Buffer.alloc(20)]), 3, "gzip"),
     code: "INVALID_RECORD",
   },
-  { what: "bytes behind the last record", batch: batchOfBytes(Buffer.concat([record, record]), 1), code: "INVALID_RECORD" },
+  { what: "bytes after the last record", batch: batchOfBytes(Buffer.concat([record, record]), 1), code: "INVALID_RECORD" },
   {
-    what: "a record of a length that reaches too far",
+    what: "a record whose length overruns the batch",
     batch: batchOfBytes(Buffer.of(200, ...record.subarray(1)), 1),
     code: "INVALID_RECORD",
   },
-  { what: "a record of a negative length", batch: batchOfBytes(Buffer.of(13, ...record.subarray(1)), 1), code: "INVALID_RECORD" },
-  { what: "a key of the length -2", batch: batchOfBytes(recordOf([0, 0, 0, 3, 2, 0x78, 0]), 1), code: "INVALID_RECORD" },
+  { what: "a record with a negative length", batch: batchOfBytes(Buffer.of(13, ...record.subarray(1)), 1), code: "INVALID_RECORD" },
+  { what: "a key of length -2", batch: batchOfBytes(recordOf([0, 0, 0, 3, 2, 0x78, 0]), 1), code: "INVALID_RECORD" },
   {
-    what: "2^31 - 1 headers in no byte",
+    what: "2^31 - 1 headers in zero bytes",
     batch: batchOfBytes(recordOf([0, 0, 0, 1, 2, 0x78, 0xfe, 0xff, 0xff, 0xff, 0x0f]), 1),
     code: "INVALID_RECORD",
   },
   { what: "an offset beyond the batch's last", batch: batchOfBytes(recordOf([0, 0, 200, 1, 1, 2, 0x78, 0]), 1), code: "INVALID_RECORD" },
-  { what: "a varint without an end", batch: batchOfBytes(Buffer.alloc(20, 0xff), 1), code: "INVALID_RECORD" },
+  { what: "an unterminated varint", batch: batchOfBytes(Buffer.alloc(20, 0xff), 1), code: "INVALID_RECORD" },
   { what: "64 MiB of zeros in 64 KiB of gzip", batch: bomb(1, gzipSync(Buffer.alloc(67_108_864))), code: "INVALID_RECORD" },
   { what: "64 MiB of zeros in 2 KiB of zstd", batch: bomb(4, zstdCompressSync(Buffer.alloc(67_108_864))), code: "INVALID_RECORD" },
 ];
@@ -59,10 +59,10 @@ test.for(rejected)("$what: rejected when produced", ({ batch }) =>
       const stream = data.Produce!();
       const { messages } = recordNaively(stream);
       stream.write({ correlation: 0, entries: [{ topicId: topics[0].topicId, partition: 0, batch }] });
-      const answers = () => messages.flatMap((message) => message.answers);
-      await eventually(() => answers().length === 1, "an answer");
+      const acks = () => messages.flatMap((message) => message.answers);
+      await eventually(() => acks().length === 1, "an ack");
       stream.end();
-      expect(answers()[0].results[0].errorCode).toBe(errorTable.INVALID_RECORD.code);
+      expect(acks()[0].results[0].errorCode).toBe(errorTable.INVALID_RECORD.code);
     }),
   ),
 );
@@ -78,7 +78,7 @@ function withTime(batch: Buffer): Buffer {
   });
 }
 
-/** Stores a good batch, the broken one, and a good one, in partition 0 of `orders`. @returns the offset behind the broken one. */
+/** Stores the malformed batch between two valid ones in `orders`. @returns the offset after it. */
 async function store({ admin, data }: NaiveClients, batch: Buffer): Promise<{ readonly topicId: Buffer; readonly resumeAt: number }> {
   const created = await callNaively(admin, "CreateTopics", { topics: [{ name: "orders" }] });
   const topicId: Buffer = created.topics[0].topicId;
@@ -88,11 +88,11 @@ async function store({ admin, data }: NaiveClients, batch: Buffer): Promise<{ re
   for (const [index, one] of [before, withTime(batch), batchOf(["after"], { timestampMs: later })].entries()) {
     stream.write({ correlation: index, entries: [{ topicId, partition: 0, batch: one }] });
   }
-  const answers = () => messages.flatMap((message) => message.answers);
-  await eventually(() => answers().length === 3, "three answers");
+  const acks = () => messages.flatMap((message) => message.answers);
+  await eventually(() => acks().length === 3, "three acks");
   stream.end();
-  expect(answers().map(({ results }) => results[0].errorCode)).toEqual([0, 0, 0]);
-  return { topicId, resumeAt: answers()[2].results[0].baseOffset };
+  expect(acks().map(({ results }) => results[0].errorCode)).toEqual([0, 0, 0]);
+  return { topicId, resumeAt: acks()[2].results[0].baseOffset };
 }
 
 test.for(broken)("$what: stored, reported when decoded, and skipped", ({ batch, code }) =>
@@ -105,34 +105,34 @@ test.for(broken)("$what: stored, reported when decoded, and skipped", ({ batch, 
         const entries = [{ topicId, partition: 0, timestampMs: time }];
         return (await callNaively(clients.admin, "ListOffsets", { entries })).results[0];
       };
-      // Who begins there is the one that can step over it.
+      // The lookup returns the malformed batch, because only a consumer can skip it.
       expect(await lookUp(timestampMs)).toMatchObject({ error: null, offset: 1 });
       expect(await lookUp(later)).toMatchObject({ error: null, offset: resumeAt });
 
       await using varve = await connect(server.address);
-      const damages: DamagedRecordsError[] = [];
+      const reported: DamagedRecordsError[] = [];
       const read: string[] = [];
       const onDamaged = (error: DamagedRecordsError) => {
-        damages.push(error);
+        reported.push(error);
         return "skip" as const;
       };
       for await (const one of varve.consume("orders", { from: "earliest", until: "end", onDamaged })) read.push(one.text());
       expect(read.filter((value) => value !== "x")).toEqual(["before", "after"]);
-      expect(damages).toHaveLength(1);
-      expect(damages[0]).toMatchObject({ code, topic: "orders", partition: 0, resumeAt });
-      expect(damages[0]!.from).toBeLessThan(resumeAt);
+      expect(reported).toHaveLength(1);
+      expect(reported[0]).toMatchObject({ code, topic: "orders", partition: 0, resumeAt });
+      expect(reported[0]!.from).toBeLessThan(resumeAt);
 
       const throwing = async () => {
         for await (const one of varve.consume("orders", { from: "earliest", until: "end" })) expect(one.text()).not.toBe("after");
       };
       await expect(throwing()).rejects.toThrow(DamagedRecordsError);
-      // What a bomb would have filled is 64 MiB; nothing here may come near it.
+      // A bomb decompresses to 64 MiB; memory use must stay far below that.
       expect(process.memoryUsage().arrayBuffers - heldBefore).toBeLessThan(33_554_432);
     }),
   ),
 );
 
-/** A zstd frame with a window of 2^`log` bytes, which holds `content` as it is. Source: RFC 8878, 3.1.1. */
+/** A zstd frame with a window of 2^`log` bytes, which holds `content` uncompressed. Source: RFC 8878, 3.1.1. */
 function zstdFrame(log: number, content: Uint8Array): Buffer {
   const block = (content.length << 3) | 1;
   return Buffer.concat([Buffer.of(0x28, 0xb5, 0x2f, 0xfd, 0, (log - 10) << 3, block & 255, block >> 8, block >> 16), content]);

@@ -14,7 +14,7 @@ import {
 import { eventually, onRealServer, type RealServer } from "../compat/real-server.ts";
 import { badBatches, batchOf } from "./batches.ts";
 
-/** A produce stream of a stranger: one request at a time. */
+/** A third-party client's produce stream, with one request in flight. */
 class Writer {
   readonly #stream: NaiveStream;
   readonly #recording: NaiveRecording;
@@ -30,11 +30,11 @@ class Writer {
     this.#correlation += 1;
     const correlation = this.#correlation;
     this.#stream.write({ correlation, ...rest, entries });
-    const answers = () => this.#recording.messages.flatMap((message) => message.answers as NaiveMessage[]);
-    await eventually(() => answers().length === correlation || this.#recording.status !== undefined, "the answer");
-    const answer = answers().find((one) => one.correlation === correlation);
-    if (answer === undefined) throw new Error(`the stream ended: ${this.#recording.status?.details}`);
-    return answer.results.map(({ errorCode, baseOffset }: NaiveMessage) => (errorCode === 0 ? baseOffset : errorName(errorCode)));
+    const received = () => this.#recording.messages.flatMap((message) => message.answers as NaiveMessage[]);
+    await eventually(() => received().length === correlation || this.#recording.status !== undefined, "the ack");
+    const ack = received().find((one) => one.correlation === correlation);
+    if (ack === undefined) throw new Error(`the stream ended: ${this.#recording.status?.details}`);
+    return ack.results.map(({ errorCode, baseOffset }: NaiveMessage) => (errorCode === 0 ? baseOffset : errorName(errorCode)));
   }
 
   end(): void {
@@ -49,7 +49,7 @@ interface Scene {
   readonly writer: Writer;
 }
 
-/** With the topic `orders` of two partitions. */
+/** Creates the topic `orders` with two partitions. */
 function withWriter(play: (scene: Scene) => Promise<void>, config: Readonly<Record<string, string>> = {}): Promise<void> {
   return onRealServer((server) =>
     onNaiveClients(server.address, async (clients) => {
@@ -65,15 +65,15 @@ function withWriter(play: (scene: Scene) => Promise<void>, config: Readonly<Reco
 
 test("each invalid batch gets its error code and is not stored, and the next valid one is", () =>
   withWriter(async ({ topicId, writer }) => {
-    const answers: Record<string, unknown> = {};
+    const codeByCase: Record<string, unknown> = {};
     let stored = 0;
     for (const { what, batch } of badBatches) {
       const [code] = await writer.write([{ topicId, partition: 0, batch }]);
-      answers[what] = code;
+      codeByCase[what] = code;
       expect(await writer.write([{ topicId, partition: 0, batch: batchOf(["good"]) }]), `after ${what}`).toEqual([stored]);
       stored += 1;
     }
-    expect(answers).toEqual(Object.fromEntries(badBatches.map(({ what, code }) => [what, code])));
+    expect(codeByCase).toEqual(Object.fromEntries(badBatches.map(({ what, code }) => [what, code])));
     expect(badBatches.length).toBeGreaterThan(45);
   }));
 
@@ -158,7 +158,7 @@ test("a duplicate correlation id ends only its stream, and earlier writes are ke
     const stream = clients.data.Produce!();
     const recording = recordNaively(stream);
     const entry = () => ({ topicId, partition: 0, batch: batchOf(["x"]) });
-    // In one turn, so that some of them come while the one before is still unanswered.
+    // Sent in one turn, so that some arrive before the previous request is acked.
     for (let repeat = 0; repeat < 20; repeat += 1) stream.write({ correlation: 1, entries: [entry()] });
     await eventually(() => recording.status !== undefined, "the end of the stream");
     expect(recording.status!.metadata.get("varve-error")).toEqual(["INVALID_REQUEST"]);

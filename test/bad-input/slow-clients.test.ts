@@ -23,7 +23,7 @@ import { expect, test } from "vitest";
 import { encodeNaively, type NaiveMessage } from "../compat/naive-client.ts";
 import { batchOf } from "./batches.ts";
 
-// Loaded here, outside of any simulation: a dynamic import is the platform's time.
+// Loaded outside the simulation, because a dynamic import takes real time.
 for (const codec of codecs) {
   if (codec !== "none") nodeCompression.decompress(codec, nodeCompression.compress(codec, new Uint8Array(10)), 10);
 }
@@ -36,7 +36,7 @@ const runMsMax = 600_000;
 interface Times {
   /** From a write to its ack. */
   readonly writeMs: number[];
-  /** From a write to its arrival at a client that follows. */
+  /** From a write to its arrival at a tailing consumer. */
   readonly arrivalMs: number[];
 }
 
@@ -47,7 +47,7 @@ interface Scene {
   readonly topicId: TopicId;
 }
 
-/** A stream of the slow client, with all that it may do to a stream. */
+/** One of the slow client's streams, and the operations on it. */
 class SlowStream {
   readonly stream: OutgoingStream;
   readonly #topicId: Buffer;
@@ -60,7 +60,7 @@ class SlowStream {
   constructor({ slow, topicId }: Scene, method: string) {
     this.#method = method;
     this.#topicId = Buffer.from(uuidFromText(topicId));
-    // A connection of its own each: what one connection may have open bounds it no further.
+    // Each stream gets its own connection, so per-connection limits do not apply.
     this.stream = slow.ports.network.connect("broker:7070", { messageBytesMax }).open(method, {
       message: () => {
         this.messages += 1;
@@ -85,7 +85,7 @@ class SlowStream {
 
 interface Slowness {
   readonly what: string;
-  /** Begins it. @returns what must hold at the end, so that a client which was not slow after all is found. */
+  /** Starts the slow client. @returns a final check that the client really was slow. */
   begin(scene: Scene): () => void;
 }
 
@@ -94,7 +94,7 @@ const kilobytes = (count: number) => batchOf(["x".repeat(count * 1_024)], { time
 
 const slownesses: readonly Slowness[] = [
   {
-    what: "asks for everything on sixteen streams and takes nothing off the transport",
+    what: "fetches everything on sixteen streams and never reads",
     begin(scene) {
       const streams = Array.from({ length: 16 }, () => new SlowStream(scene, fetchMethod));
       for (const stuck of streams) {
@@ -110,7 +110,7 @@ const slownesses: readonly Slowness[] = [
     },
   },
   {
-    what: "reads one answer in half a second",
+    what: "reads one response every half second",
     begin(scene) {
       const slow = new SlowStream(scene, fetchMethod);
       for (let correlation = 1; correlation <= 100; correlation += 1) {
@@ -127,7 +127,7 @@ const slownesses: readonly Slowness[] = [
     },
   },
   {
-    what: "writes small batches and reads none of its answers",
+    what: "writes small batches and reads none of its acks",
     begin(scene) {
       const stuck = new SlowStream(scene, produceMethod);
       stuck.stream.pause();
@@ -136,20 +136,20 @@ const slownesses: readonly Slowness[] = [
     },
   },
   {
-    what: "sends without credit, again and again",
+    what: "keeps sending without credit",
     begin(scene) {
-      let refusals = 0;
+      let rejections = 0;
       const flood = () => {
         const stream = new SlowStream(scene, produceMethod);
         for (let correlation = 1; correlation <= 4; correlation += 1) stream.request(correlation, { partition: 1, batch: kilobytes(60) });
         scene.world.after(100, () => {
-          if (stream.status?.error === "THROTTLING_QUOTA_EXCEEDED") refusals += 1;
+          if (stream.status?.error === "THROTTLING_QUOTA_EXCEEDED") rejections += 1;
           stream.stream.cancel();
-          if (refusals < 1_000) flood();
+          if (rejections < 1_000) flood();
         });
       };
       flood();
-      return () => expect(refusals).toBeGreaterThan(5);
+      return () => expect(rejections).toBeGreaterThan(5);
     },
   },
   {
@@ -178,7 +178,7 @@ const slownesses: readonly Slowness[] = [
   },
 ];
 
-/** How the others fare beside `slowness`, in one seeded world. */
+/** Measures the steady clients' latency alongside `slowness`, in one seeded world. */
 async function run(slowness: Slowness | undefined): Promise<Times & { readonly hash: string }> {
   using world = createWorld({
     seed: 20,
@@ -231,12 +231,12 @@ async function prepare({ ports }: SimNode): Promise<TopicId> {
   return topicId;
 }
 
-/** Writes to its partition at a steady pace, and reads what it writes. @returns whether it has done it all. */
+/** Writes to one partition at a steady rate and reads it back. @returns whether it has finished. */
 function follow(world: World, { ports }: SimNode, topicId: TopicId, partition: number, times: Times): () => boolean {
   const caller = grpcCaller({ network: ports.network, address: "broker:7070", clock: ports.clock });
   const id = { topicId, partition };
   const sentMs: number[] = [];
-  let answered = 0;
+  let acked = 0;
   let arrived = 0;
   const producing = caller.openProduce({ ready: () => {}, closed: () => {} });
   const fetching = caller.openFetch({ ready: () => {}, closed: () => {} });
@@ -247,7 +247,7 @@ function follow(world: World, { ports }: SimNode, topicId: TopicId, partition: n
     producing.send({ acks: "all", timeoutMs: 30_000, entries }, (outcome: readonly ProduceResult[] | ClusterError) => {
       if (outcome instanceof ClusterError || outcome[0]?.kind !== "stored") throw new Error("a write of the good client failed");
       times.writeMs.push(world.nowMs - at);
-      answered += 1;
+      acked += 1;
     });
     if (sentMs.length < writesPerClient) world.after(betweenWritesMs, write);
   };
@@ -257,18 +257,18 @@ function follow(world: World, { ports }: SimNode, topicId: TopicId, partition: n
     fetching.send(request, (outcome: readonly FetchResult[] | ClusterError, heldBytes: number) => {
       if (outcome instanceof ClusterError || outcome[0]?.kind !== "batches") throw new Error("a read of the good client failed");
       fetching.release(heldBytes);
-      // One record a batch.
+      // One record per batch.
       const end: Offset = outcome[0].highWatermark;
       for (; arrived < end; arrived += 1) times.arrivalMs.push(world.nowMs - sentMs[arrived]!);
       if (arrived < writesPerClient) read();
     });
   };
-  // What the slow one does has begun by then.
+  // The slow client is active by then.
   world.after(200, () => {
     write();
     read();
   });
-  return () => answered === writesPerClient && arrived === writesPerClient;
+  return () => acked === writesPerClient && arrived === writesPerClient;
 }
 
 function median(values: readonly number[]): number {

@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import { callNaively, failureOf, type NaiveClient, type NaiveMessage, onNaiveClients } from "../compat/naive-client.ts";
 import { onRealServer, type RealServer } from "../compat/real-server.ts";
 
-/** Ends with one good topic made, and nothing else there. */
+/** Runs `play`, then checks that a valid topic can still be created. */
 function withAdmin(play: (admin: NaiveClient, server: RealServer) => Promise<void>): Promise<void> {
   return onRealServer((server) =>
     onNaiveClients(server.address, async ({ admin }) => {
@@ -21,9 +21,9 @@ async function create(admin: NaiveClient, topic: NaiveMessage): Promise<string> 
   return topics[0].error === null ? "created" : errorName(topics[0].error.code);
 }
 
-/** What lies in the data directory, but for what a broker makes there by itself at any time. */
-async function madeForTopics(dataFolder: string): Promise<readonly string[]> {
-  const all = await readdir(dataFolder, { recursive: true });
+/** Lists the data directory, except for files that the broker creates on its own. */
+async function topicFiles(dataDirectory: string): Promise<readonly string[]> {
+  const all = await readdir(dataDirectory, { recursive: true });
   return all.filter((path) => !/^(?:journal|controller|meta\.properties\.tmp|[a-z-]+-checkpoint)\b/.test(path)).sort();
 }
 
@@ -35,8 +35,8 @@ test.for([
   { what: "nothing", name: "" },
   { what: "a dot", name: "." },
   { what: "two dots", name: ".." },
-  { what: "a way up", name: "../../etc/passwd" },
-  { what: "a way down", name: "a/b" },
+  { what: "a parent path", name: "../../etc/passwd" },
+  { what: "a slash", name: "a/b" },
   { what: "a backslash", name: "..\\a" },
   { what: "an absolute path", name: "/tmp/x" },
   { what: "a NUL", name: "a\0b" },
@@ -48,11 +48,11 @@ test.for([
   { what: "letters of other alphabets", name: "заказы" },
   { what: "half of a surrogate pair", name: "\ud800" },
 ])("a topic named with $what is INVALID_TOPIC_EXCEPTION and is not created", ({ name }) =>
-  withAdmin(async (admin, { dataFolder }) => {
-    const before = await madeForTopics(dataFolder);
+  withAdmin(async (admin, { dataDirectory }) => {
+    const before = await topicFiles(dataDirectory);
     expect(await create(admin, { name })).toBe("INVALID_TOPIC_EXCEPTION");
     expect(await names(admin)).toEqual([]);
-    expect(await madeForTopics(dataFolder)).toEqual(before);
+    expect(await topicFiles(dataDirectory)).toEqual(before);
     const described = await callNaively(admin, "DescribeTopics", { names: [name] });
     expect(errorName(described.topics[0].error.code)).toBe("UNKNOWN_TOPIC_OR_PARTITION");
     const deleted = await callNaively(admin, "DeleteTopics", { names: [name] });
@@ -64,7 +64,7 @@ test.for([
 );
 
 test.for(["__proto__", "constructor", "toString", "hasOwnProperty", "CON", "NUL", "-", "x".repeat(249)])(
-  "the odd name %s is a topic like any other, made, found, configured and deleted",
+  "the odd name %s can be created, found, configured and deleted",
   (name) =>
     withAdmin(async (admin) => {
       expect(await failureOf(callNaively(admin, "DescribeConfigs", { topicName: name }))).toBe("UNKNOWN_TOPIC_OR_PARTITION");
@@ -89,7 +89,7 @@ test("a partition or replica count of 0 means the default, and one out of range 
   withAdmin(async (admin) => {
     const wrong: readonly (readonly [NaiveMessage, string])[] = [
       [{ partitionCount: -1 }, "INVALID_PARTITIONS"],
-      // 2^31 is no int32: on the wire it is the least one.
+      // 2^31 overflows int32 and arrives as the minimum value.
       [{ partitionCount: 2_147_483_648 }, "INVALID_PARTITIONS"],
       [{ partitionCount: 10_001 }, "INVALID_PARTITIONS"],
       [{ partitionCount: 2_147_483_647 }, "INVALID_PARTITIONS"],
@@ -181,7 +181,7 @@ test("requests without a topic, with ids of a wrong length, or with more element
     }
     const topics = many(1_001).map((name) => ({ name }));
     expect(await failureOf(callNaively(admin, "CreateTopics", { topics }))).toBe("INVALID_REQUEST");
-    // 9 of them fit into what one request may create.
+    // Nine of them fit within the limit of one request.
     const wide = many(11).map((name) => ({ name, partitionCount: 1_000 }));
     const made = (await callNaively(admin, "CreateTopics", { topics: wide, validateOnly: true })).topics;
     expect(made.map(({ error }: NaiveMessage) => error?.code ?? 0).filter((code: number) => code !== 0)).toHaveLength(1);

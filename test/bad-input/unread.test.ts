@@ -13,7 +13,7 @@ const mebibyte = 1_048_576;
 /** Streams per connection, requests per stream and bytes per response: 6 GiB in all. */
 const streams = 16;
 const requests = 100;
-const answerBytes = 4 * mebibyte;
+const responseBytes = 4 * mebibyte;
 /** The server's memory bound: per stream, the send buffer and two responses, plus a margin. */
 const heldBytesMax = streams * (2 + 4 + 4) * mebibyte + 64 * mebibyte;
 
@@ -23,7 +23,7 @@ function framed(message: Buffer): Buffer {
   return Buffer.concat([header, message]);
 }
 
-/** What lives in buffers, whatever has not been collected yet. */
+/** Bytes held in live buffers. */
 function liveBufferBytes(): number {
   setFlagsFromString("--expose-gc");
   (runInNewContext("gc") as () => void)();
@@ -37,22 +37,22 @@ test("sixteen streams that request 6 GiB and read nothing hold bounded memory wh
       const topicId: Buffer = created.topics[0].topicId;
       const writing = data.Produce!();
       const { messages } = recordNaively(writing);
-      const answers = () => messages.flatMap((message) => message.answers as NaiveMessage[]);
+      const acks = () => messages.flatMap((message) => message.answers as NaiveMessage[]);
       const write = async (correlation: number) => {
         writing.write({ correlation, entries: [{ topicId, partition: 0, batch: batchOf(["x".repeat(1_000_000)]) }] });
-        await eventually(() => answers().length === correlation, "the answer");
+        await eventually(() => acks().length === correlation, "the ack");
       };
       for (let correlation = 1; correlation <= 5; correlation += 1) await write(correlation);
       const before = liveBufferBytes();
 
       // Plain HTTP/2, because a gRPC client would buffer unread messages in this same process.
       const session = connectHttp2(`http://${server.address}`);
-      const entries = [{ topicId, partition: 0, fromOffset: 0, maxBytes: answerBytes }];
+      const entries = [{ topicId, partition: 0, fromOffset: 0, maxBytes: responseBytes }];
       for (let number = 0; number < streams; number += 1) {
         const stream = session.request({ ":method": "POST", ":path": fetchMethod, "content-type": "application/grpc", te: "trailers" });
         stream.on("error", () => {});
         for (let correlation = 1; correlation <= requests; correlation += 1) {
-          const request = { correlation, maxBytes: answerBytes, creditBytes: 1_000_000_000, entries };
+          const request = { correlation, maxBytes: responseBytes, creditBytes: 1_000_000_000, entries };
           stream.write(framed(encodeNaively("varve.v1.Data", "Fetch", request)));
         }
       }

@@ -10,12 +10,12 @@ import { bareEnvironment, varve } from "./server-process.ts";
 
 const stopMsMax = 60_000;
 const unhurried = new AbortController().signal;
-const folder = mkdtempSync(join(tmpdir(), "varve-operators-"));
+const directory = mkdtempSync(join(tmpdir(), "varve-operators-"));
 let cluster: LocalCluster;
 
 beforeAll(async () => {
   cluster = await LocalCluster.open({
-    folder,
+    folder: directory,
     brokers: 4,
     areRolesApart: false,
     port: 0,
@@ -33,7 +33,7 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await cluster.stop(stopMsMax);
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 });
 
 function run(args: readonly string[], options: Options = {}) {
@@ -82,8 +82,8 @@ test("a healthy cluster reports its health and nodes", async () => {
 });
 
 test("a node of a cluster has every metric that docs/metrics.md lists", async () => {
-  const answer = await fetch(`http://127.0.0.1:${cluster.layout.nodes[0]!.ports.http}/metrics`);
-  const scraped = [...(await answer.text()).matchAll(/^# HELP (varve_\w+ .+)$/gm)].map(([, metric]) => metric!);
+  const response = await fetch(`http://127.0.0.1:${cluster.layout.nodes[0]!.ports.http}/metrics`);
+  const scraped = [...(await response.text()).matchAll(/^# HELP (varve_\w+ .+)$/gm)].map(([, metric]) => metric!);
   // The gateway's metrics have their own table, since they exist only once it is loaded.
   const [, section] = readFileSync(join(import.meta.dirname, "../../docs/metrics.md"), "utf8").split("\n## Every node\n");
   const documented = [...section!.matchAll(/^\| `(varve_\w+)` \| (.+) \|$/gm)].map(([, name, help]) => `${name} ${help}`);
@@ -98,8 +98,8 @@ test("a drained broker leads nothing until the drain is undone and an election r
     out: `node ${nodeId} leads no partitions and can be stopped\n`,
   });
   expect((await partitions()).map(({ leader }) => leader)).not.toContain(nodeId);
-  const refused = await run(["partition", "elect", "t"]);
-  expect(refused).toMatchObject({ code: 1, out: expect.stringContaining("PREFERRED_LEADER_NOT_AVAILABLE") });
+  const rejected = await run(["partition", "elect", "t"]);
+  expect(rejected).toMatchObject({ code: 1, out: expect.stringContaining("PREFERRED_LEADER_NOT_AVAILABLE") });
   expect((await run(["cluster", "drain", String(nodeId), "--undo"])).code).toBe(0);
   expect(await run(["partition", "elect", "t", "0"])).toMatchObject({ code: 0, out: `t-0 is led by node ${nodeId}\n` });
   expect(await run(["partition", "elect", "t"])).toMatchObject({ code: 0, out: "", err: expect.stringContaining("nothing to do") });
@@ -166,11 +166,11 @@ test("a broker is decommissioned: drained, emptied, stopped and removed", async 
   expect((await run(["cluster", "drain", "4"])).code).toBe(0);
   expect((await partitions()).some(({ replicas }) => replicas.includes(4))).toBe(true);
   await cluster.supervisor.kill(4);
-  let refused = await run(["cluster", "remove", "4", "--format", "json"]);
+  let rejected = await run(["cluster", "remove", "4", "--format", "json"]);
   // The controller fences a disconnected broker only after a grace period.
-  while (refused.err.includes("is up")) refused = await run(["cluster", "remove", "4", "--format", "json"]);
-  expect(refused.code).toBe(1);
-  expect(json(refused.err)).toEqual({
+  while (rejected.err.includes("is up")) rejected = await run(["cluster", "remove", "4", "--format", "json"]);
+  expect(rejected.code).toBe(1);
+  expect(json(rejected.err)).toEqual({
     error: {
       code: "INVALID_REQUEST",
       message: expect.stringContaining("broker 4 has replicas of"),

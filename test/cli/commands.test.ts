@@ -9,7 +9,7 @@ import { json, jsonLines } from "./command.ts";
 import { bareEnvironment, varve } from "./server-process.ts";
 import { stage } from "./stage.ts";
 
-const { folder, server, run } = stage();
+const { directory, server, run } = stage();
 
 describe("topic", () => {
   test("is created, listed, described and removed, in text and in JSON", async () => {
@@ -169,7 +169,7 @@ describe("produce and consume", () => {
 
   test("Ctrl-C ends produce with 130, and it says what is stored", async () => {
     await run(["topic", "create", "stopped"]);
-    // Its input goes on for as long as it runs.
+    // The input never ends.
     const env = { ...bareEnvironment(), VARVE_BOOTSTRAP: server.address };
     const child = spawn(process.execPath, [varve, "produce", "stopped"], { stdio: ["pipe", "pipe", "pipe"], env });
     let err = "";
@@ -204,7 +204,7 @@ describe("produce and consume", () => {
     await run(["produce", "large"], { input: `${"x".repeat(5_000)}\n` });
     // Limit the file size to less than the record.
     const script = `trap "" XFSZ; ulimit -f 4; exec "$@" > "$file"`;
-    const env = { ...bareEnvironment(), VARVE_BOOTSTRAP: server.address, file: join(folder, "part.txt") };
+    const env = { ...bareEnvironment(), VARVE_BOOTSTRAP: server.address, file: join(directory, "part.txt") };
     const child = spawn("sh", ["-c", script, "sh", process.execPath, varve, "consume", "large"], {
       stdio: ["ignore", "ignore", "pipe"],
       env,
@@ -268,7 +268,7 @@ describe("produce and consume", () => {
   test.each([
     [["consume", "nowhere"], 3, "nowhere"],
     [["produce", "nowhere"], 3, "nowhere"],
-    [["produce", "json", join(folder, "no-such-file")], 3, "no such file or directory"],
+    [["produce", "json", join(directory, "no-such-file")], 3, "no such file or directory"],
     [["consume", "json", "--from", "yesterday"], 2, "--from is start, end"],
     [["produce", "json", "-K", ""], 2, "--key-separator is empty"],
     [["produce", "json", "-H", "x", "--linger", "soon"], 2, "--linger must be a whole number"],

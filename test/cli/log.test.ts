@@ -6,15 +6,15 @@ import { describe, expect, test } from "vitest";
 import { json, jsonLines } from "./command.ts";
 import { stage } from "./stage.ts";
 
-const kafkaFolder = join(import.meta.dirname, "../../packages/log/test/fixtures/orders-0");
-const { folder, server, run } = stage();
+const kafkaDirectory = join(import.meta.dirname, "../../packages/log/test/fixtures/orders-0");
+const { directory, server, run } = stage();
 
 describe("log", () => {
   test("a partition written by Kafka can be verified and dumped", async () => {
     const [verified, text, dumped] = await Promise.all([
-      run(["log", "verify", kafkaFolder, "--format", "json"]),
-      run(["log", "dump", kafkaFolder, "--records"]),
-      run(["log", "dump", kafkaFolder, "--records", "--format", "json"]),
+      run(["log", "verify", kafkaDirectory, "--format", "json"]),
+      run(["log", "dump", kafkaDirectory, "--records"]),
+      run(["log", "dump", kafkaDirectory, "--records", "--format", "json"]),
     ]);
     expect(verified.code).toBe(0);
     const { segments, problems, tornTail } = json(verified.out) as {
@@ -42,11 +42,11 @@ describe("log", () => {
   });
 
   test("a flipped bit, a bad index entry and a torn tail are each reported with file and position", async () => {
-    const damaged = join(folder, "damaged-0");
-    mkdirSync(damaged);
-    for (const name of readdirSync(kafkaFolder)) copyFileSync(join(kafkaFolder, name), join(damaged, name));
+    const corrupt = join(directory, "corrupt-0");
+    mkdirSync(corrupt);
+    for (const name of readdirSync(kafkaDirectory)) copyFileSync(join(kafkaDirectory, name), join(corrupt, name));
     const change = (name: string, bytes: (whole: Buffer) => Buffer) => {
-      const path = join(damaged, name);
+      const path = join(corrupt, name);
       const changed = bytes(readFileSync(path));
       rmSync(path);
       writeFileSync(path, changed);
@@ -60,7 +60,7 @@ describe("log", () => {
       return whole;
     });
     change("00000000000000000192.log", (whole) => whole.subarray(0, whole.length - 5));
-    const { code, out } = await run(["log", "verify", damaged, "--format", "json"]);
+    const { code, out } = await run(["log", "verify", corrupt, "--format", "json"]);
     expect(code).toBe(1);
     const { problems, tornTail } = json(out) as { problems: { file: string; position: number; message: string }[]; tornTail: object };
     expect(problems).toContainEqual({
@@ -74,7 +74,7 @@ describe("log", () => {
       message: expect.stringContaining("where no batch begins"),
     });
     expect(tornTail).toMatchObject({ file: "00000000000000000192.log", message: expect.stringContaining("is incomplete") });
-    const dumped = await run(["log", "dump", damaged, "--count", "2", "--format", "json"]);
+    const dumped = await run(["log", "dump", corrupt, "--count", "2", "--format", "json"]);
     expect(dumped.code).toBe(1);
     expect(jsonLines(dumped.out)).toMatchObject([
       { baseOffset: 0, problem: null },
@@ -83,10 +83,10 @@ describe("log", () => {
   });
 
   test("segments left behind by an interrupted compaction are skipped", async () => {
-    const merged = join(folder, "merged-0");
+    const merged = join(directory, "merged-0");
     mkdirSync(merged);
     const names = ["00000000000000000000.log", "00000000000000000047.log"];
-    const contents = names.map((name) => readFileSync(join(kafkaFolder, name)));
+    const contents = names.map((name) => readFileSync(join(kafkaDirectory, name)));
     writeFileSync(join(merged, names[0]!), Buffer.concat(contents));
     writeFileSync(join(merged, names[1]!), contents[1]!);
     expect((await run(["log", "verify", merged])).code).toBe(1);
@@ -99,14 +99,14 @@ describe("log", () => {
     await run(["topic", "create", "own"]);
     await run(["produce", "own", "--compression", "zstd"], { input: "a line\n".repeat(1000) });
     const { topicId } = json((await run(["topic", "desc", "own", "--format", "json"])).out) as { topicId: string };
-    const { code, out } = await run(["log", "verify", join(server.folder, `${topicId}-0`), "--format", "json"]);
+    const { code, out } = await run(["log", "verify", join(server.directory, `${topicId}-0`), "--format", "json"]);
     expect(code).toBe(0);
     expect(json(out)).toMatchObject({ segments: [{ records: 1000, firstOffset: 0, lastOffset: 999 }], problems: [] });
   });
 
   test.each([
-    [[folder], "no segment files found"],
-    [[join(folder, "nothing")], "no such file or directory"],
+    [[directory], "no segment files found"],
+    [[join(directory, "nothing")], "no such file or directory"],
   ])("verify %j ends with the code of what is not there", async (paths, message) => {
     expect(await run(["log", "verify", ...paths])).toMatchObject({ code: 3, err: expect.stringContaining(message) });
   });

@@ -14,8 +14,8 @@ const lineCount = 1_000_000;
 /** Only guards against a hang. */
 const runMsMax = 600_000;
 
-const folder = mkdtempSync(join(tmpdir(), "varve-million-"));
-const input = join(folder, "access.log");
+const directory = mkdtempSync(join(tmpdir(), "varve-million-"));
+const input = join(directory, "access.log");
 let server: ServerProcess;
 
 /** An access log: the client's address is the key, up to the tab. The last line has no newline. */
@@ -46,7 +46,7 @@ async function sumOf(path: string): Promise<string> {
 
 interface Command {
   readonly child: ChildProcess;
-  /** What it wrote on standard error. */
+  /** The command's standard error. */
   readonly said: () => string;
   readonly ended: Promise<number | null>;
 }
@@ -62,8 +62,8 @@ function start(args: readonly string[], output: number | "pipe"): Command {
   return { child, said: () => said, ended: once(child, "exit").then(([code]) => code as number | null) };
 }
 
-/** What it prints as its one JSON value. @throws when it ends otherwise than with 0. */
-async function answerOf({ child, said, ended }: Command): Promise<unknown> {
+/** Parses the command's output as JSON. @throws if its exit code is not 0. */
+async function jsonOutputOf({ child, said, ended }: Command): Promise<unknown> {
   let text = "";
   child.stdout!.on("data", (piece: Buffer) => {
     text += piece.toString();
@@ -75,7 +75,7 @@ async function answerOf({ child, said, ended }: Command): Promise<unknown> {
 
 async function* linesOf(stream: AsyncIterable<Buffer>): AsyncGenerator<string> {
   let front = "";
-  // One byte a character: the lines are compared as bytes, and a piece may end within a character.
+  // One byte per character: lines are compared as bytes, and a chunk may split a character.
   for await (const piece of stream) {
     const lines = (front + piece.toString("latin1")).split("\n");
     front = lines.pop()!;
@@ -85,13 +85,15 @@ async function* linesOf(stream: AsyncIterable<Buffer>): AsyncGenerator<string> {
 }
 
 async function endOf(topic: string): Promise<number> {
-  const { partitions } = (await answerOf(start(["topic", "desc", topic, "--format", "json"], "pipe"))) as { partitions: { end: number }[] };
+  const { partitions } = (await jsonOutputOf(start(["topic", "desc", topic, "--format", "json"], "pipe"))) as {
+    partitions: { end: number }[];
+  };
   return partitions.reduce((sum, { end }) => sum + end, 0);
 }
 
 /**
- * Kills the broker and starts it again each time that `progress` passes a mark.
- * @returns how far it was each time. @throws when `command` ends before all marks were passed.
+ * Kills and restarts the broker whenever `progress` passes a threshold.
+ * @returns the progress at each kill. @throws if `command` exits before the last threshold.
  */
 async function killAt(marks: readonly number[], progress: () => Promise<number>, command: Command): Promise<readonly number[]> {
   let hasEnded = false;
@@ -120,20 +122,20 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await server.stop();
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 });
 
 test(
   "a million lines go in while the broker is killed three times, and come out byte for byte while it is killed twice",
   async () => {
-    await answerOf(start(["topic", "create", "access", "--partitions", "1", "--format", "json"], "pipe"));
+    await jsonOutputOf(start(["topic", "create", "access", "--partitions", "1", "--format", "json"], "pipe"));
     const producing = start(["produce", "access", input, "--input", "exact", "--key-separator", "\\t", "--format", "json"], "pipe");
-    const stored = answerOf(producing);
+    const stored = jsonOutputOf(producing);
     const killsWhileProducing = await killAt([100_000, 350_000, 600_000], () => endOf("access"), producing);
     expect(await stored).toMatchObject({ records: lineCount, failed: 0, partitions: [{ partition: 0, first: 0, last: lineCount - 1 }] });
     expect(killsWhileProducing.at(-1)).toBeLessThan(lineCount);
 
-    const output = join(folder, "out.log");
+    const output = join(directory, "out.log");
     const file = openSync(output, "w");
     const consuming = start(["consume", "access", "--format", "exact", "--key-separator", "\\t"], file);
     const bytes = statSync(input).size;
@@ -150,9 +152,9 @@ test(
 test(
   "over several partitions every line comes out once, those of a key in their order",
   async () => {
-    await answerOf(start(["topic", "create", "spread", "--partitions", "4", "--format", "json"], "pipe"));
+    await jsonOutputOf(start(["topic", "create", "spread", "--partitions", "4", "--format", "json"], "pipe"));
     const producing = start(["produce", "spread", input, "-K", "\\t", "--compression", "lz4", "--format", "json"], "pipe");
-    const { records, partitions } = (await answerOf(producing)) as { records: number; partitions: { partition: number }[] };
+    const { records, partitions } = (await jsonOutputOf(producing)) as { records: number; partitions: { partition: number }[] };
     expect(records).toBe(lineCount);
     expect(partitions.map(({ partition }) => partition)).toEqual([0, 1, 2, 3]);
 

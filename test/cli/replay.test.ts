@@ -13,13 +13,13 @@ import { beforeAll, expect, test } from "vitest";
 import { bareEnvironment, varve as program } from "./server-process.ts";
 import { stage } from "./stage.ts";
 
-const { folder, server, run } = stage();
-const environment = { XDG_STATE_HOME: folder };
+const { directory, server, run } = stage();
+const environment = { XDG_STATE_HOME: directory };
 const replay = (words: string, ...more: string[]) => run(["replay", ...words.split(" "), ...more], { environment });
 
 function shell(script: string): Promise<{ stdout: string; stderr: string }> {
   const env = { ...bareEnvironment(), ...environment, VARVE_BOOTSTRAP: server.address };
-  return promisify(exec)(`set -e; varve() { "${process.execPath}" "${program}" "$@"; }\n${script}`, { cwd: folder, env });
+  return promisify(exec)(`set -e; varve() { "${process.execPath}" "${program}" "$@"; }\n${script}`, { cwd: directory, env });
 }
 
 beforeAll(async () => {
@@ -38,7 +38,7 @@ test("the commands of the guide work, and its file holds what consume prints", a
   const { stdout, stderr } = await shell([...guide.matchAll(/^```sh\n(.*?)^```$/gms)].map((match) => match[1]).join(""));
   expect(stdout).toMatch(/exactly once.*Replayed 5 records.*(No differences in 5 records.\n){2}\{[^\n]*150[^\n]*\nReplayed/s);
   expect(stderr).toContain("2 not JSON, 1 missing a field");
-  expect(readFileSync(join(folder, "orders.jsonl"), "latin1")).toBe((await run(["consume", "orders", "--format", "json"])).out);
+  expect(readFileSync(join(directory, "orders.jsonl"), "latin1")).toBe((await run(["consume", "orders", "--format", "json"])).out);
   expect((await replay("run orders --from -2h --to-topic orders.retry --yes")).out).toContain("already finished");
 });
 
@@ -67,7 +67,7 @@ test("an HTTP endpoint gets each value, again after a dropped connection", async
 });
 
 test("a handler module gets records until it throws", async () => {
-  const path = join(folder, "handler.mjs");
+  const path = join(directory, "handler.mjs");
   writeFileSync(path, "export default (record) => console.log(String(record.json().total));");
   expect(await replay("run orders --yes --to-handler", path)).toEqual({
     code: 6,

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { freshProgramOf } from "../../scripts/program.mjs";
 
 const program = freshProgramOf(join(import.meta.dirname, "../.."), "varve");
-/** The script that Node is given: what `npm run varve` runs. */
+/** The script that `npm run varve` runs. */
 export const varve: string = program.args[0]!;
 
 /** Only guards against a hang. */
@@ -17,23 +17,23 @@ const startMsMax = 60_000;
 /** Hides the developer's profiles. A test that saves profiles sets its own directory. */
 const noConfigDirectory = join(tmpdir(), `varve-no-config-${process.pid}`);
 
-/** The environment of `varve`, without what would configure a server or a client. */
+/** The environment of `varve`, without server or client settings. */
 export function bareEnvironment(): Record<string, string> {
   const entries = Object.entries(process.env).filter(([name, text]) => text !== undefined && !name.startsWith("VARVE_"));
   return { ...(Object.fromEntries(entries) as Record<string, string>), ...program.environment, XDG_CONFIG_HOME: noConfigDirectory };
 }
 
 export class ServerProcess {
-  readonly folder: string = mkdtempSync(join(tmpdir(), "varve-test-"));
+  readonly directory: string = mkdtempSync(join(tmpdir(), "varve-test-"));
   /** `host:port`; the same after a restart. */
   address = "127.0.0.1:0";
   /** `ulimit -n` for the next start. */
   descriptorLimit: number | undefined;
   #child: ChildProcess | undefined;
 
-  /** Resolves when clients are served. @throws with what the server said when it ends instead. */
+  /** Resolves when clients are served. @throws with the server's output if it exits first. */
   async start(): Promise<void> {
-    const args = [varve, "server", "--data-dir", this.folder, "--listener", this.address, "--http-listener", "", "--log-level", "warn"];
+    const args = [varve, "server", "--data-dir", this.directory, "--listener", this.address, "--http-listener", "", "--log-level", "warn"];
     const wrapper = this.descriptorLimit === undefined ? [] : ["sh", "-c", `ulimit -n ${this.descriptorLimit} && exec "$@"`, "sh"];
     const [command, ...rest] = [...wrapper, process.execPath, ...args, "--format", "json"];
     const child = spawn(command!, rest, { stdio: ["ignore", "pipe", "pipe"], env: bareEnvironment() });
@@ -59,7 +59,7 @@ export class ServerProcess {
     this.address = (JSON.parse(line) as { address: string }).address;
   }
 
-  /** The process dies at once, as by `kill -9`; resolves when it is gone. */
+  /** Kills the process with SIGKILL and resolves when it has exited. */
   async kill(): Promise<void> {
     await this.#end("SIGKILL");
   }
@@ -67,7 +67,7 @@ export class ServerProcess {
   /** Shuts down, and removes the data. @returns the exit code. */
   async stop(): Promise<number | null> {
     const code = await this.#end("SIGTERM");
-    rmSync(this.folder, { recursive: true, force: true });
+    rmSync(this.directory, { recursive: true, force: true });
     return code;
   }
 

@@ -9,13 +9,13 @@ import { json } from "./command.ts";
 import { bareEnvironment, varve } from "./server-process.ts";
 import { stage } from "./stage.ts";
 
-const { folder, server, run } = stage();
+const { directory, server, run } = stage();
 
 describe("server", () => {
   const flags = ["--http-listener", "", "--listener", "127.0.0.1:0"];
 
   test("reports all problems in file, environment and flags together, and exits with 78", async () => {
-    const file = join(folder, "settings.yaml");
+    const file = join(directory, "settings.yaml");
     writeFileSync(file, "node.id: many\nno.such.setting: 1\n");
     const environment = { VARVE_NO_SUCH: "1", VARVE_OPEN_FILES: "3" };
     const { code, out, err } = await run(["server", "--config", file, "--listener", "0.0.0.0:7070"], { environment });
@@ -33,11 +33,11 @@ describe("server", () => {
   });
 
   test("exits with 73 for a locked or unusable directory, and 69 for an address in use", async () => {
-    const used = await run(["server", ...flags, "--data-dir", server.folder]);
+    const used = await run(["server", ...flags, "--data-dir", server.directory]);
     expect(used).toMatchObject({ code: 73, out: "", err: expect.stringContaining("another process uses this data directory") });
     const impossible = await run(["server", ...flags, "--data-dir", "/dev/null/data"]);
     expect(impossible).toMatchObject({ code: 73, out: "", err: expect.stringContaining("cannot make the data directory") });
-    const taken = await run(["server", "--http-listener", "", "--listener", server.address, "--data-dir", join(folder, "taken")]);
+    const taken = await run(["server", "--http-listener", "", "--listener", server.address, "--data-dir", join(directory, "taken")]);
     expect(taken).toMatchObject({ code: 69, out: "", err: expect.stringContaining("address already in use") });
   });
 
@@ -54,7 +54,7 @@ describe("server", () => {
         "server",
         ...flags,
         "--data-dir",
-        join(folder, "small"),
+        join(directory, "small"),
       ],
       { stdio: ["ignore", "ignore", "pipe"], env: bareEnvironment() },
     );
@@ -64,13 +64,13 @@ describe("server", () => {
     });
     expect(await once(child, "close")).toEqual([74, null]);
     expect(said).toMatch(/EFBIG.*\n.*\(exit code 74\)/);
-    mkdirSync(join(folder, "unreadable", "meta.properties"), { recursive: true });
-    const unreadable = await run(["server", ...flags, "--data-dir", join(folder, "unreadable")]);
+    mkdirSync(join(directory, "unreadable", "meta.properties"), { recursive: true });
+    const unreadable = await run(["server", ...flags, "--data-dir", join(directory, "unreadable")]);
     expect(unreadable).toMatchObject({ code: 74, err: expect.stringContaining("EISDIR") });
   });
 
   test("ignores the variables of other commands, says where it listens, and drains on SIGTERM", async () => {
-    const environment = { VARVE_FORMAT: "json", VARVE_PRODUCE_ACKS: "all", VARVE_DATA_DIR: join(folder, "own") };
+    const environment = { VARVE_FORMAT: "json", VARVE_PRODUCE_ACKS: "all", VARVE_DATA_DIR: join(directory, "own") };
     const { code, out } = await run(["server", ...flags], {
       environment,
       interrupt: (written) => (written.includes("\n") ? "SIGTERM" : undefined),
@@ -85,14 +85,14 @@ describe("server", () => {
       [varve, "server", "--listener", "127.0.0.1:0", "--http-listener", "127.0.0.1:0", "--format", "json"],
       {
         stdio: ["ignore", "pipe", "ignore"],
-        env: { ...bareEnvironment(), VARVE_DATA_DIR: join(folder, "observed") },
+        env: { ...bareEnvironment(), VARVE_DATA_DIR: join(directory, "observed") },
       },
     );
     const [line] = (await once(child.stdout, "data")) as [Buffer];
     const { httpAddress } = json(line.toString()) as { httpAddress: string };
     const get = async (path: string) => {
-      const answer = await fetch(`http://${httpAddress}${path}`);
-      return { status: answer.status, text: await answer.text() };
+      const response = await fetch(`http://${httpAddress}${path}`);
+      return { status: response.status, text: await response.text() };
     };
     expect(await get("/livez")).toEqual({ status: 200, text: "live\n" });
     expect(await get("/healthz")).toEqual({ status: 200, text: "ready\n" });

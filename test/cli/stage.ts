@@ -9,20 +9,20 @@ import { type Ended, type Options, runCommand } from "./command.ts";
 import { ServerProcess } from "./server-process.ts";
 
 export interface Stage {
-  readonly folder: string;
+  readonly directory: string;
   readonly server: ServerProcess;
   run(args: readonly string[], options?: Options): Promise<Ended>;
 }
 
 export function stage(): Stage {
-  const folder = mkdtempSync(join(tmpdir(), "varve-commands-"));
+  const directory = mkdtempSync(join(tmpdir(), "varve-commands-"));
   const server = new ServerProcess();
   beforeAll(() => server.start());
   afterAll(async () => {
     expect(await server.stop()).toBe(0);
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   });
   const run = (args: readonly string[], options: Options = {}) =>
     runCommand(args, { ...options, environment: { VARVE_BOOTSTRAP: server.address, ...options.environment } });
-  return { folder, server, run };
+  return { directory, server, run };
 }

@@ -30,9 +30,9 @@ test("it creates a topic, produces what kafkajs encodes, fetches it and decodes 
     for (const [index, batch] of batches.entries()) {
       produced.write({ correlation: index + 1, acks: "ACKS_ALL", entries: [{ topicId, partition: 1, batch }] });
     }
-    const answers = () => acknowledged.flatMap((message) => message.answers as NaiveMessage[]);
-    await eventually(() => answers().length === 5, "five answers");
-    expect(answers().map(({ correlation, results }) => [correlation, results[0].errorCode, results[0].baseOffset])).toEqual([
+    const produceAcks = () => acknowledged.flatMap((message) => message.answers as NaiveMessage[]);
+    await eventually(() => produceAcks().length === 5, "five acks");
+    expect(produceAcks().map(({ correlation, results }) => [correlation, results[0].errorCode, results[0].baseOffset])).toEqual([
       [1, 0, 0],
       [2, 0, 100],
       [3, 0, 200],
@@ -42,11 +42,11 @@ test("it creates a topic, produces what kafkajs encodes, fetches it and decodes 
     produced.end();
 
     const fetched = data.Fetch!();
-    const answered = recordNaively(fetched).messages;
+    const responses = recordNaively(fetched).messages;
     const entries = [{ topicId, partition: 1, fromOffset: 0, maxBytes: 1_000_000 }];
     fetched.write({ correlation: 9, maxWaitMs: 1_000, minBytes: 1, maxBytes: 1_000_000, entries });
-    await eventually(() => answered.length === 1, "the answer");
-    const [result] = answered[0]!.results as NaiveMessage[];
+    await eventually(() => responses.length === 1, "the response");
+    const [result] = responses[0]!.results as NaiveMessage[];
     expect(result).toMatchObject({ errorCode: 0, highWatermark: 500, logStartOffset: 0 });
     expect(result!.batches.length).toBe(batches.reduce((bytes, batch) => bytes + batch.length, 0));
     const expected = records.map((record, offset) => ({ ...record, offset }));
@@ -63,7 +63,7 @@ test("it finds offsets by timestamp, deletes records and reads from the new log 
     const acknowledged = recordNaively(produced).messages;
     const batch = await platformatic.encode(records, "zstd");
     produced.write({ correlation: 1, entries: [{ topicId, partition: 0, batch }] });
-    await eventually(() => acknowledged.length === 1, "the answer");
+    await eventually(() => acknowledged.length === 1, "the ack");
     produced.end();
 
     const at = records[250]!.timestamp;
@@ -73,14 +73,14 @@ test("it finds offsets by timestamp, deletes records and reads from the new log 
     expect(deleted.results).toMatchObject([{ error: null, logStartOffset: 300 }]);
 
     const fetched = data.Fetch!();
-    const answered = recordNaively(fetched).messages;
+    const responses = recordNaively(fetched).messages;
     const entry = { topicId, partition: 0, maxBytes: 1_000_000 };
     fetched.write({ correlation: 1, maxBytes: 1_000_000, entries: [{ ...entry, fromOffset: 299 }] });
-    await eventually(() => answered.length === 1, "the refusal");
-    expect(answered[0]!.results).toMatchObject([{ errorCode: 1, logStartOffset: 300, highWatermark: 500 }]);
+    await eventually(() => responses.length === 1, "the error");
+    expect(responses[0]!.results).toMatchObject([{ errorCode: 1, logStartOffset: 300, highWatermark: 500 }]);
     fetched.write({ correlation: 2, maxBytes: 1_000_000, entries: [{ ...entry, fromOffset: 300 }] });
-    await eventually(() => answered.length === 2, "the rest");
-    const read = await platformatic.decode((answered[1]!.results as NaiveMessage[])[0]!.batches);
+    await eventually(() => responses.length === 2, "the rest");
+    const read = await platformatic.decode((responses[1]!.results as NaiveMessage[])[0]!.batches);
     expect(read.filter(({ offset }) => offset >= 300)).toEqual(records.map((record, offset) => ({ ...record, offset })).slice(300));
     fetched.end();
   }));
@@ -98,9 +98,9 @@ test("it administers: lists, describes, grows, configures and deletes topics, an
     await callNaively(admin, "AlterConfigs", { topicName: "orders", set: { durability: "replicated" }, unset: ["retention.ms"] });
     const { entries } = await callNaively(admin, "DescribeConfigs", { topicName: "orders" });
     expect(entries.filter(({ isSet }: NaiveMessage) => isSet)).toMatchObject([{ key: "durability", value: "replicated" }]);
-    const refusal = await callNaively(admin, "DescribeConfigs", { topicName: "missing" }).catch((error: grpc.ServiceError) => error);
-    expect(refusal).toMatchObject({ code: grpc.status.NOT_FOUND });
-    expect((refusal as grpc.ServiceError).metadata.get("varve-error")).toEqual(["UNKNOWN_TOPIC_OR_PARTITION"]);
+    const rejection = await callNaively(admin, "DescribeConfigs", { topicName: "missing" }).catch((error: grpc.ServiceError) => error);
+    expect(rejection).toMatchObject({ code: grpc.status.NOT_FOUND });
+    expect((rejection as grpc.ServiceError).metadata.get("varve-error")).toEqual(["UNKNOWN_TOPIC_OR_PARTITION"]);
     expect((await callNaively(admin, "DeleteTopics", { names: ["orders"] })).topics).toMatchObject([{ error: null, name: "orders" }]);
     expect((await callNaively(admin, "ListTopics", {})).topics).toEqual([]);
     expect((await callNaively(admin, "DescribeCluster", {})).brokers).toHaveLength(1);

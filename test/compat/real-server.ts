@@ -14,7 +14,7 @@ const timeoutMs = 30_000;
 
 export interface RealServer {
   readonly address: string;
-  readonly dataFolder: string;
+  readonly dataDirectory: string;
   /** Error log lines and fatal errors. No client input should cause any. */
   readonly errors: readonly string[];
   gauge(name: string): number;
@@ -29,20 +29,20 @@ export const never: AbortSignal = new AbortController().signal;
  * @throws if the server logged an error.
  */
 export async function onRealServer(body: (server: RealServer) => Promise<void>, changes: Partial<ServerConfig> = {}): Promise<void> {
-  const dataFolder = await mkdtemp(join(tmpdir(), "varve-test-"));
+  const dataDirectory = await mkdtemp(join(tmpdir(), "varve-test-"));
   const errors: string[] = [];
   const gauges = new Map<string, () => number>();
   const callers: GrpcCaller[] = [];
   const config = {
     ...defaults(serverConfigTable),
     ...testSettings,
-    "data.dir": dataFolder,
+    "data.dir": dataDirectory,
     listener: ["127.0.0.1:0"],
     ...changes,
   } as ServerConfig;
   const network = await loadGrpcNetwork();
   const ports = nodePorts({
-    dataFolder,
+    dataDirectory,
     compression: nodeCompression,
     logger: loggerInto(errors),
     metrics: metricsInto(gauges),
@@ -53,7 +53,7 @@ export async function onRealServer(body: (server: RealServer) => Promise<void>, 
     try {
       await body({
         address: running.address,
-        dataFolder,
+        dataDirectory,
         errors,
         gauge: (name) => gauges.get(name)?.() ?? Number.NaN,
         connect: async () => {
@@ -67,7 +67,7 @@ export async function onRealServer(body: (server: RealServer) => Promise<void>, 
       await running.stop();
     }
   } finally {
-    await rm(dataFolder, { recursive: true, force: true });
+    await rm(dataDirectory, { recursive: true, force: true });
   }
   if (errors.length > 0) throw new Error(`the server logged errors:\n${errors.join("\n")}`);
 }
@@ -107,12 +107,12 @@ export async function createTopic(caller: GrpcCaller, name: string, config: Read
 }
 
 /** The `.log` files of partition 0 of a topic, in the order of their offsets. */
-export async function segmentPaths(dataFolder: string, topicId: TopicId): Promise<readonly string[]> {
-  const paths = await readdir(dataFolder, { recursive: true });
+export async function segmentPaths(dataDirectory: string, topicId: TopicId): Promise<readonly string[]> {
+  const paths = await readdir(dataDirectory, { recursive: true });
   return paths
     .filter((path) => path.includes(`${topicId}-0`) && path.endsWith(".log"))
     .sort()
-    .map((path) => join(dataFolder, path));
+    .map((path) => join(dataDirectory, path));
 }
 
 /** Resolves when `condition` holds. */

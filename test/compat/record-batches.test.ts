@@ -12,7 +12,7 @@ import { createTopic, onRealServer, segmentPaths } from "./real-server.ts";
 
 const startMs = 1_760_000_000_000;
 
-/** Records as people have them: with and without key, value and headers, text of all alphabets, repeated enough for every codec to bite. */
+/** Compressible records in many alphabets, with and without key, value and headers. */
 function recordsFrom(first: number, count: number): readonly OutsideRecord[] {
   return Array.from({ length: count }, (_, index) => {
     const number = first + index;
@@ -52,7 +52,7 @@ async function fetchBytes(caller: GrpcCaller, topicId: TopicId): Promise<Uint8Ar
   return Buffer.concat(result.chunks);
 }
 
-/** The batch as a leader of epoch 0 stores it at `baseOffset`: two fields before the checksum, nothing else. */
+/** The batch as a leader of epoch 0 stores it at `baseOffset`: only two header fields change. */
 function stamped(batch: Uint8Array, baseOffset: number): Buffer {
   const bytes = Buffer.from(batch);
   bytes.writeBigInt64BE(BigInt(baseOffset), 0);
@@ -60,8 +60,8 @@ function stamped(batch: Uint8Array, baseOffset: number): Buffer {
   return bytes;
 }
 
-async function segmentBytes(dataFolder: string, topicId: TopicId): Promise<readonly Buffer[]> {
-  return Promise.all((await segmentPaths(dataFolder, topicId)).map((path) => readFile(path)));
+async function segmentBytes(dataDirectory: string, topicId: TopicId): Promise<readonly Buffer[]> {
+  return Promise.all((await segmentPaths(dataDirectory, topicId)).map((path) => readFile(path)));
 }
 
 test.for(codecs)("segments that a broker wrote from %s batches of the SDK are read by other clients' decoders, checksums too", (codec) =>
@@ -72,7 +72,7 @@ test.for(codecs)("segments that a broker wrote from %s batches of the SDK are re
     await using varve = await connect(server.address);
     await using producer = varve.producer({ compression: codec, batchBytes: 8_192, lingerMs: 5 });
     await Promise.all(records.map((record) => producer.send("orders", record)));
-    const segments = await segmentBytes(server.dataFolder, topicId);
+    const segments = await segmentBytes(server.dataDirectory, topicId);
     if (codec === "none") expect(segments.length).toBeGreaterThan(2);
     const readers = kafkajs.codecs.includes(codec) ? [platformatic, kafkajs] : [platformatic];
     for (const reader of readers) {
@@ -88,7 +88,7 @@ test.for(codecs)("segments that a broker wrote from %s batches of the SDK are re
 
 const encodings = [platformatic, kafkajs].flatMap((client) => client.codecs.map((codec) => ({ client, codec, name: client.name })));
 
-/** With none of the newest batches in memory, everything is read from the disk; with the default, nothing is. */
+/** Without a tail cache, every read goes to disk; with the default one, none does. */
 const places = [0, undefined];
 
 test.for(encodings)(
@@ -107,7 +107,7 @@ test.for(encodings)(
           }
           const bytes = Buffer.concat(expected);
           expect(Buffer.compare(await fetchBytes(caller, topicId), bytes)).toBe(0);
-          const [segment] = await segmentBytes(server.dataFolder, topicId);
+          const [segment] = await segmentBytes(server.dataDirectory, topicId);
           expect(Buffer.compare(segment!, bytes)).toBe(0);
           expect(await client.decode(await fetchBytes(caller, topicId))).toEqual(numbered(recordsFrom(0, 200)));
         },

@@ -14,7 +14,7 @@ const created = await admin.call(schemas.CreateTopics, 7, { topics: [topic("orde
 const { topicId } = created.topics[0]!;
 await admin.call(schemas.FindCoordinator, 3, { key: "g" });
 await vi.waitFor(async () => expect(errorsOf(await admin.call(schemas.OffsetFetch, 7, { groupId: "g" }))).toEqual([]), 60_000);
-const nobody = await userWith("nobody");
+const unprivileged = await userWith("nobody");
 const member = await userWith("member", aclOf("member", "all", "group", "g"), aclOf("member", "all", "transactionalId", "t"));
 const operator = await userWith("operator", aclOf("operator", "all", "cluster"));
 
@@ -85,7 +85,8 @@ test.each(Object.entries(deniedBy).flatMap(([type, apis]) => apis.map((api) => [
   async (api, code) => {
     // Older DescribeLogDirs responses have no field for the error.
     for (const version of versionsOf(api).filter((each) => api !== "DescribeLogDirs" || each >= 3)) {
-      for (const name of ["orders", "missing"]) expect(await errorsFor(nobody, api, name, version), `v${version} ${name}`).toEqual([code]);
+      for (const name of ["orders", "missing"])
+        expect(await errorsFor(unprivileged, api, name, version), `v${version} ${name}`).toEqual([code]);
     }
   },
 );
@@ -111,7 +112,7 @@ test("a denied batch is not opened", async () => {
   corrupt[corrupt.length - 3]! ^= 1;
   const request = { acks: -1, topicData: [{ name: "orders", topicId, partitionData: [{ records: [corrupt] }] }] };
   expect(errorsOf(await admin.call(schemas.Produce, 13, request))).toEqual(["CORRUPT_MESSAGE"]);
-  for (const client of [viewer, nobody]) {
+  for (const client of [viewer, unprivileged]) {
     for (const version of [9, 13])
       expect(errorsOf(await client.call(schemas.Produce, version, request))).toEqual(["TOPIC_AUTHORIZATION_FAILED"]);
   }
@@ -146,7 +147,7 @@ test("settings need describe-configs, also for the topic's creator and for a lis
 test("broker settings need a cluster permission, name the security protocol and hold no security setting", async () => {
   const request = { resources: [{ resourceType: 4, resourceName: "1", configurationKeys: null }] };
   for (const api of [schemas.DescribeConfigs, schemas.IncrementalAlterConfigs]) {
-    expect(errorsOf(await nobody.call(api, 1, request))).toEqual(["CLUSTER_AUTHORIZATION_FAILED"]);
+    expect(errorsOf(await unprivileged.call(api, 1, request))).toEqual(["CLUSTER_AUTHORIZATION_FAILED"]);
   }
   const { configs } = (await operator.call(schemas.DescribeConfigs, 4, request)).results[0]!;
   expect(configs.find(({ name }) => name === "advertised.listeners")!.value).toMatch(/^SASL_PLAINTEXT:\/\//);
@@ -164,7 +165,7 @@ test("authorized operations follow the ACLs", async () => {
   expect(await reader.call(schemas.Metadata, 9, request)).toMatchObject({ topics, clusterAuthorizedOperations });
   expect(await reader.call(schemas.DescribeTopicPartitions, 0, request)).toMatchObject({ topics });
   expect(await reader.call(schemas.DescribeCluster, 0, request)).toMatchObject({ clusterAuthorizedOperations });
-  expect(await nobody.call(schemas.DescribeCluster, 0, request)).toMatchObject({ clusterAuthorizedOperations: 0 });
+  expect(await unprivileged.call(schemas.DescribeCluster, 0, request)).toMatchObject({ clusterAuthorizedOperations: 0 });
   expect((await reader.call(schemas.DescribeGroups, 5, request)).groups).toMatchObject([
     { authorizedOperations: bits("read", "describe") },
   ]);

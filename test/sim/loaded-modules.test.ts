@@ -10,7 +10,7 @@ import { expect, onTestFinished, test } from "vitest";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 
-/** What a simulation has to do without. */
+/** Modules that a simulation does not load. */
 const outside: readonly RegExp[] = [
   /^packages\/runtime\/src\/node\//,
   /^packages\/transport-grpc\/src\/node\//,
@@ -19,10 +19,10 @@ const outside: readonly RegExp[] = [
   /^packages\/replay\//,
   // Clients of the SDK that keep no durable state.
   /^packages\/(gateway|gateway-grpc|gateway-http|rest-api|console)\//,
-  // For other people's tests; it runs the same servers.
+  // For applications' tests; it runs the same servers.
   /^packages\/testing\//,
   /^packages\/server\/src\/http\//,
-  // The same server over Node's ports: which process it is, and how it ends.
+  // The same server over Node's ports: process identity and exit.
   /^packages\/server\/src\/node\.ts$/,
   // Certificates, key files and JWT verification.
   /^packages\/(security|server)\/src\/node\//,
@@ -41,7 +41,7 @@ function modulesWithCode(): readonly string[] {
     .sort();
 }
 
-/** Whether anything is left of a module when its types are gone, in itself or in what it exports on. */
+/** Whether a module or its re-exports hold any code once types are erased. */
 function hasCode(path: string): boolean {
   const source = readFileSync(join(root, path), "utf8");
   const code = stripTypeScriptTypes(source).replaceAll(/\/\*[\s\S]*?\*\/|\/\/.*|export \{\s*\};?/g, "");
@@ -50,9 +50,9 @@ function hasCode(path: string): boolean {
 }
 
 function modulesThatSeedsLoad(count: number): ReadonlySet<string> {
-  const folder = mkdtempSync(join(tmpdir(), "varve-loaded-"));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  const file = join(folder, "modules.txt");
+  const directory = mkdtempSync(join(tmpdir(), "varve-loaded-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const file = join(directory, "modules.txt");
   const args = [
     "--import",
     join(root, "test/sim/note-loaded-modules.ts"),

@@ -9,23 +9,23 @@ import { type HttpListener, startServer } from "@varve/server";
 import { loadGrpcNetwork } from "@varve/transport-grpc";
 import { afterEach, beforeEach, expect, test } from "vitest";
 
-let dataFolder = "";
+let dataDirectory = "";
 
 beforeEach(() => {
-  dataFolder = mkdtempSync(join(tmpdir(), "varve-system-"));
+  dataDirectory = mkdtempSync(join(tmpdir(), "varve-system-"));
 });
 
 afterEach(() => {
-  rmSync(dataFolder, { recursive: true, force: true });
+  rmSync(dataDirectory, { recursive: true, force: true });
 });
 
 async function start(serveHttp: () => Promise<HttpListener>, signal: AbortSignal = new AbortController().signal) {
   const config = {
     ...defaults(serverConfigTable),
-    ...{ "data.dir": dataFolder, listener: ["127.0.0.1:0"], "http.listener": "127.0.0.1:0", "journal.file.bytes": 4_194_304 },
+    ...{ "data.dir": dataDirectory, listener: ["127.0.0.1:0"], "http.listener": "127.0.0.1:0", "journal.file.bytes": 4_194_304 },
   };
   const logger = nodeLogger({ level: "error", descriptor: 2, pretty: false });
-  const ports = nodePorts({ dataFolder, compression: nodeCompression, logger, metrics: nodeMetrics() });
+  const ports = nodePorts({ dataFolder: dataDirectory, compression: nodeCompression, logger, metrics: nodeMetrics() });
   const fatal = (reason: string, error: Error) => {
     throw new Error(`${reason}: ${error.message}`);
   };

@@ -62,11 +62,11 @@ test.for(["consume", "run"])(
   "%s delivers every record, in order per key, and repeats only after a kill",
   { timeout: 600_000 },
   async (mode, { signal }) => {
-    const folder = mkdtempSync(join(tmpdir(), "varve-groups-"));
-    onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+    const directory = mkdtempSync(join(tmpdir(), "varve-groups-"));
+    onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
     const errors: string[] = [];
     const cluster = await LocalCluster.open({
-      folder,
+      folder: directory,
       brokers: 3,
       areRolesApart: false,
       port: 0,
@@ -88,7 +88,7 @@ test.for(["consume", "run"])(
     const { admin } = varve;
     await admin.createTopic({ name: "orders", partitions: 12 });
 
-    const path = join(folder, "deliveries");
+    const path = join(directory, "deliveries");
     const members = Array.from({ length: 4 }, () => startMember([bootstrap, mode, path]));
     const killed = new Set<number>();
     const offsetsPartition = async () => (await admin.describeTopic("__consumer_offsets")).partitions[0]!;

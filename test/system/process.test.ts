@@ -20,10 +20,10 @@ afterEach(async () => {
   for (const dispose of disposals.splice(0).reverse()) await dispose();
 });
 
-function temporaryFolder(): string {
-  const folder = mkdtempSync(join(tmpdir(), "varve-system-"));
-  disposals.push(() => rmSync(folder, { recursive: true, force: true }));
-  return folder;
+function temporaryDirectory(): string {
+  const directory = mkdtempSync(join(tmpdir(), "varve-system-"));
+  disposals.push(() => rmSync(directory, { recursive: true, force: true }));
+  return directory;
 }
 
 /** The production composition over Node's ports, some of them watched or bounded by the test. */
@@ -31,7 +31,7 @@ async function serve(change: (ports: Ports) => Ports, settings: Partial<ServerCo
   const config = { ...defaults(serverConfigTable), listener: ["127.0.0.1:0"], "http.listener": "", ...settings };
   const network = await loadGrpcNetwork();
   const logger = nodeLogger({ level: "error", descriptor: 2 });
-  const ports = nodePorts({ dataFolder: temporaryFolder(), compression: nodeCompression, logger, metrics: nodeMetrics() });
+  const ports = nodePorts({ dataFolder: temporaryDirectory(), compression: nodeCompression, logger, metrics: nodeMetrics() });
   const changed = change({ ...ports, network });
   const hooks = {
     fatal: (reason: string, error: Error) => {
@@ -70,7 +70,7 @@ test("SIGTERM with a connected client responds to every write once and exits wit
 test("a second process on the same data directory fails with the reason", async () => {
   const server = await startProcess();
   disposals.push(() => server.stop());
-  const args = [varve, "server", "--data-dir", server.folder, "--listener", "127.0.0.1:0", "--http-listener", ""];
+  const args = [varve, "server", "--data-dir", server.directory, "--listener", "127.0.0.1:0", "--http-listener", ""];
   const second = spawn(process.execPath, args, { stdio: ["ignore", "ignore", "pipe"], env: bareEnvironment() });
   let said = "";
   second.stderr.on("data", (piece: Buffer) => {
@@ -84,8 +84,8 @@ test("a second process on the same data directory fails with the reason", async 
 test("another node's directory and a newer format are rejected", async () => {
   const server = await startProcess();
   await server.kill();
-  disposals.push(() => rmSync(server.folder, { recursive: true, force: true }));
-  const identity = join(server.folder, "meta.properties");
+  disposals.push(() => rmSync(server.directory, { recursive: true, force: true }));
+  const identity = join(server.directory, "meta.properties");
   const written = readFileSync(identity, "utf8");
   for (const changed of [written.replace("node.id=1", "node.id=7"), written.replace("version=1", "version=9")]) {
     expect(changed).not.toBe(written);
@@ -104,17 +104,17 @@ test("a nearly full disk rejects writes but serves reads, and writes resume when
   await client.admin.createTopic({ name: "big" });
   const value = new Uint8Array(100_000);
   let stored = 0;
-  const refusals: string[] = [];
+  const errorCodes: string[] = [];
   await using producer = client.producer({ deliveryTimeoutMs: 1_000 });
-  while (refusals.length === 0 && stored < 2_000) {
+  while (errorCodes.length === 0 && stored < 2_000) {
     await producer.send("big", { value }).then(
       () => {
         stored += 1;
       },
-      (error: unknown) => refusals.push((error as ClusterError).code),
+      (error: unknown) => errorCodes.push((error as ClusterError).code),
     );
   }
-  expect(refusals).toEqual(["KAFKA_STORAGE_ERROR"]);
+  expect(errorCodes).toEqual(["KAFKA_STORAGE_ERROR"]);
   expect(quota.wasFull).toBe(false);
   const count = async () => {
     let records = 0;
@@ -136,7 +136,7 @@ test("a nearly full disk rejects writes but serves reads, and writes resume when
   expect(await count()).toBeGreaterThan(stored);
 });
 
-/** A disk that has room for so many bytes. */
+/** A disk that has the given capacity in bytes. */
 class Quota {
   capacityBytes: number;
   wasFull = false;

@@ -44,11 +44,11 @@ async function produce(varve: Varve, from: number, count: number): Promise<void>
 test("every job is accepted or dead-lettered, in order per key, never early and never after its accept", { timeout: 600_000 }, async ({
   signal,
 }) => {
-  const folder = mkdtempSync(join(tmpdir(), "varve-queues-"));
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  const directory = mkdtempSync(join(tmpdir(), "varve-queues-"));
+  onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
   const errors: string[] = [];
   const cluster = await LocalCluster.open({
-    folder,
+    folder: directory,
     brokers: 3,
     areRolesApart: false,
     port: 0,
@@ -70,7 +70,7 @@ test("every job is accepted or dead-lettered, in order per key, never early and 
   const { admin } = varve;
   await admin.createTopic({ name: "jobs", partitions: 6 });
 
-  const path = join(folder, "events");
+  const path = join(directory, "events");
   writeFileSync(path, "");
   const workers = Array.from({ length: 3 }, () => startWorker([bootstrap, path]));
   const partitionsOf = async (topic: string) => (await admin.describeTopic(topic)).partitions;

@@ -12,10 +12,10 @@ import { beforeAll, expect, test } from "vitest";
 import { bareEnvironment, varve as program } from "../cli/server-process.ts";
 import { stage } from "../cli/stage.ts";
 
-const { folder, server, run } = stage();
+const { directory, server, run } = stage();
 const records = 200_000;
 const kills = 20;
-const range = ["orders", "--from", "-2h", "--state-dir", join(folder, "state")];
+const range = ["orders", "--from", "-2h", "--state-dir", join(directory, "state")];
 let expected: string;
 
 /** Digests JSON lines in partition order, with offsets and without the topic name. */
@@ -67,12 +67,12 @@ test("a topic equals the source after 20 kills", async () => {
   expect(digest(await consume("copy"))).toBe(expected);
   // The library finds the checkpoint of the command.
   await using varve = await connect(server.address);
-  const spec = { topic: "orders", from: { agoMs: 7_200_000 }, to: { topic: "copy" }, stateDirectory: join(folder, "state") };
+  const spec = { topic: "orders", from: { agoMs: 7_200_000 }, to: { topic: "copy" }, stateDirectory: join(directory, "state") };
   expect(await verifyReplay(varve, spec)).toMatchObject({ equal: true, targetRecords: records });
 });
 
 test("a file equals the source after 20 kills", async () => {
-  const file = join(folder, "orders.jsonl");
+  const file = join(directory, "orders.jsonl");
   await replayWithKills(["--to-file", file]);
   expect(digest(readFileSync(file, "utf8"))).toBe(expected);
 });

@@ -1,5 +1,5 @@
 // A real server and grpc-js behind a 1 Mbit/s proxy. Speed is asserted in the simulator; this shows
-// that no transfer is cut off and repeated.
+// that no transfer is aborted and repeated.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

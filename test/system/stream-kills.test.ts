@@ -60,11 +60,11 @@ function followBySocket(address: () => string): { readonly records: Received[]; 
 }
 
 test("both clients get every record once, in order", { timeout: 240_000 }, async ({ signal }) => {
-  const folder = mkdtempSync(join(tmpdir(), "varve-streams-"));
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  const directory = mkdtempSync(join(tmpdir(), "varve-streams-"));
+  onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
   const errors: string[] = [];
   const cluster = await LocalCluster.open({
-    folder,
+    folder: directory,
     brokers: 3,
     areRolesApart: false,
     port: 0,

@@ -55,13 +55,13 @@ function audit(entries: readonly Entry[], outcomes: readonly (readonly string[])
 }
 
 test("a bank keeps its total through 30 kills of clients, leaders and coordinators", { timeout: 600_000 }, async ({ signal }) => {
-  const folder = mkdtempSync(join(tmpdir(), "varve-bank-"));
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  const directory = mkdtempSync(join(tmpdir(), "varve-bank-"));
+  onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
   const errors: string[] = [];
   // With one partition in each internal topic, its leader is the coordinator.
   const settings = { VARVE_LOG_LEVEL: "error", VARVE_OFFSETS_TOPIC_NUM_PARTITIONS: "1", VARVE_TRANSACTION_STATE_LOG_NUM_PARTITIONS: "1" };
   const cluster = await LocalCluster.open({
-    folder,
+    folder: directory,
     brokers: 3,
     areRolesApart: false,
     port: 0,
@@ -78,7 +78,7 @@ test("a bank keeps its total through 30 kills of clients, leaders and coordinato
   const { admin } = varve;
   for (const name of ["orders", "ledger"]) await admin.createTopic({ name, partitions: 3 });
 
-  const path = join(folder, "outcomes");
+  const path = join(directory, "outcomes");
   writeFileSync(path, "");
   const lines = () => readFileSync(path, "utf8").split("\n");
   const outcomes = () => lines().map((line) => line.split(" "));

@@ -73,13 +73,13 @@ test("the password is only in private files, and the profile is not current", as
   expect(json((await varve("profile", "ls", "--format", "json")).out)).toMatchObject([{ name: "local", current: false }]);
 });
 
-/** Runs a shell line on a terminal, and types the next answer at each password prompt. */
-async function onTerminal(line: string, answers: string[]): Promise<{ code: unknown; screen: string }> {
+/** Runs a shell line on a terminal, and types the next input at each password prompt. */
+async function onTerminal(line: string, inputs: string[]): Promise<{ code: unknown; screen: string }> {
   const child = spawn("script", ["-qec", line, "/dev/null"], shellOptions);
   let screen = "";
   child.stdout.on("data", (text: Buffer) => {
     screen += text;
-    if (/password[^\n]*: $/i.test(screen)) child.stdin.write(answers.shift() ?? "\u0003");
+    if (/password[^\n]*: $/i.test(screen)) child.stdin.write(inputs.shift() ?? "\u0003");
   });
   const [code] = await once(child, "close");
   return { code, screen };

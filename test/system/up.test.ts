@@ -14,15 +14,15 @@ import { Load } from "./load.ts";
 const brokers = 3;
 const neverAborted = new AbortController().signal;
 const stopMsMax = 60_000;
-let folder = "";
+let directory = "";
 
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), "varve-up-"));
+  directory = mkdtempSync(join(tmpdir(), "varve-up-"));
 });
 
 afterEach(async () => {
-  await runCommand(["down", "--data-dir", folder]);
-  rmSync(folder, { recursive: true, force: true });
+  await runCommand(["down", "--data-dir", directory]);
+  rmSync(directory, { recursive: true, force: true });
 });
 
 interface Report {
@@ -44,7 +44,7 @@ function isThere(pid: number): boolean {
 test("a detached cluster keeps its data across a stop and loses it on reset", {
   timeout: 300_000,
 }, async () => {
-  const up = ["up", "--detach", "--data-dir", folder, "--format", "json"];
+  const up = ["up", "--detach", "--data-dir", directory, "--format", "json"];
   const first = await runCommand([...up, "--nodes", String(brokers), "--port", "0"]);
   expect(first).toMatchObject({ code: 0 });
   const { bootstrap, kafkaBootstrap, clusterId, nodes } = json(first.out) as Report;
@@ -56,26 +56,26 @@ test("a detached cluster keeps its data across a stop and loses it on reset", {
   const second = await runCommand(up);
   expect(second).toMatchObject({ code: 1, err: expect.stringContaining("is up (process") });
 
-  expect((await runCommand(["down", "--data-dir", folder])).code).toBe(0);
+  expect((await runCommand(["down", "--data-dir", directory])).code).toBe(0);
   expect(nodes.map(({ pid }) => isThere(pid!))).toEqual(nodes.map(() => false));
   const again = json((await runCommand(up)).out) as Report;
   expect(again).toMatchObject({ clusterId, bootstrap, kafkaBootstrap });
   expect((await runCommand(["consume", "auto-created", "-q"], { environment })).out).toContain("three\n");
   expect((await runCommand(["consume", "kept", "-q"], { environment })).out).toBe("one\ntwo\n");
 
-  expect(await runCommand(["reset", "--data-dir", folder])).toMatchObject({ code: 7, err: expect.stringContaining("--yes") });
-  expect((await runCommand(["reset", "--yes", "--data-dir", folder])).code).toBe(0);
+  expect(await runCommand(["reset", "--data-dir", directory])).toMatchObject({ code: 7, err: expect.stringContaining("--yes") });
+  expect((await runCommand(["reset", "--yes", "--data-dir", directory])).code).toBe(0);
   expect(again.nodes.map(({ pid }) => isThere(pid!))).toEqual(nodes.map(() => false));
-  expect((await runCommand(["down", "--data-dir", folder])).code).toBe(3);
+  expect((await runCommand(["down", "--data-dir", directory])).code).toBe(3);
 });
 
 /** Runs `up --detach` with nodes that exit before they serve. */
 function upWithFailingNodes(nodeIds: string, exitCode: number) {
-  const preload = join(folder, "fail.cjs");
+  const preload = join(directory, "fail.cjs");
   const isChosen = `process.argv.some((word) => /node-[${nodeIds}]$/.test(word))`;
   writeFileSync(preload, `if (${isChosen}) { console.error("planted failure"); process.exit(${exitCode}); }`);
   const environment = { NODE_OPTIONS: `--require "${preload}"` };
-  return runCommand(["up", "--detach", "--data-dir", folder, "--port", "0"], { environment });
+  return runCommand(["up", "--detach", "--data-dir", directory, "--port", "0"], { environment });
 }
 
 test.each([
@@ -85,12 +85,12 @@ test.each([
   const { code, err } = await upWithFailingNodes(nodeIds, exitCode);
   expect(code).toBe(1);
   expect(err).toMatch(/no controller quorum.*planted failure/s);
-  expect(existsSync(join(folder, "processes.json"))).toBe(false);
+  expect(existsSync(join(directory, "processes.json"))).toBe(false);
 });
 
 test("up --detach restarts a cluster with a majority of its nodes, and fails without one", async () => {
-  expect((await runCommand(["up", "--detach", "--data-dir", folder, "--port", "0"])).code).toBe(0);
-  await runCommand(["down", "--data-dir", folder]);
+  expect((await runCommand(["up", "--detach", "--data-dir", directory, "--port", "0"])).code).toBe(0);
+  await runCommand(["down", "--data-dir", directory]);
   expect(await upWithFailingNodes("12", 78)).toMatchObject({ code: 1, err: expect.stringContaining("node 1, node 2 failed") });
   expect(await upWithFailingNodes("3", 1)).toMatchObject({ code: 0, out: expect.stringContaining("2 of 3 nodes are up") });
 });
@@ -98,7 +98,7 @@ test("up --detach restarts a cluster with a majority of its nodes, and fails wit
 test("no acked record is lost, duplicated or reordered while leaders are killed and paused", { timeout: 600_000 }, async () => {
   const errors: string[] = [];
   const cluster = await LocalCluster.open({
-    folder,
+    folder: directory,
     brokers,
     areRolesApart: false,
     port: 0,

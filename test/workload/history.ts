@@ -67,7 +67,7 @@ export type Operation =
   /** Replaces this process's consumer with one for these keys. */
   | { readonly f: "assign"; readonly value: readonly Key[]; readonly from: From }
   /** The consumer skips a corrupt range and continues at `resumeAt`. */
-  | { readonly f: "skip"; readonly key: Key; readonly damagedFrom: number; readonly resumeAt: number }
+  | { readonly f: "skip"; readonly key: Key; readonly corruptFrom: number; readonly resumeAt: number }
   /** Records submitted to one producer in this order, without waiting for acks in between. */
   | { readonly f: "send"; readonly acks: Acks; readonly isIdempotent: boolean; readonly producer: number; readonly value: readonly Send[] }
   /** `isFinal`: part of reading everything from the start after all faults were healed. */

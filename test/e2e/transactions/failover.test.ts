@@ -27,14 +27,14 @@ test("a leader's failure neither repeats nor reorders the records in flight", ()
 
 test("a commit that gets no response has an unknown outcome, which the next transaction settles", () =>
   scenario({}, async ({ cluster, varve, read }) => {
-    const cutOff = varve.transaction(
+    const interrupted = varve.transaction(
       async (tx) => {
         await tx.send("out", { value: "unknown" });
         cluster.kill(1);
       },
       { id: "teller" },
     );
-    const error = await errorOf(cutOff);
+    const error = await errorOf(interrupted);
     expect(error).toBeInstanceOf(CommitUnknownError);
     expect(error).toMatchObject({ transactionalId: "teller" });
     await cluster.restart(1);

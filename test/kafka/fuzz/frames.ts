@@ -1,5 +1,5 @@
 // Generates requests that name real topics, groups and members, so that they get past the codec,
-// and then damages their bytes.
+// and then corrupts their bytes.
 
 import { codecs, isTransactionalProducerId, quotaKeys, saslMechanisms } from "@varve/model";
 import { BatchBuilder, stampChecksum } from "@varve/record";
@@ -51,7 +51,7 @@ export function mutatedFrame(random: Random, known: Known) {
   const version = random.integer(versions.min, versions.max);
   const request = randomValue(random, known, schema.request, "");
   if (known.producers.length > 0 && random.chance(0.5)) actAs(random.pick(known.producers), request, random);
-  const frame = damage(random, Buffer.concat(encodeRequest(schema, { version, correlationId: 1, clientId: "fuzzer" }, request)));
+  const frame = corrupt(random, Buffer.concat(encodeRequest(schema, { version, correlationId: 1, clientId: "fuzzer" }, request)));
   if (frame.length >= 4 && random.chance(0.98)) frame.writeInt32BE(frame.length - 4);
   return { frame: new Uint8Array(frame), request };
 }
@@ -69,7 +69,7 @@ function actAs(producer: Known["producers"][number], request, random: Random): v
   }
 }
 
-function damage(random: Random, bytes: Buffer): Buffer {
+function corrupt(random: Random, bytes: Buffer): Buffer {
   const at = random.below(bytes.length);
   const noise = Buffer.from(Array.from({ length: random.integer(1, 5) }, () => random.pick([0, 0x7f, 0x80, 0xff, random.below(256)])));
   switch (random.pick(["flip", "flip", "overwrite", "truncate", "insert", "append", "append"])) {
@@ -130,13 +130,13 @@ function likelyIntegers(path: string): readonly number[] {
   return [-1, 0, 0, 0, 1, 1, 2];
 }
 
-/** May be damaged under a valid checksum. */
+/** May be corrupt under a valid checksum. */
 function randomBatch(random: Random, producer): Uint8Array {
   const builder = new BatchBuilder({ bytesTarget: 1024, bytesMax: 4096 }, nodeCompression);
   for (let left = random.integer(1, 3); left > 0; left -= 1) builder.append(random.below(2 ** 31), "key", "value".repeat(20));
   const intact = builder.finish({ codec: random.pick(codecs), producer, isTransactional: isTransactionalProducerId(producer?.id ?? -1) });
   if (random.chance(0.5)) return intact;
-  const batch = damage(random, Buffer.from(intact));
+  const batch = corrupt(random, Buffer.from(intact));
   if (batch.length < intact.length) return batch;
   batch.writeInt32BE(batch.length - 12, 8);
   stampChecksum(batch, 0, nodeCompression);

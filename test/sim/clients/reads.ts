@@ -59,7 +59,7 @@ export function checkCorruption(shared: SharedState, topic: Topic, error: Damage
 
 /** Records in the history that the consumer skipped a corrupt range. */
 export function recordSkip(shared: SharedState, process: number, key: Key, error: DamagedRecordsError): void {
-  const operation = { f: "skip", key, damagedFrom: error.from, resumeAt: error.resumeAt } as const;
+  const operation = { f: "skip", key, corruptFrom: error.from, resumeAt: error.resumeAt } as const;
   invoke(shared, process, operation);
   complete(shared, process, "ok", operation);
 }

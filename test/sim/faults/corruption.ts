@@ -52,8 +52,8 @@ export class CorruptionInjector {
   /** Whether the corrupt log is still in place. Repair replaces its directory. */
   isUnrepaired(id: PartitionId): boolean {
     const directory = partitionKey(id);
-    const damaged = this.#corrupted.get(directory);
-    return damaged !== undefined && damaged.server.node.disk.root.get(directory) === damaged.entry;
+    const target = this.#corrupted.get(directory);
+    return target !== undefined && target.server.node.disk.root.get(directory) === target.entry;
   }
 
   get any(): boolean {

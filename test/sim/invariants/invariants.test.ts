@@ -112,8 +112,10 @@ describe("bounds of replicas", () => {
   test("P8: a replica does not truncate below its high watermark", () => {
     const before = stateOf(12, { highWatermark: 10 });
     expect(() => committedTo10().changed(changeOf(3, stateOf(10), before), contextOf(image))).not.toThrow();
-    const cut = stateOf(9, { highWatermark: 9 });
-    expect(() => committedTo10().changed(changeOf(3, cut, before), contextOf(image))).toThrow(/^P8 .* truncated to 9, .* 10 was committed/);
+    const shortened = stateOf(9, { highWatermark: 9 });
+    expect(() => committedTo10().changed(changeOf(3, shortened, before), contextOf(image))).toThrow(
+      /^P8 .* truncated to 9, .* 10 was committed/,
+    );
   });
 
   test("P9: a replica that lacks committed records is in neither the ISR nor the ELR", () => {

@@ -4,7 +4,7 @@ import { healthyNetwork, noFaults } from "@varve/sim";
 import { expect, test } from "vitest";
 import { inSmallWorld } from "./small-world.ts";
 
-// Seed 3090: a producer that nobody answers (acks=none) filled its stream, and never got room again once the faults were over.
+// Seed 3090: an acks=none producer filled its stream's window and stayed blocked after the faults.
 test("a stream that began with a small window goes on when the network's windows grow", async () => {
   const narrow = { ...noFaults, network: { ...healthyNetwork, streamWindowBytes: 16_384, streamBufferBytes: 16_384 } };
   await inSmallWorld(

@@ -16,7 +16,7 @@ async function valuesOf({ world, varve }: SmallCluster): Promise<readonly string
   return values;
 }
 
-/** Makes the topic, sends all records, and tells who leads it. */
+/** Creates the topic and sends all records. @returns the partition's leader. */
 async function sendAll({ world, varve, observer }: SmallCluster): Promise<SupervisedServer> {
   await world.run(varve.admin.createTopic(topic), 60_000);
   await world.run(Promise.all(records.map((value) => varve.send("t", { value }))), 60_000);

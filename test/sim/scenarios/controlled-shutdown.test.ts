@@ -5,11 +5,14 @@ import { expect, test } from "vitest";
 import { inSmallCluster, type SmallCluster } from "./small-world.ts";
 
 const partitions = 3;
-/** So far apart that nobody overlooks a round trip: a write of `acks=all` takes four ways, an election or a change of metadata as many more. */
+/**
+ * Enough latency to make each round trip visible. An `acks=all` write takes four hops, and an
+ * election or a metadata change takes four more.
+ */
 const farApart: WorldFaults = { ...noFaults, network: { ...healthyNetwork, delayMsMin: 10, delayMsMean: 2 } };
 const sendIntervalMs = 5;
 
-/** Writes to each partition all the time. @returns for how long each was without an acknowledgement at most, since the last call. */
+/** Writes continuously. @returns each partition's longest gap between acks since the last call. */
 function watchWrites({ varve, world }: SmallCluster): () => readonly number[] {
   const producer = varve.producer();
   const ackedMs = Array.from({ length: partitions }, () => world.nowMs);
@@ -33,7 +36,7 @@ function settle(world: World): Promise<void> {
 
 test("writes continue during a controlled shutdown, even of the active controller", async () => {
   for (let seed = 1; seed <= 30; seed++) {
-    const story = async (small: SmallCluster) => {
+    const scenario = async (small: SmallCluster) => {
       const { world, servers, varve } = small;
       await world.run(varve.admin.createTopic({ name: "t", partitions, replicationFactor: 3 }), 60_000);
       const gapsMs = watchWrites(small);
@@ -48,7 +51,7 @@ test("writes continue during a controlled shutdown, even of the active controlle
         expect(gapMs, `seed ${seed}, partition ${partition}`).toBeLessThan(wasLed ? 120 : 75);
       });
     };
-    await inSmallCluster(seed, 3, story, farApart);
+    await inSmallCluster(seed, 3, scenario, farApart);
   }
 });
 

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { inSmallCluster } from "./small-world.ts";
 
 test("brokers follow a replacement controller that is not in their settings", async () => {
-  const story: Parameters<typeof inSmallCluster>[2] = async ({ world, servers, joiners, varve, serverErrors }) => {
+  const scenario: Parameters<typeof inSmallCluster>[2] = async ({ world, servers, joiners, varve, serverErrors }) => {
     const { admin } = varve;
     await world.run(admin.createTopic({ name: "t", partitions: 3, replicationFactor: 2 }), 60_000);
     const controllers = async () => (await world.run(admin.describeHealth(), 10_000)).controllers.map(({ id }) => id);
@@ -19,7 +19,7 @@ test("brokers follow a replacement controller that is not in their settings", as
     await world.run(admin.removeBroker(3), 10_000);
     expect(await controllers()).toEqual([1, 2]);
 
-    // It comes back all the same, and hears of nothing any more: so it is given nothing.
+    // The removed node restarts anyway, but receives no metadata and does not register.
     lost!.start();
     await world.runFor(15_000);
     expect([lost!.isUp, (await world.run(admin.describeCluster(), 10_000)).brokers.map(({ id }) => id)]).toEqual([false, [1, 2]]);
@@ -32,11 +32,11 @@ test("brokers follow a replacement controller that is not in their settings", as
     await world.runUntil(() => joiner!.isUp, 30_000);
     while (!(await controllers()).includes(4)) await world.runFor(100);
 
-    // Of three controllers one may go: what is left has a majority only with the new one.
+    // With one of three controllers stopped, the majority depends on the new one.
     await world.run(new Promise<void>((resolve) => first!.stopForGood(resolve)), 60_000);
     await world.run(admin.createTopic({ name: "later", partitions: 1, replicationFactor: 2 }), 60_000);
     expect(second!.isUp).toBe(true);
     expect(serverErrors).toEqual([]);
   };
-  for (let seed = 1; seed <= 3; seed++) await inSmallCluster(seed, 3, story, undefined, 1);
+  for (let seed = 1; seed <= 3; seed++) await inSmallCluster(seed, 3, scenario, undefined, 1);
 });

@@ -4,7 +4,7 @@ import type { DamagedRecordsError } from "@varve/client";
 import { expect, test } from "vitest";
 import { inSmallWorld } from "./small-world.ts";
 
-// Seed 61242: a look-up by time that met damage was refused, and clients asked again for ever.
+// Seed 61242: a timestamp lookup failed on corruption, and clients retried forever.
 test("a consumer starting from a timestamp is notified of corruption and continues past it", async () => {
   await inSmallWorld(1, async ({ world, broker, server, varve }) => {
     const { topicId } = await world.run(varve.admin.createTopic({ name: "t" }));
@@ -16,11 +16,11 @@ test("a consumer starting from a timestamp is notified of corruption and continu
     await world.runUntil(() => !server.isUp, 60_000);
     await world.runUntil(() => server.isUp, 60_000);
     broker.disk.flipBit(`${topicId}-0/00000000000000000000.log`, 25_000);
-    const damage: DamagedRecordsError[] = [];
+    const reported: DamagedRecordsError[] = [];
     const values: string[] = [];
     const reading = (async () => {
       const onDamaged = (error: DamagedRecordsError) => {
-        damage.push(error);
+        reported.push(error);
         return "skip" as const;
       };
       for await (const record of varve.consume("t", { from: { timestamp: 150 }, until: "end", onDamaged })) {
@@ -28,7 +28,7 @@ test("a consumer starting from a timestamp is notified of corruption and continu
       }
     })();
     await world.run(reading, 60_000);
-    expect(damage.map(({ partition, resumeAt }) => [partition, String(resumeAt)])).toEqual([[0, values[0]]]);
+    expect(reported.map(({ partition, resumeAt }) => [partition, String(resumeAt)])).toEqual([[0, values[0]]]);
     expect(values.at(-1)).toBe("39");
   });
 });

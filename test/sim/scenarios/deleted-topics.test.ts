@@ -8,7 +8,7 @@ test("a topic that was moved off a server that is down, and then deleted, leaves
     const { topicId } = await world.run(varve.admin.createTopic({ name: "t", replicationFactor: 3 }), 60_000);
     await world.run(varve.send("t", { value: "a" }), 60_000);
     const { replicas, leader } = (await world.run(varve.admin.describeTopic("t"))).partitions[0]!;
-    const foldersOf = ({ node }: (typeof servers)[number]) => node.disk.root.names().filter((name) => name.startsWith(topicId));
+    const directoriesOf = ({ node }: (typeof servers)[number]) => node.disk.root.names().filter((name) => name.startsWith(topicId));
     const gone = servers.find(({ nodeId }) => replicas.includes(nodeId) && nodeId !== leader)!;
     const other = servers.find(({ nodeId }) => !replicas.includes(nodeId))!;
 
@@ -20,11 +20,11 @@ test("a topic that was moved off a server that is down, and then deleted, leaves
     expect((await world.run(varve.admin.describeTopic("t"))).partitions[0]!.replicas).toEqual(wanted);
     await world.run(varve.admin.deleteTopic("t"), 60_000);
     await world.runFor(10_000);
-    expect(servers.filter((server) => foldersOf(server).length > 0)).toEqual([gone]);
+    expect(servers.filter((server) => directoriesOf(server).length > 0)).toEqual([gone]);
 
     await world.runFor(60_000);
     await awaitHealthy();
     await world.runFor(10_000);
-    expect(servers.flatMap(foldersOf)).toEqual([]);
+    expect(servers.flatMap(directoriesOf)).toEqual([]);
     expect(observer.committed?.image.removedTopics.size).toBe(0);
   }));

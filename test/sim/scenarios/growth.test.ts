@@ -17,7 +17,7 @@ test.each([
   const plans = planServers([bothRoles, bothRoles, bothRoles], "", () => settings);
   const voters = plans[0]!.config["controller.quorum.voters"];
   Object.assign(plans[0]!.config, { "controller.quorum.voters": [] });
-  const story = async (cluster: SmallCluster) => {
+  const scenario = async (cluster: SmallCluster) => {
     const { world, servers, joiners, varve, serverErrors } = cluster;
     const { admin } = varve;
     const first = servers[0]!;
@@ -66,5 +66,5 @@ test.each([
     expect(first.view?.controller?.image.topicIds.has("t")).toBe(true);
     expect(serverErrors).toEqual([]);
   };
-  await inPlannedCluster(seed, plans, noFaults, story, 2);
+  await inPlannedCluster(seed, plans, noFaults, scenario, 2);
 });

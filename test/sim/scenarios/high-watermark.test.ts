@@ -9,7 +9,7 @@ import { numbered, readAll, sendAll, start, stop } from "./steps.ts";
 
 const values = numbered("v", 1_000);
 
-function withFollowerDown(story: (cluster: SmallCluster, leader: SupervisedServer) => Promise<void>): Promise<void> {
+function withFollowerDown(scenario: (cluster: SmallCluster, leader: SupervisedServer) => Promise<void>): Promise<void> {
   const config = { ...settings, "log.retention.check.interval.ms": 1_000 };
   const plans = planServers([["controller"], ["broker"], ["broker"]], "dmFydmUtc21hbGwtd29ybA", () => config);
   return inPlannedCluster(1, plans, noFaults, async (cluster) => {
@@ -19,7 +19,7 @@ function withFollowerDown(story: (cluster: SmallCluster, leader: SupervisedServe
     const records = values.map((value) => ({ value, timestamp: 1 }));
     await world.run(varve.send("t", records));
     await stop(cluster, servers[2]!);
-    await story(cluster, servers[1]!);
+    await scenario(cluster, servers[1]!);
     expect(serverErrors).toEqual([]);
   });
 }

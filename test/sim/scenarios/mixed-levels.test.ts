@@ -51,11 +51,11 @@ test.each([1, 2, 3, 4])("the level rises only when the last node supports it (se
 test("a new cluster serves at the top level and rejects a controller below it", () => {
   const plans = plan(top, [["controller"]]);
   Object.assign(plans[4]!.config, { "feature.level.max": 1 });
-  const story: Parameters<typeof inPlannedCluster>[3] = async ({ world, joiners, varve }) => {
+  const scenario: Parameters<typeof inPlannedCluster>[3] = async ({ world, joiners, varve }) => {
     expect(await world.run(varve.admin.describeHealth(), 10_000)).toMatchObject({ featureLevel: top });
     joiners[0]!.start();
     await world.runFor(2_000);
     await expect(world.run(varve.admin.addController(5, "n5:7071"), 10_000)).rejects.toThrow("node 5 supports only level 1");
   };
-  return inPlannedCluster(1, plans, noFaults, story, 1);
+  return inPlannedCluster(1, plans, noFaults, scenario, 1);
 });

@@ -83,7 +83,7 @@ test(
 );
 
 test("a broker that registers after first use gets replicas", async () => {
-  const story = async ({ world, joiners, varve: { admin } }) => {
+  const scenario = async ({ world, joiners, varve: { admin } }) => {
     const isrSizes = async () => (await world.run(admin.describeTopic(name))).partitions.map((state) => state.inSyncReplicas.length);
     await world.run(admin.groups.offsets("g"));
     expect(await isrSizes()).toEqual(Array(16).fill(2));
@@ -93,5 +93,5 @@ test("a broker that registers after first use gets replicas", async () => {
     await world.runFor(10_000);
     expect(await isrSizes()).toEqual(Array(16).fill(3));
   };
-  await inSmallCluster(1, 2, story, undefined, 1);
+  await inSmallCluster(1, 2, scenario, undefined, 1);
 });

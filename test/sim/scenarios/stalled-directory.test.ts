@@ -9,10 +9,10 @@ const config = { "min.insync.replicas": 2 } as const;
 /** A dozen records of `value` fill more than one. */
 const smallSegments = { ...config, "segment.bytes": 16_384, "max.message.bytes": 16_000 } as const;
 const value = "x".repeat(2_000);
-/** Longer than any story here. */
+/** Longer than any scenario here. */
 const foreverMs = 3_600_000;
 
-function stallFolder({ node }: SupervisedServer, id: PartitionId): void {
+function stallDirectory({ node }: SupervisedServer, id: PartitionId): void {
   node.disk.stallDirectory(partitionKey(id), foreverMs);
 }
 
@@ -20,7 +20,7 @@ test("a stalled log deletion does not delay a new topic on the same broker", asy
   await inSmallCluster(1, 3, async ({ world, servers, varve, serverErrors }) => {
     const { topicId } = await world.run(varve.admin.createTopic({ name: "old", replicationFactor: 3, config }), 60_000);
     await world.run(varve.send("old", { value: "x" }), 60_000);
-    stallFolder(servers[1]!, { topicId, partition: 0 });
+    stallDirectory(servers[1]!, { topicId, partition: 0 });
     await world.run(varve.admin.deleteTopic("old"), 60_000);
     await world.run(varve.admin.createTopic({ name: "new", partitions: 3, replicationFactor: 3, config }), 60_000);
     const beganMs = world.nowMs;
@@ -35,8 +35,8 @@ test("a leader with a stalled partition directory hands over leadership", async 
     const { topicId } = await world.run(varve.admin.createTopic({ name: "t", replicationFactor: 3, config: smallSegments }), 60_000);
     await world.run(varve.send("t", { value }), 60_000);
     const leader = observer.someLeader(world.random.stream("leader")) as SupervisedServer;
-    stallFolder(leader, { topicId, partition: 0 });
-    // The first segment ends, and the next one is never begun.
+    stallDirectory(leader, { topicId, partition: 0 });
+    // The first segment fills up, and the roll to the next one stalls.
     for (let count = 0; count < 12; count += 1) await world.run(varve.send("t", { value }), 30_000);
     expect(observer.someLeader(world.random.stream("leader"))).not.toBe(leader);
     expect(serverErrors).toEqual([]);

@@ -6,7 +6,7 @@ import { inSmallCluster, inSmallWorld } from "./small-world.ts";
 
 const journalFileBytes = 262_144;
 
-// Seed 30011: the sync of a segment could not write the leader epochs, and the server ended as if the disk had failed.
+// Seed 30011: a segment sync could not write the leader epochs, and the server treated that as fatal.
 test("a record larger than a journal file is acknowledged late, and the server stays up, while it can open no file", async () => {
   await inSmallWorld(1, async ({ world, broker, server, varve, serverErrors }) => {
     await world.run(varve.admin.createTopic({ name: "t" }));
@@ -29,7 +29,7 @@ test("a record larger than a journal file is acknowledged late, and the server s
   });
 });
 
-// Seed 30026: the folder of a partition that was being added stayed when the topic was deleted before the next try.
+// Seed 30026: deleting a topic between attempts to create its partition left the directory behind.
 test("deleting a topic whose partition cannot be created leaves no directory", async () => {
   await inSmallWorld(1, async ({ world, broker, varve }) => {
     await world.run(varve.admin.createTopic({ name: "t" }));
@@ -37,7 +37,7 @@ test("deleting a topic whose partition cannot be created leaves no directory", a
     for (let free = 0; free < 4; free++) {
       await world.run(varve.admin.createTopic({ name: "brief" }));
       const { openFilesMax } = broker.disk;
-      // The journal's files are open, and the two logs'; so many more may be.
+      // The journal and the two logs have files open; the limit allows this many more.
       broker.disk.openFilesMax = 4 + free;
       await world.run(varve.admin.createPartitions("brief", 2).catch(() => {}));
       await world.run(varve.admin.deleteTopic("brief"));
@@ -66,7 +66,7 @@ test("a broker that cannot open files hands over old and new partitions, and lea
       [...observer.committed!.image.topics.values()].flatMap(({ partitions }) => [...partitions.values()].map(({ leader }) => leader));
     expect(leaders()).not.toContain(nodeId);
     node.disk.openFilesMax = openFilesMax;
-    // Leaderships go back to their preferred replicas from time to time.
+    // Preferred leader elections run periodically.
     await world.runFor(600_000);
     expect(leaders()).toContain(nodeId);
     expect(serverErrors).toEqual([]);

@@ -46,7 +46,7 @@ interface NodeFault {
   readonly node: string;
 }
 
-/** Answers when loss conditions were met. All positions are history indexes. */
+/** Reports when loss conditions were met. All positions are history indexes. */
 export class FaultTimeline {
   readonly #faults: Readonly<Record<Counted, readonly NodeFault[]>>;
   /** Periods from a fault to the next "rest" event. The initial elections count as one. */

@@ -14,7 +14,7 @@ interface FinalLog {
   readonly logStart: number;
   readonly highWatermark: number | undefined;
   /** Corrupt ranges that consumers skipped. */
-  readonly damaged: readonly { readonly from: number; readonly to: number }[];
+  readonly corruptRanges: readonly { readonly from: number; readonly to: number }[];
 }
 
 const never = Number.POSITIVE_INFINITY;
@@ -42,7 +42,7 @@ export function finalLogs(prepared: Prepared): ReadonlyMap<Key, FinalLog> {
       values: new Set(reads.map(({ value }) => value)),
       logStart: last?.logStart ?? 0,
       highWatermark: last?.highWatermark ?? undefined,
-      damaged: skips.filter((skip) => skip.key === key).map((skip) => ({ from: skip.damagedFrom, to: skip.resumeAt })),
+      corruptRanges: skips.filter((skip) => skip.key === key).map((skip) => ({ from: skip.corruptFrom, to: skip.resumeAt })),
     });
   }
   return finals;
@@ -66,13 +66,14 @@ export function checkLostWrites(prepared: Prepared, versions: Versions, report: 
     const asked = requestedStart(prepared, key);
     const mayBeUndone = prepared.keys.get(key)?.isAlwaysDurable !== true;
     const passed = new Set((fromStartByKey.get(key) ?? []).map(({ offset }) => offset));
-    const damaged = skips.filter(({ operation }) => operation.key === key).map(({ operation }) => operation);
+    const corruptRanges = skips.filter(({ operation }) => operation.key === key).map(({ operation }) => operation);
     for (const [value, offsets] of version.values) {
       const isBelow = (version.index(value) ?? never) <= bound;
       const send = prepared.sends.get(value);
       if (!isBelow || readOk.has(value) || send?.outcome !== "ok" || send.key !== key) continue;
       if (mayBeUndone && [...offsets].every((offset) => passed.has(offset))) continue;
-      if (damaged.some(({ damagedFrom, resumeAt }) => [...offsets].some((offset) => offset >= damagedFrom && offset < resumeAt))) continue;
+      if (corruptRanges.some(({ corruptFrom, resumeAt }) => [...offsets].some((offset) => offset >= corruptFrom && offset < resumeAt)))
+        continue;
       if (log !== undefined && [...offsets].some((offset) => isExcused(log, offset))) continue;
       if (log === undefined && (prepared.keys.get(key)?.isRetained !== false || [...offsets].some((offset) => offset < asked))) continue;
       report("lost-write", key, `value ${value} at ${[...offsets].join(" and ")} was never read`);
@@ -142,5 +143,5 @@ function checkGaps(key: Key, log: FinalLog, report: Report): void {
 }
 
 function isExcused(log: FinalLog, offset: number): boolean {
-  return offset < log.logStart || log.damaged.some(({ from, to }) => offset >= from && offset < to);
+  return offset < log.logStart || log.corruptRanges.some(({ from, to }) => offset >= from && offset < to);
 }

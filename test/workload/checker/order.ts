@@ -41,7 +41,7 @@ function isGapSkipped(consumer: Consumer, before: ReadValue, read: ReadValue): b
 }
 
 function skipAt({ skips }: Consumer, key: Key, offset: number): Consumer["skips"][number] | undefined {
-  return skips.find((skip) => skip.key === key && skip.damagedFrom === offset && skip.resumeAt > offset);
+  return skips.find((skip) => skip.key === key && skip.corruptFrom === offset && skip.resumeAt > offset);
 }
 
 /** int-nonmonotonic-send, nonmonotonic-send and int-send-skip, of idempotent producers. */

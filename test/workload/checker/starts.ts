@@ -8,9 +8,9 @@ import { type Consumer, callsOf, type Prepared, type ReadValue, type SentValue }
 /** wrong-start: checks each consumer's first read of each key, unless the log start may be stale. */
 export function checkStarts(prepared: Prepared, report: Report): void {
   const boundsByKey = Map.groupBy(boundsOf(prepared), ({ key }) => key);
-  const damage = callsOf(prepared, "skip").map(({ operation }) => operation);
+  const skips = callsOf(prepared, "skip").map(({ operation }) => operation);
   const ackedByKey = Map.groupBy(
-    [...prepared.sends.values()].filter((send) => send.outcome === "ok" && send.acks === "all" && isReadable(damage, send)),
+    [...prepared.sends.values()].filter((send) => send.outcome === "ok" && send.acks === "all" && isReadable(skips, send)),
     ({ key }) => key,
   );
   for (const consumer of prepared.consumers) {
@@ -37,9 +37,9 @@ function stillHolds(prepared: Prepared, bound: Bound, { invoked }: Consumer, { k
 }
 
 /** Whether the value has a known offset outside corrupt ranges, so a timestamp lookup can find it. */
-function isReadable(damage: readonly OperationOf<"skip">[], { key, offset }: SentValue): boolean {
+function isReadable(skips: readonly OperationOf<"skip">[], { key, offset }: SentValue): boolean {
   if (offset === null) return false;
-  return !damage.some((skip) => skip.key === key && offset >= skip.damagedFrom && offset < skip.resumeAt);
+  return !skips.some((skip) => skip.key === key && offset >= skip.corruptFrom && offset < skip.resumeAt);
 }
 
 /** Values acked before the consumer started that cannot have been lost since. */
