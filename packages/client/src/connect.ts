@@ -18,7 +18,7 @@ import { resolveWildcardHosts } from "./wildcard-hosts.ts";
 
 /** Used for an address without a port. */
 export const defaultPort = 7_070;
-export const bootstrapMax = 100;
+const bootstrapMax = 100;
 /** After this long without a response, `connect` warns of what it is waiting for. */
 const slowConnectMs = 3_000;
 

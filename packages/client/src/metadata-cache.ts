@@ -13,11 +13,11 @@ import { type MissingTopic, mergeTopic, type TopicMetadata } from "./topic-metad
 
 /** Beyond this, the least recently refreshed topic is evicted. */
 export const topicsMax = 10_000;
-export const topicsPerLookUpMax = 500;
+const topicsPerLookUpMax = 500;
 /** The minimum delay between lookups, which avoids a busy loop during an election. */
-export const lookupBackoffMs = 100;
+const lookupBackoffMs = 100;
 /** The delay grows with the caller's waiting time, up to this. */
-export const lookupBackoffMsMax = 1_000;
+const lookupBackoffMsMax = 1_000;
 const backoffShare = 0.05;
 
 export interface MetadataCacheOptions {

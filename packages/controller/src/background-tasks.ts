@@ -14,7 +14,7 @@ import { type SessionOptions, Sessions } from "./sessions.ts";
  * A controller that seems isolated resigns at most once per interval; otherwise it fences the
  * brokers.
  */
-export const resignIntervalMs = 300_000;
+const resignIntervalMs = 300_000;
 /** Source: Kafka's leader.imbalance.check.interval.seconds. */
 export const balanceIntervalMs = 300_000;
 

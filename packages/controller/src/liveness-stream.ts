@@ -6,7 +6,7 @@ import type { BrokerImage } from "@varve/metadata";
 import type { Clock, Timer } from "@varve/runtime";
 
 /** Connections can break between live nodes, so reconnects are tried for this long. */
-export const reconnectGraceMs = 300;
+const reconnectGraceMs = 300;
 const reopenDelayMs = 50;
 
 export class LivenessStream {

@@ -1,6 +1,5 @@
 // The gateway over HTTP: the REST API, live streams and the console. See docs/http.md.
 
-export * from "./admin/limits.ts";
 export * from "./limits.ts";
 export { type HttpGateway, serveGateway } from "./listener.ts";
 export type { HttpGatewayOptions } from "./options.ts";

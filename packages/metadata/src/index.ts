@@ -19,7 +19,6 @@ export { decodeRecords, encodeRecords, RecordListWriter } from "./record-list.ts
 export {
   addressLengthMax,
   brokerAddressesMax,
-  configTextLengthMax,
   failureDomainLengthMax,
   listenersProblem,
   recordProblem,

@@ -22,7 +22,7 @@ export const brokerAddressesMax = 8;
 /** Characters in a rack or host name. */
 export const failureDomainLengthMax = 255;
 /** Characters in a config key or value. */
-export const configTextLengthMax = 4096;
+const configTextLengthMax = 4096;
 
 const listenerWord = /^[a-z][a-z0-9_-]{0,63}$/;
 const int32Max = 2 ** 31 - 1;

@@ -3,7 +3,7 @@
 import type { Message } from "./message.ts";
 
 /** How far ahead a peer's term may be. Without a bound, one message could exhaust the term range. */
-export const termsAheadMax: number = 2 ** 32;
+const termsAheadMax = 2 ** 32;
 
 /** @returns why the message is invalid, or undefined. */
 export function messageProblem(message: Message, ownTerm: number): string | undefined {

@@ -16,7 +16,7 @@ const urgentKinds: ReadonlySet<MessageBody["kind"]> = new Set<MessageBody["kind"
 ]);
 
 /** Election timeouts after which the bypass stops, so that peers treat a stuck disk as a dead node. */
-export const writeTimeoutsMax = 2;
+const writeTimeoutsMax = 2;
 
 /**
  * Removes the urgent messages from the outbox.

@@ -3,7 +3,7 @@
 import { type Ports, sleep } from "@varve/runtime";
 
 /** Far below the threshold for appends, because only a running node can delete data. */
-export const startFreeBytesMin = 1_048_576;
+const startFreeBytesMin = 1_048_576;
 const pollIntervalMs = 1_000;
 
 /**

@@ -1,4 +1,5 @@
-// Limits of the gRPC transport. See docs/limits.md.
+// Limits of the gRPC transport.
+// docs/limits.md lists those that a user can reach.
 
 // Messages
 

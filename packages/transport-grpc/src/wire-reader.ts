@@ -5,7 +5,7 @@ import { ClusterError, type TopicId } from "@varve/model";
 import type { TopicIds } from "./topic-ids.ts";
 
 /** Maximum nesting depth of unknown groups. */
-export const groupDepthMax = 32;
+const groupDepthMax = 32;
 
 const varintBytesMax = 10;
 const twoTo28 = 0x1000_0000;

@@ -14,7 +14,7 @@ import { stateOf } from "./affected-partitions.ts";
 import { PartitionTaskQueue } from "./partition-task-queue.ts";
 
 /** The delay before failed disk operations are retried. */
-export const retryIntervalMs = 5_000;
+const retryIntervalMs = 5_000;
 /** Concurrent creations share one group commit of the journal. */
 export const concurrentCreationsMax = 64;
 export const concurrentRemovalsMax = 16;

@@ -16,7 +16,7 @@ export const healthyChecksMin = 30;
  * A problem that recurs within this many checks doubles the healthy checks needed, up to this cap.
  * That damps leadership churn when every broker has the problem.
  */
-export const healthyChecksMax = 600;
+const healthyChecksMax = 600;
 
 export interface StallMonitorOptions {
   readonly nodeId: NodeId;

@@ -9,7 +9,7 @@ import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
 import type { TransactionPeers } from "./transaction-peers.ts";
 
 /** Markers in one request to a broker. */
-export const markersPerRequestMax = 1_000;
+const markersPerRequestMax = 1_000;
 const backoffMsMin = 10;
 const backoffMsMax = 500;
 

@@ -11,7 +11,7 @@ import type { GroupCoordinator } from "../groups/group-coordinator.ts";
 import { isAfter, type ProducerGuards } from "./producer-guards.ts";
 
 /** How long a slow partition may delay the outcomes of the other markers in its request. */
-export const markerCommitMsMax = 1_000;
+const markerCommitMsMax = 1_000;
 /** An upper bound on the size of a marker batch. */
 const markerBytes = 128;
 

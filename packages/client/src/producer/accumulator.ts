@@ -19,7 +19,7 @@ import type { QueueOptions, QueueOwner } from "./queue-owner.ts";
 import { type PartitionName, skippedError, unplacedError } from "./settlement.ts";
 
 /** Bounds memory, since sequence numbers must be kept for every topic ever written. */
-export const producerTopicsMax = 10_000;
+const producerTopicsMax = 10_000;
 
 export interface AccumulatorOptions {
   readonly clock: Clock;

@@ -5,7 +5,7 @@ import type { PendingBatch } from "./pending-batch.ts";
 import type { QueueOptions } from "./queue-owner.ts";
 
 /** The fraction of its delivery timeout that a record may lose by joining a batch. */
-export const lostShareMax = 0.1;
+const lostShareMax = 0.1;
 
 /**
  * Whether the batch's deadline is too early for a record to join it.

@@ -3,10 +3,10 @@
 import type { Compression } from "@varve/model";
 import { BatchBuilder, type BatchLimits, type SpareBuffers } from "@varve/record";
 
-export const spareBuildersMax = 32;
-export const spareArraysMax = 64;
+const spareBuildersMax = 32;
+const spareArraysMax = 64;
 /** Bounds the pooled buffers that have grown past their initial size. */
-export const spareGrownBytesMax = 8_388_608;
+const spareGrownBytesMax = 8_388_608;
 /** A builder's initial buffer size, unless the target batch size is smaller. */
 const firstArrayBytesMax = 65_536;
 

@@ -14,7 +14,7 @@ export const producerEpochMax = 32_767;
  */
 export const conservingEpochMin = 1_024;
 /** Half the sequence space, so that skipping in-doubt batches cannot wrap to stored sequences. */
-export const conservingSequenceMax: number = 2 ** 30;
+const conservingSequenceMax = 2 ** 30;
 
 /**
  * Errors that a leader returns before appending. After any other, the batch may be in the log. That

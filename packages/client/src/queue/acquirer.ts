@@ -27,7 +27,7 @@ export const throttleMsMax = 5_000;
 /** The size limit of an acquire response. The first job may exceed it. */
 export const acquireBytesMax = 1_048_576;
 /** A worker acquires no jobs while this many acks are unconfirmed. */
-export const unsettledAcksMax = 20_000;
+const unsettledAcksMax = 20_000;
 
 /** How long ordinary jobs may keep a suspect waiting. Having run this long, they are unlikely to kill the worker. */
 const drainMsMax = 30_000;

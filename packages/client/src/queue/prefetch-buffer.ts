@@ -10,9 +10,9 @@ import type { Lease } from "./lease.ts";
 /** Long enough to cover an acquire's round trip. */
 const prefetchHorizonMs = 100;
 /** A job that no handler has started by then returns to the queue. */
-export const prefetchWaitMsMax = 250;
+const prefetchWaitMsMax = 250;
 /** A worker acquires no jobs while its unstarted ones take this much memory. */
-export const prefetchBytesMax = 16_777_216;
+const prefetchBytesMax = 16_777_216;
 /** The weight of one job in the moving average of durations. */
 const sampleWeight = 1 / 8;
 

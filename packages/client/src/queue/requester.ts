@@ -17,7 +17,7 @@ import { withHeaders } from "./with-headers.ts";
 /** Unanswered requests per client. */
 export const pendingRequestsMax = 10_000;
 /** A reply reader without requests closes after this long. */
-export const replyReaderIdleMs = 60_000;
+const replyReaderIdleMs = 60_000;
 
 export interface RequestOptions extends CallOptions {
   /** Time limit from the call to the reply. Servers skip a request after it. Default 30,000. */

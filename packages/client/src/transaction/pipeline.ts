@@ -24,7 +24,7 @@ import { generatedId, generatedSuffixLength, TransactionalProducer } from "./tra
 /** Characters in a pipeline's id, which is the prefix of its transactional ids. */
 export const pipelineIdLengthMax: number = transactionalIdLengthMax - generatedSuffixLength;
 /** Transactions in a row that one handler call may outlast before the pipeline fails. */
-export const handlerTimeoutsMax = 3;
+const handlerTimeoutsMax = 3;
 
 type Limits = Values<typeof pipelineBounds>;
 

@@ -25,7 +25,7 @@ import { generatedId, TransactionalProducer, type TransactionPlan } from "./tran
 /** Transactions without an id that one client runs at once. Further calls wait. */
 export const pooledTransactionsMax = 16;
 /** Bounds memory: a client remembers the epoch of each id, so that it never fences a successor. */
-export const transactionalIdsMax = 10_000;
+const transactionalIdsMax = 10_000;
 /** Idle producers that keep their streams and buffers. */
 const idleProducersMax = 16;
 

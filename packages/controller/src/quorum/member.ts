@@ -18,7 +18,7 @@ import type { QuorumStore } from "./store.ts";
 import { untilAborted } from "./until-aborted.ts";
 
 /** Bounds the input accepted during a stalled write; enough to notice a leader change. */
-export const messagesPerWriteMax = 10_000;
+const messagesPerWriteMax = 10_000;
 const ticksPerWriteMax = 100;
 /** Election timeouts to wait for a leadership transfer. Raft abandons it after one. */
 const resignTimeouts = 1.5;

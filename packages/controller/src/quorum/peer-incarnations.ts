@@ -7,9 +7,9 @@ import type { NodeId } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 
 /** Incarnations remembered per peer. */
-export const incarnationsMax = 100;
+const incarnationsMax = 100;
 /** How long the newest incarnation must be disconnected before an older one is accepted. */
-export const replacedMsMin = 10_000;
+const replacedMsMin = 10_000;
 
 interface PeerHistory {
   /** In order of first contact. */

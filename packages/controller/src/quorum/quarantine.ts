@@ -7,7 +7,7 @@ import { type Disk, DiskError } from "@varve/runtime";
 import type { QuorumStoreOptions } from "./recovery.ts";
 
 /** After this many corruptions without a full recovery, the controller does not start. */
-export const quarantinedStoresMax = 10;
+const quarantinedStoresMax = 10;
 
 /** @returns the quarantine directories, unordered. */
 export async function quarantinedStores(disk: Disk, directory: string): Promise<readonly string[]> {

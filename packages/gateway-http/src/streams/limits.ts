@@ -1,4 +1,5 @@
-// The limits of SSE streams and WebSockets. See docs/limits.md.
+// The limits of SSE streams and WebSockets.
+// docs/limits.md lists those that a user can reach.
 
 /** A connection gets no more events while this much is unsent. */
 export const streamUnsentBytesMax = 16_384;

@@ -1,4 +1,5 @@
-// The limits of live subscriptions. See docs/limits.md.
+// The limits of live subscriptions.
+// docs/limits.md lists those that a user can reach.
 
 /** Subscriptions per node. This and the next two limits have a reserve; see `poolReserveShare`. */
 export const subscriptionsMax = 20_000;

@@ -5,7 +5,7 @@ import { type Disk, DiskError } from "@varve/runtime";
 
 export const quarantineDirectory = "quarantine";
 /** How many `quarantine/<n>/` directories are kept. */
-export const quarantinedMax = 3;
+const quarantinedMax = 3;
 /**
  * Files are deleted instead unless this multiple of their size is free, to leave space for the new
  * replica.

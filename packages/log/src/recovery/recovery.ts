@@ -20,7 +20,7 @@ import { RedoWriter } from "./redo.ts";
 import { restoreDirectory, UnsyncedLogs } from "./unsynced-logs.ts";
 
 /** The maximum number of logs opened or synced concurrently. */
-export const recoveriesAtOnceMax = 8;
+const recoveriesAtOnceMax = 8;
 
 export interface RecoveredLog {
   readonly id: PartitionId;

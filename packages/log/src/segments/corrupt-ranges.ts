@@ -4,7 +4,7 @@
 import type { CorruptionError, Offset } from "@varve/model";
 import { UnreadableEnd } from "./unreadable-end.ts";
 
-export const corruptRangesMax = 64;
+const corruptRangesMax = 64;
 
 export interface CorruptRange {
   readonly from: Offset;

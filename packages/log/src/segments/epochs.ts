@@ -5,7 +5,7 @@ import type { Offset } from "@varve/model";
 import type { EpochEnd } from "../log.ts";
 
 /** Beyond this many entries, the oldest are dropped. */
-export const epochsMax = 65_536;
+const epochsMax = 65_536;
 /** A larger checkpoint is treated as corrupt. */
 export const epochCheckpointBytesMax = 4_194_304;
 

@@ -3,7 +3,7 @@
 import type { Offset } from "@varve/model";
 
 /** Per log; each sequential reader uses one. */
-export const readHintsMax = 16;
+const readHintsMax = 16;
 
 export class ReadHints {
   readonly #offsets: number[] = new Array<number>(readHintsMax).fill(-1);

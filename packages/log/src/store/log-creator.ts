@@ -15,7 +15,7 @@ import { createSegmentedLog } from "../segments/disk-segmented-log.ts";
 import type { SegmentedLog } from "../segments/segmented-log.ts";
 
 /** New logs that are synced concurrently. Each takes a descriptor, and threads that commits need. */
-export const creationSyncsAtOnceMax = 16;
+const creationSyncsAtOnceMax = 16;
 
 export interface NewLog {
   readonly id: PartitionId;

@@ -61,7 +61,7 @@ export interface OpenedDirectory {
 }
 
 /** The maximum number of logs closed concurrently. */
-export const closesAtOnceMax = 8;
+const closesAtOnceMax = 8;
 /** Backoff after a deletion hits a transient disk error. */
 const dropRetryMs = 1_000;
 /** About what the directory and files of an empty log occupy. */

@@ -9,7 +9,7 @@ import type { Followership } from "../followership.ts";
 
 /** Bounds of the exponential backoff before a rejected position is sent again. */
 export const positionRetryMsMin = 10;
-export const positionRetryMsMax = 1_000;
+const positionRetryMsMax = 1_000;
 /** A log blocked for this long drops its buffered batches, since all partitions share their credit. */
 export const capacityWaitMsMax = 1_000;
 /** About two seconds of retries: longer than a new leader normally takes to learn of its epoch. */

@@ -29,7 +29,7 @@ export interface NodeLogger extends Logger {
  */
 const loadDelayMsMax = 500;
 /** Buffering more lines than this loads pino early. */
-export const waitingLinesMax = 100;
+const waitingLinesMax = 100;
 
 interface Line {
   readonly level: LogLevel;

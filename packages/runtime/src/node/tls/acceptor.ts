@@ -9,9 +9,9 @@ import { describeVerifyError, toPeerCertificate } from "./certificate.ts";
 import { allowPartialTrustChain, contextOptions, loadTls, opensslReason, tcpSocketOf } from "./context.ts";
 
 /** A connection that has not completed its handshake after this long is closed. */
-export const tlsHandshakeMsMax = 10_000;
+const tlsHandshakeMsMax = 10_000;
 /** Handshakes in progress per listener. One more closes the oldest. */
-export const pendingHandshakesMax = 1_000;
+const pendingHandshakesMax = 1_000;
 
 /** The content type of the record that starts every handshake. Source: RFC 8446, 5.1. */
 const handshakeRecord = 22;
