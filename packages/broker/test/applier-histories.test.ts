@@ -83,9 +83,9 @@ function roleOf(image: MetadataImage, { topicId: id, partition }: PartitionId) {
   return { state, incarnation: leader?.incarnation, clusterAddress: leader?.clusterAddress };
 }
 
-/** @returns how many logs were deleted, and how often the disk refused one. */
-async function history(seed: number): Promise<{ readonly dropped: number; readonly refused: number }> {
-  const tally = { dropped: 0, refused: 0 };
+/** @returns how many logs were deleted, and how many deletions the disk rejected. */
+async function history(seed: number): Promise<{ readonly dropped: number; readonly rejected: number }> {
+  const tally = { dropped: 0, rejected: 0 };
   const random = new Random(seed, "history");
   const host = machine(seed);
   const metadata = new Metadata(random);
@@ -125,7 +125,7 @@ async function history(seed: number): Promise<{ readonly dropped: number; readon
       try {
         return await create(...asked);
       } catch (error) {
-        tally.refused += 1;
+        tally.rejected += 1;
         throw error;
       }
     };
@@ -145,7 +145,7 @@ async function history(seed: number): Promise<{ readonly dropped: number; readon
     metadata.recall();
     applied.commit(metadata.image, ++index);
     await applied.waitApplied(index, signal);
-    // What the disk has refused is tried again.
+    // The applier retries operations that the disk rejected.
     await sleep(clock, 30_000);
 
     const { image } = metadata;
@@ -170,12 +170,12 @@ async function history(seed: number): Promise<{ readonly dropped: number; readon
 }
 
 test("logs and roles converge on the metadata, and only unassigned logs are deleted", async () => {
-  const total = { dropped: 0, refused: 0 };
+  const total = { dropped: 0, rejected: 0 };
   for (let seed = 1; seed <= seeds; seed += 1) {
-    const { dropped, refused } = await history(seed);
+    const { dropped, rejected } = await history(seed);
     total.dropped += dropped;
-    total.refused += refused;
+    total.rejected += rejected;
   }
   expect(total.dropped).toBeGreaterThan(seeds);
-  expect(total.refused).toBeGreaterThan(10);
+  expect(total.rejected).toBeGreaterThan(10);
 });

@@ -85,13 +85,13 @@ describe("a new leader with no follower reports yet", () => {
 
   test("makes a fetch above the high watermark wait, and rejects one past the log end", () =>
     takenOver(async ({ broker, sleep }) => {
-      let isAnswered = false;
+      let hasResponded = false;
       const waiting = broker.api(0).fetch(read(2, 5_000), signal);
       void waiting.then(() => {
-        isAnswered = true;
+        hasResponded = true;
       });
       await sleep(4_000);
-      expect(isAnswered).toBe(false);
+      expect(hasResponded).toBe(false);
       expect(await waiting).toMatchObject([{ kind: "batches", byteLength: 0 }]);
       expect(await broker.api(0).fetch(read(3), signal)).toMatchObject([{ failure: { code: "OFFSET_OUT_OF_RANGE" } }]);
     }));
@@ -153,14 +153,14 @@ describe("a decommissioned broker", () => {
         },
         removeController: async (nodeId: number) => {
           asked.push(`controller ${nodeId}`);
-          if (asked.length === 2) throw new ClusterError("REQUEST_TIMED_OUT", "its answer is lost");
+          if (asked.length === 2) throw new ClusterError("REQUEST_TIMED_OUT", "the response was lost");
           const wasController = isController;
           isController = false;
           return wasController;
         },
       };
       const context = { link, metadata: broker } as unknown as BrokerContext;
-      await expect(removeBroker(context, 3, signal)).rejects.toThrow("its answer is lost");
+      await expect(removeBroker(context, 3, signal)).rejects.toThrow("the response was lost");
       await removeBroker(context, 3, signal);
       expect(asked).toEqual(["broker 3", "controller 3", "controller 3"]);
     }));

@@ -44,7 +44,7 @@ function follower({ broker }: Rig, nodeId: NodeId, incarnation: string) {
   say({ creditBytes: 1_000_000, entries: [{ kind: "position", lastEpoch: undefined, ...at(0) }] });
   return {
     has: (end: number) => say({ creditBytes: 0, entries: [{ kind: "progress", ...at(end) }] }),
-    get refusal() {
+    get rejection() {
       return closed?.code;
     },
   };
@@ -129,7 +129,7 @@ test("progress from a previous incarnation does not count", () => {
     present.has(1);
     expect(await written).toBe("stored");
     await rig.commit(brokerRecord(2, { epoch: 4 }));
-    expect(present.refusal).toBe("STALE_BROKER_EPOCH");
+    expect(present.rejection).toBe("STALE_BROKER_EPOCH");
   });
 });
 
@@ -137,8 +137,8 @@ test("a deletion is rejected below the minimum ISR", () => {
   const alone = partitionRecord({ replicas: [1, 2], inSyncReplicas: [1], eligibleReplicas: [2], leader: 1 });
   const away = brokerRecord(2, { epoch: 2, isFenced: true });
   return withBroker(machine(), new FakeController([away, topic, alone]), async ({ broker }) => {
-    const answer = await broker.api(0).deleteRecords([{ id: ordersPartition, before: toOffset(0) }], signal);
-    expect(answer).toMatchObject([{ kind: "failed", failure: { code: "NOT_ENOUGH_REPLICAS" } }]);
+    const response = await broker.api(0).deleteRecords([{ id: ordersPartition, before: toOffset(0) }], signal);
+    expect(response).toMatchObject([{ kind: "failed", failure: { code: "NOT_ENOUGH_REPLICAS" } }]);
   });
 });
 

@@ -64,16 +64,16 @@ describe("an idempotent request", () => {
   });
 
   test("has an unknown outcome when only its retry is rejected as ineligible", async () => {
-    const refused = { kind: "failed", failure: { code: "INELIGIBLE_REPLICA", message: "broker 2 is fenced" } } as const;
+    const rejected = { kind: "failed", failure: { code: "INELIGIBLE_REPLICA", message: "broker 2 is fenced" } } as const;
     let attempts = 0;
     const active = controller(1, {
       alterInSync: () => {
         attempts += 1;
-        return attempts === 2 ? never() : Promise.resolve([refused]);
+        return attempts === 2 ? never() : Promise.resolve([rejected]);
       },
     });
     await withLink([active], async ({ link }) => {
-      expect(await link.alterInSync(1, 1, [], signal)).toEqual([refused]);
+      expect(await link.alterInSync(1, 1, [], signal)).toEqual([rejected]);
       expect(await link.alterInSync(1, 1, [], signal)).toMatchObject([{ failure: { code: "REQUEST_TIMED_OUT" } }]);
     });
     expect(attempts).toBe(3);
@@ -109,8 +109,8 @@ describe("an idempotent request", () => {
       expect(tookMs).toBeLessThan(searchMsMax + 1_000);
       const caller = new AbortController();
       const asking = link.heartbeat(heartbeat, caller.signal);
-      clock.setTimer(100, () => caller.abort(new Error("nobody waits")));
-      await expect(asking).rejects.toThrow("nobody waits");
+      clock.setTimer(100, () => caller.abort(new Error("the caller gave up")));
+      await expect(asking).rejects.toThrow("the caller gave up");
     }));
 
   test("passes on the active controller's error", () =>
@@ -163,13 +163,13 @@ describe("a change", () => {
 
   test("on a remote controller resolves once applied locally", () =>
     withLink([controller(1, { committedIndex: async () => 7, deleteTopics: async () => [] })], async ({ link, metadata, clock }) => {
-      let isAnswered = false;
+      let hasResponded = false;
       const removing = remove(link).then(() => {
-        isAnswered = true;
+        hasResponded = true;
       });
       metadata.commit({ ...emptyImage }, 6);
       await sleep(clock, 1_000);
-      expect(isAnswered).toBe(false);
+      expect(hasResponded).toBe(false);
       metadata.commit({ ...emptyImage }, 7);
       await removing;
     }));
@@ -190,14 +190,14 @@ describe("a change", () => {
 describe("under random controller and network faults", () => {
   interface Tally {
     made: number;
-    refused: number;
+    rejected: number;
     unknown: number;
   }
 
   /** Three controllers, at most one active. Requests and responses are lost, and metadata is delayed. */
   async function history(seed: number): Promise<Tally> {
     const random = new Random(seed, "history");
-    const tally: Tally = { made: 0, refused: 0, unknown: 0 };
+    const tally: Tally = { made: 0, rejected: 0, unknown: 0 };
     /** By request: the index of each time that it was carried out. */
     const effects = new Map<string, number[]>();
     let active: number | undefined;

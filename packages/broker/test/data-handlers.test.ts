@@ -77,7 +77,7 @@ function wakeAtOnce(count: number, maxBytes: number, value: string) {
       return read(...asked);
     };
     await broker.api(0).produce({ ...produceAll, entries: [entry(batchOf([value]))] }, signal);
-    return { answers: await Promise.all(waiting), most };
+    return { responses: await Promise.all(waiting), most };
   });
 }
 
@@ -120,13 +120,13 @@ describe("a write", () => {
 
   test("has an outcome for each of its entries: good ones are stored beside bad ones", () =>
     run(async ({ broker }) => {
-      const damaged = batchOf(["x"]);
-      damaged[damaged.length - 1]! ^= 1;
+      const corrupt = batchOf(["x"]);
+      corrupt[corrupt.length - 1]! ^= 1;
       const entries = [
         entry(batchOf(["good"])),
         entry(batchOf(["x"]), { topicId: topicId(99), partition: 0 }),
         entry(batchOf(["x"]), { topicId: orders, partition: 5 }),
-        entry(damaged),
+        entry(corrupt),
         entry(batchOf(["x"]), ordersPartition, 3),
       ];
       const results = await broker.api(0).produce({ ...produceAll, entries }, signal);
@@ -184,16 +184,16 @@ describe("a fetch", () => {
 
   test("woken with a thousand others is admitted within the per-turn budget", async () => {
     const maxBytes = 6_000_000;
-    const { answers, most } = await wakeAtOnce(1_000, maxBytes, "first");
-    expect(new Set(answers.map((results) => String(valuesOf(results))))).toEqual(new Set(["first"]));
+    const { responses, most } = await wakeAtOnce(1_000, maxBytes, "first");
+    expect(new Set(responses.map((results) => String(valuesOf(results))))).toEqual(new Set(["first"]));
     expect(most).toBeGreaterThan(1);
     expect(most).toBeLessThanOrEqual(Math.floor(turnBudgetBytes / maxBytes));
   });
 
   test("is charged in full for an oversized batch", async () => {
     const valueBytes = 900_000;
-    const { answers, most } = await wakeAtOnce(150, 1_000, "x".repeat(valueBytes));
-    for (const [result] of answers) expect(result?.kind === "batches" && result.byteLength).toBeGreaterThan(valueBytes);
+    const { responses, most } = await wakeAtOnce(150, 1_000, "x".repeat(valueBytes));
+    for (const [result] of responses) expect(result?.kind === "batches" && result.byteLength).toBeGreaterThan(valueBytes);
     expect(most).toBeGreaterThan(1);
     expect(most).toBeLessThanOrEqual(Math.ceil(turnBudgetBytes / valueBytes));
   });
@@ -204,15 +204,15 @@ describe("a fetch", () => {
         await broker.api(0).produce({ ...produceAll, entries: [entry(batchOf([value.repeat(400)]))] }, signal);
       const [asked] = fetchOf(0).entries;
       const request = { ...fetchOf(0, { maxWaitMs: 60_000, minBytes: 1_000 }), entries: [{ ...asked!, maxBytes: 1_100 }] };
-      const answer = broker.api(0).fetch(request, signal);
-      expect(await Promise.race([answer, sleep(1_000)])).toMatchObject([{ kind: "batches" }]);
+      const response = broker.api(0).fetch(request, signal);
+      expect(await Promise.race([response, sleep(1_000)])).toMatchObject([{ kind: "batches" }]);
     }));
 
   test("larger than the budget runs alone", () =>
     run(async ({ broker }) => {
       await broker.api(0).produce({ ...produceAll, entries: [entry(batchOf(["a"]))] }, signal);
-      const answers = [2, 1, 2].map((times) => broker.api(0).fetch(fetchOf(0, { maxBytes: times * turnBudgetBytes }), signal));
-      expect((await Promise.all(answers)).map(valuesOf)).toEqual([["a"], ["a"], ["a"]]);
+      const responses = [2, 1, 2].map((times) => broker.api(0).fetch(fetchOf(0, { maxBytes: times * turnBudgetBytes }), signal));
+      expect((await Promise.all(responses)).map(valuesOf)).toEqual([["a"], ["a"], ["a"]]);
     }));
 
   test("of cached records bypasses an exhausted disk budget, whose waiters time out or abort", () =>
@@ -238,7 +238,7 @@ describe("a fetch", () => {
       const nothing = [{ kind: "batches", byteLength: 0, chunks: [], highWatermark: oldBatches, logStart: 0 }];
       expect([await late, await abandoned]).toEqual([nothing, nothing]);
       expect(reads.from(0)).toBe(0);
-      for (const answer of [...(await Promise.all(underWay)), await patient]) expect(valuesOf(answer).length).toBeGreaterThan(0);
+      for (const response of [...(await Promise.all(underWay)), await patient]) expect(valuesOf(response).length).toBeGreaterThan(0);
       expect(reads.from(0)).toBe(1);
     }));
 
@@ -288,13 +288,13 @@ describe("a fetch", () => {
       host.disk.stall(2_000);
       const writing = broker.api(0).produce({ ...produceAll, timeoutMs: 60_000, entries: [entry(batchOf(["early"]))] }, signal);
       const waiting = broker.api(0).fetch(fetchOf(0, { maxWaitMs: 86_400_000 }), signal);
-      let isAnswered = false;
+      let hasResponded = false;
       void waiting.then(() => {
-        isAnswered = true;
+        hasResponded = true;
       });
       await writing;
       await sleep(10);
-      expect(isAnswered).toBe(true);
+      expect(hasResponded).toBe(true);
       expect(valuesOf(await waiting)).toEqual(["early"]);
     });
   });
@@ -340,7 +340,7 @@ describe("a fetch", () => {
 
 test("a deletion that a follower does not confirm times out", () =>
   withBroker(machine(), new FakeController(topicRecords()), async ({ broker, commit, controller, sleep }) => {
-    controller.api.alterInSync = async () => [{ kind: "failed", failure: { code: "NOT_CONTROLLER", message: "nobody leads" } }];
+    controller.api.alterInSync = async () => [{ kind: "failed", failure: { code: "NOT_CONTROLLER", message: "no active controller" } }];
     const shared = { replicas: [1, 2], inSyncReplicas: [1, 2], partitionEpoch: 1 };
     await commit({ ...partitionRecord(shared), kind: "partition-change" });
     const deleting = broker.api(0).deleteRecords([{ id: ordersPartition, before: toOffset(0) }], signal);

@@ -37,7 +37,7 @@ test("the end offset waits for previously committed metadata to apply", async ()
 test("without a controller only the start offset is available", () =>
   withBroker(machine(), new FakeController(topicRecords()), async (rig) => {
     rig.controller.api.committedIndex = async () => {
-      throw new ClusterError("NOT_CONTROLLER", "nobody leads");
+      throw new ClusterError("NOT_CONTROLLER", "no active controller");
     };
     for (const position of ends) {
       const asked = ask(rig, position);

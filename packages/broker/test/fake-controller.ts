@@ -134,6 +134,6 @@ export function brokerRecord(brokerId: NodeId, changes: Partial<BrokerRecord> & 
   return { kind: "broker", brokerId, incarnation, epoch, addresses, clusterAddress, rack, host, directoryId, isFenced, isDraining };
 }
 
-export function incarnationOf(brokerId: NodeId, life: number): string {
-  return uuidToText(Uint8Array.of(...new Array(14).fill(0), brokerId, life));
+export function incarnationOf(brokerId: NodeId, startCount: number): string {
+  return uuidToText(Uint8Array.of(...new Array(14).fill(0), brokerId, startCount));
 }

@@ -47,7 +47,7 @@ export class FakeVoter {
     this.#delayMs = delayMs;
   }
 
-  /** It learns what is committed up to `index`, and tells those who follow. */
+  /** Commits up to `index` and notifies the followers. */
   learn(index = this.#log.index): void {
     while (this.index < index) {
       this.index += 1;
@@ -55,7 +55,7 @@ export class FakeVoter {
     }
   }
 
-  /** Sends this to all who follow. */
+  /** Sends this to every follower. */
   tell(update: MetadataUpdate): void {
     for (const stream of this.#streams) stream.send(update);
   }

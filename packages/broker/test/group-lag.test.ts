@@ -51,10 +51,10 @@ async function withLag(script: (stage: Stage) => Promise<void>): Promise<void> {
       metrics: { gauge: (_, read) => void gauges.push(read) },
       offsets: () => stage.offsets,
     };
-    const life = new AbortController();
-    const running = exportGroupLag(options, life.signal);
+    const lifetime = new AbortController();
+    const running = exportGroupLag(options, lifetime.signal);
     await script(stage);
-    life.abort();
+    lifetime.abort();
     await running;
   });
 }

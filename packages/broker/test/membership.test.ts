@@ -21,8 +21,8 @@ function reluctant(code: ErrorCode, times: number): FakeController {
 }
 
 test.each<readonly [ErrorCode, string]>([
-  ["NOT_CONTROLLER", "while nobody leads the controllers"],
-  ["DUPLICATE_BROKER_REGISTRATION", "while the controller takes its life before for alive"],
+  ["NOT_CONTROLLER", "while the controller quorum has no leader"],
+  ["DUPLICATE_BROKER_REGISTRATION", "while the controller considers the previous incarnation alive"],
   ["THROTTLING_QUOTA_EXCEEDED", "while the controller has too much to do"],
 ])("%s: a broker waits to be registered %s", (code) =>
   withBroker(machine(), reluctant(code, 5), async ({ broker, controller }) => {
@@ -56,19 +56,19 @@ test("heartbeats report disk problems", () =>
   ));
 
 test.each([1_000, 60_000])(
-  "the controller hears soon that a disk stands still, and when it is over, at a heartbeat every %i ms",
+  "the broker promptly reports the start and end of a disk stall, with a heartbeat every %i ms",
   (heartbeatIntervalMs) => {
     const host = machine();
     const script = async ({ broker, controller, logs, sleep }: Rig) => {
       await sleep(100);
       host.disk.stall(20_000);
       const entries = [{ id: ordersPartition, leaderEpoch: undefined, batch: batchOf(["a"]) }];
-      const answer = broker.api(0).produce({ acks: "all", timeoutMs: 30_000, entries }, signal);
+      const response = broker.api(0).produce({ acks: "all", timeoutMs: 30_000, entries }, signal);
       await sleep(2_900);
       expect(controller.heartbeats.every(({ problem }) => problem === undefined)).toBe(true);
       await sleep(1_000);
       expect(controller.heartbeats.at(-1)).toMatchObject({ problem: logs.syncStall!.message });
-      expect(await answer).toMatchObject([{ baseOffset: 0 }]);
+      expect(await response).toMatchObject([{ baseOffset: 0 }]);
       expect(controller.heartbeats.at(-1)?.problem).toBeDefined();
       await sleep(11_000);
       expect(controller.heartbeats.at(-1)).toMatchObject({ problem: undefined });

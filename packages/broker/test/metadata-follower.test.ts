@@ -41,7 +41,7 @@ async function following(
       applied.push(image);
       return { settled: Promise.resolve() };
     });
-    const life = new AbortController();
+    const lifetime = new AbortController();
     const parts = {
       clock,
       entropy,
@@ -51,9 +51,9 @@ async function following(
       controllers: { endpoints: voters.map((_, nodeId) => ({ nodeId, address: `voter-${nodeId}` })) },
       committedIndex: async () => log.index,
     };
-    const over = followMetadata(parts, (image, index) => metadata.commit(image, index), life.signal);
+    const over = followMetadata(parts, (image, index) => metadata.commit(image, index), lifetime.signal);
     await script({ clock, log, voters, metadata, applied });
-    life.abort(new Error("the test is over"));
+    lifetime.abort(new Error("the test is over"));
     await over;
   });
   expect(outcome.kind).toBe("finished");
@@ -119,7 +119,7 @@ test.each<readonly [string, readonly MetadataUpdate[]]>([
     ],
   ],
   [
-    "that nobody could replay in time",
+    "that arrives faster than it can be replayed",
     Array.from({ length: 70 }, () => ({
       kind: "snapshot",
       index: 9,

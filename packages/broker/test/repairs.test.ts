@@ -7,8 +7,8 @@ import { createWorld } from "@varve/sim";
 import { expect, test } from "vitest";
 import { corruptReplicasMax, Repairs, repairBackoffMsMax } from "../src/appliers/repairs.ts";
 
-type Answer = readonly Outcome<{ readonly leaderEpoch: number }>[];
-type Reply = (replicas: readonly CorruptReplica[]) => Promise<Answer>;
+type Response = readonly Outcome<{ readonly leaderEpoch: number }>[];
+type Reply = (replicas: readonly CorruptReplica[]) => Promise<Response>;
 
 const idOf = (partition: number): PartitionId => ({ topicId: toTopicId("AAAAAAAAAAAAAAAAAAAAAQ"), partition });
 const id = idOf(0);
@@ -25,19 +25,19 @@ const image: PartitionImage = {
 };
 
 const granted: Reply = async (replicas) => replicas.map(({ leaderEpoch }) => ({ kind: "ok", value: { leaderEpoch: leaderEpoch + 1 } }));
-const refused: Reply = async (replicas) =>
+const rejected: Reply = async (replicas) =>
   replicas.map(() => ({ kind: "failed", failure: { code: "ELIGIBLE_LEADERS_NOT_AVAILABLE", message: "nobody" } }));
 
 /** A broker whose first `count` partitions are corrupt, with a scripted controller. */
-function damaged(reply: Reply, count = 1) {
+function corrupt(reply: Reply, count = 1) {
   const turn = () => new Promise<void>((done) => setImmediate(done));
   const world = createWorld({ seed: 1, turn, compression: {} as never });
   const { clock, logger } = world.node("broker").ports;
   const asked: { readonly atMs: number; readonly replicas: readonly CorruptReplica[] }[] = [];
   const whole = new Set<string>();
   const changed: PartitionId[] = [];
-  const life = new AbortController();
-  const stage = { world, asked, whole, changed, life, reply, state: image as PartitionImage | undefined };
+  const lifetime = new AbortController();
+  const stage = { world, asked, whole, changed, lifetime, reply, state: image as PartitionImage | undefined };
   const repairs = new Repairs({
     nodeId: 1,
     clock,
@@ -54,20 +54,20 @@ function damaged(reply: Reply, count = 1) {
     },
     stateOf: () => stage.state,
     changed: (one) => changed.push(one),
-    closeSignal: life.signal,
+    closeSignal: lifetime.signal,
   });
   repairs.start();
   return Object.assign(stage, { repairs });
 }
 
 test("a follower is suspended in later epochs, and recreates its log in the granted one", async () => {
-  const answer = Promise.withResolvers<Answer>();
-  const stage = damaged(() => answer.promise);
+  const response = Promise.withResolvers<Response>();
+  const stage = corrupt(() => response.promise);
   const { repairs, world, asked } = stage;
   expect(asked[0]!.replicas).toEqual([{ id, leaderEpoch: 3 }]);
   const later = { ...image, inSyncReplicas: [2, 3], leaderEpoch: 4 };
   expect([repairs.actionFor(id, image), repairs.actionFor(id, later)]).toEqual(["serve", "suspend"]);
-  answer.resolve([{ kind: "ok", value: { leaderEpoch: 4 } }]);
+  response.resolve([{ kind: "ok", value: { leaderEpoch: 4 } }]);
   await world.runFor(10);
   expect([stage.changed, repairs.actionFor(id, image), repairs.actionFor(id, later)]).toEqual([[id], "serve", "recreate"]);
   repairs.forget(id);
@@ -75,14 +75,14 @@ test("a follower is suspended in later epochs, and recreates its log in the gran
 });
 
 test("a leader keeps leading until it is replaced", async () => {
-  const { repairs } = damaged(() => new Promise(() => {}));
+  const { repairs } = corrupt(() => new Promise(() => {}));
   const leading = { ...image, leader: 1 };
   expect(repairs.actionFor(id, { ...leading, leaderEpoch: 4 })).toBe("serve");
   expect(repairs.actionFor(id, { ...leading, leader: 2, leaderEpoch: 5 })).toBe("suspend");
 });
 
 test("without another complete replica the log is kept, and the report retried with backoff", async () => {
-  const { repairs, world, asked, changed } = damaged(refused);
+  const { repairs, world, asked, changed } = corrupt(rejected);
   await world.runFor(10);
   expect([changed, repairs.actionFor(id, { ...image, leaderEpoch: 9 })]).toEqual([[id], "serve"]);
   await world.runFor(10 * repairBackoffMsMax);
@@ -91,7 +91,7 @@ test("without another complete replica the log is kept, and the report retried w
 });
 
 test("a lost report changes nothing and is retried in the current epoch", async () => {
-  const stage = damaged(() => Promise.reject(new ClusterError("NOT_CONTROLLER", "nobody")));
+  const stage = corrupt(() => Promise.reject(new ClusterError("NOT_CONTROLLER", "nobody")));
   await stage.world.runFor(10);
   const later = { ...image, leaderEpoch: 4 };
   expect(stage.repairs.actionFor(id, later)).toBe("serve");
@@ -103,7 +103,7 @@ test("a lost report changes nothing and is retried in the current epoch", async 
 });
 
 test("an uncleanly elected replica keeps its log and reports again", async () => {
-  const { repairs, world, asked } = damaged(granted);
+  const { repairs, world, asked } = corrupt(granted);
   await world.runFor(10);
   const elected = { ...image, leader: 1, inSyncReplicas: [1], leaderEpoch: 6 };
   expect(repairs.actionFor(id, elected)).toBe("serve");
@@ -116,20 +116,20 @@ test("skips sole replicas, moved partitions and logs that are no longer corrupt"
     { ...image, replicas: [1], inSyncReplicas: [1] },
     { ...image, replicas: [2, 3], inSyncReplicas: [2, 3] },
   ]) {
-    const stage = damaged(granted);
+    const stage = corrupt(granted);
     stage.state = state;
     const before = stage.asked.length;
     await stage.world.runFor(repairBackoffMsMax);
     expect(stage.asked.length).toBe(before);
   }
-  const { repairs, whole, world } = damaged(refused);
+  const { repairs, whole, world } = corrupt(rejected);
   whole.add(partitionKey(id));
   await world.runFor(2_000);
   expect(repairs.count).toBe(0);
 });
 
 test("reports all corrupt logs in batches of 1,000", async () => {
-  const { repairs, world, asked } = damaged(granted, 2 * corruptReplicasMax + 1);
+  const { repairs, world, asked } = corrupt(granted, 2 * corruptReplicasMax + 1);
   await world.runFor(10_000);
   expect(Math.max(...asked.map(({ replicas }) => replicas.length))).toBeLessThanOrEqual(corruptReplicasMax);
   const begun = Array.from({ length: repairs.count }, (_, partition) =>

@@ -5,9 +5,9 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { loadCredentials } from "../src/cluster/credentials.ts";
-import { folder, startServer, varveWith } from "./in-process.ts";
+import { directory, startServer, varveWith } from "./in-process.ts";
 
-const path = (name: string) => join(folder, name);
+const path = (name: string) => join(directory, name);
 let secure: Awaited<ReturnType<typeof startServer>>;
 
 function write(name: string, content: string | Uint8Array): string {
@@ -26,7 +26,7 @@ const failure = (code: number, text: string) => ({ code, err: expect.stringConta
 
 beforeAll(async () => {
   for (const words of ["init", "node 1 --host 127.0.0.1", "client admin", "client carol"])
-    await varveWith({}, "cert", ...words.split(" "), "--dir", folder);
+    await varveWith({}, "cert", ...words.split(" "), "--dir", directory);
   secure = await startServer({
     "data.dir": path("secure"),
     "tls.cert.file": path("node-1.crt"),

@@ -5,7 +5,7 @@ import { chmodSync, mkdtempSync, readdirSync, readFileSync, statSync, writeFileS
 import { dirname, join } from "node:path";
 import { beforeEach, expect, test } from "vitest";
 import { parseHosts } from "../src/certificates/hosts.ts";
-import { folder, varve } from "./in-process.ts";
+import { directory, varve } from "./in-process.ts";
 
 let dir = "";
 const cert = (...words: string[]) => varve("cert", ...words, "--dir", dir);
@@ -13,7 +13,7 @@ const read = (name: string) => readFileSync(join(dir, name), "utf8");
 const modeOf = (name: string) => statSync(join(dir, name)).mode & 0o777;
 
 beforeEach(async () => {
-  dir = join(mkdtempSync(join(folder, "certs-")), "certs");
+  dir = join(mkdtempSync(join(directory, "certs-")), "certs");
   expect(await cert("init", "--days", "100")).toMatchObject({ code: 0, out: expect.stringContaining("varve cert node 1") });
 });
 

@@ -4,7 +4,7 @@ import { PassThrough } from "node:stream";
 import { text } from "node:stream/consumers";
 import { connect } from "@varve/client";
 import { beforeAll, expect, onTestFinished, test } from "vitest";
-import { closedAddress, folder, server, startServer, varve, varveInto, watch } from "./in-process.ts";
+import { closedAddress, directory, server, startServer, varve, varveInto, watch } from "./in-process.ts";
 
 const controlCodes = "a\u001b[2J\u009b\r\tü";
 
@@ -63,7 +63,7 @@ test.each([
 
 test.each([[[]], [["--follow", "--format", "json"]]])("an unreachable advertised address is named (%j)", async (flags) => {
   const advertised = await closedAddress();
-  const hidden = await startServer({ "data.dir": `${folder}/hidden`, "advertised.listener": advertised });
+  const hidden = await startServer({ "data.dir": `${directory}/hidden`, "advertised.listener": advertised });
   onTestFinished(() => hidden.stop());
   await varve("topic", "create", "t", "--if-not-exists", "-b", hidden.address);
   const command = watch("consume", "t", "-b", hidden.address, ...flags);

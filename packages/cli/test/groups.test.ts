@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { Writable } from "node:stream";
 import { connect, type GroupConsumer, toOffset, type Varve } from "@varve/client";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
-import { folder, server, varve, varveInto } from "./in-process.ts";
+import { directory, server, varve, varveInto } from "./in-process.ts";
 
 const noonMs = Date.UTC(2026, 4, 1, 12);
 const patience = { timeout: 30_000 };
@@ -26,7 +26,7 @@ async function createTopic(name: string, ...counts: readonly number[]): Promise<
 }
 
 function file(content: string): string {
-  const path = join(folder, "offsets.txt");
+  const path = join(directory, "offsets.txt");
   writeFileSync(path, content);
   return path;
 }

@@ -13,12 +13,12 @@ import { afterAll, beforeAll } from "vitest";
 import { type ProcessContext, run } from "../src/process/program.ts";
 import { Output } from "../src/terminal/output.ts";
 
-export const folder = mkdtempSync(join(tmpdir(), "varve-program-"));
+export const directory = mkdtempSync(join(tmpdir(), "varve-program-"));
 const { signal } = new AbortController();
 export let server: Awaited<ReturnType<typeof startNodeServer>>;
 
 beforeAll(async () => {
-  server = await startServer({ "data.dir": folder });
+  server = await startServer({ "data.dir": directory });
 });
 
 export function startServer(overrides: Readonly<Record<string, string>>): ReturnType<typeof startNodeServer> {
@@ -30,7 +30,7 @@ export function startServer(overrides: Readonly<Record<string, string>>): Return
 
 afterAll(async () => {
   await server.stop();
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 });
 
 /** A loopback address on which nothing listens. */

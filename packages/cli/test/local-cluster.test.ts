@@ -16,21 +16,30 @@ import { failureOf } from "../src/process/failure.ts";
 import { standIn } from "./stand-in.ts";
 
 const graceMs = 60_000;
-let folder = "";
+let directory = "";
 const open = new Set<LocalCluster>();
 
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), "varve-cluster-"));
+  directory = mkdtempSync(join(tmpdir(), "varve-cluster-"));
 });
 
 afterEach(async () => {
   for (const cluster of open) await cluster.stop(graceMs);
   open.clear();
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 });
 
 async function openCluster(options: Partial<LocalClusterOptions> = {}): Promise<LocalCluster> {
-  const preset = { folder, brokers: undefined, areRolesApart: false, port: 0, program: standIn, isPretty: false, tell() {}, say() {} };
+  const preset = {
+    folder: directory,
+    brokers: undefined,
+    areRolesApart: false,
+    port: 0,
+    program: standIn,
+    isPretty: false,
+    tell() {},
+    say() {},
+  };
   const cluster = await LocalCluster.open({ ...preset, ...options });
   open.add(cluster);
   return cluster;
@@ -153,14 +162,14 @@ test("a second supervisor is rejected with the first one's pid, even before node
 
 test("takeDown accepts a stopped cluster and reports a missing one", async () => {
   await close(await openCluster({ brokers: 3 }));
-  const { wasUp, lock } = await takeDown(folder, () => {});
+  const { wasUp, lock } = await takeDown(directory, () => {});
   expect(wasUp).toBe(false);
   await lock.release();
-  await expect(takeDown(join(folder, "nowhere"), () => {})).rejects.toThrow("`varve up` creates one");
+  await expect(takeDown(join(directory, "nowhere"), () => {})).rejects.toThrow("`varve up` creates one");
 });
 
 describe("stale pids from a previous run", () => {
-  const processesFile = () => join(folder, "processes.json");
+  const processesFile = () => join(directory, "processes.json");
   const leave = (supervisor: number, node: number) =>
     writeFileSync(processesFile(), JSON.stringify({ supervisor, nodes: [{ nodeId: 1, pid: node }] }));
 
@@ -176,7 +185,7 @@ describe("stale pids from a previous run", () => {
   test("are gone once the cluster is taken down", async () => {
     await close(await openCluster({ brokers: 1 }));
     leave(1, 1);
-    await (await takeDown(folder, () => {})).lock.release();
+    await (await takeDown(directory, () => {})).lock.release();
     expect(existsSync(processesFile())).toBe(false);
   });
 
@@ -184,8 +193,8 @@ describe("stale pids from a previous run", () => {
     await close(await openCluster({ brokers: 1 }));
     const { pid, state } = await stranger();
     leave(pid, pid);
-    const other = await nodeDisk(folder).lock();
-    await expect(takeDown(folder, () => {})).rejects.toThrow("another process uses it");
+    const other = await nodeDisk(directory).lock();
+    await expect(takeDown(directory, () => {})).rejects.toThrow("another process uses it");
     await expect(openCluster()).rejects.toThrow("another process uses it");
     await other.release();
     process.kill(pid, "SIGSTOP");
@@ -193,10 +202,10 @@ describe("stale pids from a previous run", () => {
     // Still suspended, not killed.
     expect(state()).toBe("T");
 
-    const data = join(folder, "node-1");
+    const data = join(directory, "node-1");
     mkdirSync(data);
     const node = await nodeDisk(data).lock();
-    const { lock } = await takeDown(folder, () => void node.release());
+    const { lock } = await takeDown(directory, () => void node.release());
     await lock.release();
     expect(state()).toBe("T");
   });
@@ -204,18 +213,18 @@ describe("stale pids from a previous run", () => {
 
 test("an unwritable directory is reported with advice", async () => {
   // Simulates another user's lock file in a way that also stops root.
-  mkdirSync(join(folder, ".lock"));
+  mkdirSync(join(directory, ".lock"));
   const refusal = await openCluster().catch((error: unknown) => error);
   expect(failureOf(refusal, "up")).toMatchObject({
     exitCode: 4,
-    message: expect.stringContaining(folder),
+    message: expect.stringContaining(directory),
     help: expect.stringContaining("sudo"),
   });
 });
 
 test("an unknown layout file is left untouched", async () => {
   await close(await openCluster());
-  const path = join(folder, "cluster.json");
+  const path = join(directory, "cluster.json");
   const strange = readFileSync(path, "utf8").replace('"version": 1', '"version": 2');
   writeFileSync(path, strange);
   await expect(openCluster()).rejects.toThrow("is corrupt or from another version");
@@ -224,8 +233,8 @@ test("an unknown layout file is left untouched", async () => {
 
 test("nodes start on a full disk, and their pids are recorded once they serve", async () => {
   const { supervisor } = await openCluster({ brokers: 1 });
-  const path = join(folder, "processes.json");
-  // /dev/full answers every write with ENOSPC.
+  const path = join(directory, "processes.json");
+  // /dev/full fails every write with ENOSPC.
   symlinkSync("/dev/full", `${path}.new`);
   supervisor.start();
   rmSync(`${path}.new`);

@@ -8,7 +8,7 @@ import { expect, test, vi } from "vitest";
 import type { ProduceFlags } from "../src/produce/reader.ts";
 import { parseResume, ResumeTracker } from "../src/produce/resume.ts";
 import { withCheck } from "../src/produce/resume-check.ts";
-import { closedAddress, folder, varve, watch } from "./in-process.ts";
+import { closedAddress, directory, varve, watch } from "./in-process.ts";
 
 const cli = (line: string) => varve(...line.split(" "));
 const numbers = (count: number) => Array.from({ length: count }, (_, at) => String(at + 1));
@@ -17,7 +17,7 @@ const advice = (err: string) => /--resume \S+/.exec(err)![0];
 const patience = { timeout: 60_000 };
 
 function produce(words: string, lines: readonly unknown[]) {
-  const file = join(folder, "input");
+  const file = join(directory, "input");
   writeFileSync(file, lines.map((line) => (typeof line === "string" ? line : JSON.stringify(line))).join("\n"));
   return varve("produce", ...words.split(" "), file);
 }
@@ -147,7 +147,7 @@ test.each<[string, string, string | Buffer, { flag: string } | { edited: string 
   ["two-arrays", "-i json", "[1,\n2]\n[3]", { edited: "[1,\n2,3]" }, 3],
 ])("following the advice after stored records loses and repeats none (%s)", async (topic, flags, content, fix, count) => {
   await cli(`topic create ${topic}`);
-  const file = join(folder, "input");
+  const file = join(directory, "input");
   writeFileSync(file, content);
   const { code, err } = await cli(`produce ${topic} ${file} ${flags}`);
   expect(code).toBe(6);
@@ -199,7 +199,7 @@ test.each([
   ["table.CSV", "a,b\n1,2", "-i csv reads"],
 ])("%s without -i is stored as lines, with a warning that -i text removes", async (name, content, warning) => {
   await cli(`topic create ${name}`);
-  const file = join(folder, name);
+  const file = join(directory, name);
   writeFileSync(file, content);
   expect(await cli(`produce ${name} ${file}`)).toMatchObject({ code: 0, err: expect.stringMatching(`${warning}.*\n.*stores them again`) });
   expect(await stored(name)).toEqual(content.split("\n"));
@@ -225,8 +225,8 @@ test("the JSON of consume and of replay copies a topic, with --repartition into 
   const record = { key: { b64: "/wA=" }, value: '\ufeff{"a": 1.0}\r\n', headers: [["h", null]], timestamp: Date.now() };
   await produce("wide -i json -p 3", [record]);
   await produce("narrow -i json --repartition", [(await cli("consume wide --format json")).out]);
-  const file = join(folder, "replayed.jsonl");
-  await varve("replay", "run", "wide", "--to-file", file, "--state-dir", join(folder, "state"), "--yes");
+  const file = join(directory, "replayed.jsonl");
+  await varve("replay", "run", "wide", "--to-file", file, "--state-dir", join(directory, "state"), "--yes");
   await varve("produce", "narrow", file, "-i", "json", "--repartition");
   expect((await stored("narrow --format json")).map((line) => JSON.parse(line))).toMatchObject([record, record]);
 });

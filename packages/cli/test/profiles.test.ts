@@ -4,14 +4,14 @@ import { mkdtempSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { beforeEach, expect, test } from "vitest";
 import { merge } from "../src/cluster/target.ts";
-import { closedAddress, folder, server, varveWith } from "./in-process.ts";
+import { closedAddress, directory, server, varveWith } from "./in-process.ts";
 
 let home = "";
 let file = "";
 const varve = (words: string[], environment = {}) => varveWith({ HOME: home, ...environment }, ...words);
 
 beforeEach(() => {
-  home = mkdtempSync(join(folder, "home-"));
+  home = mkdtempSync(join(directory, "home-"));
   file = join(home, ".config/varve/profiles.json");
 });
 

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { groups, tree } from "../src/definition/tree.ts";
-import { folder, varve } from "./in-process.ts";
+import { directory, varve } from "./in-process.ts";
 
 test.each(Object.keys(groups))("varve %s without a second word lists all of its commands", async (group) => {
   const { code, err } = await varve(group);
@@ -30,8 +30,8 @@ test.each([
   [["topic", "alter", "t", "--set", "retention.ms"], 2, '--set must be key=value, as in retention.ms=7d, not "retention.ms"'],
   [["topic", "alter", "t", "--set", "retention=1"], 2, '"retention" is not a topic configuration'],
   [["topic", "alter", "nowhere", "--unset", "retention.ms"], 3, "nowhere"],
-  [["produce", "t", folder], 2, `${folder}: expected a file, found a directory`],
-  [["server", "--config", folder], 2, `${folder}: expected a file, found a directory`],
+  [["produce", "t", directory], 2, `${directory}: expected a file, found a directory`],
+  [["server", "--config", directory], 2, `${directory}: expected a file, found a directory`],
   [["controller", "add", "2@127.0.0.1:1"], 1, "controller.quorum.voters"],
   [["cluster", "remove", "1"], 1, "The only broker or controller"],
   [["cluster", "drain", "1", "--timeout", "2s"], 7, "`varve partition move`"],
@@ -40,6 +40,6 @@ test.each([
 });
 
 test("a JSON error has a code and help even if it is not the cluster's", async () => {
-  const { err } = await varve("log", "dump", `${folder}/missing`, "--format", "json");
+  const { err } = await varve("log", "dump", `${directory}/missing`, "--format", "json");
   expect(JSON.parse(err)).toMatchObject({ error: { code: "NOT_FOUND", help: expect.any(String) } });
 });

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { connect, type Varve } from "@varve/client";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { age } from "../src/terminal/age.ts";
-import { folder, server, varve } from "./in-process.ts";
+import { directory, server, varve } from "./in-process.ts";
 
 const patience = { timeout: 30_000 };
 let client: Varve;
@@ -30,8 +30,8 @@ async function queueWithDeadLetters(name: string, ...values: readonly string[]):
 }
 
 function file(content: string): string {
-  writeFileSync(join(folder, "jobs.txt"), content);
-  return join(folder, "jobs.txt");
+  writeFileSync(join(directory, "jobs.txt"), content);
+  return join(directory, "jobs.txt");
 }
 
 beforeAll(async () => {

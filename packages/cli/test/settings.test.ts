@@ -5,10 +5,10 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { parsePath } from "../src/parsing/paths.ts";
 import { readSettingsFile } from "../src/parsing/settings-file.ts";
-import { folder, varve } from "./in-process.ts";
+import { directory, varve } from "./in-process.ts";
 
 function save(content: string | Buffer): string {
-  const path = join(folder, "settings.yaml");
+  const path = join(directory, "settings.yaml");
   writeFileSync(path, content);
   return path;
 }
@@ -69,7 +69,7 @@ test.each(["~/data", "$HOME/data", `\${HOME}/data`])("%s is in the home director
 });
 
 test("a data directory that was created under its unexpanded name is still found", () => {
-  const path = join(folder, `\${HOME}`);
+  const path = join(directory, `\${HOME}`);
   mkdirSync(path);
   const said: string[] = [];
   expect(parsePath("data.dir", path, { environment, say: (line) => said.push(line) })).toBe(path);

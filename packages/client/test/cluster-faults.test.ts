@@ -84,7 +84,7 @@ async function play(fixture: ClusterFixture, seed: number): Promise<Played> {
   const random = world.random.stream("test");
   cluster.create("orders", partitionCount);
   cluster.replicationMs = random.pick([0, 1, 20]);
-  cluster.refusesAboveWatermark = random.chance(0.5);
+  cluster.rejectsAboveWatermark = random.chance(0.5);
   const producer = varve.producer({
     batchBytes: 1_024,
     deliveryTimeoutMs: random.pick([5_000, 120_000]),

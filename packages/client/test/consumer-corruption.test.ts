@@ -71,7 +71,7 @@ test("a batch corrupted in transit is refetched; one corrupted in the log is rep
     await write(made, 9, 3);
     const flipped = (bytes: Uint8Array): Uint8Array => bytes.map((byte, at) => (at === 70 ? byte ^ 1 : byte));
     let times = 0;
-    const damageSecond = (result: FetchResult): FetchResult => {
+    const corruptSecond = (result: FetchResult): FetchResult => {
       if (result.kind !== "batches") return result;
       times += 1;
       return {
@@ -79,10 +79,10 @@ test("a batch corrupted in transit is refetched; one corrupted in the log is rep
         chunks: result.chunks.map((chunk) => (chunk === cluster.partition("orders").batches[1]!.bytes ? flipped(chunk) : chunk)),
       };
     };
-    cluster.onFetch = (_entry, fetch) => (times < 1 ? damageSecond(fetch()) : fetch());
+    cluster.onFetch = (_entry, fetch) => (times < 1 ? corruptSecond(fetch()) : fetch());
     expect((await run(texts(varve.consume("orders", { from: "earliest", until: "end" })))).length).toBe(9);
 
-    cluster.onFetch = (_entry, fetch) => damageSecond(fetch());
+    cluster.onFetch = (_entry, fetch) => corruptSecond(fetch());
     const error = await run(rejection(texts(varve.consume("orders", { from: "earliest", until: "end" }))));
     expect(error).toMatchObject({ code: "CORRUPT_MESSAGE", from: 3, resumeAt: 6 });
     expect((await run(texts(varve.consume("orders", { from: "earliest", until: "end", onDamaged: "skip" })))).length).toBe(6);

@@ -64,11 +64,11 @@ test("a consumer leaves a leader that is partitioned from the cluster within 30 
     consumer.close();
   }));
 
-test.each([true, false])("a consumer waits for a new leader's high watermark (leader rejects the fetch: %s)", (refuses) =>
+test.each([true, false])("a consumer waits for a new leader's high watermark (leader rejects the fetch: %s)", (rejects) =>
   onCluster(async (fixture) => {
     const { cluster, varve, world } = fixture;
     const log = cluster.create("orders").partitions[0]!;
-    cluster.refusesAboveWatermark = refuses;
+    cluster.rejectsAboveWatermark = rejects;
     await write(fixture, ["a", "b", "c"]);
     const consumer = varve.consume("orders", { from: "earliest" });
     const { seen } = reader(consumer);
@@ -89,7 +89,7 @@ test("a second election during the end offset lookup does not stop the consumer"
   onCluster(async (fixture) => {
     const { cluster, varve, world } = fixture;
     const log = cluster.create("orders").partitions[0]!;
-    cluster.refusesAboveWatermark = true;
+    cluster.rejectsAboveWatermark = true;
     await write(fixture, ["a", "b", "c"]);
     const consumer = varve.consume("orders", { from: "earliest" });
     const { seen } = reader(consumer);
@@ -109,7 +109,7 @@ test("pausing during the end offset lookup loses no prefetched records", () =>
   onCluster(async (fixture) => {
     const { cluster, varve, world } = fixture;
     const log = cluster.create("orders").partitions[0]!;
-    cluster.refusesAboveWatermark = true;
+    cluster.rejectsAboveWatermark = true;
     await write(fixture, ["a", "b", "c"]);
     const consumer = varve.consume("orders", { from: "earliest" });
     await world.runFor(500);

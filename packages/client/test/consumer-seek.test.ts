@@ -147,10 +147,10 @@ test("an unread consumer buffers no more than its window", () =>
   withBroker(async ({ cluster, run, varve, world }) => {
     cluster.create("orders", 8);
     for (let at = 0; at < 64; at += 1) await run(varve.send("orders", { value: new Uint8Array(60_000), partition: at % 8 }));
-    let answered = 0;
+    let responded = 0;
     cluster.onFetch = (_entry, fetch) => {
       const result = fetch();
-      if (result.kind === "batches") answered += result.byteLength;
+      if (result.kind === "batches") responded += result.byteLength;
       return result;
     };
     const consumer = varve.consume("orders", { from: "earliest", prefetchBytes: 500_000, partitionMaxBytes: 100_000, maxBytes: 200_000 });
@@ -158,7 +158,7 @@ test("an unread consumer buffers no more than its window", () =>
     await world.runFor(10_000);
     expect(consumer.assignment.length).toBe(8);
     // The window, one response that exceeds it, and one queued at the broker.
-    expect(answered).toBeLessThan(1_500_000);
+    expect(responded).toBeLessThan(1_500_000);
     const records = consumer[Symbol.asyncIterator]();
     for (let at = 0; at < 64; at += 1) await run(records.next());
     expect(Array.from({ length: 8 }, (_, partition) => consumer.lag(partition))).toEqual(expect.arrayContaining([0, 1]));

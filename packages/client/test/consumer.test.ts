@@ -94,12 +94,12 @@ test("an invalid position is rejected with the valid choices", () =>
     cluster.create("orders");
     const others = '{ offset } or "@42", { timestamp } in milliseconds or an ISO time, { agoMs } or "-2h"';
     const from = `expected "earliest" or "start", "latest" or "end", ${others}`;
-    const refusals: readonly [object, string][] = [
+    const rejections: readonly [object, string][] = [
       [{ from: "begining" }, `from is the string "begining"; ${from}`],
       [{ from: { timestamp: new Date(0) } }, `from is { timestamp: a Date }; ${from}`],
       [{ until: "last" }, `until is the string "last"; expected "never", "end" or "latest", ${others}`],
     ];
-    for (const [options, message] of refusals)
+    for (const [options, message] of rejections)
       expect(() => varve.consume("orders", options)).toThrowError(expect.objectContaining({ code: "INVALID_CONFIG", message }));
     expect(() => varve.consume([{ topic: "orders", partition: 0, from: { offset: -1 } }])).toThrowError(RangeError);
     const consumer = varve.consume("orders", { from: "earliest" });

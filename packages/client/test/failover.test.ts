@@ -65,7 +65,7 @@ test("a crashed broker's partitions resume within 200 ms of the election; others
 });
 
 test.each(["hang", "vanish"] as const)(
-  "a broker that goes without a word (%s) is left as soon as others lead, and blocks nobody else",
+  "the client leaves a silently failed broker (%s) once leadership moves, and other requests are not blocked",
   (kind) =>
     onCluster(async (fixture) => {
       const act = () => (kind === "hang" ? fixture.hang(1, 60_000) : fixture.vanish(1));

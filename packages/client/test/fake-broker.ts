@@ -34,7 +34,7 @@ export interface BrokerHost {
   readonly produceRequests: ProduceRequest[];
   readonly fetchRequests: FetchRequest[];
   readonly produceDelayMs: number;
-  readonly refusesAboveWatermark: boolean;
+  readonly rejectsAboveWatermark: boolean;
   readonly batchBytesMax: number;
   readonly compression: Compression;
   readonly onProduce: ProduceHook;
@@ -189,7 +189,7 @@ export class FakeBroker {
     if (led.kind === "failed") return led;
     const { batches, end, highWatermark, logStart } = led.log;
     const marks = { highWatermark: highWatermark as Offset, logStart: logStart as Offset };
-    const last = this.#cluster.refusesAboveWatermark ? highWatermark : end;
+    const last = this.#cluster.rejectsAboveWatermark ? highWatermark : end;
     if (from < logStart || from > last) return { ...failed("OFFSET_OUT_OF_RANGE"), ...marks };
     const chunks: Uint8Array[] = [];
     let byteLength = 0;

@@ -34,7 +34,7 @@ export class FakeCluster implements BrokerHost {
   /** The replication delay, which also delays a new leader's high watermark. */
   replicationMs = 0;
   /** Whether a fetch above the high watermark fails instead of waiting. */
-  refusesAboveWatermark = false;
+  rejectsAboveWatermark = false;
   onProduce: ProduceHook = (_entry, store) => store();
   onFetch: FetchHook = (_entry, read) => read();
   batchBytesMax = 1_048_588;

@@ -51,7 +51,7 @@ function act(driver: QueueDriver, one: Step, mayLose: boolean): void {
       driver.leaderReads(one.which, one.mood);
       break;
     case "answer":
-      driver.answerArrives(one.which);
+      driver.responseArrives(one.which);
       break;
     case "cut":
       driver.cut(one.isEmptied);
@@ -156,7 +156,7 @@ function inFlight(driver: QueueDriver, count: number): void {
   driver.send();
   driver.pump();
   driver.leaderReads(0, "store");
-  driver.answerArrives(0);
+  driver.responseArrives(0);
   for (let at = 0; at < count; at += 1) {
     driver.send();
     driver.pump();
@@ -167,12 +167,12 @@ test("resequencing a batch after a rejected one fences its old attempt", () => {
   const driver = new QueueDriver();
   inFlight(driver, 3);
   driver.leaderReads(0, "too-large");
-  driver.answerArrives(0);
+  driver.responseArrives(0);
   driver.cut(false);
   driver.pass(200);
   driver.pump();
   driver.leaderReads(1, "store");
-  driver.answerArrives(0);
+  driver.responseArrives(0);
   // The old attempts of v2 and v3 come late, between the new ones.
   driver.leaderReads(0, "store");
   driver.leaderReads(0, "store");
@@ -190,7 +190,7 @@ test("until a partition has acknowledged something only one batch is in flight",
   // A leader without producer state accepts any first sequence, so v1 could be stored before v0.
   driver.leaderReads(0, "throttle");
   driver.leaderReads(0, "store");
-  driver.answerArrives(0);
+  driver.responseArrives(0);
   driver.heal();
   expect(numbersIn(driver)).toEqual([0, 1, 2, 3, 4]);
 });
@@ -212,7 +212,7 @@ test("a batch with a delayed ack is still deduplicated, however many later ones 
   for (let at = 0; at < 5; at += 1) driver.leaderReads(0, "store");
   // Deliver every response but the first.
   for (let at = 0; at < 12; at += 1) {
-    driver.answerArrives(1);
+    driver.responseArrives(1);
     driver.send();
     driver.pump();
     driver.leaderReads(0, "store");
@@ -228,8 +228,8 @@ test("an in-doubt batch fails as unknown, and later batches proceed", () => {
   inFlight(driver, 2);
   driver.leaderReads(0, "fail-stored");
   driver.leaderReads(0, "store");
-  driver.answerArrives(0);
-  driver.answerArrives(0);
+  driver.responseArrives(0);
+  driver.responseArrives(0);
   driver.send();
   driver.heal();
   expect(driver.outcomes.get("v1")?.error).toMatchObject({ code: "UNKNOWN_SERVER_ERROR", outcome: "unknown" });
@@ -270,12 +270,12 @@ test.each([false, true])("after an eviction a batch is resent only if it cannot 
   inFlight(driver, 1);
   if (isInDoubt) {
     driver.leaderReads(0, "store-late");
-    driver.answerArrives(0);
+    driver.responseArrives(0);
     driver.pass(400);
     driver.pump();
   }
   driver.leaderReads(0, "evicted");
-  driver.answerArrives(0);
+  driver.responseArrives(0);
   driver.send();
   driver.heal();
   expect(numbersIn(driver)).toEqual([0, 1, 2]);
@@ -292,7 +292,7 @@ test("after an election only one batch is in flight, even to a former leader", (
   }
   driver.leaderReads(0, "throttle");
   driver.leaderReads(0, "store");
-  driver.answerArrives(0);
+  driver.responseArrives(0);
   driver.heal();
   expect(numbersIn(driver)).toEqual([1, 2]);
 });
@@ -304,7 +304,7 @@ test("unacked batches keep their sequences at the new leader, and late responses
   driver.pump();
   // The old leader permanently rejects a batch that the new one stores.
   driver.leaderReads(0, "too-large");
-  driver.answerArrives(0);
+  driver.responseArrives(0);
   driver.heal();
   expect(numbersIn(driver)).toEqual([0, 1, 2, 3]);
   expect([...driver.outcomes.values()].map(({ receipt }) => receipt?.offset)).toEqual([0, 1, 2, 3]);
@@ -335,7 +335,7 @@ test("bytes that a stream may still send are never modified", () => {
       driver.send();
       driver.pump();
       driver.leaderReads(1, "store");
-      driver.answerArrives(0);
+      driver.responseArrives(0);
     }
     expect(lent.length).toBe(5);
     for (const { before, bytes } of lent) expect(bytes).toEqual(before);
@@ -372,7 +372,7 @@ test.each([0, 1, 2, 3])("when conserving epochs, %i of three in-doubt batches ar
   for (let attempt = 0; attempt < 2; attempt += 1) {
     driver.pump();
     driver.leaderReads(1, "store");
-    driver.answerArrives(0);
+    driver.responseArrives(0);
   }
   driver.heal();
   expect(numbersIn(driver)).toEqual([0, ...[1, 2, 3].slice(0, count), 4]);

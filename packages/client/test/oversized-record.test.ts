@@ -10,11 +10,11 @@ test("only that record is reported, and its neighbours are delivered", () => {
   for (const value of ["before", new Uint8Array(decompressedBytesMax), "after"]) builder.append(5, null, value);
   const bytes = builder.finish({ codec: "zstd", uncompressedBytesMax: 0 });
   const read = (from: number) => {
-    const damage: number[][] = [];
-    const onDamage = (error) => damage.push([error.from, error.resumeAt]);
+    const corruption: number[][] = [];
+    const onDamage = (error) => corruption.push([error.from, error.resumeAt]);
     const batch = new ConsumedBatch({ topic: "t", partition: 0, from, nextOffset: 3, bytes, compression, onDamage });
-    return { values: batch.records.map((record) => record.text()), damage };
+    return { values: batch.records.map((record) => record.text()), corruption };
   };
-  expect(read(0)).toEqual({ values: ["before", "after"], damage: [[1, 2]] });
-  expect(read(2)).toEqual({ values: ["after"], damage: [] });
+  expect(read(0)).toEqual({ values: ["before", "after"], corruption: [[1, 2]] });
+  expect(read(2)).toEqual({ values: ["after"], corruption: [] });
 });

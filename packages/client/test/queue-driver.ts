@@ -124,7 +124,7 @@ export class QueueDriver {
   /** Sends and acks batches one by one, while withholding the oldest response. */
   starveOldest(count: number): void {
     for (let at = 0; at < count; at += 1) {
-      if (this.#stream.toProducer.length > 1) this.#answer(this.#stream, 1);
+      if (this.#stream.toProducer.length > 1) this.#respond(this.#stream, 1);
       this.send();
       this.pump();
       this.leaderReads(this.#streams.indexOf(this.#stream), "store");
@@ -155,16 +155,16 @@ export class QueueDriver {
   }
 
   /** Delivers a response, not necessarily the oldest. */
-  answerArrives(which: number): void {
-    const answering = this.#streams.filter(({ isOpen, toProducer }) => isOpen && toProducer.length > 0);
-    const stream = answering[which % answering.length];
+  responseArrives(which: number): void {
+    const responding = this.#streams.filter(({ isOpen, toProducer }) => isOpen && toProducer.length > 0);
+    const stream = responding[which % responding.length];
     if (stream === undefined) return;
-    this.#answer(stream, which % stream.toProducer.length);
+    this.#respond(stream, which % stream.toProducer.length);
   }
 
-  #answer(stream: Stream, at: number): void {
-    const [answer] = stream.toProducer.splice(at, 1);
-    const { message, result } = answer!;
+  #respond(stream: Stream, at: number): void {
+    const [respond] = stream.toProducer.splice(at, 1);
+    const { message, result } = respond!;
     stream.unanswered.delete(message);
     this.queue.onResponse(this.nowMs, message.batch, result, message.attempt);
   }
@@ -221,7 +221,7 @@ export class QueueDriver {
       if (round > 10_000) throw new Error(`after ${round} rounds ${this.#sent - this.outcomes.size} records have no outcome`);
       this.pump();
       this.leaderReads(round, "store");
-      this.answerArrives(0);
+      this.responseArrives(0);
       const isQuiet = this.#streams.every(({ isOpen, toLeader, toProducer }) => !isOpen || toLeader.length + toProducer.length === 0);
       if (isQuiet) this.pass(5);
     }
@@ -281,7 +281,7 @@ export function violation(driver: QueueDriver): string | undefined {
     if (receipt !== undefined && found === undefined) return `${value} was acknowledged and is not in the log`;
     if (receipt?.offset !== undefined && receipt.offset !== found)
       return `${value} was acknowledged at ${receipt.offset} and stands at ${found}`;
-    if (error?.outcome === "refused" && found !== undefined) return `${value} was refused (${error.message}) and stands at ${found}`;
+    if (error?.outcome === "refused" && found !== undefined) return `${value} was rejected (${error.message}) but is stored at ${found}`;
   }
   return undefined;
 }

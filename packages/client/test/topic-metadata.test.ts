@@ -10,7 +10,7 @@ const oldId = "AAAAAAAAAAAAAAAAAAAAAQ" as TopicId;
 const newId = "AAAAAAAAAAAAAAAAAAAAAg" as TopicId;
 const missing: Outcome<TopicDescription> = { kind: "failed", failure: { code: "UNKNOWN_TOPIC_OR_PARTITION", message: "no such topic" } };
 
-function answer(
+function response(
   topicId: TopicId,
   partitions: readonly (readonly [leader: number | undefined, leaderEpoch: number])[],
 ): Outcome<TopicDescription> {
@@ -26,9 +26,9 @@ function answer(
 }
 
 /** The cached metadata after these responses, one second apart. */
-function after(...answers: readonly Outcome<TopicDescription>[]): TopicMetadata | MissingTopic {
+function after(...responses: readonly Outcome<TopicDescription>[]): TopicMetadata | MissingTopic {
   let known: TopicMetadata | MissingTopic | undefined;
-  answers.forEach((one, at) => {
+  responses.forEach((one, at) => {
     known = mergeTopic(known, "orders", one, at * 1_000, 3_000).topic;
   });
   return known!;
@@ -40,13 +40,13 @@ test("each partition keeps its newest leader in any order of responses", () => {
   fc.assert(
     fc.property(fc.array(step, { minLength: 1, maxLength: 12 }), fc.infiniteStream(fc.nat()), (steps, draws) => {
       let state: (readonly [number | undefined, number])[] = [[1, 1]];
-      const history = [answer(oldId, state)];
+      const history = [response(oldId, state)];
       for (const { leader, partition } of steps) {
         const [before, epoch] = state[partition] ?? [undefined, 0];
         // Losing the leader needs no new epoch; getting one does.
         const next = [leader, leader === undefined && before !== undefined ? epoch : epoch + 1] as const;
         state = partition < state.length ? state.with(partition, next) : [...state, [leader, 1]];
-        history.push(answer(oldId, state));
+        history.push(response(oldId, state));
       }
       const shuffled = history.map((one) => ({ one, at: draws.next().value! })).sort((one, other) => one.at - other.at);
       const known = after(...shuffled.map(({ one }) => one));
@@ -56,15 +56,15 @@ test("each partition keeps its newest leader in any order of responses", () => {
 });
 
 test("a response with nothing newer reports no change", () => {
-  const known = after(answer(oldId, [[1, 5]])) as TopicMetadata;
-  const { hasChanged, topic } = mergeTopic(known, "orders", answer(oldId, [[2, 4]]), 9_000, 3_000);
+  const known = after(response(oldId, [[1, 5]])) as TopicMetadata;
+  const { hasChanged, topic } = mergeTopic(known, "orders", response(oldId, [[2, 4]]), 9_000, 3_000);
   expect(hasChanged).toBe(false);
   expect((topic as TopicMetadata).partitions).toBe(known.partitions);
 });
 
 test("a missing topic or changed id is accepted only after a second response agrees", () => {
-  const known = answer(oldId, [[1, 5]]);
-  const recreated = answer(newId, [[2, 1]]);
+  const known = response(oldId, [[1, 5]]);
+  const recreated = response(newId, [[2, 1]]);
   expect(after(known, missing)).toMatchObject({ kind: "known", topicId: oldId });
   expect(after(known, missing, known)).toMatchObject({ kind: "known", topicId: oldId });
   expect(after(known, missing, known, missing)).toMatchObject({ kind: "known", topicId: oldId });
@@ -76,5 +76,5 @@ test("a missing topic or changed id is accepted only after a second response agr
 
 test("an authorization failure is accepted at once", () => {
   const denied: Outcome<TopicDescription> = { kind: "failed", failure: { code: "TOPIC_AUTHORIZATION_FAILED", message: "no" } };
-  expect(after(answer(oldId, [[1, 5]]), denied)).toMatchObject({ kind: "missing", failure: { code: "TOPIC_AUTHORIZATION_FAILED" } });
+  expect(after(response(oldId, [[1, 5]]), denied)).toMatchObject({ kind: "missing", failure: { code: "TOPIC_AUTHORIZATION_FAILED" } });
 });

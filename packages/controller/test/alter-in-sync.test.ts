@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import { alterInSync } from "../src/decide/alter-in-sync.ts";
 import { requestPartitionsMax } from "../src/limits.ts";
 import { clusterOf, incarnationOf, lines, newTopic, topicIdOf, uuidOf, withBroker, withPartition, withTopics } from "./images.ts";
-import { refusal, values } from "./refusal.ts";
+import { rejection, values } from "./refusal.ts";
 
 /** orders-0 is `1* 2+ 3 @1`, with partition epoch 1; broker 1 is registered with epoch 1. */
 const cluster = withPartition(withTopics(clusterOf(1, 2, 3, 4), 1, newTopic("orders", { partitionCount: 2, replicationFactor: 3 })), 0, {
@@ -41,11 +41,14 @@ test("requesting the current ISR only fences earlier requests", () => {
 });
 
 test("a stale or unregistered broker's whole request is rejected", () => {
-  expect(refusal(() => alterInSync(cluster, 1, 2, [change()]))).toEqual([
+  expect(rejection(() => alterInSync(cluster, 1, 2, [change()]))).toEqual([
     "STALE_BROKER_EPOCH",
     "broker 1 sent epoch 2 but is registered with epoch 1",
   ]);
-  expect(refusal(() => alterInSync(cluster, 9, 1, [change()]))).toEqual(["STALE_BROKER_EPOCH", expect.stringContaining("not registered")]);
+  expect(rejection(() => alterInSync(cluster, 9, 1, [change()]))).toEqual([
+    "STALE_BROKER_EPOCH",
+    expect.stringContaining("not registered"),
+  ]);
 });
 
 /** Each request would fail the checks behind its own as well, where it can. */
@@ -58,7 +61,7 @@ test.each([
   ["a leader epoch that is over", wrong, "FENCED_LEADER_EPOCH"],
   ["a partition epoch that is over", { ...wrong, leaderEpoch: 1 }, "INVALID_UPDATE_VERSION"],
   ["a set with a stranger", { inSyncReplicas: members(1, 4) }, "INVALID_REQUEST"],
-  ["a set that names somebody twice", { inSyncReplicas: members(1, 2, 2) }, "INVALID_REQUEST"],
+  ["an ISR that lists a replica twice", { inSyncReplicas: members(1, 2, 2) }, "INVALID_REQUEST"],
   ["a set without the leader", { inSyncReplicas: members(2, 3) }, "INVALID_REQUEST"],
   ["a set of nobody", { inSyncReplicas: [] }, "INVALID_REQUEST"],
   [
@@ -92,7 +95,7 @@ test("each partition has its own outcome, and one that is named twice is changed
 
 test("a request about too many partitions fails as a whole", () => {
   const changes = Array.from({ length: requestPartitionsMax + 1 }, () => change());
-  expect(refusal(() => ask(...changes))).toEqual(["INVALID_REQUEST", "10001 partitions in one request, the limit is 10000"]);
+  expect(rejection(() => ask(...changes))).toEqual(["INVALID_REQUEST", "10001 partitions in one request, the limit is 10000"]);
 });
 
 test("the last target replica to join completes a reassignment and replaces a departing leader", () => {

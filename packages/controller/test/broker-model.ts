@@ -9,7 +9,7 @@ import { uuidOf } from "./images.ts";
 
 export interface ReplicaLog {
   records: number[];
-  /** Of them, how many a power cut leaves. */
+  /** How many of them survive a power loss. */
   durable: number;
 }
 
@@ -55,7 +55,7 @@ export class ModelPartition {
     this.progress = new Map();
   }
 
-  /** A follower takes what the leader has, or a part of it, after it has cut off where the two differ. */
+  /** A follower truncates at the divergence point, then fetches some or all of the leader's records. */
   copy(leader: number, follower: ModelBroker, random: Random): void {
     const from = this.log(leader).records;
     const to = this.log(follower.id);
@@ -113,15 +113,15 @@ export class ModelBroker {
   isRunning = false;
   /** Whether every shutdown since its last registration was clean. */
   isClean = true;
-  private lives = 0;
+  private incarnations = 0;
 
   constructor(id: number) {
     this.id = id;
   }
 
   start(): void {
-    this.lives += 1;
-    this.incarnation = uuidOf(this.id * 100_000 + this.lives);
+    this.incarnations += 1;
+    this.incarnation = uuidOf(this.id * 100_000 + this.incarnations);
     this.isRunning = true;
   }
 

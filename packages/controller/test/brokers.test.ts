@@ -22,9 +22,9 @@ import {
   withPartition,
   withTopics,
 } from "./images.ts";
-import { refusal } from "./refusal.ts";
+import { rejection } from "./refusal.ts";
 
-const nobody = () => false;
+const noBroker = () => false;
 const everybody = () => true;
 
 /** Three brokers, and a partition led by each. */
@@ -70,7 +70,7 @@ test("after a full outage, the first eligible replica to return leads", () => {
 });
 
 test.each(["1", "2"])(
-  "after a power cut of all brokers those that are back lead, though one never returns, with min.insync.replicas=%s",
+  "after a cluster-wide power loss the restarted brokers lead even if one never returns, with min.insync.replicas=%s",
   (min) => {
     const orders = newTopic("orders", { partitionCount: 3, config: new Map([["min.insync.replicas", min]]) });
     const before = withTopics(clusterOf(1, 2, 3), 1, orders);
@@ -107,7 +107,7 @@ test("a replica with a lost log leaves the ISR and ELR and cannot lead, even if 
     ["1 2 3~ @2", "2 3~ 1 @1", "3~ 1 2* @2"],
   ]);
   const tooMany = { lostPartitions: Array.from({ length: 1001 }, (_, partition) => ({ topicId: topicIdOf(1), partition })) };
-  expect(refusal(() => registerBroker(cluster, registration(2, uuidOf(7), tooMany), nobody))).toEqual([
+  expect(rejection(() => registerBroker(cluster, registration(2, uuidOf(7), tooMany), noBroker))).toEqual([
     "INVALID_REQUEST",
     expect.stringContaining("1001"),
   ]);
@@ -148,11 +148,11 @@ test("an identical registration is idempotent, and a different one gets a new ep
 });
 
 test("a broker id can be taken over only after its process exits", () => {
-  expect(refusal(() => registerBroker(cluster, registration(1, uuidOf(7)), everybody))).toEqual([
+  expect(rejection(() => registerBroker(cluster, registration(1, uuidOf(7)), everybody))).toEqual([
     "DUPLICATE_BROKER_REGISTRATION",
     `broker 1 is already running at 127.0.0.1:9001, incarnation ${incarnationOf(1)}; is a second process using node.id=1?`,
   ]);
-  expect(registerBroker(cluster, registration(1, uuidOf(7)), nobody).response).toEqual({ epoch: 4 });
+  expect(registerBroker(cluster, registration(1, uuidOf(7)), noBroker).response).toEqual({ epoch: 4 });
   expect(registerBroker(cluster, registration(4, uuidOf(7)), everybody).response).toEqual({ epoch: 4 });
 });
 
@@ -173,15 +173,15 @@ test.each([
   ["an incarnation that is no UUID", { ...good, incarnation: "seven" }, "its incarnation: a UUID has 22 characters"],
   ["a directory that is no UUID", { ...good, directoryId: "" }, "its directory: a UUID has 22 characters"],
 ] as const)("rejects a registration with %s", (_, request, words) => {
-  expect(refusal(() => registerBroker(cluster, request, nobody))).toEqual(["INVALID_REQUEST", expect.stringContaining(words)]);
+  expect(rejection(() => registerBroker(cluster, request, noBroker))).toEqual(["INVALID_REQUEST", expect.stringContaining(words)]);
 });
 
 test("rejects a broker of another cluster, and one more than a cluster may have", () => {
-  const [code, message] = refusal(() => registerBroker(cluster, registration(1, uuidOf(7), { clusterId: uuidOf(9) }), nobody));
+  const [code, message] = rejection(() => registerBroker(cluster, registration(1, uuidOf(7), { clusterId: uuidOf(9) }), noBroker));
   expect([code, message]).toEqual(["INCONSISTENT_CLUSTER_ID", expect.stringContaining(uuidOf(9))]);
   const full = clusterOf(...Array(brokersMax).keys());
-  expect(refusal(() => registerBroker(full, registration(brokersMax, uuidOf(7)), nobody))[0]).toBe("POLICY_VIOLATION");
-  expect(registerBroker(full, registration(1, uuidOf(7)), nobody).response).toEqual({ epoch: brokersMax + 1 });
+  expect(rejection(() => registerBroker(full, registration(brokersMax, uuidOf(7)), noBroker))[0]).toBe("POLICY_VIOLATION");
+  expect(registerBroker(full, registration(1, uuidOf(7)), noBroker).response).toEqual({ epoch: brokersMax + 1 });
 });
 
 test("fencing removes a broker from all ISRs and does not affect a later registration", () => {
@@ -221,14 +221,14 @@ test.each([
 
 test("a heartbeat of an earlier registration, or of none, is rejected", () => {
   const next = register(cluster, registration(1, uuidOf(7)));
-  expect(refusal(() => heartbeat(next, beat, true))).toEqual(["STALE_BROKER_EPOCH", "broker 1 is registered with epoch 4, not 1"]);
-  expect(refusal(() => heartbeat(cluster, { ...beat, brokerId: 9 }, true))[0]).toBe("BROKER_ID_NOT_REGISTERED");
+  expect(rejection(() => heartbeat(next, beat, true))).toEqual(["STALE_BROKER_EPOCH", "broker 1 is registered with epoch 4, not 1"]);
+  expect(rejection(() => heartbeat(cluster, { ...beat, brokerId: 9 }, true))[0]).toBe("BROKER_ID_NOT_REGISTERED");
 });
 
 test("a fenced broker without replicas is removed, along with its pending deletions", () => {
-  expect(refusal(() => removeBroker(cluster, 1))).toEqual(["INVALID_REQUEST", "broker 1 is up; stop it first"]);
+  expect(rejection(() => removeBroker(cluster, 1))).toEqual(["INVALID_REQUEST", "broker 1 is up; stop it first"]);
   const down = fence(cluster, 1);
-  expect(refusal(() => removeBroker(down, 1))).toEqual([
+  expect(rejection(() => removeBroker(down, 1))).toEqual([
     "INVALID_REQUEST",
     "broker 1 has replicas of 3 partitions, orders-0 among them; move them first",
   ]);
@@ -238,12 +238,12 @@ test("a fenced broker without replicas is removed, along with its pending deleti
     [2, 3],
     [2, 3],
   ]);
-  expect(refusal(() => removeBroker(after, 1))[0]).toBe("BROKER_ID_NOT_REGISTERED");
-  expect(registerBroker(after, registration(1, uuidOf(7)), nobody).response).toEqual({ epoch: 4 });
+  expect(rejection(() => removeBroker(after, 1))[0]).toBe("BROKER_ID_NOT_REGISTERED");
+  expect(registerBroker(after, registration(1, uuidOf(7)), noBroker).response).toEqual({ epoch: 4 });
 });
 
 test("an adding replica also blocks its broker's removal", () => {
   const single = withTopics(clusterOf(1, 2), 1, newTopic("orders", { replicationFactor: 1 }));
   const moving = withPartition(single, 0, { replicas: [1, 2], targetReplicas: [2], addingReplicas: [2] });
-  expect(refusal(() => removeBroker(withBroker(moving, 2, { isFenced: true }), 2))[1]).toContain("orders-0");
+  expect(rejection(() => removeBroker(withBroker(moving, 2, { isFenced: true }), 2))[1]).toContain("orders-0");
 });

@@ -65,7 +65,7 @@ function drawStep(random: Random, incarnation: number): Step {
   }
   if (kind === 1) {
     const count = 1 + random.below(6);
-    const ask = (controller: Controller) => controller.api.createPartitions(name, count, false, patient).then(...unlessRefused);
+    const ask = (controller: Controller) => controller.api.createPartitions(name, count, false, patient).then(...unlessRejected);
     const more = (epochs: readonly number[]) => [...epochs, ...Array.from({ length: Math.max(count - epochs.length, 0) }, () => 0)];
     return { ask, effect: (model) => change(model, (topic) => ({ ...topic, leaderEpochs: more(topic.leaderEpochs) })) };
   }
@@ -74,7 +74,7 @@ function drawStep(random: Random, incarnation: number): Step {
     const set = new Map(retentionMs === undefined ? [] : [["retention.ms", String(retentionMs)]]);
     const unset = retentionMs === undefined ? ["retention.ms"] : [];
     const ask = (controller: Controller) =>
-      controller.api.alterConfigs({ topicName: name, set, unset, validateOnly: false }, patient).then(...unlessRefused);
+      controller.api.alterConfigs({ topicName: name, set, unset, validateOnly: false }, patient).then(...unlessRejected);
     return { ask, effect: (model) => change(model, (topic) => ({ ...topic, retentionMs })) };
   }
   if (kind === 3) {
@@ -109,7 +109,7 @@ function register(incarnation: number): Step {
   };
 }
 
-const unlessRefused = [
+const unlessRejected = [
   () => noIds,
   (error: { code?: string }) => {
     if (error.code === "UNKNOWN_TOPIC_OR_PARTITION" || error.code === "INVALID_PARTITIONS") return noIds;
@@ -151,7 +151,7 @@ test("acknowledged operations survive a crash at any point", async () => {
       drawn += 1;
       return drawn;
     };
-    for (let life = 0; life < 8; life += 1) {
+    for (let lifetime = 0; lifetime < 8; lifetime += 1) {
       const moment = random.pick(["before", "torn", "after"] as const);
       machine.disk.dieAt(machine.disk.effects + 1 + random.below(60), moment, random.pick(["process", "power"] as const));
       const outcome = await machine.run(async (bare) => {

@@ -11,7 +11,7 @@ import { ScriptedLog } from "./scripted-log.ts";
 test("queued requests are decided in order and appended as one batch", () =>
   onStage(async ({ log, controller, rest }) => {
     const before = log.entries.length;
-    const answers = Promise.all([
+    const responses = Promise.all([
       create(controller, "a"),
       create(controller, "a"),
       controller.api.createPartitions("a", 3, false, patient),
@@ -21,7 +21,7 @@ test("queued requests are decided in order and appended as one batch", () =>
     await rest();
     expect(log.waiting).toBe(4);
     log.commit();
-    const [created, again, , , block] = await answers;
+    const [created, again, , , block] = await responses;
     expect(created[0]?.kind).toBe("ok");
     expect(again).toMatchObject([{ kind: "failed", failure: { code: "TOPIC_ALREADY_EXISTS" } }]);
     expect(block).toEqual({ first: 0, count: 1000 });
@@ -85,13 +85,13 @@ test.each([
 ])("on losing leadership only the in-flight batch has an unknown outcome; the image reflects that it %s", (_, isCommitted) =>
   onStage(async ({ log, controller, rest }) => {
     const onItsWay = watch(create(controller, "a"));
-    const refused = watch(controller.api.createPartitions("a", 1, false, patient));
+    const rejected = watch(controller.api.createPartitions("a", 1, false, patient));
     await rest();
     const behind = watch(create(controller, "b"));
     await rest();
     log.lose(2, isCommitted);
     await rest();
-    const outcomes = [onItsWay, refused, behind].map(({ outcome }) => outcome);
+    const outcomes = [onItsWay, rejected, behind].map(({ outcome }) => outcome);
     expect(outcomes).toEqual([{ code: "REQUEST_TIMED_OUT" }, { code: "NOT_CONTROLLER" }, { code: "NOT_CONTROLLER" }]);
     await expect(create(controller, "c")).rejects.toMatchObject({
       code: "NOT_CONTROLLER",

@@ -26,7 +26,7 @@ function create(image: typeof alone, topics: readonly NewTopic[], validateOnly =
 }
 
 /** The only outcome, when it is a failure, as code and message. */
-function refusal(image: typeof alone, topic: NewTopic) {
+function rejection(image: typeof alone, topic: NewTopic) {
   const [outcome] = create(image, [topic]).response;
   return outcome?.kind === "failed" ? [outcome.failure.code, outcome.failure.message] : outcome?.kind;
 }
@@ -113,7 +113,7 @@ test.each([
   ["a bad value", newTopic("a", { config: new Map([["segment.ms", "soon"]]) }), "INVALID_CONFIG", 'not "soon"'],
 ] as const)("rejects %s", (_, topic, code, words) => {
   const image = withTopics(alone, 1, newTopic("taken"));
-  expect(refusal(image, topic)).toEqual([code, expect.stringContaining(words)]);
+  expect(rejection(image, topic)).toEqual([code, expect.stringContaining(words)]);
 });
 
 test("config problems are reported in one error of bounded size", () => {
@@ -121,12 +121,12 @@ test("config problems are reported in one error of bounded size", () => {
     ["retention", "1"],
     ["segment.ms", "soon"],
   ]);
-  const [, message] = refusal(alone, newTopic("a", { config: two })) as [string, string];
+  const [, message] = rejection(alone, newTopic("a", { config: two })) as [string, string];
   expect(message).toContain('"retention" is not a topic configuration');
   expect(message).toContain('segment.ms must be a whole number of milliseconds or a duration such as 30s, 1h30m or 7d, not "soon"');
 
   const hundred = new Map(Array.from({ length: 100 }, (_, at) => [`segment.ms.${at}`, "1"]));
-  const [, long] = refusal(alone, newTopic("a", { config: hundred })) as [string, string];
+  const [, long] = rejection(alone, newTopic("a", { config: hundred })) as [string, string];
   expect(long.endsWith("; and 80 more")).toBe(true);
 });
 
@@ -147,14 +147,14 @@ test("brokers that are draining or down get replicas only where there are too fe
 
 test("no topic is created while no broker is up", () => {
   const down = withBroker(alone, 0, { isFenced: true });
-  expect(refusal(down, newTopic("a", { replicationFactor: 1 }))).toEqual([
+  expect(rejection(down, newTopic("a", { replicationFactor: 1 }))).toEqual([
     "INVALID_REPLICATION_FACTOR",
     "a: cannot place 1 replicas: 1 brokers are registered, 0 of them up",
   ]);
 });
 
 test("no topic is created while no broker is registered", () => {
-  expect(refusal(clusterOf(), newTopic("a"))).toEqual([
+  expect(rejection(clusterOf(), newTopic("a"))).toEqual([
     "INVALID_REPLICATION_FACTOR",
     "a: cannot place 0 replicas: 0 brokers are registered, 0 of them up",
   ]);
@@ -176,7 +176,7 @@ test.each(names)("the name $name is accepted or rejected as in Kafka", ({ name, 
 test.each(names.filter(({ valid, hasCollisionChars }) => valid && hasCollisionChars))("$name collides with its twin", ({ name }) => {
   const twin = /\./.test(name) ? name.replace(".", "_") : name.replace("_", ".");
   const image = withTopics(alone, 1, newTopic(name));
-  expect(refusal(image, newTopic(twin))).toEqual(["INVALID_TOPIC_EXCEPTION", expect.stringContaining(`collides with topic ${name}`)]);
+  expect(rejection(image, newTopic(twin))).toEqual(["INVALID_TOPIC_EXCEPTION", expect.stringContaining(`collides with topic ${name}`)]);
 });
 
 test("two names of one request collide as well, until the first of them is deleted", () => {
@@ -215,7 +215,7 @@ test("a request creates replicas up to its limit, and so does the cluster", () =
   const codes = create(wide, [topic("a", all), topic("b", 1)]).response.map((outcome) => outcome.kind === "ok" || outcome.failure.message);
   expect(codes).toEqual([true, "b: 100100 new replicas in one request, the limit is 100000"]);
   const full = { ...wide, replicaCount: replicasMax - 100 };
-  expect([refusal(full, topic("a", 1)), refusal(full, topic("a", 2))]).toEqual([
+  expect([rejection(full, topic("a", 1)), rejection(full, topic("a", 2))]).toEqual([
     "ok",
     ["POLICY_VIOLATION", "a: the cluster would have 500100 replicas, the limit is 500000"],
   ]);
@@ -238,11 +238,11 @@ test("the cluster's topic and partition limits are exact", () => {
     image = withTopics(image, 10_000 + round * requestTopicsMax, ...topics);
   }
   expect([image.topics.size, image.partitionCount]).toEqual([topicsMax, partitionsMax - 1]);
-  expect(refusal(image, newTopic("more"))).toEqual(["POLICY_VIOLATION", "more: the cluster has 10000 topics, which is the limit"]);
+  expect(rejection(image, newTopic("more"))).toEqual(["POLICY_VIOLATION", "more: the cluster has 10000 topics, which is the limit"]);
 
   const fewer = replayAll(image, [{ kind: "remove-topic", topicId: image.topicIds.get("t9-0")! }]);
-  expect(refusal(fewer, newTopic("more", { partitionCount: 10 }))).toBe("ok");
-  expect(refusal(fewer, newTopic("more", { partitionCount: 11 }))).toEqual([
+  expect(rejection(fewer, newTopic("more", { partitionCount: 10 }))).toBe("ok");
+  expect(rejection(fewer, newTopic("more", { partitionCount: 11 }))).toEqual([
     "POLICY_VIOLATION",
     "more: the cluster would have 100001 partitions, the limit is 100000",
   ]);
@@ -253,14 +253,14 @@ test("too many pending deletions block topic creation until the fenced broker is
   const cluster = clusterOf(1, 2, 3);
   const down = replayAll(cluster, fenceBroker(cluster, 3, cluster.brokers.get(3)!.epoch).records);
   const full = { ...down, removedTopics: waiting(removedTopicsMax) };
-  expect(refusal({ ...down, removedTopics: waiting(removedTopicsMax - 1) }, newTopic("more"))).toBe("ok");
-  expect(refusal(full, newTopic("more"))).toEqual([
+  expect(rejection({ ...down, removedTopics: waiting(removedTopicsMax - 1) }, newTopic("more"))).toBe("ok");
+  expect(rejection(full, newTopic("more"))).toEqual([
     "POLICY_VIOLATION",
     "more: 100000 deleted topics await cleanup on brokers that are down, the limit is 100000; start them, or remove them with `varve cluster remove`",
   ]);
   const { records } = removeBroker(full, 3);
   expect(records).toHaveLength(1);
-  expect(refusal(replayAll(full, records), newTopic("more"))).toBe("ok");
+  expect(rejection(replayAll(full, records), newTopic("more"))).toBe("ok");
 });
 
 test("placement rotates leaders across topics and varies their followers", () => {

@@ -46,7 +46,7 @@ class History {
     moved: 0,
     acked: 0,
     waited: 0,
-    begunAnew: 0,
+    recreated: 0,
     bornWithoutLeader: 0,
     keptPlace: 0,
   };
@@ -197,7 +197,7 @@ class History {
     this.decide((image) => {
       const decision = reportDamage(image, broker.id, image.brokers.get(broker.id)!.epoch, [{ id, leaderEpoch }]);
       if (decision.response[0]?.kind === "ok") {
-        this.counts.begunAnew += 1;
+        this.counts.recreated += 1;
         partition.logs.delete(broker.id);
       }
       return decision;
@@ -213,7 +213,7 @@ class History {
     const wanted = this.random.shuffle([...this.brokers.keys()]).slice(0, this.random.below(4));
     const [outcome] = this.decide((image) => reassignPartitions(image, [{ id: partition.id, replicas: wanted }]))!;
     if (outcome?.kind === "ok") this.counts.moved += 1;
-    if (before > 0 && ableCount() === 0) throw new Error(`moved to ${wanted}: nobody is left who holds everything`);
+    if (before > 0 && ableCount() === 0) throw new Error(`moved to ${wanted}: no complete replica is left`);
   }
 
   private configure(): void {
@@ -293,7 +293,7 @@ class History {
       const isEnough = inSyncReplicas.length >= effectiveMinInSync(topic.config["min.insync.replicas"], state);
       if (isEnough && eligibleReplicas.length > 0) throw new Error(`${where}: enough are in sync, and others eligible`);
       const isWaiting = leader === undefined && eligibleReplicas.some((node) => brokerStateIn(this.image)(node) !== "down");
-      if (isWaiting) throw new Error(`${where}: somebody could lead`);
+      if (isWaiting) throw new Error(`${where}: an electable replica exists`);
       if (leader === undefined) this.counts.waited += 1;
       if (changedPartition(state, {}, rulesFor(this.image, topic)) !== undefined) throw new Error(`${where}: the rules are not through`);
 

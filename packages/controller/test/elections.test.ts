@@ -97,8 +97,8 @@ test("shrinking or reordering replicas completes at once", () => {
 });
 
 test("rejects invalid replica lists, and cancelling when nothing is moving", () => {
-  const refused = (...replicas: readonly number[]) => reassignPartitions(wide, [{ id: id(0), replicas }]).response;
-  expect([refused(1, 9), refused(1, 1), refused()].flatMap(values)).toEqual([
+  const rejected = (...replicas: readonly number[]) => reassignPartitions(wide, [{ id: id(0), replicas }]).response;
+  expect([rejected(1, 9), rejected(1, 1), rejected()].flatMap(values)).toEqual([
     "INVALID_REPLICA_ASSIGNMENT",
     "INVALID_REPLICA_ASSIGNMENT",
     "NO_REASSIGNMENT_IN_PROGRESS",

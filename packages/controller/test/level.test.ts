@@ -10,16 +10,16 @@ import { type Controller, openQuorum, startController } from "../src/index.ts";
 import { clusterId, newTopic, onePartition, registration, uuidOf } from "./images.ts";
 import { alone, compression, machineOf, patient } from "./platform.ts";
 
-let folder: string;
+let directory: string;
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), "varve-controller-"));
+  directory = await mkdtemp(join(tmpdir(), "varve-controller-"));
 });
-afterEach(() => rm(folder, { recursive: true }));
+afterEach(() => rm(directory, { recursive: true }));
 
 /** The ports of Node where the disk is concerned; log and metrics go nowhere. */
 async function open(snapshotRecordsMin: number): Promise<Controller> {
   const { logger, metrics } = machineOf(1).machine.boot();
-  const disk = { clock: nodeClock, entropy: nodeEntropy(), disk: nodeDisk(folder), openStore: nodeStores(folder), compression };
+  const disk = { clock: nodeClock, entropy: nodeEntropy(), disk: nodeDisk(directory), openStore: nodeStores(directory), compression };
   const onStorageFailure = (error: Error) => {
     throw error;
   };
@@ -35,13 +35,13 @@ test.each([1_000_000, 20])(
   async (snapshotRecordsMin) => {
     let records: unknown[] | undefined;
     const blocks = new Set<number>();
-    for (let life = 1; life <= 3; life += 1) {
+    for (let lifetime = 1; lifetime <= 3; lifetime += 1) {
       const controller = await open(snapshotRecordsMin);
       if (records !== undefined) expect([...snapshotRecords(controller.image)]).toEqual(records);
       const { api } = controller;
-      await api.registerBroker(registration(0, uuidOf(life)), patient);
+      await api.registerBroker(registration(0, uuidOf(lifetime)), patient);
       for (let at = 0; at < 10; at += 1) {
-        const name = `orders-${life}-${at}`;
+        const name = `orders-${lifetime}-${at}`;
         expect(await api.createTopics([newTopic(name, { partitionCount: 2 })], false, patient)).toMatchObject([{ kind: "ok" }]);
         if (at % 2 === 0) expect(await api.deleteTopics([{ name }], patient)).toMatchObject([{ kind: "ok" }]);
         blocks.add((await api.allocateProducerIds(patient)).first);
@@ -50,7 +50,7 @@ test.each([1_000_000, 20])(
       await controller.close();
     }
     expect(blocks.size).toBe(30);
-    expect((await readdir(join(folder, "controller"))).sort()).toEqual(["slot-0", "slot-1", "store"]);
+    expect((await readdir(join(directory, "controller"))).sort()).toEqual(["slot-0", "slot-1", "store"]);
   },
 );
 

@@ -11,7 +11,7 @@ import { heartbeat } from "../src/decide/heartbeat.ts";
 import { initCluster } from "../src/decide/init-cluster.ts";
 import { partitionsMax, producerIdBlockLength, requestPartitionsMax, requestTopicsMax, topicPartitionsMax } from "../src/limits.ts";
 import { clusterOf, configChange, lines, newTopic, topicIdOf, uuidOf, withBroker, withPartition, withTopics } from "./images.ts";
-import { refusal } from "./refusal.ts";
+import { rejection } from "./refusal.ts";
 
 const cluster = withTopics(clusterOf(0), 1, newTopic("orders", { partitionCount: 3 }), newTopic("payments"));
 const orders = topicIdOf(1);
@@ -44,7 +44,7 @@ test("a topic named twice, once by name and once by id, is deleted once", () => 
 
 test("a request to delete more topics than allowed fails as a whole", () => {
   const topics = Array.from({ length: requestTopicsMax + 1 }, () => ({ name: "orders" }));
-  expect(refusal(() => deleteTopics(cluster, topics))[0]).toBe("INVALID_REQUEST");
+  expect(rejection(() => deleteTopics(cluster, topics))[0]).toBe("INVALID_REQUEST");
 });
 
 const more = (partitionCount: number, validateOnly = false) => ({ topicName: "orders", partitionCount, validateOnly });
@@ -88,7 +88,7 @@ test.each([
   ["more than a topic may have", more(topicPartitionsMax + 1), "INVALID_PARTITIONS", "not 10001"],
   ["more for no topic", { ...more(4), topicName: "none" }, "UNKNOWN_TOPIC_OR_PARTITION", 'no topic "none"'],
 ] as const)("rejects %s", (_, request, code, words) => {
-  expect(refusal(() => createPartitions(cluster, request))).toEqual([code, expect.stringContaining(words)]);
+  expect(rejection(() => createPartitions(cluster, request))).toEqual([code, expect.stringContaining(words)]);
 });
 
 test("partitions are added up to the limits of a topic, a request and the cluster", () => {
@@ -99,7 +99,7 @@ test("partitions are added up to the limits of a topic, a request and the cluste
   full = withTopics(full, 30, newTopic("rest", { partitionCount: 9_000 }));
   const left = partitionsMax - full.partitionCount;
   expect(createPartitions(full, more(1 + left)).records).toHaveLength(left);
-  expect(refusal(() => createPartitions(full, more(2 + left)))).toEqual([
+  expect(rejection(() => createPartitions(full, more(2 + left)))).toEqual([
     "POLICY_VIOLATION",
     "orders: the cluster would have 100001 partitions, the limit is 100000",
   ]);
@@ -143,7 +143,7 @@ test("an invalid change reports all problems and changes nothing", () => {
     set: entries({ "segment.ms": "0", "retention.ms": "1", retention: "1" }),
     unset: ["retention.ms", "seconds", "__proto__"],
   });
-  const [code, message] = refusal(() => alterConfigs(cluster, change));
+  const [code, message] = rejection(() => alterConfigs(cluster, change));
   expect(code).toBe("INVALID_CONFIG");
   expect(message).toContain('"retention.ms" is both set and unset; "seconds" is not a topic configuration; "__proto__" is not');
   expect(message).toContain("segment.ms must be between 1 and 9007199254740991, not 0");
@@ -151,10 +151,10 @@ test("an invalid change reports all problems and changes nothing", () => {
 });
 
 test("altering an unknown topic fails, and validateOnly writes nothing", () => {
-  expect(refusal(() => alterConfigs(cluster, configChange("none")))[0]).toBe("UNKNOWN_TOPIC_OR_PARTITION");
+  expect(rejection(() => alterConfigs(cluster, configChange("none")))[0]).toBe("UNKNOWN_TOPIC_OR_PARTITION");
   const change = configChange("orders", { set: entries({ "retention.ms": "1" }), validateOnly: true });
   expect(alterConfigs(cluster, change).records).toEqual([]);
-  expect(refusal(() => alterConfigs(cluster, { ...change, set: entries({ "retention.ms": "x" }) }))[0]).toBe("INVALID_CONFIG");
+  expect(rejection(() => alterConfigs(cluster, { ...change, set: entries({ "retention.ms": "x" }) }))[0]).toBe("INVALID_CONFIG");
 });
 
 test("blocks of producer ids follow one another without a gap or an overlap", () => {
@@ -169,7 +169,7 @@ test("blocks of producer ids follow one another without a gap or an overlap", ()
 
 test("producer ids do not wrap around", () => {
   const last = replayAll(cluster, [{ kind: "producer-ids", nextProducerId: Number.MAX_SAFE_INTEGER - 5 }]);
-  expect(refusal(() => allocateProducerIds(last))[0]).toBe("POLICY_VIOLATION");
+  expect(rejection(() => allocateProducerIds(last))[0]).toBe("POLICY_VIOLATION");
 });
 
 test("a cluster is given its id once", () => {

@@ -18,12 +18,12 @@ export const portsOf = (ports: MachinePorts): TestPorts => ({ ...ports, compress
 /** Runs `script` in a process that nothing kills. */
 export async function inProcess<Value>(script: (ports: TestPorts) => Promise<Value>, seed = 1): Promise<Value> {
   const outcome = await machineOf(seed).run((ports) => script(portsOf(ports)));
-  if (outcome.kind === "died") throw new Error("nobody kills this process");
+  if (outcome.kind === "died") throw new Error("the process died unexpectedly");
   return outcome.value;
 }
 
 /** Node 0 is the sole voter. */
 export const alone = { nodeId: 0, voters: [], electionTimeoutMs: 1000, connect: undefined } as const;
 
-/** The signal of someone who waits as long as it takes. */
+/** A signal that never aborts. */
 export const patient: AbortSignal = new AbortController().signal;

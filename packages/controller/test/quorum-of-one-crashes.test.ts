@@ -23,7 +23,7 @@ class Promises {
     return this.unknown;
   }
 
-  answered(): void {
+  acknowledged(): void {
     this.committed = [...this.committed, ...this.unknown];
     this.unknown = [];
   }
@@ -49,7 +49,7 @@ async function live(machine: DiskOnly, promises: Promises, proposals: number): P
     for (let at = 0; at < proposals; at += 1) {
       const texts = promises.propose(at % 3 === 1 ? 2 : 1);
       expect(await log.propose(texts.map(bytesOf), heard.term)).toBe("committed");
-      promises.answered();
+      promises.acknowledged();
       const last = heard.entries.at(-1)!;
       if (at % 2 === 1) await log.saveSnapshot({ index: last.index, term: last.term, parts: heard.texts.map(bytesOf) });
     }

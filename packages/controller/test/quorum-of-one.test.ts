@@ -24,7 +24,7 @@ async function withLog<Value>(
     await log.start(heard);
     return script(log, heard, ports);
   });
-  if (outcome.kind === "died") throw new Error("nobody kills this process");
+  if (outcome.kind === "died") throw new Error("the process died unexpectedly");
   return outcome.value;
 }
 

@@ -4,14 +4,14 @@ import type { Outcome } from "@varve/api";
 import { ClusterError } from "@varve/model";
 
 /** Code and message of what `decide` throws. */
-export function refusal(decide: () => unknown): readonly [string, string] {
+export function rejection(decide: () => unknown): readonly [string, string] {
   try {
     decide();
   } catch (error) {
     if (error instanceof ClusterError) return [error.code, error.message];
     throw error;
   }
-  throw new Error("it was not refused");
+  throw new Error("the decision was not rejected");
 }
 
 /** Of each outcome its value, or the code of its failure. */

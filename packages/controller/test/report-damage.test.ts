@@ -4,7 +4,7 @@ import { replayAll } from "@varve/metadata";
 import { expect, test } from "vitest";
 import { reportDamage } from "../src/decide/report-damage.ts";
 import { clusterOf, lines, newTopic, topicIdOf, withPartition, withTopics } from "./images.ts";
-import { refusal, values } from "./refusal.ts";
+import { rejection, values } from "./refusal.ts";
 
 /** orders-0 is `1* 2+ 3+ @0`; brokers are registered with their own numbers as epochs. */
 const cluster = withTopics(clusterOf(1, 2, 3), 1, newTopic("orders", { config: new Map([["min.insync.replicas", "2"]]) }));
@@ -40,5 +40,5 @@ test("a report with the wrong leader or broker epoch changes nothing", () => {
   const later = withPartition(cluster, 0, {});
   const asked = (leaderEpoch: number) => values(reportDamage(later, 2, 2, [{ id, leaderEpoch }]).response);
   expect([asked(0), asked(2)]).toEqual([["FENCED_LEADER_EPOCH"], ["NOT_CONTROLLER"]]);
-  expect(refusal(() => reportDamage(later, 2, 1, [{ id, leaderEpoch: 1 }]))).toEqual(["STALE_BROKER_EPOCH", expect.anything()]);
+  expect(rejection(() => reportDamage(later, 2, 1, [{ id, leaderEpoch: 1 }]))).toEqual(["STALE_BROKER_EPOCH", expect.anything()]);
 });

@@ -22,7 +22,7 @@ import { alterQuotas } from "../src/decide/alter-quotas.ts";
 import { alterUsers } from "../src/decide/alter-users.ts";
 import { requestSecurityChangesMax } from "../src/limits.ts";
 import { clusterOf, uuidOf } from "./images.ts";
-import { refusal, values } from "./refusal.ts";
+import { rejection, values } from "./refusal.ts";
 
 const empty = replay(clusterOf(1), { kind: "feature-level", level: 3 });
 const [sha256, sha512] = ["SCRAM-SHA-256", "SCRAM-SHA-512"] as const;
@@ -189,5 +189,5 @@ test("the caps on users and quotas count earlier items of the request, and still
 });
 
 test("a request with too many items is rejected as a whole", () => {
-  expect(refusal(() => createAcls(empty, new Array(requestSecurityChangesMax + 1).fill(acl)))[0]).toBe("INVALID_REQUEST");
+  expect(rejection(() => createAcls(empty, new Array(requestSecurityChangesMax + 1).fill(acl)))[0]).toBe("INVALID_REQUEST");
 });

@@ -16,7 +16,7 @@ interface Stage {
   readonly sessions: Sessions;
   readonly peers: PeerProcesses;
   readonly image: MetadataImage;
-  /** Who was reported, when, and why. */
+  /** Which broker was reported, when, and why. */
   readonly gone: [brokerId: number, atMs: number, why: string][];
   readonly wait: (ms: number) => Promise<void>;
   /** Heartbeats of these brokers, each second, while time goes on. */

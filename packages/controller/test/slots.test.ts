@@ -65,7 +65,7 @@ test("a slot of an unknown version is not treated as corrupt", async () => {
     file.writeSync(other, 0);
     await file.close();
     const connect = () => {
-      throw new Error("it speaks to nobody");
+      throw new Error("unexpected connection");
     };
     const opening = openQuorum(ports, { nodeId: 1, folder: "controller", voters, electionTimeoutMs: 500, connect });
     await expect(opening).rejects.toMatchObject({ code: "UNSUPPORTED_VERSION" });

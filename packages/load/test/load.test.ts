@@ -90,14 +90,14 @@ test("a fetch load advances, releases its window and wraps at the end offset", (
   const load = new FetchLoad(stream, options, counts);
   load.start();
   expect(stream.asked[0]?.request.entries).toEqual([{ id: partitions[0], from: 0, maxBytes: 1_048_576, leaderEpoch: undefined }]);
-  const answer: FetchResult = {
+  const response: FetchResult = {
     kind: "batches",
     highWatermark: toOffset(recordCount),
     logStart: offsetZero,
     chunks: [batch],
     byteLength: 16_384,
   };
-  stream.asked[0]?.done([answer], 16_500);
+  stream.asked[0]?.done([response], 16_500);
   expect(counts).toMatchObject({ ops: 1, bytes: 16_384, records: recordCount });
   expect(stream.released).toEqual([16_500]);
   expect(stream.asked[1]?.request.entries[0]?.from).toBe(0);

@@ -67,7 +67,7 @@ test("a truncation waits for a running deletion, and appends wait for both", asy
 });
 
 test("a failed deletion does not block appends, and the next retention check retries it", async () => {
-  for (const [kind, refusal] of [
+  for (const [kind, rejection] of [
     ["disk.unlink", "no-space"],
     ["disk.sync-folder", "too-many-files"],
   ] as const) {
@@ -80,7 +80,7 @@ test("a failed deletion does not block appends, and the next retention check ret
       under.disk.failNext(
         kind,
         kind === "disk.unlink" ? `${log.segments.directory}/00000000000000000000.log` : log.segments.directory,
-        refusal,
+        rejection,
       );
       const bytes = log.byteLength;
       await expect(log.retain(0)).rejects.toThrowError("refuse");

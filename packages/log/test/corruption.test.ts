@@ -132,13 +132,13 @@ test("a read reports a bit flip below the recovery point, and later batches stay
   const outcome = await under.run(async (ports) => {
     const log = (await open(ports, { tailBytesMax: 0 })).get(partition(0))!;
     const below = await log.read(0 as Offset, 100_000, 3 as Offset);
-    const damaged = await log.read(3 as Offset, 100_000, log.logEnd);
-    if (damaged.kind !== "damaged") throw new Error(`a read of what is damaged answers ${damaged.kind}`);
-    const behind = await log.read(damaged.resumeAt, 100_000, log.logEnd);
+    const corrupt = await log.read(3 as Offset, 100_000, log.logEnd);
+    if (corrupt.kind !== "damaged") throw new Error(`a read of corrupt data returned ${corrupt.kind}`);
+    const behind = await log.read(corrupt.resumeAt, 100_000, log.logEnd);
     return {
       below: below.kind,
-      error: damaged.error,
-      resumeAt: damaged.resumeAt,
+      error: corrupt.error,
+      resumeAt: corrupt.resumeAt,
       behind: behind.kind === "batches" ? behind.nextOffset : behind.kind,
     };
   });

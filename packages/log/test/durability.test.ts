@@ -175,7 +175,7 @@ test("a failed fsync takes the store offline and is reported once", async () => 
     await sleep(ports.clock, 10_000);
     expect([log.durableEnd, failures.length]).toEqual([1, 1]);
   });
-  // Started again, it has everything that was acknowledged; after a power cut too.
+  // Every acknowledged record survives a restart, even after a power loss.
   under.machine.kill("power", "drop");
   const found = await under.run(async (ports) => (await open(ports)).get(partition(0))!.logEnd);
   // What the failed sync covered may be there or not.

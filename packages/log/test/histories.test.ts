@@ -11,13 +11,13 @@ const seedsPerTest = 250;
 const counts = new Map<string, number>();
 
 test.each([0, 1, 2, 3])("random histories match the model after every crash, part %i", async (part) => {
-  let lives = 0;
+  let incarnations = 0;
   for (let seed = 1 + part * seedsPerTest; seed <= (part + 1) * seedsPerTest; seed++) {
     const crashed = await crashSeed(drawCrashing(seed));
-    lives += crashed.lives;
+    incarnations += crashed.incarnations;
     for (const [what, count] of crashed.counts) counts.set(what, (counts.get(what) ?? 0) + count);
   }
-  expect(lives).toBeGreaterThan(seedsPerTest);
+  expect(incarnations).toBeGreaterThan(seedsPerTest);
 });
 
 test("a seed reproduces the same crashes and bytes", async () => {
@@ -29,11 +29,11 @@ test("a seed reproduces the same crashes and bytes", async () => {
 });
 
 test("a disk failure during post-recovery checks loses no acked data", async () => {
-  expect((await crashSeed(drawCrashing(504_826))).lives).toBeGreaterThan(1);
+  expect((await crashSeed(drawCrashing(504_826))).incarnations).toBeGreaterThan(1);
 });
 
 test("if one of two concurrent fsyncs of a file fails, neither is trusted", async () => {
-  expect((await crashSeed(drawCrashing(12_133))).lives).toBeGreaterThan(1);
+  expect((await crashSeed(drawCrashing(12_133))).incarnations).toBeGreaterThan(1);
 });
 
 test("the histories cover every kind of fault and commit", () => {

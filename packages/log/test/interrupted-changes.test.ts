@@ -5,11 +5,11 @@ import { expect, test } from "vitest";
 import type { JournaledLog } from "../src/partition-log/journaled-log.ts";
 import { append, appendDurably, at, batch, contents, durable, machine, open, partition, topicConfig } from "./harness.ts";
 
-const folder = "AAAAAAAAAAAAAAAAAAAAAA-0";
+const logDirectory = "AAAAAAAAAAAAAAAAAAAAAA-0";
 const config = { ...topicConfig, "segment.bytes": 2_000 };
 
 /** Each disk operation of a two-segment truncation or a reset that can fail transiently. */
-const refusals = [
+const rejections = [
   ["reset", "disk.create", "00000000000000000040.log"],
   ["reset", "disk.unlink", "00000000000000000000.log"],
   ["reset", "disk.unlink", "00000000000000000008.index"],
@@ -19,7 +19,7 @@ const refusals = [
   ["truncation", "disk.truncate", "00000000000000000000.log"],
 ] as const;
 
-test.each(refusals)("a %s whose %s of %s fails is retried, and blocks appends until then", async (kind, effect, file) => {
+test.each(rejections)("a %s whose %s of %s fails is retried, and blocks appends until then", async (kind, effect, file) => {
   const under = machine();
   await under.run(async (ports) => {
     const store = await open(ports);
@@ -27,7 +27,7 @@ test.each(refusals)("a %s whose %s of %s fails is retried, and blocks appends un
     const other = await store.create(partition(1), "orders", topicConfig);
     for (let number = 0; number < 8; number++) await append(log, batch(2, 300));
     await durable(ports, log);
-    under.disk.failNext(effect, `${folder}/${file}`, "no-space");
+    under.disk.failNext(effect, `${logDirectory}/${file}`, "no-space");
     const change = kind === "reset" ? log.resetTo(at(40)) : log.truncateTo(at(2), 0);
     await expect(change).rejects.toMatchObject({ code: "KAFKA_STORAGE_ERROR" });
     expect(log.appendAsLeader(batch(), 0, 0)).toMatchObject({ kind: "refused" });
@@ -52,7 +52,7 @@ test("recovery completes a reset that failed before a crash", async () => {
     const log = await (await open(ports)).create(partition(0), "orders", config);
     for (let number = 0; number < 8; number++) await append(log, batch(2, 300));
     await durable(ports, log);
-    under.disk.failNext("disk.unlink", `${folder}/00000000000000000008.log`, "no-space");
+    under.disk.failNext("disk.unlink", `${logDirectory}/00000000000000000008.log`, "no-space");
     await expect(log.resetTo(at(40))).rejects.toMatchObject({ code: "KAFKA_STORAGE_ERROR" });
   });
   under.machine.kill("power", "drop");
@@ -64,10 +64,10 @@ test("recovery completes a reset that failed before a crash", async () => {
 
 /** Each disk operation of a drop that can fail transiently. */
 const removals = [
-  ["disk.unlink", `${folder}/partition.metadata`],
-  ["disk.unlink", `${folder}/00000000000000000000.log`],
-  ["disk.unlink", `${folder}/00000000000000000008.index`],
-  ["disk.remove-folder", folder],
+  ["disk.unlink", `${logDirectory}/partition.metadata`],
+  ["disk.unlink", `${logDirectory}/00000000000000000000.log`],
+  ["disk.unlink", `${logDirectory}/00000000000000000008.index`],
+  ["disk.remove-folder", logDirectory],
   ["disk.sync-folder", ""],
 ] as const;
 
@@ -79,7 +79,7 @@ test.each(removals)("a drop whose %s of %s fails is retried and leaves no files"
     for (let number = 0; number < 8; number++) await append(log, batch(2, 300));
     under.disk.failNext(effect, path, "too-many-files");
     await store.drop(partition(0));
-    expect(await ports.disk.list("")).not.toContain(folder);
+    expect(await ports.disk.list("")).not.toContain(logDirectory);
     await sleep(ports.clock, 3_000);
     await appendDurably(ports, await store.create(partition(0), "orders", config));
     await store.close();
@@ -93,15 +93,16 @@ test("shutdown does not wait for a drop that keeps failing", async () => {
     const store = await open(ports);
     await append(await store.create(partition(0), "orders", config));
     let isClosed = false;
-    const refuse = async () => {
-      for (; !isClosed; await sleep(ports.clock, 200)) under.disk.failNext("disk.unlink", `${folder}/partition.metadata`, "too-many-files");
+    const reject = async () => {
+      for (; !isClosed; await sleep(ports.clock, 200))
+        under.disk.failNext("disk.unlink", `${logDirectory}/partition.metadata`, "too-many-files");
     };
-    const refusing = refuse();
+    const rejecting = reject();
     const dropping = store.drop(partition(0)).catch((error: unknown) => error);
     await sleep(ports.clock, 3_000);
     await store.close();
     isClosed = true;
-    await refusing;
+    await rejecting;
     expect(await dropping).toMatchObject({ code: "KAFKA_STORAGE_ERROR" });
   });
 });
@@ -113,7 +114,7 @@ test("a failed directory sync after a roll is retried before the new segment cou
     const log = await (await open(ports, options)).create(partition(0), "orders", config);
     await appendDurably(ports, log, batch(1, 1_000));
     await sleep(ports.clock, 7_000);
-    under.disk.failNext("disk.sync-folder", folder, "too-many-files");
+    under.disk.failNext("disk.sync-folder", logDirectory, "too-many-files");
     // This rolls, and commits directly.
     await appendDurably(ports, log, batch(1, 1_800));
     expect(under.trace.counts.get("disk.fault.refused")).toBe(1);

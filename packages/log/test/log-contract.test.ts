@@ -23,10 +23,10 @@ const silent: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error:
 const uncounted: Metrics = { counter: () => ({ add: () => {} }), gauge: () => {}, histogram: () => ({ observe: () => {} }) };
 
 logContract("Node's disk", async (config, script) => {
-  const folder = await mkdtemp(join(tmpdir(), "varve-log-"));
+  const logDirectory = await mkdtemp(join(tmpdir(), "varve-log-"));
   const ports = {
     clock: nodeClock,
-    disk: nodeDisk(folder),
+    disk: nodeDisk(logDirectory),
     entropy: nodeEntropy(),
     compression: nodeCompression,
     logger: silent,
@@ -42,6 +42,6 @@ logContract("Node's disk", async (config, script) => {
     await script({ log, clock: ports.clock, compression: nodeCompression });
   } finally {
     await store.close();
-    await rm(folder, { recursive: true });
+    await rm(logDirectory, { recursive: true });
   }
 });

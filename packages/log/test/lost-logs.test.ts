@@ -8,7 +8,7 @@ import type { LogStore } from "../src/log.ts";
 import { appendDurably, batch, contents, machine, open, partition, topicConfig } from "./harness.ts";
 
 const [first, second] = [partition(0), partition(1)];
-const folder = "AAAAAAAAAAAAAAAAAAAAAA-0";
+const logDirectory = "AAAAAAAAAAAAAAAAAAAAAA-0";
 
 type End = "clean" | "process";
 
@@ -35,7 +35,7 @@ const ends: readonly End[] = ["clean", "process"];
 
 test.each(ends)("after a %s stop, a missing partition is listed as lost until reported, and the others open", async (end) => {
   const under = await twoLogs(end);
-  under.disk.root.set(under.disk.nextSequence(), folder, undefined);
+  under.disk.root.set(under.disk.nextSequence(), logDirectory, undefined);
   await expect(under.run((ports) => open(ports))).rejects.toThrow(CorruptionError);
   under.machine.kill("process");
   for (let start = 0; start < 3; start += 1) {
@@ -51,17 +51,17 @@ test.each(ends)("after a %s stop, a missing partition is listed as lost until re
 
 test("a recreated log no longer counts as lost, even if never reported", async () => {
   const under = await twoLogs("process");
-  under.disk.root.set(under.disk.nextSequence(), folder, undefined);
+  under.disk.root.set(under.disk.nextSequence(), logDirectory, undefined);
   await opened(under, async (store, ports) => appendDurably(ports, await store.create(first, "orders", topicConfig), batch(1)));
   expect(await opened(under, (store) => [store.lostLogs, store.get(first)?.logEnd])).toEqual([[], 1]);
 });
 
 test.each(ends)("after a %s stop, a directory without valid metadata is lost and quarantined", async (end) => {
   const under = await twoLogs(end);
-  under.disk.flipBit(`${folder}/partition.metadata`, 15);
+  under.disk.flipBit(`${logDirectory}/partition.metadata`, 15);
   expect(await opened(under, (store) => store.lostLogs)).toEqual([first]);
-  expect(under.disk.root.names()).not.toContain(folder);
-  expect(under.disk.directory(`quarantine/kept-1/${folder}`).names()).toContain("00000000000000000000.log");
+  expect(under.disk.root.names()).not.toContain(logDirectory);
+  expect(under.disk.directory(`quarantine/kept-1/${logDirectory}`).names()).toContain("00000000000000000000.log");
 });
 
 test("corrupt shared state resets the data directory and changes its id", async () => {
@@ -70,12 +70,12 @@ test("corrupt shared state resets the data directory and changes its id", async 
   under.disk.flipBit("recovery-point-offset-checkpoint", 5);
   const after = await opened(under, (store) => [store.identity, [...store.logs()].length] as const);
   expect(after).toEqual([{ ...before, directoryId: expect.not.stringMatching(before.directoryId) }, 0]);
-  expect(under.disk.directory("quarantine/kept-1").names()).toContain(folder);
+  expect(under.disk.directory("quarantine/kept-1").names()).toContain(logDirectory);
 });
 
 test("a possible only copy stays in quarantine, even on a full disk", async () => {
   const under = await twoLogs("process");
-  under.disk.flipBit(`${folder}/partition.metadata`, 15);
+  under.disk.flipBit(`${logDirectory}/partition.metadata`, 15);
   under.disk.capacityBytes = under.disk.usedBytes + 100;
   await expect(opened(under, () => undefined)).rejects.toThrow();
   under.machine.kill("process");
@@ -86,7 +86,7 @@ test("a possible only copy stays in quarantine, even on a full disk", async () =
       await store.create(second, "orders", topicConfig);
     }
   });
-  expect(under.disk.contents(`quarantine/kept-1/${folder}/00000000000000000000.log`).length).toBeGreaterThan(300);
+  expect(under.disk.contents(`quarantine/kept-1/${logDirectory}/00000000000000000000.log`).length).toBeGreaterThan(300);
 });
 
 test.each(["flipBit", "markBadSector"] as const)("a corrupt clean-shutdown marker (%s) only causes a recovery", async (how) => {
@@ -97,7 +97,7 @@ test.each(["flipBit", "markBadSector"] as const)("a corrupt clean-shutdown marke
 
 test.each(ends)("after a %s stop, an unreadable metadata file loses only its partition", async (end) => {
   const under = await twoLogs(end);
-  under.disk.markBadSector(`${folder}/partition.metadata`, 15);
+  under.disk.markBadSector(`${logDirectory}/partition.metadata`, 15);
   expect(await opened(under, (store) => [store.lostLogs, store.get(second)?.logEnd])).toEqual([[first], 3]);
 });
 
@@ -111,7 +111,7 @@ test("an unreadable tail loses only its partition", async () => {
     await sleep(ports.clock, 1);
     under.machine.kill("process");
   });
-  under.disk.markBadSector(`${folder}/00000000000000000000.log`, 100);
+  under.disk.markBadSector(`${logDirectory}/00000000000000000000.log`, 100);
   await opened(under, async (store, ports) => {
     expect([store.lostLogs, store.get(second)?.logEnd]).toEqual([[first], 3]);
     // Nothing of the old one is read under its name.
@@ -123,7 +123,7 @@ test("an unreadable tail loses only its partition", async () => {
 
 test("a quarantined log can be recreated, and its records do not return", async () => {
   const under = await twoLogs("process");
-  const file = `${folder}/00000000000000000000.log`;
+  const file = `${logDirectory}/00000000000000000000.log`;
   await opened(under, async (store, ports) => {
     await store.quarantine(first);
     expect(store.get(first)).toBeUndefined();
@@ -146,7 +146,7 @@ test("only the newest quarantine directories are kept", async () => {
 
 test("corruption is reported when found, and to listeners set later", async () => {
   const under = await twoLogs("clean");
-  under.disk.flipBit(`${folder}/00000000000000000000.log`, 100);
+  under.disk.flipBit(`${logDirectory}/00000000000000000000.log`, 100);
   await opened(under, async (store) => {
     const heard: unknown[] = [];
     store.onCorruption((id) => heard.push(id));
@@ -161,7 +161,7 @@ test("corruption is reported when found, and to listeners set later", async () =
 
 test("a log without its last segment opens as corrupt", async () => {
   const under = await twoLogs("clean");
-  under.disk.directory(folder).set(under.disk.nextSequence(), "00000000000000000000.log", undefined);
+  under.disk.directory(logDirectory).set(under.disk.nextSequence(), "00000000000000000000.log", undefined);
   expect(await opened(under, (store) => [store.isCorrupt(first), store.get(first)?.logEnd])).toEqual([true, 3]);
 });
 
@@ -172,10 +172,10 @@ test("a segment deleted under a running store is non-fatal corruption", async ()
     const log = await store.create(first, "orders", { ...topicConfig, "segment.bytes": 4_096 });
     for (let count = 0; count < 12; count += 1) await appendDurably(ports, log, batch(1, 1_000));
     const names = under.disk
-      .directory(folder)
+      .directory(logDirectory)
       .names()
       .filter((name) => name.endsWith(".log"));
-    under.disk.directory(folder).set(under.disk.nextSequence(), names[0]!, undefined);
+    under.disk.directory(logDirectory).set(under.disk.nextSequence(), names[0]!, undefined);
     const resumeAt = Number(names[1]!.slice(0, 20)) as Offset;
     expect(await log.read(0 as Offset, 1_000, log.logEnd)).toMatchObject({ kind: "damaged", from: 0, resumeAt });
     expect([store.isCorrupt(first), (await log.read(resumeAt, 1_000, log.logEnd)).kind]).toEqual([true, "batches"]);
@@ -191,5 +191,5 @@ test("a log is deleted instead of quarantined when space is short", async () => 
     under.disk.capacityBytes = Number.MAX_SAFE_INTEGER;
   });
   expect(under.disk.root.names()).not.toContain("quarantine");
-  expect(under.disk.root.names()).not.toContain(folder);
+  expect(under.disk.root.names()).not.toContain(logDirectory);
 });

@@ -17,12 +17,12 @@ test("a fatal background sync error is reported even after a concurrent transien
       };
       const tuning = { firstFileBytesMax: 8_192, usedFilesTarget: 1, unsyncedMsMax: 600_000, growthDelayMs: 1, syncsAtOnceMax: 2 };
       const store = await open(ports, { journalFileBytes: 8_192, journalWaitingBytesMax: 8_192, onDiskFailure, tuning });
-      const refused = await store.create(partition(0), "orders", topicConfig);
+      const rejected = await store.create(partition(0), "orders", topicConfig);
       const failing = await store.create(partition(1), "orders", topicConfig);
       await sleep(ports.clock, 500);
       under.disk.failNext("disk.create", "AAAAAAAAAAAAAAAAAAAAAA-0/leader-epoch-checkpoint.tmp", "too-many-files");
       under.disk.failNextSync("AAAAAAAAAAAAAAAAAAAAAA-1/00000000000000000000.log");
-      await appendDurably(ports, refused, batch(1, 10));
+      await appendDurably(ports, rejected, batch(1, 10));
       // Until the ring must be freed, and both are synced for it.
       for (let number = 0; number < 7 && !hasFailed; number++) {
         await append(failing, batch(1, 3_000));

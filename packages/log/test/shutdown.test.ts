@@ -7,7 +7,7 @@ import type { LogStore, LogStoreOptions } from "../src/log.ts";
 import type { JournaledLog } from "../src/partition-log/journaled-log.ts";
 import { append, appendDurably, at, batch, contents, durable, machine, open, partition, topicConfig } from "./harness.ts";
 
-const folders = ["AAAAAAAAAAAAAAAAAAAAAA-0", "AAAAAAAAAAAAAAAAAAAAAA-1"] as const;
+const directories = ["AAAAAAAAAAAAAAAAAAAAAA-0", "AAAAAAAAAAAAAAAAAAAAAA-1"] as const;
 const config = { ...topicConfig, "segment.bytes": 2_000 };
 /** One small file, which two commits fill. */
 const smallRing = { journalFiles: 1, tuning: { firstFileBytesMax: 8_192, usedFilesTarget: 4, unsyncedMsMax: 60_000 } };
@@ -15,7 +15,7 @@ const smallRing = { journalFiles: 1, tuning: { firstFileBytesMax: 8_192, usedFil
 const stopMsMax = 120_000;
 
 /** Fails a disk operation until the returned function is called. */
-function refuseAlways({ disk }: DiskOnly, effect: string, path: string): () => void {
+function rejectAlways({ disk }: DiskOnly, effect: string, path: string): () => void {
   disk.onEffect = (_, kind, where) => {
     if (kind === effect && where === path) disk.failNext(effect, path, "too-many-files");
   };
@@ -45,7 +45,7 @@ test("an aborted shutdown waits for a running truncation before releasing the di
     const log = (await store.create(partition(1), "orders", config)) as JournaledLog;
     for (let number = 0; number < 8; number++) await append(log, batch(2, 300));
     await durable(ports, log);
-    const allow = refuseAlways(under, "disk.unlink", `${folders[0]}/partition.metadata`);
+    const allow = rejectAlways(under, "disk.unlink", `${directories[0]}/partition.metadata`);
     const dropping = store.drop(partition(0)).catch((error: unknown) => error);
     await sleep(ports.clock, 2_200);
     under.disk.faults = { ...healthyDisk, nameMs: 20_000 };
@@ -81,7 +81,7 @@ test.each([
     await append(await store.create(partition(0), "orders", config));
     const log = (await store.create(partition(1), "orders", config)) as JournaledLog;
     await sleep(ports.clock, 10_000);
-    refuseAlways(under, "disk.unlink", `${folders[0]}/partition.metadata`);
+    rejectAlways(under, "disk.unlink", `${directories[0]}/partition.metadata`);
     const dropping = store.drop(partition(0)).catch((error: unknown) => error);
     await sleep(ports.clock, 2_200);
     under.disk.faults = { ...healthyDisk, syncMs: 20_000 };
@@ -158,7 +158,7 @@ test.each(waits)("shutdown with %s does not wait for a journal pinned by another
 });
 
 test("a fatal error closing one log is reported despite a transient error in another", async () => {
-  let refusals = 0;
+  let rejections = 0;
   // The seed decides which comes first.
   for (let seed = 1; seed <= 8; seed++) {
     const under = machine(seed);
@@ -166,15 +166,15 @@ test("a fatal error closing one log is reported despite a transient error in ano
     await under.run(async (ports) => {
       const store = await open(ports, { onDiskFailure: (error) => failures.push(error) });
       for (const number of [0, 1]) await appendDurably(ports, await store.create(partition(number), "orders", config));
-      under.disk.failNext("disk.create", `${folders[0]}/00000000000000000001.snapshot.tmp`, "too-many-files");
-      under.disk.failNextSync(`${folders[1]}/00000000000000000000.log`);
-      const failure = { kind: "io", path: `${folders[1]}/00000000000000000000.log` };
+      under.disk.failNext("disk.create", `${directories[0]}/00000000000000000001.snapshot.tmp`, "too-many-files");
+      under.disk.failNextSync(`${directories[1]}/00000000000000000000.log`);
+      const failure = { kind: "io", path: `${directories[1]}/00000000000000000000.log` };
       await expect(store.close()).rejects.toMatchObject(failure);
       expect(failures).toMatchObject([failure]);
     });
-    refusals += under.trace.counts.get("disk.fault.refused") ?? 0;
+    rejections += under.trace.counts.get("disk.fault.refused") ?? 0;
   }
-  expect(refusals).toBeGreaterThan(0);
+  expect(rejections).toBeGreaterThan(0);
 });
 
 test("a fatal background error during shutdown is reported and ends the shutdown", async () => {
@@ -184,7 +184,7 @@ test("a fatal background error during shutdown is reported and ends the shutdown
     const store = await open(ports, { tuning: { unsyncedMsMax: 1_000 }, onDiskFailure: (error) => failures.push(error) });
     await appendDurably(ports, await store.create(partition(0), "orders", config));
     under.disk.faults = { ...healthyDisk, syncMs: 5_000 };
-    under.disk.failNextSync(`${folders[0]}/00000000000000000000.log`);
+    under.disk.failNextSync(`${directories[0]}/00000000000000000000.log`);
     await sleep(ports.clock, 1_100);
     under.disk.faults = healthyDisk;
     await expect(closesInTime(ports, store)).rejects.toMatchObject({ kind: "io" });

@@ -80,22 +80,22 @@ test("a wrong cluster, node or format, or a missing identity, fails startup with
     await store.create(partition(0), "orders", topicConfig);
     await store.close();
   });
-  const refusal = async (options: Parameters<typeof open>[1]) => {
+  const rejection = async (options: Parameters<typeof open>[1]) => {
     const opening = under.run((ports) => open(ports, options));
     await expect(opening).rejects.toBeInstanceOf(DataDirectoryError);
     under.machine.kill("process");
     return opening.catch((error: DataDirectoryError) => [error.problem, error.message]);
   };
-  expect(await refusal({ clusterId: "other" })).toEqual([
+  expect(await rejection({ clusterId: "other" })).toEqual([
     "other-cluster",
     expect.stringContaining("belongs to cluster cluster, this node to other"),
   ]);
-  expect(await refusal({ nodeId: 2 })).toEqual(["other-node", expect.stringContaining("belongs to node 1, this is node 2")]);
+  expect(await rejection({ nodeId: 2 })).toEqual(["other-node", expect.stringContaining("belongs to node 1, this is node 2")]);
   const identity = under.disk.contents("meta.properties");
   under.disk.overwrite("meta.properties", new TextDecoder().decode(identity).indexOf("version=") + 8, Uint8Array.of("9".charCodeAt(0)));
-  expect(await refusal({})).toEqual(["other-format", expect.stringContaining("format 9, but this release supports up to 2")]);
+  expect(await rejection({})).toEqual(["other-format", expect.stringContaining("format 9, but this release supports up to 2")]);
   await under.run(({ disk }) => disk.unlink("meta.properties"));
-  expect(await refusal({})).toEqual(["damaged", expect.stringContaining("meta.properties is missing, but the directory holds data")]);
+  expect(await rejection({})).toEqual(["damaged", expect.stringContaining("meta.properties is missing, but the directory holds data")]);
 });
 
 test("a second store cannot open a locked directory", async () => {

@@ -11,12 +11,12 @@ import { PendingReads, readMsMax } from "../src/partition-log/pending-reads.ts";
 import { scrubFirstMs, scrubStepMs, stepMsMax } from "../src/store/maintenance.ts";
 import { append, appendDurably, at, batch, contents, durable, machine, open, partition, topicConfig } from "./harness.ts";
 
-const folder = "AAAAAAAAAAAAAAAAAAAAAA-0";
+const logDirectory = "AAAAAAAAAAAAAAAAAAAAAA-0";
 const config = { ...topicConfig, "segment.bytes": 2_000 };
 const noFiles = { ...healthyDisk, tooManyFiles: 1 };
 
 /** Starts failing at the first operation with this kind and path prefix. */
-function refuseFrom({ disk }: DiskOnly, kind: string, path: string, faults: typeof healthyDisk): void {
+function rejectFrom({ disk }: DiskOnly, kind: string, path: string, faults: typeof healthyDisk): void {
   disk.onEffect = (_, what, where) => {
     if (what === kind && where.startsWith(path)) disk.faults = faults;
   };
@@ -34,11 +34,11 @@ test("a roll without a file descriptor blocks only its own log, and is retried",
     const log = await store.create(partition(0), "orders", config);
     const other = await store.create(partition(1), "orders", topicConfig);
     for (let number = 0; number < 3; number++) await appendDurably(ports, log, batch(1, 500));
-    under.disk.failNext("disk.create", `${folder}/00000000000000000003.log`, "too-many-files");
+    under.disk.failNext("disk.create", `${logDirectory}/00000000000000000003.log`, "too-many-files");
     await log.checkCapacity(900);
-    const refused = log.appendAsLeader(batch(1, 900), 0, 0);
-    expect(refused).toMatchObject({ kind: "refused", failure: { code: "KAFKA_STORAGE_ERROR" } });
-    expect(JSON.stringify(refused)).not.toContain("bytes free");
+    const rejected = log.appendAsLeader(batch(1, 900), 0, 0);
+    expect(rejected).toMatchObject({ kind: "refused", failure: { code: "KAFKA_STORAGE_ERROR" } });
+    expect(JSON.stringify(rejected)).not.toContain("bytes free");
     expect(store.writeRejection).toBeUndefined();
     expect([log.isStalled, other.isStalled]).toEqual([true, false]);
     await appendDurably(ports, other);
@@ -55,7 +55,7 @@ test("journal growth is retried after running out of descriptors", async () => {
   const under = machine();
   await under.run(async (ports) => {
     const store = await open(ports, { journalFiles: 3 });
-    refuseFrom(under, "disk.create", "journal/0001", noFiles);
+    rejectFrom(under, "disk.create", "journal/0001", noFiles);
     await sleep(ports.clock, 5_000);
     expect(await ports.disk.list("journal").catch(() => [])).toEqual([]);
     calm(under);
@@ -69,7 +69,7 @@ test("a clean shutdown removes a log whose creation and rollback both failed", a
   const under = machine();
   await under.run(async (ports) => {
     const store = await open(ports);
-    refuseFrom(under, "disk.rename", `${folder}/partition.metadata`, noFiles);
+    rejectFrom(under, "disk.rename", `${logDirectory}/partition.metadata`, noFiles);
     await expect(store.create(partition(0), "orders", config)).rejects.toMatchObject({ code: "KAFKA_STORAGE_ERROR" });
     calm(under);
     expect(store.get(partition(0))).toBeUndefined();
@@ -79,7 +79,7 @@ test("a clean shutdown removes a log whose creation and rollback both failed", a
     const store = await open(ports);
     expect(store.startedClean).toBe(true);
     expect([...store.logs()]).toEqual([]);
-    expect(await ports.disk.list("")).not.toContain(folder);
+    expect(await ports.disk.list("")).not.toContain(logDirectory);
   });
 });
 
@@ -112,7 +112,7 @@ test("a truncation just after an unreadable batch succeeds", async () => {
   await under.run(async (ports) => {
     const store = await open(ports, { tailBytesMax: 0 });
     const log = store.get(partition(0))!;
-    under.disk.markBadSector(`${folder}/00000000000000000000.log`, 9_000 + 5_000);
+    under.disk.markBadSector(`${logDirectory}/00000000000000000000.log`, 9_000 + 5_000);
     await log.truncateTo(at(2), 0);
     await appendDurably(ports, log);
     expect(log.logEnd).toBe(3);
@@ -147,12 +147,12 @@ test("a segment that could not be deleted stays readable until the next retentio
     const log = (await store.create(partition(0), "orders", config)) as JournaledLog;
     for (let number = 0; number < 8; number++) await append(log, batch(2, 300));
     await durable(ports, log);
-    under.disk.failNext("disk.unlink", `${folder}/00000000000000000000.index`, "no-space");
+    under.disk.failNext("disk.unlink", `${logDirectory}/00000000000000000000.index`, "no-space");
     await expect(log.raiseLogStart(at(9))).rejects.toMatchObject({ code: "KAFKA_STORAGE_ERROR" });
     expect(log.logStart).toBe(9);
     await sleep(ports.clock, 2_000);
     expect(await log.retain(ports.clock.wallMs())).toBe(2);
-    const segments = (await ports.disk.list(folder)).filter((name) => name.endsWith(".log"));
+    const segments = (await ports.disk.list(logDirectory)).filter((name) => name.endsWith(".log"));
     expect(segments[0]).toBe("00000000000000000008.log");
     expect((await contents(log)).map(({ base }) => base)).toEqual([8, 10, 12, 14]);
     await store.close();
@@ -165,7 +165,7 @@ test("a truncation is retried after a transient read error", async () => {
     const log = await (await open(ports)).create(partition(0), "orders", { ...topicConfig, "index.interval.bytes": 1_000_000 });
     for (let number = 0; number < 8; number++) await append(log, batch(2, 300));
     await durable(ports, log);
-    refuseFrom(under, "disk.write-sync", "journal/", { ...healthyDisk, readFails: 1 });
+    rejectFrom(under, "disk.write-sync", "journal/", { ...healthyDisk, readFails: 1 });
     await expect(log.truncateTo(at(6), 0)).rejects.toMatchObject({ code: "KAFKA_STORAGE_ERROR", cause: { kind: "unreadable" } });
     expect(log.appendAsLeader(batch(), 0, 0)).toMatchObject({ kind: "refused" });
     calm(under);
@@ -176,11 +176,13 @@ test("a truncation is retried after a transient read error", async () => {
 });
 
 test("settleUnlessFatal waits for other tasks after a transient error, but not after a fatal one", async () => {
-  const refusal = (kind: "no-space" | "too-many-files") => Promise.reject(new DiskError(kind, "a", "refused"));
+  const rejection = (kind: "no-space" | "too-many-files") => Promise.reject(new DiskError(kind, "a", "refused"));
   const never = new Promise<void>(() => {});
-  await expect(settleUnlessFatal([never, refusal("no-space"), Promise.reject(new DiskError("io", "b", "failed"))])).rejects.toMatchObject({
-    path: "b",
-  });
+  await expect(settleUnlessFatal([never, rejection("no-space"), Promise.reject(new DiskError("io", "b", "failed"))])).rejects.toMatchObject(
+    {
+      path: "b",
+    },
+  );
   await expect(settleUnlessFatal([never, Promise.reject(new ClusterError("KAFKA_STORAGE_ERROR", "failed"))])).rejects.toBeInstanceOf(
     ClusterError,
   );
@@ -188,7 +190,7 @@ test("settleUnlessFatal waits for other tasks after a transient error, but not a
   const slow = Promise.resolve().then(() => {
     isOver = true;
   });
-  await expect(settleUnlessFatal([refusal("too-many-files"), slow, refusal("no-space")])).rejects.toMatchObject({ kind: "no-space" });
+  await expect(settleUnlessFatal([rejection("too-many-files"), slow, rejection("no-space")])).rejects.toMatchObject({ kind: "no-space" });
   expect(isOver).toBe(true);
   await expect(settleUnlessFatal([])).resolves.toBeUndefined();
 });
@@ -200,7 +202,7 @@ test("a failed fsync is reported without waiting for side files", async () => {
     const options = { tuning: { directBytesPerPartitionMin: 500 }, onDiskFailure: () => failed++ };
     const log = await (await open(ports, options)).create(partition(0), "orders", topicConfig);
     await appendDurably(ports, log, batch(1, 800));
-    under.disk.failNextSync(`${folder}/00000000000000000000.log`);
+    under.disk.failNextSync(`${logDirectory}/00000000000000000000.log`);
     under.disk.faults = { ...healthyDisk, nameMs: 1_000 };
     // A direct commit, which also writes the epoch checkpoint.
     await append(log, batch(1, 800), 1);
@@ -221,10 +223,10 @@ test("a stalled log does not block retention of other logs", async () => {
       for (let number = 0; number < 4; number++) await appendDurably(ports, log, batch(1, 900));
       log.noteHighWatermark(log.logEnd);
     }
-    under.disk.stallDirectory(folder, 60_000);
+    under.disk.stallDirectory(logDirectory, 60_000);
     await sleep(ports.clock, 10_000 + stepMsMax + 1_000);
     expect(logs[1].logStart).toBeGreaterThan(0);
-    expect(await ports.disk.list(folder)).toContain("00000000000000000000.log");
+    expect(await ports.disk.list(logDirectory)).toContain("00000000000000000000.log");
     // Appends go on beside retention until the segment ends.
     expect(logs[0].isStalled).toBe(false);
     const room = logs[0].checkCapacity(1_900);
@@ -241,8 +243,8 @@ test("a stalled log does not block the scrub of other logs", async () => {
     const store = await open(ports, { hasPeers: true, scrubBytesPerSecond: 1_000_000 });
     const logs = [await store.create(partition(0), "orders", config), await store.create(partition(1), "orders", config)] as const;
     for (const log of logs) for (let number = 0; number < 4; number++) await appendDurably(ports, log, batch(1, 900));
-    under.disk.overwrite(`${folder.slice(0, -1)}1/00000000000000000000.log`, 200, new Uint8Array(8));
-    under.disk.stallDirectory(folder, 60_000, "all");
+    under.disk.overwrite(`${logDirectory.slice(0, -1)}1/00000000000000000000.log`, 200, new Uint8Array(8));
+    under.disk.stallDirectory(logDirectory, 60_000, "all");
     await sleep(ports.clock, scrubFirstMs + stepMsMax + 2 * scrubStepMs);
     expect(logs.map(({ id }) => store.isCorrupt(id))).toEqual([false, true]);
     await store.close();
@@ -255,7 +257,7 @@ test("a log with hanging reads starts no new ones", async () => {
     const log = await (await open(ports, { tailBytesMax: 0 })).create(partition(0), "orders", config);
     await appendDurably(ports, log);
     const read = async () => log.read(at(0), 4_096, log.logEnd);
-    under.disk.stallDirectory(folder, 60_000, "all");
+    under.disk.stallDirectory(logDirectory, 60_000, "all");
     const first = read();
     await sleep(ports.clock, readMsMax);
     expect(log.isStalled).toBe(true);

@@ -73,7 +73,7 @@ test.each([
   ["a negative broker id", { broker: { ...broker, brokerId: -1 } }, "broker_id"],
   ["broker epoch 0", { broker: { ...broker, epoch: 0 } }, "epoch"],
   ["an epoch over 2^53", { broker: { ...broker, epoch: 2 ** 60 } }, "epoch"],
-  ["a broker that nobody can reach", { broker: { ...broker, addresses: [] } }, "addresses must have 1 to 8 entries, not 0"],
+  ["a broker without addresses", { broker: { ...broker, addresses: [] } }, "addresses must have 1 to 8 entries, not 0"],
   ["nine listeners", { broker: { ...broker, addresses: Array(9).fill("a:1") } }, "addresses must have 1 to 8 entries, not 9"],
   ["an address of 300 characters", { broker: { ...broker, addresses: ["a".repeat(300)] } }, "addresses has 300"],
   ["an address for nodes of 300 characters", { broker: { ...broker, clusterAddress: "a".repeat(300) } }, "cluster_address"],
@@ -86,7 +86,7 @@ test.each([
   ["a partition below 0", { partition: { ...partition, partition: -1 } }, "partition"],
   ["a partition without replicas", { partition: { ...partition, replicas: [] } }, "replicas are empty"],
   ["a replica named twice", { partition: { ...partition, replicas: [1, 1] } }, "twice"],
-  ["a leader where nobody is in sync", { partition: { ...partition, inSyncReplicas: [] } }, "leader_id 1"],
+  ["a leader with an empty ISR", { partition: { ...partition, inSyncReplicas: [] } }, "leader_id 1"],
   ["a stranger in sync", { partition: { ...partition, inSyncReplicas: [3] } }, "not among replicas"],
   ["a leader that is not in sync", { partition: { ...partition, leaderId: 2 } }, "leader_id 2"],
   ["a negative leader epoch", { partition: { ...partition, leaderEpoch: -1 } }, "leader_epoch"],
@@ -116,7 +116,7 @@ test.each<[string, MetadataRecord, string]>([
     { kind: "partition-change", topicId: topicIdOf(3), partition: 0, ...partitionState([1, 2], { leader: 3 }) },
     "leader_id 3",
   ],
-  ["a broker that nobody can reach", brokerRecord(1, 1, { addresses: [] }), "addresses"],
+  ["a broker without addresses", brokerRecord(1, 1, { addresses: [] }), "addresses"],
   ["a cluster id that is no UUID", { kind: "cluster", clusterId: "orders" }, "cluster_id"],
   ["a topic named ..", { kind: "topic", topicId: topicIdOf(3), name: ".." }, "reserved"],
 ])("does not encode what it would reject when decoding: %s", (_, record, named) => {
@@ -135,9 +135,9 @@ test("truncated or mutated bytes yield records or an error", () => {
     fc.property(histories, fc.nat(), fc.nat(255), fc.boolean(), (records, at, value, isCut) => {
       const list = encodeRecords(records);
       if (list.length === 0) return;
-      const damaged = isCut ? list.slice(0, at % list.length) : list.with(at % list.length, value);
+      const corrupt = isCut ? list.slice(0, at % list.length) : list.with(at % list.length, value);
       try {
-        for (const record of decodeRecords(damaged)) encodeRecord(record);
+        for (const record of decodeRecords(corrupt)) encodeRecord(record);
       } catch (error) {
         if (!(error instanceof InvariantError || (error instanceof ClusterError && error.code === "UNSUPPORTED_VERSION"))) throw error;
       }

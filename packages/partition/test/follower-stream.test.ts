@@ -154,10 +154,10 @@ test("a deletion survives disk errors, further deletions and a leader change", a
   const { log, partition, hear, batches, pass } = copying();
   await pass();
   const raiseLogStart = log.raiseLogStart.bind(log);
-  let refusals = 3;
+  let rejections = 3;
   log.raiseLogStart = async (start) => {
-    refusals -= 1;
-    if (refusals >= 0) throw new ClusterError("KAFKA_STORAGE_ERROR", "no file is left to open");
+    rejections -= 1;
+    if (rejections >= 0) throw new ClusterError("KAFKA_STORAGE_ERROR", "no file is left to open");
     await raiseLogStart(start);
   };
   hear(batches(0, 0, 3, { logStart: 1 }), batches(0, 3, 0, { logStart: 2 }));
@@ -254,12 +254,12 @@ test("a rejected position is resent with backoff", async () => {
   const { sent, hear, subject, pass } = copying();
   await pass();
   sent.take();
-  const refuse = (generation: number) =>
+  const reject = (generation: number) =>
     hear({ kind: "refused", ...subject(0, generation), failure: { code: "UNKNOWN_LEADER_EPOCH", message: "not yet" } });
-  refuse(1);
+  reject(1);
   await pass(positionRetryMsMin + 2);
   expect(sent.take()).toMatchObject([{ entries: [{ kind: "position", generation: 2 }] }]);
-  refuse(2);
+  reject(2);
   await pass(positionRetryMsMin + 2);
   expect(sent.take()).toEqual([]);
   await pass(positionRetryMsMin);

@@ -256,7 +256,7 @@ test("the high watermark travels with batches, and soon without any", async () =
 });
 
 describe("a position", () => {
-  const answerTo = async (say: (rig: ReturnType<typeof served>) => void) => {
+  const responseTo = async (say: (rig: ReturnType<typeof served>) => void) => {
     const rig = served();
     rig.held[0]!.log.fill(3, 3, 4);
     say(rig);
@@ -265,20 +265,20 @@ describe("a position", () => {
   };
 
   test("that diverges is corrected and gets no batches", async () => {
-    expect(await answerTo(({ say, position }) => say(10_000, position(0, 3, 3)))).toEqual([
+    expect(await responseTo(({ say, position }) => say(10_000, position(0, 3, 3)))).toEqual([
       { kind: "diverging", id: expect.anything(), leaderEpoch: 5, generation: 1, epoch: 3, endOffset: 2 },
     ]);
   });
 
   test("in another epoch than the leader's is rejected", async () => {
-    const code = async (epoch: number) => (await answerTo(({ say, position }) => say(10_000, position(0, 3, 4, 1, epoch))))[0];
+    const code = async (epoch: number) => (await responseTo(({ say, position }) => say(10_000, position(0, 3, 4, 1, epoch))))[0];
     expect(await code(4)).toMatchObject({ kind: "refused", leaderEpoch: 4, failure: { code: "FENCED_LEADER_EPOCH" } });
     expect(await code(6)).toMatchObject({ kind: "refused", leaderEpoch: 6, failure: { code: "UNKNOWN_LEADER_EPOCH" } });
   });
 
   test("of an unknown partition is rejected", async () => {
-    const answers = await answerTo(({ say, position }) => say(10_000, position(7, 0, undefined)));
-    expect(answers).toMatchObject([{ kind: "refused", failure: { code: "UNKNOWN_TOPIC_OR_PARTITION" } }]);
+    const responses = await responseTo(({ say, position }) => say(10_000, position(7, 0, undefined)));
+    expect(responses).toMatchObject([{ kind: "refused", failure: { code: "UNKNOWN_TOPIC_OR_PARTITION" } }]);
   });
 
   test("ends when the leadership does: the follower is told to ask again", async () => {

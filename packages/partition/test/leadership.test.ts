@@ -31,31 +31,31 @@ describe("with durability=fsync", () => {
 
   test("writes are acked in order, once durable", () => {
     const { log, leadership } = led();
-    const answered: number[] = [];
+    const responded: number[] = [];
     for (const end of [1, 2, 3]) {
       leadership.append(batch, 0);
-      leadership.whenCommitted(toOffset(end), () => answered.push(end));
+      leadership.whenCommitted(toOffset(end), () => responded.push(end));
     }
     // A retry of an older batch waits for the older offset.
-    leadership.whenCommitted(toOffset(1), () => answered.push(100));
+    leadership.whenCommitted(toOffset(1), () => responded.push(100));
     log.syncTo(2);
-    expect(answered).toEqual([1, 100, 2]);
+    expect(responded).toEqual([1, 100, 2]);
     log.syncTo(3);
-    expect(answered).toEqual([1, 100, 2, 3]);
+    expect(responded).toEqual([1, 100, 2, 3]);
     expect(leadership.waiting).toBe(0);
   });
 
   test("cancelled waiters are not called", () => {
     const { log, leadership } = led();
-    const answered: number[] = [];
+    const responded: number[] = [];
     for (let end = 1; end <= 1_000; end++) {
       leadership.append(batch, 0);
-      const wait = leadership.whenCommitted(toOffset(end), () => answered.push(end));
+      const wait = leadership.whenCommitted(toOffset(end), () => responded.push(end));
       if (end % 100 !== 0) wait?.cancel();
     }
     expect(leadership.waiting).toBe(10);
     log.syncTo(1_000);
-    expect(answered).toEqual([100, 200, 300, 400, 500, 600, 700, 800, 900, 1_000]);
+    expect(responded).toEqual([100, 200, 300, 400, 500, 600, 700, 800, 900, 1_000]);
     expect(leadership.waiting).toBe(0);
   });
 
@@ -63,9 +63,9 @@ describe("with durability=fsync", () => {
     const { log, leadership } = led();
     leadership.append(batch, 0);
     log.syncTo(1);
-    let answer: Failure | undefined | "none" = "none";
-    leadership.whenCommitted(toOffset(1), (failure) => (answer = failure));
-    expect(answer).toBeUndefined();
+    let response: Failure | undefined | "none" = "none";
+    leadership.whenCommitted(toOffset(1), (failure) => (response = failure));
+    expect(response).toBeUndefined();
   });
 });
 
@@ -121,16 +121,16 @@ describe("with followers", () => {
 
   test("a write is acked once it is durable on the whole ISR", () => {
     const { log, leadership, hear } = written(2);
-    const answered: number[] = [];
-    for (const end of [1, 2]) leadership.whenCommitted(toOffset(end), () => answered.push(end));
+    const responded: number[] = [];
+    for (const end of [1, 2]) leadership.whenCommitted(toOffset(end), () => responded.push(end));
     log.syncTo(2);
     hear(2, 2);
     hear(3, 0, 2);
-    expect(answered).toEqual([]);
+    expect(responded).toEqual([]);
     hear(3, 1, 2);
-    expect(answered).toEqual([1]);
+    expect(responded).toEqual([1]);
     hear(3, 2);
-    expect(answered).toEqual([1, 2]);
+    expect(responded).toEqual([1, 2]);
   });
 
   test("nothing commits until each has reported in this epoch", () => {
@@ -195,21 +195,21 @@ describe("with followers", () => {
 
   test("a deletion completes once the ISR applies it, and fails if leadership ends", async () => {
     const { log, leadership } = led({}, three, new LogInMemory().fill(4, 4, 4));
-    const answers: string[] = [];
-    const done = (failure: Failure | undefined) => answers.push(failure?.code ?? "deleted");
+    const responses: string[] = [];
+    const done = (failure: Failure | undefined) => responses.push(failure?.code ?? "deleted");
     const hear = (follower: number, logStart: number) =>
       leadership.updateFollowerState(follower, "first", { logEnd: toOffset(3), durableEnd: toOffset(3), logStart: toOffset(logStart) });
     await log.raiseLogStart(toOffset(2));
     leadership.whenDeleted(toOffset(2), done);
     hear(2, 2);
     hear(3, 1);
-    expect(answers).toEqual([]);
+    expect(responses).toEqual([]);
     hear(3, 2);
-    expect(answers).toEqual(["deleted"]);
+    expect(responses).toEqual(["deleted"]);
     leadership.whenDeleted(toOffset(3), done);
     leadership.resign({ code: "NOT_LEADER_OR_FOLLOWER", message: "moved" });
     leadership.whenDeleted(toOffset(2), done);
-    expect(answers).toEqual(["deleted", "NOT_LEADER_OR_FOLLOWER", "NOT_LEADER_OR_FOLLOWER"]);
+    expect(responses).toEqual(["deleted", "NOT_LEADER_OR_FOLLOWER", "NOT_LEADER_OR_FOLLOWER"]);
   });
 
   test("a follower that still has deleted records is not proposed", async () => {
@@ -262,12 +262,12 @@ describe("with followers", () => {
 describe("when the leadership ends", () => {
   test("waiters fail, and are not called again", () => {
     const { log, leadership } = led();
-    const answers: string[] = [];
+    const responses: string[] = [];
     leadership.append(batch, 0);
-    leadership.whenCommitted(toOffset(1), (failure) => answers.push(failure?.code ?? "committed"));
+    leadership.whenCommitted(toOffset(1), (failure) => responses.push(failure?.code ?? "committed"));
     leadership.resign({ code: "NOT_LEADER_OR_FOLLOWER", message: "moved" });
     log.syncTo(1);
-    expect(answers).toEqual(["NOT_LEADER_OR_FOLLOWER"]);
+    expect(responses).toEqual(["NOT_LEADER_OR_FOLLOWER"]);
     expect(leadership.highWatermark).toBe(0);
   });
 

@@ -87,7 +87,7 @@ describe("a partition", () => {
     orders.whenWritable(100, () => order.push("first"));
     orders.whenWritable(100, () => order.push("second"));
     log.full = undefined;
-    // There is room now, but the two before it have not had their turn.
+    // There is capacity now, but two earlier appends are still queued.
     orders.whenWritable(100, () => order.push("third"));
     expect(order).toEqual([]);
     relieve();

@@ -124,7 +124,7 @@ test.for(kinds)("$name: corrupt bytes are decoded to something or rejected with 
   );
 });
 
-test("a string that is cut off is rejected, also in a Buffer", () => {
+test("a truncated string is rejected, also in a Buffer", () => {
   const whole = Buffer.from(adminMethods.CreatePartitions.request.encode({ name: "orders" }));
   expect(() => adminMethods.CreatePartitions.request.decode(whole.subarray(0, -1))).toThrow(/not a CreatePartitionsRequest/);
 });

@@ -80,7 +80,7 @@ export class Member {
     this.isAlive = true;
   }
 
-  /** Its disk is damaged: term and vote are there, of the log no more than how far it went. */
+  /** Corrupts its disk: the term, the vote and the log's end position survive, but no entries. */
   loseLog(): void {
     const { hardState, snapshot, entries } = this.disk;
     const { index, term } = entries.at(-1) ?? snapshot;

@@ -192,7 +192,7 @@ export class Quorum {
       if (leader !== undefined && others.length === 0) return leader;
       this.tick();
     }
-    throw new Violation("liveness", "nobody is elected");
+    throw new Violation("liveness", "no leader is elected");
   }
 
   /** It has won, and nothing of its term is committed yet. */
@@ -275,7 +275,7 @@ export class Quorum {
     const last = changes.at(-1)?.content;
     const expected = last?.kind === "configuration" ? last.configuration : snapshot.configuration;
     if (JSON.stringify(expected) !== JSON.stringify(configuration))
-      throw new Violation("I10", `node ${id} keeps a configuration that was cut off`);
+      throw new Violation("I10", `node ${id} keeps a truncated configuration`);
     if (snapshot.index > 0 && snapshot.configuration.voters.length === 0)
       throw new Violation("I11", `node ${id}: a snapshot without voters`);
     const committed = this.#committed.slice(0, snapshot.index).findLast((entry) => entry.configuration !== undefined)?.configuration;

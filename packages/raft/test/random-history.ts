@@ -26,7 +26,7 @@ interface Weather {
   readonly repeated: number;
   readonly overtaken: number;
   readonly changesMembers: boolean;
-  /** They begin with disks that know nothing, and find out from each other what that means; so does who loses its disk. */
+  /** Nodes start with blank disks and learn their state from their peers, as does a node that loses its disk. */
   readonly isBlank: boolean;
 }
 
@@ -111,7 +111,7 @@ function next(quorum: Quorum, random: (bound: number) => number, weather: Weathe
     case "rise":
       if (member.isAlive) return;
       if (weather.isBlank && random(2) === 0 && quorum.canLoseLog(member)) {
-        // An operator may have written down who the members are now, or not.
+        // The operator may or may not have configured the current members.
         quorum.restartWithoutDisk(member, random(2) === 0 ? presentVoters(quorum) : undefined);
       } else if (random(4) === 0 && quorum.canLoseLog(member)) quorum.restartWithoutLog(member);
       else member.restart();

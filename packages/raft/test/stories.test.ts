@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { Story } from "./story.ts";
 
-const folder = join(import.meta.dirname, "stories");
+const directory = join(import.meta.dirname, "stories");
 const ruler = "----";
 
 /** A heading in lines with "#", then blocks: commands, a ruler, what came of the last of them. */
@@ -24,8 +24,8 @@ function told(text: string): string {
     .join("\n\n")}\n`;
 }
 
-for (const name of readdirSync(folder).sort()) {
-  const path = join(folder, name);
+for (const name of readdirSync(directory).sort()) {
+  const path = join(directory, name);
   const text = readFileSync(path, "utf8");
   test(text.split("\n")[0]!.replace(/^# /, ""), () => {
     const now = told(text);

@@ -29,7 +29,7 @@ const stricter: ReadonlyMap<string, readonly [message: RegExp, why: string]> = n
 
 /** Cases that only Kafka rejects, and the reason. */
 const laxer: ReadonlyMap<string, string> = new Map([
-  ["length/2147483647", "a claimed length behind the end is a batch that is cut, whatever the length; Kafka's walk stumbles over this one"],
+  ["length/2147483647", "any claimed length past the end means a truncated batch; Kafka's iterator throws on this one"],
 ]);
 
 function strictness(id: string): readonly [RegExp, string] | undefined {
@@ -40,7 +40,7 @@ function strictness(id: string): readonly [RegExp, string] | undefined {
 }
 
 /** Walks and reads everything, as a consumer does. @returns why that stopped; undefined when nothing is wrong. */
-function refusal(
+function rejection(
   bytes: Uint8Array,
   compression: Compression = nodeCompression,
 ): { readonly code: string; readonly message: string } | undefined {
@@ -60,14 +60,14 @@ const lineOf = (id: string): Uint8Array => fromHex(invalid.find((line) => line.i
 describe("broken bytes", () => {
   test.each(invalid)("$id: $note", (line) => {
     const { iterate, ensureValid, read } = line.kafka;
-    const kafkaRefuses = !(iterate.ok && ensureValid.ok && read.ok);
-    const answer = refusal(fromHex(line.hex));
+    const kafkaRejects = !(iterate.ok && ensureValid.ok && read.ok);
+    const verdict = rejection(fromHex(line.hex));
     const entry = strictness(line.id);
     if (entry !== undefined) {
-      expect({ id: line.id, kafkaRefuses }).toEqual({ id: line.id, kafkaRefuses: false });
-      expect(answer?.message).toMatch(entry[0]);
+      expect({ id: line.id, kafkaRejects }).toEqual({ id: line.id, kafkaRejects: false });
+      expect(verdict?.message).toMatch(entry[0]);
     } else {
-      expect(answer !== undefined).toBe(kafkaRefuses && !laxer.has(line.id));
+      expect(verdict !== undefined).toBe(kafkaRejects && !laxer.has(line.id));
     }
   });
 });
@@ -83,9 +83,9 @@ describe("error messages", () => {
     ["payload/cut-one-zstd", "INVALID_RECORD", "its records do not decompress: zstd: unexpected end of file"],
     ["buffer/second-crc", "CORRUPT_MESSAGE", "the batch at byte 124 does not match its checksum 0x59d19c05"],
   ])("%s is %s", (id, code, message) => {
-    const answer = refusal(lineOf(id));
-    expect(answer?.code).toBe(code);
-    expect(answer?.message).toContain(message);
+    const verdict = rejection(lineOf(id));
+    expect(verdict?.code).toBe(code);
+    expect(verdict?.message).toContain(message);
   });
 
   test("the records before a broken one are read, then the reader stops for good, and the next batch is read whole", () => {

@@ -56,7 +56,7 @@ export interface ValidLine {
 }
 
 /** Kafka's result for one step. */
-export interface Answer {
+export interface Verdict {
   readonly ok: boolean;
   readonly exception?: string;
   readonly error?: string;
@@ -68,7 +68,7 @@ export interface InvalidLine {
   readonly id: string;
   readonly note: string;
   readonly hex: string;
-  readonly kafka: Readonly<Record<"iterate" | "ensureValid" | "read" | "produceRequest" | "append", Answer>>;
+  readonly kafka: Readonly<Record<"iterate" | "ensureValid" | "read" | "produceRequest" | "append", Verdict>>;
 }
 
 export interface AppendLine {
@@ -78,21 +78,21 @@ export interface AppendLine {
   readonly leaderEpoch: number;
   readonly logEndOffset: string;
   readonly hex: string;
-  readonly kafka: Answer & {
+  readonly kafka: Verdict & {
     readonly storedHex?: string;
     readonly stored?: readonly GoldenBatch[];
     readonly storedBytesComparable?: boolean;
   };
 }
 
-const folder = new URL("./fixtures/", import.meta.url);
+const directory = new URL("./fixtures/", import.meta.url);
 
 export function table<Row>(name: string): readonly Row[] {
-  return JSON.parse(readFileSync(new URL(`${name}.json`, folder), "utf8"));
+  return JSON.parse(readFileSync(new URL(`${name}.json`, directory), "utf8"));
 }
 
 export function lines<Line>(name: string): readonly Line[] {
-  const text = readFileSync(new URL(`${name}.jsonl`, folder), "utf8");
+  const text = readFileSync(new URL(`${name}.jsonl`, directory), "utf8");
   return text
     .split("\n")
     .filter((line) => line !== "")
@@ -102,7 +102,7 @@ export function lines<Line>(name: string): readonly Line[] {
 /** A fresh array with the bytes of a line; tests may write into it. */
 export function bytesOf(line: { readonly hex?: string; readonly file?: string }): Uint8Array {
   if (line.file === undefined) return fromHex(line.hex ?? "");
-  return new Uint8Array(readFileSync(new URL(line.file.slice(line.file.lastIndexOf("/") + 1), folder)));
+  return new Uint8Array(readFileSync(new URL(line.file.slice(line.file.lastIndexOf("/") + 1), directory)));
 }
 
 export function fromHex(hex: string): Uint8Array {

@@ -4,7 +4,7 @@ import { type ErrorCode, type Failure, parseTopicConfig, topicConfigTable } from
 import { nodeCompression } from "@varve/runtime/node";
 import { describe, expect, test } from "vitest";
 import { checkProducedBatch, type ProduceBounds, stampBatch, stampChecksum, stampLogAppendTime } from "../src/index.ts";
-import { type Answer, type AppendLine, fromHex, type InvalidLine, lines, toHex } from "./golden.ts";
+import { type AppendLine, fromHex, type InvalidLine, lines, toHex, type Verdict } from "./golden.ts";
 
 const invalid = lines<InvalidLine>("invalid");
 const append = lines<AppendLine>("append");
@@ -20,15 +20,15 @@ const defaults: ProduceBounds = {
 const nowMs = 1_760_000_100_000;
 
 /** Kafka's error code from the request check or else the append; undefined if it accepts the batch. */
-function kafkaCode(steps: { readonly produceRequest?: Answer; readonly append: Answer }): string | undefined {
-  const refusal = [steps.produceRequest, steps.append].find((answer) => answer?.ok === false);
-  if (refusal === undefined) return undefined;
+function kafkaCode(steps: { readonly produceRequest?: Verdict; readonly append: Verdict }): string | undefined {
+  const rejection = [steps.produceRequest, steps.append].find((verdict) => verdict?.ok === false);
+  if (rejection === undefined) return undefined;
   const codeOf: Readonly<Record<string, string>> = { CorruptRecordException: "CORRUPT_MESSAGE", InvalidRecordException: "INVALID_RECORD" };
-  return refusal.error ?? codeOf[refusal.exception?.split(".").at(-1) ?? ""] ?? "UNKNOWN_SERVER_ERROR";
+  return rejection.error ?? codeOf[rejection.exception?.split(".").at(-1) ?? ""] ?? "UNKNOWN_SERVER_ERROR";
 }
 
-const insideRecords = "the broker does not open records; whoever reads them finds it: see broken-records.test.ts";
-const payload = "the broker does not decompress; whoever reads the records finds it: see broken-records.test.ts";
+const insideRecords = "the broker does not open records; the consumer detects it: see broken-records.test.ts";
+const payload = "the broker does not decompress; the consumer detects it: see broken-records.test.ts";
 const ours = (code: ErrorCode, why: string): Difference => ({ code, why });
 const passes = (why: string): Difference => ({ code: undefined, why });
 
@@ -41,10 +41,7 @@ interface Difference {
 /** The cases of invalid.jsonl where Varve differs from Kafka, by id. `*` matches any suffix. */
 const differences: ReadonlyMap<string, Difference> = new Map([
   // Kafka accepts these, or fails with an incidental error.
-  [
-    "length/2147483647",
-    ours("INVALID_RECORD", "Kafka stumbles over the length (IllegalArgumentException); it is a cut batch like any other"),
-  ],
+  ["length/2147483647", ours("INVALID_RECORD", "Kafka throws IllegalArgumentException on the length; it is an ordinary truncated batch")],
   ["attributes/codec-*", ours("UNSUPPORTED_COMPRESSION_TYPE", "Kafka stumbles over an unknown codec (IllegalArgumentException)")],
   ["attributes/unused-bits", ours("INVALID_RECORD", "a bit that means nothing today must not be stored: it may mean something later")],
   [
@@ -102,9 +99,9 @@ describe("a corrupt or forbidden batch", () => {
   test.each(invalid)("$id: $note", (line) => {
     const difference = tooFewBytes.has(line.id) ? undefined : find(differences, line.id);
     const kafka = kafkaCode(line.kafka);
-    const answer = check(line.hex);
-    expect(answer?.code).toBe(difference === undefined ? kafka : difference.code);
-    if (answer !== undefined) expect(answer.message).not.toBe("");
+    const verdict = check(line.hex);
+    expect(verdict?.code).toBe(difference === undefined ? kafka : difference.code);
+    if (verdict !== undefined) expect(verdict.message).not.toBe("");
   });
 
   test("every difference from Kafka that the table lists is a difference", () => {
@@ -131,7 +128,7 @@ describe("an append under a topic's configuration", () => {
     ],
     ["time/second-record-too-far-ahead*", ours("INVALID_TIMESTAMP", "seen in maxTimestamp, as Kafka sees it in the record")],
     ["offset/wrong-order-gzip*", passes(insideRecords)],
-    ["compact/null-keys*", passes("compaction and its check of the keys are not built yet; the topic configuration refuses the policy")],
+    ["compact/null-keys*", passes("compaction and its check of the keys are not built yet; the topic configuration rejects the policy")],
     ["batches/tail-cut*", ours("INVALID_RECORD", "one whole batch and nothing behind it")],
     ["producer/transactional*", ours("INVALID_RECORD", "no coordinator issued the producer id")],
     ["producer/unknown-producer-any-sequence", ours("INVALID_RECORD", "this batch is transactional too")],
@@ -157,8 +154,8 @@ describe("an append under a topic's configuration", () => {
 
   test.each(append)("$id is accepted or rejected as by Kafka", (line) => {
     const expected = find(differs, line.id);
-    const answer = checkProducedBatch(fromHex(line.hex), bounds(line.config), Number(line.nowMs), nodeCompression);
-    expect(answer?.code).toBe(expected === undefined ? kafkaCode({ append: line.kafka }) : expected.code);
+    const verdict = checkProducedBatch(fromHex(line.hex), bounds(line.config), Number(line.nowMs), nodeCompression);
+    expect(verdict?.code).toBe(expected === undefined ? kafkaCode({ append: line.kafka }) : expected.code);
   });
 
   // Kafka rewrites these, to change the codec or correct maxTimestamp.

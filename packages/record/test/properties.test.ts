@@ -68,7 +68,7 @@ describe("written and read", () => {
 
 describe("corruption", () => {
   /** Reads every batch found, and checks that no decompression is allowed more than the cap. */
-  function readAll(damaged: Uint8Array, verify: boolean): number {
+  function readAll(corrupt: Uint8Array, verify: boolean): number {
     const watched: Compression = {
       ...nodeCompression,
       decompress(codec, input, outputBytesMax) {
@@ -80,9 +80,9 @@ describe("corruption", () => {
     };
     const reader = new RecordReader(watched);
     let read = 0;
-    walkBatches(damaged, (at, sizeBytes) => {
+    walkBatches(corrupt, (at, sizeBytes) => {
       try {
-        reader.open(damaged, at, { verify });
+        reader.open(corrupt, at, { verify });
         while (reader.next()) {
           expect(reader.headers().length).toBeLessThanOrEqual(sizeBytes * 300);
           read += 1;
@@ -96,25 +96,25 @@ describe("corruption", () => {
 
   const flips = fc.array(fc.tuple(fc.nat(), fc.integer({ min: 1, max: 255 })), { minLength: 1, maxLength: 8 });
   const damage = (batch: Uint8Array, where: readonly (readonly [number, number])[], from: number): Uint8Array => {
-    const damaged = batch.slice();
+    const corrupt = batch.slice();
     for (const [at, mask] of where) {
-      const index = from + (at % Math.max(1, damaged.length - from));
-      if (index < damaged.length) damaged[index]! ^= mask;
+      const index = from + (at % Math.max(1, corrupt.length - from));
+      if (index < corrupt.length) corrupt[index]! ^= mask;
     }
-    return damaged;
+    return corrupt;
   };
 
   test("anywhere in a batch is rejected by its checksum or leaves the records as they were", () => {
     fc.assert(
       fc.property(records, codec, flips, (written, codec, where) => {
         const batch = build(written, codec);
-        const damaged = damage(batch, where, 0);
-        if (checkStoredBatch(damaged, 0, nodeCompression) === undefined) {
+        const corrupt = damage(batch, where, 0);
+        if (checkStoredBatch(corrupt, 0, nodeCompression) === undefined) {
           // Only base offset and leader epoch lie outside the checksum.
-          expect(damaged.subarray(16)).toEqual(batch.subarray(16));
-          expect(damaged.subarray(8, 12)).toEqual(batch.subarray(8, 12));
+          expect(corrupt.subarray(16)).toEqual(batch.subarray(16));
+          expect(corrupt.subarray(8, 12)).toEqual(batch.subarray(8, 12));
         }
-        readAll(damaged, true);
+        readAll(corrupt, true);
       }),
       { numRuns: 300 },
     );
@@ -125,11 +125,11 @@ describe("corruption", () => {
       fc.property(records, codec, flips, fc.nat(400), (written, codec, where, cut) => {
         const batch = build(written, codec);
         const whole = damage(batch, where, batchLengthAt + 9);
-        const damaged = whole.slice(0, Math.max(recordsAt, whole.length - Math.max(0, cut - 300)));
-        new DataView(damaged.buffer).setInt32(batchLengthAt, damaged.length - 12);
-        stampChecksum(damaged, 0, nodeCompression);
-        readAll(damaged, true);
-        readAll(damaged, false);
+        const corrupt = whole.slice(0, Math.max(recordsAt, whole.length - Math.max(0, cut - 300)));
+        new DataView(corrupt.buffer).setInt32(batchLengthAt, corrupt.length - 12);
+        stampChecksum(corrupt, 0, nodeCompression);
+        readAll(corrupt, true);
+        readAll(corrupt, false);
       }),
       { numRuns: 500 },
     );

@@ -25,9 +25,9 @@ const sound = fromHex(invalid[0]!.hex);
 
 describe("a stored batch", () => {
   test("that Kafka rejects is rejected", () => {
-    const refused = invalid.filter((line) => line.kafka.iterate.ok && line.kafka.iterate.batches === 1 && !line.kafka.ensureValid.ok);
-    expect(refused.length).toBeGreaterThan(10);
-    for (const line of refused)
+    const rejected = invalid.filter((line) => line.kafka.iterate.ok && line.kafka.iterate.batches === 1 && !line.kafka.ensureValid.ok);
+    expect(rejected.length).toBeGreaterThan(10);
+    for (const line of rejected)
       expect({ id: line.id, failure: checkStoredBatch(fromHex(line.hex), 0, nodeCompression) }).toMatchObject({
         failure: { code: expect.any(String) },
       });

@@ -37,9 +37,9 @@ const beyondSafeIntegers = [
   ["offset/above-2^53", "offsets begin at 2^53 + 1"],
   ...[0, 7, 15, 16, 31, 37, 46, 55].map((number) => [`random/${number}`, "producerId is a random int64"] as const),
 ] as const;
-const refusedIds: ReadonlySet<string> = new Set(beyondSafeIntegers.map(([id]) => id));
+const rejectedIds: ReadonlySet<string> = new Set(beyondSafeIntegers.map(([id]) => id));
 const isOldFormat = (line: ValidLine): boolean => line.id.startsWith("old/");
-const read = valid.filter((line) => !isOldFormat(line) && !refusedIds.has(line.id));
+const read = valid.filter((line) => !isOldFormat(line) && !rejectedIds.has(line.id));
 
 function expectedRecords(line: ValidLine, batch: GoldenBatch): readonly GoldenRecord[] {
   const other = valid.find((candidate) => candidate.id === line.sameRecordsAs);

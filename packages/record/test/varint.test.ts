@@ -89,7 +89,7 @@ describe("int64", () => {
 });
 
 describe("odd input", () => {
-  test.each(["varint", "varlong"] as const)("a %s that is padded, too long or cut is read or rejected as Kafka does", (kind) => {
+  test.each(["varint", "varlong"] as const)("a padded, overlong or truncated %s is read or rejected as Kafka does", (kind) => {
     expect(odd).toHaveLength(16);
     const read = kind === "varint" ? readVarint : readVarlong;
     for (const row of odd) {

@@ -98,11 +98,11 @@ describe.each(compressed)("%s", (codec) => {
     const flips = fc.array(fc.tuple(fc.nat(packed.length - 1), fc.integer({ min: 1, max: 255 })), { minLength: 1, maxLength: 5 });
     fc.assert(
       fc.property(flips, (where) => {
-        const damaged = packed.slice();
-        for (const [at, mask] of where) damaged[at]! ^= mask;
+        const corrupt = packed.slice();
+        for (const [at, mask] of where) corrupt[at]! ^= mask;
         const cap = sentence.length + 100;
         try {
-          expect(nodeCompression.decompress(codec, damaged, cap).length).toBeLessThanOrEqual(cap);
+          expect(nodeCompression.decompress(codec, corrupt, cap).length).toBeLessThanOrEqual(cap);
         } catch (error) {
           expect(error).toBeInstanceOf(DecompressionError);
         }
@@ -133,9 +133,9 @@ describe("other encoders", () => {
     const frame = lz4.compressFrameSync(Buffer.from(sentence), { blockChecksums: true, contentChecksum: true });
     expect(nodeCompression.decompress("lz4", frame, mebibyte)).toEqual(sentence);
     for (const fromEnd of [1, 9]) {
-      const damaged = Uint8Array.from(frame);
-      damaged[damaged.length - fromEnd]! ^= 1;
-      expect(() => nodeCompression.decompress("lz4", damaged, mebibyte)).toThrow("does not match its checksum");
+      const corrupt = Uint8Array.from(frame);
+      corrupt[corrupt.length - fromEnd]! ^= 1;
+      expect(() => nodeCompression.decompress("lz4", corrupt, mebibyte)).toThrow("does not match its checksum");
     }
   });
 });

@@ -16,13 +16,13 @@ import {
 import { nodeClock, nodeCompression, nodeDisk, nodeEntropy, nodeStores, nodeTcp } from "@varve/runtime/node";
 
 /** Makes the port in a directory of its own, which is gone afterwards. */
-function inFolder<Port>(make: (folder: string) => Port): Rig<Port> {
+function inDirectory<Port>(make: (directory: string) => Port): Rig<Port> {
   return async (script: (port: Port, clock: Clock) => Promise<void>) => {
-    const folder = mkdtempSync(join(tmpdir(), "varve-contract-"));
+    const directory = mkdtempSync(join(tmpdir(), "varve-contract-"));
     try {
-      await script(make(folder), nodeClock);
+      await script(make(directory), nodeClock);
     } finally {
-      rmSync(folder, { recursive: true });
+      rmSync(directory, { recursive: true });
     }
   };
 }
@@ -30,6 +30,6 @@ function inFolder<Port>(make: (folder: string) => Port): Rig<Port> {
 clockContract("node", (script) => script(nodeClock, nodeClock));
 entropyContract("node", nodeEntropy);
 compressionContract("node", () => nodeCompression);
-diskContract("node", inFolder(nodeDisk));
-keyValueStoreContract("node", inFolder(nodeStores));
+diskContract("node", inDirectory(nodeDisk));
+keyValueStoreContract("node", inDirectory(nodeStores));
 tcpContract("node", (script) => script({ server: nodeTcp, client: nodeTcp, listenAddress: "127.0.0.1:0" }, nodeClock));

@@ -54,7 +54,7 @@ describe("the data directory", () => {
 
 describe("paths", () => {
   test.each(["../a", "a/../../b", "/etc/passwd", "a//b", "a/.", "", "a\0b", ".lock"])(
-    "%j is refused before the system sees it",
+    "%j is rejected before any system call",
     async (path) => {
       const disk = nodeDisk(join(root, "data"));
       await expect(disk.open(path, "create")).rejects.toMatchObject({ name: "InvariantError" });
@@ -100,7 +100,7 @@ describe("errors", () => {
   });
 
   test("a full device is no-space, from a synchronous and an asynchronous write", async () => {
-    // /dev/full answers every write with ENOSPC.
+    // /dev/full fails every write with ENOSPC.
     const file = await nodeDisk("/dev").open("full", "write");
     expect(() => file.writeSync(new Uint8Array([1]), 0)).toThrow(expect.objectContaining({ kind: "no-space" }));
     await expect(file.write(new Uint8Array([1]), 0)).rejects.toMatchObject({ kind: "no-space" });

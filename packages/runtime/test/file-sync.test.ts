@@ -17,13 +17,13 @@ vi.mock("node:fs", async (load) => ({
   fdatasync: (_descriptor: number, done: Done) => running.push(done),
 }));
 
-const folder = mkdtempSync(join(tmpdir(), "varve-sync-"));
-afterEach(() => rmSync(folder, { recursive: true, force: true }));
+const directory = mkdtempSync(join(tmpdir(), "varve-sync-"));
+afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
 const inputOutput = Object.assign(new Error("EIO: i/o error, fdatasync"), { code: "EIO", syscall: "fdatasync" });
 
 test("syncs queued behind a running one coalesce, and a failure is permanent", async () => {
-  const file = await nodeDisk(folder).open("a", "create");
+  const file = await nodeDisk(directory).open("a", "create");
   const outcomes: string[] = [];
   const sync = (name: string) =>
     file.sync().then(

@@ -41,9 +41,9 @@ function starter(atMs: number, first = ""): { readonly child: ChildProcessWithou
 test("of eight processes that start at the same moment, exactly one gets it", async () => {
   for (let round = 0; round < 3; round++) {
     const starters = Array.from({ length: 8 }, () => starter(Date.now() + 1_500));
-    const answers = await Promise.all(starters.map(({ says }) => says));
-    expect(answers.filter((answer) => answer === "locked")).toHaveLength(1);
-    expect(answers.filter((answer) => answer.startsWith("locked: "))).toHaveLength(7);
+    const results = await Promise.all(starters.map(({ says }) => says));
+    expect(results.filter((result) => result === "locked")).toHaveLength(1);
+    expect(results.filter((result) => result.startsWith("locked: "))).toHaveLength(7);
     for (const { child } of starters) child.kill("SIGKILL");
     await Promise.all(starters.map(({ child }) => once(child, "exit")));
   }

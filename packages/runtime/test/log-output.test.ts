@@ -6,7 +6,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { LogOutput } from "../src/node/log-output.ts";
 
 /** What `writeSync` does from its next call on: takes so many bytes, or fails with that code. Then it takes everything. */
-const answers = vi.hoisted((): (number | string)[] => []);
+const results = vi.hoisted((): (number | string)[] => []);
 const written = vi.hoisted((): string[] => []);
 const write = vi.hoisted(() => vi.fn());
 
@@ -14,10 +14,10 @@ vi.mock("node:fs", async (load) => ({
   ...(await load<typeof import("node:fs")>()),
   write,
   writeSync: (_descriptor: number, bytes: Buffer, from: number) => {
-    const answer = answers.shift() ?? bytes.length - from;
-    if (typeof answer === "string") throw Object.assign(new Error(`${answer}: write`), { code: answer });
-    written.push(bytes.toString("utf8", from, from + answer));
-    return answer;
+    const result = results.shift() ?? bytes.length - from;
+    if (typeof result === "string") throw Object.assign(new Error(`${result}: write`), { code: result });
+    written.push(bytes.toString("utf8", from, from + result));
+    return result;
   },
 }));
 
@@ -75,10 +75,10 @@ test("a reader who pauses gets every line once it goes on, also through a pipe t
 
 test.each([
   { end: "takes the last lines when a full pipe is read again", next: [3, "EAGAIN", "EAGAIN"], expected: ["one", "\ntwo\n"] },
-  { end: "gives them up when nobody reads it", next: [3, ...Array<string>(100).fill("EAGAIN")], expected: ["one"] },
-  { end: "gives them up at once when nobody can read it", next: [3, "EPIPE"], expected: ["one"] },
+  { end: "drops them when the reader stalls", next: [3, ...Array<string>(100).fill("EAGAIN")], expected: ["one"] },
+  { end: "drops them at once when the pipe is closed", next: [3, "EPIPE"], expected: ["one"] },
 ])("the end of the process $end", ({ next, expected }) => {
-  answers.splice(0, Infinity, ...next);
+  results.splice(0, Infinity, ...next);
   written.length = 0;
   const output = new LogOutput(2);
   output.write("one\n");

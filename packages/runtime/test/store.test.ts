@@ -64,13 +64,13 @@ test("a directory that leaves the data directory is refused", async () => {
 });
 
 test("corrupt or missing files fail the open with CorruptionError", async () => {
-  for (const damage of [unlinkSync, (path: string) => truncateSync(path, 5)]) {
+  for (const corrupt of [unlinkSync, (path: string) => truncateSync(path, 5)]) {
     const open = nodeStores(root);
     const store = await open("raft");
     await store.write([{ type: "put", key: "a", value: new Uint8Array([1]) }]);
     await store.close();
     const manifest = readdirSync(join(root, "raft")).find((name) => name.startsWith("MANIFEST"));
-    damage(join(root, "raft", manifest!));
+    corrupt(join(root, "raft", manifest!));
     await expect(open("raft")).rejects.toThrow(CorruptionError);
     rmSync(join(root, "raft"), { recursive: true });
   }
@@ -78,7 +78,7 @@ test("corrupt or missing files fail the open with CorruptionError", async () => 
 
 test("a full disk fails with no-space until space is freed", async () => {
   mkdirSync(join(root, "raft"));
-  // The file through which a new store names its manifest; /dev/full answers every write with ENOSPC.
+  // The file through which a new store names its manifest; /dev/full fails every write with ENOSPC.
   symlinkSync("/dev/full", join(root, "raft", "000001.dbtmp"));
   await expect(nodeStores(root)("raft")).rejects.toMatchObject({ kind: "no-space" });
   await (await nodeStores(root)("raft")).close();

@@ -67,11 +67,11 @@ test("a 65th connection closes the oldest", async () => {
   closers.push(() => listener.close());
   const [host, port] = listener.address.split(":") as [string, string];
   const open = () =>
-    new Promise<{ readonly socket: Socket; readonly answer: string }>((resolve) => {
+    new Promise<{ readonly socket: Socket; readonly responseText: string }>((resolve) => {
       const socket = connect({ host, port: Number(port) });
       socket.on("error", () => {});
-      socket.once("data", (bytes) => resolve({ socket, answer: String(bytes) }));
-      socket.once("close", () => resolve({ socket, answer: "" }));
+      socket.once("data", (bytes) => resolve({ socket, responseText: String(bytes) }));
+      socket.once("close", () => resolve({ socket, responseText: "" }));
       socket.write("GET /livez HTTP/1.1\r\nHost: varve\r\n\r\n");
     });
   const served = [];
@@ -79,7 +79,7 @@ test("a 65th connection closes the oldest", async () => {
   const closed = new Promise((resolve) => served[0]!.socket.once("close", resolve));
   served.push(await open());
   await closed;
-  for (const { answer } of served) expect(answer).toContain("200 OK");
+  for (const { responseText } of served) expect(responseText).toContain("200 OK");
   expect(served.filter(({ socket }) => socket.closed)).toEqual([served[0]]);
   for (const { socket } of served) socket.destroy();
 });

@@ -37,21 +37,21 @@ async function serve(world: World, name: string): Promise<void> {
 /** Calls in a loop and counts the responses. */
 async function call(network: MessageNetwork, clock: Clock, address: string, until: { isOver: boolean }): Promise<number> {
   const connection = network.connect(address, { messageBytesMax: 1_000_000 });
-  let answers = 0;
+  let results = 0;
   for (let round = 0; !until.isOver; round++) {
     await new Promise<StreamStatus>((closed) => {
-      const stream = connection.open(method, { message: () => answers++, room: () => {}, ended: () => {}, closed });
+      const stream = connection.open(method, { message: () => results++, room: () => {}, ended: () => {}, closed });
       for (let at = 0; at < 5; at++) stream.write(new Uint8Array(1_000 * at).fill(round));
       stream.end();
       clock.setTimer(2_000, () => stream.cancel());
     });
     await sleep(clock, 20);
   }
-  return answers;
+  return results;
 }
 
 /** Twenty seconds of three nodes, with deaths. */
-async function play(seed: number, faults: WorldFaults): Promise<{ readonly world: World; readonly answers: number }> {
+async function play(seed: number, faults: WorldFaults): Promise<{ readonly world: World; readonly results: number }> {
   const played = world(seed, faults);
   const until = { isOver: false };
   await played.run(serve(played, "a"));
@@ -73,8 +73,8 @@ async function play(seed: number, faults: WorldFaults): Promise<{ readonly world
   played.setFaults(noFaults);
   played.network.healAll();
   until.isOver = true;
-  const answers = (await played.run(calls)).reduce((sum, count) => sum + count, 0);
-  return { world: played, answers };
+  const results = (await played.run(calls)).reduce((sum, count) => sum + count, 0);
+  return { world: played, results };
 }
 
 describe("a seed", () => {
@@ -88,8 +88,8 @@ describe("a seed", () => {
         await play(seed, faultsOf(seed)),
         await play(seed + 100, faultsOf(seed)),
       ];
-      expect(first.answers).toBeGreaterThan(0);
-      expect(again.answers).toBe(first.answers);
+      expect(first.results).toBeGreaterThan(0);
+      expect(again.results).toBe(first.results);
       expect(again.world.trace.hash).toBe(first.world.trace.hash);
       expect(again.world.trace.tail()).toEqual(first.world.trace.tail());
       expect([...again.world.trace.counts]).toEqual([...first.world.trace.counts]);

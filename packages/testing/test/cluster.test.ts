@@ -38,9 +38,9 @@ test("three brokers keep serving records after one is killed", async () => {
 test.each([
   { what: "the process of the leader ends", harm: (cluster: TestCluster) => cluster.kill(1) },
   { what: "the power of the leader goes", harm: (cluster: TestCluster) => cluster.kill(1, "power") },
-  { what: "the leader is cut off with its clients", harm: (cluster: TestCluster) => cluster.partition([1], [2, 3]) },
-  { what: "the leader is cut off from its clients too", harm: (cluster: TestCluster) => cluster.partition([2, 3], [1]) },
-  { what: "the leader stands still for ten seconds", harm: (cluster: TestCluster) => cluster.pause(1, 10_000) },
+  { what: "the leader is partitioned away with its clients", harm: (cluster: TestCluster) => cluster.partition([1], [2, 3]) },
+  { what: "the leader is partitioned from its clients too", harm: (cluster: TestCluster) => cluster.partition([2, 3], [1]) },
+  { what: "the leader stalls for ten seconds", harm: (cluster: TestCluster) => cluster.pause(1, 10_000) },
   { what: "all lose their power at once", harm: (cluster: TestCluster) => [1, 2, 3].map((node) => cluster.kill(node, "power")) },
 ])("no acknowledged record is lost or duplicated when $what", async ({ harm }) => {
   await using cluster = await startCluster({ brokers: 3, clock: "virtual" });
@@ -172,31 +172,31 @@ test("with real ports a client over the platform's network reaches every node, b
 
 describe("with a real disk", () => {
   /** The parent of temporary directories during the test. */
-  async function temporaryFolder(): Promise<string> {
+  async function temporaryDirectory(): Promise<string> {
     const before = process.env.TMPDIR;
-    const folder = await mkdtemp(join(tmpdir(), "testing-"));
-    process.env.TMPDIR = folder;
+    const directory = await mkdtemp(join(tmpdir(), "testing-"));
+    process.env.TMPDIR = directory;
     onTestFinished(async () => {
       if (before === undefined) delete process.env.TMPDIR;
       else process.env.TMPDIR = before;
-      await rm(folder, { recursive: true });
+      await rm(directory, { recursive: true });
     });
-    return folder;
+    return directory;
   }
 
   test("acked records survive killing all nodes, and disposal removes the directory", async () => {
-    const folder = await temporaryFolder();
+    const directory = await temporaryDirectory();
     {
       await using cluster = await startCluster({ brokers: 3, disk: "folder" });
       const varve = await cluster.connect();
       await varve.admin.createTopic({ name: "orders", partitions: 1 });
       const sent = await sendAll(varve, "orders", "a", 10);
-      expect(readdirSync(join(folder, readdirSync(folder)[0]!))).toEqual(["node-1", "node-2", "node-3"]);
+      expect(readdirSync(join(directory, readdirSync(directory)[0]!))).toEqual(["node-1", "node-2", "node-3"]);
       for (const node of [1, 2, 3]) cluster.kill(node);
       await Promise.all([1, 2, 3].map((node) => cluster.restart(node)));
       expect(await valuesOf(varve, "orders")).toEqual(sent);
     }
-    expect(readdirSync(folder)).toEqual([]);
+    expect(readdirSync(directory)).toEqual([]);
   });
 });
 

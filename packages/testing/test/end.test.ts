@@ -35,10 +35,10 @@ function script(given: string): string {
 
 test.each(options)("the process exits after disposing of a cluster started with %s", (given) => {
   // Inside the package, so that workspace imports resolve.
-  const folder = join(import.meta.dirname, ".cache", String(options.indexOf(given)));
-  mkdirSync(folder, { recursive: true });
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  writeFileSync(join(folder, "main.ts"), script(given));
-  const { stdout, stderr, status } = spawnSync(process.execPath, [join(folder, "main.ts")], { encoding: "utf8", timeout: 60_000 });
+  const directory = join(import.meta.dirname, ".cache", String(options.indexOf(given)));
+  mkdirSync(directory, { recursive: true });
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  writeFileSync(join(directory, "main.ts"), script(given));
+  const { stdout, stderr, status } = spawnSync(process.execPath, [join(directory, "main.ts")], { encoding: "utf8", timeout: 60_000 });
   expect({ stdout, stderr, status }).toEqual({ stdout: "ended\n", stderr: "", status: 0 });
 });

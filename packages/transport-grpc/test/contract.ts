@@ -8,10 +8,10 @@ import fc from "fast-check";
 import protobuf from "protobufjs";
 import { attachedBytesMin } from "../src/wire-writer.ts";
 
-export const protoFolder: string = fileURLToPath(new URL("../../../proto/", import.meta.url));
+export const protoDirectory: string = fileURLToPath(new URL("../../../proto/", import.meta.url));
 
 const root = new protobuf.Root();
-root.resolvePath = (_, target) => protoFolder + target;
+root.resolvePath = (_, target) => protoDirectory + target;
 root.loadSync(["varve/v1/admin.proto", "varve/v1/cluster.proto", "varve/v1/data.proto", "grpc/health/v1/health.proto"]).resolveAll();
 
 /** A message type of varve.v1. */
@@ -135,7 +135,7 @@ function unknownField(draw: (below: number) => number): Uint8Array {
 }
 
 /** A message with some bytes changed, some lost and some added. */
-export function damaged(messages: fc.Arbitrary<Uint8Array>): fc.Arbitrary<Uint8Array> {
+export function corrupted(messages: fc.Arbitrary<Uint8Array>): fc.Arbitrary<Uint8Array> {
   const edits = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 4 });
   return fc.tuple(messages, edits, fc.nat(), fc.uint8Array({ maxLength: 4 })).map(([message, changes, cut, tail]) => {
     const bytes = Uint8Array.from([...message, ...tail]);

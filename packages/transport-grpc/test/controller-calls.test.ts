@@ -82,12 +82,12 @@ test("every operation round-trips its request and result", () =>
   inPeersWorld(async ({ world, node, peer }) => {
     for (const [name, request, result] of calls) {
       const asked: unknown[] = [];
-      const answering = (...given: unknown[]) => {
+      const responding = (...given: unknown[]) => {
         asked.push(...given.slice(0, -1));
         // Both request and response list names first.
         return Promise.resolve(name === "deleteTopics" ? [...(result as unknown[])].reverse() : result);
       };
-      node.controller = { [name]: answering };
+      node.controller = { [name]: responding };
       const call = peer.controller[name] as (...given: unknown[]) => Promise<unknown>;
       expect(await world.run(call(...request, forever)), name).toEqual(result);
       expect(asked, name).toEqual(name === "deleteTopics" ? [[{ name: "orders" }, { topicId }]] : request);
@@ -137,17 +137,17 @@ test("a controller call times out after 5 s, or 30 s if forwarded for a client",
 
 test("forwarded calls are capped at 200, and the node's own calls still pass", () =>
   inPeersWorld(async ({ world, node, peer }) => {
-    const answers: (() => void)[] = [];
-    node.controller = { removeBroker: () => new Promise<void>((resolve) => answers.push(resolve)), committedIndex: async () => 3 };
+    const responses: (() => void)[] = [];
+    node.controller = { removeBroker: () => new Promise<void>((resolve) => responses.push(resolve)), committedIndex: async () => 3 };
     const waiting = Array.from({ length: forwardedCallsMax }, () => peer.controller.removeBroker(3, forever));
     await expect(peer.controller.removeBroker(3, forever)).rejects.toMatchObject({ code: "THROTTLING_QUOTA_EXCEEDED" });
     expect(await world.run(peer.controller.committedIndex(forever))).toBe(3);
-    await world.runUntil(() => answers.length === forwardedCallsMax, 1_000);
-    for (const answer of answers) answer();
+    await world.runUntil(() => responses.length === forwardedCallsMax, 1_000);
+    for (const response of responses) response();
     await world.run(Promise.all(waiting));
     const next = peer.controller.removeBroker(3, forever);
-    await world.runUntil(() => answers.length > forwardedCallsMax, 1_000);
-    answers.at(-1)!();
+    await world.runUntil(() => responses.length > forwardedCallsMax, 1_000);
+    responses.at(-1)!();
     await world.run(next);
   }));
 

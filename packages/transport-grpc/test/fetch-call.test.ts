@@ -47,10 +47,10 @@ test("the server sends no more than the window before the caller has released so
     const { call } = fetchWith(callerOf(stage), windowBytes);
     api.onFetch = (called) => called.resolve([batches(9, new Uint8Array(100_000))]);
     let heldBytes = 0;
-    let answers = 0;
+    let responses = 0;
     for (let index = 0; index < 30; index += 1) {
       call.send(fetchRequest, (_outcome, bytes) => {
-        answers += 1;
+        responses += 1;
         heldBytes += bytes;
       });
     }
@@ -58,7 +58,7 @@ test("the server sends no more than the window before the caller has released so
     // The last one may go over it.
     expect(heldBytes).toBeGreaterThan(windowBytes - 100_100);
     expect(heldBytes).toBeLessThan(windowBytes + 100_100);
-    while (answers < 30) {
+    while (responses < 30) {
       call.release(heldBytes);
       heldBytes = 0;
       await world.runUntil(() => heldBytes > 0, 10_000);

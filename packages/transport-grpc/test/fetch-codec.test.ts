@@ -16,7 +16,7 @@ import { fetchBytesMax, fetchWaitMsMax } from "../src/limits.ts";
 import { TopicIds } from "../src/topic-ids.ts";
 import {
   batchBytes,
-  damaged,
+  corrupted,
   encodeTheirs,
   epochs,
   int32s,
@@ -169,7 +169,7 @@ test("corrupt messages are decoded or rejected with INVALID_REQUEST, and never r
   const some = requests.map((drawn) => encodeTheirs("FetchRequest", drawn));
   const others = responses.map((response) => lengthChecked(encodeFetchResponse(response)));
   fc.assert(
-    fc.property(damaged(fc.oneof(some, others, fc.uint8Array())), (bytes) => {
+    fc.property(corrupted(fc.oneof(some, others, fc.uint8Array())), (bytes) => {
       for (const decode of [decodeFetchRequest, decodeFetchResponse] as const) {
         try {
           decode(bytes, ids);

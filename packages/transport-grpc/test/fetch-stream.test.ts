@@ -246,7 +246,7 @@ test("requests beyond the process limit are throttled until others complete", ()
 
 test.for([
   { name: "garbage", bytes: Uint8Array.of(7, 7, 7) },
-  { name: "a message that is cut off", bytes: request(1).subarray(0, 20) },
+  { name: "a truncated message", bytes: request(1).subarray(0, 20) },
   {
     name: "1,001 entries",
     bytes: request(1, { entries: Array.from({ length: 1_001 }, (_, partition) => ({ topicId: topicBytes, partition })) }),

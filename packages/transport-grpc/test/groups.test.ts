@@ -18,7 +18,7 @@ import {
   heartbeatBytesInProcessMax,
   heartbeatsPerStreamMax,
 } from "../src/index.ts";
-import { protoFolder } from "./contract.ts";
+import { protoDirectory } from "./contract.ts";
 import { eventually, onRealStage } from "./real-stage.ts";
 import { onStage, RecordedStream, type Stage, topicBytes, topicId } from "./rig.ts";
 
@@ -242,7 +242,7 @@ test("a client that reads no responses is paused and then disconnected", () =>
 test("a stock grpc-js client needs only groups.proto", async () => {
   const held: Held[] = [];
   const api = holdingApi(held, { describeGroup: () => Promise.reject(new ClusterError("GROUP_ID_NOT_FOUND", "no such group")) });
-  const definition = loadSync("varve/v1/groups.proto", { includeDirs: [protoFolder], longs: Number });
+  const definition = loadSync("varve/v1/groups.proto", { includeDirs: [protoDirectory], longs: Number });
   const Groups = grpc.makeClientConstructor(definition["varve.v1.Groups"] as grpc.ServiceDefinition, "Groups");
   await onRealStage(async ({ listener }) => {
     const client = new Groups(listener.address, grpc.credentials.createInsecure());

@@ -115,7 +115,7 @@ test.for([
 test.for([
   { name: "a frame that says 4 GiB", bytes: frame(goodMessage, 0xffff_ffff), encoding: "identity" },
   { name: "a frame of garbage", bytes: frame(Buffer.alloc(100, 0xff)), encoding: "identity" },
-  { name: "a message in an encoding that nobody knows", bytes: frame(goodMessage, goodMessage.length, 1), encoding: "rot13" },
+  { name: "a message in an unknown encoding", bytes: frame(goodMessage, goodMessage.length, 1), encoding: "rot13" },
   { name: "a message that says gzip and is not", bytes: frame(goodMessage, goodMessage.length, 1), encoding: "gzip" },
   { name: "64 MiB of zeros in 64 KiB of gzip", bytes: frame(bomb, bomb.length, 1), encoding: "gzip" },
 ])("$name ends its stream with an error, and another stream of the same connection works", ({ bytes, encoding }) =>

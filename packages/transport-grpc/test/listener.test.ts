@@ -64,7 +64,7 @@ test.for([
 
 test.for([
   { name: "garbage", bytes: Uint8Array.of(255, 255, 255, 255, 255, 255) },
-  { name: "a message that is cut off", bytes: createOrders.subarray(0, 7) },
+  { name: "a truncated message", bytes: createOrders.subarray(0, 7) },
   { name: "1,001 topics", bytes: createTopics.request.encode({ topics: Array.from({ length: 1_001 }, () => ({ name: "x" })) }) },
   { name: "a message of more than 1 MiB", bytes: new Uint8Array(adminRequestBytesMax + 1) },
   {
@@ -130,7 +130,7 @@ test("a caller that cancels aborts its call", () =>
   }));
 
 test.for(["/varve.v1.Admin/DropEverything", "/varve.v1.Nothing/Produce", "/", "/varve.v1.Admin/__proto__"])(
-  "the unknown method %s is answered with UNIMPLEMENTED",
+  "the unknown method %s fails with UNIMPLEMENTED",
   (path) =>
     onStage(async (stage) => {
       const stream = await call(stage, stage.connect(), path, createOrders);

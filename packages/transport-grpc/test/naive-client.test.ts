@@ -4,12 +4,12 @@ import * as grpc from "@grpc/grpc-js";
 import { loadSync } from "@grpc/proto-loader";
 import { ClusterError } from "@varve/model";
 import { expect, test } from "vitest";
-import { protoFolder } from "./contract.ts";
+import { protoDirectory } from "./contract.ts";
 import { eventually, onRealStage, type RealStage } from "./real-stage.ts";
 import { batches, stored, topicBytes, topicId } from "./rig.ts";
 
 const definition = loadSync(["varve/v1/admin.proto", "varve/v1/data.proto", "grpc/health/v1/health.proto"], {
-  includeDirs: [protoFolder],
+  includeDirs: [protoDirectory],
   longs: Number,
   enums: String,
   defaults: true,

@@ -76,12 +76,12 @@ function call(
 
 /** One unary call on a new connection. */
 async function roundTrip(address: string): Promise<readonly number[]> {
-  const answer: number[] = [];
-  const { stream, closed } = call(address, method, { message: (bytes) => answer.push(...bytes) });
+  const response: number[] = [];
+  const { stream, closed } = call(address, method, { message: (bytes) => response.push(...bytes) });
   stream.write(Uint8Array.of(1, 2, 3));
   stream.end();
   expect((await closed).status).toBe("OK");
-  return answer;
+  return response;
 }
 
 describe("generic gRPC peers", () => {
@@ -93,12 +93,12 @@ describe("generic gRPC peers", () => {
 
   test("a generic client's unary call is a stream of one message each way", async () => {
     const { address } = await listen(unaryEcho);
-    const answer = await new Promise<Buffer | undefined>((resolve, reject) =>
+    const response = await new Promise<Buffer | undefined>((resolve, reject) =>
       genericClient(address).makeUnaryRequest(method, identity, identity, Buffer.from("hello"), (error, value) =>
         error ? reject(error) : resolve(value),
       ),
     );
-    expect(String(answer)).toBe("hello");
+    expect(String(response)).toBe("hello");
   });
 
   test("a generic client reads our status, its message in any alphabet, and the trailer with the error code", async () => {
@@ -119,12 +119,12 @@ describe("generic gRPC peers", () => {
     const client = new Client(address, credentials.createInsecure(), { "grpc.default_compression_algorithm": 2 });
     closers.push(() => client.close());
     const request = Buffer.alloc(10_000, 7);
-    const answer = await new Promise<Buffer | undefined>((resolve, reject) =>
+    const response = await new Promise<Buffer | undefined>((resolve, reject) =>
       client.makeUnaryRequest(method, identity, identity, request, new Metadata(), { deadline: Date.now() + 60_000 }, (error, value) =>
         error ? reject(error) : resolve(value),
       ),
     );
-    expect(answer?.equals(request)).toBe(true);
+    expect(response?.equals(request)).toBe(true);
   });
 
   test("our client calls a generic unary handler", async () => {
@@ -140,16 +140,16 @@ describe("generic gRPC peers", () => {
       server.bindAsync("127.0.0.1:0", ServerCredentials.createInsecure(), (error, bound) => (error ? reject(error) : resolve(bound))),
     );
     closers.push(() => server.forceShutdown());
-    let answer = "";
+    let response = "";
     const { stream, closed } = call(`127.0.0.1:${port}`, method, {
       message: (bytes) => {
-        answer += new TextDecoder().decode(bytes);
+        response += new TextDecoder().decode(bytes);
       },
     });
     stream.write(new TextEncoder().encode("it"));
     stream.end();
     expect((await closed).status).toBe("OK");
-    expect(answer).toBe("got it");
+    expect(response).toBe("got it");
   });
 
   test("an unrecognized status from a generic server maps to UNKNOWN", async () => {
@@ -216,7 +216,7 @@ describe("bad bytes", () => {
     const { address } = await listen(unaryEcho);
     const session = connectHttp2(`http://${address}`);
     closers.push(() => session.destroy());
-    const answer = (bytes: readonly number[], encoding: string) =>
+    const response = (bytes: readonly number[], encoding: string) =>
       new Promise((resolve) => {
         const request = session.request({
           ":method": "POST",
@@ -230,19 +230,19 @@ describe("bad bytes", () => {
         request.on("error", () => resolve("error"));
         request.resume().end(Buffer.from(bytes));
       });
-    expect(await answer(frame, "none-of-these")).toBe(status);
-    expect(await answer([0, 0, 0, 0, 1, 7], "identity")).toBe("0");
+    expect(await response(frame, "none-of-these")).toBe(status);
+    expect(await response([0, 0, 0, 0, 1, 7], "identity")).toBe("0");
   });
 });
 
 test("a finished stream is reset if its peer reads nothing, and the connection stays usable", async () => {
-  const refusal: StreamStatus = { status: "RESOURCE_EXHAUSTED", message: "nothing was taken" };
+  const rejection: StreamStatus = { status: "RESOURCE_EXHAUSTED", message: "nothing was taken" };
   const { promise: ended, resolve } = Promise.withResolvers<StreamStatus>();
   const accept: Accept = (stream) => {
     if (stream.method === method) return unaryEcho(stream);
     setImmediate(() => {
       while (stream.write(new Uint8Array(65_536)));
-      stream.finish(refusal);
+      stream.finish(rejection);
     });
     return events({ closed: resolve });
   };
@@ -253,7 +253,7 @@ test("a finished stream is reset if its peer reads nothing, and the connection s
     session.request({ ":method": "POST", ":path": path, "content-type": "application/grpc", te: "trailers" });
   const unread = request(bulkMethod);
   unread.on("error", () => {});
-  expect(await ended).toEqual(refusal);
+  expect(await ended).toEqual(rejection);
   const next = request(method);
   next.resume().end(Buffer.of(0, 0, 0, 0, 1, 7));
   const trailers = await new Promise<Record<string, unknown>>((told) => next.on("trailers", told));

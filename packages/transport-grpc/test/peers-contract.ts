@@ -102,7 +102,7 @@ export function peersContract(name: string, run: Rig<PeersStage>): void {
       }));
 
     test.each(["up", "down"] as const)(
-      "who sends faster (%s) than the other takes is told to wait, then that there is room; nothing is lost",
+      "a sender that outpaces the receiver (%s) gets backpressure, then a room event, and loses nothing",
       (way) =>
         play(async (play, peer) => {
           const [caller, other] = await play.pair(peer, way === "up" ? "quorum" : "replication");
@@ -213,17 +213,17 @@ export function peersContract(name: string, run: Rig<PeersStage>): void {
         const play = new PeersPlay(stage, clock);
         const listener = await play.listen();
         const peer = play.peers().connect(listener.address, 2);
-        let answer: ((index: number) => void) | undefined;
-        play.node.controller = { committedIndex: () => new Promise((resolve) => (answer = resolve)) };
+        let respond: ((index: number) => void) | undefined;
+        play.node.controller = { committedIndex: () => new Promise((resolve) => (respond = resolve)) };
         const [caller, other] = await play.pair(peer, "metadata");
         const presence = play.open(peer, "presence");
         const index = peer.controller.committedIndex(new AbortController().signal);
-        await play.until("the call has begun", () => answer !== undefined);
+        await play.until("the call has begun", () => respond !== undefined);
         await quietly(clock);
         const closed = listener.close(60_000);
         await play.until("the streams end", () => [caller, other, presence].every((end) => end.end !== undefined));
         expect(caller.end?.error).toMatchObject({ code: "NETWORK_EXCEPTION", message: expect.stringContaining("shutting down") });
-        answer!(12);
+        respond!(12);
         expect(await index).toBe(12);
         await closed;
         const late = play.open(peer, "presence");

@@ -178,7 +178,7 @@ test("a draining server completes accepted requests; the rest have an unknown ou
   }));
 
 test.for(Array.from({ length: 20 }, (_, seed) => seed + 1))(
-  "over a network with every fault, seed %i, each request has exactly one outcome, answered ones were carried out, in order per stream",
+  "over a network with every fault, seed %i, each request has exactly one outcome, and acknowledged ones were executed in stream order",
   (seed) =>
     onStage(
       async (stage) => {
@@ -193,7 +193,7 @@ test.for(Array.from({ length: 20 }, (_, seed) => seed + 1))(
         const wanted = 300;
         const outcomes = new Map<number, number>();
         let next = 0;
-        let answered = 0;
+        let responded = 0;
         let producing = produceWith(caller);
         const streams: number[][] = [[]];
         await world.runUntil(() => {
@@ -210,7 +210,7 @@ test.for(Array.from({ length: 20 }, (_, seed) => seed + 1))(
             producing.call.send({ acks: "all", timeoutMs: 10_000, entries: [{ id, leaderEpoch: undefined, batch }] }, (outcome) => {
               outcomes.set(number, (outcomes.get(number) ?? 0) + 1);
               if (outcome instanceof ClusterError) return;
-              answered += 1;
+              responded += 1;
               expect(carriedOut).toContain(number);
             });
           }
@@ -222,7 +222,7 @@ test.for(Array.from({ length: 20 }, (_, seed) => seed + 1))(
           const order = carriedOut.filter((number) => numbers.includes(number));
           expect(order).toEqual(numbers.slice(0, order.length));
         }
-        expect(answered).toBeGreaterThan(0);
+        expect(responded).toBeGreaterThan(0);
       },
       { seed, faults: drawFaults(seed) },
     ),

@@ -17,7 +17,7 @@ import { TopicIds } from "../src/topic-ids.ts";
 import { attachedBytesMin } from "../src/wire-writer.ts";
 import {
   batchBytes,
-  damaged,
+  corrupted,
   encodeTheirs,
   epochs,
   int32s,
@@ -161,7 +161,7 @@ test("corrupt messages are decoded or rejected with INVALID_REQUEST, and never r
   const some = requests.map((drawn) => encodeTheirs("ProduceRequest", drawn));
   const others = responses.map((response) => lengthChecked(encodeProduceResponse(response)));
   fc.assert(
-    fc.property(damaged(fc.oneof(some, others, fc.uint8Array())), (bytes) => {
+    fc.property(corrupted(fc.oneof(some, others, fc.uint8Array())), (bytes) => {
       for (const decode of [decodeProduceRequest, decodeProduceResponse] as const) {
         try {
           decode(bytes, ids);
@@ -182,7 +182,7 @@ test("every prefix of a request is rejected or leaves out whole entries", () => 
   for (let length = 0; length < whole.length; length += 1) {
     try {
       const decoded = decodeProduceRequest(plain(whole.subarray(0, length)), ids);
-      if (decoded.kind !== "request") throw new Error("refused in an answer");
+      if (decoded.kind !== "request") throw new Error("rejected in a response");
       for (const entry of decoded.request.entries) expect(entry.batch.length).toBe(20);
     } catch (error) {
       expect((error as ClusterError).code).toBe("INVALID_REQUEST");

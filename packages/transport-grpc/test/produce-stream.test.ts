@@ -114,7 +114,7 @@ test("sending without credit ends only that stream", () =>
 
 test.for([
   { name: "garbage", bytes: Uint8Array.of(255, 255, 255, 255, 255, 255, 255, 255, 255, 255, 255, 1) },
-  { name: "a message that is cut off", bytes: request(1).subarray(0, 60) },
+  { name: "a truncated message", bytes: request(1).subarray(0, 60) },
   { name: "text of another protocol", bytes: new TextEncoder().encode("GET / HTTP/1.1\r\nHost: x\r\n\r\n") },
   {
     name: "10,001 entries",
@@ -157,19 +157,17 @@ test.for([
   { name: "a topic id of 15 bytes", entries: [{ ...entry, topicId: new Uint8Array(15) }], code: "INVALID_REQUEST" },
   { name: "no topic id", entries: [{ partition: 0, batch: new Uint8Array(9) }], code: "INVALID_REQUEST" },
   { name: "acks of 9", entries: [entry], acks: 9, code: "INVALID_REQUIRED_ACKS" },
-])(
-  "a request with $name is answered with $code for each entry, nothing of it is stored, and the stream goes on",
-  ({ entries, acks, code }) =>
-    onStage(async ({ world, api, connect }) => {
-      const producer = new Producer(connect());
-      api.onProduce = (call) => call.resolve([stored(7)]);
-      producer.write(request(1, 1, { entries, acks: acks ?? 0 }));
-      producer.write(request(2));
-      await world.runUntil(() => producer.answers.length === 2);
-      expect(producer.answers[0]!.results).toMatchObject(entries.map(() => ({ kind: "failed", failure: { code } })));
-      expect(producer.answers[1]!.results).toEqual([stored(7)]);
-      expect(api.produceCalls.length).toBe(1);
-    }),
+])("a request with $name gets $code for each entry, stores nothing and leaves the stream open", ({ entries, acks, code }) =>
+  onStage(async ({ world, api, connect }) => {
+    const producer = new Producer(connect());
+    api.onProduce = (call) => call.resolve([stored(7)]);
+    producer.write(request(1, 1, { entries, acks: acks ?? 0 }));
+    producer.write(request(2));
+    await world.runUntil(() => producer.answers.length === 2);
+    expect(producer.answers[0]!.results).toMatchObject(entries.map(() => ({ kind: "failed", failure: { code } })));
+    expect(producer.answers[1]!.results).toEqual([stored(7)]);
+    expect(api.produceCalls.length).toBe(1);
+  }),
 );
 
 test("partition numbers are left to the API to validate", () =>
@@ -314,7 +312,7 @@ test("a full pool throttles only the streams over their share", () =>
       await world.runUntil(() => api.produceCalls.length === 1);
       small.write(request(1, 10_000));
       await world.runUntil(() => api.produceCalls.length === 2);
-      // Both are in flight, and the pool of 1,000,000 has little left: a second large stream is refused, a second small one is not.
+      // Both are in flight, and the pool of 1,000,000 has little left: a second large stream is rejected, a second small one is not.
       const another = new Producer(connect());
       another.write(request(1, 900_000));
       await world.runUntil(() => another.answers.length === 1);

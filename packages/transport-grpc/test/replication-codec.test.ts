@@ -9,7 +9,19 @@ import { decodeFollowerMessage, encodeFollowerMessage, splitFollowerMessage } fr
 import { decodeLeaderMessage, encodeLeaderEntries, splitLeaderMessage } from "../src/peers/leader-codec.ts";
 import { encodeCloseError } from "../src/peers/stream-kinds.ts";
 import { TopicIds } from "../src/topic-ids.ts";
-import { batchBytes, damaged, encodeTheirs, messageType, offsets, plain, rearranged, sent, textOf, theirs, topicIds } from "./contract.ts";
+import {
+  batchBytes,
+  corrupted,
+  encodeTheirs,
+  messageType,
+  offsets,
+  plain,
+  rearranged,
+  sent,
+  textOf,
+  theirs,
+  topicIds,
+} from "./contract.ts";
 
 const ids = new TopicIds();
 const marks = offsets as fc.Arbitrary<Offset>;
@@ -190,7 +202,7 @@ test.for(sides)("$name: a truncated message is rejected, unless it ends between 
 
 test.for(sides)("$name: corrupt bytes are decoded or rejected with INVALID_REQUEST", ({ messages, encode, decode }) => {
   fc.assert(
-    fc.property(damaged(messages.map(encode)), (bytes) => {
+    fc.property(corrupted(messages.map(encode)), (bytes) => {
       try {
         decode(bytes);
       } catch (error) {

@@ -7,7 +7,7 @@ import { connect, createServer, type Server, type Socket } from "node:net";
 export class Relay {
   readonly #servers: Server[] = [];
   readonly #sockets = new Set<Socket>();
-  /** Bytes that may still go up before everything is cut. */
+  /** Upstream bytes left before the relay drops all connections. */
   #upBytesLeft = Number.POSITIVE_INFINITY;
 
   /** @returns an address that leads to `address`. */

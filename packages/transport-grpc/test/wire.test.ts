@@ -59,7 +59,7 @@ test("a 64-bit number outside the safe range reads as NaN", () => {
 
 test.for([
   { name: "a number of eleven bytes", bytes: [...Array<number>(10).fill(0x80), 0] },
-  { name: "a number that is cut off", bytes: [0x80] },
+  { name: "a truncated number", bytes: [0x80] },
   { name: "no bytes where a number must be", bytes: [] },
 ])("$name is rejected", ({ bytes }) => {
   expect(() => new WireReader(Uint8Array.from(bytes)).uint64()).toThrow(/not a protobuf message/);

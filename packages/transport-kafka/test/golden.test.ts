@@ -85,7 +85,7 @@ test("headers decode, with unknown tags skipped", () => {
   }
 });
 
-test("a damaged request is rejected exactly when Kafka rejects it", () => {
+test("a corrupt request is rejected exactly when Kafka rejects it", () => {
   for (const { api, version, change, hex, kafka } of lines("invalid")) {
     const reader = new Reader(bytesOf(hex));
     const read = () => messageCodec(schemas[api], "request", version).read(reader) && reader.remaining;

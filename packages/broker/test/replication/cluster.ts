@@ -51,7 +51,7 @@ const logOptions: Omit<LogStoreOptions, "nodeId" | "configOf"> = {
 };
 
 /** One incarnation of one broker. */
-interface Life {
+interface Incarnation {
   readonly ports: SimPorts;
   readonly incarnation: string;
   readonly partitions: Partitions;
@@ -91,7 +91,7 @@ export class ReplicaCluster {
   acknowledged = 0;
   /** Deletions of records that were acknowledged. */
   deletions = 0;
-  readonly #lives = new Map<NodeId, Life>();
+  readonly #incarnations = new Map<NodeId, Incarnation>();
   /** The simulated time until which each broker gets no metadata. */
   readonly #deafUntilMs = new Map<NodeId, number>();
   readonly #hearsAtOnce = new Set<NodeId>();
@@ -132,11 +132,11 @@ export class ReplicaCluster {
   }
 
   isUp(id: NodeId): boolean {
-    return this.#lives.has(id);
+    return this.#incarnations.has(id);
   }
 
   partition(id: NodeId, number: number): Partition | undefined {
-    return this.#lives.get(id)?.partitions.get(partitionId(topicId, number));
+    return this.#incarnations.get(id)?.partitions.get(partitionId(topicId, number));
   }
 
   /** Starts a broker that is down; it registers when its logs are open. */
@@ -153,7 +153,7 @@ export class ReplicaCluster {
 
   /** @param unsynced whether a power loss drops all unsynced writes, or a random part. */
   kill(id: NodeId, death: "process" | "power", unsynced: "drop" | "draw" = "draw"): void {
-    this.#lives.delete(id);
+    this.#incarnations.delete(id);
     if (death === "power") this.#lossy.add(id);
     for (const witness of this.witnesses) witness.copies.delete(id);
     this.node(id).kill(death, unsynced);
@@ -193,7 +193,7 @@ export class ReplicaCluster {
 
   /**
    * Writes a batch as a client's request with acks=all does, or acks=leader.
-   * @returns false where it is refused at once.
+   * @returns false if it is rejected immediately.
    */
   write(id: NodeId, number, options: { readonly acks?: "all" | "leader"; readonly valueBytes?: number } = {}): boolean {
     const partition = this.partition(id, number);
@@ -275,7 +275,7 @@ export class ReplicaCluster {
       const batches: Batch[] = [];
       for (let from = log.logStart; from < log.logEnd; ) {
         const read = await log.read(from, 1_000_000, log.logEnd);
-        if (read.kind !== "batches") throw new Error(`a log answers ${read.kind} at its start`);
+        if (read.kind !== "batches") throw new Error(`a read at the log start returned ${read.kind}`);
         for (const chunk of read.chunks) batches.push(...batchesIn(chunk));
         from = read.nextOffset;
       }
@@ -297,7 +297,7 @@ export class ReplicaCluster {
       alterInSync: (changes) => this.#alterInSync(id, ports, changes),
       lagTimeMaxMs,
     });
-    const life: Life = {
+    const instance: Incarnation = {
       ports,
       incarnation,
       partitions,
@@ -307,11 +307,11 @@ export class ReplicaCluster {
       image: undefined,
       latest: undefined,
     };
-    this.#lives.set(id, life);
+    this.#incarnations.set(id, instance);
     for (const [number, copy] of copies.entries()) this.witnesses[number]!.copies.set(id, copy);
     // Its first metadata may come from a controller that lags the active one.
     if (this.random.chance(this.lagOfControllers)) {
-      this.#tell(id, life, this.controller.image);
+      this.#tell(id, instance, this.controller.image);
       this.deafen(id, this.random.integer(1, 300));
     }
     // What a process leaves in the page cache is as good as synced, unless the power goes.
@@ -319,42 +319,42 @@ export class ReplicaCluster {
   }
 
   #wired(id: NodeId): Wired | undefined {
-    const life = this.#lives.get(id);
-    if (life === undefined) return undefined;
-    const { ports, incarnation, replication } = life;
+    const instance = this.#incarnations.get(id);
+    if (instance === undefined) return undefined;
+    const { ports, incarnation, replication } = instance;
     const identity = { clusterId: "cluster", nodeId: id, incarnation };
     return { identity, clock: ports.clock, accept: (from, stream) => replication.accept(from, stream) };
   }
 
   #publish(image: MetadataImage): void {
-    for (const [id, life] of this.#lives) this.#tell(id, life, image);
+    for (const [id, instance] of this.#incarnations) this.#tell(id, instance, image);
   }
 
-  #tell(id: NodeId, life: Life, image: MetadataImage): void {
+  #tell(id: NodeId, instance: Incarnation, image: MetadataImage): void {
     const deafMs = (this.#deafUntilMs.get(id) ?? 0) - this.world.nowMs;
     const isAtOnce = deafMs > 0 && this.#hearsAtOnce.has(id);
-    life.latest = image;
+    instance.latest = image;
     if (!this.#versions.has(image)) this.#versions.set(image, ++this.#published);
     const hear = () => {
-      const news = isAtOnce ? life.latest! : image;
+      const news = isAtOnce ? instance.latest! : image;
       // It may have heard of this one together with later ones.
-      if (life.image === undefined || this.#versions.get(news)! > this.#versions.get(life.image)!) this.#apply(life, news);
+      if (instance.image === undefined || this.#versions.get(news)! > this.#versions.get(instance.image)!) this.#apply(instance, news);
     };
-    life.news.put(hear, Math.max(deafMs, this.delayMs()));
+    instance.news.put(hear, Math.max(deafMs, this.delayMs()));
   }
 
   /** As the applier does: what has changed, and what is led by a broker that has. */
-  #apply(life: Life, image: MetadataImage): void {
-    const before = life.image;
-    life.image = image;
-    life.replication.updateBrokers(image);
+  #apply(instance: Incarnation, image: MetadataImage): void {
+    const before = instance.image;
+    instance.image = image;
+    instance.replication.updateBrokers(image);
     const topic = image.topics.get(topicId)!;
-    if (before?.topics.get(topicId)?.config !== topic.config) applyTopicConfig(life.partitions.all(), topic);
+    if (before?.topics.get(topicId)?.config !== topic.config) applyTopicConfig(instance.partitions.all(), topic);
     for (const [number, state] of topic.partitions) {
       const isNews = before?.topics.get(topicId)?.partitions.get(number) !== state;
       const { leader } = state;
       const isElsewhere = leader !== undefined && before?.brokers.get(leader)?.incarnation !== image.brokers.get(leader)?.incarnation;
-      if (isNews || isElsewhere) life.replication.assign(life.partitions.get(partitionId(topicId, number))!, state, image);
+      if (isNews || isElsewhere) instance.replication.assign(instance.partitions.get(partitionId(topicId, number))!, state, image);
     }
   }
 

@@ -104,7 +104,7 @@ export class ScriptedController {
 
   alterInSync(broker: NodeId, changes: readonly InSyncChange[]): readonly Outcome<{ readonly partitionEpoch: number }>[] {
     const outcomes = changes.map((change): Outcome<{ readonly partitionEpoch: number }> => {
-      const failure = this.#refusalOf(broker, change);
+      const failure = this.#rejectionOf(broker, change);
       if (failure !== undefined) return { kind: "failed", failure };
       const { id, inSyncReplicas } = change;
       const members = inSyncReplicas.map(({ nodeId }) => nodeId);
@@ -116,14 +116,14 @@ export class ScriptedController {
     return outcomes;
   }
 
-  #refusalOf(broker: NodeId, { id, leaderEpoch, partitionEpoch, inSyncReplicas }: InSyncChange): Failure | undefined {
+  #rejectionOf(broker: NodeId, { id, leaderEpoch, partitionEpoch, inSyncReplicas }: InSyncChange): Failure | undefined {
     const state = this.state(id.partition);
-    const refusal = (code: Failure["code"]): Failure => ({ code, message: `${id.partition}: asked by ${broker}` });
-    if (leaderEpoch !== state.leaderEpoch || state.leader !== broker) return refusal("FENCED_LEADER_EPOCH");
-    if (partitionEpoch !== state.partitionEpoch) return refusal("INVALID_UPDATE_VERSION");
+    const rejection = (code: Failure["code"]): Failure => ({ code, message: `${id.partition}: asked by ${broker}` });
+    if (leaderEpoch !== state.leaderEpoch || state.leader !== broker) return rejection("FENCED_LEADER_EPOCH");
+    if (partitionEpoch !== state.partitionEpoch) return rejection("INVALID_UPDATE_VERSION");
     const isThere = ({ nodeId, incarnation }: InSyncChange["inSyncReplicas"][number]) =>
       !this.isFenced(nodeId) && this.image.brokers.get(nodeId)!.incarnation === incarnation;
-    return inSyncReplicas.every(isThere) ? undefined : refusal("INELIGIBLE_REPLICA");
+    return inSyncReplicas.every(isThere) ? undefined : rejection("INELIGIBLE_REPLICA");
   }
 
   /** @param lossy members that may have lost what they had. */

@@ -10,13 +10,13 @@ const healedWithinMs = 120_000;
 
 /** How often what happens, drawn once for each history. */
 interface Weather {
-  readonly deeds: number;
+  readonly faultCount: number;
   readonly pauseMs: number;
-  readonly weights: Readonly<Record<Deed, number>>;
+  readonly weights: Readonly<Record<Fault, number>>;
   readonly delays: readonly number[];
 }
 
-export const deeds = [
+export const faultKinds = [
   "write",
   "trim",
   "move",
@@ -33,13 +33,13 @@ export const deeds = [
   "require",
   "lower",
 ] as const;
-type Deed = (typeof deeds)[number];
+type Fault = (typeof faultKinds)[number];
 
 function drawWeather(random: Random): Weather {
   const isCalm = random.chance(0.1);
   const rare = (most: number) => (isCalm ? 0 : random.integer(0, most));
   return {
-    deeds: random.integer(50, 300),
+    faultCount: random.integer(50, 300),
     pauseMs: random.pick([2, 5, 20, 60]),
     weights: {
       write: 100,
@@ -62,11 +62,11 @@ function drawWeather(random: Random): Weather {
   };
 }
 
-function drawDeed(random: Random, { weights }: Weather): Deed {
+function drawFault(random: Random, { weights }: Weather): Fault {
   let left = random.below(Object.values(weights).reduce((sum, weight) => sum + weight, 0));
-  for (const deed of deeds) {
-    if (left < weights[deed]) return deed;
-    left -= weights[deed];
+  for (const fault of faultKinds) {
+    if (left < weights[fault]) return fault;
+    left -= weights[fault];
   }
   return "write";
 }
@@ -93,9 +93,9 @@ export async function runHistory(seed: number): Promise<Counts> {
   await cluster.startAll();
   cluster.lossOfRequests = random.pick([0, 0.1, 0.5]);
   cluster.lagOfControllers = random.pick([0, 0.5, 1]);
-  for (let done = 0; done < weather.deeds; done += 1) {
-    const deed = drawDeed(random, weather);
-    if (act(cluster, random, deed)) count(deed);
+  for (let done = 0; done < weather.faultCount; done += 1) {
+    const fault = drawFault(random, weather);
+    if (act(cluster, random, fault)) count(fault);
     await world.runFor(random.integer(0, weather.pauseMs));
   }
   await heal(cluster);
@@ -105,11 +105,11 @@ export async function runHistory(seed: number): Promise<Counts> {
 }
 
 /** @returns whether it has happened. */
-function act(cluster: ReplicaCluster, random: Random, deed: Deed): boolean {
+function act(cluster: ReplicaCluster, random: Random, fault: Fault): boolean {
   const { controller, ids, wires, witnesses } = cluster;
   const id = random.pick(ids);
   const number = random.below(witnesses.length);
-  switch (deed) {
+  switch (fault) {
     case "write": {
       // Includes stale leaders.
       const leaders = ids.filter((node) => cluster.partition(node, number)?.role === "leader");

@@ -7,7 +7,7 @@ import { createWorld } from "@varve/sim";
 import { expect, test } from "vitest";
 import { IsrUpdater, inSyncChangesMax, inSyncRetryMsMax, inSyncTimeoutMs } from "../../src/replication/isr-updater.ts";
 
-type Answer = readonly Outcome<{ readonly partitionEpoch: number }>[];
+type Response = readonly Outcome<{ readonly partitionEpoch: number }>[];
 
 /** A stub for a log without writes. */
 function idleLog(partition: number) {
@@ -24,7 +24,7 @@ function idleLog(partition: number) {
 }
 
 /** Partitions led by broker 1 whose ISR broker 2 should leave or join, with a scripted controller. */
-function asking(count: number, answer: (changes: readonly InSyncChange[], signal: AbortSignal) => Promise<Answer>) {
+function asking(count: number, response: (changes: readonly InSyncChange[], signal: AbortSignal) => Promise<Response>) {
   const turn = () => new Promise<void>((done) => setImmediate(done));
   const world = createWorld({ seed: 1, turn, compression: {} as never });
   const { clock, logger, metrics } = world.node("broker").ports;
@@ -37,7 +37,7 @@ function asking(count: number, answer: (changes: readonly InSyncChange[], signal
     incarnationOf: (node) => `registered ${node}`,
     alterInSync: (asked, signal) => {
       requests.push(asked);
-      return answer(asked, signal);
+      return response(asked, signal);
     },
   });
   const partitions = Array.from({ length: count }, (_, number) => {
@@ -50,7 +50,7 @@ function asking(count: number, answer: (changes: readonly InSyncChange[], signal
   return { world, changes, partitions, requests };
 }
 
-const granted = async (asked: readonly InSyncChange[]): Promise<Answer> =>
+const granted = async (asked: readonly InSyncChange[]): Promise<Response> =>
   asked.map(({ partitionEpoch }) => ({ kind: "ok", value: { partitionEpoch: partitionEpoch + 1 } }));
 
 test("changes of many partitions go out together, 1,000 in one request", async () => {
@@ -100,7 +100,9 @@ test("a request times out after ten seconds and is retried", async () => {
 });
 
 test("retries every two seconds without a controller, dropping partitions no longer led", async () => {
-  const { world, changes, partitions, requests } = asking(1, () => Promise.reject(new ClusterError("NOT_CONTROLLER", "nobody leads")));
+  const { world, changes, partitions, requests } = asking(1, () =>
+    Promise.reject(new ClusterError("NOT_CONTROLLER", "no active controller")),
+  );
   changes.watch(partitions[0]!);
   await world.runFor(10 * inSyncRetryMsMax);
   const before = requests.length;

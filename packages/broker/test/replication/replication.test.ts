@@ -6,7 +6,7 @@ import { Partitions } from "../../src/partitions.ts";
 import { inSyncRetryMsMax } from "../../src/replication/isr-updater.ts";
 import { Replication } from "../../src/replication/replication.ts";
 import { type ClusterOptions, lagTimeMaxMs, ReplicaCluster } from "./cluster.ts";
-import { type Counts, deeds, runHistory } from "./history.ts";
+import { type Counts, faultKinds, runHistory } from "./history.ts";
 import { runScenario, scenarios } from "./scenarios.ts";
 
 const seeds = 40;
@@ -19,7 +19,7 @@ async function withCluster(options: Partial<ClusterOptions>, script: (cluster: R
   await script(cluster);
 }
 
-/** The leader, once it has heard that it is, and of enough who are in sync. */
+/** The leader, once it knows that it leads and that the ISR is large enough. */
 async function leaderOf(cluster: ReplicaCluster): Promise<number> {
   const leader = cluster.controller.state(0).leader!;
   await cluster.world.runUntil(() => {
@@ -115,7 +115,7 @@ test("a single broker leads without scheduling follower checks", () =>
       metrics: ports.metrics,
       connect: undefined,
       partitions: new Partitions(),
-      alterInSync: () => Promise.reject(new Error("nobody is asked")),
+      alterInSync: () => Promise.reject(new Error("unexpected request")),
       lagTimeMaxMs,
     });
     const partition = cluster.partition(1, 0)!;
@@ -140,7 +140,7 @@ test(`${seeds} random histories lose, change and reorder nothing, and end whole`
   for (let seed = 1; seed <= seeds; seed += 1) {
     for (const [what, count] of await runHistory(seed)) total.set(what, (total.get(what) ?? 0) + count);
   }
-  for (const what of [...deeds, "acknowledged", "deletions"]) {
+  for (const what of [...faultKinds, "acknowledged", "deletions"]) {
     expect(total.get(what) ?? 0, what).toBeGreaterThan(10);
   }
 });

@@ -27,7 +27,7 @@ export function batchesIn(bytes: Uint8Array): Batch[] {
   return found;
 }
 
-/** What one broker's log holds, as of its appends and cuts. */
+/** What one broker's log holds, according to its appends and truncations. */
 export class Copy {
   readonly partition: Partition;
   readonly broker: NodeId;
@@ -86,7 +86,7 @@ export class Copy {
   #mayEndAt(end: Offset): void {
     const { highWatermark, log } = this.partition;
     if (end < highWatermark && log.logEnd > log.logStart)
-      throw new Violation(`${this.broker} cuts its log at ${end}, and knows ${highWatermark} to be committed`);
+      throw new Violation(`${this.broker} truncates its log to ${end}, below its high watermark ${highWatermark}`);
   }
 }
 

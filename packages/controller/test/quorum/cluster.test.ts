@@ -14,9 +14,9 @@ test("controllers that start together have a leader at once, and all of them are
   await level(cluster);
   expect(cluster.promises.committed).toEqual(["1 ", "1 a", "1 b"]);
   const leader = cluster.leader!;
-  for (const { id, life } of cluster.members) {
+  for (const { id, instance } of cluster.members) {
     const expected = id === leader.id ? { kind: "leader", term: 1 } : { kind: "follower", term: 1, leader: leader.id };
-    expect(life!.machine.current).toEqual(expected);
+    expect(instance!.machine.current).toEqual(expected);
   }
 });
 
@@ -27,7 +27,7 @@ test("when the leader's process ends another leads within 100 ms, with everythin
   first.kill("process");
   const next = await elected(cluster, 100);
   expect(next.id).not.toBe(first.id);
-  expect(next.life!.machine.entries).toEqual(["1 ", "1 a", "2 "]);
+  expect(next.instance!.machine.entries).toEqual(["1 ", "1 a", "2 "]);
   first.start();
   await level(cluster);
   expect(cluster.leader).toBe(next);
@@ -39,13 +39,13 @@ test("a stalled leader is deposed only after the election timeout", async () => 
   first.node.pause(0.8 * electionTimeoutMs);
   await cluster.world.runFor(2 * electionTimeoutMs);
   expect(cluster.leaders).toEqual([first]);
-  expect(first.life!.machine.current).toEqual({ kind: "leader", term: 1 });
+  expect(first.instance!.machine.current).toEqual({ kind: "leader", term: 1 });
 
   first.node.pause(4 * electionTimeoutMs);
   await cluster.world.runFor(3 * electionTimeoutMs);
   expect(cluster.leader).not.toBe(first);
   await cluster.world.runFor(2 * electionTimeoutMs);
-  expect(first.life!.machine.current).toMatchObject({ kind: "follower", leader: cluster.leader!.id });
+  expect(first.instance!.machine.current).toMatchObject({ kind: "follower", leader: cluster.leader!.id });
 });
 
 test("a leader's power loss closes no stream and is detected by timeout", async () => {
@@ -59,7 +59,7 @@ test("a leader's power loss closes no stream and is detected by timeout", async 
 test("a leader whose disk fails reports it, steps down and is replaced at once", async () => {
   using cluster = await three();
   const first = cluster.leader!;
-  const { quorum, machine } = first.life!;
+  const { quorum, machine } = first.instance!;
   first.node.disk.failNextSync("controller/store");
   const proposed = quorum!.propose([bytesOf("a")], 1);
   await expect(cluster.world.run(proposed)).rejects.toMatchObject({ kind: "io" });
@@ -92,7 +92,7 @@ test("a leader with a stalled disk is replaced after two election timeouts", asy
   await level(cluster);
   const stuck = cluster.leader!;
   stuck.node.disk.stall(60_000);
-  void stuck.life!.quorum!.propose([bytesOf("a")], 1);
+  void stuck.instance!.quorum!.propose([bytesOf("a")], 1);
   await cluster.world.runFor(1.9 * electionTimeoutMs);
   expect(cluster.leader).toBe(stuck);
   await cluster.world.runUntil(() => cluster.leaders.some((leader) => leader !== stuck), 3 * electionTimeoutMs);
@@ -107,7 +107,7 @@ test("an unresponsive follower blocks no commit and catches up later", async () 
   const beganMs = world.nowMs;
   for (let number = 0; number < 100; number += 1) expect(await propose(cluster, `${number}`)).toBe("committed");
   expect((world.nowMs - beganMs) / 100).toBeLessThan(10);
-  expect(silent!.life!.machine.entries).toHaveLength(1);
+  expect(silent!.instance!.machine.entries).toHaveLength(1);
   network.heal();
   await level(cluster);
   expect(cluster.leaders).toHaveLength(1);
@@ -118,9 +118,9 @@ test("resigning transfers leadership to a caught-up voter, and is a no-op on a f
   await propose(cluster, "a");
   const first = cluster.leader!;
   const { world } = cluster;
-  await world.run(followers(cluster)[0]!.life!.quorum!.resign(patient), 1);
+  await world.run(followers(cluster)[0]!.instance!.quorum!.resign(patient), 1);
   const beganMs = world.nowMs;
-  const resigned = first.life!.quorum!.resign(patient);
+  const resigned = first.instance!.quorum!.resign(patient);
   // From now on it takes nothing, and says so: the next one may be asked at once.
   expect(await propose(cluster, "refused")).toBe("refused");
   await world.run(resigned);
@@ -134,7 +134,7 @@ test("a leader stays if the transfer fails", async () => {
   using cluster = await three();
   const first = cluster.leader!;
   for (const { id } of followers(cluster)) cluster.network.cut(first.id, id);
-  const resigned = cluster.world.run(first.life!.quorum!.resign(patient), 2 * electionTimeoutMs);
+  const resigned = cluster.world.run(first.instance!.quorum!.resign(patient), 2 * electionTimeoutMs);
   cluster.world.after(0.5 * electionTimeoutMs, () => cluster.network.heal());
   await resigned;
   await cluster.world.runFor(electionTimeoutMs);
@@ -146,10 +146,10 @@ test("the read index covers earlier commits, and only the leader provides it", a
   await propose(cluster, "a", "b");
   const { world, network } = cluster;
   const leader = cluster.leader!;
-  const { quorum } = leader.life!;
+  const { quorum } = leader.instance!;
   expect(await world.run(quorum!.committedIndex(patient))).toBe(3);
   const [one, other] = followers(cluster);
-  await expect(world.run(one!.life!.quorum!.committedIndex(patient))).rejects.toMatchObject({ code: "NOT_CONTROLLER" });
+  await expect(world.run(one!.instance!.quorum!.committedIndex(patient))).rejects.toMatchObject({ code: "NOT_CONTROLLER" });
 
   for (const { id } of [one!, other!]) network.cut(id, leader.id);
   const cutOff = quorum!.committedIndex(patient);
@@ -162,7 +162,7 @@ test("the read index covers earlier commits, and only the leader provides it", a
 
 test("concurrent reads share a heartbeat round", async () => {
   using cluster = await three();
-  const { quorum } = cluster.leader!.life!;
+  const { quorum } = cluster.leader!.instance!;
   const said = cluster.promises.saidCount;
   const indexes = await cluster.world.run(Promise.all(Array.from({ length: 1_000 }, () => quorum!.committedIndex(patient))));
   expect(new Set(indexes)).toEqual(new Set([1]));
@@ -172,7 +172,7 @@ test("concurrent reads share a heartbeat round", async () => {
 test("a controller that is closed leaves the others a leader, and delivers nothing more", async () => {
   using cluster = await three();
   const first = cluster.leader!;
-  const { quorum, machine } = first.life!;
+  const { quorum, machine } = first.instance!;
   await cluster.world.run(quorum!.close());
   const known = machine.entries.length;
   await cluster.world.runUntil(() => cluster.leaders.some((leader) => leader !== first), 100);
@@ -189,7 +189,7 @@ test("a controller that lost its disk recovers the log and counts toward the nex
   victim.kill("power");
   victim.node.disk.replace();
   victim.start();
-  const hasAll = () => victim.life!.machine.entries.length === cluster.promises.committed.length;
+  const hasAll = () => victim.instance!.machine.entries.length === cluster.promises.committed.length;
   await cluster.world.runUntil(hasAll, 2_000);
   expect(cluster.leader).toBe(leader);
 
@@ -198,5 +198,5 @@ test("a controller that lost its disk recovers the log and counts toward the nex
   leader.kill("process");
   other.start();
   await elected(cluster, 3_000);
-  expect(cluster.leader!.life!.machine.entries).toContain("1 b");
+  expect(cluster.leader!.instance!.machine.entries).toContain("1 b");
 });

@@ -30,7 +30,7 @@ export interface ClusterOptions {
 }
 
 /** One incarnation of one controller. */
-export interface Life {
+export interface Incarnation {
   readonly name: string;
   readonly ports: SimPorts;
   readonly machine: StateMachine;
@@ -86,21 +86,21 @@ export class Cluster {
     return this.members[id - 1]!;
   }
 
-  /** Those who lead as far as they know: more than one only while an older one does not know better. */
+  /** Members that consider themselves leader: several only while a deposed leader has not noticed. */
   get leaders(): readonly Member[] {
-    return this.members.filter(({ life }) => life?.machine.current.kind === "leader");
+    return this.members.filter(({ instance }) => instance?.machine.current.kind === "leader");
   }
 
-  /** The one who leads in the latest term. */
+  /** The leader of the latest term. */
   get leader(): Member | undefined {
-    const termOf = ({ life }: Member) => (life?.machine.current.kind === "leader" ? life.machine.current.term : 0);
+    const termOf = ({ instance }: Member) => (instance?.machine.current.kind === "leader" ? instance.machine.current.term : 0);
     return [...this.leaders].sort((one, other) => termOf(other) - termOf(one))[0];
   }
 
   /** The voters according to the most up-to-date node. */
   get voters(): readonly Member[] {
-    const lives = this.members.flatMap(({ life }) => (life?.quorum === undefined ? [] : life));
-    const [first] = lives.sort((one, other) => other.machine.entries.length - one.machine.entries.length);
+    const incarnations = this.members.flatMap(({ instance }) => (instance?.quorum === undefined ? [] : instance));
+    const [first] = incarnations.sort((one, other) => other.machine.entries.length - one.machine.entries.length);
     const voters = first?.quorum?.voters ?? [];
     return voters.length === 0 ? this.members.slice(0, this.options.size) : voters.map(({ nodeId }) => this.member(nodeId));
   }
@@ -115,9 +115,9 @@ export class Member {
   readonly id: NodeId;
   readonly node: SimNode;
   /** Undefined while no process runs. */
-  life: Life | undefined;
+  instance: Incarnation | undefined;
   private readonly cluster: Cluster;
-  private lives = 0;
+  private incarnations = 0;
   private forgetStreams: () => void = () => {};
 
   constructor(id: NodeId, cluster: Cluster) {
@@ -131,19 +131,19 @@ export class Member {
   }
 
   /** Starts a new incarnation. @param work runs once it has joined. */
-  start(work: (life: Life) => void = () => {}): Life {
+  start(work: (instance: Incarnation) => void = () => {}): Incarnation {
     const { world, network, promises, random, options } = this.cluster;
-    this.lives += 1;
+    this.incarnations += 1;
     const ports = this.node.boot();
-    const name = `${this.id}/${this.lives}`;
+    const name = `${this.id}/${this.incarnations}`;
     const place = {
       install: () => {
-        if (life.hasStarted) this.cluster.installedCount += 1;
+        if (instance.hasStarted) this.cluster.installedCount += 1;
         return sleep(ports.clock, random.exponential(options.installMs));
       },
       durableEnd: () => this.slots("durable")[0]?.end,
     };
-    const life: Life = {
+    const instance: Incarnation = {
       name,
       ports,
       machine: new StateMachine(name, promises, place),
@@ -151,12 +151,12 @@ export class Member {
       hasStarted: false,
       failure: undefined,
     };
-    this.life = life;
+    this.instance = instance;
     const identity: PeerIdentity = { clusterId: "c", nodeId: this.id, incarnation: name, address: this.address };
     const peer = {
       identity,
       clock: ports.clock,
-      isAlive: () => this.life === life && this.node.alive,
+      isAlive: () => this.instance === instance && this.node.alive,
       streams: undefined as Quorum | undefined,
     };
     network.join(peer);
@@ -169,21 +169,21 @@ export class Member {
       connect: options.size === 1 ? undefined : network.connect(peer),
     };
     const run = async () => {
-      life.quorum = await openQuorum(ports, quorumOptions);
-      peer.streams = life.quorum;
-      await life.quorum.start(life.machine);
-      life.hasStarted = true;
-      work(life);
+      instance.quorum = await openQuorum(ports, quorumOptions);
+      peer.streams = instance.quorum;
+      await instance.quorum.start(instance.machine);
+      instance.hasStarted = true;
+      work(instance);
     };
     // Its code runs as a part of the world, like everything that it does later.
     world.after(
       0,
       () =>
         void run().catch((error: unknown) => {
-          life.failure = error;
+          instance.failure = error;
         }),
     );
-    return life;
+    return instance;
   }
 
   /** What its disk says of its promises, the newest first; without what is torn. */
@@ -208,19 +208,19 @@ export class Member {
 
   /** Its process may have ended by what the disk was told to do; and one whose storage has failed ends itself. */
   observe(): void {
-    if (this.life === undefined) return;
-    const { current } = this.life.machine;
-    if (current.kind === "stopped") this.life.failure ??= current.error;
-    const { failure, name } = this.life;
+    if (this.instance === undefined) return;
+    const { current } = this.instance.machine;
+    if (current.kind === "stopped") this.instance.failure ??= current.error;
+    const { failure, name } = this.instance;
     // Nothing else ends a controller: a disk that lost only what it may lose is no corruption.
     if (failure !== undefined && !(failure instanceof DiskError)) throw new Error(`${name} has ended: ${failure}`, { cause: failure });
-    if (this.node.alive && this.life.failure === undefined) return;
+    if (this.node.alive && this.instance.failure === undefined) return;
     if (this.node.alive) this.node.kill("process");
     this.died("process");
   }
 
   private died(death: Death): void {
-    this.life = undefined;
+    this.instance = undefined;
     const forget = this.forgetStreams;
     this.forgetStreams = () => {};
     if (death === "process") forget();

@@ -27,7 +27,7 @@ test("a controller whose store lost batches reports it, starts empty and recover
   member!.start();
   await propose(cluster, "d");
   await level(cluster);
-  expect(member!.life!.machine.entries).toEqual(["1 ", "1 a", "1 b", "1 c", "1 d"]);
+  expect(member!.instance!.machine.entries).toEqual(["1 ", "1 a", "1 b", "1 c", "1 d"]);
   expect(node.logBook.text()).toContain("the local metadata log is corrupt");
   // It has caught up, so the quarantined store is no longer needed.
   member!.kill("process");
@@ -39,7 +39,7 @@ test("a controller whose store lost batches reports it, starts empty and recover
   member!.kill("power");
   cluster.leader!.kill("process");
   member!.start();
-  expect((await elected(cluster)).life!.machine.entries).toContain("1 d");
+  expect((await elected(cluster)).instance!.machine.entries).toContain("1 d");
 });
 
 test("a controller that lost its log denies votes to candidates behind its lost log end", async () => {
@@ -64,7 +64,7 @@ test("a controller that lost its log denies votes to candidates behind its lost 
 });
 
 test.each([
-  ["with a slot damaged too", (node: SimNode) => node.stores.loseBatch(path, 1) && node.disk.flipBit("controller/slot-0", 30)],
+  ["with a corrupt slot too", (node: SimNode) => node.stores.loseBatch(path, 1) && node.disk.flipBit("controller/slot-0", 30)],
   ["with a store that cannot even be opened", (node: SimNode) => node.stores.corrupt(path)],
 ])("%s the controller starts blank and first queries all peers", async (_, damage) => {
   using cluster = await three();
@@ -76,16 +76,16 @@ test.each([
   other!.kill("process");
   member!.start();
   await cluster.world.runFor(10_000);
-  expect([cluster.leaders, member!.life!.machine.entries]).toEqual([[], []]);
+  expect([cluster.leaders, member!.instance!.machine.entries]).toEqual([[], []]);
   other!.start();
   await elected(cluster);
   await level(cluster);
-  expect(member!.life!.machine.entries.slice(0, 3)).toEqual(["1 ", "1 a", "1 b"]);
+  expect(member!.instance!.machine.entries.slice(0, 3)).toEqual(["1 ", "1 a", "1 b"]);
 });
 
 test.each([
   ["each store has lost another batch", ({ node }: Member, at: number) => node.stores.loseBatch(path, at + 1)],
-  ["nobody can read its slots", ({ node }: Member) => [0, 1].map((slot) => node.disk.flipBit(`controller/slot-${slot}`, 30))],
+  ["its slots are unreadable", ({ node }: Member) => [0, 1].map((slot) => node.disk.flipBit(`controller/slot-${slot}`, 30))],
   ["no store can be opened", ({ node }: Member) => node.stores.corrupt(path)],
 ])("where %s no new cluster is bootstrapped: every copy is kept, and the controllers log advice", async (_, damage) => {
   using cluster = await three();
@@ -97,7 +97,9 @@ test.each([
   for (const lifeMs of [1_000, 30_000]) {
     for (const member of cluster.members) member.start();
     await cluster.world.runFor(lifeMs);
-    expect(cluster.members.map(({ life }) => [life!.machine.current.kind, life!.machine.entries])).toEqual(Array(3).fill(["follower", []]));
+    expect(cluster.members.map(({ instance }) => [instance!.machine.current.kind, instance!.machine.entries])).toEqual(
+      Array(3).fill(["follower", []]),
+    );
     for (const member of cluster.members) member.kill("process");
   }
   for (const member of cluster.members) {
@@ -116,7 +118,7 @@ test("with two of three controllers blank, the quorum waits instead of bootstrap
   for (const { node } of cluster.members.slice(1)) node.stores.corrupt(path);
   for (const member of cluster.members) member.start();
   await cluster.world.runFor(30_000);
-  expect(cluster.members.map(({ life }) => life!.machine.current.kind)).toEqual(["follower", "follower", "follower"]);
+  expect(cluster.members.map(({ instance }) => instance!.machine.current.kind)).toEqual(["follower", "follower", "follower"]);
   expect(cluster.member(2).node.logBook.text()).toContain("some have lost metadata");
 });
 
@@ -192,7 +194,7 @@ test("a single controller rejects a voter list that omits it or is unusable", as
   const options = { nodeId: 1, folder: "controller", voters: [], electionTimeoutMs: 500, connect: undefined };
   const voters = [1, 2, 3].map((nodeId) => ({ nodeId, address: "" }));
   const connect = () => {
-    throw new Error("it speaks to nobody");
+    throw new Error("unexpected connection");
   };
   await machine.run(async (ports) => {
     const { store } = await QuorumStore.open(portsOf(ports), alone);
@@ -218,7 +220,7 @@ test("a single controller rejects a voter list that omits it or is unusable", as
 test("repeated corruption prevents startup and keeps all quarantined stores", async () => {
   const machine = machineOf(1);
   const open = () => machine.run(async (ports) => void (await QuorumStore.open(portsOf(ports), place)));
-  for (let life = 0; life <= 10; life += 1) {
+  for (let instance = 0; instance <= 10; instance += 1) {
     await open();
     machine.machine.kill("process");
     machine.machine.stores.corrupt(path);

@@ -130,7 +130,7 @@ class History {
     const { disk } = member.node;
     switch (kind) {
       case "rise":
-        for (const dead of cluster.members) if (dead.life === undefined && random.chance(0.5)) this.rise(dead);
+        for (const dead of cluster.members) if (dead.instance === undefined && random.chance(0.5)) this.rise(dead);
         return;
       case "mend":
         return cluster.network.heal();
@@ -145,11 +145,11 @@ class History {
         this.count(kind);
         return cluster.network.breakStreams(() => random.chance(0.3));
       case "forget":
-        return this.forget(cluster.voters.find(({ life }) => life === undefined) ?? member);
+        return this.forget(cluster.voters.find(({ instance }) => instance === undefined) ?? member);
       case "changeMembers":
         return void this.changeMembers(member);
     }
-    if (member.life === undefined) {
+    if (member.instance === undefined) {
       // The power may also go when the process has ended already.
       if (kind === "die" && this.damaged?.id !== member.id) member.node.kill("power");
       return;
@@ -165,7 +165,7 @@ class History {
       case "failSync":
         return disk.failNextSync();
       case "resign":
-        void member.life.quorum?.resign(patient);
+        void member.instance.quorum?.resign(patient);
         return;
       case "close":
         return this.close(member);
@@ -175,13 +175,13 @@ class History {
   private rise(member: Member): void {
     // A stopped file system accepts no changes until the machine restarts.
     if (member.node.disk.hasStopped) member.node.kill("power");
-    member.start((life) => busily(this.busy, life));
+    member.start((instance) => busily(this.busy, instance));
   }
 
-  /** As an operator does who wants another one in the place of one that is down. */
+  /** Replaces a member that is down, as an operator would. */
   private async changeMembers(member: Member): Promise<void> {
     const { leader, voters } = this.cluster;
-    const quorum = leader?.life?.quorum;
+    const quorum = leader?.instance?.quorum;
     if (quorum === undefined) return;
     const isRemoval = voters.includes(member);
     // Remove no voter while another is recovering a lost disk: a quorum of two cannot recover.
@@ -201,15 +201,15 @@ class History {
   }
 
   private close(member: Member): void {
-    const { life } = member;
-    void life?.quorum?.close().then(() => {
-      if (member.life === life) member.kill("process");
+    const { instance } = member;
+    void instance?.quorum?.close().then(() => {
+      if (member.instance === instance) member.kill("process");
     });
   }
 
   private get isDamagePending(): boolean {
     const { damaged, cluster } = this;
-    return damaged !== undefined && (cluster.member(damaged.id).life?.machine.entries.length ?? 0) < damaged.healedAt;
+    return damaged !== undefined && (cluster.member(damaged.id).instance?.machine.entries.length ?? 0) < damaged.healedAt;
   }
 
   /** Drops a recent batch from a stopped member's store. Only one member is corrupt at a time. */
@@ -218,7 +218,12 @@ class History {
     if (this.isDamagePending) return;
     const { voters } = cluster;
     // Of two voters neither comes back from that.
-    if (member.life !== undefined || voters.length - this.doubtfulRemovals < 3 || !voters.includes(member) || !this.hasBothSlots(member))
+    if (
+      member.instance !== undefined ||
+      voters.length - this.doubtfulRemovals < 3 ||
+      !voters.includes(member) ||
+      !this.hasBothSlots(member)
+    )
       return;
     // A member that is still querying its peers counts as corrupt.
     if (voters.some((other) => other !== member && (other.slots("durable")[0]?.batch ?? 0) === 0)) return;
@@ -236,9 +241,9 @@ class History {
   /** Once more where nothing else goes wrong: a follower comes back without its log, and its leader stays. */
   private async forgetInPeace(): Promise<void> {
     const { world, members, options } = this.cluster;
-    for (const member of members) if (member.life === undefined) this.rise(member);
+    for (const member of members) if (member.instance === undefined) this.rise(member);
     await world.runFor(20 * options.electionTimeoutMs);
-    const follower = members.find(({ life }) => life?.machine.current.kind === "follower");
+    const follower = members.find(({ instance }) => instance?.machine.current.kind === "follower");
     if (follower === undefined || this.random.chance(0.5)) return;
     follower.kill("process");
     this.forget(follower);
@@ -263,13 +268,13 @@ class History {
     const before = promises.committed.length;
     /** One may still be on its way out. */
     const areThere = () => {
-      for (const member of members) if (member.life === undefined) this.rise(member);
-      return members.every(({ life }) => life?.hasStarted);
+      for (const member of members) if (member.instance === undefined) this.rise(member);
+      return members.every(({ instance }) => instance?.hasStarted);
     };
     await world.runUntil(() => areThere() && promises.committed.length > before + 5, healMsMax);
     this.busy.isOver = true;
     await world.runFor(10 * cluster.options.electionTimeoutMs);
-    const haveAll = () => cluster.voters.every(({ life }) => life?.machine.entries.length === promises.committed.length);
+    const haveAll = () => cluster.voters.every(({ instance }) => instance?.machine.entries.length === promises.committed.length);
     await world.runUntil(() => areThere() && haveAll(), healMsMax);
     this.counts.set("committed entry", promises.committed.length);
     this.counts.set("installed snapshot", cluster.installedCount);

@@ -9,28 +9,35 @@ import { openQuorum, type Quorum } from "../../src/index.ts";
 import { bytesOf, Listening } from "../log-listener.ts";
 import { compression, machineOf } from "../platform.ts";
 
-let folder: string;
+let directory: string;
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), "varve-controller-"));
+  directory = await mkdtemp(join(tmpdir(), "varve-controller-"));
 });
-afterEach(() => rm(folder, { recursive: true }));
+afterEach(() => rm(directory, { recursive: true }));
 
 /** The ports of Node where the disk is concerned; the log lines go nowhere. */
 function open(): Promise<Quorum> {
   const { logger } = machineOf(1).machine.boot();
-  const ports = { clock: nodeClock, entropy: nodeEntropy(), disk: nodeDisk(folder), openStore: nodeStores(folder), compression, logger };
+  const ports = {
+    clock: nodeClock,
+    entropy: nodeEntropy(),
+    disk: nodeDisk(directory),
+    openStore: nodeStores(directory),
+    compression,
+    logger,
+  };
   return openQuorum(ports, { nodeId: 0, folder: "controller", voters: [], electionTimeoutMs: 500, connect: undefined });
 }
 
 test.each([1_000_000, 20])("commits of three runs survive, with a snapshot after %i entries", async (snapshotEntries) => {
   const expected: string[] = [];
-  for (let life = 1; life <= 3; life += 1) {
+  for (let instance = 1; instance <= 3; instance += 1) {
     const log = await open();
     const heard = new Listening();
     await log.start(heard);
     expect(heard.texts).toEqual(expected);
     for (let number = 0; number < 30; number += 1) {
-      const texts = [`${life}.${number}`, "x".repeat(1_000 * number)];
+      const texts = [`${instance}.${number}`, "x".repeat(1_000 * number)];
       expect(await log.propose(texts.map(bytesOf), heard.term)).toBe("committed");
       expected.push(...texts.filter((text) => text !== ""));
       const last = heard.entries.at(-1)!;
@@ -40,7 +47,7 @@ test.each([1_000_000, 20])("commits of three runs survive, with a snapshot after
     expect(heard.texts).toEqual(expected);
     await log.close();
   }
-  expect((await readdir(join(folder, "controller"))).sort()).toEqual(["slot-0", "slot-1", "store"]);
+  expect((await readdir(join(directory, "controller"))).sort()).toEqual(["slot-0", "slot-1", "store"]);
 });
 
 test("a second log on the same directory is rejected without harming the first", async () => {

@@ -7,11 +7,11 @@ import { Cluster, type Member } from "./cluster.ts";
 import { elected, electionTimeoutMs, followers, level, propose, quick, three } from "./three-controllers.ts";
 
 function add(cluster: Cluster, member: Member, address: string = member.address): Promise<void> {
-  return cluster.world.run(cluster.leader!.life!.quorum!.addMember({ nodeId: member.id, address }, patient), 60_000);
+  return cluster.world.run(cluster.leader!.instance!.quorum!.addMember({ nodeId: member.id, address }, patient), 60_000);
 }
 
 function remove(cluster: Cluster, member: Member): Promise<boolean> {
-  return cluster.world.run(cluster.leader!.life!.quorum!.removeMember(member.id, patient), 60_000);
+  return cluster.world.run(cluster.leader!.instance!.quorum!.removeMember(member.id, patient), 60_000);
 }
 
 const voterIds = ({ voters }: Cluster) => voters.map(({ id }) => id).sort();
@@ -31,14 +31,14 @@ test("a dead controller's replacement catches up and votes", async () => {
   await replaced(cluster, gone, fourth);
   expect(voterIds(cluster)).toEqual([cluster.leader!.id, stays.id, 4].sort());
   await level(cluster);
-  expect(fourth.life!.machine.entries).toContain("1 a");
+  expect(fourth.instance!.machine.entries).toContain("1 a");
 
   // Stop one of the voters, so that an election needs the fourth node.
   cluster.leader!.kill("process");
   await elected(cluster, 5_000);
   expect(await propose(cluster, "b")).toBe("committed");
   await level(cluster);
-  expect(fourth.life!.machine.entries.at(-1)).toMatch(/ b$/);
+  expect(fourth.instance!.machine.entries.at(-1)).toMatch(/ b$/);
 });
 
 test("a controller warns that it waits to be added, not of data loss, until it joins", async () => {
@@ -82,7 +82,7 @@ test("rejects removing a running controller, and adding one while a voter is dow
 
 test("two concurrent additions both complete, even on a slow disk", async () => {
   using cluster = await three({ joiners: 2, faults: { ...noFaults, disk: { ...noFaults.disk, syncMs: 60 } } });
-  const { quorum } = cluster.leader!.life!;
+  const { quorum } = cluster.leader!.instance!;
   let count = 0;
   const added = [4, 5].map(async (id) => {
     await quorum!.addMember({ nodeId: id, address: cluster.member(id).address }, patient);
@@ -108,13 +108,13 @@ test("a removed controller that returns neither deposes the leader nor receives 
   gone.kill("process");
   await replaced(cluster, gone, cluster.member(4));
   const { leader } = cluster;
-  const { term } = leader!.life!.machine.current as { term: number };
+  const { term } = leader!.instance!.machine.current as { term: number };
   gone.start();
   await cluster.world.runFor(20_000);
   await propose(cluster, "later");
   expect(cluster.leader).toBe(leader);
-  expect(leader!.life!.machine.current).toEqual({ kind: "leader", term });
-  expect(gone.life!.machine.entries.join()).not.toContain("later");
+  expect(leader!.instance!.machine.current).toEqual({ kind: "leader", term });
+  expect(gone.instance!.machine.entries.join()).not.toContain("later");
 });
 
 test("a blank controller finds the current members from its bootstrap settings", async () => {
@@ -126,13 +126,13 @@ test("a blank controller finds the current members from its bootstrap settings",
   second.kill("process");
   await replaced(cluster, second, fifth);
   expect(voterIds(cluster)).toEqual([leader.id, 4, 5].sort());
-  // Both that it knows of are members no more. One of them runs, and knows who came.
+  // Both nodes that it knows have left the quorum. One still runs and knows the new members.
   leader.kill("power");
   leader.node.disk.replace();
   await elected(cluster, 5_000);
   second.start();
   leader.start();
-  await cluster.world.runUntil(() => leader.life?.machine.entries.length === cluster.promises.committed.length, 60_000);
+  await cluster.world.runUntil(() => leader.instance?.machine.entries.length === cluster.promises.committed.length, 60_000);
   fourth.kill("process");
   await elected(cluster, 5_000);
   expect(await propose(cluster, "with its vote")).toBe("committed");
@@ -140,7 +140,7 @@ test("a blank controller finds the current members from its bootstrap settings",
 
 test("a controller configured as the only voter adds no member", async () => {
   using cluster = await three({ size: 1 });
-  const added = cluster.world.run(cluster.leader!.life!.quorum!.addMember({ nodeId: 2, address: "c2:7071" }, patient));
+  const added = cluster.world.run(cluster.leader!.instance!.quorum!.addMember({ nodeId: 2, address: "c2:7071" }, patient));
   await expect(added).rejects.toMatchObject({ message: expect.stringContaining("first restart it with all future controllers") });
 });
 
@@ -176,7 +176,7 @@ test("a blank controller whose configured peers are gone learns the members from
   await elected(cluster, 5_000);
   stays.start();
   await cluster.world.runFor(120_000);
-  expect(stays.life!.machine.entries.length).toBe(cluster.promises.committed.length);
+  expect(stays.instance!.machine.entries.length).toBe(cluster.promises.committed.length);
 });
 
 /** The simulated network looks at the node's number only: here an address counts, and one that grpc-js cannot parse throws, as it does there. */
@@ -191,7 +191,7 @@ async function withAddresses(joiners: number): Promise<Cluster> {
     };
   };
   for (const member of cluster.members) member.start();
-  await cluster.world.runUntil(() => cluster.members.every(({ life }) => life?.hasStarted), 1_000);
+  await cluster.world.runUntil(() => cluster.members.every(({ instance }) => instance?.hasStarted), 1_000);
   await elected(cluster);
   return cluster;
 }
@@ -208,7 +208,7 @@ test("an unparsable address fails the request without stopping a controller", as
   using cluster = await withAddresses(1);
   await add(cluster, cluster.member(4), "c4:7071\n").catch(() => {});
   await cluster.world.runFor(20_000);
-  expect(cluster.members.map(({ life }) => life !== undefined)).toEqual([true, true, true, true]);
+  expect(cluster.members.map(({ instance }) => instance !== undefined)).toEqual([true, true, true, true]);
 });
 
 for (const withLearner of [false, true])

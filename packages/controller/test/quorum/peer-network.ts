@@ -9,7 +9,7 @@ import type { Random } from "@varve/sim";
 export type QuorumStreams = Pick<PeerApi, "acceptQuorum" | "acceptSnapshot">;
 
 /** One incarnation of a controller, as its peers see it. */
-export interface PeerLife {
+export interface PeerIncarnation {
   readonly identity: PeerIdentity;
   readonly clock: Clock;
   readonly isAlive: () => boolean;
@@ -24,10 +24,10 @@ export interface PeerNetworkOptions {
   readonly delayMs: number;
   /** How often a stream with a snapshot breaks at one of its pieces. */
   readonly snapshotBreaks: number;
-  /** A stream that holds so many messages which have not arrived has no room. */
+  /** A stream applies backpressure at this many undelivered messages. */
   readonly streamMessagesMax: number;
   /** Sees each message of the quorum when it is sent. */
-  readonly sent: (from: PeerLife, bytes: Uint8Array) => void;
+  readonly sent: (from: PeerIncarnation, bytes: Uint8Array) => void;
 }
 
 type Kind = "acceptQuorum" | "acceptSnapshot";
@@ -38,10 +38,10 @@ const refused = () => new ClusterError("NETWORK_EXCEPTION", "the connection was 
 class Lane {
   private readonly network: PeerNetwork;
   private readonly from: NodeId;
-  private readonly to: PeerLife;
+  private readonly to: PeerIncarnation;
   private readonly waiting: { readonly dueMs: number; readonly act: () => void }[] = [];
 
-  constructor(network: PeerNetwork, from: NodeId, to: PeerLife) {
+  constructor(network: PeerNetwork, from: NodeId, to: PeerIncarnation) {
     this.network = network;
     this.from = from;
     this.to = to;
@@ -78,10 +78,10 @@ class Lane {
   }
 }
 
-/** A stream of messages one way; the other way goes no more than its end, and that there is room. */
+/** A one-way message stream; only end and `room` events travel back. */
 class OneWayStream {
-  readonly from: PeerLife;
-  readonly to: PeerLife;
+  readonly from: PeerIncarnation;
+  readonly to: PeerIncarnation;
   private readonly kind: Kind;
   private readonly forth: Lane;
   private readonly back: Lane;
@@ -94,7 +94,7 @@ class OneWayStream {
   private isSenderDone = false;
   private isReceiverDone = false;
 
-  constructor(network: PeerNetwork, kind: Kind, from: PeerLife, to: PeerLife, events: PeerStreamEvents<never>) {
+  constructor(network: PeerNetwork, kind: Kind, from: PeerIncarnation, to: PeerIncarnation, events: PeerStreamEvents<never>) {
     this.network = network;
     this.kind = kind;
     this.from = from;
@@ -182,8 +182,8 @@ class OneWayStream {
 export class PeerNetwork {
   readonly options: PeerNetworkOptions;
   /** What a bad cable does to a message that arrives. */
-  spoil: (to: PeerLife, bytes: Uint8Array) => void = () => {};
-  private readonly lives = new Map<NodeId, PeerLife>();
+  spoil: (to: PeerIncarnation, bytes: Uint8Array) => void = () => {};
+  private readonly incarnations = new Map<NodeId, PeerIncarnation>();
   private readonly streams = new Set<OneWayStream>();
   private readonly cuts = new Set<string>();
   private held = new Set<Lane>();
@@ -193,20 +193,20 @@ export class PeerNetwork {
   }
 
   /** A process has begun; streams to the one before it break now at the latest. */
-  join(life: PeerLife): void {
-    const { nodeId } = life.identity;
-    const before = this.lives.get(nodeId);
-    this.lives.set(nodeId, life);
+  join(instance: PeerIncarnation): void {
+    const { nodeId } = instance.identity;
+    const before = this.incarnations.get(nodeId);
+    this.incarnations.set(nodeId, instance);
     if (before !== undefined) this.breakStreams((stream) => stream.from === before || stream.to === before);
   }
 
   /** The outgoing connections of one incarnation. */
-  connect(life: PeerLife): ConnectPeer {
+  connect(instance: PeerIncarnation): ConnectPeer {
     return (address, nodeId) => {
       const own = new Set<OneWayStream>();
       const open = (kind: Kind) => (events: PeerStreamEvents<never>) => {
-        const there = this.lives.get(nodeId);
-        const stream = new OneWayStream(this, kind, life, there?.isAlive() ? there : nobody(life, nodeId), events);
+        const there = this.incarnations.get(nodeId);
+        const stream = new OneWayStream(this, kind, instance, there?.isAlive() ? there : nobody(instance, nodeId), events);
         this.streams.add(stream);
         own.add(stream);
         return stream.sender;
@@ -215,8 +215,8 @@ export class PeerNetwork {
         address,
         controller: {
           committedIndex: async () => {
-            const there = this.lives.get(nodeId);
-            if (there?.isAlive() === true && !this.isCut(life.identity.nodeId, nodeId))
+            const there = this.incarnations.get(nodeId);
+            if (there?.isAlive() === true && !this.isCut(instance.identity.nodeId, nodeId))
               throw new ClusterError("NOT_CONTROLLER", "it does not lead");
             throw refused();
           },
@@ -232,8 +232,8 @@ export class PeerNetwork {
   }
 
   /** The kernel of a process that has ended closes its streams. */
-  closeOf(life: PeerLife): void {
-    this.breakStreams((stream) => stream.from === life || stream.to === life);
+  closeOf(instance: PeerIncarnation): void {
+    this.breakStreams((stream) => stream.from === instance || stream.to === instance);
   }
 
   breakStreams(which: (stream: OneWayStream) => boolean): void {
@@ -265,7 +265,7 @@ export class PeerNetwork {
   }
 }
 
-/** A place where no process has ever listened: what is sent there is refused by the machine. */
-function nobody({ clock, identity }: PeerLife, nodeId: NodeId): PeerLife {
+/** An address where no process has ever listened: connections to it are refused. */
+function nobody({ clock, identity }: PeerIncarnation, nodeId: NodeId): PeerIncarnation {
   return { identity: { ...identity, nodeId }, clock, isAlive: () => false, streams: undefined };
 }

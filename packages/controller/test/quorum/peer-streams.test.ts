@@ -53,7 +53,7 @@ test("a blocked peer gets an ordered 8 MiB queue, beyond which messages are drop
     opened[0]!.hasRoom = false;
     const message = (number: number) => new Uint8Array(1_048_576).fill(number);
     for (let number = 0; number < 10; number += 1) link.send(message(number));
-    // One has gone before there was no room.
+    // One message was sent before backpressure began.
     expect([sent.length, lost]).toEqual([1, 2]);
     opened[0]!.hasRoom = true;
     events.drained();
@@ -198,7 +198,7 @@ test("a bit that flips on the way between two controllers ends the stream, and t
   };
   await propose(cluster, "hello");
   await level(cluster);
-  expect([flipped, victim!.life!.machine.entries.at(-1)]).toEqual([1, "1 hello"]);
+  expect([flipped, victim!.instance!.machine.entries.at(-1)]).toEqual([1, "1 hello"]);
 });
 
 test("a snapshot with a flipped bit is discarded", () =>
@@ -223,7 +223,7 @@ test("a snapshot with a flipped bit is discarded", () =>
     }
   }));
 
-/** Who has accepted the streams of node 2, and what it has heard. */
+/** The acceptor of node 2's streams, and the messages it received. */
 function listening({ clock, logger }: TestPorts) {
   const heard: Message[] = [];
   const none = () => {};
@@ -257,7 +257,7 @@ test("a replaced incarnation is rejected", () =>
 test("the last hundred incarnations of a member are tracked", () =>
   inProcess(async (ports) => {
     const { accept } = listening(ports);
-    for (let life = 0; life <= 100; life += 1) accept(`${life}`);
+    for (let instance = 0; instance <= 100; instance += 1) accept(`${instance}`);
     expect(() => accept("1")).toThrow("two controller processes used the same node id");
     expect(() => accept("0")).not.toThrow();
   }));
@@ -284,7 +284,7 @@ test("a member that is far behind gets a snapshot of several megabytes, also whe
   for (const text of ["a", "b", "c"]) await propose(cluster, text + large);
   // So many that none of those that were missed is kept.
   for (let number = 0; number < 1_100; number += 100) await propose(cluster, ...Array.from({ length: 100 }, (_, at) => `${number + at}`));
-  const { quorum, machine } = cluster.leader!.life!;
+  const { quorum, machine } = cluster.leader!.instance!;
   await world.run(quorum!.saveSnapshot(machine.toSnapshot(2)));
   behind!.start();
   await world.runFor(60);
@@ -298,7 +298,7 @@ test("a wrong sender or invalid message closes the stream, and non-members are l
   using cluster = await three();
   await level(cluster);
   const [member] = followers(cluster);
-  const { quorum } = member!.life!;
+  const { quorum } = member!.instance!;
   const leader = cluster.leader!.id;
   const other = followers(cluster)[1]!.id;
   const speak = (bytes: Uint8Array) => {
@@ -333,7 +333,7 @@ test("a controller accepts at most 10,000 messages during a disk stall", async (
   const leader = cluster.leader!.id;
   const stream: PeerStream<never> = { send: () => true, close: () => {} };
   const spoken = { from: other!.id, to: member!.id, term: 2 };
-  const events = member!.life!.quorum!.acceptQuorum({ clusterId: "c", nodeId: other!.id, incarnation: "x" }, stream);
+  const events = member!.instance!.quorum!.acceptQuorum({ clusterId: "c", nodeId: other!.id, incarnation: "x" }, stream);
   member!.node.disk.stall(1_000);
   // After a leadership transfer, the node has a term to persist and heartbeats to acknowledge.
   const say = (body: MessageBody) => events.message(withChecksum(encodeMessage({ ...spoken, ...body }), compression));

@@ -30,44 +30,44 @@ export class Promises {
   }
 
   /** An entry was delivered. It must equal the first one delivered at its index. */
-  delivered(life: string, index: number, entry: string): void {
+  delivered(instance: string, index: number, entry: string): void {
     if (index === this.committed.length + 1) this.committed.push(entry);
     const known = this.committed[index - 1];
-    if (known !== entry) this.broken(`${life} was given "${entry}" at ${index}, where "${known}" is committed`);
+    if (known !== entry) this.broken(`${instance} was given "${entry}" at ${index}, where "${known}" is committed`);
   }
 
   /** A node became leader. A term's first entry shows this too, since a sole voter may die before persisting its term. */
-  leads(life: string, term: number): void {
-    const known = this.leaders.get(term) ?? life;
-    if (known !== life && (this.hasOthers || this.committed.some((entry) => entry.startsWith(`${term} `)))) {
-      this.broken(`${known} and ${life} lead term ${term}`);
+  leads(instance: string, term: number): void {
+    const known = this.leaders.get(term) ?? instance;
+    if (known !== instance && (this.hasOthers || this.committed.some((entry) => entry.startsWith(`${term} `)))) {
+      this.broken(`${known} and ${instance} lead term ${term}`);
     }
-    this.leaders.set(term, life);
+    this.leaders.set(term, instance);
   }
 
   /** Checks a sent message: terms never fall across incarnations, and a node votes once per term. */
-  said(node: NodeId, life: string, bytes: Uint8Array): void {
+  said(node: NodeId, instance: string, bytes: Uint8Array): void {
     this.saidCount += 1;
     const message = decodeMessage(withoutChecksum(bytes, compression)!);
     const { kind, term } = message;
     // Pre-votes carry a prospective term.
     if (kind === "pre-vote-request" || (kind === "pre-vote-response" && message.granted)) return;
-    // Who knows nothing of itself asks, and says so.
+    // A node without state declares that in its request.
     if (kind === "state-request" || (kind === "state-response" && term === 0)) return;
     const terms = this.terms.get(node) ?? new Map<string, number>();
     this.terms.set(node, terms);
     for (const [other, highest] of terms) {
-      if (other !== life && term < highest) this.broken(`${life} says ${kind} in term ${term}, ${other} was in term ${highest}`);
+      if (other !== instance && term < highest) this.broken(`${instance} says ${kind} in term ${term}, ${other} was in term ${highest}`);
     }
-    terms.set(life, Math.max(term, terms.get(life) ?? 0));
-    if (kind === "vote-request") this.voted(node, life, term, node);
-    if (kind === "vote-response" && message.granted) this.voted(node, life, term, message.to);
+    terms.set(instance, Math.max(term, terms.get(instance) ?? 0));
+    if (kind === "vote-request") this.voted(node, instance, term, node);
+    if (kind === "vote-response" && message.granted) this.voted(node, instance, term, message.to);
   }
 
-  private voted(node: NodeId, life: string, term: number, candidate: NodeId): void {
+  private voted(node: NodeId, instance: string, term: number, candidate: NodeId): void {
     const key = `${node} ${term}`;
     const known = this.votes.get(key) ?? candidate;
-    if (known !== candidate) this.broken(`${life} votes for ${candidate} in term ${term}, and ${known} had that vote`);
+    if (known !== candidate) this.broken(`${instance} votes for ${candidate} in term ${term}, and ${known} had that vote`);
     this.votes.set(key, candidate);
   }
 }

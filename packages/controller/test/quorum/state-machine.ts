@@ -21,13 +21,13 @@ export class StateMachine implements MetadataLogListener {
   entries: readonly string[] = [];
   current: Leadership = { kind: "follower", term: 0, leader: undefined };
   snapshotIndex = 0;
-  private readonly life: string;
+  private readonly instance: string;
   private readonly promises: Promises;
   private readonly place: StateMachinePlace;
   private isInstalling = false;
 
-  constructor(life: string, promises: Promises, place: StateMachinePlace) {
-    this.life = life;
+  constructor(instance: string, promises: Promises, place: StateMachinePlace) {
+    this.instance = instance;
     this.promises = promises;
     this.place = place;
   }
@@ -38,38 +38,40 @@ export class StateMachine implements MetadataLogListener {
     await this.place.install();
     this.isInstalling = false;
     const entries = parts.flatMap((part) => JSON.parse(decoder.decode(part)) as string[]);
-    if (entries.length !== index) this.promises.broken(`${this.life}: the snapshot at ${index} holds ${entries.length} entries`);
-    if (index <= this.entries.length) this.promises.broken(`${this.life}: a snapshot at ${index} behind entry ${this.entries.length}`);
-    for (const [at, entry] of entries.entries()) this.promises.delivered(this.life, at + 1, entry);
+    if (entries.length !== index) this.promises.broken(`${this.instance}: the snapshot at ${index} holds ${entries.length} entries`);
+    if (index <= this.entries.length) this.promises.broken(`${this.instance}: a snapshot at ${index} behind entry ${this.entries.length}`);
+    for (const [at, entry] of entries.entries()) this.promises.delivered(this.instance, at + 1, entry);
     this.entries = entries;
     this.snapshotIndex = index;
   }
 
   committed(entries: readonly LogEntry[]): void {
-    if (this.isInstalling) this.promises.broken(`${this.life} was given entries while it took a snapshot`);
+    if (this.isInstalling) this.promises.broken(`${this.instance} was given entries while it took a snapshot`);
     const last = entries.at(-1)!;
     this.requireDurable(last.index, last.term);
     const texts = entries.map(({ index, term, payload }, at) => {
       const expected = this.entries.length + 1 + at;
-      if (index !== expected) this.promises.broken(`${this.life} was given entry ${index} in the place of ${expected}`);
+      if (index !== expected) this.promises.broken(`${this.instance} was given entry ${index} in the place of ${expected}`);
       const text = `${term} ${decoder.decode(payload)}`;
-      this.promises.delivered(this.life, index, text);
+      this.promises.delivered(this.instance, index, text);
       return text;
     });
     this.entries = [...this.entries, ...texts];
   }
 
   leadership(leadership: Leadership): void {
-    if (this.isInstalling) this.promises.broken(`${this.life} was told who leads while it took a snapshot`);
+    if (this.isInstalling) this.promises.broken(`${this.instance} was notified of a leader while installing a snapshot`);
     this.current = leadership;
-    if (leadership.kind === "leader") this.promises.leads(this.life, leadership.term);
+    if (leadership.kind === "leader") this.promises.leads(this.instance, leadership.term);
   }
 
-  /** What is handed on may be seen by others: it must be there after a power cut, on this disk too. */
+  /** Applied entries are visible to others, so they must survive a power loss on this disk too. */
   private requireDurable(index: number, term: number): void {
     const end = this.place.durableEnd();
     if (end !== undefined && isAsFar(end, { index, term })) return;
-    this.promises.broken(`${this.life} was given entry ${index} of term ${term}, its disk ends with ${end?.index} of term ${end?.term}`);
+    this.promises.broken(
+      `${this.instance} was given entry ${index} of term ${term}, its disk ends with ${end?.index} of term ${end?.term}`,
+    );
   }
 
   /** All up to now, in so many parts. */

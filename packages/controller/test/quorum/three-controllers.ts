@@ -12,7 +12,7 @@ export const quick = { delayMs: 0.3, installMs: 1, faults: noFaults, streamMessa
 export async function three(more: Partial<ClusterOptions> = {}): Promise<Cluster> {
   const cluster = new Cluster({ seed: 1, size: 3, electionTimeoutMs, ...quick, ...more });
   for (const member of cluster.members) member.start();
-  await cluster.world.runUntil(() => cluster.members.every(({ life }) => life?.hasStarted), 1_000);
+  await cluster.world.runUntil(() => cluster.members.every(({ instance }) => instance?.hasStarted), 1_000);
   await elected(cluster);
   return cluster;
 }
@@ -25,7 +25,7 @@ export async function elected(cluster: Cluster, withinMs = 4 * electionTimeoutMs
 
 /** Proposes at the leader, side by side. */
 export async function propose(cluster: Cluster, ...texts: readonly string[]): Promise<ProposalOutcome> {
-  const { quorum, machine } = cluster.leader!.life!;
+  const { quorum, machine } = cluster.leader!.instance!;
   if (machine.current.kind !== "leader") throw new Error("no leader is elected");
   return cluster.world.run(quorum!.propose(texts.map(bytesOf), machine.current.term), 60_000);
 }
@@ -33,7 +33,7 @@ export async function propose(cluster: Cluster, ...texts: readonly string[]): Pr
 /** All members that are alive have everything. */
 export async function level(cluster: Cluster, withinMs = 60_000): Promise<void> {
   const { world, members, promises } = cluster;
-  const hasAll = ({ life }: Member) => life === undefined || life.machine.entries.length === promises.committed.length;
+  const hasAll = ({ instance }: Member) => instance === undefined || instance.machine.entries.length === promises.committed.length;
   await world.runUntil(() => members.every(hasAll), withinMs);
 }
 

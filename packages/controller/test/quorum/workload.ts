@@ -6,7 +6,7 @@ import { DiskError, sleep } from "@varve/runtime";
 import type { Random } from "@varve/sim";
 import { bytesOf } from "../log-listener.ts";
 import { patient } from "../platform.ts";
-import type { Life } from "./cluster.ts";
+import type { Incarnation } from "./cluster.ts";
 import type { Promises } from "./safety-checker.ts";
 
 export interface Busy {
@@ -20,25 +20,25 @@ export interface Busy {
   readonly count: (what: string) => void;
 }
 
-type Work = (busy: Busy, life: Life) => Promise<void>;
+type Work = (busy: Busy, instance: Incarnation) => Promise<void>;
 
 /** Runs a workload on a process until it dies. */
-export function busily(busy: Busy, life: Life): void {
+export function busily(busy: Busy, instance: Incarnation): void {
   for (const [work, share] of [
     [propose, 1],
     [read, 3],
     [saveSnapshot, 20],
   ] as const) {
-    void repeat(busy, life, work, share * busy.thinkMs);
+    void repeat(busy, instance, work, share * busy.thinkMs);
   }
 }
 
-async function repeat(busy: Busy, life: Life, work: Work, pauseMs: number): Promise<void> {
+async function repeat(busy: Busy, instance: Incarnation, work: Work, pauseMs: number): Promise<void> {
   for (;;) {
-    await sleep(life.ports.clock, busy.random.exponential(pauseMs));
+    await sleep(instance.ports.clock, busy.random.exponential(pauseMs));
     if (busy.isOver) return;
     try {
-      await work(busy, life);
+      await work(busy, instance);
     } catch (error) {
       // The storage has failed, and with it the process ends.
       if (!(error instanceof DiskError)) throw error;
@@ -46,7 +46,7 @@ async function repeat(busy: Busy, life: Life, work: Work, pauseMs: number): Prom
   }
 }
 
-async function propose(busy: Busy, { name, machine, quorum }: Life): Promise<void> {
+async function propose(busy: Busy, { name, machine, quorum }: Incarnation): Promise<void> {
   const { current } = machine;
   if (current.kind !== "leader") return;
   const { random, promises, count } = busy;
@@ -62,7 +62,7 @@ async function propose(busy: Busy, { name, machine, quorum }: Life): Promise<voi
     promises.broken(`${name}: the commit index is ${expected.join()}, and it was given ${given.join()}`);
 }
 
-async function read({ promises, count }: Busy, { name, machine, quorum }: Life): Promise<void> {
+async function read({ promises, count }: Busy, { name, machine, quorum }: Incarnation): Promise<void> {
   if (machine.current.kind !== "leader") return;
   const known = promises.committed.length;
   try {
@@ -74,7 +74,7 @@ async function read({ promises, count }: Busy, { name, machine, quorum }: Life):
   }
 }
 
-async function saveSnapshot({ random, count }: Busy, { machine, quorum }: Life): Promise<void> {
+async function saveSnapshot({ random, count }: Busy, { machine, quorum }: Incarnation): Promise<void> {
   if (machine.entries.length <= machine.snapshotIndex + 3) return;
   const snapshot = machine.toSnapshot(random.integer(1, 8));
   machine.snapshotIndex = snapshot.index;

@@ -45,7 +45,7 @@ export class Looks {
     try {
       const result = await log.read(from, lookBytesMax, log.logEnd);
       if (result.kind === "damaged" && !this.#isOver())
-        throw new Violation(`${model.name}: a read at ${from} finds damage: ${result.error.message}`);
+        throw new Violation(`${model.name}: a read at ${from} finds corruption: ${result.error.message}`);
     } catch (error) {
       // The log may have been dropped, or the read may hit an injected error.
       if (error instanceof Violation || !(error instanceof DiskError || log.offline !== undefined || this.#isOver())) throw error;

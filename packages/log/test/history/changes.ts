@@ -8,18 +8,18 @@ import type { PartitionModel, Pending } from "./model.ts";
 /** Backoff before retrying a failed change. */
 const retryMs = 7;
 /** Failed changes cycle through these treatments. */
-const outcomes = ["again", "again", "left", "life-ends"] as const;
+const outcomes = ["again", "again", "left", "incarnation-ends"] as const;
 
 export interface ChangesOptions {
   readonly clock: Clock;
   /** Whether to ignore results, after a crash or a disk failure. */
   readonly isOver: () => boolean;
   /** Whether a change may fail without a cause. */
-  readonly mayBeRefused: () => boolean;
+  readonly mayBeRejected: () => boolean;
   /** Ends the process, leaving a failed change to recovery. */
-  readonly endLife: () => void;
+  readonly endIncarnation: () => void;
   /** Counts failed changes across restarts. */
-  readonly nextRefusal: () => number;
+  readonly nextRejection: () => number;
 }
 
 /** A completed change's effect on the model. */
@@ -63,20 +63,20 @@ export class Changes {
    * recovery.
    */
   async #untilMade(model: PartitionModel, change: Change): Promise<void> {
-    const { clock, isOver, mayBeRefused, nextRefusal, endLife } = this.#options;
+    const { clock, isOver, mayBeRejected, nextRejection, endIncarnation } = this.#options;
     for (;;) {
       try {
-        const answered = await change();
+        const acknowledged = await change();
         if (isOver()) return;
         model.pending = undefined;
-        return answered();
+        return acknowledged();
       } catch (error) {
         if (isOver()) return;
         if (!(error instanceof ClusterError) || error.code !== "KAFKA_STORAGE_ERROR") throw error;
-        if (!mayBeRefused() && !isTransient(error.cause)) throw error;
+        if (!mayBeRejected() && !isTransient(error.cause)) throw error;
       }
-      const outcome = outcomes[nextRefusal() % outcomes.length]!;
-      if (outcome === "life-ends") endLife();
+      const outcome = outcomes[nextRejection() % outcomes.length]!;
+      if (outcome === "incarnation-ends") endIncarnation();
       if (outcome !== "again") return;
       await sleep(clock, retryMs);
     }

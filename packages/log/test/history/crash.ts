@@ -14,7 +14,7 @@ import { Driver } from "./driver.ts";
 import { DriverState, idOf } from "./driver-state.ts";
 import { Violation } from "./model.ts";
 import { drawHistory, printHistory, type Step } from "./steps.ts";
-import { beginRefusals, drawRefusals, endRefusals, isRefusing, type Refusals, refusalsOf } from "./transient-faults.ts";
+import { beginRejections, drawRejections, endRejections, isRejecting, type Rejections, rejectionsOf } from "./transient-faults.ts";
 
 /** A planned crash at a disk operation. */
 export interface PlannedDeath {
@@ -36,7 +36,7 @@ export interface Crashing {
   readonly tuning?: Partial<JournalTuning>;
   /** One per incarnation, until they are used up. */
   readonly deaths: readonly (PlannedDeath | undefined)[];
-  readonly refusals?: Refusals;
+  readonly rejections?: Rejections;
   /** Format 2 leaves a new log's directory to its first sync. */
   readonly raisesFormat?: boolean;
 }
@@ -44,7 +44,7 @@ export interface Crashing {
 export interface Crashed {
   /** Disk operations per incarnation; the last ones do not crash. */
   readonly effects: readonly number[];
-  readonly lives: number;
+  readonly incarnations: number;
   /** Of everything that happened. */
   readonly traceHash: string;
   /** Counts of disk faults and journal events. */
@@ -55,7 +55,7 @@ export interface Crashed {
   readonly found: readonly (string | undefined)[];
 }
 
-const livesMax = 60;
+const incarnationsMax = 60;
 /** What the page cache showed after a sync that failed must be on the disk once recovery has relied on it. */
 const afterFailure: PlannedDeath = { effect: 40, moment: "after", death: "process", thenPower: "drop" };
 const journalCounters = ["varve_journal_rounds_total", "varve_journal_direct_rounds_total", "varve_journal_waits_total"] as const;
@@ -97,8 +97,8 @@ export async function crash(plan: Crashing): Promise<Crashed> {
   let isDone = false;
   let hasFailed = false;
   let deaths = 0;
-  for (let life = 0; !isDone; life++) {
-    if (life === livesMax) throw new Violation(`not through after ${livesMax} lives`);
+  for (let incarnation = 0; !isDone; incarnation++) {
+    if (incarnation === incarnationsMax) throw new Violation(`not through after ${incarnationsMax} incarnations`);
     const before = machine.disk.effects;
     const planned = plan.deaths[deaths] ?? (hasFailed ? afterFailure : undefined);
     hasFailed = false;
@@ -111,13 +111,13 @@ export async function crash(plan: Crashing): Promise<Crashed> {
     state.found = undefined;
     const outcome = await machine.run((ports) => {
       metrics = ports.metrics;
-      return live(plan, machine, state, ports, life);
+      return live(plan, machine, state, ports, incarnation);
     });
     found.push(state.found);
     for (const name of journalCounters) counts.set(name, (counts.get(name) ?? 0) + (metrics?.value(name) ?? 0));
     effects.push(machine.disk.effects - before);
     // If a transient error ends an incarnation, its planned crash carries over to the next.
-    if (outcome.kind === "died" || !state.wasRefused) deaths++;
+    if (outcome.kind === "died" || !state.wasRejected) deaths++;
     if (outcome.kind === "died" && planned?.thenPower !== undefined) machine.machine.kill("power", planned.thenPower);
     if (outcome.kind === "finished") {
       isDone = outcome.value === "done";
@@ -128,7 +128,7 @@ export async function crash(plan: Crashing): Promise<Crashed> {
   }
   return {
     effects,
-    lives: effects.length,
+    incarnations: effects.length,
     traceHash: machine.trace.hash,
     counts: new Map([...machine.trace.counts, ...counts]),
     ends: summary(state),
@@ -141,14 +141,14 @@ async function live(
   machine: DiskOnly,
   state: DriverState,
   ports: MachinePorts,
-  life: number,
+  incarnation: number,
 ): Promise<"done" | "restart" | "failed"> {
   state.hasFailed = false;
-  state.wasRefused = false;
+  state.wasRejected = false;
   machine.disk.capacityBytes = 1e12;
-  endRefusals(machine);
-  const period = plan.refusals?.openings[life];
-  if (period !== undefined) beginRefusals(machine, period);
+  endRejections(machine);
+  const period = plan.rejections?.openings[incarnation];
+  if (period !== undefined) beginRejections(machine, period);
   let fail = () => {};
   const failed = new Promise<"failed">((resolve) => {
     fail = () => resolve("failed");
@@ -164,8 +164,8 @@ async function live(
     },
   };
   const store = await unlessDiskFails(openLogStore({ ...ports, compression: scriptCompression }, options, signal), machine);
-  endRefusals(machine);
-  if (store === "refused") state.wasRefused = true;
+  endRejections(machine);
+  if (store === "refused") state.wasRejected = true;
   if (store === "refused") return "restart";
   if (store === "failed") return "failed";
   const living = verify(state, store)
@@ -186,7 +186,7 @@ async function unlessDiskFails(opening: Promise<LogStore>, machine: DiskOnly): P
     return await opening;
   } catch (error) {
     if (error instanceof DiskError && error.kind === "io") return "failed";
-    if (isRefusing(machine) && isTransient(error)) return "refused";
+    if (isRejecting(machine) && isTransient(error)) return "refused";
     throw error;
   }
 }
@@ -212,11 +212,11 @@ async function goOn(
   const how = await driver.run(plan.steps);
   await driver.settle();
   if (state.hasFailed) return "failed";
-  const refused = refusalsOf(machine);
-  if (plan.refusals?.closing !== undefined) beginRefusals(machine, plan.refusals.closing);
+  const rejected = rejectionsOf(machine);
+  if (plan.rejections?.closing !== undefined) beginRejections(machine, plan.rejections.closing);
   await store.close();
-  endRefusals(machine);
-  const mayBeUnclean = refusalsOf(machine) > refused;
+  endRejections(machine);
+  const mayBeUnclean = rejectionsOf(machine) > rejected;
   if (!mayBeUnclean && machine.disk.openFiles > 0) throw new Violation(`${machine.disk.openFiles} files are open behind a clean shutdown`);
   // A clean restart must find exactly the same logs.
   const again = await openLogStore({ ...ports, compression: scriptCompression }, options, signal);
@@ -238,17 +238,17 @@ export function drawCrashing(seed: number): Crashing {
   const partitions = random.integer(1, 3);
   const steps = drawHistory(random, random.integer(8, 60), partitions);
   const deaths: (PlannedDeath | undefined)[] = [];
-  for (let life = random.integer(1, 5); life > 0; life--) deaths.push(drawDeath(random));
+  for (let incarnation = random.integer(1, 5); incarnation > 0; incarnation--) deaths.push(drawDeath(random));
   // A separate random stream, so that the rest of the history does not depend on these.
   const strewn = new Random(seed, "refusals");
-  const { steps: refused, refusals } = drawRefusals(strewn, steps);
-  const all = drawLooks(new Random(seed, "looks"), refused, partitions);
+  const { steps: rejected, rejections } = drawRejections(strewn, steps);
+  const all = drawLooks(new Random(seed, "looks"), rejected, partitions);
   // Transient errors mean fewer disk operations, so fewer planned crashes are reached.
-  if (refused.length > steps.length) for (let more = strewn.integer(1, 3); more > 0; more--) deaths.push(drawDeath(strewn));
+  if (rejected.length > steps.length) for (let more = strewn.integer(1, 3); more > 0; more--) deaths.push(drawDeath(strewn));
   return {
     seed,
     steps: all,
-    refusals,
+    rejections,
     raisesFormat: new Random(seed, "format").chance(0.6),
     partitions,
     segmentBytes: random.pick([1_000, 2_000, 8_000]),

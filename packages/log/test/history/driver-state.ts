@@ -11,14 +11,14 @@ export class DriverState {
   cursor = 0;
   marks = 0;
   producers = 0;
-  refusedChanges = 0;
+  rejectedChanges = 0;
   capacityBytes: number | undefined;
   /** A description of what this incarnation recovered. */
   found: string | undefined;
   /** The store said that its disk failed. */
   hasFailed = false;
   /** A transient error is ending this incarnation. */
-  wasRefused = false;
+  wasRejected = false;
 
   constructor(partitions: number, segmentBytes: number) {
     this.models = Array.from({ length: partitions }, (_, number) => new PartitionModel(`p${number}`));

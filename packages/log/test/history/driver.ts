@@ -13,7 +13,7 @@ import { type DriverState, idOf } from "./driver-state.ts";
 import { type ModelProducer, type PartitionModel, type Pending, Violation } from "./model.ts";
 import type { FaultPeriod, Step } from "./steps.ts";
 import { SyncedFiles } from "./synced-files.ts";
-import { beginRefusals, endRefusals, isRefusing } from "./transient-faults.ts";
+import { beginRejections, endRejections, isRejecting } from "./transient-faults.ts";
 
 /** Capacity checks before an append counts as hung. */
 const roomAsksMax = 200;
@@ -49,12 +49,12 @@ export class Driver {
     this.#changes = new Changes({
       clock: ports.clock,
       isOver,
-      mayBeRefused: () => this.#isFull,
-      endLife: () => {
+      mayBeRejected: () => this.#isFull,
+      endIncarnation: () => {
         state.hasFailed = true;
-        state.wasRefused = true;
+        state.wasRejected = true;
       },
-      nextRefusal: () => state.refusedChanges++,
+      nextRejection: () => state.rejectedChanges++,
     });
     for (const [number, model] of state.models.entries()) this.#listen(model, store.get(idOf(number)));
   }
@@ -150,7 +150,7 @@ export class Driver {
       case "room":
         return this.#makeRoom();
       case "refuse":
-        return this.#refuse(step.period);
+        return this.#reject(step.period);
       case "fill":
         return this.#fill(step.valueBytes);
       case "sync-fails":
@@ -168,15 +168,15 @@ export class Driver {
   get #isFull(): boolean {
     return (
       this.#machine.disk.capacityBytes < 1e12 ||
-      isRefusing(this.#machine) ||
+      isRejecting(this.#machine) ||
       this.store.writeRejection !== undefined ||
       this.#logs().some(([, log]) => (log as JournaledLog).isBlocked)
     );
   }
 
-  #refuse(period: FaultPeriod): void {
+  #reject(period: FaultPeriod): void {
     this.#period = period;
-    beginRefusals(this.#machine, period);
+    beginRejections(this.#machine, period);
     this.#ports.clock.setTimer(period.ms, () => {
       if (this.#period === period) this.#calm();
     });
@@ -184,7 +184,7 @@ export class Driver {
 
   #calm(): void {
     this.#period = undefined;
-    endRefusals(this.#machine);
+    endRejections(this.#machine);
   }
 
   #makeRoom(): void {
@@ -296,11 +296,11 @@ export class Driver {
     const client = clientBatch(
       producer === undefined ? shape : { ...shape, producer: { id: producer.id, epoch: 0, baseSequence: producer.nextSequence } },
     );
-    do if (!(await this.#room(model, log, client.length))) return;
+    do if (!(await this.#awaitCapacity(model, log, client.length))) return;
     while (log.checkCapacity(client.length) !== true);
     const batch = client.slice();
     const result = log.appendAsLeader(batch, model.epoch, shape.timestampMs);
-    if (result.kind === "refused") return this.#refused(log, result.failure.message);
+    if (result.kind === "refused") return this.#rejected(log, result.failure.message);
     if (result.kind === "duplicate") throw new Violation(`${model.name}: a new batch is taken for a duplicate of ${result.baseOffset}`);
     if (result.baseOffset !== model.end || result.lastOffset !== model.end + records - 1)
       throw new Violation(`${model.name}: appended at ${result.baseOffset}, not ${model.end}`);
@@ -318,7 +318,7 @@ export class Driver {
       const batch = clientBatch({ records: 1, valueBytes, timestampMs, mark: ++this.#state.marks });
       if (log.checkCapacity(batch.length) !== true) return;
       const result = log.appendAsLeader(batch, model.epoch, timestampMs);
-      if (result.kind === "refused") return this.#refused(log, result.failure.message);
+      if (result.kind === "refused") return this.#rejected(log, result.failure.message);
       model.appended(batch);
     }
   }
@@ -328,9 +328,9 @@ export class Driver {
     const again = sent.at(-1 - back);
     if (again === undefined || log.checkCapacity(again.client.length) !== true) return;
     const result = log.appendAsLeader(again.client.slice(), model.epoch, this.#ports.clock.wallMs());
-    if (result.kind === "refused" && this.#mayRefuse(log)) return;
+    if (result.kind === "refused" && this.#mayReject(log)) return;
     if (result.kind !== "duplicate" || result.baseOffset !== again.base || result.lastOffset !== again.next - 1) {
-      throw new Violation(`${model.name}: a batch of [${again.base}, ${again.next}) that came again is answered ${JSON.stringify(result)}`);
+      throw new Violation(`${model.name}: a batch of [${again.base}, ${again.next}) that was retried returned ${JSON.stringify(result)}`);
     }
   }
 
@@ -343,7 +343,7 @@ export class Driver {
       base += 2;
     }
     const bytes = Uint8Array.from(parts.flatMap((part) => [...part]));
-    do if (!(await this.#room(model, log, bytes.length))) return;
+    do if (!(await this.#awaitCapacity(model, log, bytes.length))) return;
     while (log.checkCapacity(bytes.length) !== true);
     const isWritten = this.store.writeRejection === undefined && !(log as JournaledLog).isBlocked;
     try {
@@ -351,7 +351,7 @@ export class Driver {
     } catch (error) {
       // An append rejected before writing does not replace an earlier partial write.
       if (isWritten) model.leftBehind(bytes);
-      return this.#refused(log, String(error));
+      return this.#rejected(log, String(error));
     }
     model.appended(bytes);
   }
@@ -360,17 +360,17 @@ export class Driver {
    * Waits for capacity.
    * @returns false if the log has gone meanwhile.
    */
-  async #room(model: PartitionModel, log: PartitionLog, bytes: number): Promise<boolean> {
+  async #awaitCapacity(model: PartitionModel, log: PartitionLog, bytes: number): Promise<boolean> {
     for (let asked = 0; asked < roomAsksMax; asked++) {
-      const room = log.checkCapacity(bytes);
-      if (room === true) return true;
+      const awaitCapacity = log.checkCapacity(bytes);
+      if (awaitCapacity === true) return true;
       // A full disk can block a roll, and a failed one blocks everything.
       if (this.#machine.disk.capacityBytes < 1e12) this.#makeRoom();
       if (this.#state.hasFailed) return false;
-      await this.#orFail(room);
+      await this.#orFail(awaitCapacity);
       if ((model.pending !== undefined && !goesBesideAppends(model.pending)) || !model.exists) return false;
     }
-    throw new Violation(`${model.name}: no room after ${roomAsksMax} waits`);
+    throw new Violation(`${model.name}: no capacity after ${roomAsksMax} waits`);
   }
 
   #producerOf(model: PartitionModel): ModelProducer {
@@ -379,12 +379,12 @@ export class Driver {
     return { id: ++this.#state.producers, nextSequence: 0, sent: [] };
   }
 
-  #refused(log: PartitionLog, message: string): void {
-    if (!this.#mayRefuse(log)) throw new Violation(`an append is refused for no reason: ${message}`);
+  #rejected(log: PartitionLog, message: string): void {
+    if (!this.#mayReject(log)) throw new Violation(`an append was rejected without cause: ${message}`);
   }
 
   /** The disk is or was full, or has failed. */
-  #mayRefuse(log: PartitionLog): boolean {
+  #mayReject(log: PartitionLog): boolean {
     return this.#state.hasFailed || log.offline !== undefined || this.#isFull || !this.#machine.machine.alive;
   }
 

@@ -91,7 +91,7 @@ export async function recoveryAgain(history: ShortHistory, seed: number, stride:
       if (found[1] !== undefined || found.length < 3) break;
       if (found[2] !== expected)
         throw new Error(
-          `seed ${seed}, deaths at ${effect} and ${second}: the recovery that was cut short is followed by one that finds ${found[2]}, without that ${expected}`,
+          `seed ${seed}, deaths at ${effect} and ${second}: recovery finds ${found[2]} after an interrupted recovery, but ${expected} otherwise`,
         );
     }
   }
@@ -122,7 +122,7 @@ export const shortHistories: readonly ShortHistory[] = [
     steps: [create(0), create(1), settle, append(0), append(1), wait(0.5), append(1), append(0), append(0), wait(3), append(1), settle],
   },
   {
-    name: "a truncation below the mark, and appends behind it",
+    name: "a truncation below the recovery point, followed by appends",
     partitions: 1,
     steps: [
       create(0),
@@ -216,7 +216,7 @@ export const shortHistories: readonly ShortHistory[] = [
     ],
   },
   {
-    name: "direct rounds between journal rounds",
+    name: "direct group commits between journaled ones",
     partitions: 1,
     tuning: { directBytesPerPartitionMin: 1_000 },
     segmentBytes: 10_000,

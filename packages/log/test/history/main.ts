@@ -7,7 +7,7 @@ import { crashSeed, drawCrashing } from "./crash.ts";
 const { seeds, first, flags } = readArguments();
 const failuresMax = flags.first ? 1 : 5;
 let failures = 0;
-let lives = 0;
+let incarnations = 0;
 const counts = new Map<string, number>();
 const startedMs = performance.now();
 let seed = first;
@@ -19,7 +19,7 @@ for (; seed < first + seeds && failures < failuresMax; seed++) {
   if (flags.verbose) console.error(seed);
   try {
     const crashed = await crashSeed(drawCrashing(seed));
-    lives += crashed.lives;
+    incarnations += crashed.incarnations;
     for (const [what, count] of crashed.counts) counts.set(what, (counts.get(what) ?? 0) + count);
   } catch (error) {
     failures++;
@@ -28,7 +28,9 @@ for (; seed < first + seeds && failures < failuresMax; seed++) {
 }
 const seconds = (performance.now() - startedMs) / 1000;
 if (flags.counts) console.log([...counts].map(([what, count]) => `${what} ${count}`).join("\n"));
-console.log(`histories: ${seed - first} seeds, ${lives} lives, ${failures} violations, ${Math.round((seed - first) / seconds)} seeds/s`);
+console.log(
+  `histories: ${seed - first} seeds, ${incarnations} lives, ${failures} violations, ${Math.round((seed - first) / seconds)} seeds/s`,
+);
 process.exitCode = failures > 0 ? 1 : 0;
 
 /** Reject bad arguments, because a run over no seeds would look like a pass. */

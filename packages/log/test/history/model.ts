@@ -117,7 +117,7 @@ export class PartitionModel {
     if (this.end < this.start) this.end = this.start;
   }
 
-  /** Where a cut at `end` ends the log: `end`, or the base of the batch that it falls into. */
+  /** The log end after truncating to `end`: `end`, or the base of the batch that contains it. */
   boundaryBelow(end: number): number {
     if (end >= this.end) return this.end;
     const inside = this.batches.find(({ base, next }) => base < end && end < next);
@@ -156,7 +156,7 @@ export class PartitionModel {
     this.pending = undefined;
     if (pending === undefined) throw new Violation(`${this.name}: nothing was refused`);
     if (log === undefined) {
-      if (this.exists && pending.kind !== "drop") throw new Violation(`${this.name}: the log is gone behind a refused ${pending.kind}`);
+      if (this.exists && pending.kind !== "drop") throw new Violation(`${this.name}: the log is gone after a rejected ${pending.kind}`);
       // A creation whose rollback failed may show up after a restart.
       if (this.exists) this.dropped();
       else this.mayAppear = true;
@@ -171,7 +171,7 @@ export class PartitionModel {
       else if (pending.kind === "retain" && start > this.start && start <= this.highWatermark && end === this.end) this.raised(start);
       else
         throw new Violation(
-          `${this.name}: is [${start}, ${end}) behind a refused ${JSON.stringify(pending)}, was [${this.start}, ${this.end})`,
+          `${this.name}: is [${start}, ${end}) after a rejected ${JSON.stringify(pending)}, was [${this.start}, ${this.end})`,
         );
     }
     await this.same(log);
@@ -197,7 +197,7 @@ export class PartitionModel {
       start === this.start ||
       (pending?.kind === "raise" && start === pending.start) ||
       (pending?.kind === "retain" && start <= this.highWatermark);
-    if (!mayStart) throw say("a log start that nobody asked for");
+    if (!mayStart) throw say("a log start that was never requested");
     if (end > this.end) throw say("more than there was");
     const cut = pending?.kind === "truncate" ? this.boundaryBelow(pending.end) : Number.POSITIVE_INFINITY;
     const isCut = end <= cut && end >= Math.min(this.durable, cut);
@@ -254,7 +254,7 @@ async function readAll(name: string, log: PartitionLog): Promise<FoundLog> {
     const result = await log.read(from, readBytes, log.logEnd);
     if (result.kind !== "batches")
       throw new Violation(
-        `${name}: a read at ${from} of [${log.logStart}, ${log.logEnd}) answers ${result.kind} ${result.kind === "damaged" ? result.error.message : ""}`,
+        `${name}: a read at ${from} of [${log.logStart}, ${log.logEnd}) returned ${result.kind} ${result.kind === "damaged" ? result.error.message : ""}`,
       );
     if (result.nextOffset <= from) {
       if (result.byteLength > 0 || result.nextOffset < from)

@@ -33,10 +33,10 @@ export class SyncedFiles {
     this.#seen.set(log, { synced, endings });
     if ((seen?.endings ?? 0) !== endings) return;
     const { segmentBase, bytes } = synced.position;
-    const { directory: folder } = log.segments;
-    for (const base of this.#basesOf(folder)) {
+    const { directory: logDirectory } = log.segments;
+    for (const base of this.#basesOf(logDirectory)) {
       if (base > segmentBase || base < (seen?.synced.position.segmentBase ?? 0)) continue;
-      const path = segmentPath(folder, base, "log");
+      const path = segmentPath(logDirectory, base, "log");
       const [cached, durable] = [this.#disk.contents(path), this.#disk.contents(path, "durable")];
       const end = base === segmentBase ? bytes : cached.length;
       if (durable.length < end || Buffer.compare(cached.subarray(0, end), durable.subarray(0, end)) !== 0)
@@ -44,8 +44,8 @@ export class SyncedFiles {
     }
   }
 
-  #basesOf(folder: string): readonly number[] {
-    const names = this.#disk.directory(folder).names();
+  #basesOf(logDirectory: string): readonly number[] {
+    const names = this.#disk.directory(logDirectory).names();
     return names.filter((name) => name.endsWith(".log")).map((name) => Number.parseInt(name, 10));
   }
 }

@@ -5,7 +5,7 @@ import type { MachinePorts } from "@varve/sim";
 import { expect, test } from "vitest";
 import { createSegmentedLog, openSegmentedLog } from "../../src/segments/disk-segmented-log.ts";
 import type { SegmentedLog } from "../../src/segments/segmented-log.ts";
-import { basesOf, batchAt, batchesOf, contextOf, folder, joined, machine, topicConfig } from "./harness.ts";
+import { basesOf, batchAt, batchesOf, contextOf, joined, logDirectory, machine, topicConfig } from "./harness.ts";
 
 const config = topicConfig({ "segment.bytes": 4096, "index.interval.bytes": 0 });
 const context = { tailBytesMax: 0 };
@@ -13,8 +13,8 @@ const startMs = 1_700_000_000_000;
 
 /** Two segments of four batches each, in three epochs, closed. */
 async function build(ports: MachinePorts): Promise<readonly Uint8Array[]> {
-  await ports.disk.makeDirectory(folder);
-  const log = await createSegmentedLog(contextOf(ports, context), folder, config, toOffset(0));
+  await ports.disk.makeDirectory(logDirectory);
+  const log = await createSegmentedLog(contextOf(ports, context), logDirectory, config, toOffset(0));
   const batches: Uint8Array[] = [];
   for (const epoch of [0, 0, 1, 1, 1, 3, 3, 3]) {
     if (batches.length === 4) await log.roll();
@@ -27,26 +27,26 @@ async function build(ports: MachinePorts): Promise<readonly Uint8Array[]> {
 }
 
 function open(ports: MachinePorts): Promise<SegmentedLog> {
-  return openSegmentedLog(contextOf(ports, context), folder, config, { kind: "all" }, toOffset(0));
+  return openSegmentedLog(contextOf(ports, context), logDirectory, config, { kind: "all" }, toOffset(0));
 }
 
 interface Reading {
   readonly bases: readonly number[];
   readonly bytes: Uint8Array;
-  readonly damage: readonly { readonly from: number; readonly resumeAt: number; readonly file: string; readonly position: number }[];
+  readonly corruption: readonly { readonly from: number; readonly resumeAt: number; readonly file: string; readonly position: number }[];
 }
 
-/** Reads the whole log, stepping over what is damaged. */
+/** Reads the whole log, skipping corrupt ranges. */
 async function readOver(log: SegmentedLog): Promise<Reading> {
   const batches: Uint8Array[] = [];
   const bases: number[] = [];
-  const damage: { from: number; resumeAt: number; file: string; position: number }[] = [];
+  const corruption: { from: number; resumeAt: number; file: string; position: number }[] = [];
   for (let offset: Offset = toOffset(0); offset < log.logEnd; ) {
     const result = await log.read(offset, 150, log.logEnd);
     if (result.kind === "out-of-range") throw new Error("out of range");
     if (result.kind === "damaged") {
       const { file, position } = result.error;
-      damage.push({ from: offset, resumeAt: result.resumeAt, file, position });
+      corruption.push({ from: offset, resumeAt: result.resumeAt, file, position });
       expect(result.resumeAt).toBeGreaterThan(offset);
       offset = result.resumeAt;
     } else {
@@ -56,7 +56,7 @@ async function readOver(log: SegmentedLog): Promise<Reading> {
       offset = result.nextOffset;
     }
   }
-  return { bases, bytes: joined(batches), damage };
+  return { bases, bytes: joined(batches), corruption };
 }
 
 test("a bit flip in a segment is reported with file and position, and only its batch is withheld", async () => {
@@ -65,15 +65,15 @@ test("a bit flip in a segment is reported with file and position, and only its b
     const batches = await build(ports);
     let flips = 0;
     for (const [index, batch] of batches.entries()) {
-      const path = `${folder}/${index < 4 ? "00000000000000000000" : "00000000000000000004"}.log`;
+      const path = `${logDirectory}/${index < 4 ? "00000000000000000000" : "00000000000000000004"}.log`;
       const position = joined(batches.slice(index < 4 ? 0 : 4, index)).length;
       for (let at = 0; at < batch.length; at++) {
         for (let bit = 0; bit < 8; bit++) {
           disk.flipBit(path, position + at, bit);
           const log = await open(ports);
-          const { bases, bytes, damage } = await readOver(log);
+          const { bases, bytes, corruption } = await readOver(log);
           const what = `batch ${index}, byte ${at}, bit ${bit}`;
-          expect(damage, what).toEqual([{ from: index, resumeAt: index + 1, file: path, position }]);
+          expect(corruption, what).toEqual([{ from: index, resumeAt: index + 1, file: path, position }]);
           expect(bases, what).toEqual([0, 1, 2, 3, 4, 5, 6, 7].filter((base) => base !== index));
           expect(bytes, what).toEqual(joined(batches.filter((_, other) => other !== index)));
           // Found once, remembered: the next read does not go to the disk for it.
@@ -93,18 +93,18 @@ test("every flipped bit of a side file is harmless: all batches are served, and 
   await run(async (ports) => {
     const batches = await build(ports);
     const names = disk
-      .directory(folder)
+      .directory(logDirectory)
       .names()
       .filter((name) => !name.endsWith(".log"));
-    const pristine = new Map(names.map((name) => [name, disk.contents(`${folder}/${name}`)]));
+    const pristine = new Map(names.map((name) => [name, disk.contents(`${logDirectory}/${name}`)]));
     for (const [name, content] of pristine) {
       for (let at = 0; at < content.length; at++) {
         for (let bit = 0; bit < 8; bit++) {
-          disk.flipBit(`${folder}/${name}`, at, bit);
+          disk.flipBit(`${logDirectory}/${name}`, at, bit);
           const log = await open(ports);
-          const { bytes, damage } = await readOver(log);
+          const { bytes, corruption } = await readOver(log);
           const what = `${name}, byte ${at}, bit ${bit}`;
-          expect(damage, what).toEqual([]);
+          expect(corruption, what).toEqual([]);
           expect(bytes, what).toEqual(joined(batches));
           for (let index = 0; index < batches.length; index++) {
             const found = await log.findByTime(startMs + index, log.logEnd);
@@ -125,7 +125,7 @@ test("a timestamp search that hits a corrupt batch leaves later batches reachabl
   await run(async (ports) => {
     const batches = await build(ports);
     // The upper byte of the second batch's length: it leads nowhere.
-    disk.flipBit(`${folder}/00000000000000000000.log`, batches[0]!.length + 8, 6);
+    disk.flipBit(`${logDirectory}/00000000000000000000.log`, batches[0]!.length + 8, 6);
     for (let start = 0; start < 2; start += 1) {
       const log = await open(ports);
       expect(await log.findByTime(startMs + 1, log.logEnd)).toMatchObject({ kind: "damaged" });
@@ -137,7 +137,7 @@ test("a timestamp search that hits a corrupt batch leaves later batches reachabl
 });
 
 async function restore(ports: MachinePorts, name: string, bytes: Uint8Array): Promise<void> {
-  const file = await ports.disk.open(`${folder}/${name}`, "write");
+  const file = await ports.disk.open(`${logDirectory}/${name}`, "write");
   await file.truncate(bytes.length);
   await file.write(bytes, 0);
   await file.close();

@@ -10,7 +10,7 @@ import { parseSegmentName, segmentPath } from "../../src/segments/names.ts";
 import { encodeProducerSnapshot } from "../../src/segments/producer-snapshot.ts";
 import { ProducerTable } from "../../src/segments/producers.ts";
 import { GrowingIndex, offsetFormat, timeFormat } from "../../src/segments/sparse-index.ts";
-import { batchAt, compression, contextOf, folder, machine, topicConfig } from "./harness.ts";
+import { batchAt, compression, contextOf, logDirectory, machine, topicConfig } from "./harness.ts";
 
 const page = readFileSync(fileURLToPath(new URL("../../../../docs/formats/segment.md", import.meta.url)), "utf8");
 
@@ -104,8 +104,8 @@ test("index entries have the documented sizes", () => {
 test("files have the documented names", async () => {
   const world = machine();
   await world.run(async (ports) => {
-    await ports.disk.makeDirectory(folder);
-    const log = await createSegmentedLog(contextOf(ports), folder, topicConfig(), toOffset(0));
+    await ports.disk.makeDirectory(logDirectory);
+    const log = await createSegmentedLog(contextOf(ports), logDirectory, topicConfig(), toOffset(0));
     for (let base = 0; base < 4; base++) {
       if (base === 2) await log.roll();
       log.appendStamped(batchAt(base));
@@ -120,7 +120,7 @@ test("files have the documented names", async () => {
       .split("\n")
       .map((line) => shape(line.split(" ")[0]!)),
   );
-  for (const name of world.disk.directory(folder).names()) expect([...drawn]).toContain(shape(name));
+  for (const name of world.disk.directory(logDirectory).names()) expect([...drawn]).toContain(shape(name));
 });
 
 test("a segment file name is twenty digits and a known suffix", () => {

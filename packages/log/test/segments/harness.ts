@@ -10,7 +10,7 @@ import { createSegmentContext, type SegmentContext } from "../../src/segments/co
 import { createSegmentedLog } from "../../src/segments/disk-segmented-log.ts";
 import type { SegmentedLog } from "../../src/segments/segmented-log.ts";
 
-export const folder = "p";
+export const logDirectory = "p";
 export const compression: Compression = nodeCompression;
 
 export function topicConfig(changes: Partial<TopicConfig> = {}): TopicConfig {
@@ -117,7 +117,7 @@ export function endOf(batch: Uint8Array): number {
   return lastOffsetOf(batch, 0) + 1;
 }
 
-/** Reads all of [from, below), and fails on damage. */
+/** Reads all of [from, below), and fails on corruption. */
 export async function readAll(
   log: { read(from: Offset, bytesMax: number, below: Offset): ReadResult | Promise<ReadResult> },
   from: number,
@@ -157,15 +157,15 @@ export async function withLog(
 ): Promise<void> {
   const world = machine();
   await world.run(async (ports) => {
-    await ports.disk.makeDirectory(folder);
-    await use(await createSegmentedLog(contextOf(ports, options), folder, config, toOffset(0)), world, ports);
+    await ports.disk.makeDirectory(logDirectory);
+    await use(await createSegmentedLog(contextOf(ports, options), logDirectory, config, toOffset(0)), world, ports);
   });
 }
 
 /** Base offsets of the segments in the directory. */
 export function logFiles(world: DiskOnly): readonly number[] {
   const names = world.disk
-    .directory(folder)
+    .directory(logDirectory)
     .names()
     .filter((name) => name.endsWith(".log"));
   return names.map((name) => Number(name.slice(0, 20)));

@@ -9,11 +9,11 @@ import { createSegmentContext, type SegmentContext } from "../../src/segments/co
 import { createSegmentedLog, openSegmentedLog } from "../../src/segments/disk-segmented-log.ts";
 import type { LogPosition, Trusted } from "../../src/segments/position.ts";
 import type { SegmentedLog } from "../../src/segments/segmented-log.ts";
-import { batchAt, batchesOf, compression, endOf, folder, joined, machine, topicConfig } from "./harness.ts";
+import { batchAt, batchesOf, compression, endOf, joined, logDirectory, machine, topicConfig } from "./harness.ts";
 import { ModelLog } from "./model.ts";
 
 const livesPerSeed = 6;
-const stepsPerLife = 25;
+const stepsPerIncarnation = 25;
 
 /** How an incarnation ends, and how the next one opens the log. */
 type Ending = "close" | "kill-adopt" | "kill-cut" | "power-adopt" | "power-cut";
@@ -65,20 +65,20 @@ export class History {
   async play(deathsIn = 0): Promise<void> {
     const { world, random } = this;
     await world.run(async (ports) => {
-      await ports.disk.makeDirectory(folder);
+      await ports.disk.makeDirectory(logDirectory);
       await ports.disk.syncDirectory("");
-      const log = await createSegmentedLog(this.context(ports), folder, this.config, toOffset(0));
+      const log = await createSegmentedLog(this.context(ports), logDirectory, this.config, toOffset(0));
       await this.sync(log);
       await this.live(log);
     });
-    for (let life = 0; life < livesPerSeed; life++) {
+    for (let incarnation = 0; incarnation < livesPerSeed; incarnation++) {
       const ending = random.pick(endings);
       this.trace.push(`-- ${ending}`);
       if (ending === "power-adopt" || ending === "power-cut") {
         world.machine.kill("power");
         this.mayHaveLost = true;
       }
-      if (life < livesPerSeed - 1 && random.chance(deathsIn)) {
+      if (incarnation < livesPerSeed - 1 && random.chance(deathsIn)) {
         const effect = world.disk.effects + random.integer(1, 150);
         world.disk.dieAt(effect, random.pick(["before", "torn", "after"] as const), random.pick(["process", "power"] as const));
       } else {
@@ -89,7 +89,7 @@ export class History {
         await this.check(log);
         await this.sync(log);
         await this.live(log);
-        if (life < livesPerSeed - 1 && random.chance(0.3)) await this.close(log);
+        if (incarnation < livesPerSeed - 1 && random.chance(0.3)) await this.close(log);
       });
       if (outcome.kind === "died") {
         this.mayHaveLost = true;
@@ -116,7 +116,7 @@ export class History {
         : { kind: "position", position: mark!.position };
     this.closed = false;
     this.trace.push(`open ${JSON.stringify(trusted)} start ${model.start}`);
-    const log = await openSegmentedLog(this.context(ports), folder, this.config, trusted, toOffset(model.start));
+    const log = await openSegmentedLog(this.context(ports), logDirectory, this.config, trusted, toOffset(model.start));
     if (trusted.kind === "position") expect(log.logEnd).toBe(mark!.position.offset);
     if (this.resetSinceMark !== undefined) {
       await log.reset(toOffset(this.resetSinceMark));
@@ -132,7 +132,7 @@ export class History {
 
   async cutToTrusted(log: SegmentedLog): Promise<void> {
     await log.truncate(log.logEnd);
-    // Until the next sync what was cut may come back.
+    // Truncated batches may reappear until the next sync.
     this.cutSinceMark = true;
     const { start } = this.model;
     this.model = this.mark!.model.clone();
@@ -184,7 +184,7 @@ export class History {
   }
 
   async live(log: SegmentedLog): Promise<void> {
-    for (let step = 0; step < stepsPerLife; step++) await this.step(log);
+    for (let step = 0; step < stepsPerIncarnation; step++) await this.step(log);
   }
 
   async step(log: SegmentedLog): Promise<void> {
@@ -201,7 +201,7 @@ export class History {
       const boundary = model.truncatedEnd(end);
       expect(await log.truncatedEnd(toOffset(end))).toBe(boundary);
       this.cutSinceMark ||= boundary < model.end;
-      // The truncation's frame is durable before the file is cut.
+      // The truncation's frame is durable before the file is truncated.
       if (boundary < this.mark!.position.offset) this.cutBelowMark = toOffset(Math.min(boundary, this.cutBelowMark ?? boundary));
       expect(await log.truncate(toOffset(end))).toBe(boundary);
       model.cut(end);

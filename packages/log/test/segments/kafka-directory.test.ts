@@ -10,7 +10,7 @@ import { expect, test } from "vitest";
 import { createSegmentedLog, openSegmentedLog } from "../../src/segments/disk-segmented-log.ts";
 import { decodeProducerSnapshot } from "../../src/segments/producer-snapshot.ts";
 import type { SegmentedLog } from "../../src/segments/segmented-log.ts";
-import { basesOf, batchAt, batchesOf, compression, contextOf, folder, machine, topicConfig } from "./harness.ts";
+import { basesOf, batchAt, batchesOf, compression, contextOf, logDirectory, machine, topicConfig } from "./harness.ts";
 
 const fixtures = fileURLToPath(new URL("../fixtures/", import.meta.url));
 const files = new Map(
@@ -56,21 +56,21 @@ const lastStableOffset = toOffset(170);
 type Contents = ReadonlyMap<string, Uint8Array>;
 
 async function place(ports: MachinePorts, contents: Contents): Promise<void> {
-  await ports.disk.makeDirectory(folder);
+  await ports.disk.makeDirectory(logDirectory);
   for (const [name, bytes] of contents) {
-    const file = await ports.disk.open(`${folder}/${name}`, "create");
+    const file = await ports.disk.open(`${logDirectory}/${name}`, "create");
     if (bytes.length > 0) await file.write(bytes, 0);
     await file.close();
   }
 }
 
 /** Runs `use` on an unmodified Kafka partition directory. */
-async function overKafkasFolder(use: (log: SegmentedLog) => Promise<void>, contents: Contents = files): Promise<void> {
+async function overKafkaDirectory(use: (log: SegmentedLog) => Promise<void>, contents: Contents = files): Promise<void> {
   await machine().run(async (ports) => {
     await place(ports, contents);
     const log = await openSegmentedLog(
       contextOf(ports, { producerExpiryMs: Number.MAX_SAFE_INTEGER }),
-      folder,
+      logDirectory,
       config,
       { kind: "all" },
       toOffset(0),
@@ -80,7 +80,7 @@ async function overKafkasFolder(use: (log: SegmentedLog) => Promise<void>, conte
 }
 
 test("the log ends where Kafka's ended, and so do its epochs", async () => {
-  await overKafkasFolder(async (log) => {
+  await overKafkaDirectory(async (log) => {
     expect(log.logEnd).toBe(Number(kafka.logEndOffset));
     expect(log.latestEpoch).toEqual({ epoch: 6, startOffset: 170 });
     expect(log.corruptRanges).toEqual([]);
@@ -88,7 +88,7 @@ test("the log ends where Kafka's ended, and so do its epochs", async () => {
 });
 
 test("every fetch returns the same batches as Kafka", async () => {
-  await overKafkasFolder(async (log) => {
+  await overKafkaDirectory(async (log) => {
     for (const { fetchOffset, maxBytes, atLeastOneBatch, isolation, batches, exception } of kafka.fetches) {
       const from = toOffset(Number(fetchOffset));
       const below = isolation === "TXN_COMMITTED" ? lastStableOffset : log.logEnd;
@@ -106,7 +106,7 @@ test("every fetch returns the same batches as Kafka", async () => {
 });
 
 test("every search by time finds the batch in which Kafka finds its record", async () => {
-  await overKafkasFolder(async (log) => {
+  await overKafkaDirectory(async (log) => {
     for (const { timestamp, foundTimestamp, offset, leaderEpoch } of kafka.offsetsByTimestamp) {
       // -1, -2 and -3 are ListOffsets sentinels, which the broker handles.
       if (Number(timestamp) < 0) continue;
@@ -125,7 +125,7 @@ test("every search by time finds the batch in which Kafka finds its record", asy
 
 /** An epoch above the last is "not known" to Kafka; the contract of ours says: the largest one below it (KIP-279). */
 test("every epoch ends where Kafka says, and one above the last ends with the log", async () => {
-  await overKafkasFolder(async (log) => {
+  await overKafkaDirectory(async (log) => {
     for (const { epoch, foundEpoch, endOffset } of kafka.endOffsetForEpoch) {
       const found = log.endOfEpoch(epoch);
       if (epoch > 6) expect(found).toEqual({ epoch: 6, endOffset: 203 });
@@ -145,7 +145,7 @@ function repeatOf(producer: KafkaProducer, firstSequence: number, lastSequence: 
 }
 
 test("every producer's last batch is restored from Kafka's snapshot", async () => {
-  await overKafkasFolder(async (log) => {
+  await overKafkaDirectory(async (log) => {
     for (const producer of kafka.producers) {
       const last = producer.batches.at(-1)!;
       expect(log.checkProducer(repeatOf(producer, last.firstSequence, last.lastSequence), 0)).toMatchObject({
@@ -161,7 +161,7 @@ test("every producer's last batch is restored from Kafka's snapshot", async () =
 
 test("replayed from the batches, every producer has the five batches that Kafka had before the close", async () => {
   const contents = new Map([...files].filter(([name]) => !name.endsWith(".snapshot")));
-  await overKafkasFolder(async (log) => {
+  await overKafkaDirectory(async (log) => {
     for (const producer of kafka.producers) {
       for (const { firstSequence, lastSequence, firstOffset, lastOffset } of producer.batches) {
         expect(log.checkProducer(repeatOf(producer, firstSequence, lastSequence), 0)).toMatchObject({
@@ -189,19 +189,19 @@ function kafkasBatches(): ReadonlyMap<number, readonly Uint8Array[]> {
 test("the same batches, appended here, leave Kafka's segments, indexes, epochs and names; snapshots begin as Kafka's", async () => {
   const world = machine();
   await world.run(async (ports) => {
-    await ports.disk.makeDirectory(folder);
-    const log = await createSegmentedLog(contextOf(ports), folder, config, toOffset(0));
+    await ports.disk.makeDirectory(logDirectory);
+    const log = await createSegmentedLog(contextOf(ports), logDirectory, config, toOffset(0));
     for (const [base, batches] of kafkasBatches()) {
       if (base > 0) await log.roll();
       for (const batch of batches) log.appendStamped(batch);
     }
     await log.close();
   });
-  const ours = world.disk.directory(folder).names();
+  const ours = world.disk.directory(logDirectory).names();
   const kafkas = [...files.keys()].filter((name) => !name.endsWith(".txnindex") && name !== "partition.metadata");
   expect(ours).toEqual(kafkas);
   for (const name of kafkas) {
-    const [our, their] = [world.disk.contents(`${folder}/${name}`), files.get(name)!];
+    const [our, their] = [world.disk.contents(`${logDirectory}/${name}`), files.get(name)!];
     if (!name.endsWith(".snapshot")) {
       expect(our, name).toEqual(their);
       continue;
@@ -216,7 +216,7 @@ test("the same batches, appended here, leave Kafka's segments, indexes, epochs a
 });
 
 test("an index of Kafka's leads to every batch of its segment", async () => {
-  await overKafkasFolder(async (log) => {
+  await overKafkaDirectory(async (log) => {
     for (const batches of kafkasBatches().values()) {
       for (const batch of batches) {
         const offset = toOffset(lastOffsetOf(batch, 0));
@@ -266,17 +266,17 @@ function damaged({ file, op, size, at, hex }: Damage): Map<string, Uint8Array> {
 
 /**
  * Where the log ends when nothing of it is trusted. We differ on purpose in nothing here but the epochs: Kafka keeps an epoch whose records
- * were all cut off when it began in a segment that stays; ours are those that the batches bear.
+ * were all truncated when it began in a segment that stays; ours are those that the batches carry.
  */
 test.each(
   recoveries.map(
     ({ damage, after }) => [`${damage.note} (${damage.file} ${damage.op} ${damage.size ?? damage.at ?? ""})`, damage, after] as const,
   ),
-)("nothing trusted, %s: what is whole is adopted as Kafka's recovery does", async (_, damage, after) => {
+)("with nothing trusted, %s: recovery keeps the same intact batches as Kafka's", async (_, damage, after) => {
   await machine().run(async (ports) => {
     await place(ports, damaged(damage));
     const context = contextOf(ports, { producerExpiryMs: Number.MAX_SAFE_INTEGER });
-    const log = await openSegmentedLog(context, folder, config, { kind: "offset", offset: toOffset(0) }, toOffset(0));
+    const log = await openSegmentedLog(context, logDirectory, config, { kind: "offset", offset: toOffset(0) }, toOffset(0));
     const adopted = await log.adoptTail();
     expect(adopted.end).toBe(Number(after.logEndOffset));
     expect(adopted.truncationReason !== undefined).toBe(
@@ -289,18 +289,22 @@ test.each(
       expect(log.checkProducer(repeatOf(producer, last.firstSequence, last.lastSequence), 0).kind).toBe("duplicate");
     }
     await log.close();
-    const again = await openSegmentedLog(context, folder, config, { kind: "all" }, toOffset(0));
+    const again = await openSegmentedLog(context, logDirectory, config, { kind: "all" }, toOffset(0));
     expect(again.logEnd).toBe(adopted.end);
   });
 });
 
-/** What was closed in order is trusted: there, damage below the end is damage, and nothing is cut for it. Kafka would not look. */
+/** A cleanly closed log is trusted: corruption below its end is reported, not truncated. Kafka would not check. */
 test("a bit flip in a cleanly closed directory loses only its batch", async () => {
   const flip = recoveries.find(({ damage }) => damage.note === "a bit flips in a middle segment")!.damage;
-  await overKafkasFolder(async (log) => {
+  await overKafkaDirectory(async (log) => {
     expect(log.logEnd).toBe(203);
     const result = await log.read(toOffset(95), 10_000, log.logEnd);
-    expect(result).toMatchObject({ kind: "damaged", resumeAt: 96, error: { file: `${folder}/00000000000000000092.log`, position: 225 } });
+    expect(result).toMatchObject({
+      kind: "damaged",
+      resumeAt: 96,
+      error: { file: `${logDirectory}/00000000000000000092.log`, position: 225 },
+    });
     const readable: number[] = [];
     for (let offset: Offset = toOffset(0); offset < log.logEnd; ) {
       const part = await log.read(offset, 700, log.logEnd);

@@ -14,7 +14,7 @@ export interface ModelBatch {
 export class ModelLog {
   start = 0;
   end = 0;
-  /** All that the log was ever given and that no cut took back, also what lies below its start. */
+  /** Every batch appended and not truncated, including those below the log start. */
   batches: ModelBatch[] = [];
   epochs: { epoch: number; startOffset: number }[] = [];
 
@@ -49,7 +49,7 @@ export class ModelLog {
     const boundary = this.truncatedEnd(end);
     if (boundary === this.end) return;
     this.batches = this.batches.filter((batch) => batch.end <= boundary);
-    // A cut inside the batch that holds the log start leaves nothing at all.
+    // Truncating inside the batch that holds the log start empties the log.
     if ((this.batches.at(-1)?.end ?? boundary) < boundary) return this.reset(boundary);
     this.epochs = this.epochs.filter(({ startOffset }) => startOffset < boundary);
     this.end = boundary;

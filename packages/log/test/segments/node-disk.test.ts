@@ -8,20 +8,20 @@ import { nodeClock, nodeDisk } from "@varve/runtime/node";
 import { afterEach, expect, test } from "vitest";
 import { createSegmentContext, type SegmentContext } from "../../src/segments/context.ts";
 import { createSegmentedLog, openSegmentedLog } from "../../src/segments/disk-segmented-log.ts";
-import { basesOf, batchAt, compression, endOf, folder, joined, readAll, topicConfig } from "./harness.ts";
+import { basesOf, batchAt, compression, endOf, joined, logDirectory, readAll, topicConfig } from "./harness.ts";
 
-const folders: string[] = [];
+const directories: string[] = [];
 const config = topicConfig({ "segment.bytes": 65_536, "index.interval.bytes": 1_024 });
 const zero = toOffset(0);
 const logger = { debug() {}, info() {}, warn() {}, error() {}, with: () => logger };
 
 afterEach(() => {
-  for (const path of folders.splice(0)) rmSync(path, { recursive: true, force: true });
+  for (const path of directories.splice(0)) rmSync(path, { recursive: true, force: true });
 });
 
 function dataFolder(): string {
   const path = mkdtempSync(join(tmpdir(), "varve-segments-"));
-  folders.push(path);
+  directories.push(path);
   return path;
 }
 
@@ -33,8 +33,8 @@ function contextIn(path: string): SegmentContext {
 test("a synced log reopens without a clean close, with and without its tail", async () => {
   const path = dataFolder();
   const context = contextIn(path);
-  await context.ports.disk.makeDirectory(folder);
-  const log = await createSegmentedLog(context, folder, config, zero);
+  await context.ports.disk.makeDirectory(logDirectory);
+  const log = await createSegmentedLog(context, logDirectory, config, zero);
   const batches: Uint8Array[] = [];
   let mark = log.position;
   for (let index = 0; index < 400; index++) {
@@ -46,13 +46,13 @@ test("a synced log reopens without a clean close, with and without its tail", as
   }
   const end = log.logEnd;
 
-  const adopting = await openSegmentedLog(contextIn(path), folder, config, { kind: "position", position: mark }, zero);
+  const adopting = await openSegmentedLog(contextIn(path), logDirectory, config, { kind: "position", position: mark }, zero);
   expect(adopting.logEnd).toBe(mark.offset);
   expect((await adopting.adoptTail()).end).toBe(end);
   expect(joined(await readAll(adopting, 0, end))).toEqual(joined(batches));
   await adopting.close();
 
-  const clean = await openSegmentedLog(contextIn(path), folder, config, { kind: "all" }, zero);
+  const clean = await openSegmentedLog(contextIn(path), logDirectory, config, { kind: "all" }, zero);
   expect([clean.logEnd, clean.latestEpoch?.epoch]).toEqual([end, 2]);
   expect(await clean.truncate(mark.offset)).toBe(mark.offset);
   await clean.sync();
@@ -63,7 +63,7 @@ test("a synced log reopens without a clean close, with and without its tail", as
   expect(basesOf(await clean.read(toOffset(500), 1, clean.logEnd))[0]).toBeLessThanOrEqual(500);
   await clean.close();
 
-  const cutting = await openSegmentedLog(contextIn(path), folder, config, { kind: "offset", offset: mark.offset }, toOffset(500));
+  const cutting = await openSegmentedLog(contextIn(path), logDirectory, config, { kind: "offset", offset: mark.offset }, toOffset(500));
   expect(await cutting.truncate(cutting.logEnd)).toBe(mark.offset);
   await cutting.drop();
 });
@@ -71,12 +71,12 @@ test("a synced log reopens without a clean close, with and without its tail", as
 test("a bit that flipped in the file is reported with file and byte, and the rest is served", async () => {
   const path = dataFolder();
   const context = contextIn(path);
-  await context.ports.disk.makeDirectory(folder);
-  const log = await createSegmentedLog(context, folder, config, zero);
+  await context.ports.disk.makeDirectory(logDirectory);
+  const log = await createSegmentedLog(context, logDirectory, config, zero);
   for (let base = 0; base < 20; base++) log.appendStamped(batchAt(base, { valueBytes: 300 }));
   await log.sync();
   const size = batchAt(0, { valueBytes: 300 }).length;
-  const file = join(path, folder, "00000000000000000000.log");
+  const file = join(path, logDirectory, "00000000000000000000.log");
   const content = readFileSync(file);
   content[5 * size + 100]! ^= 4;
   writeFileSync(file, content);
@@ -84,7 +84,7 @@ test("a bit that flipped in the file is reported with file and byte, and the res
   expect(await log.read(toOffset(5), 1_000_000, log.logEnd)).toMatchObject({
     kind: "damaged",
     resumeAt: 6,
-    error: { file: `${folder}/00000000000000000000.log`, position: 5 * size },
+    error: { file: `${logDirectory}/00000000000000000000.log`, position: 5 * size },
   });
   expect(basesOf(await log.read(toOffset(6), 1_000_000, log.logEnd)).length).toBe(14);
   await log.close();

@@ -7,7 +7,7 @@ import { createSegmentedLog, openSegmentedLog } from "../../src/segments/disk-se
 import { producerBatchesMax } from "../../src/segments/producer.ts";
 import { decodeProducerSnapshot, encodeProducerSnapshot, type RestartPoint } from "../../src/segments/producer-snapshot.ts";
 import { ProducerTable, producersMax } from "../../src/segments/producers.ts";
-import { batchAt, compression, contextOf, folder, machine, topicConfig } from "./harness.ts";
+import { batchAt, compression, contextOf, logDirectory, machine, topicConfig } from "./harness.ts";
 
 const dayMs = 86_400_000;
 const id = 7;
@@ -157,8 +157,8 @@ test("a snapshot with a valid checksum but wrong counts is never read past its e
 test("eviction order survives a restart", async () => {
   const world = machine();
   await world.run(async (ports) => {
-    await ports.disk.makeDirectory(folder);
-    const log = await createSegmentedLog(contextOf(ports), folder, topicConfig(), toOffset(0));
+    await ports.disk.makeDirectory(logDirectory);
+    const log = await createSegmentedLog(contextOf(ports), logDirectory, topicConfig(), toOffset(0));
     const write = (producerId: number, to = log) => {
       const batch = batchAt(to.logEnd, { producer: { id: producerId, epoch: 0, baseSequence: 0 } });
       to.appendStamped(batch);
@@ -167,7 +167,7 @@ test("eviction order survives a restart", async () => {
     for (let producerId = producersMax; producerId > 1; producerId--) write(producerId);
     const last = write(1);
     await log.close();
-    const opened = await openSegmentedLog(contextOf(ports), folder, topicConfig(), { kind: "all" }, toOffset(0));
+    const opened = await openSegmentedLog(contextOf(ports), logDirectory, topicConfig(), { kind: "all" }, toOffset(0));
     write(producersMax + 1, opened);
     expect(opened.checkProducer(last, 0).kind).toBe("duplicate");
   });

@@ -7,7 +7,7 @@ import { expect, test } from "vitest";
 import { createSegmentedLog, openSegmentedLog } from "../../src/segments/disk-segmented-log.ts";
 import { batchBytesMax } from "../../src/segments/scan.ts";
 import type { SegmentedLog } from "../../src/segments/segmented-log.ts";
-import { basesOf, batchAt, contextOf, folder, joined, machine, readAll, topicConfig, watchReads } from "./harness.ts";
+import { basesOf, batchAt, contextOf, joined, logDirectory, machine, readAll, topicConfig, watchReads } from "./harness.ts";
 
 const checkpointIntervalBytes = 50_000;
 const config = topicConfig({ "segment.bytes": 1_000_000, "index.interval.bytes": 4_096 });
@@ -41,14 +41,14 @@ test("after a crash, opening reads only the data after the last checkpoint", asy
     const world = machine();
     let mark = { offset: zero, segmentBase: zero, bytes: 0 };
     await world.run(async (ports) => {
-      await ports.disk.makeDirectory(folder);
-      const log = await createSegmentedLog(contextOf(ports, { checkpointIntervalBytes }), folder, config, zero);
+      await ports.disk.makeDirectory(logDirectory);
+      const log = await createSegmentedLog(contextOf(ports, { checkpointIntervalBytes }), logDirectory, config, zero);
       await fill(log, logBytes);
       mark = await log.sync();
     });
     await world.run(async (ports) => {
       const open = (watched: MachinePorts) =>
-        openSegmentedLog(contextOf(watched, { checkpointIntervalBytes }), folder, config, { kind: "position", position: mark }, zero);
+        openSegmentedLog(contextOf(watched, { checkpointIntervalBytes }), logDirectory, config, { kind: "position", position: mark }, zero);
       const { log, bytes } = await readsOf(ports, open);
       expect(log.logEnd).toBe(mark.offset);
       // The reads of the last step may be longer than what they are for.
@@ -63,14 +63,14 @@ test("without snapshots, a full scan restores the same state", async () => {
   const world = machine();
   let mark = { offset: zero, segmentBase: zero, bytes: 0 };
   await world.run(async (ports) => {
-    await ports.disk.makeDirectory(folder);
-    const log = await createSegmentedLog(contextOf(ports, { checkpointIntervalBytes }), folder, config, zero);
+    await ports.disk.makeDirectory(logDirectory);
+    const log = await createSegmentedLog(contextOf(ports, { checkpointIntervalBytes }), logDirectory, config, zero);
     await fill(log, 1_500_000);
     mark = await log.sync();
   });
   await world.run(async (ports) => {
-    for (const name of await ports.disk.list(folder)) if (!name.endsWith(".log")) await ports.disk.unlink(`${folder}/${name}`);
-    const log = await openSegmentedLog(contextOf(ports), folder, config, { kind: "position", position: mark }, zero);
+    for (const name of await ports.disk.list(logDirectory)) if (!name.endsWith(".log")) await ports.disk.unlink(`${logDirectory}/${name}`);
+    const log = await openSegmentedLog(contextOf(ports), logDirectory, config, { kind: "position", position: mark }, zero);
     expect(log.logEnd).toBe(mark.offset);
     expect(log.latestEpoch).toEqual({ epoch: 0, startOffset: 0 });
     expect(log.checkProducer(batchAt(0, { producer: { ...producer, baseSequence: mark.offset - 5 } }), 0).kind).toBe("duplicate");
@@ -83,8 +83,8 @@ test("a log with arbitrary side files opens in bounded memory and serves every b
   const world = machine();
   const batches: Uint8Array[] = [];
   await world.run(async (ports) => {
-    await ports.disk.makeDirectory(folder);
-    const log = await createSegmentedLog(contextOf(ports), folder, config, zero);
+    await ports.disk.makeDirectory(logDirectory);
+    const log = await createSegmentedLog(contextOf(ports), logDirectory, config, zero);
     for (let base = 0; base < 30; base++) {
       if (base % 10 === 9) await log.roll();
       const batch = batchAt(base, { epoch: Math.floor(base / 7), valueBytes: 500 });
@@ -92,7 +92,7 @@ test("a log with arbitrary side files opens in bounded memory and serves every b
       log.appendStamped(batch);
     }
     await log.close();
-    const names = (await ports.disk.list(folder)).filter((name) => !name.endsWith(".log"));
+    const names = (await ports.disk.list(logDirectory)).filter((name) => !name.endsWith(".log"));
     const rubbish = fc.oneof(
       fc.uint8Array({ maxLength: 64 }),
       fc.constant(new Uint8Array(100_000)),
@@ -100,13 +100,13 @@ test("a log with arbitrary side files opens in bounded memory and serves every b
     );
     await fc.assert(
       fc.asyncProperty(fc.constantFrom(...names), rubbish, async (name, content) => {
-        const path = `${folder}/${name}`;
+        const path = `${logDirectory}/${name}`;
         const file = await ports.disk.open(path, "write");
         const before = new Uint8Array(file.size);
         await file.read(before, 0);
         await file.truncate(0);
         await file.write(content, 0);
-        const again = await openSegmentedLog(contextOf(ports, { tailBytesMax: 0 }), folder, config, { kind: "all" }, zero);
+        const again = await openSegmentedLog(contextOf(ports, { tailBytesMax: 0 }), logDirectory, config, { kind: "all" }, zero);
         expect(joined(await readAll(again, 0, 30))).toEqual(joined(batches));
         for (const base of [0, 13, 29]) expect(basesOf(await again.findByTime(1_700_000_000_000 + base, toOffset(30)))).toEqual([base]);
         await again.close();
@@ -124,17 +124,17 @@ test("a log with arbitrary side files opens in bounded memory and serves every b
 test("an impossible batch length is corruption, and is not allocated", async () => {
   const world = machine();
   await world.run(async (ports) => {
-    await ports.disk.makeDirectory(folder);
-    const log = await createSegmentedLog(contextOf(ports), folder, config, zero);
+    await ports.disk.makeDirectory(logDirectory);
+    const log = await createSegmentedLog(contextOf(ports), logDirectory, config, zero);
     for (let base = 0; base < 3; base++) log.appendStamped(batchAt(base));
     await log.close();
-    const path = `${folder}/00000000000000000000.log`;
+    const path = `${logDirectory}/00000000000000000000.log`;
     world.disk.overwriteLength(path, 3 * batchBytesMax);
     const size = Uint8Array.of(0x7f, 0xff, 0xff, 0xff);
     world.disk.overwrite(path, batchAt(0).length + 8, size);
     let largest = 0;
     const watched = { ...ports, disk: watchReads(ports.disk, (_, bytes) => (largest = Math.max(largest, bytes))) };
-    const again = await openSegmentedLog(contextOf(watched), folder, config, { kind: "offset", offset: zero }, zero);
+    const again = await openSegmentedLog(contextOf(watched), logDirectory, config, { kind: "offset", offset: zero }, zero);
     const adopted = await again.adoptTail();
     expect(adopted.end).toBe(1);
     expect(adopted.truncationReason).toContain("claims 2147483659 bytes");
@@ -148,19 +148,25 @@ test("a missing or short segment takes only its own offsets offline", async () =
     const world = machine();
     let mark = { offset: zero, segmentBase: zero, bytes: 0 };
     await world.run(async (ports) => {
-      await ports.disk.makeDirectory(folder);
-      const log = await createSegmentedLog(contextOf(ports), folder, config, zero);
+      await ports.disk.makeDirectory(logDirectory);
+      const log = await createSegmentedLog(contextOf(ports), logDirectory, config, zero);
       for (let base = 0; base < 9; base++) {
         if (base % 3 === 0) await log.roll();
         log.appendStamped(batchAt(base));
       }
       mark = await log.sync();
     });
-    const path = `${folder}/00000000000000000006.log`;
+    const path = `${logDirectory}/00000000000000000006.log`;
     if (loss === "short") world.disk.overwriteLength(path, batchAt(0).length + 30);
     await world.run(async (ports) => {
       if (loss === "missing") await ports.disk.unlink(path);
-      const log = await openSegmentedLog(contextOf(ports, { tailBytesMax: 0 }), folder, config, { kind: "position", position: mark }, zero);
+      const log = await openSegmentedLog(
+        contextOf(ports, { tailBytesMax: 0 }),
+        logDirectory,
+        config,
+        { kind: "position", position: mark },
+        zero,
+      );
       await log.truncate(log.logEnd);
       expect(log.logEnd).toBe(9);
       log.appendStamped(batchAt(9));
@@ -175,7 +181,7 @@ test("a missing or short segment takes only its own offsets offline", async () =
       expect(found).toEqual(readable);
       const position = await log.sync();
       // And the next start finds it so again.
-      const again = await openSegmentedLog(contextOf(ports), folder, config, { kind: "position", position }, zero);
+      const again = await openSegmentedLog(contextOf(ports), logDirectory, config, { kind: "position", position }, zero);
       expect(again.logEnd).toBe(10);
       expect(basesOf(await again.read(toOffset(9), 1, again.logEnd))).toEqual([9]);
     });
@@ -187,17 +193,23 @@ test("a bit flip below the recovery point, found while opening, loses only its b
   let mark = { offset: zero, segmentBase: zero, bytes: 0 };
   const size = batchAt(0).length;
   await world.run(async (ports) => {
-    await ports.disk.makeDirectory(folder);
-    const log = await createSegmentedLog(contextOf(ports), folder, config, zero);
+    await ports.disk.makeDirectory(logDirectory);
+    const log = await createSegmentedLog(contextOf(ports), logDirectory, config, zero);
     for (let base = 0; base < 6; base++) log.appendStamped(batchAt(base));
     mark = await log.sync();
     log.appendStamped(batchAt(6));
   });
   // In the length of batch 3, so that not even its own end is known, and in the body of batch 1.
-  world.disk.flipBit(`${folder}/00000000000000000000.log`, 3 * size + 8, 6);
-  world.disk.flipBit(`${folder}/00000000000000000000.log`, size + 65, 0);
+  world.disk.flipBit(`${logDirectory}/00000000000000000000.log`, 3 * size + 8, 6);
+  world.disk.flipBit(`${logDirectory}/00000000000000000000.log`, size + 65, 0);
   await world.run(async (ports) => {
-    const log = await openSegmentedLog(contextOf(ports, { tailBytesMax: 0 }), folder, config, { kind: "position", position: mark }, zero);
+    const log = await openSegmentedLog(
+      contextOf(ports, { tailBytesMax: 0 }),
+      logDirectory,
+      config,
+      { kind: "position", position: mark },
+      zero,
+    );
     expect(log.logEnd).toBe(6);
     expect((await log.adoptTail()).end).toBe(7);
     expect(basesOf(await log.read(zero, 10_000, log.logEnd))).toEqual([0]);

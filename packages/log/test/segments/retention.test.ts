@@ -5,7 +5,7 @@ import type { DiskOnly } from "@varve/sim";
 import { expect, test } from "vitest";
 import { createSegmentedLog, openSegmentedLog } from "../../src/segments/disk-segmented-log.ts";
 import type { SegmentedLog } from "../../src/segments/segmented-log.ts";
-import { basesOf, batchAt, contextOf, fill, folder, joined, logFiles, machine, readAll, topicConfig, withLog } from "./harness.ts";
+import { basesOf, batchAt, contextOf, fill, joined, logDirectory, logFiles, machine, readAll, topicConfig, withLog } from "./harness.ts";
 
 const zero = toOffset(0);
 const startMs = 1_700_000_000_000;
@@ -40,15 +40,15 @@ test("retention by age deletes the oldest segments below the high watermark, the
 test("a segment whose file is missing counts as expired", async () => {
   const config = topicConfig({ "retention.ms": 1_000 });
   await machine().run(async (ports) => {
-    await ports.disk.makeDirectory(folder);
-    const first = await createSegmentedLog(contextOf(ports), folder, config, zero);
+    await ports.disk.makeDirectory(logDirectory);
+    const first = await createSegmentedLog(contextOf(ports), logDirectory, config, zero);
     for (let base = 0; base < 3; base += 1) {
       if (base > 0) await first.roll();
       first.appendStamped(batchAt(base, { timestampMs: startMs }));
     }
     await first.close();
-    const log = await openSegmentedLog(contextOf(ports), folder, config, { kind: "all" }, zero);
-    for (const suffix of ["log", "timeindex"]) await ports.disk.unlink(`${folder}/00000000000000000000.${suffix}`);
+    const log = await openSegmentedLog(contextOf(ports), logDirectory, config, { kind: "all" }, zero);
+    for (const suffix of ["log", "timeindex"]) await ports.disk.unlink(`${logDirectory}/00000000000000000000.${suffix}`);
     expect(await log.retentionStart(startMs + 10_000, toOffset(3))).toBe(2);
   });
 });
@@ -81,17 +81,17 @@ test("a time index that claims a segment to be older than it is deletes nothing"
   const world = machine();
   const config = topicConfig({ "retention.ms": 1_000 });
   await world.run(async (ports) => {
-    await ports.disk.makeDirectory(folder);
-    const log = await createSegmentedLog(contextOf(ports), folder, config, zero);
+    await ports.disk.makeDirectory(logDirectory);
+    const log = await createSegmentedLog(contextOf(ports), logDirectory, config, zero);
     log.appendStamped(batchAt(0, { timestampMs: startMs }));
     await log.roll();
     log.appendStamped(batchAt(1, { timestampMs: startMs }));
     await log.close();
   });
   // The time's fifth byte: four months less.
-  world.disk.flipBit(`${folder}/00000000000000000000.timeindex`, 3, 1);
+  world.disk.flipBit(`${logDirectory}/00000000000000000000.timeindex`, 3, 1);
   await world.run(async (ports) => {
-    const log = await openSegmentedLog(contextOf(ports), folder, config, { kind: "all" }, zero);
+    const log = await openSegmentedLog(contextOf(ports), logDirectory, config, { kind: "all" }, zero);
     expect(await log.retentionStart(startMs + 500, toOffset(2))).toBeUndefined();
     expect(await log.retentionStart(startMs + 1_001, toOffset(2))).toBe(1);
   });
@@ -100,7 +100,7 @@ test("a time index that claims a segment to be older than it is deletes nothing"
 test("the scrub reads the log in steps, reports corruption once per pass, and starts over", async () => {
   const use = async (log: SegmentedLog, world: DiskOnly) => {
     const batches = await fill(log, 40);
-    world.disk.flipBit(`${folder}/00000000000000000000.log`, batches[0]!.length + 70, 3);
+    world.disk.flipBit(`${logDirectory}/00000000000000000000.log`, batches[0]!.length + 70, 3);
     for (let round = 0; round < 2; round++) {
       const steps: { readBytes: number; corruptRanges: number; reachedEnd: boolean }[] = [];
       do {

@@ -15,8 +15,8 @@ import {
   contextOf,
   endOf,
   fill,
-  folder,
   joined,
+  logDirectory,
   logFiles,
   machine,
   readAll,
@@ -45,15 +45,15 @@ test("a cleanly closed log reopens without reading its batches", async () => {
   const { run } = machine();
   const kept: Uint8Array[] = [];
   await run(async (ports) => {
-    await ports.disk.makeDirectory(folder);
-    const log = await createSegmentedLog(contextOf(ports), folder, small, zero);
+    await ports.disk.makeDirectory(logDirectory);
+    const log = await createSegmentedLog(contextOf(ports), logDirectory, small, zero);
     kept.push(...(await fill(log, 100)));
     await log.close();
   });
   const reads: string[] = [];
   await run(async (ports) => {
     const watched = { ...ports, disk: watchReads(ports.disk, (path) => reads.push(path)) };
-    const log = await openSegmentedLog(contextOf(watched), folder, small, { kind: "all" }, zero);
+    const log = await openSegmentedLog(contextOf(watched), logDirectory, small, { kind: "all" }, zero);
     expect(reads.filter((path) => path.endsWith(".log"))).toEqual([]);
     expect(log.logEnd).toBe(endOf(kept.at(-1)!));
     expect(log.latestEpoch).toEqual({ epoch: 0, startOffset: 0 });
@@ -112,7 +112,7 @@ test("a segment rolls by size, age or index size, but never while empty", async 
       }
       log.appendStamped(batchAt(base));
     }
-    // Room for five entries of the time index, one of them the last. The first batch has none: five batches a segment.
+    // Space for five entries of the time index, one of them the last. The first batch has none: five batches a segment.
     expect(rolled).toBe(3);
   };
   await withLog(byIndex, topicConfig({ "index.interval.bytes": 0, "segment.index.bytes": 60 }));
@@ -158,8 +158,8 @@ test("truncating a log with no index file yet triggers no rebuild", async () => 
   const warnings: string[] = [];
   await run(async (ports) => {
     const logger = { ...ports.logger, warn: (message: string) => void warnings.push(message) };
-    await ports.disk.makeDirectory(folder);
-    const log = await createSegmentedLog(contextOf({ ...ports, logger }), folder, topicConfig({ "index.interval.bytes": 200 }), zero);
+    await ports.disk.makeDirectory(logDirectory);
+    const log = await createSegmentedLog(contextOf({ ...ports, logger }), logDirectory, topicConfig({ "index.interval.bytes": 200 }), zero);
     await fill(log, 100);
     const end = toOffset(log.logEnd - 1);
     expect(await log.truncate(end)).toBeLessThanOrEqual(end);
@@ -182,18 +182,18 @@ test("a read that races with a truncation sees the log before or after it", asyn
     log.appendStamped(replacement);
     const after = [...before.filter((batch) => endOf(batch) <= 30), replacement];
     const isPart = (bytes: Uint8Array, of: readonly Uint8Array[]) => Buffer.from(joined(of)).includes(bytes);
-    const answers = { before: 0, after: 0, "out-of-range": 0 };
+    const results = { before: 0, after: 0, "out-of-range": 0 };
     for (const result of await reading) {
       if (result.kind === "out-of-range") {
-        answers["out-of-range"] += 1;
+        results["out-of-range"] += 1;
         continue;
       }
       const bytes = joined(batchesOf(result));
       expect(isPart(bytes, before) || isPart(bytes, after)).toBe(true);
-      answers[isPart(bytes, before) ? "before" : "after"] += 1;
+      results[isPart(bytes, before) ? "before" : "after"] += 1;
     }
-    expect(answers["out-of-range"]).toBeGreaterThan(0);
-    expect(answers.before).toBeGreaterThan(0);
+    expect(results["out-of-range"]).toBeGreaterThan(0);
+    expect(results.before).toBeGreaterThan(0);
   };
   await withLog(use, small, { tailBytesMax: 0 });
 });
@@ -201,7 +201,7 @@ test("a read that races with a truncation sees the log before or after it", asyn
 test("read handles are bounded, and evicted files are reopened", async () => {
   const world = machine();
   await world.run(async (ports) => {
-    await ports.disk.makeDirectory(folder);
+    await ports.disk.makeDirectory(logDirectory);
     const open = new Set<DiskFile>();
     const disk = watchReads(ports.disk, () => {});
     const counting = {
@@ -220,7 +220,7 @@ test("read handles are bounded, and evicted files are reopened", async () => {
     };
     const log = await createSegmentedLog(
       contextOf({ ...ports, disk: counting }, { tailBytesMax: 0, openFilesMax: 3 }),
-      folder,
+      logDirectory,
       small,
       zero,
     );

@@ -69,7 +69,7 @@ test("a truncation drops later batches, and new ones reuse their offsets", () =>
   one.truncate(1);
   one.add(batch(2, 4), 1, 2);
   expect(bytesRead(one, 0)).toEqual([1, 1, 4, 4]);
-  // The places of the cut ones are overwritten in their turn without touching what took their offsets.
+  // The slots of truncated batches are reused without affecting the batches that took their offsets.
   other.add(batch(8, 5), 0, 1);
   expect(bytesRead(one, 1)).toEqual([4, 4]);
   other.add(batch(4, 6), 1, 2);

@@ -6,10 +6,10 @@ import { healthyDisk, sectorBytes } from "@varve/sim";
 import { describe, expect, test } from "vitest";
 import { openSegmentedLog } from "../../src/segments/disk-segmented-log.ts";
 import type { SegmentedLog } from "../../src/segments/segmented-log.ts";
-import { basesOf, batchAt, contextOf, folder, topicConfig, withLog } from "./harness.ts";
+import { basesOf, batchAt, contextOf, logDirectory, topicConfig, withLog } from "./harness.ts";
 
 const config = topicConfig({ "segment.bytes": 40_000, "index.interval.bytes": 4_000 });
-const segments = [`${folder}/00000000000000000000.log`, `${folder}/00000000000000000012.log`] as const;
+const segments = [`${logDirectory}/00000000000000000000.log`, `${logDirectory}/00000000000000000012.log`] as const;
 const batchesPerSegment = 12;
 
 /** Two segments of twelve batches of some 3 KiB each, nothing of them in memory. */
@@ -27,20 +27,20 @@ async function fillTwo(log: SegmentedLog): Promise<number> {
 
 interface Reading {
   readonly bases: readonly number[];
-  readonly damage: readonly { readonly from: number; readonly resumeAt: number; readonly file: string; readonly position: number }[];
+  readonly corruption: readonly { readonly from: number; readonly resumeAt: number; readonly file: string; readonly position: number }[];
 }
 
 async function readOver(log: SegmentedLog): Promise<Reading> {
   const bases: number[] = [];
-  const damage: { from: number; resumeAt: number; file: string; position: number }[] = [];
+  const corruption: { from: number; resumeAt: number; file: string; position: number }[] = [];
   for (let offset = log.logStart; offset < log.logEnd; ) {
     const result = await log.read(offset, 8_000, log.logEnd);
     if (result.kind === "out-of-range") throw new Error("out of range");
-    if (result.kind === "damaged") damage.push({ from: offset, resumeAt: result.resumeAt, ...placeOf(result.error) });
+    if (result.kind === "damaged") corruption.push({ from: offset, resumeAt: result.resumeAt, ...placeOf(result.error) });
     else bases.push(...basesOf(result));
     offset = result.kind === "damaged" ? result.resumeAt : result.nextOffset;
   }
-  return { bases, damage };
+  return { bases, corruption };
 }
 
 function placeOf({ file, position }: { readonly file: string; readonly position: number }) {
@@ -57,22 +57,22 @@ describe("a sector that cannot be read", () => {
         const sectors = Math.ceil((batchesPerSegment * bytes) / sectorBytes);
         for (let sector = 0; sector < sectors; sector++) {
           disk.markBadSector(segments[0], sector * sectorBytes + 5);
-          const again = await openSegmentedLog(contextOf(ports, { tailBytesMax: 0 }), folder, config, { kind: "all" }, toOffset(0));
+          const again = await openSegmentedLog(contextOf(ports, { tailBytesMax: 0 }), logDirectory, config, { kind: "all" }, toOffset(0));
           const first = Math.floor((sector * sectorBytes) / bytes);
           const behind = Math.min(batchesPerSegment, Math.ceil(((sector + 1) * sectorBytes) / bytes));
-          const { bases, damage } = await readOver(again);
-          expect(damage, `sector ${sector}`).toEqual([
+          const { bases, corruption } = await readOver(again);
+          expect(corruption, `sector ${sector}`).toEqual([
             { from: first, resumeAt: expect.any(Number), file: segments[0], position: first * bytes },
           ]);
           // The way on leads over the batch's own length or over the index.
-          expect(damage[0]!.resumeAt).toBeGreaterThanOrEqual(behind);
-          expect(damage[0]!.resumeAt).toBeLessThanOrEqual(Math.min(batchesPerSegment, behind + 2));
-          expect(bases).toEqual(all.filter((base) => base < first || base >= damage[0]!.resumeAt));
+          expect(corruption[0]!.resumeAt).toBeGreaterThanOrEqual(behind);
+          expect(corruption[0]!.resumeAt).toBeLessThanOrEqual(Math.min(batchesPerSegment, behind + 2));
+          expect(bases).toEqual(all.filter((base) => base < first || base >= corruption[0]!.resumeAt));
           const content = disk.contents(segments[0]);
           const file = await ports.disk.open(segments[0], "write");
           await file.write(content.subarray(sector * sectorBytes, (sector + 1) * sectorBytes), sector * sectorBytes);
           await file.truncate(content.length);
-          // The last sector is no whole one: cut off and written again, it is another.
+          // The last sector is partial: truncating and rewriting it yields a different sector.
           if ((sector + 1) * sectorBytes > content.length) {
             await file.truncate(sector * sectorBytes);
             await file.write(content.subarray(sector * sectorBytes), sector * sectorBytes);
@@ -94,8 +94,8 @@ describe("a sector that cannot be read", () => {
         await log.sync();
         disk.markBadSector(segments[0], batchesPerSegment * bytes - 1);
         for (let position = 0; position < batchesPerSegment * bytes; position += sectorBytes) disk.markBadSector(segments[1], position);
-        const { bases, damage } = await readOver(log);
-        expect(damage.map(({ file }) => file)).toEqual([...segments]);
+        const { bases, corruption } = await readOver(log);
+        expect(corruption.map(({ file }) => file)).toEqual([...segments]);
         expect(bases.filter((base) => base >= batchesPerSegment)).toEqual([24, 25, 26]);
       },
       config,
@@ -128,7 +128,7 @@ describe("a sector that cannot be read", () => {
       async (log, { disk }) => {
         await fillTwo(log);
         disk.markBadSector(segments[0].replace(".log", ".index"), 0);
-        expect(await readOver(log)).toEqual({ bases: all, damage: [] });
+        expect(await readOver(log)).toEqual({ bases: all, corruption: [] });
       },
       config,
       { tailBytesMax: 0 },
@@ -141,12 +141,13 @@ describe("a sector that cannot be read", () => {
         await fillTwo(log);
         await log.close();
         disk.markBadSector(segments[0], 0);
-        for (const name of await ports.disk.list(folder)) if (!name.endsWith(".log")) disk.markBadSector(`${folder}/${name}`, 0);
-        const again = await openSegmentedLog(contextOf(ports, { tailBytesMax: 0 }), folder, config, { kind: "all" }, toOffset(0));
+        for (const name of await ports.disk.list(logDirectory))
+          if (!name.endsWith(".log")) disk.markBadSector(`${logDirectory}/${name}`, 0);
+        const again = await openSegmentedLog(contextOf(ports, { tailBytesMax: 0 }), logDirectory, config, { kind: "all" }, toOffset(0));
         expect([again.logStart, again.logEnd, again.latestEpoch?.epoch]).toEqual([0, 2 * batchesPerSegment, 0]);
-        const { bases, damage } = await readOver(again);
+        const { bases, corruption } = await readOver(again);
         // With the index gone as well, and the length of the first batch, the next segment is the way on.
-        expect(damage).toEqual([{ from: 0, resumeAt: batchesPerSegment, file: segments[0], position: 0 }]);
+        expect(corruption).toEqual([{ from: 0, resumeAt: batchesPerSegment, file: segments[0], position: 0 }]);
         expect(bases).toEqual(all.slice(batchesPerSegment));
       },
       config,
@@ -220,7 +221,7 @@ test("an index rebuilt on a full disk still serves reads", async () => {
       await fillTwo(log);
       await ports.disk.unlink(segments[0].replace(".log", ".index"));
       disk.capacityBytes = disk.usedBytes;
-      expect(await readOver(log)).toEqual({ bases: all, damage: [] });
+      expect(await readOver(log)).toEqual({ bases: all, corruption: [] });
     },
     config,
     { tailBytesMax: 0 },
@@ -236,7 +237,7 @@ test("a temporary read outage is not recorded as corruption", async () => {
         await expect(log.read(toOffset(offset), 10_000, log.logEnd)).rejects.toBeInstanceOf(DiskError);
       disk.faults = healthyDisk;
       expect(log.corruptRanges).toEqual([]);
-      expect(await readOver(log)).toEqual({ bases: all, damage: [] });
+      expect(await readOver(log)).toEqual({ bases: all, corruption: [] });
     },
     config,
     { tailBytesMax: 0 },
