@@ -4,11 +4,11 @@ import { type Bounds, connect, connectBounds, consumerBounds, producerBounds, ty
 import { expect, test } from "vitest";
 import { onRealServer } from "../compat/real-server.ts";
 
-const withVarve = (play: (varve: Varve, address: string) => Promise<void>) =>
+const withVarve = (body: (varve: Varve, address: string) => Promise<void>) =>
   onRealServer(async ({ address }) => {
     await using varve = await connect(address);
     await varve.admin.createTopic({ name: "orders" });
-    await play(varve, address);
+    await body(varve, address);
   });
 
 const tables: readonly (readonly [string, Readonly<Record<string, Bounds>>])[] = [

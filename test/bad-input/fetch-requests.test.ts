@@ -6,7 +6,7 @@ import { callNaively, failureOf, type NaiveClients, type NaiveMessage, onNaiveCl
 import { eventually, onRealServer, type RealServer } from "../compat/real-server.ts";
 import { batchOf } from "./batches.ts";
 
-interface Scene {
+interface Fixture {
   readonly server: RealServer;
   readonly clients: NaiveClients;
   readonly topicId: Buffer;
@@ -18,7 +18,7 @@ const wireMax = "9223372036854775807";
 const wireMin = "-9223372036854775808";
 
 /** Creates the topic `orders` with one partition, which holds offsets 0 to 2. */
-function withRecords(play: (scene: Scene) => Promise<void>): Promise<void> {
+function withRecords(body: (fixture: Fixture) => Promise<void>): Promise<void> {
   return onRealServer((server) =>
     onNaiveClients(server.address, async (clients) => {
       const created = await callNaively(clients.admin, "CreateTopics", { topics: [{ name: "orders" }] });
@@ -29,7 +29,7 @@ function withRecords(play: (scene: Scene) => Promise<void>): Promise<void> {
       await eventually(() => written.messages.length === 1, "the records");
       writing.end();
       await eventually(() => server.gauge("varve_grpc_streams") === 0, "the end of the writing stream");
-      await play({
+      await body({
         server,
         clients,
         topicId,

@@ -53,18 +53,18 @@ function send(
   });
 }
 
-async function withHttp2(address: string, play: (session: ClientHttp2Session) => Promise<void>): Promise<void> {
+async function withHttp2(address: string, body: (session: ClientHttp2Session) => Promise<void>): Promise<void> {
   const session = connectHttp2(`http://${address}`);
   session.on("error", () => {});
   try {
-    await play(session);
+    await body(session);
   } finally {
     session.destroy();
   }
 }
 
 /** Runs a scenario while a client writes, then checks that the log holds only its acked records. */
-function besideAGoodClient(play: (address: string, topicId: Buffer) => Promise<void>): Promise<void> {
+function besideAGoodClient(body: (address: string, topicId: Buffer) => Promise<void>): Promise<void> {
   return onRealServer((server) =>
     onNaiveClients(server.address, async ({ admin, data }) => {
       const created = await callNaively(admin, "CreateTopics", { topics: [{ name: "orders", partitionCount: 2 }] });
@@ -82,7 +82,7 @@ function besideAGoodClient(play: (address: string, topicId: Buffer) => Promise<v
         }
       };
       const good = write();
-      await play(server.address, topicId);
+      await body(server.address, topicId);
       isOver = true;
       await good;
       writing.end();

@@ -38,13 +38,13 @@ function machine(limits: { readonly capacityBytes?: number; readonly openFilesMa
 /** Runs one incarnation of a machine with its logs. */
 async function withLogs<T>(
   host: DiskOnly,
-  play: (logs: LogStore, ports: MachinePorts) => Promise<T>,
+  body: (logs: LogStore, ports: MachinePorts) => Promise<T>,
   changes: Partial<LogStoreOptions> = {},
   end: "close" | "leave" = "close",
 ): Promise<T> {
   const outcome = await host.run(async (ports) => {
     const logs = await openLogStore({ ...ports, compression: nodeCompression }, { ...options, ...changes }, never);
-    const value = await play(logs, ports);
+    const value = await body(logs, ports);
     if (end === "close") await logs.close();
     return value;
   });

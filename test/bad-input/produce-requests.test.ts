@@ -42,7 +42,7 @@ class Writer {
   }
 }
 
-interface Scene {
+interface Fixture {
   readonly server: RealServer;
   readonly clients: NaiveClients;
   readonly topicId: Buffer;
@@ -50,12 +50,12 @@ interface Scene {
 }
 
 /** Creates the topic `orders` with two partitions. */
-function withWriter(play: (scene: Scene) => Promise<void>, config: Readonly<Record<string, string>> = {}): Promise<void> {
+function withWriter(body: (fixture: Fixture) => Promise<void>, config: Readonly<Record<string, string>> = {}): Promise<void> {
   return onRealServer((server) =>
     onNaiveClients(server.address, async (clients) => {
       const created = await callNaively(clients.admin, "CreateTopics", { topics: [{ name: "orders", partitionCount: 2, config }] });
       const writer = new Writer(clients);
-      await play({ server, clients, topicId: created.topics[0].topicId, writer });
+      await body({ server, clients, topicId: created.topics[0].topicId, writer });
       writer.end();
       await eventually(() => server.gauge("varve_grpc_streams") === 0, "the end of all streams");
       expect(server.gauge("varve_grpc_produce_held_bytes")).toBe(0);

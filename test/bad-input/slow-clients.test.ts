@@ -40,7 +40,7 @@ interface Times {
   readonly arrivalMs: number[];
 }
 
-interface Scene {
+interface Fixture {
   readonly world: World;
   readonly server: SimPorts;
   readonly slow: SimNode;
@@ -57,7 +57,7 @@ class SlowStream {
   hasRoom = true;
   onMessage: () => void = () => {};
 
-  constructor({ slow, topicId }: Scene, method: string) {
+  constructor({ slow, topicId }: Fixture, method: string) {
     this.#method = method;
     this.#topicId = Buffer.from(uuidFromText(topicId));
     // Each stream gets its own connection, so per-connection limits do not apply.
@@ -86,7 +86,7 @@ class SlowStream {
 interface Slowness {
   readonly what: string;
   /** Starts the slow client. @returns a final check that the client really was slow. */
-  begin(scene: Scene): () => void;
+  begin(fixture: Fixture): () => void;
 }
 
 const wide = { maxBytes: 6_291_456 };
@@ -95,8 +95,8 @@ const kilobytes = (count: number) => batchOf(["x".repeat(count * 1_024)], { time
 const slownesses: readonly Slowness[] = [
   {
     what: "fetches everything on sixteen streams and never reads",
-    begin(scene) {
-      const streams = Array.from({ length: 16 }, () => new SlowStream(scene, fetchMethod));
+    begin(fixture) {
+      const streams = Array.from({ length: 16 }, () => new SlowStream(fixture, fetchMethod));
       for (const stuck of streams) {
         stuck.stream.pause();
         for (let correlation = 1; correlation <= 100; correlation += 1) {
@@ -105,20 +105,20 @@ const slownesses: readonly Slowness[] = [
       }
       return () => {
         for (const { messages } of streams) expect(messages).toBeLessThanOrEqual(1);
-        expect(scene.server.metrics.value("varve_grpc_sent_bytes_total", { method: "fetch" })).toBeGreaterThan(1_000_000);
+        expect(fixture.server.metrics.value("varve_grpc_sent_bytes_total", { method: "fetch" })).toBeGreaterThan(1_000_000);
       };
     },
   },
   {
     what: "reads one response every half second",
-    begin(scene) {
-      const slow = new SlowStream(scene, fetchMethod);
+    begin(fixture) {
+      const slow = new SlowStream(fixture, fetchMethod);
       for (let correlation = 1; correlation <= 100; correlation += 1) {
         slow.request(correlation, { fromOffset: 0, ...wide }, { ...wide, creditBytes: 10_000_000 });
       }
       slow.onMessage = () => {
         slow.stream.pause();
-        scene.world.after(500, () => slow.stream.resume());
+        fixture.world.after(500, () => slow.stream.resume());
       };
       return () => {
         expect(slow.messages).toBeGreaterThan(1);
@@ -128,8 +128,8 @@ const slownesses: readonly Slowness[] = [
   },
   {
     what: "writes small batches and reads none of its acks",
-    begin(scene) {
-      const stuck = new SlowStream(scene, produceMethod);
+    begin(fixture) {
+      const stuck = new SlowStream(fixture, produceMethod);
       stuck.stream.pause();
       for (let correlation = 1; correlation <= 200; correlation += 1) stuck.request(correlation, { partition: 1, batch: kilobytes(0) });
       return () => expect(stuck.messages).toBeLessThanOrEqual(1);
@@ -137,12 +137,12 @@ const slownesses: readonly Slowness[] = [
   },
   {
     what: "keeps sending without credit",
-    begin(scene) {
+    begin(fixture) {
       let rejections = 0;
       const flood = () => {
-        const stream = new SlowStream(scene, produceMethod);
+        const stream = new SlowStream(fixture, produceMethod);
         for (let correlation = 1; correlation <= 4; correlation += 1) stream.request(correlation, { partition: 1, batch: kilobytes(60) });
-        scene.world.after(100, () => {
+        fixture.world.after(100, () => {
           if (stream.status?.error === "THROTTLING_QUOTA_EXCEEDED") rejections += 1;
           stream.stream.cancel();
           if (rejections < 1_000) flood();
@@ -154,17 +154,17 @@ const slownesses: readonly Slowness[] = [
   },
   {
     what: "vanishes in the middle of a message of 7 MiB",
-    begin(scene) {
-      const half = new SlowStream(scene, produceMethod);
+    begin(fixture) {
+      const half = new SlowStream(fixture, produceMethod);
       half.request(1, { partition: 1, batch: Buffer.alloc(7_340_032) });
-      scene.world.after(2, () => scene.world.network.cut("slow", "broker", "both"));
+      fixture.world.after(2, () => fixture.world.network.cut("slow", "broker", "both"));
       return () => expect(half.messages).toBe(0);
     },
   },
   {
     what: "parks as many waits as a connection may have",
-    begin(scene) {
-      const streams = Array.from({ length: 16 }, () => new SlowStream(scene, fetchMethod));
+    begin(fixture) {
+      const streams = Array.from({ length: 16 }, () => new SlowStream(fixture, fetchMethod));
       for (const parked of streams) {
         for (let correlation = 1; correlation <= 100; correlation += 1) {
           parked.request(correlation, { fromOffset: 0, partition: 1, ...wide }, { ...wide, maxWaitMs: 60_000, minBytes: 1_000_000 });
@@ -172,7 +172,7 @@ const slownesses: readonly Slowness[] = [
       }
       return () => {
         for (const { messages, status } of streams) expect([messages, status]).toEqual([0, undefined]);
-        expect(scene.server.metrics.value("varve_grpc_requests_total", { method: "fetch" })).toBeGreaterThanOrEqual(1_600);
+        expect(fixture.server.metrics.value("varve_grpc_requests_total", { method: "fetch" })).toBeGreaterThanOrEqual(1_600);
       };
     },
   },

@@ -6,11 +6,11 @@ import { expect, test } from "vitest";
 import { callNaively, failureOf, type NaiveClient, type NaiveMessage, onNaiveClients } from "../compat/naive-client.ts";
 import { onRealServer, type RealServer } from "../compat/real-server.ts";
 
-/** Runs `play`, then checks that a valid topic can still be created. */
-function withAdmin(play: (admin: NaiveClient, server: RealServer) => Promise<void>): Promise<void> {
+/** Runs `body`, then checks that a valid topic can still be created. */
+function withAdmin(body: (admin: NaiveClient, server: RealServer) => Promise<void>): Promise<void> {
   return onRealServer((server) =>
     onNaiveClients(server.address, async ({ admin }) => {
-      await play(admin, server);
+      await body(admin, server);
       expect(await create(admin, { name: "afterwards" })).toBe("created");
     }),
   );

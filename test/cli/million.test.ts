@@ -47,7 +47,7 @@ async function sumOf(path: string): Promise<string> {
 interface Command {
   readonly child: ChildProcess;
   /** The command's standard error. */
-  readonly said: () => string;
+  readonly stderrText: () => string;
   readonly ended: Promise<number | null>;
 }
 
@@ -55,21 +55,21 @@ interface Command {
 function start(args: readonly string[], output: number | "pipe"): Command {
   const environment = { ...bareEnvironment(), VARVE_BOOTSTRAP: server.address, VARVE_TIMEOUT: "5m" };
   const child = spawn(process.execPath, [varve, ...args], { stdio: ["ignore", output, "pipe"], env: environment });
-  let said = "";
+  let stderrText = "";
   child.stderr!.on("data", (piece: Buffer) => {
-    said += piece.toString();
+    stderrText += piece.toString();
   });
-  return { child, said: () => said, ended: once(child, "exit").then(([code]) => code as number | null) };
+  return { child, stderrText: () => stderrText, ended: once(child, "exit").then(([code]) => code as number | null) };
 }
 
 /** Parses the command's output as JSON. @throws if its exit code is not 0. */
-async function jsonOutputOf({ child, said, ended }: Command): Promise<unknown> {
+async function jsonOutputOf({ child, stderrText, ended }: Command): Promise<unknown> {
   let text = "";
   child.stdout!.on("data", (piece: Buffer) => {
     text += piece.toString();
   });
   const code = await ended;
-  if (code !== 0) throw new Error(`it ended with ${code}: ${said()}`);
+  if (code !== 0) throw new Error(`it ended with ${code}: ${stderrText()}`);
   return JSON.parse(text);
 }
 
@@ -104,7 +104,7 @@ async function killAt(marks: readonly number[], progress: () => Promise<number>,
   for (const mark of marks) {
     let at = await progress();
     while (at < mark) {
-      if (hasEnded) throw new Error(`it ended at ${at}, before the broker was killed at ${mark}: ${command.said()}`);
+      if (hasEnded) throw new Error(`it ended at ${at}, before the broker was killed at ${mark}: ${command.stderrText()}`);
       await new Promise((resolve) => setTimeout(resolve, 20));
       at = await progress();
     }
@@ -140,7 +140,7 @@ test(
     const consuming = start(["consume", "access", "--format", "exact", "--key-separator", "\\t"], file);
     const bytes = statSync(input).size;
     const killsWhileConsuming = await killAt([bytes / 10, bytes / 2], async () => statSync(output).size, consuming);
-    expect(await consuming.ended, consuming.said()).toBe(0);
+    expect(await consuming.ended, consuming.stderrText()).toBe(0);
     closeSync(file);
     expect(killsWhileConsuming.at(-1)).toBeLessThan(bytes);
     expect(statSync(output).size).toBe(bytes);
@@ -170,7 +170,7 @@ test(
       if ((lastOfKey.get(key) ?? -1) >= at) throw new Error(`key ${key}: record ${at} came after ${lastOfKey.get(key)}`);
       lastOfKey.set(key, at);
     }
-    expect(await consuming.ended, consuming.said()).toBe(0);
+    expect(await consuming.ended, consuming.stderrText()).toBe(0);
     expect(lines).toBe(lineCount);
     expect(checksum).toBe((lineCount * (lineCount - 1)) / 2);
     expect(lastOfKey.size).toBeGreaterThan(1000);

@@ -38,13 +38,13 @@ export class ServerProcess {
     const [command, ...rest] = [...wrapper, process.execPath, ...args, "--format", "json"];
     const child = spawn(command!, rest, { stdio: ["ignore", "pipe", "pipe"], env: bareEnvironment() });
     this.#child = child;
-    let said = "";
+    let stderrText = "";
     child.stderr.on("data", (piece: Buffer) => {
-      said += piece.toString();
+      stderrText += piece.toString();
     });
     const line = await new Promise<string>((resolve, reject) => {
       let text = "";
-      const late = setTimeout(() => reject(new Error(`no server after ${startMsMax} ms: ${said}`)), startMsMax);
+      const late = setTimeout(() => reject(new Error(`no server after ${startMsMax} ms: ${stderrText}`)), startMsMax);
       child.stdout.on("data", (piece: Buffer) => {
         text += piece.toString();
         if (!text.includes("\n")) return;
@@ -53,7 +53,7 @@ export class ServerProcess {
       });
       child.once("exit", (code, signal) => {
         clearTimeout(late);
-        reject(new Error(`the server ended with ${code ?? signal}: ${said}`));
+        reject(new Error(`the server ended with ${code ?? signal}: ${stderrText}`));
       });
     });
     this.address = (JSON.parse(line) as { address: string }).address;

@@ -58,12 +58,12 @@ describe("server", () => {
       ],
       { stdio: ["ignore", "ignore", "pipe"], env: bareEnvironment() },
     );
-    let said = "";
+    let stderrText = "";
     child.stderr.on("data", (piece: Buffer) => {
-      said += piece.toString();
+      stderrText += piece.toString();
     });
     expect(await once(child, "close")).toEqual([74, null]);
-    expect(said).toMatch(/EFBIG.*\n.*\(exit code 74\)/);
+    expect(stderrText).toMatch(/EFBIG.*\n.*\(exit code 74\)/);
     mkdirSync(join(directory, "unreadable", "meta.properties"), { recursive: true });
     const unreadable = await run(["server", ...flags, "--data-dir", join(directory, "unreadable")]);
     expect(unreadable).toMatchObject({ code: 74, err: expect.stringContaining("EISDIR") });

@@ -7,7 +7,7 @@ import { callNaively, type NaiveClients, type NaiveMessage, onNaiveClients, reco
 import { kafkajs, type OutsideRecord, platformatic } from "./outside-codecs.ts";
 import { eventually, onRealServer } from "./real-server.ts";
 
-const withNaiveClients = (play: (clients: NaiveClients) => Promise<void>) => onRealServer(({ address }) => onNaiveClients(address, play));
+const withNaiveClients = (body: (clients: NaiveClients) => Promise<void>) => onRealServer(({ address }) => onNaiveClients(address, body));
 
 const records: readonly OutsideRecord[] = Array.from({ length: 500 }, (_, number) => ({
   timestamp: 1_760_000_000_000 + number,

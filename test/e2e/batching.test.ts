@@ -6,11 +6,11 @@ import { expect, test } from "vitest";
 
 const microseconds = 1_800_000_000_000_000;
 
-async function withTopic(spec: Omit<TopicSpec, "name">, story: (varve: Varve, other: Varve) => Promise<void>) {
+async function withTopic(spec: Omit<TopicSpec, "name">, scenario: (varve: Varve, other: Varve) => Promise<void>) {
   await using cluster = await startCluster({ brokers: 1, clock: "virtual" });
   const [varve, other] = [await cluster.connect(), await cluster.connect()];
   await cluster.run(varve.admin.createTopic({ name: "t", partitions: 1, ...spec }));
-  await cluster.run(story(varve, other));
+  await cluster.run(scenario(varve, other));
 }
 
 function numbered(count: number): ProducerRecord[] {

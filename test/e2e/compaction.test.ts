@@ -10,13 +10,13 @@ const config = { "cleanup.policy": "compact", "segment.bytes": 4096, "max.compac
 
 async function withTopic(
   replicationFactor: number,
-  story: (cluster: TestCluster, varve: Varve, replicas: readonly number[]) => Promise<void>,
+  scenario: (cluster: TestCluster, varve: Varve, replicas: readonly number[]) => Promise<void>,
 ) {
   await using cluster = await startCluster({ brokers: 3, clock: "virtual", config: { "log.cleaner.backoff.ms": 200 } });
   const varve = await cluster.connect();
   await cluster.run(varve.admin.createTopic({ name: topic, partitions: 1, replicationFactor, config }));
   const { partitions } = await cluster.run(varve.admin.describeTopic(topic));
-  await cluster.run(story(cluster, varve, partitions[0]!.replicas));
+  await cluster.run(scenario(cluster, varve, partitions[0]!.replicas));
 }
 
 async function update(varve: Varve, keys: readonly string[], versions: number): Promise<void> {

@@ -9,7 +9,7 @@ const options = { compression: "zstd" } as const;
 test("one fetch is delivered in parts of bounded size, without the aborted records", async () => {
   await using cluster = await startCluster({ brokers: 1, clock: "virtual" });
   const varve = await cluster.connect();
-  const story = async () => {
+  const scenario = async () => {
     await varve.admin.createTopic({ name: "t", partitions: 1 });
     const write = (name: string, count: number, isAborted: boolean) =>
       varve.transaction(
@@ -25,7 +25,7 @@ test("one fetch is delivered in parts of bounded size, without the aborted recor
     const consumer = varve.consume("t", { from: "earliest", until: "end", isolation: "read-committed" });
     return Array.fromAsync(consumer.batches(), ({ from, nextOffset, records }) => ({ from, nextOffset, records: records.length }));
   };
-  expect(await cluster.run(story())).toEqual([
+  expect(await cluster.run(scenario())).toEqual([
     { from: 0, nextOffset: 8, records: 0 },
     { from: 8, nextOffset: 17, records: 6 },
     { from: 17, nextOffset: 25, records: 8 },

@@ -7,14 +7,14 @@ import { expect, test } from "vitest";
 const topics = ["orders"];
 
 /** Group "billing" is at offset 4 of 10. One broker coordinates all groups. */
-async function withGroup(play: (varve: Varve, cluster: TestCluster) => Promise<void>): Promise<void> {
+async function withGroup(body: (varve: Varve, cluster: TestCluster) => Promise<void>): Promise<void> {
   await using cluster = await startCluster({ clock: "virtual", seed: 1, config: { "offsets.topic.num.partitions": 1 } });
   const run = async () => {
     const varve = await cluster.connect();
     await varve.admin.createTopic({ name: "orders", partitions: 1 });
     await varve.send("orders", new Array(10).fill({ value: "x" }));
     await varve.admin.groups.seek("billing", { offset: 4 }, { topics });
-    await play(varve, cluster);
+    await body(varve, cluster);
   };
   await cluster.run(run());
 }

@@ -68,12 +68,12 @@ test("a violation or hash mismatch fails the batch and immediately prints a repr
       report.addRepeat({ ...outcome, hash: "b" });
     },
   ]) {
-    let said = "";
+    let printed = "";
     const report = new Report("broker", 0, (text) => {
-      said += text;
+      printed += text;
     });
     spoil(report);
-    expect(said).toContain("npm run sim -- --first-seed 1 --trace");
+    expect(printed).toContain("npm run sim -- --first-seed 1 --trace");
     expect(report.isGood).toBe(false);
   }
 });

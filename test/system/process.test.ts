@@ -72,13 +72,13 @@ test("a second process on the same data directory fails with the reason", async 
   disposals.push(() => server.stop());
   const args = [varve, "server", "--data-dir", server.directory, "--listener", "127.0.0.1:0", "--http-listener", ""];
   const second = spawn(process.execPath, args, { stdio: ["ignore", "ignore", "pipe"], env: bareEnvironment() });
-  let said = "";
+  let stderrText = "";
   second.stderr.on("data", (piece: Buffer) => {
-    said += piece.toString();
+    stderrText += piece.toString();
   });
   const [code] = await once(second, "exit");
   expect(code).toBe(73);
-  expect(said).toMatch(/in use|another process/);
+  expect(stderrText).toMatch(/in use|another process/);
 });
 
 test("another node's directory and a newer format are rejected", async () => {
