@@ -5,10 +5,10 @@ import { replayAll } from "@varve/metadata";
 import { expect, test } from "vitest";
 import { alterInSync } from "../src/decide/alter-in-sync.ts";
 import { requestPartitionsMax } from "../src/limits.ts";
-import { clusterOf, incarnationOf, lines, newTopic, topicIdOf, uuidOf, withBroker, withPartition, withTopics } from "./images.ts";
+import { clusterOf, incarnationOf, newTopic, partitionStates, topicIdOf, uuidOf, withBroker, withPartition, withTopics } from "./images.ts";
 import { rejection, values } from "./refusal.ts";
 
-/** orders-0 is `1* 2+ 3 @1`, with partition epoch 1; broker 1 is registered with epoch 1. */
+/** orders-0 has leader 1 and ISR [1, 2]. Its leader epoch, its partition epoch and broker 1's epoch are all 1. */
 const cluster = withPartition(withTopics(clusterOf(1, 2, 3, 4), 1, newTopic("orders", { partitionCount: 2, replicationFactor: 3 })), 0, {
   inSyncReplicas: [1, 2],
 });
@@ -26,17 +26,23 @@ const ask = (...changes: readonly InSyncChange[]) => alterInSync(cluster, 1, 1, 
 test("a caught-up follower joins the ISR, and the response has the new partition epoch", () => {
   const { records, response } = ask(change());
   expect(values(response)).toEqual([{ partitionEpoch: 2 }]);
-  expect(lines(replayAll(cluster, records))[0]).toBe("1* 2+ 3+ @1");
+  expect(partitionStates(replayAll(cluster, records))[0]).toEqual({ replicas: [1, 2, 3], leader: 1, leaderEpoch: 1, isr: [1, 2, 3] });
 });
 
 test("a lagging follower leaves the ISR", () => {
-  expect(lines(replayAll(cluster, ask(change({ inSyncReplicas: members(1) })).records))[0]).toBe("1* 2~ 3 @1");
+  expect(partitionStates(replayAll(cluster, ask(change({ inSyncReplicas: members(1) })).records))[0]).toEqual({
+    replicas: [1, 2, 3],
+    leader: 1,
+    leaderEpoch: 1,
+    isr: [1],
+    elr: [2],
+  });
 });
 
 test("requesting the current ISR only fences earlier requests", () => {
   const { records, response } = ask(change({ inSyncReplicas: members(2, 1) }));
   const after = replayAll(cluster, records);
-  expect([values(response), lines(after)[0]]).toEqual([[{ partitionEpoch: 2 }], lines(cluster)[0]]);
+  expect([values(response), partitionStates(after)[0]]).toEqual([[{ partitionEpoch: 2 }], partitionStates(cluster)[0]]);
   expect(values(alterInSync(after, 1, 1, [change()]).response)).toEqual(["INVALID_UPDATE_VERSION"]);
 });
 
@@ -101,5 +107,8 @@ test("a request about too many partitions fails as a whole", () => {
 test("the last target replica to join completes a reassignment and replaces a departing leader", () => {
   const moving = withPartition(cluster, 0, { replicas: [1, 2, 3], targetReplicas: [2, 3], inSyncReplicas: [1, 2] });
   const { records, response } = alterInSync(moving, 1, 1, [change({ leaderEpoch: 2, partitionEpoch: 2 })]);
-  expect([values(response), lines(replayAll(moving, records))[0]]).toEqual([[{ partitionEpoch: 3 }], "2* 3+ @3"]);
+  expect([values(response), partitionStates(replayAll(moving, records))[0]]).toEqual([
+    [{ partitionEpoch: 3 }],
+    { replicas: [2, 3], leader: 2, leaderEpoch: 3, isr: [2, 3] },
+  ]);
 });

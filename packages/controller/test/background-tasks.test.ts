@@ -1,12 +1,11 @@
 // Fencing, registration and leader balancing on a whole controller, with in-memory peers and a
 // virtual clock.
 
-import { topicByName } from "@varve/metadata";
 import { sleep } from "@varve/runtime";
 import { expect, test } from "vitest";
 import { balanceIntervalMs } from "../src/background-tasks.ts";
 import { type Controller, startController, waitingRequestsMax } from "../src/index.ts";
-import { clusterId, line, lines, newTopic, onePartition, registration, uuidOf } from "./images.ts";
+import { clusterId, newTopic, onePartition, partitionStates, registration, uuidOf } from "./images.ts";
 import { PeerProcesses } from "./peer-processes.ts";
 import { inProcess, patient } from "./platform.ts";
 import { ScriptedLog } from "./scripted-log.ts";
@@ -75,7 +74,11 @@ test("leaderships move within 500 ms of a broker's exit", () =>
   onStage(async ({ controller, peers, wait }) => {
     peers.end(addressOf(2));
     await wait(500);
-    expect(lines(controller.image)).toEqual(["1* 2 3+ @0", "2 3* 1+ @1", "3* 1+ 2 @0"]);
+    expect(partitionStates(controller.image)).toEqual([
+      { replicas: [1, 2, 3], leader: 1, leaderEpoch: 0, isr: [1, 3] },
+      { replicas: [2, 3, 1], leader: 3, leaderEpoch: 1, isr: [1, 3] },
+      { replicas: [3, 1, 2], leader: 3, leaderEpoch: 0, isr: [1, 3] },
+    ]);
   }));
 
 test("a silent broker is fenced, and its next heartbeat unfences it outside the ISR", () =>
@@ -83,16 +86,20 @@ test("a silent broker is fenced, and its next heartbeat unfences it outside the 
     await live(7500, 1, 3);
     expect(controller.image.brokers.get(2)?.isFenced).toBe(true);
     expect(await beat(2)).toEqual({ isFenced: false, leaderCount: 0 });
-    expect(lines(controller.image)).toEqual(["1* 2 3+ @0", "2 3* 1+ @1", "3* 1+ 2 @0"]);
+    expect(partitionStates(controller.image)).toEqual([
+      { replicas: [1, 2, 3], leader: 1, leaderEpoch: 0, isr: [1, 3] },
+      { replicas: [2, 3, 1], leader: 3, leaderEpoch: 1, isr: [1, 3] },
+      { replicas: [3, 1, 2], leader: 3, leaderEpoch: 0, isr: [1, 3] },
+    ]);
   }));
 
 test("a stopping broker is drained by its heartbeat and fenced on exit", () =>
   onStage(async ({ controller, peers, beat, wait }) => {
     expect(await beat(2, true)).toEqual({ isFenced: false, leaderCount: 0 });
-    expect(lines(controller.image)[1]).toBe("2+ 3* 1+ @1");
+    expect(partitionStates(controller.image)[1]).toEqual({ replicas: [2, 3, 1], leader: 3, leaderEpoch: 1, isr: [1, 2, 3] });
     peers.endPresence(addressOf(2));
     await wait(20);
-    expect(lines(controller.image)[1]).toBe("2 3* 1+ @1");
+    expect(partitionStates(controller.image)[1]).toEqual({ replicas: [2, 3, 1], leader: 3, leaderEpoch: 1, isr: [1, 3] });
   }));
 
 test("a restarted broker registers at once, but a duplicate of a live broker is rejected", () =>
@@ -109,17 +116,14 @@ test("a quickly restarted broker does not yield to a suspect one", () =>
   onStage(async ({ controller, peers, join, wait, live }) => {
     const config = new Map([["min.insync.replicas", "1"]]);
     await controller.api.createTopics([newTopic("pairs", { partitionCount: 3, replicationFactor: 2, config })], false, patient);
-    const shared = () => {
-      const { partitions } = topicByName(controller.image, "pairs")!;
-      return [...partitions.values()].map(line).filter((text) => /2.* 3|3.* 2/.test(text));
-    };
-    expect(shared()).toEqual(["2* 3+ @0"]);
+    const shared = () => partitionStates(controller.image, "pairs").filter(({ replicas }) => replicas.includes(2) && replicas.includes(3));
+    expect(shared()).toEqual([{ replicas: [2, 3], leader: 2, leaderEpoch: 0, isr: [2, 3] }]);
     for (const broker of [2, 3]) peers.end(addressOf(broker));
     await wait(50);
     await join(2, 20);
-    expect(shared()).toEqual(["2* 3+ @1"]);
+    expect(shared()).toEqual([{ replicas: [2, 3], leader: 2, leaderEpoch: 1, isr: [2, 3] }]);
     await live(1000, 1, 2);
-    expect(shared()).toEqual(["2* 3 @1"]);
+    expect(shared()).toEqual([{ replicas: [2, 3], leader: 2, leaderEpoch: 1, isr: [2] }]);
   }));
 
 test("a process that hangs keeps its id until it is fenced", () =>
@@ -233,7 +237,15 @@ test("preferred leader election runs every five minutes", () =>
   onStage(async ({ controller, live, beat }) => {
     await beat(2, true);
     await live(balanceIntervalMs - 5000, 1, 2, 3);
-    expect(lines(controller.image)).toEqual(["1* 2+ 3+ @0", "2+ 3* 1+ @1", "3* 1+ 2+ @0"]);
+    expect(partitionStates(controller.image)).toEqual([
+      { replicas: [1, 2, 3], leader: 1, leaderEpoch: 0, isr: [1, 2, 3] },
+      { replicas: [2, 3, 1], leader: 3, leaderEpoch: 1, isr: [1, 2, 3] },
+      { replicas: [3, 1, 2], leader: 3, leaderEpoch: 0, isr: [1, 2, 3] },
+    ]);
     await live(5000, 1, 2, 3);
-    expect(lines(controller.image)).toEqual(["1* 2+ 3+ @0", "2* 3+ 1+ @2", "3* 1+ 2+ @0"]);
+    expect(partitionStates(controller.image)).toEqual([
+      { replicas: [1, 2, 3], leader: 1, leaderEpoch: 0, isr: [1, 2, 3] },
+      { replicas: [2, 3, 1], leader: 2, leaderEpoch: 2, isr: [1, 2, 3] },
+      { replicas: [3, 1, 2], leader: 3, leaderEpoch: 0, isr: [1, 2, 3] },
+    ]);
   }));

@@ -13,8 +13,8 @@ import { brokersMax } from "../src/limits.ts";
 import {
   clusterOf,
   incarnationOf,
-  lines,
   newTopic,
+  partitionStates,
   registration,
   topicIdOf,
   uuidOf,
@@ -41,9 +41,17 @@ test("a restarted broker loses its leaderships and leaves the ISR", () => {
   expect(response).toEqual({ epoch: 4 });
   const after = replayAll(cluster, records);
   expect(after.brokers.get(2)).toMatchObject({ epoch: 4, incarnation: uuidOf(7), isFenced: false, isDraining: false });
-  expect([lines(cluster), lines(after)]).toEqual([
-    ["1* 2+ 3+ @0", "2* 3+ 1+ @0", "3* 1+ 2+ @0"],
-    ["1* 2 3+ @0", "2 3* 1+ @1", "3* 1+ 2 @0"],
+  expect([partitionStates(cluster), partitionStates(after)]).toEqual([
+    [
+      { replicas: [1, 2, 3], leader: 1, leaderEpoch: 0, isr: [1, 2, 3] },
+      { replicas: [2, 3, 1], leader: 2, leaderEpoch: 0, isr: [1, 2, 3] },
+      { replicas: [3, 1, 2], leader: 3, leaderEpoch: 0, isr: [1, 2, 3] },
+    ],
+    [
+      { replicas: [1, 2, 3], leader: 1, leaderEpoch: 0, isr: [1, 3] },
+      { replicas: [2, 3, 1], leader: 3, leaderEpoch: 1, isr: [1, 3] },
+      { replicas: [3, 1, 2], leader: 3, leaderEpoch: 0, isr: [1, 3] },
+    ],
   ]);
 });
 
@@ -51,21 +59,42 @@ test("a sole broker keeps leading, in a new epoch per registration", () => {
   const alone = withTopics(clusterOf(0), 1, newTopic("orders", { partitionCount: 2 }));
   const once = register(alone, registration(0, uuidOf(7), { startedClean: false }));
   const twice = register(once, registration(0, uuidOf(8)));
-  expect([lines(alone), lines(once), lines(twice)]).toEqual([
-    ["0* @0", "0* @0"],
-    ["0* @1", "0* @1"],
-    ["0* @2", "0* @2"],
+  expect([partitionStates(alone), partitionStates(once), partitionStates(twice)]).toEqual([
+    [
+      { replicas: [0], leader: 0, leaderEpoch: 0, isr: [0] },
+      { replicas: [0], leader: 0, leaderEpoch: 0, isr: [0] },
+    ],
+    [
+      { replicas: [0], leader: 0, leaderEpoch: 1, isr: [0] },
+      { replicas: [0], leader: 0, leaderEpoch: 1, isr: [0] },
+    ],
+    [
+      { replicas: [0], leader: 0, leaderEpoch: 2, isr: [0] },
+      { replicas: [0], leader: 0, leaderEpoch: 2, isr: [0] },
+    ],
   ]);
 });
 
 test("after a full outage, the first eligible replica to return leads", () => {
   const down = [1, 2, 3].reduce(fence, cluster);
   const back = (...ids: readonly number[]) =>
-    lines(ids.reduce((image, id) => register(image, registration(id, uuidOf(10 + id), { startedClean: false })), down));
-  expect([lines(down), back(1), back(1, 3)]).toEqual([
-    ["1 2~ 3~ @3", "2~ 3~ 1 @2", "3~ 1 2~ @1"],
-    ["1 2~ 3~ @3", "2~ 3~ 1 @2", "3~ 1 2~ @1"],
-    ["1 2~ 3* @4", "2~ 3* 1 @3", "3* 1 2~ @2"],
+    partitionStates(ids.reduce((image, id) => register(image, registration(id, uuidOf(10 + id), { startedClean: false })), down));
+  expect([partitionStates(down), back(1), back(1, 3)]).toEqual([
+    [
+      { replicas: [1, 2, 3], leader: undefined, leaderEpoch: 3, isr: [], elr: [2, 3] },
+      { replicas: [2, 3, 1], leader: undefined, leaderEpoch: 2, isr: [], elr: [2, 3] },
+      { replicas: [3, 1, 2], leader: undefined, leaderEpoch: 1, isr: [], elr: [2, 3] },
+    ],
+    [
+      { replicas: [1, 2, 3], leader: undefined, leaderEpoch: 3, isr: [], elr: [2, 3] },
+      { replicas: [2, 3, 1], leader: undefined, leaderEpoch: 2, isr: [], elr: [2, 3] },
+      { replicas: [3, 1, 2], leader: undefined, leaderEpoch: 1, isr: [], elr: [2, 3] },
+    ],
+    [
+      { replicas: [1, 2, 3], leader: 3, leaderEpoch: 4, isr: [3], elr: [2] },
+      { replicas: [2, 3, 1], leader: 3, leaderEpoch: 3, isr: [3], elr: [2] },
+      { replicas: [3, 1, 2], leader: 3, leaderEpoch: 2, isr: [3], elr: [2] },
+    ],
   ]);
 });
 
@@ -79,32 +108,56 @@ test.each(["1", "2"])(
       return replayAll(image, registerBroker(image, again, (broker) => running.includes(broker.id)).records);
     };
     const first = back(before, 1, []);
-    expect(lines(first)).toEqual(["1* 2+ 3+ @1", "2* 3+ 1+ @0", "3* 1+ 2+ @0"]);
+    expect(partitionStates(first)).toEqual([
+      { replicas: [1, 2, 3], leader: 1, leaderEpoch: 1, isr: [1, 2, 3] },
+      { replicas: [2, 3, 1], leader: 2, leaderEpoch: 0, isr: [1, 2, 3] },
+      { replicas: [3, 1, 2], leader: 3, leaderEpoch: 0, isr: [1, 2, 3] },
+    ]);
     const second = back(first, 2, [1]);
-    expect(lines(second)).toEqual(["1* 2 3+ @1", "2 3* 1+ @1", "3* 1+ 2 @0"]);
-    const eligible = min === "1" ? "" : "~";
-    expect(lines(fence(second, 3))).toEqual([`1* 2 3${eligible} @1`, `2 3${eligible} 1* @2`, `3${eligible} 1* 2 @1`]);
+    expect(partitionStates(second)).toEqual([
+      { replicas: [1, 2, 3], leader: 1, leaderEpoch: 1, isr: [1, 3] },
+      { replicas: [2, 3, 1], leader: 3, leaderEpoch: 1, isr: [1, 3] },
+      { replicas: [3, 1, 2], leader: 3, leaderEpoch: 0, isr: [1, 3] },
+    ]);
+    const elr = min === "1" ? undefined : [3];
+    expect(partitionStates(fence(second, 3))).toEqual([
+      { replicas: [1, 2, 3], leader: 1, leaderEpoch: 1, isr: [1], elr },
+      { replicas: [2, 3, 1], leader: 1, leaderEpoch: 2, isr: [1], elr },
+      { replicas: [3, 1, 2], leader: 1, leaderEpoch: 1, isr: [1], elr },
+    ]);
   },
 );
 
 const replicated = withTopics(clusterOf(1, 2), 1, newTopic("orders", { config: new Map([["durability", "replicated"]]) }));
 
 test.each([
-  ["after a clean stop", { startedClean: true }, "1~ 2* @1"],
-  ["after an unclean one, where only memory was promised", { startedClean: false }, "1 2* @1"],
-  ["on another data directory", { directoryId: uuidOf(77) }, "1 2* @1"],
-] as const)("a broker that registers %s holds what was committed, or does not", (_, rest, expected) => {
-  expect(lines(register(replicated, registration(1, uuidOf(7), rest)))).toEqual([expected]);
+  ["after a clean stop", { startedClean: true }, { replicas: [1, 2], leader: 2, leaderEpoch: 1, isr: [2], elr: [1] }],
+  ["after an unclean stop with durability=replicated", { startedClean: false }, { replicas: [1, 2], leader: 2, leaderEpoch: 1, isr: [2] }],
+  ["on another data directory", { directoryId: uuidOf(77) }, { replicas: [1, 2], leader: 2, leaderEpoch: 1, isr: [2] }],
+] as const)("registration %s decides whether the broker stays in the ELR", (_, rest, expected) => {
+  expect(partitionStates(register(replicated, registration(1, uuidOf(7), rest)))).toEqual([expected]);
 });
 
 test("a replica with a lost log leaves the ISR and ELR and cannot lead, even if it is the last", () => {
   const lostPartitions = [0, 1].map((partition) => ({ topicId: topicIdOf(1), partition }));
   const again = registration(2, uuidOf(7), { lostPartitions });
-  expect(lines(register(cluster, again))).toEqual(["1* 2 3+ @0", "2 3* 1+ @1", "3* 1+ 2 @0"]);
+  expect(partitionStates(register(cluster, again))).toEqual([
+    { replicas: [1, 2, 3], leader: 1, leaderEpoch: 0, isr: [1, 3] },
+    { replicas: [2, 3, 1], leader: 3, leaderEpoch: 1, isr: [1, 3] },
+    { replicas: [3, 1, 2], leader: 3, leaderEpoch: 0, isr: [1, 3] },
+  ]);
   const last = [1, 3].reduce(fence, cluster);
-  expect([lines(last), lines(register(last, again))]).toEqual([
-    ["1 2* 3~ @1", "2* 3~ 1 @0", "3~ 1 2* @1"],
-    ["1 2 3~ @2", "2 3~ 1 @1", "3~ 1 2* @2"],
+  expect([partitionStates(last), partitionStates(register(last, again))]).toEqual([
+    [
+      { replicas: [1, 2, 3], leader: 2, leaderEpoch: 1, isr: [2], elr: [3] },
+      { replicas: [2, 3, 1], leader: 2, leaderEpoch: 0, isr: [2], elr: [3] },
+      { replicas: [3, 1, 2], leader: 2, leaderEpoch: 1, isr: [2], elr: [3] },
+    ],
+    [
+      { replicas: [1, 2, 3], leader: undefined, leaderEpoch: 2, isr: [], elr: [3] },
+      { replicas: [2, 3, 1], leader: undefined, leaderEpoch: 1, isr: [], elr: [3] },
+      { replicas: [3, 1, 2], leader: 2, leaderEpoch: 2, isr: [2], elr: [3] },
+    ],
   ]);
   const tooMany = { lostPartitions: Array.from({ length: 1001 }, (_, partition) => ({ topicId: topicIdOf(1), partition })) };
   expect(rejection(() => registerBroker(cluster, registration(2, uuidOf(7), tooMany), noBroker))).toEqual([
@@ -117,26 +170,34 @@ test("an unclean restart is judged by the durability during the previous incarna
   const tightened = replay(replicated, { kind: "topic-config", topicId: topicIdOf(1), key: "durability", value: "fsync" });
   const unclean = (incarnation: number) => registration(1, uuidOf(incarnation), { startedClean: false });
   const once = register(tightened, unclean(7));
-  expect(lines(once)).toEqual(["1 2* @1"]);
+  expect(partitionStates(once)).toEqual([{ replicas: [1, 2], leader: 2, leaderEpoch: 1, isr: [2] }]);
   const inSync = withPartition(once, 0, { inSyncReplicas: [1, 2] });
-  expect(lines(register(inSync, unclean(8)))).toEqual(["1~ 2* @2"]);
+  expect(partitionStates(register(inSync, unclean(8)))).toEqual([{ replicas: [1, 2], leader: 2, leaderEpoch: 2, isr: [2], elr: [1] }]);
 });
 
 test("with fsync durability an unclean shutdown loses nothing", () => {
   const two = withTopics(clusterOf(1, 2), 1, newTopic("orders"));
-  expect(lines(register(two, registration(1, uuidOf(7), { startedClean: false })))).toEqual(["1~ 2* @1"]);
+  expect(partitionStates(register(two, registration(1, uuidOf(7), { startedClean: false })))).toEqual([
+    { replicas: [1, 2], leader: 2, leaderEpoch: 1, isr: [2], elr: [1] },
+  ]);
 });
 
 test("if all complete replicas shut down uncleanly, the last one leads", () => {
   const down = [1, 2].reduce(fence, replicated);
   const unclean = (id: number) => registration(id, uuidOf(10 + id), { startedClean: false });
   const first = register(down, unclean(1));
-  expect([lines(down), lines(first), lines(register(first, unclean(2)))]).toEqual([["1~ 2~ @2"], ["1 2~ @2"], ["1 2* @3"]]);
+  expect([partitionStates(down), partitionStates(first), partitionStates(register(first, unclean(2)))]).toEqual([
+    [{ replicas: [1, 2], leader: undefined, leaderEpoch: 2, isr: [], elr: [1, 2] }],
+    [{ replicas: [1, 2], leader: undefined, leaderEpoch: 2, isr: [], elr: [2] }],
+    [{ replicas: [1, 2], leader: 2, leaderEpoch: 3, isr: [2] }],
+  ]);
 });
 
 test("a partition whose only log is lost waits for an unclean election", () => {
   const alone = withTopics(clusterOf(1, 2), 1, newTopic("orders", { replicationFactor: 1 }));
-  expect(lines(register(alone, registration(1, uuidOf(7), { directoryId: uuidOf(77) })))).toEqual(["1 @1"]);
+  expect(partitionStates(register(alone, registration(1, uuidOf(7), { directoryId: uuidOf(77) })))).toEqual([
+    { replicas: [1], leader: undefined, leaderEpoch: 1, isr: [] },
+  ]);
 });
 
 test("an identical registration is idempotent, and a different one gets a new epoch", () => {
@@ -188,7 +249,14 @@ test("fencing removes a broker from all ISRs and does not affect a later registr
   const { records, response } = fenceBroker(cluster, 1, 1);
   expect(response).toBe(3);
   const after = replayAll(cluster, records);
-  expect([lines(after), after.brokers.get(1)?.isFenced]).toEqual([["1 2* 3+ @1", "2* 3+ 1 @0", "3* 1 2+ @0"], true]);
+  expect([partitionStates(after), after.brokers.get(1)?.isFenced]).toEqual([
+    [
+      { replicas: [1, 2, 3], leader: 2, leaderEpoch: 1, isr: [2, 3] },
+      { replicas: [2, 3, 1], leader: 2, leaderEpoch: 0, isr: [2, 3] },
+      { replicas: [3, 1, 2], leader: 3, leaderEpoch: 0, isr: [2, 3] },
+    ],
+    true,
+  ]);
   const none = { records: [], response: undefined };
   expect([fenceBroker(after, 1, 1), fenceBroker(cluster, 1, 9), fenceBroker(cluster, 4, 1)]).toEqual([none, none, none]);
 });
@@ -202,9 +270,18 @@ test("a heartbeat that changes nothing writes nothing, and says how many partiti
 test("a heartbeat unfences a broker, which then leads its leaderless partitions", () => {
   const two = withTopics(clusterOf(1, 2), 1, newTopic("orders", { partitionCount: 2, replicationFactor: 1 }));
   const fenced = fence(two, 1);
-  expect(lines(fenced)).toEqual(["1~ @1", "2* @0"]);
+  expect(partitionStates(fenced)).toEqual([
+    { replicas: [1], leader: undefined, leaderEpoch: 1, isr: [], elr: [1] },
+    { replicas: [2], leader: 2, leaderEpoch: 0, isr: [2] },
+  ]);
   const { records, response } = heartbeat(fenced, beat, true);
-  expect([response, lines(replayAll(fenced, records))]).toEqual([{ isFenced: false, leaderCount: 1 }, ["1* @2", "2* @0"]]);
+  expect([response, partitionStates(replayAll(fenced, records))]).toEqual([
+    { isFenced: false, leaderCount: 1 },
+    [
+      { replicas: [1], leader: 1, leaderEpoch: 2, isr: [1] },
+      { replicas: [2], leader: 2, leaderEpoch: 0, isr: [2] },
+    ],
+  ]);
   expect(heartbeat(fenced, beat, false)).toEqual({ records: [], response: { isFenced: true, leaderCount: 0 } });
 });
 
@@ -214,7 +291,14 @@ test.each([
 ])("a broker that %s hands over its leaderships where possible and stays in the ISR", (_, said) => {
   const { records, response } = heartbeat(cluster, { ...beat, ...said }, true);
   const drained = replayAll(cluster, records);
-  expect([response, lines(drained)]).toEqual([{ isFenced: false, leaderCount: 0 }, ["1+ 2* 3+ @1", "2* 3+ 1+ @0", "3* 1+ 2+ @0"]]);
+  expect([response, partitionStates(drained)]).toEqual([
+    { isFenced: false, leaderCount: 0 },
+    [
+      { replicas: [1, 2, 3], leader: 2, leaderEpoch: 1, isr: [1, 2, 3] },
+      { replicas: [2, 3, 1], leader: 2, leaderEpoch: 0, isr: [1, 2, 3] },
+      { replicas: [3, 1, 2], leader: 3, leaderEpoch: 0, isr: [1, 2, 3] },
+    ],
+  ]);
   expect(heartbeat(drained, { ...beat, ...said }, true).records).toEqual([]);
   expect(replayAll(drained, heartbeat(drained, beat, true).records).brokers.get(1)?.isDraining).toBe(false);
 });

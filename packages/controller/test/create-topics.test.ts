@@ -17,7 +17,7 @@ import {
   topicPartitionsMax,
   topicsMax,
 } from "../src/limits.ts";
-import { clusterOf, lines, newTopic, onePartition, topicIdOf, topicIds, withBroker, withTopics } from "./images.ts";
+import { clusterOf, newTopic, onePartition, partitionStates, topicIdOf, topicIds, withBroker, withTopics } from "./images.ts";
 
 const alone = clusterOf(0);
 
@@ -132,17 +132,34 @@ test("config problems are reported in one error of bounded size", () => {
 
 test("the default replication factor is capped at the number of live brokers", () => {
   const image = withBroker(clusterOf(1, 2, 3, 4), 2, { isFenced: true });
-  expect(lines(withTopics(image, 1, newTopic("a", { partitionCount: 3 })))).toEqual(["1* 3+ 4+ @0", "3* 4+ 1+ @0", "4* 1+ 3+ @0"]);
+  expect(partitionStates(withTopics(image, 1, newTopic("a", { partitionCount: 3 })))).toEqual([
+    { replicas: [1, 3, 4], leader: 1, leaderEpoch: 0, isr: [1, 3, 4] },
+    { replicas: [3, 4, 1], leader: 3, leaderEpoch: 0, isr: [1, 3, 4] },
+    { replicas: [4, 1, 3], leader: 4, leaderEpoch: 0, isr: [1, 3, 4] },
+  ]);
   const two = withBroker(image, 4, { isFenced: true });
-  expect(lines(withTopics(two, 1, newTopic("a")))).toEqual(["1* 3+ @0"]);
+  expect(partitionStates(withTopics(two, 1, newTopic("a")))).toEqual([{ replicas: [1, 3], leader: 1, leaderEpoch: 0, isr: [1, 3] }]);
 });
 
 test("brokers that are draining or down get replicas only where there are too few others, and lead none of them", () => {
   const image = withBroker(withBroker(clusterOf(1, 2, 3), 1, { isDraining: true }), 2, { isFenced: true });
-  const placed = (replicationFactor: number) => lines(withTopics(image, 1, newTopic("a", { partitionCount: 3, replicationFactor })));
-  expect(placed(1)).toEqual(["3* @0", "3* @0", "3* @0"]);
-  expect(placed(2)).toEqual(["1+ 3* @0", "3* 1+ @0", "1+ 3* @0"]);
-  expect(placed(3)).toEqual(["1+ 2 3* @0", "2 3* 1+ @0", "3* 1+ 2 @0"]);
+  const placed = (replicationFactor: number) =>
+    partitionStates(withTopics(image, 1, newTopic("a", { partitionCount: 3, replicationFactor })));
+  expect(placed(1)).toEqual([
+    { replicas: [3], leader: 3, leaderEpoch: 0, isr: [3] },
+    { replicas: [3], leader: 3, leaderEpoch: 0, isr: [3] },
+    { replicas: [3], leader: 3, leaderEpoch: 0, isr: [3] },
+  ]);
+  expect(placed(2)).toEqual([
+    { replicas: [1, 3], leader: 3, leaderEpoch: 0, isr: [1, 3] },
+    { replicas: [3, 1], leader: 3, leaderEpoch: 0, isr: [1, 3] },
+    { replicas: [1, 3], leader: 3, leaderEpoch: 0, isr: [1, 3] },
+  ]);
+  expect(placed(3)).toEqual([
+    { replicas: [1, 2, 3], leader: 3, leaderEpoch: 0, isr: [1, 3] },
+    { replicas: [2, 3, 1], leader: 3, leaderEpoch: 0, isr: [1, 3] },
+    { replicas: [3, 1, 2], leader: 3, leaderEpoch: 0, isr: [1, 3] },
+  ]);
 });
 
 test("no topic is created while no broker is up", () => {

@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { electLeaders } from "../src/decide/elect-leaders.ts";
 import { reassignPartitions } from "../src/decide/reassign-partitions.ts";
 import { replicasMax } from "../src/limits.ts";
-import { clusterOf, lines, newTopic, topicIdOf, withBroker, withPartition, withTopics } from "./images.ts";
+import { clusterOf, newTopic, partitionStates, topicIdOf, withBroker, withPartition, withTopics } from "./images.ts";
 import { values } from "./refusal.ts";
 
 const id = (partition: number, topic = 1) => ({ topicId: topicIdOf(topic), partition });
@@ -27,7 +27,11 @@ test("a preferred election returns an outcome per partition", () => {
     "UNKNOWN_TOPIC_ID",
     "INVALID_REQUEST",
   ]);
-  expect(lines(replayAll(cluster, records))).toEqual(["1* 2+ 3+ @2", "2* 3+ 1+ @0", "3 1* 2+ @1"]);
+  expect(partitionStates(replayAll(cluster, records))).toEqual([
+    { replicas: [1, 2, 3], leader: 1, leaderEpoch: 2, isr: [1, 2, 3] },
+    { replicas: [2, 3, 1], leader: 2, leaderEpoch: 0, isr: [1, 2, 3] },
+    { replicas: [3, 1, 2], leader: 1, leaderEpoch: 1, isr: [1, 2] },
+  ]);
 });
 
 test("electing all partitions reports only changed ones, up to the limit", () => {
@@ -52,7 +56,7 @@ test("an unclean election affects only leaderless partitions", () => {
   const down = withBroker(offline, 1, { isFenced: true });
   const { records, response } = electLeaders(down, [id(0), id(1)], "unclean");
   expect(values(response)).toEqual([{ id: id(0), leader: 2 }, "ELECTION_NOT_NEEDED"]);
-  expect(lines(replayAll(down, records))[0]).toBe("1~ 2* 3 @3");
+  expect(partitionStates(replayAll(down, records))[0]).toEqual({ replicas: [1, 2, 3], leader: 2, leaderEpoch: 3, isr: [2], elr: [1] });
   expect(electLeaders(down, [], "unclean").records).toEqual(records);
   const alone = [2, 3].reduce((image, broker) => withBroker(image, broker, { isFenced: true }), down);
   expect(values(electLeaders(alone, [id(0)], "unclean").response)).toEqual(["ELIGIBLE_LEADERS_NOT_AVAILABLE"]);
@@ -69,9 +73,9 @@ function reassign(image: MetadataImage, ...replicas: readonly number[]): Metadat
 
 test("a reassignment adds the target replicas, and cancelling removes them", () => {
   const moving = reassign(wide, 4, 3, 5);
-  expect(lines(moving)).toEqual(["1* 2+ 3+ 4 5 @1 > 4 3 5"]);
+  expect(partitionStates(moving)).toEqual([{ replicas: [1, 2, 3, 4, 5], leader: 1, leaderEpoch: 1, isr: [1, 2, 3], target: [4, 3, 5] }]);
   const joined = withPartition(moving, 0, { inSyncReplicas: [1, 2, 3, 4], leader: 4 });
-  expect(lines(reassign(joined))).toEqual(["1* 2+ 3+ @3"]);
+  expect(partitionStates(reassign(joined))).toEqual([{ replicas: [1, 2, 3], leader: 1, leaderEpoch: 3, isr: [1, 2, 3] }]);
 });
 
 test("re-adding a replica bumps the leader epoch", () => {
@@ -81,18 +85,22 @@ test("re-adding a replica bumps the leader epoch", () => {
     targetReplicas: [],
     addingReplicas: [],
   });
-  expect(lines(reassign(moved, 1, 2, 3))).toEqual(["1* 2+ 4+ 3 @3 > 1 2 3"]);
+  expect(partitionStates(reassign(moved, 1, 2, 3))).toEqual([
+    { replicas: [1, 2, 4, 3], leader: 1, leaderEpoch: 3, isr: [1, 2, 4], target: [1, 2, 3] },
+  ]);
 });
 
 test("a new reassignment replaces the current one, and targeting the original replicas cancels it", () => {
   const moving = reassign(wide, 4, 5);
-  expect(lines(reassign(moving, 2, 5))).toEqual(["1* 2+ 3+ 5 @1 > 2 5"]);
-  expect(lines(reassign(moving, 1, 2, 3))).toEqual(["1* 2+ 3+ @1"]);
+  expect(partitionStates(reassign(moving, 2, 5))).toEqual([
+    { replicas: [1, 2, 3, 5], leader: 1, leaderEpoch: 1, isr: [1, 2, 3], target: [2, 5] },
+  ]);
+  expect(partitionStates(reassign(moving, 1, 2, 3))).toEqual([{ replicas: [1, 2, 3], leader: 1, leaderEpoch: 1, isr: [1, 2, 3] }]);
 });
 
 test("shrinking or reordering replicas completes at once", () => {
-  expect(lines(reassign(wide, 2, 3))).toEqual(["2* 3+ @1"]);
-  expect(lines(reassign(wide, 3, 2, 1))).toEqual(["3+ 2+ 1* @0"]);
+  expect(partitionStates(reassign(wide, 2, 3))).toEqual([{ replicas: [2, 3], leader: 2, leaderEpoch: 1, isr: [2, 3] }]);
+  expect(partitionStates(reassign(wide, 3, 2, 1))).toEqual([{ replicas: [3, 2, 1], leader: 1, leaderEpoch: 0, isr: [1, 2, 3] }]);
   expect(reassignPartitions(wide, [{ id: id(0), replicas: [1, 2, 3] }]).records).toEqual([]);
 });
 
@@ -118,5 +126,5 @@ test("a cancellation may not drop the only complete replicas", () => {
     { failure: { code: "INVALID_REPLICA_ASSIGNMENT", message: expect.stringContaining("only 4 hold all committed records") } },
   ]);
   const eligible = withPartition(copied, 0, { inSyncReplicas: [4], leader: 4, eligibleReplicas: [2] });
-  expect(lines(reassign(eligible))).toEqual(["1 2* 3 @4"]);
+  expect(partitionStates(reassign(eligible))).toEqual([{ replicas: [1, 2, 3], leader: 2, leaderEpoch: 4, isr: [2] }]);
 });

@@ -91,8 +91,18 @@ export function line({ replicas, inSyncReplicas, eligibleReplicas, targetReplica
   return `${marks.join(" ")} @${leaderEpoch}${targetReplicas.length === 0 ? "" : ` > ${targetReplicas.join(" ")}`}`;
 }
 
-/** The partitions of the first topic, a line each. */
-export const lines = (image: MetadataImage): readonly string[] => [...[...image.topics.values()][0]!.partitions.values()].map(line);
+/** A topic's partitions (by default the first topic's), with ISR and ELR sorted. An empty ELR or reassignment target is omitted. */
+export function partitionStates(image: MetadataImage, topicName?: string) {
+  const topic = [...image.topics.values()].find(({ name }) => topicName === undefined || name === topicName);
+  return [...topic!.partitions.values()].map((state) => ({
+    replicas: state.replicas,
+    leader: state.leader,
+    leaderEpoch: state.leaderEpoch,
+    isr: state.inSyncReplicas.toSorted((a, b) => a - b),
+    ...(state.eligibleReplicas.length > 0 && { elr: state.eligibleReplicas.toSorted((a, b) => a - b) }),
+    ...(state.targetReplicas.length > 0 && { target: state.targetReplicas }),
+  }));
+}
 
 /** `image` with these topics as well; the first of them gets `topicIdOf(from)`. */
 export function withTopics(image: MetadataImage, from: number, ...topics: readonly NewTopic[]): MetadataImage {

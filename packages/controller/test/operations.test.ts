@@ -10,7 +10,7 @@ import { deleteTopics } from "../src/decide/delete-topics.ts";
 import { heartbeat } from "../src/decide/heartbeat.ts";
 import { initCluster } from "../src/decide/init-cluster.ts";
 import { partitionsMax, producerIdBlockLength, requestPartitionsMax, requestTopicsMax, topicPartitionsMax } from "../src/limits.ts";
-import { clusterOf, configChange, lines, newTopic, topicIdOf, uuidOf, withBroker, withPartition, withTopics } from "./images.ts";
+import { clusterOf, configChange, newTopic, partitionStates, topicIdOf, uuidOf, withBroker, withPartition, withTopics } from "./images.ts";
 import { rejection } from "./refusal.ts";
 
 const cluster = withTopics(clusterOf(0), 1, newTopic("orders", { partitionCount: 3 }), newTopic("payments"));
@@ -63,18 +63,34 @@ test("added partitions follow the existing ones, with the same replication facto
 test("new partitions use the target replication factor of the existing ones, and get live leaders", () => {
   const three = withTopics(clusterOf(1, 2, 3), 1, newTopic("orders", { replicationFactor: 1 }));
   const moving = withPartition(three, 0, { replicas: [1, 2, 3], targetReplicas: [2, 3], addingReplicas: [2, 3] });
-  expect(lines(replayAll(moving, createPartitions(moving, more(3)).records)).slice(1)).toEqual(["2* 3+ @0", "3* 1+ @0"]);
+  expect(partitionStates(replayAll(moving, createPartitions(moving, more(3)).records)).slice(1)).toEqual([
+    { replicas: [2, 3], leader: 2, leaderEpoch: 0, isr: [2, 3] },
+    { replicas: [3, 1], leader: 3, leaderEpoch: 0, isr: [1, 3] },
+  ]);
   const down = withBroker(three, 2, { isFenced: true });
-  expect(lines(replayAll(down, createPartitions(down, more(4)).records)).slice(1)).toEqual(["3* @0", "1* @0", "3* @0"]);
+  expect(partitionStates(replayAll(down, createPartitions(down, more(4)).records)).slice(1)).toEqual([
+    { replicas: [3], leader: 3, leaderEpoch: 0, isr: [3] },
+    { replicas: [1], leader: 1, leaderEpoch: 0, isr: [1] },
+    { replicas: [3], leader: 3, leaderEpoch: 0, isr: [3] },
+  ]);
 });
 
 test("new partitions whose brokers are all down begin in epoch 0 like the others, and are led by the first that comes back", () => {
   const three = withTopics(clusterOf(1, 2, 3), 1, newTopic("orders", { replicationFactor: 2 }));
   const down = [2, 3].reduce((image, brokerId) => withBroker(image, brokerId, { isFenced: true }), three);
   const grown = replayAll(down, decodeRecords(encodeRecords(createPartitions(down, more(3)).records)));
-  expect(lines(grown).slice(1)).toEqual(["2~ 3~ @0", "3~ 1* @0"]);
+  expect(partitionStates(grown).slice(1)).toEqual([
+    { replicas: [2, 3], leader: undefined, leaderEpoch: 0, isr: [], elr: [2, 3] },
+    { replicas: [3, 1], leader: 1, leaderEpoch: 0, isr: [1], elr: [3] },
+  ]);
   const beat = { brokerId: 3, brokerEpoch: 3, isDraining: false, problem: undefined };
-  expect(lines(replayAll(grown, heartbeat(grown, beat, true).records))[1]).toBe("2~ 3* @1");
+  expect(partitionStates(replayAll(grown, heartbeat(grown, beat, true).records))[1]).toEqual({
+    replicas: [2, 3],
+    leader: 3,
+    leaderEpoch: 1,
+    isr: [3],
+    elr: [2],
+  });
 });
 
 test("validating only adds nothing", () => {
@@ -128,14 +144,14 @@ test("lowering min ISR clears the ELR in the same entry", () => {
   const one = withPartition(two, 0, { inSyncReplicas: [1], eligibleReplicas: [2] });
   const { records } = alterConfigs(one, configChange("orders", { set: entries({ "min.insync.replicas": "1" }) }));
   expect(records.map(({ kind }) => kind)).toEqual(["topic-config", "partition-change"]);
-  expect(lines(replayAll(one, records))).toEqual(["1* 2 @1"]);
+  expect(partitionStates(replayAll(one, records))).toEqual([{ replicas: [1, 2], leader: 1, leaderEpoch: 1, isr: [1] }]);
 });
 
 test("enabling unclean election elects a leader for an offline partition", () => {
   const two = withBroker(withTopics(clusterOf(1, 2), 1, newTopic("orders")), 1, { isFenced: true });
   const offline = withPartition(two, 0, { inSyncReplicas: [], eligibleReplicas: [1], leader: undefined });
   const { records } = alterConfigs(offline, configChange("orders", { set: entries({ "unclean.leader.election.enable": "true" }) }));
-  expect(lines(replayAll(offline, records))).toEqual(["1~ 2* @2"]);
+  expect(partitionStates(replayAll(offline, records))).toEqual([{ replicas: [1, 2], leader: 2, leaderEpoch: 2, isr: [2], elr: [1] }]);
 });
 
 test("an invalid change reports all problems and changes nothing", () => {

@@ -5,7 +5,17 @@ import { decodeRecord, emptyImage, encodeRecord, type MetadataImage, replay, rep
 import { expect, test } from "vitest";
 import { heartbeat } from "../src/decide/heartbeat.ts";
 import { registerBroker } from "../src/decide/register-broker.ts";
-import { clusterOf, incarnationOf, lines, newTopic, registration, uuidOf, withBroker, withPartition, withTopics } from "./images.ts";
+import {
+  clusterOf,
+  incarnationOf,
+  newTopic,
+  partitionStates,
+  registration,
+  uuidOf,
+  withBroker,
+  withPartition,
+  withTopics,
+} from "./images.ts";
 
 const at = (number: number, salt = 0) => ({ number, salt });
 const raise = { kind: "feature-level", level: 3 } as const;
@@ -23,7 +33,7 @@ test.each([
   ["a crash loop that outlasted the history", [at(2_000), at(2_001)]],
   ["an older release", []],
 ])("%s keeps the broker in the ISR", (_, generations) => {
-  expect(lines(register(image, { generations }))).toEqual(["1* 2+ 3+ @2"]);
+  expect(partitionStates(register(image, { generations }))).toEqual([{ replicas: [1, 2, 3], leader: 1, leaderEpoch: 2, isr: [1, 2, 3] }]);
 });
 
 test.each([
@@ -33,15 +43,21 @@ test.each([
 ])("a copy with %s is rejected until it confirms, and then loses its replicas", (_, generations) => {
   expect(() => register(image, { generations })).toThrow(expect.objectContaining({ code: "STALE_BROKER_EPOCH" }));
   const after = register(image, { generations, confirmsStale: true });
-  expect(lines(after)).toEqual(["1 2* 3+ @2"]);
+  expect(partitionStates(after)).toEqual([{ replicas: [1, 2, 3], leader: 2, leaderEpoch: 2, isr: [2, 3] }]);
   expect(register(after, { generations })).toEqual(after);
-  expect(lines(register(after, { incarnation: uuidOf(8), generations: [...generations, at(9)] }))).toEqual(["1 2* 3+ @2"]);
+  expect(partitionStates(register(after, { incarnation: uuidOf(8), generations: [...generations, at(9)] }))).toEqual([
+    { replicas: [1, 2, 3], leader: 2, leaderEpoch: 2, isr: [2, 3] },
+  ]);
 });
 
 test("a copy does not lead as the last ISR member, unless it is the only replica", () => {
   const stale = { generations: [at(3)], confirmsStale: true };
-  expect(lines(register(withPartition(image, 0, { inSyncReplicas: [1] }), stale))).toEqual(["1 2 3 @3"]);
-  expect(lines(register(withPartition(image, 0, { replicas: [1], inSyncReplicas: [1] }), stale))).toEqual(["1* @3"]);
+  expect(partitionStates(register(withPartition(image, 0, { inSyncReplicas: [1] }), stale))).toEqual([
+    { replicas: [1, 2, 3], leader: undefined, leaderEpoch: 3, isr: [] },
+  ]);
+  expect(partitionStates(register(withPartition(image, 0, { replicas: [1], inSyncReplicas: [1] }), stale))).toEqual([
+    { replicas: [1], leader: 1, leaderEpoch: 3, isr: [1] },
+  ]);
 });
 
 test("a new directory starts again at generation 1", () => {
