@@ -78,7 +78,7 @@ test("a lowered min.insync.replicas does not commit writes of an ended epoch", (
     const change = { ...both, kind: "partition-change" } as const;
     controller.commit({ ...change, inSyncReplicas: [1], eligibleReplicas: [2], partitionEpoch: 1 });
     await sleep(50);
-    // All that happened while it heard of nothing comes at once.
+    // The broker receives all the changes that it missed at once.
     controller.commit(
       { ...change, inSyncReplicas: [2], leader: 2, leaderEpoch: 1, partitionEpoch: 2 },
       { kind: "topic-config", topicId: orders, key: "min.insync.replicas", value: "1" },

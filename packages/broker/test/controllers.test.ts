@@ -20,7 +20,7 @@ test("uses the controllers in the metadata and ignores older images", () => {
   known.follow(imageOf(3, 4, 5), 20);
   known.follow(imageOf(1, 2, 3), 10);
   expect(idsOf(known.all)).toEqual([3, 4, 5]);
-  // Where to follow the metadata from, the settings' own have their turn, too.
+  // The configured controllers are also tried as metadata sources.
   expect(idsOf(known.endpoints)).toEqual([3, 4, 5, 1, 2]);
   known.follow(imageOf(3, 5), 30);
   expect([idsOf(known.all), closed]).toEqual([[3, 5], [4]]);

@@ -21,7 +21,7 @@ test("the end offset waits for previously committed metadata to apply", async ()
     await withBroker(machine(), new FakeController(topicRecords()), async (rig) => {
       const { controller, sleep, commit } = rig;
       expect(await ask(rig, { kind: "latest" })).toBe("at 0");
-      // Another broker leads since an entry of which this one has not heard.
+      // Leadership moved in an entry that this broker has not received.
       controller.api.committedIndex = async () => controller.index + 1;
       const asked = ask(rig, position);
       expect(await Promise.race([asked, sleep(1_000).then(() => "waits")])).toBe("waits");

@@ -9,7 +9,7 @@ const unplayed = (): never => {
   throw new Error("the test does not play this call");
 };
 
-/** What is committed: entry n stands at n - 1, and `images[n]` is what all up to it came to. */
+/** Committed entries: entry n is at index n - 1, and `images[n]` is the image after it. */
 export class CommittedLog {
   readonly entries: (readonly MetadataRecord[])[] = [];
   readonly images: MetadataImage[] = [emptyImage];

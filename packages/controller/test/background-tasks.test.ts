@@ -21,7 +21,7 @@ interface Stage {
   /** Starts the broker's process and registers it. */
   readonly join: (broker: number, incarnation?: number) => Promise<void>;
   readonly beat: (broker: number, isDraining?: boolean) => Promise<unknown>;
-  /** Heartbeats of these brokers while time goes on. */
+  /** Heartbeats of these brokers while time advances. */
   readonly live: (ms: number, ...brokers: readonly number[]) => Promise<void>;
 }
 

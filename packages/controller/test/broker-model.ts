@@ -13,7 +13,7 @@ export interface ReplicaLog {
   durable: number;
 }
 
-/** What a leader has heard from a follower, in its present epoch. */
+/** A follower's progress as the leader knows it in the current epoch. */
 interface Progress {
   readonly incarnation: string;
   readonly end: number;

@@ -5,7 +5,7 @@ import { clusterId, newTopic, onePartition, registration, uuidOf } from "./image
 import { inProcess, patient, type TestPorts } from "./platform.ts";
 import { ScriptedLog } from "./scripted-log.ts";
 
-/** What controllers said of their storage. */
+/** Storage problems that controllers reported. */
 export const failed: Error[] = [];
 
 export const options: ControllerOptions = {
@@ -53,7 +53,7 @@ export const create = (controller: Controller, ...names: readonly string[]) =>
 
 export const names = (controller: Controller): readonly string[] => [...controller.image.topicIds.keys()];
 
-/** What has become of a promise, without waiting for it. */
+/** A promise's current state, without awaiting it. */
 export function watch(promise: Promise<unknown>): { outcome: "waits" | "answered" | { code: unknown } } {
   const watched: ReturnType<typeof watch> = { outcome: "waits" };
   promise.then(

@@ -284,7 +284,7 @@ class History {
     }
   }
 
-  /** What holds when a decision is through. */
+  /** Invariants that hold after each decision. */
   private check(): void {
     for (const partition of this.partitions) {
       const { topic, state } = this.stateOf(partition);

@@ -123,7 +123,7 @@ test.each(situations)("%s", (_, before, situation, expected) => {
   expect(next === undefined ? "=" : line(next)).toBe(expected);
   if (next === undefined) return;
   expect(next.partitionEpoch).toBe(state.partitionEpoch + 1);
-  // What the rules have led to they leave alone.
+  // Applying the rules again changes nothing.
   expect(after(next, { ...situation, change: {} })).toBeUndefined();
 });
 

@@ -62,7 +62,7 @@ export class PeerProcesses {
     this.breakStreams(address);
   }
 
-  /** The connections end, and the process goes on. */
+  /** Closes the connections but keeps the process running. */
   breakStreams(address: string, isOrderly = false): void {
     const { streams } = this.at(address);
     this.closeLater([...streams], isOrderly);

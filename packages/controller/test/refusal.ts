@@ -14,7 +14,7 @@ export function rejection(decide: () => unknown): readonly [string, string] {
   throw new Error("the decision was not rejected");
 }
 
-/** Of each outcome its value, or the code of its failure. */
+/** Each outcome's value, or its error code. */
 export function values<Value>(outcomes: readonly Outcome<Value>[]): readonly (Value | string)[] {
   return outcomes.map((outcome) => (outcome.kind === "ok" ? outcome.value : outcome.failure.code));
 }

@@ -92,7 +92,7 @@ export class ScriptedLog implements ControllerLog {
     settle.resolve("committed");
   }
 
-  /** Another node leads; what was proposed is committed by it all the same, or not. */
+  /** Another node takes over, and may or may not commit the pending proposals. */
   lose(newTerm: number, isCommittedLater: boolean): void {
     const proposal = this.pending;
     this.term = newTerm;

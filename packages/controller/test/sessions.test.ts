@@ -19,7 +19,7 @@ interface Stage {
   /** Which broker was reported, when, and why. */
   readonly gone: [brokerId: number, atMs: number, why: string][];
   readonly wait: (ms: number) => Promise<void>;
-  /** Heartbeats of these brokers, each second, while time goes on. */
+  /** Heartbeats of these brokers, each second, while time advances. */
   readonly beat: (ms: number, ...brokers: readonly number[]) => Promise<void>;
   /** Stalls this process's event loop, including its timers. */
   readonly stall: (ms: number) => void;

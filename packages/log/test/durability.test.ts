@@ -178,7 +178,7 @@ test("a failed fsync takes the store offline and is reported once", async () => 
   // Every acknowledged record survives a restart, even after a power loss.
   under.machine.kill("power", "drop");
   const found = await under.run(async (ports) => (await open(ports)).get(partition(0))!.logEnd);
-  // What the failed sync covered may be there or not.
+  // Records covered by the failed sync may or may not survive.
   expect([1, 2]).toContain(found.kind === "finished" ? found.value : undefined);
 });
 

@@ -80,7 +80,7 @@ test.each([
       const written = await before.create(partition(0), "orders", config);
       for (let number = 0; number < 18; number++) await appendDurably(ports, written, batch(1, 300, 1_000 + number));
       await before.close();
-      // What was just opened knows no segment's times: the search asks the indexes.
+      // A newly opened log has no segment timestamps cached, so the search reads the indexes.
       const store = await open(ports, { configOf: () => config });
       const log = store.get(partition(0))!;
       under.disk.faults = { ...healthyDisk, readMs: 20 };

@@ -266,7 +266,7 @@ test("a rejected position is resent with backoff", async () => {
   expect(sent.take()).toMatchObject([{ entries: [{ kind: "position", generation: 3 }] }]);
 });
 
-test("a partition that is left and followed again in the same epoch goes on with the next generation", async () => {
+test("a partition that is left and followed again in the same epoch resumes with the next generation", async () => {
   const { partition, sent, stream, subject, pass } = copying();
   await pass();
   sent.take();

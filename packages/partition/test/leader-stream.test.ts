@@ -168,7 +168,7 @@ describe("batches", () => {
     const reads = () => held.map(({ log }) => log.reads).join("");
     expect(reads()).toBe("11110000000");
     for (let at = 0; at < coldReadsMax; at += 1) {
-      // What a read brings uses up the credit, so the partition whose turn it is waits for more; and then it is led elsewhere.
+      // The read exhausts the credit, so the next partition waits for more; then its leadership moves.
       arrivals[at]!();
       await pass();
       say(0, { kind: "leave", id: held[coldReadsMax + at]!.log.id, leaderEpoch: 5, generation: 1 });

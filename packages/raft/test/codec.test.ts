@@ -132,7 +132,7 @@ test("rejects malformed bytes, whatever lengths they claim", () => {
     fc.property(fc.uint8Array({ maxLength: 200 }), fc.nat(15), (garbage, kind) => {
       const outcome = tried(() => decodeMessage(Uint8Array.of(2, kind, ...garbage)));
       if (typeof outcome === "string") expect(outcome).toBe("INVALID_REQUEST");
-      // What is taken for a message is one.
+      // Anything that decodes is a valid message.
       else expect(decodeMessage(encodeMessage(outcome))).toEqual(outcome);
     }),
     { numRuns: 2_000 },

@@ -49,7 +49,7 @@ test("a write that completes after a snapshot arrives does not count superseded 
   expect([snapshot?.index, entries.map(({ index }) => index)]).toEqual([4, [5, 6, 7]]);
 });
 
-test("a follower that has its snapshot goes on, also when the leader has compacted beyond it meanwhile", () => {
+test("a follower resumes after installing a snapshot, even if the leader has since compacted past it", () => {
   const quorum = new Quorum([1, 2, 3], generator(1), { keptEntries: 0, snapshotTicksMax: 1_000 });
   const leader = quorum.elect(1);
   const propose = (count: number) => {

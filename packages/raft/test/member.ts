@@ -35,7 +35,7 @@ export function textOf({ index, term, content }: Entry): string {
 export class Member {
   readonly id: NodeId;
   disk: Persisted;
-  /** What it had before it ever wrote. */
+  /** Its state before the first write. */
   #first: Persisted;
   raft: Raft;
   applied: string[];
@@ -65,7 +65,7 @@ export class Member {
     return this.disk.hardState.lostEnd === undefined && this.disk.isBlank !== true && !this.raft.isInquiring;
   }
 
-  /** The process ends; what was being written is there or not. */
+  /** Ends the process; a write in flight may or may not survive. */
   crash(isWritten: boolean): void {
     if (this.writing !== undefined && isWritten) this.#write(this.writing);
     this.writing = undefined;

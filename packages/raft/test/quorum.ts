@@ -365,7 +365,7 @@ export class Quorum {
     if (kind === "append-accepted") this.#checkAccepted(id, message.matchIndex);
   }
 
-  /** What is said to be there is on the disk, with nothing missing, and is what the log has. */
+  /** Entries reported as durable are on disk, without gaps, and match the log. */
   #checkAccepted(id: NodeId, matchIndex: number): void {
     const { disk, raft } = this.member(id);
     for (const [at, { index }] of disk.entries.entries()) {

@@ -74,7 +74,7 @@ describe("int64", () => {
     }
   });
 
-  test("what no JavaScript number can hold is never read as a safe integer", () => {
+  test("a value too large for a JavaScript number is never read as a safe integer", () => {
     expect(unsafeRows.length).toBeGreaterThan(10);
     for (const { value, varlong } of unsafeRows) {
       const bytes = fromHex(varlong!);

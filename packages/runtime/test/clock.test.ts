@@ -40,7 +40,7 @@ test("a delay longer than the platform's timers can take does not fire at once",
   expect(fired).toBe(false);
 });
 
-test("what is deferred runs after this turn", async () => {
+test("a deferred callback runs after the current turn", async () => {
   const order: string[] = [];
   const done = new Promise<void>((resolve) =>
     nodeClock.defer(() => {

@@ -51,7 +51,7 @@ test("a stalled reader does not block the event loop, and excess lines are dropp
   expect(bytes % 1_000).toBe(0);
 });
 
-test("a reader who pauses gets every line once it goes on, also through a pipe that does not block", async () => {
+test("a paused reader gets every line when it resumes, even through a non-blocking pipe", async () => {
   const program = `
     ${imported}
     // Accessing the stream makes Node set the pipe to non-blocking.

@@ -14,7 +14,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(root, { recursive: true }));
 
-test("a batch is there, whole, after the store was closed and opened", async () => {
+test("a batch is intact after the store is reopened", async () => {
   const open = nodeStores(root);
   const store = await open("raft");
   await store.write([
@@ -59,7 +59,7 @@ test("a key that LevelDB would sort differently is rejected", async () => {
   await store.close();
 });
 
-test("a directory that leaves the data directory is refused", async () => {
+test("a path outside the data directory is rejected", async () => {
   await expect(nodeStores(root)("../elsewhere")).rejects.toMatchObject({ name: "InvariantError" });
 });
 

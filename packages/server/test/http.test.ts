@@ -37,7 +37,7 @@ test("a server whose checks all hold is ready, and says which they are when aske
   expect(await get("/readyz?verbose")).toMatchObject({ status: 200, body: "ok  listener\n" });
 });
 
-test("a server with a failing check is not ready and says why, and is live all the same", async () => {
+test("a server with a failing check is not ready and says why, but is still live", async () => {
   const get = await serve([good, full]);
   expect(await get("/readyz")).toMatchObject({ status: 503, body: "ok  listener\nnot ok  disk space: 3 MiB are free\n" });
   expect((await get("/healthz")).status).toBe(503);

@@ -143,7 +143,7 @@ describe("directory entries", () => {
 });
 
 describe("unsynced writes", () => {
-  test("are kept, dropped, torn at sectors and reordered, each by itself", async () => {
+  test("are kept, dropped, torn at sectors and reordered independently", async () => {
     const found = new Set<string>();
     const counts = new Map<string, number>();
     for (let seed = 0; seed < 2_000; seed++) {

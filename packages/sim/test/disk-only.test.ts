@@ -16,7 +16,7 @@ async function readAll(disk: Disk, path: string): Promise<string> {
   return text(into);
 }
 
-test("what was synced, with the directory that names it, survives a power cut", async () => {
+test("a synced file in a synced directory survives a power loss", async () => {
   const machine = diskOnly({ seed: 1, turn });
   await machine.run(async ({ disk }) => {
     const file = await disk.open("a", "create");
@@ -30,7 +30,7 @@ test("what was synced, with the directory that names it, survives a power cut", 
   expect(outcome).toEqual({ kind: "finished", value: "kept" });
 });
 
-test("what was only written survives the death of the process", async () => {
+test("unsynced writes survive a process crash", async () => {
   const machine = diskOnly({ seed: 1, turn });
   await machine.run(async ({ disk }) => {
     const file = await disk.open("a", "create");

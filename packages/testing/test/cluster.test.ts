@@ -87,7 +87,7 @@ test.each([9, 13, 18])(
   },
 );
 
-test("a node that is stopped hands its leaderships over, and what was stored is there when it is back", async () => {
+test("a stopped node hands over its leaderships and still has its records after a restart", async () => {
   await using cluster = await startCluster({ brokers: 3 });
   const varve = await cluster.connect();
   await varve.admin.createTopic({ name: "orders", partitions: 3 });

@@ -80,7 +80,7 @@ export class PeerEnd<Sent, Received> implements PeerStreamEvents<Received> {
 }
 
 export type PeerStreamName = "quorum" | "snapshot" | "metadata" | "replication";
-// What goes over a stream is its kind's business; a test knows which it has opened.
+// The message type depends on the stream's kind; each test knows which kind it opened.
 // biome-ignore lint/suspicious/noExplicitAny: see above.
 export type AnyPeerEnd = PeerEnd<any, any>;
 

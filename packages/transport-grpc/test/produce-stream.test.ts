@@ -346,7 +346,7 @@ test("windows shrink as more streams share the pool, and grow again when streams
       expect(await window(producers[1]!)).toBe(500_000);
       expect(await window(producers[2]!)).toBe(333_333);
       expect(await window(producers[3]!)).toBe(250_000);
-      // What was granted is not taken back, only not renewed.
+      // Granted credit is not revoked, only not renewed.
       expect(await window(producers[0]!)).toBe(1_000_000 - request(1, 1_000).length);
       await world.runFor(25_000);
       expect(await window(producers[3]!)).toBe(1_000_000);

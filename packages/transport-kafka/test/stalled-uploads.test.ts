@@ -26,7 +26,7 @@ test("clients that announce large requests and stall delay no other client", asy
   expect(logged).toMatchObject(stalled.map(() => ({ cause: "the rest of a request did not arrive" })));
 });
 
-test.each([0, 1_000])("a request that goes on at %i bytes a second loses its memory to one that waits", async (bytes) => {
+test.each([0, 1_000])("a request that uploads at %i bytes a second loses its memory to one that waits", async (bytes) => {
   const { connect, calls } = await startRig();
   const [slow, waiting] = [connect(), connect()];
   const send = uploader(slow, batchOf({ bytes: 900_000 }));

@@ -57,7 +57,7 @@ interface Incarnation {
   readonly partitions: Partitions;
   readonly replication: Replication;
   readonly logs: LogStore;
-  /** What the controller says reaches it in order. */
+  /** Metadata reaches the broker in order. */
   readonly news: Pipe;
   image: MetadataImage | undefined;
   /** The latest published image. A disconnected broker may skip straight to it. */
@@ -161,7 +161,7 @@ export class ReplicaCluster {
   }
 
   /**
-   * What the controller says reaches the broker so much later; it goes on to believe what it knows.
+   * Delays metadata to the broker, which meanwhile acts on its stale image.
    * @param isAtOnce delivers the missed metadata as one delta.
    */
   deafen(id: NodeId, durationMs: number, isAtOnce = false): void {
@@ -314,7 +314,7 @@ export class ReplicaCluster {
       this.#tell(id, instance, this.controller.image);
       this.deafen(id, this.random.integer(1, 300));
     }
-    // What a process leaves in the page cache is as good as synced, unless the power goes.
+    // Data in the page cache survives a process crash, but not a power loss.
     this.controller.register({ brokerId: id, incarnation, startedClean: !this.#lossy.delete(id) });
   }
 
@@ -337,7 +337,7 @@ export class ReplicaCluster {
     if (!this.#versions.has(image)) this.#versions.set(image, ++this.#published);
     const hear = () => {
       const news = isAtOnce ? instance.latest! : image;
-      // It may have heard of this one together with later ones.
+      // The broker may have received this image together with later ones.
       if (instance.image === undefined || this.#versions.get(news)! > this.#versions.get(instance.image)!) this.#apply(instance, news);
     };
     instance.news.put(hear, Math.max(deafMs, this.delayMs()));

@@ -65,7 +65,7 @@ export class ScriptedController {
     });
   }
 
-  /** It was not heard for too long, or its process has ended. */
+  /** The broker's session expired or its process ended. */
   fence(broker: NodeId): void {
     if (this.isFenced(broker)) return;
     this.#setFenced(broker, true);

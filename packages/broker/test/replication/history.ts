@@ -201,7 +201,7 @@ function act(cluster: ReplicaCluster, random: Random, fault: Fault): boolean {
   }
 }
 
-/** All are there, reach each other, and have a good disk: then everything that was acknowledged is everywhere, and writes are taken. */
+/** Once all brokers run, are connected and have healthy disks, each holds every acknowledged record and writes succeed. */
 async function heal(cluster: ReplicaCluster): Promise<void> {
   const { controller, ids, wires, witnesses, world } = cluster;
   world.setFaults(noFaults);

@@ -135,7 +135,7 @@ test("min.insync.replicas stays above 1 until a broker that lost unsynced record
     expect(cluster.setMinInSync(1)).toBe(true);
   }));
 
-test(`${seeds} random histories lose, change and reorder nothing, and end whole`, async () => {
+test(`${seeds} random histories lose, change and reorder nothing, and converge`, async () => {
   const total: Counts = new Map();
   for (let seed = 1; seed <= seeds; seed += 1) {
     for (const [what, count] of await runHistory(seed)) total.set(what, (total.get(what) ?? 0) + count);

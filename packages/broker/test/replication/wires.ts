@@ -31,7 +31,7 @@ export class Pipe {
     this.#clock.setTimer(delayMs, () => this.#queue.shift()?.());
   }
 
-  /** What is under way is lost. */
+  /** Messages in flight are lost. */
   clear(): void {
     this.#queue = [];
   }
@@ -75,7 +75,7 @@ export class Wires {
   #open: Wire[] = [];
   readonly #cut = new Set<string>();
 
-  /** @param find a broker that is there and accepts streams. */
+  /** @param find a running broker that accepts streams. */
   constructor(find: (node: NodeId) => Wired | undefined, delayMs: () => number) {
     this.#find = find;
     this.#delayMs = delayMs;

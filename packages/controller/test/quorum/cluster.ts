@@ -21,7 +21,7 @@ export interface ClusterOptions {
   readonly electionTimeoutMs: number;
   /** Of a message between two members, on average. */
   readonly delayMs: number;
-  /** What taking a snapshot takes, on average. */
+  /** The mean duration of a snapshot. */
   readonly installMs: number;
   readonly faults: WorldFaults;
   readonly streamMessagesMax: number;
@@ -186,7 +186,7 @@ export class Member {
     return instance;
   }
 
-  /** What its disk says of its promises, the newest first; without what is torn. */
+  /** The promises stored on its disk, newest first, excluding torn ones. */
   slots(image: "cached" | "durable"): readonly Slot[] {
     const slots: Slot[] = [];
     for (const number of [0, 1]) {

@@ -93,7 +93,7 @@ test.each([
   await level(cluster);
   for (const member of cluster.members) member.kill("process");
   for (const [at, member] of cluster.members.entries()) damage(member, at);
-  // What is known to be lost is known after another start, too.
+  // The record of the loss survives another restart.
   for (const lifeMs of [1_000, 30_000]) {
     for (const member of cluster.members) member.start();
     await cluster.world.runFor(lifeMs);

@@ -7,7 +7,7 @@ import { patient } from "../platform.ts";
 import { Cluster, type ClusterOptions, type Member } from "./cluster.ts";
 import { type Busy, busily } from "./workload.ts";
 
-/** What happened how often. */
+/** Counts of each event. */
 export type HistoryCounts = ReadonlyMap<string, number>;
 
 /** Between two things that are done to the cluster, on average. */

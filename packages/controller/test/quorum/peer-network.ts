@@ -34,7 +34,7 @@ type Kind = "acceptQuorum" | "acceptSnapshot";
 
 const refused = () => new ClusterError("NETWORK_EXCEPTION", "the connection was refused, or has broken");
 
-/** What goes from one process to another on one stream, in its order. */
+/** Ordered delivery from one process to another on one stream. */
 class Lane {
   private readonly network: PeerNetwork;
   private readonly from: NodeId;
@@ -181,7 +181,7 @@ class OneWayStream {
 
 export class PeerNetwork {
   readonly options: PeerNetworkOptions;
-  /** What a bad cable does to a message that arrives. */
+  /** Corrupts a message in transit. */
   spoil: (to: PeerIncarnation, bytes: Uint8Array) => void = () => {};
   private readonly incarnations = new Map<NodeId, PeerIncarnation>();
   private readonly streams = new Set<OneWayStream>();

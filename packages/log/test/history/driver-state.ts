@@ -3,7 +3,7 @@
 import { defaults, type PartitionId, type TopicConfig, topicConfigTable, toTopicId } from "@varve/model";
 import { PartitionModel } from "./model.ts";
 
-/** What outlives the process: the model, and where the history stands. */
+/** State that outlives the process: the model and the position in the history. */
 export class DriverState {
   readonly models: readonly PartitionModel[];
   readonly configs: TopicConfig[];

@@ -15,7 +15,7 @@ export type Pending =
 export interface ModelProducer {
   readonly id: number;
   readonly nextSequence: number;
-  /** Its last batches, oldest first: as the client sent them, and where they stand. */
+  /** Its last batches, oldest first, as the client sent them and with their offsets. */
   readonly sent: readonly { readonly client: Uint8Array; readonly base: number; readonly next: number }[];
 }
 
@@ -205,7 +205,7 @@ export class PartitionModel {
     this.#checkBatches(found);
   }
 
-  /** What was found is what was written, from the start on, and ends where a batch does. */
+  /** The recovered data must be a prefix of the written data that ends on a batch boundary. */
   #checkBatches({ start, end, batches }: FoundLog): void {
     const expected = this.batches.filter(({ next }) => next > start && next <= end);
     const last = expected.at(-1)?.next ?? start;

@@ -98,7 +98,7 @@ export function joined(chunks: readonly Uint8Array[]): Uint8Array {
   return whole;
 }
 
-/** The whole batches of a read, each by itself. */
+/** Splits a read into its whole batches. */
 export function batchesOf(result: ReadResult | undefined): readonly Uint8Array[] {
   if (result?.kind !== "batches")
     throw new Error(`not batches but ${result?.kind}: ${result?.kind === "damaged" ? result.error.message : ""}`);

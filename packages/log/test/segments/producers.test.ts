@@ -70,7 +70,7 @@ test("a newer epoch starts at sequence 0 and fences the older one", () => {
   expect(send(1, { epoch: 1 })).toBe("OUT_OF_ORDER_SEQUENCE_NUMBER");
   expect(send(0, { epoch: 1 })).toBe("new");
   expect(send(1, { epoch: 0 })).toBe("INVALID_PRODUCER_EPOCH");
-  // What the older epoch sent is no repeat of the newer one's.
+  // A batch from the older epoch is not a duplicate of one from the newer epoch.
   expect(send(0, { epoch: 1 })).toBe("duplicate of 101 to 101");
 });
 

@@ -24,7 +24,7 @@ async function fill(log: SegmentedLog, bytes: number): Promise<void> {
   }
 }
 
-/** What an opening reads of `.log` files, in bytes. */
+/** Bytes read from `.log` files while opening. */
 async function readsOf(
   ports: MachinePorts,
   open: (ports: MachinePorts) => Promise<SegmentedLog>,

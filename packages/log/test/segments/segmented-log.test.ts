@@ -28,7 +28,7 @@ import {
 
 const zero = toOffset(0);
 
-test("what was appended over many segments is read back, byte for byte, from memory and from the disk", async () => {
+test("batches appended across many segments are read back, byte for byte, from memory and from the disk", async () => {
   for (const tailBytesMax of [0, 3_000, 1_000_000]) {
     const use = async (log: SegmentedLog, world: DiskOnly) => {
       const batches = await fill(log, 100);

@@ -45,7 +45,7 @@ test("the oldest batches are evicted first, across all logs", () => {
   expect(bytesRead(one, 1)).toEqual([3, 3, 3, 3, 4, 4, 4, 4]);
 });
 
-test("what was read does not change when its batch is overwritten", () => {
+test("a read result does not change when its batch is overwritten", () => {
   const tail = new LogTail(new TailPool(4));
   tail.add(batch(4, 1), 0, 1);
   const read = tail.read(0, 1_000, 1_000);
