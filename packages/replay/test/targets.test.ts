@@ -99,3 +99,23 @@ test("record keys and headers cannot set HTTP headers, and credentials are not c
     });
     expect([...ports.files].map(([path, { bytes }]) => path + bytes).join()).not.toContain("secret");
   }));
+
+test.for([
+  { readsSignal: true, expected: [0, 1, 1, 2] },
+  { readsSignal: false, expected: [0, 1, 2] },
+])("a handler that returns after an abort repeats its record only if it read the signal: %o", ({ readsSignal, expected }) =>
+  onStage(async ({ create, replay }) => {
+    await create("orders", orders(3), { partitions: 1 });
+    const stop = new AbortController();
+    const seen: number[] = [];
+    const handler: Handler = ({ offset }, context) => {
+      if (seen.push(offset) !== 2) return;
+      stop.abort(new Error("deploy"));
+      if (readsSignal) expect(context.signal.aborted).toBe(true);
+    };
+    const spec = { to: { handler, name: "billing" } };
+    await expect(replay(spec, { signal: stop.signal })).rejects.toThrow("deploy");
+    await replay(spec);
+    expect(seen).toEqual(expected);
+  }),
+);

@@ -18,6 +18,7 @@ export class FailurePolicy {
   readonly #options: FailureOptions;
   readonly #attempts: number;
   #hasWarned = false;
+  #hasWarnedOfLateReturn = false;
 
   /** @throws {ClusterError} For invalid options. */
   constructor(context: ClientContext, group: string, topics: Subscription, options: FailureOptions) {
@@ -48,6 +49,14 @@ export class FailurePolicy {
     this.#hasWarned = true;
     const what = `the handler of group ${member.options.group} failed at ${record.topic}-${record.partition} offset ${record.offset}`;
     member.context.warn(`${what}; pass onError to see every failure: ${describeFailure(error) ?? toFailure(error).message}`);
+  }
+
+  /** Warns once that a handler finished its record by returning after its time limit, perhaps with the work undone. */
+  reportLateReturn(member: Member, { topic, partition, offset }: ConsumerRecord): void {
+    if (this.#hasWarnedOfLateReturn) return;
+    this.#hasWarnedOfLateReturn = true;
+    const what = `the handler of group ${member.options.group} returned after processingTimeoutMs at ${topic}-${partition} offset ${offset}`;
+    member.context.warn(`${what}, so the record counts as finished; to have it retried, call signal.throwIfAborted() instead of returning`);
   }
 
   /** @throws {HandlerError} if there is neither another attempt nor a dead-letter topic. */

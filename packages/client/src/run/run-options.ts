@@ -36,7 +36,11 @@ export interface RunOptions extends GroupOptions, FailureOptions {
 }
 
 export interface HandlerContext {
-  /** Aborts when the partition is revoked or lost, the run fails, or `processingTimeoutMs` passes. */
+  /**
+   * Aborts when the partition is revoked or lost, the run fails, or `processingTimeoutMs` passes.
+   * If a handler that has read it returns after an abort, the record is delivered again, unless the
+   * cause was the timeout.
+   */
   readonly signal: AbortSignal;
   /** Counts from 1. */
   readonly attempt: number;

@@ -19,6 +19,8 @@ export interface WorkerOptions {
 /** Node creates a controller's signal on first use, which costs more than the rest of a dispatch. */
 class Attempt implements HandlerContext {
   readonly attempt: number;
+  /** A handler that has read its signal may have returned early because of it. */
+  hasReadSignal = false;
   readonly #controller = new AbortController();
 
   constructor(attempt: number) {
@@ -26,6 +28,7 @@ class Attempt implements HandlerContext {
   }
 
   get signal(): AbortSignal {
+    this.hasReadSignal = true;
     return this.#controller.signal;
   }
 
@@ -67,6 +70,9 @@ export class Worker {
       this.#watchdog.start(clock.monotonicMs() + member.timeouts.processingTimeoutMs);
       try {
         await handler(record, running.context);
+        if (!running.context.hasReadSignal) return true;
+        if (partition.signal.aborted) return false;
+        if (running.timeout !== undefined) policy.reportLateReturn(member, record);
         return true;
       } catch (thrown) {
         error = running.timeout ?? thrown;

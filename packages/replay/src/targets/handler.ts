@@ -12,8 +12,17 @@ export function handlerTarget({ signal }: Context, label: string, handler: Handl
     open: async () => ({
       isFull: false,
       async add(record) {
+        let hasReadSignal = false;
+        const context = {
+          get signal() {
+            hasReadSignal = true;
+            return signal;
+          },
+        };
         try {
-          await handler(record, { signal });
+          await handler(record, context);
+          // The handler may have returned early because of the abort, so the next run repeats the record.
+          if (hasReadSignal) signal.throwIfAborted();
         } catch (error) {
           signal.throwIfAborted();
           throw rejected(record, `${label} failed: ${error instanceof Error ? error.message : String(error)}`, error);
