@@ -9,6 +9,8 @@ export type ErrorReason =
   | "cleanup.policy"
   | "message.timestamp.before.max.ms"
   | "message.timestamp.after.max.ms"
+  /** The leader rejected the batch before appending it. Other storage errors can follow an append. */
+  | "disk-full"
   | "connection-quota"
   | "client-certificate"
   | "connection-broken"

@@ -107,3 +107,10 @@ test("when the reserve is used up too, members, lag and health say so", () =>
     await leaveFree(freeBytesMin / 2);
     expect(await run(reading)).toEqual(values);
   }));
+
+test("a send that a full disk rejected on every attempt is known not to be stored", () =>
+  withBacklog(1, async ({ varve, run, leaveFree }) => {
+    await leaveFree(freeBytesMin - 100_000);
+    const sent = varve.producer({ deliveryTimeoutMs: 8_000 }).send("jobs", { value: "d" });
+    await expect(run(sent)).rejects.toMatchObject({ code: "KAFKA_STORAGE_ERROR", outcome: "refused" });
+  }));

@@ -205,7 +205,10 @@ function validate(context: BrokerContext, acks: Acks, entry: ProduceEntry): Fail
   const target = findTarget(context, acks, entry);
   if ("code" in target) return target;
   const failure = checkProducedBatch(entry.batch, target.partition.batchBounds, context.clock.wallMs(), context.compression);
-  if (failure === undefined) return context.logs.rejectionOf(writeClassOf(context, entry)) ?? target;
+  if (failure === undefined) {
+    const rejection = context.logs.rejectionOf(writeClassOf(context, entry));
+    return rejection === undefined ? target : { ...rejection, details: { reason: "disk-full" } };
+  }
   if (failure.details?.reason !== "max.message.bytes" || context.metadata.image.featureLevel < featureLevels.anyCompressionRatio)
     return failure;
   // The SDK takes this as permission to send a batch that older brokers would store but not read.

@@ -378,7 +378,7 @@ export class BatchQueue {
 
   #onError(nowMs: number, batch: PendingBatch, failure: Failure): void {
     const { code } = failure;
-    if (!isNotAppended(code)) batch.isInDoubt = true;
+    if (!isNotAppended(code) && failure.details?.reason !== "disk-full") batch.isInDoubt = true;
     if (isSequenceGap(code)) this.#onSequenceGap(nowMs, batch, failure);
     else if (code === "INVALID_PRODUCER_EPOCH") this.#owner.failed(failure);
     else if (errorTable[code].retriable) {
