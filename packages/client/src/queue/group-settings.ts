@@ -99,6 +99,7 @@ export class GroupSettings {
   #defaultDeadLetterName(): string {
     const name = `dlq.${this.#group}`;
     if (topicNameProblem(name) === undefined) return name;
-    throw new ClusterError("INVALID_CONFIG", `${JSON.stringify(name)} cannot name a dead-letter topic; set the deadLetter option`);
+    const advice = `name one in the queue setting ${deadLetterKey} (the SDK's deadLetter option)`;
+    throw new ClusterError("INVALID_CONFIG", `${JSON.stringify(name)} cannot name a dead-letter topic; ${advice}`);
   }
 }
