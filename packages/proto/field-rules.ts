@@ -40,6 +40,7 @@ export const fieldRules: Readonly<Record<string, FieldRule>> = {
   "ListTransactionsRequest.partition": { range: 0 },
   "LogBoundsResult.high_watermark": { range: "offset" },
   "LogBoundsResult.log_start": { range: "offset" },
+  "LogBoundsResult.stable_end": { range: "offset" },
   "LogPosition.durable_end": { range: "offset" },
   "LogPosition.epoch_end": { range: "offset" },
   "LogPosition.log_end": { range: "offset" },

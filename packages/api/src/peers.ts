@@ -59,6 +59,8 @@ export interface LogBounds {
   readonly logStart: Offset;
   /** Without trailing transaction markers. */
   readonly highWatermark: Offset;
+  /** The same for read-committed consumers. Older brokers omit it. */
+  readonly stableEnd?: Offset | undefined;
 }
 
 export interface LogPositionQuery {

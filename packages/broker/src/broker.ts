@@ -315,7 +315,13 @@ export function createBroker(
       repairs?.start();
       for (const coordinator of coordinators) coordinator.start(metadata);
       void exportGroupLag(
-        { ...bounds, metrics, offsets: () => groups.shards().flatMap((shard) => [...shard.committedOffsets()]) },
+        {
+          ...bounds,
+          metrics,
+          health: context.health,
+          offsetsRetentionMs: options.groups.offsetsRetentionMs,
+          offsets: () => groups.shards().flatMap((shard) => [...shard.committedOffsets()]),
+        },
         lifetime.signal,
       );
     },

@@ -5,7 +5,8 @@ import { emptyImage, replayAll } from "@varve/metadata";
 import { type Offset, type PartitionId, toTopicId } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import { expect, test } from "vitest";
-import { exportGroupLag, type GroupLagOptions, type GroupPosition } from "../src/group-lag/group-lag.ts";
+import type { GroupPosition } from "../src/group-lag/group-findings.ts";
+import { exportGroupLag, type GroupLagOptions } from "../src/group-lag/group-lag.ts";
 import { machine } from "./broker-rig.ts";
 
 const topicId = toTopicId("AAAAAAAAAAAAAAAAAAAAAQ");
@@ -23,6 +24,8 @@ const at = (groupId: string, partition: number, offset: number): GroupPosition =
   topicName: "orders",
   id: { topicId, partition },
   offset,
+  subscribedUntilMs: Number.POSITIVE_INFINITY,
+  expiresAtMs: Number.POSITIVE_INFINITY,
 });
 const lag = (group: string, value: number) => ({ labels: { group, topic: "orders" }, value });
 const bounds = (ids: readonly PartitionId[]) => ids.map((id) => ({ id, logStart: 10 as Offset, highWatermark: 100 as Offset }));
@@ -49,6 +52,8 @@ async function withLag(script: (stage: Stage) => Promise<void>): Promise<void> {
       image: () => image,
       localBounds: bounds,
       metrics: { gauge: (_, read) => void gauges.push(read) },
+      health: { add() {} },
+      offsetsRetentionMs: 60_000,
       offsets: () => stage.offsets,
     };
     const lifetime = new AbortController();

@@ -32,7 +32,15 @@ import { describeAsClassic, describeAsConsumer, listingOf, summaryOf } from "./c
 import { commitNamedOffsets } from "./decide/commit-named-offsets.ts";
 import { commitOffsets } from "./decide/commit-offsets.ts";
 import type { DecisionContext } from "./decide/context.ts";
-import { deleteGroup, deleteNamedOffsets, deleteOffsets, expireOffsets } from "./decide/delete.ts";
+import {
+  canExpire,
+  deleteGroup,
+  deleteNamedOffsets,
+  deleteOffsets,
+  expireOffsets,
+  subscriptionTest,
+  unsubscribedAtMs,
+} from "./decide/delete.ts";
 import { superseding } from "./decide/pending-offsets.ts";
 import { evictIfFull } from "./group-eviction.ts";
 import { groupsPerShardMax, leavingMembersMax, pendingOffsetsWaitMsMax } from "./limits.ts";
@@ -48,6 +56,14 @@ export interface GroupShardOptions
     Omit<DecisionContext, "nowMs">,
     Pick<ClassicMembershipOptions, "onRebalance" | "uniqueId"> {
   readonly expiryIntervalMs: number;
+}
+
+export interface MonitoredOffset extends CommittedOffset {
+  readonly groupId: string;
+  /** Wall time at which a member last subscribed to the topic: infinite while one does, and 0 if unknown. */
+  readonly subscribedUntilMs: number;
+  /** Wall time; infinite if the offset is not due to expire. */
+  readonly expiresAtMs: number;
 }
 
 export class GroupShard {
@@ -173,10 +189,17 @@ export class GroupShard {
     return this.#store.read((groups) => describeAsClassic(existingGroup(groups, groupId), this.#classic.get(groupId)));
   }
 
-  /** For metrics: includes commits that are still being replicated. */
-  *committedOffsets(): Iterable<CommittedOffset & { readonly groupId: string }> {
+  /** For metrics and health: includes commits that are still being replicated. */
+  *committedOffsets(): Iterable<MonitoredOffset> {
+    const { topics, offsetsRetentionMs } = this.#options;
     for (const [groupId, group] of this.#store.state) {
-      for (const offset of offsetsOf(group, this.#options.topics)) yield { groupId, ...offset };
+      const isInUse = subscriptionTest(group, topics);
+      const retentionMs = canExpire(group) ? offsetsRetentionMs : Number.POSITIVE_INFINITY;
+      for (const offset of offsetsOf(group, topics)) {
+        const { topicId } = offset.id;
+        const subscribedUntilMs = isInUse(topicId) ? Number.POSITIVE_INFINITY : (unsubscribedAtMs(group, topicId) ?? 0);
+        yield { groupId, ...offset, subscribedUntilMs, expiresAtMs: Math.max(subscribedUntilMs, offset.commitTimeMs) + retentionMs };
+      }
     }
   }
 

@@ -1,5 +1,5 @@
 // Consumer groups (classic and KIP-848) and committed offsets, as a state machine on the offsets topic.
 
-export { GroupShard, type GroupShardOptions } from "./group-shard.ts";
+export { GroupShard, type GroupShardOptions, type MonitoredOffset } from "./group-shard.ts";
 export type { CommitTransaction } from "./offset-transactions.ts";
 export { TopicCatalog } from "./topic-catalog.ts";

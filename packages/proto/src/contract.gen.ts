@@ -1471,6 +1471,11 @@ export interface LogBoundsResultInput {
   partition?: number | undefined;
   logStart?: number | undefined;
   highWatermark?: number | undefined;
+  /**
+   * The end for read-committed consumers. Older brokers omit it.
+   */
+  stableEnd?: number | undefined;
+  _stableEnd?: "stableEnd" | undefined;
 }
 
 export interface LogBoundsResult {
@@ -1478,6 +1483,11 @@ export interface LogBoundsResult {
   partition: number;
   logStart: number;
   highWatermark: number;
+  /**
+   * The end for read-committed consumers. Older brokers omit it.
+   */
+  stableEnd?: number | undefined;
+  _stableEnd?: "stableEnd" | undefined;
 }
 
 export interface LogPositionInput {

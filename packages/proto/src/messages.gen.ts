@@ -8216,6 +8216,13 @@ LogBoundsResult.prototype.topicId = $util.newBuffer([]);
 LogBoundsResult.prototype.partition = 0;
 LogBoundsResult.prototype.logStart = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
 LogBoundsResult.prototype.highWatermark = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+LogBoundsResult.prototype.stableEnd = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(LogBoundsResult.prototype, "_stableEnd", {
+get: $util.oneOfGetter($oneOfFields = ["stableEnd"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 LogBoundsResult.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -8231,6 +8238,8 @@ if (m.logStart != null && Object.hasOwnProperty.call(m, "logStart"))
 w.uint32(24).int64(m.logStart);
 if (m.highWatermark != null && Object.hasOwnProperty.call(m, "highWatermark"))
 w.uint32(32).int64(m.highWatermark);
+if (m.stableEnd != null && Object.hasOwnProperty.call(m, "stableEnd"))
+w.uint32(40).int64(m.stableEnd);
 return w;
 };
 LogBoundsResult.decode = function decode(r, l, e, n) {
@@ -8260,6 +8269,10 @@ break;
 }
 case 4: {
 m.highWatermark = r.int64();
+break;
+}
+case 5: {
+m.stableEnd = r.int64();
 break;
 }
 default:
@@ -8318,6 +8331,16 @@ else if (typeof m.highWatermark === "number")
 d.highWatermark = o.longs === String ? String(m.highWatermark) : m.highWatermark;
 else
 d.highWatermark = o.longs === String ? $util.Long.prototype.toString.call(m.highWatermark) : o.longs === Number ? new $util.LongBits(m.highWatermark.low >>> 0, m.highWatermark.high >>> 0).toNumber() : m.highWatermark;
+}
+if (m.stableEnd != null && Object.hasOwnProperty.call(m, "stableEnd")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.stableEnd = typeof m.stableEnd === "number" ? BigInt(m.stableEnd) : $util.Long.fromBits(m.stableEnd.low >>> 0, m.stableEnd.high >>> 0, false).toBigInt();
+else if (typeof m.stableEnd === "number")
+d.stableEnd = o.longs === String ? String(m.stableEnd) : m.stableEnd;
+else
+d.stableEnd = o.longs === String ? $util.Long.prototype.toString.call(m.stableEnd) : o.longs === Number ? new $util.LongBits(m.stableEnd.low >>> 0, m.stableEnd.high >>> 0).toNumber() : m.stableEnd;
+if (o.oneofs)
+d._stableEnd = "stableEnd";
 }
 return d;
 };

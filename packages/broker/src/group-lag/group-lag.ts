@@ -1,33 +1,32 @@
-// Exports `varve_group_lag` for the groups that this broker coordinates. It is computed in the
-// background, so a scrape never waits for another broker.
+// Exports `varve_group_lag` and health findings for the groups that this broker coordinates. They
+// are computed in the background, so a scrape never waits for another broker.
 
 import { type PartitionId, partitionKey } from "@varve/model";
 import { type GaugeSeries, type Metrics, sleep, TimeSlicer } from "@varve/runtime";
+import type { HealthSources } from "../health/health-sources.ts";
 import { BoundsCache, type BoundsCacheOptions } from "./bounds-cache.ts";
+import { GroupFindings, type GroupPosition } from "./group-findings.ts";
 
 const refreshIntervalMs = 5_000;
 
-export interface GroupPosition {
-  readonly groupId: string;
-  readonly topicName: string;
-  readonly id: PartitionId;
-  readonly offset: number;
-}
-
 export interface GroupLagOptions extends BoundsCacheOptions {
   readonly metrics: Pick<Metrics, "gauge">;
+  readonly health: Pick<HealthSources, "add">;
+  readonly offsetsRetentionMs: number;
   /** Committed offsets. Iterated in steps, so the source may change during an iteration. */
   readonly offsets: () => Iterable<GroupPosition>;
 }
 
 type LagSeries = GaugeSeries<"group" | "topic">;
 
-/** Registers the gauge and keeps it current. Resolves when `signal` aborts. */
+/** Registers the gauge and the health source, and keeps them current. Resolves when `signal` aborts. */
 export async function exportGroupLag(options: GroupLagOptions, signal: AbortSignal): Promise<void> {
   const cache = new BoundsCache(options);
   let series: readonly LagSeries[] = [];
   const help = "Records between a group's committed offsets and the high watermarks of a topic.";
   options.metrics.gauge({ name: "varve_group_lag", help, labels: ["group", "topic"] }, () => series);
+  const findings = new GroupFindings(options.clock, options.offsetsRetentionMs);
+  options.health.add(() => findings.current);
   for (;;) {
     await sleep(options.clock, refreshIntervalMs, signal).catch(() => {});
     if (signal.aborted) return;
@@ -35,6 +34,8 @@ export async function exportGroupLag(options: GroupLagOptions, signal: AbortSign
     await eachOffset(options, ({ id }) => wanted.set(partitionKey(id), id));
     await cache.refresh(wanted, signal);
     series = await sumLag(options, cache);
+    await eachOffset(options, (position) => findings.observe(position, cache.get(position.id)));
+    findings.endPass();
   }
 }
 

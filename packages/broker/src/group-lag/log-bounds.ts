@@ -10,6 +10,7 @@ export function logBounds(partitions: Partitions, ids: readonly PartitionId[]): 
     if (led.kind === "failed" || led.leadership.endUnknown !== undefined) return [];
     const { log } = led.partition;
     // Trailing markers are no lag: many consumers commit the offset after their last record.
-    return { id, logStart: log.logStart, highWatermark: log.recordsEnd(led.leadership.highWatermark) };
+    const { highWatermark, lastStableOffset } = led.leadership;
+    return { id, logStart: log.logStart, highWatermark: log.recordsEnd(highWatermark), stableEnd: log.recordsEnd(lastStableOffset) };
   });
 }

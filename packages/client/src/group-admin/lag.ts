@@ -6,6 +6,7 @@ import type { CallOptions } from "../call-options.ts";
 import type { ClientContext } from "../client-context.ts";
 import { type HeldPartition, heldPartitionNotes } from "../held-partitions.ts";
 import { TransactionAdmin } from "../transaction-admin.ts";
+import { deletedRecordNotes, healthNotes } from "./lag-notes.ts";
 import { byPartition, describeTopics, keyOf, type PartitionRange, partitionsOf, rangesOf } from "./partition-ranges.ts";
 import { describeGroup, fetchOffsets } from "./queries.ts";
 import { writeProblemNotes } from "./rebalance-notes.ts";
@@ -31,12 +32,12 @@ export interface GroupLag {
   readonly partitions: readonly PartitionLag[];
   /** The partitions with lag in which an open transaction holds back read-committed members. */
   readonly held: readonly HeldPartition[];
-  /** Sentences on why the lag cannot shrink, with advice. They contain text chosen by clients. */
+  /** Sentences on why the lag cannot shrink and on records that are or will be skipped, with advice. They contain text chosen by clients. */
   readonly notes: readonly string[];
 }
 
 export interface LagOptions extends CallOptions {
-  /** False skips the requests that look for open transactions, and leaves `held` empty. Default true. */
+  /** False skips the requests that look for open transactions and health warnings, and leaves `held` empty. Default true. */
   readonly findHeld?: boolean | undefined;
 }
 
@@ -60,7 +61,10 @@ export async function groupLag(context: ClientContext, groupId: string, { signal
     return { ...range, committed, lag, memberId: owners.get(keyOf(range))?.memberId };
   });
   const behind = partitions.filter(({ lag }) => lag > 0);
-  const held = findHeld && behind.length > 0 ? await new TransactionAdmin(context).heldPartitions(behind, { signal }) : [];
-  const notes = [...writeProblemNotes(writeProblem), ...heldPartitionNotes(held)];
+  const [held, warnings] =
+    findHeld && behind.length > 0
+      ? await Promise.all([new TransactionAdmin(context).heldPartitions(behind, { signal }), healthNotes(context, groupId, signal)])
+      : [[], []];
+  const notes = [...writeProblemNotes(writeProblem), ...heldPartitionNotes(held), ...warnings, ...deletedRecordNotes(partitions)];
   return { groupId, state, lag: partitions.reduce((sum, { lag }) => sum + lag, 0), partitions, held, notes };
 }

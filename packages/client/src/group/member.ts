@@ -66,7 +66,12 @@ export class Member implements OwnershipHost {
     this.timeouts = withDefaults(groupBounds, options);
     this.settings = memberSettings(topics, options, this.timeouts);
     const control: GroupControl = {
-      reset: ({ topic, partition, fetchFrom: from }, to) => void this.notify(() => options.onReset?.({ topic, partition, from, to })),
+      reset: ({ topic, partition, fetchFrom: from }, to) => {
+        if (options.onReset !== undefined) return void this.notify(() => options.onReset?.({ topic, partition, from, to }));
+        if (to <= from) return;
+        const what = `group ${options.group} skips ${to - from} unread record${to - from === 1 ? "" : "s"} of ${topic}-${partition}`;
+        context.warn(`${what}: offset ${from} was deleted, so it continues at ${to}; raise the topic's retention, or pass onReset`);
+      },
     };
     this.reader = new PartitionReader(context, control, { ...this.options, signal: undefined }, () => {});
     members.add(this);

@@ -53,7 +53,7 @@ function deletionGuard(group: Group, { topics }: DecisionContext): (topicId: Top
 }
 
 /** A classic group counts as subscribed to every topic while its subscriptions are changing or unreadable. */
-function subscriptionTest({ classic, topics }: Group, catalog: TopicCatalog): (topicId: TopicId) => boolean {
+export function subscriptionTest({ classic, topics }: Group, catalog: TopicCatalog): (topicId: TopicId) => boolean {
   if (classic === undefined) return (topicId) => isSubscribed(topics.get(topicId));
   const names = new Set(classic.members.flatMap(({ subscription }) => decodeSubscription(classic.protocolType, subscription)));
   return (topicId) => classic.isRebalancing || names.has(undefined) || names.has(catalog.get(topicId)?.name);
@@ -93,18 +93,27 @@ export function expireOffsets(group: Group, { nowMs, offsetsRetentionMs, topics 
   if (group.pending.size > 0) return [];
   const isOld = (timeMs: number | undefined) => timeMs === undefined || nowMs - timeMs >= offsetsRetentionMs;
   const isInUse = subscriptionTest(group, topics);
-  const isEmpty = group.members.size === 0 && !hasClassicMembers(group);
-  const emptiedAtMs = isEmpty ? group.classic?.changedAtMs : undefined;
-  // The progress of a queue's redrives lasts as long as its dead-letter topic, or finished jobs would run again.
-  const canExpire = !group.groupId.endsWith(redriveProgressSuffix);
-  const isAbandoned = (topicId: TopicId) =>
-    canExpire && !isInUse(topicId) && isOld(emptiedAtMs ?? group.topics.get(topicId)?.unsubscribedAtMs);
+  const isAbandoned = (topicId: TopicId) => canExpire(group) && !isInUse(topicId) && isOld(unsubscribedAtMs(group, topicId));
   const expired = offsetTombstones(
     group,
     ({ id, commitTimeMs }) => topics.get(id.topicId) === undefined || (isAbandoned(id.topicId) && isOld(commitTimeMs)),
   );
-  const isUnused = isEmpty && expired.length === group.offsets.size && isOld(group.metadata?.rebalances.at(-1)?.timeMs);
+  const isUnused = isEmpty(group) && expired.length === group.offsets.size && isOld(group.metadata?.rebalances.at(-1)?.timeMs);
   return isUnused ? deleteGroup(group) : [...expired, ...forgetTopics(group, isAbandoned)];
+}
+
+/** The progress of a queue's redrives lasts as long as its dead-letter topic, or finished jobs would run again. */
+export function canExpire({ groupId }: Group): boolean {
+  return !groupId.endsWith(redriveProgressSuffix);
+}
+
+/** When the group last subscribed to a topic that it no longer uses, if that is known. */
+export function unsubscribedAtMs(group: Group, topicId: TopicId): number | undefined {
+  return (isEmpty(group) ? group.classic?.changedAtMs : undefined) ?? group.topics.get(topicId)?.unsubscribedAtMs;
+}
+
+function isEmpty(group: Group): boolean {
+  return group.members.size === 0 && !hasClassicMembers(group);
 }
 
 function offsetTombstones({ groupId, offsets }: Group, matches: (offset: CommittedOffset) => boolean): GroupRecord[] {

@@ -4581,17 +4581,20 @@ export type LogBoundsResult = {
   readonly id: PartitionId;
   readonly logStart: Offset;
   readonly highWatermark: Offset;
+  readonly stableEnd: Offset | undefined;
 };
 export type LogBoundsResultInput = {
   readonly id: PartitionId;
   readonly logStart?: number | undefined;
   readonly highWatermark?: number | undefined;
+  readonly stableEnd?: number | undefined;
 };
 export function toLogBoundsResult(message: contract.LogBoundsResult, _bounds: Bounds): LogBoundsResult {
 return {
   id: { topicId: toTopicId(message.topicId, "topic_id"), partition: message.partition },
   logStart: toOffset(message.logStart, "log_start"),
   highWatermark: toOffset(message.highWatermark, "high_watermark"),
+  stableEnd: message.stableEnd != null ? toOffset(message.stableEnd, "stable_end") : undefined,
 };
 }
 export function fromLogBoundsResult(value: LogBoundsResultInput): contract.LogBoundsResultInput {
@@ -4599,6 +4602,7 @@ return {
   topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
   logStart: value.logStart,
   highWatermark: value.highWatermark,
+  stableEnd: value.stableEnd,
 };
 }
 
