@@ -57,7 +57,10 @@ test("a stopped group's deleted records and expiring offsets are reported", () =
     await varve.admin.deleteRecords("orders", [{ partition: 0, before: 3 }]);
     await cluster.pass(30_000);
     expect(await findingsOf(varve)).toMatchObject([{ kind: "group-offsets-expiring" }, { kind: "group-records-deleted" }]);
-    expect(await notesOf(varve)).toEqual([expect.stringContaining("offsets expire at"), expect.stringMatching(/^2 unread records were/)]);
+    expect(await notesOf(varve)).toEqual([
+      expect.stringContaining("offsets expire in 1 min"),
+      expect.stringMatching(/^2 unread records were/),
+    ]);
 
     const warnings: string[] = [];
     const returning = await cluster.connect({ onWarning: (text) => warnings.push(text) });

@@ -81,9 +81,11 @@ export class GroupFindings {
       const what = `group ${groupId} is not reading ${topicName}-${id.partition}, whose unread offsets ${offset} to ${logStart - 1} were deleted`;
       this.#add("group-records-deleted", position, what, next);
     }
-    if (logStart < highWatermark && expiresAtMs - this.#clock.wallMs() <= this.#offsetsRetentionMs / 2) {
-      const when = `${new Date(expiresAtMs).toISOString()} (offsets.retention.minutes)`;
-      const what = `group ${groupId} has unread records in ${topicName} and no member that reads it; its offsets expire at ${when}`;
+    const leftMs = expiresAtMs - this.#clock.wallMs();
+    if (logStart < highWatermark && leftMs <= this.#offsetsRetentionMs / 2) {
+      const minutes = Math.max(0, Math.floor(leftMs / 60_000));
+      const when = `${minutes < 120 ? `${minutes} min` : `${Math.floor(minutes / 60)} h`} (offsets.retention.minutes)`;
+      const what = `group ${groupId} has unread records in ${topicName} and no member that reads it; its offsets expire in ${when}`;
       this.#add("group-offsets-expiring", position, what, next);
     }
   }
