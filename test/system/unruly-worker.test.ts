@@ -15,6 +15,8 @@ async function drain(values: readonly string[], fault: "kill" | "block") {
     "jobs",
     values.map((value, at) => ({ value, partition: at % 3 })),
   );
+  await varve.admin.createTopic({ name: "reports", partitions: 1 });
+  await varve.send("reports", { value: "long" });
   const seen = { stdout: "", stderr: "", crashes: 0 };
   let child: ChildProcess;
   const start = () => {
@@ -28,9 +30,10 @@ async function drain(values: readonly string[], fault: "kill" | "block") {
   };
   start();
   onTestFinished(() => void child.kill("SIGTERM"));
-  const depths = async () => (await varve.admin.queues.describe("g")).partitions.map(({ status }) => status?.depth);
-  await expect.poll(depths, patiently).toEqual([0, 0, 0]);
-  const letters = await Array.fromAsync(varve.consume("dlq.g", { from: "earliest", until: "end" }));
+  const depths = async (group: string) => (await varve.admin.queues.describe(group)).partitions.map(({ status }) => status?.depth);
+  await expect.poll(() => depths("g"), patiently).toEqual([0, 0, 0]);
+  await expect.poll(() => depths("reporter"), patiently).toEqual([0]);
+  const letters = await Array.fromAsync(varve.consume(["dlq.g", "dlq.reporter"], { from: "earliest", until: "end" }));
   return { ...seen, done: seen.stdout.split("\n").filter(Boolean), letters: letters.map((letter) => letter.text()) };
 }
 
@@ -39,7 +42,7 @@ test("only the job that kills its workers is dead-lettered", { timeout: 120_000 
   const { done, letters, crashes, stderr } = await drain(values, "kill");
   expect(letters).toEqual(["poison"]);
   expect(new Set(done)).toEqual(new Set(values.filter((value) => value !== "poison")));
-  expect(crashes).toBeLessThanOrEqual(5);
+  expect(crashes).toBeLessThanOrEqual(6);
   expect(stderr).toContain("have outlived their workers");
 });
 

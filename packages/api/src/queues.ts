@@ -36,8 +36,8 @@ export interface AcquireRequest {
   readonly maxWaitMs: number;
   /**
    * How many jobs the worker may run together with these. A suspect, which is a job whose lock has expired
-   * repeatedly, is withheld unless it may have that many neighbours. Undefined if the jobs of one
-   * response are all that the worker runs; a suspect then limits the size of the response.
+   * repeatedly, is withheld unless it may have that many neighbours. 1 if the worker has made way
+   * for suspects, and undefined if it cannot. In both cases a suspect limits the size of the response.
    */
   readonly concurrency?: number | undefined;
 }
@@ -62,7 +62,7 @@ export interface AcquiredJobs {
   readonly lockMs: number;
   /** From receiving the request to choosing the jobs. With it a client can bound the locks' end. */
   readonly waitedMs: number;
-  /** A suspect was withheld, or is among the jobs of a request without `concurrency`. */
+  /** A suspect was withheld, or is among the jobs of a worker that has made way. */
   readonly hasSuspects: boolean;
 }
 
@@ -76,8 +76,8 @@ export type JobAction =
   | { readonly kind: "release"; readonly delayMs: number | undefined; readonly cause: string; readonly stack?: string | undefined }
   /** Dead-letters the job. */
   | { readonly kind: "reject"; readonly cause: string; readonly stack?: string | undefined }
-  /** Restarts the lock. */
-  | { readonly kind: "renew" }
+  /** Restarts the lock. With `isLeaving`, the worker is shutting down, and an expiry has the effect of "return". */
+  | { readonly kind: "renew"; readonly isLeaving?: boolean | undefined }
   /** The worker never started the job, or its shutdown interrupted it. It returns at once, and the delivery is not counted. */
   | { readonly kind: "return" };
 
@@ -107,7 +107,15 @@ export interface JobSummary {
 
 /** Why jobs wait, fail or are at risk. Later versions may add kinds. */
 export interface QueueProblem {
-  readonly kind: "dead-letters" | "open-transaction" | "failing-jobs" | "retention-overdue" | "retention-near" | "jobs-removed";
+  readonly kind:
+    | "dead-letters"
+    | "open-transaction"
+    | "failing-jobs"
+    | "retention-overdue"
+    | "retention-near"
+    | "jobs-removed"
+    | "suspects"
+    | "lock-limit";
   readonly what: string;
   readonly next: string;
 }

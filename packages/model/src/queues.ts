@@ -1,5 +1,7 @@
 // The record headers that queues read and write, and the limits that clients and brokers share.
 
+import { topicConfigTable } from "./config/topic-config.ts";
+
 export const queueHeaders = {
   /** Unix time in decimal milliseconds. No queue delivers the record earlier. */
   deliverAt: "varve.deliver.at",
@@ -21,6 +23,14 @@ export function isQueueHeader(name: string): boolean {
 export const deadLetterCauseLengthMax = 1_000;
 /** Characters of a failure's stack, with its causes, that are kept. */
 export const deadLetterStackLengthMax = 4_000;
+/**
+ * For a dead-letter topic that a client creates. A job that just fitted its topic must still fit with the
+ * added headers, and it waits for a person, so it does not expire unless that person says so.
+ */
+export const deadLetterTopicConfig: Readonly<Record<string, number>> = {
+  "max.message.bytes": topicConfigTable["max.message.bytes"].max,
+  "retention.ms": -1,
+};
 /** Follows a queue's id in the name of the consumer group that holds the progress of its redrives. */
 export const redriveProgressSuffix = ".redrive";
 

@@ -4014,6 +4014,10 @@ export interface AcknowledgementInput {
    * With RELEASE or REJECT. The first 4,000 characters go into a dead letter.
    */
   stack?: string | undefined;
+  /**
+   * With RENEW: the worker is shutting down, so an expiry has the effect of RETURN.
+   */
+  isLeaving?: boolean | undefined;
   _deliveryCount?: "deliveryCount" | undefined;
   _delayMs?: "delayMs" | undefined;
 }
@@ -4043,6 +4047,10 @@ export interface Acknowledgement {
    * With RELEASE or REJECT. The first 4,000 characters go into a dead letter.
    */
   stack: string;
+  /**
+   * With RENEW: the worker is shutting down, so an expiry has the effect of RETURN.
+   */
+  isLeaving: boolean;
   _deliveryCount?: "deliveryCount" | undefined;
   _delayMs?: "delayMs" | undefined;
 }
@@ -4075,8 +4083,8 @@ export interface AcquireRequestInput {
   maxWaitMs?: number | undefined;
   /**
    * How many jobs the worker may run together with these. A suspect, which is a job whose lock has expired
-   * repeatedly, is withheld unless it may have that many neighbours. 0 if the jobs of one response are
-   * all that the worker runs; a suspect then limits the size of the response.
+   * repeatedly, is withheld unless it may have that many neighbours. 1 if the worker has made way for
+   * suspects, and 0 if it cannot. In both cases a suspect limits the size of the response.
    */
   concurrency?: number | undefined;
 }
@@ -4109,8 +4117,8 @@ export interface AcquireRequest {
   maxWaitMs: number;
   /**
    * How many jobs the worker may run together with these. A suspect, which is a job whose lock has expired
-   * repeatedly, is withheld unless it may have that many neighbours. 0 if the jobs of one response are
-   * all that the worker runs; a suspect then limits the size of the response.
+   * repeatedly, is withheld unless it may have that many neighbours. 1 if the worker has made way for
+   * suspects, and 0 if it cannot. In both cases a suspect limits the size of the response.
    */
   concurrency: number;
 }
@@ -4148,7 +4156,7 @@ export interface AcquireResultInput {
    */
   waitedMs?: number | undefined;
   /**
-   * A suspect was withheld, or is among the jobs of a request without `concurrency`.
+   * A suspect was withheld, or is among the jobs of a worker that has made way.
    */
   hasSuspects?: boolean | undefined;
 }
@@ -4172,7 +4180,7 @@ export interface AcquireResult {
    */
   waitedMs: number;
   /**
-   * A suspect was withheld, or is among the jobs of a request without `concurrency`.
+   * A suspect was withheld, or is among the jobs of a worker that has made way.
    */
   hasSuspects: boolean;
 }

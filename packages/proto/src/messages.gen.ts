@@ -18281,6 +18281,7 @@ Acknowledgement.prototype.deliveryCount = null;
 Acknowledgement.prototype.delayMs = null;
 Acknowledgement.prototype.cause = "";
 Acknowledgement.prototype.stack = "";
+Acknowledgement.prototype.isLeaving = false;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(Acknowledgement.prototype, "_deliveryCount", {
@@ -18317,6 +18318,8 @@ if (m.cause != null && Object.hasOwnProperty.call(m, "cause"))
 w.uint32(66).string(m.cause);
 if (m.stack != null && Object.hasOwnProperty.call(m, "stack"))
 w.uint32(74).string(m.stack);
+if (m.isLeaving != null && Object.hasOwnProperty.call(m, "isLeaving"))
+w.uint32(80).bool(m.isLeaving);
 return w;
 };
 Acknowledgement.decode = function decode(r, l, e, n) {
@@ -18368,6 +18371,10 @@ case 9: {
 m.stack = r.string();
 break;
 }
+case 10: {
+m.isLeaving = r.bool();
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -18405,6 +18412,7 @@ d.lastOffset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.lon
 d.action = o.enums === String ? "JOB_ACTION_UNSPECIFIED" : 0;
 d.cause = "";
 d.stack = "";
+d.isLeaving = false;
 }
 if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
 d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
@@ -18451,6 +18459,9 @@ d.cause = m.cause;
 }
 if (m.stack != null && Object.hasOwnProperty.call(m, "stack")) {
 d.stack = m.stack;
+}
+if (m.isLeaving != null && Object.hasOwnProperty.call(m, "isLeaving")) {
+d.isLeaving = m.isLeaving;
 }
 return d;
 };

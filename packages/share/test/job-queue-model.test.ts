@@ -50,7 +50,7 @@ class Model {
   }
 
   expire(job) {
-    const isBlamed = job.excused === 2;
+    const isBlamed = job.excused === 4;
     if (!isBlamed) job.excused += 1;
     this.fail(job);
     job.isDead = isBlamed && job.count >= 3;

@@ -66,6 +66,16 @@ test("a worker says that it waits for the queue's state to have enough replicas"
     expect(warnings).toEqual([expect.stringMatching(/^a worker of queue g is waiting for jobs of jobs .*min\.insync\.replicas/)]);
   }));
 
+test("a worker is told that another holds all locks and finishes nothing", () =>
+  scenario({}, async ({ cluster, varve, work, until, findings, warnings }) => {
+    await varve.admin.queues.configure("g", { set: { "share.partition.max.record.locks": 3 } });
+    await varve.send("jobs", numbered(5));
+    const { jobs } = work({ concurrency: 3 }, () => cluster.pass(30_000));
+    await until(() => jobs.length === 3);
+    await cluster.pass(20_000);
+    expect([await findings(), warnings]).toEqual([["queue-lock-limit"], [expect.stringContaining("share.partition.max.record.locks")]]);
+  }));
+
 test("a failure that ready() reports is no unhandled rejection", () =>
   scenario({}, async ({ cluster, varve }) => {
     const unhandled: unknown[] = [];

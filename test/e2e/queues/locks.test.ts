@@ -37,7 +37,7 @@ test("without renewals, the signal aborts before the lock can expire and prefetc
   scenario({}, async ({ cluster, varve, work, until }) => {
     await varve.send("jobs", numbered(50));
     const { jobs } = work({ lockMs: 200 }, async (job) => {
-      if (job.offset !== 10 || job.deliveryCount > 1) return;
+      if (jobs.length !== 11) return;
       cluster.pause(1, 2_000);
       await aborted(job.signal);
     });

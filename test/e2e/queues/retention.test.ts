@@ -33,6 +33,14 @@ test("a backoff or a delay that ends after the record's retention is kept", () =
     expect(jobs.map((job) => job.text())).toEqual(["postponed", "postponed", "delayed", "postponed"]);
   }));
 
+test("dead letters do not expire", () =>
+  scenario({}, async ({ cluster, varve, work }) => {
+    await varve.send("jobs", { value: "a" });
+    work({}, (job) => job.reject());
+    await cluster.pass(1_000);
+    expect(await varve.admin.describeConfigs("dlq.g")).toContainEqual(expect.objectContaining({ key: "retention.ms", value: "-1" }));
+  }));
+
 test("deleting a queue releases the records that it kept", () =>
   scenario({ config }, async ({ cluster, varve, prepare, read }) => {
     await varve.admin.alterConfigs("jobs", { set: { "retention.ms": 1_000 } });

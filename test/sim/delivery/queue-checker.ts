@@ -39,6 +39,8 @@ export interface Delivery {
   /** The deliveries whose handlers are running in the same worker. Also identifies that worker. */
   readonly worker: Set<Delivery>;
   readonly startMs: number;
+  /** Its worker began to shut down while it ran. */
+  isLeaving?: true;
   outcome?: "failed" | "rejected" | "interrupted" | "accepting";
 }
 
@@ -78,6 +80,8 @@ export interface QueueCheckerOptions {
 }
 
 export const rejectCause = "on purpose";
+/** An SDK worker runs a job alone after four expiries, whatever its attempts. */
+const aloneDelivery = 5;
 const expiryCause = "the job's lock expired";
 /** A worker waits 30 s for other jobs before it starts a suspect; this allows for a fast clock. */
 const drainMs = 10_000;
@@ -103,7 +107,8 @@ export class QueueChecker {
     if (isCopy && !isRedriven) this.#fail("Q7", `${name} was redriven for another queue, but delivered`);
     if (sent.isStored === "no") this.#failUnlessLost("T1", `${name} of an aborted transaction was delivered`);
     const earlier = job.deliveries.filter((other) => other.count === count);
-    if (earlier.some(({ outcome }) => outcome !== "interrupted")) this.#failUnlessLost("Q5", `${name} had delivery ${count} twice`);
+    if (earlier.some(({ outcome, isLeaving }) => outcome !== "interrupted" && !isLeaving))
+      this.#failUnlessLost("Q5", `${name} had delivery ${count} twice`);
     else if (earlier.length > 0) this.#options.count("delivery count reused after an interruption");
     if (!this.#mayStart(delivery)) this.#failUnlessLost("Q2", `${name} has delivery ${count} after it was accepted`);
     // Wall clocks count whole milliseconds.
@@ -177,7 +182,7 @@ export class QueueChecker {
   /** A job that one more expiry would dead-letter has its worker to itself. */
   #checkIsolation(delivery: Delivery): void {
     const { worker, startMs } = delivery;
-    const isLast = ({ job, count }: Delivery) => count - failuresOf(job) >= Math.max(2, this.#options.attempts);
+    const isLast = ({ job, count }: Delivery) => count - failuresOf(job) >= aloneDelivery;
     if (isLast(delivery)) this.#options.count("suspect delivered alone");
     for (const other of worker) {
       if (other.job === delivery.job || !(isLast(other) || (isLast(delivery) && startMs - other.startMs < drainMs))) continue;
@@ -195,7 +200,7 @@ export class QueueChecker {
       count(job.sent.isPoison && !job.isCopy ? "poison job dead-lettered" : "job dead-lettered by a fault while alone");
     const isJustified =
       cause === expiryCause
-        ? deliveryCount >= Math.max(2, attempts)
+        ? deliveryCount >= aloneDelivery
         : cause === rejectCause
           ? job.deliveries.some(({ outcome }) => outcome === "rejected")
           : failuresOf(job) >= attempts;

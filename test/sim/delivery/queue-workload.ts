@@ -159,7 +159,17 @@ export class QueueWorkload {
     const end = () => (hasEnded = true);
     run.then(end, end);
     run.ready().then(() => (queue.isReady ||= !hasEnded), end);
-    return run;
+    const leave = () => {
+      for (const delivery of running) delivery.isLeaving = true;
+    };
+    own.signal?.addEventListener("abort", leave);
+    const { close } = run;
+    return Object.assign(run, {
+      close() {
+        leave();
+        close();
+      },
+    });
   }
 
   #queue(group: string, topic: string, sent: readonly SentJob[]): Queue {

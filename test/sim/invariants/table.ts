@@ -153,7 +153,7 @@ export const invariantTable = {
   },
   Q3: { statement: "No job is delivered before it is due.", checkedBy: [queues], provenBy: ["143-delay-ends-early"] },
   Q4: { statement: "The jobs of a key run in order.", checkedBy: [queues], provenBy: ["142-key-released-in-backoff"] },
-  Q5: { statement: "A delivery count is reused only after a shutdown interrupted that delivery.", checkedBy: [queues], provenBy: [] },
+  Q5: { statement: "A delivery count is reused only after its worker began to shut down.", checkedBy: [queues], provenBy: [] },
   Q6: {
     statement: "A job is dead-lettered only for its own failures, or for a lock that expired while it ran alone.",
     checkedBy: [queues],

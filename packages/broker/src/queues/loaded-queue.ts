@@ -66,6 +66,8 @@ export class LoadedQueue {
   #config: QueueConfig;
   #timer: { readonly handle: Timer; readonly atMs: number } | undefined;
   #lastUseMs = 0;
+  /** When a suspect last limited a response (monotonic). */
+  #suspectMs = Number.NEGATIVE_INFINITY;
   /** Since when a status has found records held back at this offset (monotonic). */
   #heldAt: { readonly offset: number; readonly sinceMs: number } | undefined;
 
@@ -150,8 +152,11 @@ export class LoadedQueue {
         if (record === undefined) break;
         const bytes = recordBytes(record);
         if (bytes > allowance.bytes && allowance.taken > 0) return;
-        if (job.excused > 0 && !admitSuspect(concurrencyMaxOf(job, this.jobs.settings), allowance, share)) return;
-        share.taken.push({ record, deliveryCount: lock(job, now) });
+        const concurrencyMax = concurrencyMaxOf(job, this.jobs.settings, allowance.concurrency !== undefined);
+        const isAdmitted = admit(concurrencyMax, allowance, share);
+        if (share.hasSuspects) this.#suspectMs = now.monotonicMs;
+        if (!isAdmitted) return;
+        share.taken.push({ record, deliveryCount: lock(job, now, concurrencyMax === 1) });
         allowance.records -= 1;
         allowance.bytes -= bytes;
         allowance.taken += 1;
@@ -182,7 +187,16 @@ export class LoadedQueue {
     const heldBackMs = Math.floor(now.monotonicMs - (this.#heldAt?.sinceMs ?? now.monotonicMs));
     const counted = jobs.status(highWatermark, now);
     const status = { ...counted, heldBack, oldestAgeMs: Math.max(counted.oldestAgeMs, heldBackMs) };
-    const problems = queueProblems(this.#context, { place, jobs, status, deadLetterFailure: this.#deadLetters.failure, heldBackMs, now });
+    const problems = queueProblems(this.#context, {
+      place,
+      jobs,
+      status,
+      deadLetterFailure: this.#deadLetters.failure,
+      heldBackMs,
+      sinceSuspectMs: now.monotonicMs - this.#suspectMs,
+      sinceServedMs: now.monotonicMs - this.lastServedMs,
+      now,
+    });
     return { ...status, problems: [...problems], lastError: jobs.failures?.lastCause ?? "" };
   }
 
@@ -252,10 +266,11 @@ export class LoadedQueue {
 }
 
 /** Whether a job that may have `concurrencyMax - 1` neighbours can join the response. If so, it limits the rest. */
-function admitSuspect(concurrencyMax: number, allowance: Allowance, share: Share): boolean {
+function admit(concurrencyMax: number, allowance: Allowance, share: Share): boolean {
   if (concurrencyMax === Number.POSITIVE_INFINITY) return true;
-  share.hasSuspects ||= concurrencyMax < (allowance.concurrency ?? Number.POSITIVE_INFINITY);
-  if (concurrencyMax < (allowance.concurrency ?? 0) || concurrencyMax <= allowance.taken) return false;
+  const { concurrency = 1 } = allowance;
+  share.hasSuspects ||= concurrency === 1 || concurrencyMax < concurrency;
+  if (concurrencyMax < concurrency || concurrencyMax <= allowance.taken) return false;
   allowance.records = Math.min(allowance.records, concurrencyMax - allowance.taken);
   return true;
 }

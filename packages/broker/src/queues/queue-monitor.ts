@@ -24,8 +24,15 @@ interface TopicReport {
 const refreshIntervalMs = 5_000;
 const concurrentGroups = 32;
 /** The others have a finding of their own, from the partition's leader or the transaction's coordinator. */
-const healthKinds: readonly QueueProblem["kind"][] = ["dead-letters", "retention-near", "jobs-removed", "failing-jobs"];
-const workerKinds: readonly QueueProblem["kind"][] = ["dead-letters", "open-transaction"];
+const healthKinds: readonly QueueProblem["kind"][] = [
+  "dead-letters",
+  "retention-near",
+  "jobs-removed",
+  "lock-limit",
+  "suspects",
+  "failing-jobs",
+];
+const workerKinds: readonly QueueProblem["kind"][] = ["dead-letters", "open-transaction", "lock-limit"];
 
 export class QueueMonitor {
   readonly #context: QueueContext;

@@ -10,16 +10,22 @@ import type { QueueContext, QueuePlace } from "./queue-context.ts";
 export interface QueueCondition {
   readonly place: QueuePlace;
   readonly jobs: JobQueue;
-  readonly status: Pick<QueuePartitionStatus, "startOffset" | "depth" | "oldestAgeMs" | "heldBack">;
+  readonly status: Pick<QueuePartitionStatus, "startOffset" | "depth" | "oldestAgeMs" | "heldBack" | "locked" | "delayed">;
   /** Why the last dead letter could not be stored. */
   readonly deadLetterFailure: string | undefined;
   /** How long the same open transaction has been seen to hold back records. */
   readonly heldBackMs: number;
+  /** Since a suspect last limited a response, and since a job was last locked. */
+  readonly sinceSuspectMs: number;
+  readonly sinceServedMs: number;
   readonly now: Instant;
 }
 
 /** A backlog is reported when it has used this share of a limit that would delete it. */
 const warningShare = 0.5;
+const suspectsReportedMs = 60_000;
+/** A busy queue is at its limit of locks all the time, so only a stalled one is reported. */
+const lockLimitMs = 10_000;
 const failuresMin = 5;
 const failuresReportedMs = 600_000;
 const removalReportedMs = 86_400_000;
@@ -36,6 +42,20 @@ export function* queueProblems(context: QueueContext, condition: QueueCondition)
       kind: "open-transaction",
       what: `an open transaction has held back the jobs of queue ${groupId} in ${where} for over ${Math.floor(heldBackMs / 1_000)} s`,
       next: "`varve txn ls` shows it; if its producer is gone, run `varve txn abort`",
+    };
+  }
+  if (condition.sinceSuspectMs < suspectsReportedMs && status.depth > status.delayed) {
+    yield {
+      kind: "suspects",
+      what: `jobs of queue ${groupId} in ${where} have outlived several workers, so workers run few jobs at a time to find the one to blame`,
+      next: `it ends by itself; \`varve queue peek ${groupId}\` shows their delivery counts`,
+    };
+  }
+  if (!jobs.canLock && condition.sinceServedMs >= lockLimitMs && status.depth > status.locked + status.delayed) {
+    yield {
+      kind: "lock-limit",
+      what: `workers of queue ${groupId} hold all ${status.locked} locks that ${where} allows and finish no job, so other jobs wait`,
+      next: "look for stalled handlers, lower their concurrency, or raise share.partition.max.record.locks",
     };
   }
   const { failures, history } = jobs;

@@ -49,7 +49,9 @@ export class RetentionGates {
     const partition = partitions.get(id);
     // A partition exists before its image is published, and that image may hold the queue topic.
     if (partition === undefined || !metadata.image.topics.has(id.topicId)) return async () => offsetZero;
-    if (this.#router.topic !== undefined && this.protects(partition) && !isInternal(metadata.image, partition.topicName)) {
+    // A follower may not have heard of the first queue yet.
+    const mayHaveQueues = this.#router.topic !== undefined || partition.role !== "leader";
+    if (mayHaveQueues && this.protects(partition) && !isInternal(metadata.image, partition.topicName)) {
       return (wanted) => this.#limit(partition, wanted);
     }
     this.#held.delete(partition);

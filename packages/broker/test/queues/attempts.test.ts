@@ -34,15 +34,19 @@ test.each([
 
 test("a suspect is withheld from a worker that would run it beside others", () =>
   withQueues(async (rig) => {
-    await rig.configure({ ...settings, "share.delivery.count.limit": 2 });
+    await rig.configure({ ...settings, "share.delivery.count.limit": 1 });
     await rig.send(numbers(2));
-    await rig.acquire();
-    await rig.sleep(1_100);
     const request = { groupId: "g", memberId: "a", partitions: [{ topicId: orders, partition: 0 }], from: "earliest" };
     const acquire = async (concurrency) =>
       (await rig.api.acquire({ ...request, maxRecords: 9, maxBytes: 1e6, maxWaitMs: 60_000, concurrency }, signal))[0].value;
+    // However few its attempts, a job takes all steps, so that one crash does not make a worker serial.
+    for (const concurrency of [100, 100, 64, 8]) {
+      expect(await acquire(concurrency)).toMatchObject({ ranges: [{ firstOffset: 0, lastOffset: 1 }], hasSuspects: false });
+      await rig.sleep(1_100);
+    }
     expect(await acquire(2)).toMatchObject({ ranges: [], hasSuspects: true });
-    expect(await acquire(undefined)).toMatchObject({ ranges: [{ firstOffset: 0, lastOffset: 0 }], hasSuspects: true });
+    expect((await rig.api.describeQueue("g", signal)).partitions[0].status.value.problems).toMatchObject([{ kind: "suspects" }]);
+    expect(await acquire(1)).toMatchObject({ ranges: [{ firstOffset: 0, lastOffset: 0 }], hasSuspects: true });
   }));
 
 test("a neighbour's crash leaves a job all its attempts", () =>

@@ -1,7 +1,7 @@
 // `varve.admin.queues`: inspects, configures, redrives, purges and deletes queues.
 
 import type { QueueSummary } from "@varve/api";
-import { ClusterError, type Offset, toFailure, topicConfigTable } from "@varve/model";
+import { ClusterError, deadLetterTopicConfig, type Offset, toFailure } from "@varve/model";
 import type { ChangeOptions, ConfigChanges, TopicSpec } from "../admin-options.ts";
 import type { CallOptions } from "../call-options.ts";
 import type { ClientContext } from "../client-context.ts";
@@ -93,8 +93,7 @@ export class QueueAdmin {
     const deadLetterTopic = set.get(deadLetterTopicKey);
     if (deadLetterTopic && !validateOnly) {
       await alter(true);
-      // A job that just fitted its topic must still fit with the dead letter's headers.
-      const spec = { name: deadLetterTopic, config: { "max.message.bytes": topicConfigTable["max.message.bytes"].max } };
+      const spec = { name: deadLetterTopic, config: deadLetterTopicConfig };
       const existing = await describeTopics(this.#context, [deadLetterTopic], "skip", signal);
       if (existing.length === 0) await this.#topics.createTopic(spec, { signal });
     }

@@ -43,6 +43,11 @@ function continues(last: PendingAck, next: PendingAck): boolean {
     next.lease.job.offset === last.lease.job.offset + 1 &&
     next.lease.deliveryCount === last.lease.deliveryCount &&
     next.action.kind === last.action.kind &&
+    isLeaving(next.action) === isLeaving(last.action) &&
     !("cause" in next.action || next.isAlone || last.isAlone)
   );
+}
+
+function isLeaving(action: JobAction): boolean {
+  return action.kind === "renew" && action.isLeaving === true;
 }

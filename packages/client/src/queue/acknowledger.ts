@@ -26,9 +26,6 @@ const noLeader: Failure = { code: "LEADER_NOT_AVAILABLE", message: "the partitio
 const topicDeleted: Failure = { code: "INVALID_RECORD_STATE", message: "the topic was deleted" };
 const workerClosed: Failure = { code: "INVALID_REQUEST", message: "the worker is closed" };
 
-/** Characters of causes and stacks after which a request is full. */
-const textLengthMax = 500_000;
-
 export class Acknowledger {
   readonly #options: AcknowledgerOptions;
   readonly #waiting = new Map<QueuePartition, PendingAck[]>();
@@ -102,7 +99,7 @@ export class Acknowledger {
       else if (leader !== undefined && !this.#busyLeaders.has(leader)) {
         const request = byLeader.get(leader) ?? [];
         const ranges = rangesOf(live);
-        const free = countThatFits(request, ranges);
+        const free = entriesPerCallMax - request.length;
         byLeader.set(leader, request.concat(ranges.slice(0, free)));
         live = ranges.slice(free).flat();
       }
@@ -175,14 +172,4 @@ export class Acknowledger {
     this.#drained?.resolve();
     this.#drained = undefined;
   }
-}
-
-/** How many of `ranges` can join `request`. */
-function countThatFits(request: readonly AckRange[], ranges: readonly AckRange[]): number {
-  const textLength = ([ack]: AckRange) => ("cause" in ack!.action ? ack!.action.cause.length + (ack!.action.stack?.length ?? 0) : 0);
-  let length = request.reduce((sum, range) => sum + textLength(range), 0);
-  let count = 0;
-  for (; count < ranges.length && request.length + count < entriesPerCallMax && length < textLengthMax; count += 1)
-    length += textLength(ranges[count]!);
-  return count;
 }

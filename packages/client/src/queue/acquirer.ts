@@ -19,6 +19,7 @@ import { type Grant, Lease } from "./lease.ts";
 import type { Leases } from "./leases.ts";
 import type { PrefetchBuffer } from "./prefetch-buffer.ts";
 import type { QueuePartition, QueuePartitions } from "./queue-partitions.ts";
+import type { SuspectTurns, TurnTaker } from "./suspect-turns.ts";
 
 /** Closing waits for long polls, since cancelling one could strand the jobs in its response. */
 const longPollMs = 500;
@@ -31,6 +32,7 @@ const unsettledAcksMax = 20_000;
 
 /** How long ordinary jobs may keep a suspect waiting. Having run this long, they are unlikely to kill the worker. */
 const drainMsMax = 30_000;
+const drainPollMs = 100;
 
 export interface AcquirerOptions {
   readonly context: ClientContext;
@@ -43,6 +45,7 @@ export interface AcquirerOptions {
   readonly buffer: PrefetchBuffer;
   readonly leases: Leases;
   readonly acks: Acknowledger;
+  readonly turns: SuspectTurns;
   readonly onPositioned: () => void;
   readonly onSuspects: (partition: QueuePartition) => void;
   readonly onFailure: (error: unknown) => void;
@@ -56,20 +59,36 @@ interface Source {
   rotation: number;
 }
 
-export class Acquirer {
+/** A partition with suspects. */
+interface Focus {
+  readonly partition: QueuePartition;
+  /** Until when the worker waits for ordinary jobs (monotonic). Set when its turn begins. */
+  drainUntilMs?: number;
+}
+
+export class Acquirer implements TurnTaker {
   readonly #options: AcquirerOptions;
   /** The least recently asked first. */
   readonly #sources = new Map<NodeId, Source>();
   readonly #alarm: Alarm;
   readonly #waits = new WeakMap<QueuePartition, Wait>();
-  /** The partition with suspects, and until when the worker waits for its ordinary jobs (monotonic). */
-  #focus: { readonly partition: QueuePartition; readonly drainUntilMs: number } | undefined;
+  #focus: Focus | undefined;
   #isScheduled = false;
   #isStopped = false;
 
   constructor(options: AcquirerOptions) {
     this.#options = options;
     this.#alarm = new Alarm(options.context.ports.clock, () => this.wake());
+    options.turns.takers.add(this);
+  }
+
+  get isUnsettled(): boolean {
+    const { acks, leases } = this.#options;
+    return [...this.#sources.values()].some(({ request }) => request !== undefined) || acks.unsettled > 0 || leases.holdsSuspects;
+  }
+
+  get holdsJobs(): boolean {
+    return this.#options.leases.held > 0;
   }
 
   /** Sends the requests that are due, at the end of this turn of the event loop. */
@@ -82,17 +101,19 @@ export class Acquirer {
   /** Resolves when the requests in flight have ended. */
   async stop(): Promise<void> {
     this.#isStopped = true;
+    this.#options.turns.takers.delete(this);
+    this.#options.turns.pass(this);
     this.#alarm.cancel();
     await Promise.all([...this.#sources.values()].map(({ request }) => request?.done));
   }
 
   #sendDue(): void {
-    const { context, buffer, acks } = this.#options;
+    const { context, buffer, acks, turns } = this.#options;
     this.#isScheduled = false;
-    if (this.#isStopped || acks.unsettled >= unsettledAcksMax) return;
+    if (this.#isStopped || acks.unsettled >= unsettledAcksMax || turns.excludes(this)) return;
     const nowMs = context.ports.clock.monotonicMs();
     const byLeader = this.#partitionsByLeader(nowMs);
-    if (this.#focus !== undefined && this.#sendFocused(byLeader, nowMs)) return;
+    if (this.#focus !== undefined && this.#sendFocused(this.#focus, byLeader, nowMs)) return;
     const { wanted, ahead } = buffer;
     const sources = [...this.#sources].filter(([leader]) => byLeader.has(leader));
     const backlogged = sources.filter(([, { hasBacklog }]) => hasBacklog).length;
@@ -117,23 +138,30 @@ export class Acquirer {
   }
 
   /** @returns false if the worker may go back to its other partitions. */
-  #sendFocused(byLeader: ReadonlyMap<NodeId, readonly QueuePartition[]>, nowMs: number): boolean {
-    const { buffer, leases, acks, concurrency } = this.#options;
-    const { partition, drainUntilMs } = this.#focus!;
-    // A crash would also be blamed on jobs whose acks are still on their way.
-    const isInFlight = [...this.#sources.values()].some(({ request }) => request !== undefined);
-    if (isInFlight || acks.unsettled > 0 || leases.holdsSuspects) return true;
+  #sendFocused(focus: Focus, byLeader: ReadonlyMap<NodeId, readonly QueuePartition[]>, nowMs: number): boolean {
+    const { buffer, turns, concurrency } = this.#options;
+    const { partition } = focus;
     const { leader } = partition;
+    const takers = [...turns.takers];
+    turns.take(this);
+    focus.drainUntilMs ??= nowMs + drainMsMax;
+    // The other workers do not wake this one.
+    this.#alarm.at(nowMs + drainPollMs);
+    if (takers.some(({ isUnsettled }) => isUnsettled)) return true;
     if (leader === undefined || !byLeader.get(leader)?.includes(partition)) {
-      this.#focus = undefined;
+      this.#endFocus();
       return false;
     }
-    if (leases.held > 0 && nowMs < drainUntilMs) this.#alarm.at(drainUntilMs);
-    else if (buffer.wanted > 0) {
+    if (buffer.wanted > 0 && (nowMs >= focus.drainUntilMs || !takers.some(({ holdsJobs }) => holdsJobs))) {
       const source = this.#sources.get(leader)!;
       source.request = { sentAtMs: nowMs, reserved: 0, done: this.#acquire(leader, source, [partition], concurrency, 0) };
     }
     return true;
+  }
+
+  #endFocus(): void {
+    this.#focus = undefined;
+    this.#options.turns.pass(this);
   }
 
   /** Leaves out the partitions in backoff. */
@@ -170,7 +198,7 @@ export class Acquirer {
     const asked = led.slice(source.rotation, source.rotation + entriesPerCallMax);
     const isFocused = this.#focus !== undefined;
     // Prefetched jobs and unsent acks make even one handler a neighbour.
-    const concurrency = isFocused ? undefined : Math.max(2, this.#options.concurrency);
+    const concurrency = isFocused ? 1 : Math.max(2, this.#options.concurrency);
     const limits = { maxRecords, maxBytes: acquireBytesMax, maxWaitMs, concurrency };
     const request = { groupId, memberId, partitions: asked.map(({ id }) => id), from, ...limits };
     const sentAtMs = context.ports.clock.monotonicMs();
@@ -183,9 +211,9 @@ export class Acquirer {
     });
     const received = outcomes.reduce((sum, outcome, at) => sum + this.#onOutcome(asked[at]!, outcome, sentAtMs, isFocused), 0);
     const suspected = asked[outcomes.findIndex((outcome) => outcome.kind === "ok" && outcome.value.hasSuspects)];
-    if (isFocused && suspected === undefined) this.#focus = undefined;
+    if (isFocused && suspected === undefined) this.#endFocus();
     if (suspected !== undefined && this.#focus === undefined) {
-      this.#focus = { partition: suspected, drainUntilMs: context.ports.clock.monotonicMs() + drainMsMax };
+      this.#focus = { partition: suspected };
       this.#options.onSuspects(suspected);
     }
     source.hasBacklog = received >= maxRecords;

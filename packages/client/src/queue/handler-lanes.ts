@@ -32,7 +32,7 @@ async function runLane(worker: QueueWorker, handler: JobHandler): Promise<void> 
     if (!worker.start(lease, startMs)) continue;
     try {
       await handler(lease.job);
-      finish(worker, lease, accept);
+      finish(worker, lease, actionOnReturn(worker, lease));
     } catch (thrown) {
       // A handler often throws a bare AbortError, which hides why its signal aborted.
       const error = lease.hasTimedOut ? lease.signal.reason : thrown;
@@ -41,6 +41,15 @@ async function runLane(worker: QueueWorker, handler: JobHandler): Promise<void> 
     }
     buffer.measure(clock.monotonicMs() - startMs);
   }
+}
+
+/** A handler that watches its signal may have returned without finishing its job. */
+function actionOnReturn(worker: QueueWorker, lease: Lease): JobAction {
+  if (!lease.isWatched || !lease.isAborted || lease.state !== "running") return accept;
+  if (!lease.hasTimedOut) return { kind: "release", delayMs: undefined, ...failureOf(lease.signal.reason) };
+  // The application set this limit, and may use it to cut optional work short.
+  worker.warnings.returnedAfterTimeout(lease);
+  return accept;
 }
 
 function finish(worker: QueueWorker, lease: Lease, action: JobAction): void {

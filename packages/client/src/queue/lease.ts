@@ -43,9 +43,11 @@ export class Lease implements JobLock {
   isLost = false;
   /** The application has let go of the job, so it will not acknowledge it again. */
   isLeft = false;
-  /** The worker's own shutdown has aborted the job, so its failure is no attempt. */
+  /** A shutdown or an outage has aborted the job, so its failure is no attempt. */
   isInterrupted = false;
   isAccepted = false;
+  /** The application has read the signal, so it may stop early when that aborts. */
+  isWatched = false;
   readonly #owner: LeaseOwner;
   /** Created on first use, since a signal costs more than the rest of a job. */
   #controller: AbortController | undefined;
@@ -68,6 +70,7 @@ export class Lease implements JobLock {
   }
 
   get signal(): AbortSignal {
+    this.isWatched = true;
     this.#controller ??= new AbortController();
     return this.#controller.signal;
   }

@@ -36,6 +36,7 @@ export class Leases implements LeaseOwner {
   readonly #alarm: Alarm;
   #running = 0;
   #finished: PromiseWithResolvers<void> | undefined;
+  #isLeaving = false;
   #isDisposed = false;
 
   constructor(options: LeasesOptions) {
@@ -115,6 +116,13 @@ export class Leases implements LeaseOwner {
     });
   }
 
+  /** Tells the leaders that the worker is shutting down, so that its jobs lose no attempt if it is killed. */
+  leave(): void {
+    this.#isLeaving = true;
+    const nowMs = this.#options.clock.monotonicMs();
+    for (const lease of this.#held) if (lease.state === "running" && !lease.isLost) this.#renew(lease, nowMs);
+  }
+
   /** Aborts the running jobs for the worker's sake. Those that then fail lose no attempt. */
   interruptRunning(reason: unknown): void {
     for (const lease of [...this.#held]) {
@@ -160,9 +168,11 @@ export class Leases implements LeaseOwner {
     return lease.deliveryCount > (this.#lateAccepts.get(keyOf(lease))?.deliveryCount ?? Number.POSITIVE_INFINITY);
   }
 
-  /** A renewal was long due, and was not even begun. */
-  #checkBlocked(lease: Lease, nowMs: number): void {
-    if (nowMs >= lease.trustedUntilMs && !lease.isRenewing && !lease.isAborted) this.#options.onBlocked(lease, nowMs - lease.lockedAtMs);
+  /** Whether a renewal was long due, and was not even begun. */
+  #checkBlocked(lease: Lease, nowMs: number): boolean {
+    const isBlocked = nowMs >= lease.trustedUntilMs && !lease.isRenewing && !lease.isAborted;
+    if (isBlocked) this.#options.onBlocked(lease, nowMs - lease.lockedAtMs);
+    return isBlocked;
   }
 
   /** The leader rejected the delay of a release, so the worker still holds the lock. */
@@ -184,11 +194,14 @@ export class Leases implements LeaseOwner {
     const nowMs = this.#options.clock.monotonicMs();
     for (const lease of this.#accepting) this.#watchAccept(lease, nowMs);
     for (const lease of this.#held) {
-      if (lease.state === "running") this.#checkBlocked(lease, nowMs);
+      const isBlocked = lease.state === "running" && this.#checkBlocked(lease, nowMs);
       if (!lease.isRenewing && !lease.isLost && nowMs >= lease.lockedAtMs + lease.grant.lockMs * renewFromShare) this.#renew(lease, nowMs);
       // Renewals go on, because the lock may have survived: a new leader restarts it.
-      if (!lease.isAborted && nowMs >= lease.trustedUntilMs)
+      if (!lease.isAborted && nowMs >= lease.trustedUntilMs) {
+        // A job that blocks its own renewals must not be given back for free each time.
+        lease.isInterrupted = !isBlocked;
         lease.abort(new ClusterError("REQUEST_TIMED_OUT", `${lease.name}: the lock was not renewed in time, and may have expired`));
+      }
       if (nowMs >= lease.timeoutAtMs) this.#timeOut(lease, nowMs);
       if (lease.state !== "finished") this.#schedule(lease);
     }
@@ -196,7 +209,7 @@ export class Leases implements LeaseOwner {
 
   #renew(lease: Lease, nowMs: number): void {
     lease.isRenewing = true;
-    this.#options.acks.add(lease, { kind: "renew" }, (error, sentAtMs = nowMs) => {
+    this.#options.acks.add(lease, { kind: "renew", isLeaving: this.#isLeaving && !lease.hasTimedOut }, (error, sentAtMs = nowMs) => {
       lease.isRenewing = false;
       if (lease.state === "finished") return;
       if (error === undefined) lease.lockedAtMs = sentAtMs;
@@ -214,6 +227,7 @@ export class Leases implements LeaseOwner {
     lease.timeoutAtMs = lease.hasTimedOut ? Number.POSITIVE_INFINITY : nowMs + closeTimeoutMs;
     if (lease.hasTimedOut) return onStuck(error);
     lease.hasTimedOut = true;
+    lease.isInterrupted = false;
     lease.abort(error);
   }
 }

@@ -18,6 +18,7 @@ import type { Lease } from "./lease.ts";
 import { Leases } from "./leases.ts";
 import { PrefetchBuffer } from "./prefetch-buffer.ts";
 import { QueuePartitions } from "./queue-partitions.ts";
+import type { SuspectTurns } from "./suspect-turns.ts";
 import { type WorkOptions, workBounds } from "./work-options.ts";
 import { WorkerWarnings } from "./worker-warnings.ts";
 
@@ -34,6 +35,8 @@ export interface QueueWorkerOptions {
   readonly options: WorkOptions;
   /** The client's open workers. This one is among them until it has closed. */
   readonly workers: Set<QueueWorker>;
+  /** Shared by the workers that make way for each other's suspects. */
+  readonly turns: SuspectTurns;
   /** Whether one loop takes the jobs, instead of `concurrency` handlers. */
   readonly isLoop: boolean;
   /** The settings for a group that has none. */
@@ -70,7 +73,7 @@ export class QueueWorker {
   #closeTimer: Timer | undefined;
 
   /** @throws {ClusterError} for invalid options. */
-  constructor({ context, topics, options, workers, isLoop, newGroup, prepare }: QueueWorkerOptions) {
+  constructor({ context, topics, options, workers, turns, isLoop, newGroup, prepare }: QueueWorkerOptions) {
     const { clock, entropy } = context.ports;
     const { group: groupId, from: start = "earliest" } = options;
     if (typeof groupId !== "string") throw new ClusterError("INVALID_CONFIG", "the group option must be the name of a share group");
@@ -116,6 +119,7 @@ export class QueueWorker {
       buffer,
       leases,
       acks,
+      turns,
       onPositioned: () => this.#checkReady(),
       onSuspects: (partition) => warnings.isolating(partition),
       onFailure,
@@ -153,6 +157,7 @@ export class QueueWorker {
     this.#closeTimer = this.context.ports.clock.setTimer(this.limits.closeTimeoutMs, () => this.#abandoned.abort(reason));
     void this.#acquirer.stop();
     this.buffer.close();
+    this.leases.leave();
   }
 
   /** As `close`, but aborts the jobs' signals, and `closed` rejects. */
@@ -236,6 +241,7 @@ export class QueueWorker {
       leases.interruptRunning(reason);
       // Jobs that are still running after this stay locked until their locks expire.
       await withGrace(clock, abandoned, interruptMs, "interrupting", jobsEnded).catch(() => {});
+      if (leases.running > 0 && !this.hasFailed) this.warnings.abandoned(leases.running);
     }
     leases.dispose();
     // The last acquire responses may add jobs to return.

@@ -10,6 +10,7 @@ import { QueueWorker } from "./queue-worker.ts";
 import { createReplyTopic, replyTopicOf, type Send, serveGroupOf } from "./request-protocol.ts";
 import { type RequestHandler, RequestServer, type ServeOptions } from "./request-server.ts";
 import { Requester } from "./requester.ts";
+import { SuspectTurns } from "./suspect-turns.ts";
 import type { JobHandler, JobStream, QueueRun, WorkOptions } from "./work-options.ts";
 
 /** The short lock lets another server respond in time if one dies. */
@@ -26,6 +27,7 @@ export class Queues {
   readonly requester: Requester;
   readonly #context: ClientContext;
   readonly #send: Send;
+  readonly #turns = new SuspectTurns();
 
   constructor(context: ClientContext, send: Send) {
     this.#context = context;
@@ -38,7 +40,7 @@ export class Queues {
   work(topics: string | readonly string[], options: WorkOptions, handler: JobHandler | undefined): QueueRun | JobStream {
     if (typeof options !== "object" || options === null || (handler !== undefined && typeof handler !== "function"))
       throw new ClusterError("INVALID_CONFIG", "work takes topics, options with a group, and optionally a handler function");
-    const shared = { context: this.#context, topics, workers: this.workers, newGroup: newWorkGroup };
+    const shared = { context: this.#context, topics, workers: this.workers, turns: this.#turns, newGroup: newWorkGroup };
     if (handler !== undefined) return runHandlers(new QueueWorker({ ...shared, options, isLoop: false }), handler);
     const { concurrency = loopConcurrency } = options;
     return new JobLoop(new QueueWorker({ ...shared, options: { ...options, concurrency }, isLoop: true }));
@@ -57,6 +59,8 @@ export class Queues {
       topics: topic,
       options: { ...options, group, concurrency },
       workers: this.workers,
+      // Callers have deadlines, and a suspect of this client may be among them.
+      turns: new SuspectTurns(),
       isLoop: false,
       newGroup: newServeGroup,
       prepare: (signal) => createReplyTopic(context, topic, "write", signal),

@@ -54,7 +54,10 @@ export interface WorkOptions {
   readonly closeTimeoutMs?: number | undefined;
 }
 
-/** Returning accepts the job and throwing releases it, unless the handler has acknowledged it. */
+/**
+ * Returning accepts the job and throwing releases it, unless the handler has acknowledged it. A handler that
+ * has read `job.signal` and returns after a shutdown or a lost lock aborted it has not finished its job.
+ */
 export type JobHandler = (job: Job) => unknown;
 
 export interface WorkControls {

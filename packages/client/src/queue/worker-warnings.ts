@@ -35,6 +35,16 @@ export class WorkerWarnings {
     );
   }
 
+  returnedAfterTimeout({ name }: Lease): void {
+    const advice = "to have it retried, call job.signal.throwIfAborted()";
+    this.#once("timeout", () => `the handler returned after processingTimeoutMs had aborted ${name}, which accepts the job; ${advice}`);
+  }
+
+  abandoned(jobs: number): void {
+    const effect = "they return to the queue when their locks expire";
+    this.#once("abandoned", () => `the worker closed while ${jobs} of its jobs were still running and ignored job.signal; ${effect}`);
+  }
+
   isolating({ topic, partition }: QueuePartition): void {
     const cause = `jobs of ${topic}-${partition} have outlived their workers`;
     this.#once("isolating", () => `${cause}, so this worker runs fewer jobs at a time until they are done or one is found to blame`);

@@ -4,6 +4,7 @@ import {
   ClusterError,
   deadLetterCauseLengthMax,
   deadLetterHeaderPrefix,
+  deadLetterTopicConfig,
   toFailure,
   topicConfigTable,
   validateTopicName,
@@ -42,7 +43,7 @@ export class DeadLetterTopic {
   }
 
   createIfMissing(signal: AbortSignal): Promise<void> {
-    const spec = { name: this.name, config: { "max.message.bytes": batchBytesMax } };
+    const spec = { name: this.name, config: { ...deadLetterTopicConfig, "max.message.bytes": batchBytesMax } };
     return createTopicIfMissing(this.#context, spec, "the dead-letter topic needs the write permission", signal);
   }
 

@@ -66,9 +66,11 @@ export class Acknowledgements {
     const { store, settings } = this.#options;
     for (const offset of offsets) {
       const job = store.index.table.get(offset)!;
-      const excused = excusedAfterExpiry(job, settings());
+      const { isAlone, isLeaving } = store.index.locks.get(offset)!;
+      const excused = excusedAfterExpiry(job, settings(), isAlone);
       store.touch(offset);
-      if (excused === undefined) store.index.unlock({ ...job, state: "dead" }, { cause });
+      if (isLeaving) this.#applyTo(job, { kind: "return" }, now);
+      else if (excused === undefined) store.index.unlock({ ...job, state: "dead" }, { cause });
       else this.#retry({ ...job, excused }, delayMs, now);
     }
     if (offsets.length > 0) this.#countFailure(cause, now);
@@ -122,7 +124,7 @@ export class Acknowledgements {
         return this.#retry(job, action.delayMs, now);
       }
       case "renew":
-        return index.locks.renew(job.offset, now.monotonicMs);
+        return index.locks.renew(job.offset, now.monotonicMs, action.isLeaving === true);
       case "return": {
         const deliveryCount = job.deliveryCount - 1;
         if (job.state === "locked") return index.unlock({ ...job, state: "ready", deliveryCount });

@@ -9,15 +9,20 @@ import type { Job } from "./job-table.ts";
 
 type Deliveries = Pick<Job, "deliveryCount" | "excused">;
 
-/** With the default of five attempts, a job that kills its workers runs alone on its fifth delivery. */
-export const excusedMax = 4;
+/** A job that kills its workers runs alone on its fifth delivery, which is the default limit. */
+const excusedMax = 4;
 /** Each step divides the suspects by this, so that it takes about as many rounds. */
 const narrowing = 8;
 
-/** The most jobs, itself included, that may be in the job's worker. Infinity for an ordinary job. */
-export function concurrencyMaxOf({ excused }: Deliveries, settings: QueueSettings): number {
+/**
+ * The most jobs, itself included, that may be in the job's worker. Infinity for an ordinary job.
+ * @param stopsOtherJobs whether the worker makes way for a suspect. That is costly, so it gets every step.
+ * For others, as in Kafka, the last delivery that the group's limit allows is the one that runs alone.
+ */
+export function concurrencyMaxOf({ excused }: Deliveries, settings: QueueSettings, stopsOtherJobs: boolean): number {
   if (excused === 0) return Number.POSITIVE_INFINITY;
-  const stepsLeft = Math.max(0, excusedUntilAlone(settings) - excused);
+  const steps = stopsOtherJobs ? excusedMax : Math.min(settings["share.delivery.count.limit"] - 1, excusedMax);
+  const stepsLeft = Math.max(0, steps - excused);
   // Most workers die of something other than a job, so one expiry slows nothing down.
   return excused === 1 && stepsLeft > 0 ? Number.POSITIVE_INFINITY : narrowing ** stepsLeft;
 }
@@ -28,16 +33,12 @@ export function isExhausted({ deliveryCount, excused }: Deliveries, settings: Qu
 }
 
 /** After the worker has vanished. @returns undefined if the job has no attempt left. */
-export function excusedAfterExpiry({ deliveryCount, excused }: Deliveries, settings: QueueSettings): number | undefined {
-  if (excused < excusedUntilAlone(settings)) return excused + 1;
+export function excusedAfterExpiry({ deliveryCount, excused }: Deliveries, settings: QueueSettings, ranAlone: boolean): number | undefined {
+  if (excused < excusedMax && !ranAlone) return excused + 1;
   return deliveryCount < settings["share.delivery.count.limit"] ? excused : undefined;
 }
 
 export function backoffMsOf({ deliveryCount, excused }: Deliveries, settings: QueueSettings): number {
   const doublings = Math.min(Math.max(0, deliveryCount - excused - 1), 32);
   return Math.min(settings["share.retry.backoff.ms"] * 2 ** doublings, settings["share.retry.backoff.max.ms"]);
-}
-
-function excusedUntilAlone(settings: QueueSettings): number {
-  return Math.min(Math.max(1, settings["share.delivery.count.limit"] - 1), excusedMax);
 }

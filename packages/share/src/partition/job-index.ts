@@ -90,12 +90,12 @@ export class JobIndex {
   }
 
   /** @param job what `next` has just returned. */
-  lock(job: Job, owner: number, durationMs: number, nowMs: number): void {
+  lock(job: Job, owner: number, durationMs: number, nowMs: number, isAlone: boolean): void {
     this.#ready.pop();
     job.state = "locked";
     job.deliveryCount += 1;
     this.table.put(job);
-    this.locks.add(job.offset, owner, durationMs, nowMs);
+    this.locks.add(job.offset, owner, durationMs, nowMs, isAlone);
     this.#order?.locked(job);
   }
 

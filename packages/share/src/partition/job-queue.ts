@@ -151,10 +151,10 @@ export class JobQueue {
   }
 
   /** Returns a function that locks the job which `next` has just returned, and returns its delivery count. */
-  locker(memberId: string): (job: Job, now: Instant) => number {
+  locker(memberId: string): (job: Job, now: Instant, isAlone?: boolean) => number {
     const owner = hashText(memberId);
-    return (job, now) => {
-      this.#index.lock(job, owner, this.#lockMs, now.monotonicMs);
+    return (job, now, isAlone = false) => {
+      this.#index.lock(job, owner, this.#lockMs, now.monotonicMs, isAlone);
       this.#store.touch(job.offset);
       return job.deliveryCount;
     };

@@ -5,6 +5,10 @@ interface Lock {
   readonly owner: number;
   readonly durationMs: number;
   deadlineMs: number;
+  /** The job was delivered as a suspect without neighbours. Like `isLeaving`, it is not stored. */
+  readonly isAlone: boolean;
+  /** The last renewal said that the worker is shutting down. */
+  isLeaving: boolean;
 }
 
 /** Expiry scans all locks, so it runs at most this often. */
@@ -27,19 +31,24 @@ export class Locks {
     return this.#locks.get(offset)?.owner;
   }
 
+  get(offset: number): Readonly<Lock> | undefined {
+    return this.#locks.get(offset);
+  }
+
   ownedBy(owner: number): number[] {
     return [...this.#locks].flatMap(([offset, lock]) => (lock.owner === owner ? [offset] : []));
   }
 
-  add(offset: number, owner: number, durationMs: number, nowMs: number): void {
-    this.#locks.set(offset, { owner, durationMs, deadlineMs: nowMs + durationMs });
+  add(offset: number, owner: number, durationMs: number, nowMs: number, isAlone = false): void {
+    this.#locks.set(offset, { owner, durationMs, deadlineMs: nowMs + durationMs, isAlone, isLeaving: false });
     this.#nextScanMs = Math.min(this.#nextScanMs, nowMs + durationMs);
   }
 
   /** Keeps the duration that the worker was told, even if the group's setting has changed. */
-  renew(offset: number, nowMs: number): void {
+  renew(offset: number, nowMs: number, isLeaving: boolean): void {
     const lock = this.#locks.get(offset)!;
     lock.deadlineMs = nowMs + lock.durationMs;
+    lock.isLeaving = isLeaving;
   }
 
   delete(offset: number): void {

@@ -2699,6 +2699,7 @@ export type Acknowledgement = {
   readonly delayMs: number | undefined;
   readonly cause: string;
   readonly stack: string;
+  readonly isLeaving: boolean;
 };
 export type AcknowledgementInput = {
   readonly id: PartitionId;
@@ -2709,6 +2710,7 @@ export type AcknowledgementInput = {
   readonly delayMs?: number | undefined;
   readonly cause?: string | undefined;
   readonly stack?: string | undefined;
+  readonly isLeaving?: boolean | undefined;
 };
 export function toAcknowledgement(message: contract.Acknowledgement, _bounds: Bounds): Acknowledgement {
 return {
@@ -2720,6 +2722,7 @@ return {
   delayMs: message.delayMs != null ? message.delayMs : undefined,
   cause: message.cause,
   stack: message.stack,
+  isLeaving: message.isLeaving,
 };
 }
 export function fromAcknowledgement(value: AcknowledgementInput): contract.AcknowledgementInput {
@@ -2732,6 +2735,7 @@ return {
   delayMs: value.delayMs,
   cause: value.cause,
   stack: value.stack,
+  isLeaving: value.isLeaving,
 };
 }
 

@@ -22,7 +22,7 @@ export function toAcknowledgement(message: values.Acknowledgement): Acknowledgem
   return { id, firstOffset, lastOffset, action: toAction(message), deliveryCount };
 }
 
-function toAction({ action, delayMs, cause, stack }: values.Acknowledgement): JobAction {
+function toAction({ action, delayMs, cause, stack, isLeaving }: values.Acknowledgement): JobAction {
   switch (action) {
     case jobActions.JOB_ACTION_ACCEPT:
       return { kind: "accept" };
@@ -31,7 +31,7 @@ function toAction({ action, delayMs, cause, stack }: values.Acknowledgement): Jo
     case jobActions.JOB_ACTION_REJECT:
       return { kind: "reject", ...shortened(cause, stack) };
     case jobActions.JOB_ACTION_RENEW:
-      return { kind: "renew" };
+      return isLeaving ? { kind: "renew", isLeaving } : { kind: "renew" };
     case jobActions.JOB_ACTION_RETURN:
       return { kind: "return" };
     default:
@@ -50,7 +50,8 @@ const actionNumbers: Readonly<Record<JobAction["kind"], contract.JobAction>> = {
 export function fromAcknowledgement({ id, firstOffset, lastOffset, action, deliveryCount }: Acknowledgement): values.AcknowledgementInput {
   const delayMs = action.kind === "release" ? action.delayMs : undefined;
   const { cause, stack } = "cause" in action ? shortened(action.cause, action.stack) : noFailure;
-  return { id, firstOffset, lastOffset, action: actionNumbers[action.kind], deliveryCount, delayMs, cause, stack };
+  const isLeaving = (action.kind === "renew" && action.isLeaving) || undefined;
+  return { id, firstOffset, lastOffset, action: actionNumbers[action.kind], deliveryCount, delayMs, cause, stack, isLeaving };
 }
 
 const noFailure = { cause: undefined, stack: undefined };
@@ -61,12 +62,14 @@ function shortened(cause: string, stack: string | undefined): { cause: string; s
   return { cause: shorten(cause, deadLetterCauseLengthMax), stack: stack ? shorten(stack, deadLetterStackLengthMax) : undefined };
 }
 
-/** Splits acknowledgements into requests. A few hundred long causes are enough to fill one. */
+/** Splits acknowledgements into requests. A few dozen long stacks are enough to fill one. */
 export function* withinRequestLimits(acknowledgements: readonly Acknowledgement[]): Iterable<readonly Acknowledgement[]> {
   let start = 0;
   let bytes = requestHeadBytes;
   for (const [at, { action }] of acknowledgements.entries()) {
-    const size = acknowledgementBytes + ("cause" in action ? 3 * Math.min(action.cause.length, deadLetterCauseLengthMax) : 0);
+    const { cause = "", stack = "" } = "cause" in action ? action : noFailure;
+    const characters = Math.min(cause.length, deadLetterCauseLengthMax) + Math.min(stack.length, deadLetterStackLengthMax);
+    const size = acknowledgementBytes + 3 * characters;
     if (bytes + size > adminRequestBytesMax || at - start === acknowledgementsMax) {
       yield acknowledgements.slice(start, at);
       start = at;
