@@ -1,6 +1,6 @@
 // The entry point of every npm script; runs on Node 20 or newer. It installs dependencies and
 // rebuilds the bundle when they are stale, then runs the command on the pinned Node 26.
-// Usage: node scripts/launch.mjs start|test|soak|sim|bench|varve|pack [ARGUMENTS]
+// Usage: node scripts/launch.mjs start|test|soak|sim|bench|varve|pack|lint|format|generate [ARGUMENTS]
 
 import { spawn, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -27,14 +27,19 @@ const MODULES = join(ROOT, "node_modules");
 const STAMP = join(MODULES, ".varve-install");
 const LOCK = join(MODULES, ".varve-install.lock");
 
+const BIOME = "node_modules/@biomejs/biome/bin/biome";
+/** Each command's script and leading arguments. */
 const ENTRIES = {
-  start: bundledSources.start,
-  test: "test/main.ts",
-  soak: "test/soak.ts",
-  sim: "test/sim/main.ts",
-  bench: "bench/main.ts",
-  varve: bundledSources.varve,
-  pack: "scripts/packaging/pack.ts",
+  start: [bundledSources.start],
+  test: ["test/main.ts"],
+  soak: ["test/soak.ts"],
+  sim: ["test/sim/main.ts"],
+  bench: ["bench/main.ts"],
+  varve: [bundledSources.varve],
+  pack: ["scripts/packaging/pack.ts"],
+  lint: [BIOME, "check"],
+  format: [BIOME, "check", "--write", "--linter-enabled=false"],
+  generate: ["scripts/generate.ts"],
 };
 // Builds the bundle and fills the compile cache.
 const WARM_UP = "scripts/warm.ts";
@@ -220,7 +225,8 @@ function failureIn({ stderr, error, signal, status }) {
 /** The command's Node arguments and environment. Rebuilds a stale bundle first. */
 function programFor(node, command) {
   const isBundled = Object.hasOwn(bundledSources, command) && existsSync(join(ROOT, WARM_UP));
-  if (!isBundled) return { args: [join(ROOT, ENTRIES[command])], environment: environmentOf(ROOT) };
+  const [script, ...args] = ENTRIES[command];
+  if (!isBundled) return { args: [join(ROOT, script), ...args], environment: environmentOf(ROOT) };
   const program = programOf(ROOT, command);
   if (program.isFresh) return program;
   try {
@@ -280,7 +286,8 @@ function main(command, args) {
   if (Number.parseInt(process.versions.node, 10) < 20) throw new LaunchError(`Node ${process.versions.node} is too old; use 20 or newer`);
   const wanted = fingerprint();
   const node = installedNode(wanted) ?? underLock(() => installedNode(wanted) ?? install(wanted));
-  if (!existsSync(join(ROOT, ENTRIES[command]))) throw new LaunchError(`${ENTRIES[command]} is not in this clone`);
+  const [script] = ENTRIES[command];
+  if (!existsSync(join(ROOT, script))) throw new LaunchError(`${script} is not in this clone`);
   runCommand(node, command, args);
 }
 

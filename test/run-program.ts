@@ -34,7 +34,7 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) {
 export function vitestProgram(name: string, env: Record<string, string>, filters: readonly string[] = []): Program {
   const report = `node_modules/.cache/varve-test/${name}.json`;
   const reporters = ["--reporter=default", "--reporter=json", `--outputFile.json=${report}`];
-  const args = ["node_modules/vitest/vitest.mjs", "run", "--config", "test/vitest.config.ts", ...reporters, ...filters];
+  const args = ["node_modules/vitest/vitest.mjs", "run", ...reporters, ...filters];
   return { name, args, env, report, isShown: true };
 }
 

@@ -12,7 +12,7 @@ export interface Suite {
   readonly programs: readonly Program[];
 }
 
-const biome = ["node_modules/@biomejs/biome/bin/biome", "check", "--config-path=test", "."];
+const biome = ["node_modules/@biomejs/biome/bin/biome", "check", "."];
 
 export const suites: readonly Suite[] = [
   { name: "types", tier: "fast", concurrency: 2, programs: typeChecks() },

@@ -1,5 +1,5 @@
 // Generates the *.gen.ts files from the .proto files: codecs with pbjs, types with proto-loader-gen-types,
-// method tables and value conversions. Run `node packages/proto/generate.ts` after changing a .proto file.
+// method tables and value conversions. Run `npm run generate` after changing a .proto file.
 
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";

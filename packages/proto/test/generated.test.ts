@@ -10,7 +10,7 @@ const generated = await generate();
 
 test("the generated files match the .proto files", () => {
   for (const name of readdirSync(source).filter((name) => name.endsWith(".gen.ts"))) expect([...generated.keys()]).toContain(source + name);
-  for (const [path, text] of generated) expect(readFileSync(path, "utf8"), `run node packages/proto/generate.ts: ${path}`).toBe(text);
+  for (const [path, text] of generated) expect(readFileSync(path, "utf8"), `run npm run generate: ${path}`).toBe(text);
 });
 
 test("the generated files have no enum and no permissive form that the encoders would not take", () => {

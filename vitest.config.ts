@@ -1,6 +1,5 @@
 // Vitest settings. VARVE_TEST_TIER=fast|system selects a tier; without it, any test file can be run.
 
-import { fileURLToPath } from "node:url";
 import { configDefaults, defineConfig } from "vitest/config";
 
 /** Only ends a test that hangs; generous because the machine may be busy. */
@@ -24,7 +23,7 @@ const systemTests = [
 const tier = process.env.VARVE_TEST_TIER;
 
 export default defineConfig({
-  root: fileURLToPath(new URL("..", import.meta.url)),
+  root: import.meta.dirname,
   test: {
     include: tier === "system" ? systemTests : allTests,
     exclude: [...configDefaults.exclude, ...(tier === "fast" ? systemTests : [])],
