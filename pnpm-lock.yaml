@@ -258,30 +258,30 @@ importers:
       '@varve/client':
         specifier: workspace:*
         version: link:../packages/client
-      '@varve/load':
+      '@varve/local-cluster':
         specifier: workspace:*
-        version: link:../packages/load
+        version: link:../packages/tools/local-cluster
       '@varve/model':
         specifier: workspace:*
-        version: link:../packages/model
+        version: link:../packages/base/model
       '@varve/record':
         specifier: workspace:*
-        version: link:../packages/record
+        version: link:../packages/base/record
       '@varve/replay':
         specifier: workspace:*
         version: link:../packages/replay
       '@varve/runtime':
         specifier: workspace:*
-        version: link:../packages/runtime
+        version: link:../packages/base/runtime
       '@varve/security':
         specifier: workspace:*
-        version: link:../packages/security
+        version: link:../packages/transports/security
       '@varve/testing':
         specifier: workspace:*
-        version: link:../packages/testing
+        version: link:../packages/tools/testing
       '@varve/transport-grpc':
         specifier: workspace:*
-        version: link:../packages/transport-grpc
+        version: link:../packages/transports/grpc
       amqplib:
         specifier: 'catalog:'
         version: 2.4.4
@@ -292,377 +292,15 @@ importers:
         specifier: 'catalog:'
         version: 2.2.4
 
-  packages/api:
+  packages/base/api:
     dependencies:
       '@varve/model':
         specifier: workspace:*
         version: link:../model
 
-  packages/broker:
-    dependencies:
-      '@varve/api':
-        specifier: workspace:*
-        version: link:../api
-      '@varve/coordinator':
-        specifier: workspace:*
-        version: link:../coordinator
-      '@varve/group':
-        specifier: workspace:*
-        version: link:../group
-      '@varve/log':
-        specifier: workspace:*
-        version: link:../log
-      '@varve/metadata':
-        specifier: workspace:*
-        version: link:../metadata
-      '@varve/model':
-        specifier: workspace:*
-        version: link:../model
-      '@varve/partition':
-        specifier: workspace:*
-        version: link:../partition
-      '@varve/record':
-        specifier: workspace:*
-        version: link:../record
-      '@varve/runtime':
-        specifier: workspace:*
-        version: link:../runtime
-      '@varve/share':
-        specifier: workspace:*
-        version: link:../share
-      '@varve/transaction':
-        specifier: workspace:*
-        version: link:../transaction
-    devDependencies:
-      '@varve/sim':
-        specifier: workspace:*
-        version: link:../sim
+  packages/base/model: {}
 
-  packages/cli:
-    dependencies:
-      '@varve/client':
-        specifier: workspace:*
-        version: link:../client
-      '@varve/load':
-        specifier: workspace:*
-        version: link:../load
-      '@varve/log':
-        specifier: workspace:*
-        version: link:../log
-      '@varve/model':
-        specifier: workspace:*
-        version: link:../model
-      '@varve/record':
-        specifier: workspace:*
-        version: link:../record
-      '@varve/replay':
-        specifier: workspace:*
-        version: link:../replay
-      '@varve/runtime':
-        specifier: workspace:*
-        version: link:../runtime
-      '@varve/security':
-        specifier: workspace:*
-        version: link:../security
-      '@varve/server':
-        specifier: workspace:*
-        version: link:../server
-      commander:
-        specifier: 'catalog:'
-        version: 15.1.0
-      csv-parse:
-        specifier: 'catalog:'
-        version: 7.0.3
-      yaml:
-        specifier: 'catalog:'
-        version: 2.9.1
-
-  packages/client:
-    dependencies:
-      '@varve/api':
-        specifier: workspace:*
-        version: link:../api
-      '@varve/model':
-        specifier: workspace:*
-        version: link:../model
-      '@varve/record':
-        specifier: workspace:*
-        version: link:../record
-      '@varve/runtime':
-        specifier: workspace:*
-        version: link:../runtime
-      '@varve/security':
-        specifier: workspace:*
-        version: link:../security
-      '@varve/transport-grpc':
-        specifier: workspace:*
-        version: link:../transport-grpc
-    devDependencies:
-      '@varve/sim':
-        specifier: workspace:*
-        version: link:../sim
-      fast-check:
-        specifier: 'catalog:'
-        version: 4.10.2
-
-  packages/console:
-    dependencies:
-      '@varve/rest-api':
-        specifier: workspace:*
-        version: link:../rest-api
-      preact:
-        specifier: 'catalog:'
-        version: 11.3.0
-      rolldown:
-        specifier: 'catalog:'
-        version: 1.2.19
-      uplot:
-        specifier: 'catalog:'
-        version: 1.6.32
-
-  packages/controller:
-    dependencies:
-      '@varve/api':
-        specifier: workspace:*
-        version: link:../api
-      '@varve/metadata':
-        specifier: workspace:*
-        version: link:../metadata
-      '@varve/model':
-        specifier: workspace:*
-        version: link:../model
-      '@varve/raft':
-        specifier: workspace:*
-        version: link:../raft
-      '@varve/runtime':
-        specifier: workspace:*
-        version: link:../runtime
-    devDependencies:
-      '@varve/sim':
-        specifier: workspace:*
-        version: link:../sim
-
-  packages/coordinator:
-    dependencies:
-      '@varve/model':
-        specifier: workspace:*
-        version: link:../model
-      '@varve/record':
-        specifier: workspace:*
-        version: link:../record
-      '@varve/runtime':
-        specifier: workspace:*
-        version: link:../runtime
-    devDependencies:
-      '@varve/sim':
-        specifier: workspace:*
-        version: link:../sim
-
-  packages/gateway:
-    dependencies:
-      '@marcbachmann/cel-js':
-        specifier: 'catalog:'
-        version: 8.0.0
-      '@varve/client':
-        specifier: workspace:*
-        version: link:../client
-      '@varve/model':
-        specifier: workspace:*
-        version: link:../model
-      '@varve/record':
-        specifier: workspace:*
-        version: link:../record
-      '@varve/replay':
-        specifier: workspace:*
-        version: link:../replay
-      '@varve/runtime':
-        specifier: workspace:*
-        version: link:../runtime
-      '@varve/security':
-        specifier: workspace:*
-        version: link:../security
-    devDependencies:
-      '@varve/testing':
-        specifier: workspace:*
-        version: link:../testing
-
-  packages/gateway-grpc:
-    dependencies:
-      '@varve/client':
-        specifier: workspace:*
-        version: link:../client
-      '@varve/gateway':
-        specifier: workspace:*
-        version: link:../gateway
-      '@varve/model':
-        specifier: workspace:*
-        version: link:../model
-      '@varve/proto':
-        specifier: workspace:*
-        version: link:../proto
-      '@varve/runtime':
-        specifier: workspace:*
-        version: link:../runtime
-      '@varve/transport-grpc':
-        specifier: workspace:*
-        version: link:../transport-grpc
-      protobufjs:
-        specifier: 7.6.5
-        version: 7.6.5
-    devDependencies:
-      '@grpc/grpc-js':
-        specifier: 'catalog:'
-        version: 1.14.7
-      '@varve/testing':
-        specifier: workspace:*
-        version: link:../testing
-
-  packages/gateway-http:
-    dependencies:
-      '@fastify/swagger':
-        specifier: 'catalog:'
-        version: 9.9.5(supports-color@7.2.0)
-      '@fastify/websocket':
-        specifier: 'catalog:'
-        version: 11.3.8
-      '@varve/client':
-        specifier: workspace:*
-        version: link:../client
-      '@varve/console':
-        specifier: workspace:*
-        version: link:../console
-      '@varve/gateway':
-        specifier: workspace:*
-        version: link:../gateway
-      '@varve/model':
-        specifier: workspace:*
-        version: link:../model
-      '@varve/replay':
-        specifier: workspace:*
-        version: link:../replay
-      '@varve/rest-api':
-        specifier: workspace:*
-        version: link:../rest-api
-      '@varve/runtime':
-        specifier: workspace:*
-        version: link:../runtime
-      '@varve/security':
-        specifier: workspace:*
-        version: link:../security
-      ajv:
-        specifier: 'catalog:'
-        version: 8.20.0
-      fastify:
-        specifier: 'catalog:'
-        version: 5.12.10
-    devDependencies:
-      '@varve/testing':
-        specifier: workspace:*
-        version: link:../testing
-
-  packages/group:
-    dependencies:
-      '@varve/api':
-        specifier: workspace:*
-        version: link:../api
-      '@varve/coordinator':
-        specifier: workspace:*
-        version: link:../coordinator
-      '@varve/metadata':
-        specifier: workspace:*
-        version: link:../metadata
-      '@varve/model':
-        specifier: workspace:*
-        version: link:../model
-      '@varve/runtime':
-        specifier: workspace:*
-        version: link:../runtime
-      re2js:
-        specifier: 'catalog:'
-        version: 2.10.0
-    devDependencies:
-      '@varve/record':
-        specifier: workspace:*
-        version: link:../record
-      '@varve/sim':
-        specifier: workspace:*
-        version: link:../sim
-
-  packages/load:
-    dependencies:
-      '@varve/api':
-        specifier: workspace:*
-        version: link:../api
-      '@varve/client':
-        specifier: workspace:*
-        version: link:../client
-      '@varve/model':
-        specifier: workspace:*
-        version: link:../model
-      '@varve/record':
-        specifier: workspace:*
-        version: link:../record
-      hdr-histogram-js:
-        specifier: 'catalog:'
-        version: 3.0.1
-    devDependencies:
-      '@varve/runtime':
-        specifier: workspace:*
-        version: link:../runtime
-
-  packages/log:
-    dependencies:
-      '@varve/model':
-        specifier: workspace:*
-        version: link:../model
-      '@varve/record':
-        specifier: workspace:*
-        version: link:../record
-      '@varve/runtime':
-        specifier: workspace:*
-        version: link:../runtime
-    devDependencies:
-      '@varve/sim':
-        specifier: workspace:*
-        version: link:../sim
-
-  packages/metadata:
-    dependencies:
-      '@varve/model':
-        specifier: workspace:*
-        version: link:../model
-      '@varve/proto':
-        specifier: workspace:*
-        version: link:../proto
-
-  packages/model: {}
-
-  packages/partition:
-    dependencies:
-      '@varve/api':
-        specifier: workspace:*
-        version: link:../api
-      '@varve/log':
-        specifier: workspace:*
-        version: link:../log
-      '@varve/metadata':
-        specifier: workspace:*
-        version: link:../metadata
-      '@varve/model':
-        specifier: workspace:*
-        version: link:../model
-      '@varve/record':
-        specifier: workspace:*
-        version: link:../record
-      '@varve/runtime':
-        specifier: workspace:*
-        version: link:../runtime
-    devDependencies:
-      '@varve/sim':
-        specifier: workspace:*
-        version: link:../sim
-
-  packages/proto:
+  packages/base/proto:
     dependencies:
       '@grpc/proto-loader':
         specifier: 'catalog:'
@@ -678,17 +316,7 @@ importers:
         specifier: 'catalog:'
         version: 1.3.3(protobufjs@7.6.5)
 
-  packages/raft:
-    dependencies:
-      '@varve/model':
-        specifier: workspace:*
-        version: link:../model
-    devDependencies:
-      '@varve/sim':
-        specifier: workspace:*
-        version: link:../sim
-
-  packages/record:
+  packages/base/record:
     dependencies:
       '@varve/model':
         specifier: workspace:*
@@ -698,35 +326,7 @@ importers:
         specifier: workspace:*
         version: link:../runtime
 
-  packages/replay:
-    dependencies:
-      '@marcbachmann/cel-js':
-        specifier: 'catalog:'
-        version: 8.0.0
-      '@varve/client':
-        specifier: workspace:*
-        version: link:../client
-      '@varve/record':
-        specifier: workspace:*
-        version: link:../record
-      '@varve/runtime':
-        specifier: workspace:*
-        version: link:../runtime
-      re2js:
-        specifier: 'catalog:'
-        version: 2.10.0
-    devDependencies:
-      '@varve/testing':
-        specifier: workspace:*
-        version: link:../testing
-
-  packages/rest-api:
-    dependencies:
-      '@varve/model':
-        specifier: workspace:*
-        version: link:../model
-
-  packages/runtime:
+  packages/base/runtime:
     dependencies:
       '@node-rs/crc32':
         specifier: 'catalog:'
@@ -750,36 +350,360 @@ importers:
         specifier: 'catalog:'
         version: 7.4.3
 
-  packages/security:
+  packages/base/sim:
     dependencies:
-      '@peculiar/x509':
-        specifier: 'catalog:'
-        version: 3.1.0(@peculiar/asn1-schema@3.1.1(asn1js@4.1.0))(asn1js@4.1.0)
-      '@varve/api':
-        specifier: workspace:*
-        version: link:../api
       '@varve/model':
         specifier: workspace:*
         version: link:../model
       '@varve/runtime':
         specifier: workspace:*
         version: link:../runtime
-      jose:
-        specifier: 'catalog:'
-        version: 6.3.1
-      reflect-metadata:
-        specifier: 'catalog:'
-        version: 0.2.2
+
+  packages/broker:
+    dependencies:
+      '@varve/api':
+        specifier: workspace:*
+        version: link:../base/api
+      '@varve/coordinators':
+        specifier: workspace:*
+        version: link:../cluster/coordinators
+      '@varve/log':
+        specifier: workspace:*
+        version: link:../storage/log
+      '@varve/metadata':
+        specifier: workspace:*
+        version: link:../cluster/metadata
+      '@varve/model':
+        specifier: workspace:*
+        version: link:../base/model
+      '@varve/partition':
+        specifier: workspace:*
+        version: link:../cluster/partition
+      '@varve/record':
+        specifier: workspace:*
+        version: link:../base/record
+      '@varve/runtime':
+        specifier: workspace:*
+        version: link:../base/runtime
     devDependencies:
       '@varve/sim':
         specifier: workspace:*
-        version: link:../sim
+        version: link:../base/sim
+
+  packages/cli:
+    dependencies:
+      '@varve/api':
+        specifier: workspace:*
+        version: link:../base/api
+      '@varve/client':
+        specifier: workspace:*
+        version: link:../client
+      '@varve/local-cluster':
+        specifier: workspace:*
+        version: link:../tools/local-cluster
+      '@varve/log':
+        specifier: workspace:*
+        version: link:../storage/log
+      '@varve/model':
+        specifier: workspace:*
+        version: link:../base/model
+      '@varve/record':
+        specifier: workspace:*
+        version: link:../base/record
+      '@varve/replay':
+        specifier: workspace:*
+        version: link:../replay
+      '@varve/runtime':
+        specifier: workspace:*
+        version: link:../base/runtime
+      '@varve/security':
+        specifier: workspace:*
+        version: link:../transports/security
+      '@varve/server':
+        specifier: workspace:*
+        version: link:../server
+      commander:
+        specifier: 'catalog:'
+        version: 15.1.0
+      csv-parse:
+        specifier: 'catalog:'
+        version: 7.0.3
+      hdr-histogram-js:
+        specifier: 'catalog:'
+        version: 3.0.1
+      yaml:
+        specifier: 'catalog:'
+        version: 2.9.1
+
+  packages/client:
+    dependencies:
+      '@varve/api':
+        specifier: workspace:*
+        version: link:../base/api
+      '@varve/model':
+        specifier: workspace:*
+        version: link:../base/model
+      '@varve/record':
+        specifier: workspace:*
+        version: link:../base/record
+      '@varve/runtime':
+        specifier: workspace:*
+        version: link:../base/runtime
+      '@varve/security':
+        specifier: workspace:*
+        version: link:../transports/security
+      '@varve/transport-grpc':
+        specifier: workspace:*
+        version: link:../transports/grpc
+    devDependencies:
+      '@varve/sim':
+        specifier: workspace:*
+        version: link:../base/sim
+      fast-check:
+        specifier: 'catalog:'
+        version: 4.10.2
+
+  packages/cluster/coordinators:
+    dependencies:
+      '@varve/api':
+        specifier: workspace:*
+        version: link:../../base/api
+      '@varve/metadata':
+        specifier: workspace:*
+        version: link:../metadata
+      '@varve/model':
+        specifier: workspace:*
+        version: link:../../base/model
+      '@varve/record':
+        specifier: workspace:*
+        version: link:../../base/record
+      '@varve/runtime':
+        specifier: workspace:*
+        version: link:../../base/runtime
+      re2js:
+        specifier: 'catalog:'
+        version: 2.10.0
+    devDependencies:
+      '@varve/sim':
+        specifier: workspace:*
+        version: link:../../base/sim
+
+  packages/cluster/metadata:
+    dependencies:
+      '@varve/model':
+        specifier: workspace:*
+        version: link:../../base/model
+      '@varve/proto':
+        specifier: workspace:*
+        version: link:../../base/proto
+
+  packages/cluster/partition:
+    dependencies:
+      '@varve/api':
+        specifier: workspace:*
+        version: link:../../base/api
+      '@varve/log':
+        specifier: workspace:*
+        version: link:../../storage/log
+      '@varve/metadata':
+        specifier: workspace:*
+        version: link:../metadata
+      '@varve/model':
+        specifier: workspace:*
+        version: link:../../base/model
+      '@varve/record':
+        specifier: workspace:*
+        version: link:../../base/record
+      '@varve/runtime':
+        specifier: workspace:*
+        version: link:../../base/runtime
+    devDependencies:
+      '@varve/sim':
+        specifier: workspace:*
+        version: link:../../base/sim
+
+  packages/cluster/raft:
+    dependencies:
+      '@varve/model':
+        specifier: workspace:*
+        version: link:../../base/model
+    devDependencies:
+      '@varve/sim':
+        specifier: workspace:*
+        version: link:../../base/sim
+
+  packages/controller:
+    dependencies:
+      '@varve/api':
+        specifier: workspace:*
+        version: link:../base/api
+      '@varve/metadata':
+        specifier: workspace:*
+        version: link:../cluster/metadata
+      '@varve/model':
+        specifier: workspace:*
+        version: link:../base/model
+      '@varve/raft':
+        specifier: workspace:*
+        version: link:../cluster/raft
+      '@varve/runtime':
+        specifier: workspace:*
+        version: link:../base/runtime
+    devDependencies:
+      '@varve/sim':
+        specifier: workspace:*
+        version: link:../base/sim
+
+  packages/gateways/console:
+    dependencies:
+      '@varve/rest-api':
+        specifier: workspace:*
+        version: link:../rest-api
+      preact:
+        specifier: 'catalog:'
+        version: 11.3.0
+      rolldown:
+        specifier: 'catalog:'
+        version: 1.2.19
+      uplot:
+        specifier: 'catalog:'
+        version: 1.6.32
+
+  packages/gateways/core:
+    dependencies:
+      '@marcbachmann/cel-js':
+        specifier: 'catalog:'
+        version: 8.0.0
+      '@varve/client':
+        specifier: workspace:*
+        version: link:../../client
+      '@varve/model':
+        specifier: workspace:*
+        version: link:../../base/model
+      '@varve/record':
+        specifier: workspace:*
+        version: link:../../base/record
+      '@varve/replay':
+        specifier: workspace:*
+        version: link:../../replay
+      '@varve/runtime':
+        specifier: workspace:*
+        version: link:../../base/runtime
+      '@varve/security':
+        specifier: workspace:*
+        version: link:../../transports/security
+    devDependencies:
+      '@varve/testing':
+        specifier: workspace:*
+        version: link:../../tools/testing
+
+  packages/gateways/grpc:
+    dependencies:
+      '@varve/client':
+        specifier: workspace:*
+        version: link:../../client
+      '@varve/gateway':
+        specifier: workspace:*
+        version: link:../core
+      '@varve/model':
+        specifier: workspace:*
+        version: link:../../base/model
+      '@varve/proto':
+        specifier: workspace:*
+        version: link:../../base/proto
+      '@varve/runtime':
+        specifier: workspace:*
+        version: link:../../base/runtime
+      '@varve/transport-grpc':
+        specifier: workspace:*
+        version: link:../../transports/grpc
+      protobufjs:
+        specifier: 7.6.5
+        version: 7.6.5
+    devDependencies:
+      '@grpc/grpc-js':
+        specifier: 'catalog:'
+        version: 1.14.7
+      '@varve/testing':
+        specifier: workspace:*
+        version: link:../../tools/testing
+
+  packages/gateways/http:
+    dependencies:
+      '@fastify/swagger':
+        specifier: 'catalog:'
+        version: 9.9.5(supports-color@7.2.0)
+      '@fastify/websocket':
+        specifier: 'catalog:'
+        version: 11.3.8
+      '@varve/client':
+        specifier: workspace:*
+        version: link:../../client
+      '@varve/console':
+        specifier: workspace:*
+        version: link:../console
+      '@varve/gateway':
+        specifier: workspace:*
+        version: link:../core
+      '@varve/model':
+        specifier: workspace:*
+        version: link:../../base/model
+      '@varve/replay':
+        specifier: workspace:*
+        version: link:../../replay
+      '@varve/rest-api':
+        specifier: workspace:*
+        version: link:../rest-api
+      '@varve/runtime':
+        specifier: workspace:*
+        version: link:../../base/runtime
+      '@varve/security':
+        specifier: workspace:*
+        version: link:../../transports/security
+      ajv:
+        specifier: 'catalog:'
+        version: 8.20.0
+      fastify:
+        specifier: 'catalog:'
+        version: 5.12.10
+    devDependencies:
+      '@varve/testing':
+        specifier: workspace:*
+        version: link:../../tools/testing
+
+  packages/gateways/rest-api:
+    dependencies:
+      '@varve/model':
+        specifier: workspace:*
+        version: link:../../base/model
+
+  packages/replay:
+    dependencies:
+      '@marcbachmann/cel-js':
+        specifier: 'catalog:'
+        version: 8.0.0
+      '@varve/client':
+        specifier: workspace:*
+        version: link:../client
+      '@varve/record':
+        specifier: workspace:*
+        version: link:../base/record
+      '@varve/runtime':
+        specifier: workspace:*
+        version: link:../base/runtime
+      re2js:
+        specifier: 'catalog:'
+        version: 2.10.0
+    devDependencies:
+      '@varve/testing':
+        specifier: workspace:*
+        version: link:../tools/testing
 
   packages/server:
     dependencies:
       '@varve/api':
         specifier: workspace:*
-        version: link:../api
+        version: link:../base/api
       '@varve/broker':
         specifier: workspace:*
         version: link:../broker
@@ -788,138 +712,110 @@ importers:
         version: link:../controller
       '@varve/gateway':
         specifier: workspace:*
-        version: link:../gateway
+        version: link:../gateways/core
       '@varve/gateway-grpc':
         specifier: workspace:*
-        version: link:../gateway-grpc
+        version: link:../gateways/grpc
       '@varve/gateway-http':
         specifier: workspace:*
-        version: link:../gateway-http
+        version: link:../gateways/http
       '@varve/log':
         specifier: workspace:*
-        version: link:../log
+        version: link:../storage/log
       '@varve/metadata':
         specifier: workspace:*
-        version: link:../metadata
+        version: link:../cluster/metadata
       '@varve/model':
         specifier: workspace:*
-        version: link:../model
+        version: link:../base/model
       '@varve/runtime':
         specifier: workspace:*
-        version: link:../runtime
+        version: link:../base/runtime
       '@varve/security':
         specifier: workspace:*
-        version: link:../security
+        version: link:../transports/security
       '@varve/transport-grpc':
         specifier: workspace:*
-        version: link:../transport-grpc
+        version: link:../transports/grpc
       '@varve/transport-kafka':
         specifier: workspace:*
-        version: link:../transport-kafka
+        version: link:../transports/kafka
 
-  packages/share:
+  packages/storage/log:
     dependencies:
-      '@varve/api':
-        specifier: workspace:*
-        version: link:../api
-      '@varve/coordinator':
-        specifier: workspace:*
-        version: link:../coordinator
-      '@varve/metadata':
-        specifier: workspace:*
-        version: link:../metadata
       '@varve/model':
         specifier: workspace:*
-        version: link:../model
+        version: link:../../base/model
       '@varve/record':
         specifier: workspace:*
-        version: link:../record
+        version: link:../../base/record
       '@varve/runtime':
         specifier: workspace:*
-        version: link:../runtime
+        version: link:../../base/runtime
     devDependencies:
       '@varve/sim':
         specifier: workspace:*
-        version: link:../sim
+        version: link:../../base/sim
 
-  packages/sim:
+  packages/tools/local-cluster:
     dependencies:
       '@varve/model':
         specifier: workspace:*
-        version: link:../model
+        version: link:../../base/model
       '@varve/runtime':
         specifier: workspace:*
-        version: link:../runtime
+        version: link:../../base/runtime
+      '@varve/server':
+        specifier: workspace:*
+        version: link:../../server
 
-  packages/testing:
+  packages/tools/testing:
     dependencies:
       '@varve/client':
         specifier: workspace:*
-        version: link:../client
+        version: link:../../client
       '@varve/gateway':
         specifier: workspace:*
-        version: link:../gateway
+        version: link:../../gateways/core
       '@varve/gateway-http':
         specifier: workspace:*
-        version: link:../gateway-http
+        version: link:../../gateways/http
       '@varve/model':
         specifier: workspace:*
-        version: link:../model
+        version: link:../../base/model
       '@varve/runtime':
         specifier: workspace:*
-        version: link:../runtime
+        version: link:../../base/runtime
       '@varve/server':
         specifier: workspace:*
-        version: link:../server
+        version: link:../../server
       '@varve/sim':
         specifier: workspace:*
-        version: link:../sim
+        version: link:../../base/sim
       '@varve/transport-grpc':
         specifier: workspace:*
-        version: link:../transport-grpc
+        version: link:../../transports/grpc
       '@varve/transport-kafka':
         specifier: workspace:*
-        version: link:../transport-kafka
+        version: link:../../transports/kafka
 
-  packages/transaction:
-    dependencies:
-      '@varve/api':
-        specifier: workspace:*
-        version: link:../api
-      '@varve/coordinator':
-        specifier: workspace:*
-        version: link:../coordinator
-      '@varve/model':
-        specifier: workspace:*
-        version: link:../model
-      '@varve/runtime':
-        specifier: workspace:*
-        version: link:../runtime
-    devDependencies:
-      '@varve/record':
-        specifier: workspace:*
-        version: link:../record
-      '@varve/sim':
-        specifier: workspace:*
-        version: link:../sim
-
-  packages/transport-grpc:
+  packages/transports/grpc:
     dependencies:
       '@grpc/grpc-js':
         specifier: 'catalog:'
         version: 1.14.7
       '@varve/api':
         specifier: workspace:*
-        version: link:../api
+        version: link:../../base/api
       '@varve/model':
         specifier: workspace:*
-        version: link:../model
+        version: link:../../base/model
       '@varve/proto':
         specifier: workspace:*
-        version: link:../proto
+        version: link:../../base/proto
       '@varve/runtime':
         specifier: workspace:*
-        version: link:../runtime
+        version: link:../../base/runtime
       '@varve/security':
         specifier: workspace:*
         version: link:../security
@@ -929,28 +825,53 @@ importers:
         version: 0.8.1
       '@varve/sim':
         specifier: workspace:*
-        version: link:../sim
+        version: link:../../base/sim
       protobufjs:
         specifier: 7.6.5
         version: 7.6.5
 
-  packages/transport-kafka:
+  packages/transports/kafka:
     dependencies:
       '@varve/api':
         specifier: workspace:*
-        version: link:../api
+        version: link:../../base/api
       '@varve/model':
         specifier: workspace:*
-        version: link:../model
+        version: link:../../base/model
       '@varve/record':
         specifier: workspace:*
-        version: link:../record
+        version: link:../../base/record
       '@varve/runtime':
         specifier: workspace:*
-        version: link:../runtime
+        version: link:../../base/runtime
       '@varve/security':
         specifier: workspace:*
         version: link:../security
+
+  packages/transports/security:
+    dependencies:
+      '@peculiar/x509':
+        specifier: 'catalog:'
+        version: 3.1.0(@peculiar/asn1-schema@3.1.1(asn1js@4.1.0))(asn1js@4.1.0)
+      '@varve/api':
+        specifier: workspace:*
+        version: link:../../base/api
+      '@varve/model':
+        specifier: workspace:*
+        version: link:../../base/model
+      '@varve/runtime':
+        specifier: workspace:*
+        version: link:../../base/runtime
+      jose:
+        specifier: 'catalog:'
+        version: 6.3.1
+      reflect-metadata:
+        specifier: 'catalog:'
+        version: 0.2.2
+    devDependencies:
+      '@varve/sim':
+        specifier: workspace:*
+        version: link:../../base/sim
 
   test:
     dependencies:
@@ -968,52 +889,55 @@ importers:
         version: 2.12.1(supports-color@7.2.0)
       '@varve/api':
         specifier: workspace:*
-        version: link:../packages/api
+        version: link:../packages/base/api
       '@varve/cli':
         specifier: workspace:*
         version: link:../packages/cli
       '@varve/client':
         specifier: workspace:*
         version: link:../packages/client
+      '@varve/local-cluster':
+        specifier: workspace:*
+        version: link:../packages/tools/local-cluster
       '@varve/log':
         specifier: workspace:*
-        version: link:../packages/log
+        version: link:../packages/storage/log
       '@varve/metadata':
         specifier: workspace:*
-        version: link:../packages/metadata
+        version: link:../packages/cluster/metadata
       '@varve/model':
         specifier: workspace:*
-        version: link:../packages/model
+        version: link:../packages/base/model
       '@varve/proto':
         specifier: workspace:*
-        version: link:../packages/proto
+        version: link:../packages/base/proto
       '@varve/record':
         specifier: workspace:*
-        version: link:../packages/record
+        version: link:../packages/base/record
       '@varve/replay':
         specifier: workspace:*
         version: link:../packages/replay
       '@varve/runtime':
         specifier: workspace:*
-        version: link:../packages/runtime
+        version: link:../packages/base/runtime
       '@varve/security':
         specifier: workspace:*
-        version: link:../packages/security
+        version: link:../packages/transports/security
       '@varve/server':
         specifier: workspace:*
         version: link:../packages/server
       '@varve/sim':
         specifier: workspace:*
-        version: link:../packages/sim
+        version: link:../packages/base/sim
       '@varve/testing':
         specifier: workspace:*
-        version: link:../packages/testing
+        version: link:../packages/tools/testing
       '@varve/transport-grpc':
         specifier: workspace:*
-        version: link:../packages/transport-grpc
+        version: link:../packages/transports/grpc
       '@varve/transport-kafka':
         specifier: workspace:*
-        version: link:../packages/transport-kafka
+        version: link:../packages/transports/kafka
       diff:
         specifier: 'catalog:'
         version: 10.0.1

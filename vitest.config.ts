@@ -5,7 +5,7 @@ import { configDefaults, defineConfig } from "vitest/config";
 /** Only ends a test that hangs; generous because the machine may be busy. */
 const TEST_MS_MAX = 120_000;
 
-const allTests = ["packages/*/test/**/*.test.ts", "test/**/*.test.ts"];
+const allTests = ["packages/**/test/**/*.test.ts", "test/**/*.test.ts"];
 
 /** Tests that take long, or need many processes, third-party clients or tools other than Node. */
 const systemTests = [
@@ -15,9 +15,9 @@ const systemTests = [
   "test/cli/{cluster,million}.test.ts",
   "test/bad-input/{slow-clients,unread}.test.ts",
   "test/sim/loaded-modules.test.ts",
-  "packages/log/test/exhaustive.test.ts",
+  "packages/storage/log/test/exhaustive.test.ts",
   "packages/controller/test/quorum/histories.test.ts",
-  "packages/transport-grpc/test/peers-process.test.ts",
+  "packages/transports/grpc/test/peers-process.test.ts",
 ];
 
 const tier = process.env.VARVE_TEST_TIER;

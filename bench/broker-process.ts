@@ -7,7 +7,7 @@ import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { cpuSeconds, ticksPerSecond } from "@varve/load";
+import { cpuSeconds, ticksPerSecond } from "@varve/cli/load";
 import type { PartitionId } from "@varve/model";
 import type { MessageNetwork } from "@varve/runtime";
 import { nodeClock, nodeEntropy, nodeHashing } from "@varve/runtime/node";

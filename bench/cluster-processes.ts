@@ -4,8 +4,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { LocalCluster, nodeFolder } from "@varve/cli";
 import type { Varve } from "@varve/client";
+import { LocalCluster, nodeFolder } from "@varve/local-cluster";
 import { varveProgram } from "./broker-process.ts";
 import type { ServerEndpoint } from "./load/protocol.ts";
 

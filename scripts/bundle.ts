@@ -18,18 +18,18 @@ const levelBinding = { specifier: "./binding", from: `${sep}classic-level${sep}`
 
 /** Modules that few commands use. Some import the server, YAML or the replay library. */
 const occasionalModules =
-  /\/cli\/src\/(?:(?:access|certificates|replay)\/(?!commands|flags)|index\.ts|local-cluster\/|supervisor\/|files\/write-|parsing\/settings-file)/;
+  /\/cli\/src\/(?:(?:access|certificates|replay)\/(?!commands|flags)|index\.ts|load\/|up\/|files\/write-|parsing\/settings-file)/;
 
 /** Each file costs half a millisecond at startup, so modules that load together share one. */
 const chunks = [
   {
     name: "shared",
-    test: /\/packages\/(?:model|record|runtime|proto(?!\/src\/reflection)|api|transport-grpc\/src\/(?!node\/))\b/,
+    test: /\/packages\/(?:base\/(?!sim|proto\/src\/reflection)|transports\/grpc\/src\/(?!node\/))\b/,
     priority: 4,
   },
-  { name: "http2", test: /\/transport-grpc\/src\/node\/(?!grpc-js\/|network\.ts)/, priority: 4 },
-  { name: "grpc", test: /\/(?:@grpc\/grpc-js|transport-grpc\/src\/node)\//, priority: 3 },
-  { name: "server", test: /\/packages\/(?:metadata|log|partition|controller|broker|server)\//, priority: 2 },
+  { name: "http2", test: /\/transports\/grpc\/src\/node\/(?!grpc-js\/|network\.ts)/, priority: 4 },
+  { name: "grpc", test: /\/(?:@grpc\/grpc-js|transports\/grpc\/src\/node)\//, priority: 3 },
+  { name: "server", test: /\/packages\/(?:cluster\/(?:metadata|partition)|storage|controller|broker|server)\//, priority: 2 },
   {
     name: "command-line",
     test: (id: string) => /\/packages\/cli\/src\/(?!commands\/|main\.ts)/.test(id) && !occasionalModules.test(id),

@@ -4,22 +4,12 @@
 
 import { spawn, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import {
-  closeSync,
-  existsSync,
-  mkdirSync,
-  openSync,
-  readdirSync,
-  readFileSync,
-  realpathSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from "node:fs";
+import { closeSync, existsSync, mkdirSync, openSync, readFileSync, realpathSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { constants } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { bundledSources, environmentOf, programOf, sourcesFingerprint, stampBundle } from "./program.mjs";
+import { packageDirectories } from "./workspace.mjs";
 
 const ROOT = dirname(dirname(fileURLToPath(import.meta.url)));
 const IS_WINDOWS = process.platform === "win32";
@@ -64,8 +54,7 @@ class ReadOnlyError extends LaunchError {}
 /** Every file whose change makes an install necessary, in a fixed order. */
 function manifests() {
   const files = ["package.json", "pnpm-lock.yaml", "pnpm-workspace.yaml", "test/package.json", "bench/package.json"];
-  for (const name of readdirSync(join(ROOT, "packages")).sort()) files.push(`packages/${name}/package.json`);
-  return files;
+  return [...files, ...packageDirectories(ROOT).map((directory) => `${directory}/package.json`)];
 }
 
 /** Hashes the manifests and the platform, since native modules are platform-specific. */

@@ -5,6 +5,7 @@ import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { packageDirectories } from "./workspace.mjs";
 
 /** The entry point of each bundled command. */
 export const bundledSources = {
@@ -40,7 +41,7 @@ export function sourcesFingerprint(root) {
 
 function bundledFiles(root) {
   const files = existsSync(join(root, "pnpm-lock.yaml")) ? ["pnpm-lock.yaml"] : [];
-  for (const folder of ["scripts", "examples/demo", ...readdirSync(join(root, "packages")).map((name) => `packages/${name}/src`)]) {
+  for (const folder of ["scripts", "examples/demo", ...packageDirectories(root).map((path) => `${path}/src`)]) {
     if (!existsSync(join(root, folder))) continue;
     for (const path of readdirSync(join(root, folder), { recursive: true })) {
       if (/\.(tsx?|mjs|css|html|svg)$/.test(path)) files.push(`${folder}/${path}`);

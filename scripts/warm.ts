@@ -33,7 +33,7 @@ async function bundleOf(fingerprint: string) {
 async function warmSources(): Promise<void> {
   for (const command of tree) await command.load();
   await Promise.all([import("../packages/server/src/node.ts"), import("../examples/demo/inventory.ts")]);
-  const { loadGrpcNetwork } = await import("../packages/transport-grpc/src/index.ts");
+  const { loadGrpcNetwork } = await import("../packages/transports/grpc/src/index.ts");
   await loadGrpcNetwork();
   flushCompileCache();
 }

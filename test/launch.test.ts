@@ -96,7 +96,7 @@ mkdir -p node_modules/.bin && ln -sf "$REAL_NODE" node_modules/.bin/node
 beforeEach(() => {
   clone = mkdtempSync(join(tmpdir(), "varve-launch-"));
   for (const folder of ["scripts", "bin", "packages/cli/src"]) mkdirSync(join(clone, folder), { recursive: true });
-  for (const name of ["launch.mjs", "program.mjs"])
+  for (const name of ["launch.mjs", "program.mjs", "workspace.mjs"])
     copyFileSync(join(import.meta.dirname, "..", "scripts", name), join(clone, "scripts", name));
   writeFileSync(join(clone, "package.json"), JSON.stringify({ packageManager: "pnpm@12.0.0" }));
   writeFileSync(join(clone, "packages", "cli", "package.json"), JSON.stringify({ type: "module" }));
@@ -146,7 +146,7 @@ function layOutWarmUp(bundle: string): void {
     "packages/cli/src/index.ts": "export const tree = [];",
     "packages/client/src/index.ts": client,
     "packages/server/src/node.ts": "export {};",
-    "packages/transport-grpc/src/index.ts": "export const loadGrpcNetwork = async () => {};",
+    "packages/transports/grpc/src/index.ts": "export const loadGrpcNetwork = async () => {};",
   };
   for (const [path, text] of Object.entries(parts)) {
     mkdirSync(join(clone, path, ".."), { recursive: true });
@@ -174,7 +174,7 @@ test("the first run installs what the lockfile pins, the second one does not", (
   expect(installs()).toEqual([expect.stringMatching(/^-y pnpm@12\.0\.0 install --frozen-lockfile /)]);
 });
 
-test.each(["pnpm-lock.yaml", "pnpm-workspace.yaml", "packages/log/package.json"])("a change of %s installs again", (path) => {
+test.each(["pnpm-lock.yaml", "pnpm-workspace.yaml", "packages/storage/log/package.json"])("a change of %s installs again", (path) => {
   launch(["varve", "say"]);
   mkdirSync(join(clone, path, ".."), { recursive: true });
   writeFileSync(join(clone, path), "{}");

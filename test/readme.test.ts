@@ -42,7 +42,7 @@ async function run(path: string): Promise<Ended> {
 test("the README's example compiles", () => {
   expect(examplesOf("README.md")).toHaveLength(1);
   writeFileSync(file, examplesOf("README.md")[0]!);
-  const settings = { extends: "../../tsconfig.json", include: [".", "../../../packages/model/src/ambient.d.ts"] };
+  const settings = { extends: "../../tsconfig.json", include: [".", "../../../packages/base/model/src/ambient.d.ts"] };
   writeFileSync(join(directory, "tsconfig.json"), JSON.stringify(settings));
   const { stdout, stderr, status } = spawnSync(process.execPath, [join(root, "node_modules/typescript/bin/tsc"), "-p", directory], {
     encoding: "utf8",

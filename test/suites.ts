@@ -1,6 +1,7 @@
 // The programs of the fast and system test tiers, in the order that main.ts runs them.
 
-import { existsSync, readdirSync } from "node:fs";
+import { existsSync } from "node:fs";
+import { packageDirectories } from "../scripts/workspace.mjs";
 import { type Program, vitestProgram } from "./run-program.ts";
 import { whyNoEngine } from "./system/compose-engine.ts";
 
@@ -50,8 +51,7 @@ function seeds(name: string, count: number, ...flags: readonly string[]): Progra
 
 /** Source only: tests are checked by running them. */
 function typeChecks(): readonly Program[] {
-  const packages = readdirSync("packages").map((name) => `packages/${name}`);
-  return [...packages.sort(), "scripts", "bench"]
+  return [...packageDirectories("."), "scripts", "bench"]
     .filter((directory) => existsSync(`${directory}/tsconfig.json`))
     .map((directory) => ({ name: `types ${directory}`, args: ["node_modules/typescript/bin/tsc", "-p", directory] }));
 }

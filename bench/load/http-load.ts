@@ -3,7 +3,7 @@
 import { once } from "node:events";
 import { Agent, get, request } from "node:http";
 import { setTimeout as delay } from "node:timers/promises";
-import { cpuSeconds } from "@varve/load";
+import { cpuSeconds } from "@varve/cli/load";
 import type { RunContext } from "../row.ts";
 
 /** Resolves after the whole response. @throws unless the status is 2xx. */

@@ -2,8 +2,17 @@
 // separate process so that its CPU time can be measured.
 // Usage: node bench/load/load-process.ts JOB_JSON
 
+import {
+  batchOfSize,
+  FetchLoad,
+  LoadCounts,
+  type LoadFigures,
+  type MeasureOptions,
+  measureLoad,
+  ProduceLoad,
+  SendLoad,
+} from "@varve/cli/load";
 import { connect } from "@varve/client";
-import { batchOfSize, FetchLoad, LoadCounts, type LoadFigures, type MeasureOptions, measureLoad, ProduceLoad, SendLoad } from "@varve/load";
 import { type PartitionId, toOffset } from "@varve/model";
 import { recordCountOf } from "@varve/record";
 import { nodeCompression } from "@varve/runtime/node";

@@ -3,8 +3,8 @@
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import { cpuSeconds } from "@varve/cli/load";
 import { connect } from "@varve/client";
-import { cpuSeconds } from "@varve/load";
 import { callerWhenListening, createTopic } from "../broker-process.ts";
 import { startProcesses } from "../cluster-processes.ts";
 import { type Row, rowOfPairs, shown } from "../row.ts";

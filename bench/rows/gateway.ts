@@ -1,7 +1,7 @@
 // REST produce against a bare fastify route, and the memory that a live subscriber takes.
 
 import { setTimeout as delay } from "node:timers/promises";
-import { cpuSeconds, residentBytes } from "@varve/load";
+import { cpuSeconds, residentBytes } from "@varve/cli/load";
 import { bareDefaults } from "../bare/protocol.ts";
 import { startServer } from "../bare/server-process.ts";
 import { freePort, retry, settled, spawnBroker } from "../broker-process.ts";

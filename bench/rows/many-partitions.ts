@@ -4,8 +4,8 @@
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { cpuSeconds, residentBytes } from "@varve/cli/load";
 import { connect, type Varve } from "@varve/client";
-import { cpuSeconds, residentBytes } from "@varve/load";
 import { settled } from "../broker-process.ts";
 import { type ClusterProcesses, startCluster, whenInSync } from "../cluster-processes.ts";
 import { interleaved, type Row, type RunContext, rowOfPairs, type Samples, shown } from "../row.ts";

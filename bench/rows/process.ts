@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { batchOfSize, cpuSeconds, residentBytes } from "@varve/load";
+import { batchOfSize, cpuSeconds, residentBytes } from "@varve/cli/load";
 import type { PartitionId } from "@varve/model";
 import { nodeCompression } from "@varve/runtime/node";
 import type { GrpcCaller } from "@varve/transport-grpc";

@@ -1,7 +1,7 @@
 // Queue throughput against RabbitMQ and Kafka's share groups, and the memory of delayed jobs.
 
+import { residentBytes } from "@varve/cli/load";
 import { connect } from "@varve/client";
-import { residentBytes } from "@varve/load";
 import { queueHeaders } from "@varve/model";
 import { spawnBroker } from "../broker-process.ts";
 import { drainVarve, fill, jobValue, partitionCount, workerCount } from "../delivery/jobs.ts";

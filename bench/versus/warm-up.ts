@@ -1,6 +1,6 @@
 // Repeats a load until it has stopped getting faster and the JVMs have stopped compiling.
 
-import { threadCpuSeconds } from "@varve/load";
+import { threadCpuSeconds } from "@varve/cli/load";
 
 const roundsMin = 3;
 const riseMax = 1.05;

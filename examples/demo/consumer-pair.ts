@@ -4,8 +4,9 @@ import { type ChildProcess, spawn } from "node:child_process";
 import process from "node:process";
 import { createInterface } from "node:readline";
 import { setTimeout } from "node:timers/promises";
-import { CommandError, type Program } from "../../packages/cli/src/index.ts";
+import { CommandError } from "../../packages/cli/src/index.ts";
 import { ClusterError, type PartitionOffset, type Varve } from "../../packages/client/src/index.ts";
+import type { Program } from "../../packages/tools/local-cluster/src/index.ts";
 
 export const groupId = "demo";
 

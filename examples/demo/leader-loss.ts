@@ -1,7 +1,7 @@
 // Kills a partition leader during writes, and measures failover as the longest gap between acks.
 
-import type { LocalCluster } from "../../packages/cli/src/index.ts";
 import type { Varve } from "../../packages/client/src/index.ts";
+import type { LocalCluster } from "../../packages/tools/local-cluster/src/index.ts";
 
 const pollIntervalMs = 50;
 

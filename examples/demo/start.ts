@@ -9,20 +9,21 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
 import {
-  adminFlags,
+  adminCredentials,
   curlExample,
   exitCodes,
   failureOf,
   failureText,
   grouped,
-  LocalCluster,
   NodeLines,
+  openSecurity,
   reachingFlags,
   shellWord,
   sized,
 } from "../../packages/cli/src/index.ts";
 import { ClusterError, connect, type PartitionOffset, type Producer, type Varve } from "../../packages/client/src/index.ts";
 import { diffTopics, runReplay } from "../../packages/replay/src/index.ts";
+import { adminFlags, LocalCluster } from "../../packages/tools/local-cluster/src/index.ts";
 import { programOf } from "../../scripts/program.mjs";
 import { ConsumerPair, groupId } from "./consumer-pair.ts";
 import { bold, dim, isTerminal, partitionList, report, say, watch } from "./demo-report.ts";
@@ -56,6 +57,7 @@ class Nodes {
       folder,
       brokers: undefined,
       areRolesApart: false,
+      openSecurity,
       port: isTerminal ? 7070 : 0,
       kafkaPort: "auto",
       gatewayPort: "auto",
@@ -226,7 +228,7 @@ async function showReplay(varve: Varve, sinceMs: number, signal: AbortSignal): P
 async function demonstrate(cluster: LocalCluster, signal: AbortSignal): Promise<boolean> {
   const { bootstrap, security } = cluster;
   const sinceMs = Date.now();
-  const credentials = await cluster.credentials(signal);
+  const credentials = cluster.security === undefined ? {} : await adminCredentials(cluster.security, signal);
   const varve = await connect(bootstrap, { ...credentials, signal });
   const starts = await prepareTopic(varve);
   const program = { file: process.execPath, ...programOf(root, "varve") };

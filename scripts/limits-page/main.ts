@@ -1,29 +1,29 @@
 // Prints docs/limits.md: the limits that a user can reach, with their values from the source.
 
+import * as model from "../../packages/base/model/src/index.ts";
+import * as record from "../../packages/base/record/src/decompressed-size.ts";
 import * as jobs from "../../packages/broker/src/queues/limits.ts";
 import { pendingRequestsMax } from "../../packages/client/src/queue/requester.ts";
 import { passwordBytesMax } from "../../packages/client/src/security-admin/requests.ts";
 import { pipelineIdLengthMax } from "../../packages/client/src/transaction/pipeline.ts";
 import { pooledTransactionsMax } from "../../packages/client/src/transaction/transactions.ts";
+import * as group from "../../packages/cluster/coordinators/src/groups/limits.ts";
+import * as share from "../../packages/cluster/coordinators/src/queues/limits.ts";
+import * as transaction from "../../packages/cluster/coordinators/src/transactions/limits.ts";
 import * as cluster from "../../packages/controller/src/limits.ts";
-import * as gateway from "../../packages/gateway/src/limits.ts";
-import * as streams from "../../packages/gateway/src/subscriptions/limits.ts";
-import * as publish from "../../packages/gateway-grpc/src/limits.ts";
-import * as admin from "../../packages/gateway-http/src/admin/limits.ts";
-import * as http from "../../packages/gateway-http/src/limits.ts";
-import * as sockets from "../../packages/gateway-http/src/streams/limits.ts";
-import * as group from "../../packages/group/src/limits.ts";
-import { brokerProducersMax } from "../../packages/log/src/segments/producer-eviction.ts";
-import { producersMax } from "../../packages/log/src/segments/producers.ts";
-import { openTransactionsMax } from "../../packages/log/src/transactions/append-rules.ts";
-import * as model from "../../packages/model/src/index.ts";
-import * as record from "../../packages/record/src/decompressed-size.ts";
-import * as security from "../../packages/security/src/limits.ts";
-import * as share from "../../packages/share/src/limits.ts";
-import * as transaction from "../../packages/transaction/src/limits.ts";
-import * as grpc from "../../packages/transport-grpc/src/limits.ts";
-import { streamResets } from "../../packages/transport-grpc/src/node/settings.ts";
-import * as kafka from "../../packages/transport-kafka/src/limits.ts";
+import * as gateway from "../../packages/gateways/core/src/limits.ts";
+import * as streams from "../../packages/gateways/core/src/subscriptions/limits.ts";
+import * as publish from "../../packages/gateways/grpc/src/limits.ts";
+import * as admin from "../../packages/gateways/http/src/admin/limits.ts";
+import * as http from "../../packages/gateways/http/src/limits.ts";
+import * as sockets from "../../packages/gateways/http/src/streams/limits.ts";
+import { brokerProducersMax } from "../../packages/storage/log/src/segments/producer-eviction.ts";
+import { producersMax } from "../../packages/storage/log/src/segments/producers.ts";
+import { openTransactionsMax } from "../../packages/storage/log/src/transactions/append-rules.ts";
+import * as grpc from "../../packages/transports/grpc/src/limits.ts";
+import { streamResets } from "../../packages/transports/grpc/src/node/settings.ts";
+import * as kafka from "../../packages/transports/kafka/src/limits.ts";
+import * as security from "../../packages/transports/security/src/limits.ts";
 import { count, rate, size, time } from "./units.ts";
 
 const batchSize = model.topicConfigTable["max.message.bytes"];

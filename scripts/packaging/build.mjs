@@ -2,12 +2,13 @@
 // Plain JavaScript, because an install from git runs it below node_modules on the user's Node.
 // Design: docs/decisions/0013-published-packages.md.
 
-import { readFileSync } from "node:fs";
 import { isAbsolute, join } from "node:path";
 import { rolldown } from "rolldown";
+import { packagesByName } from "../workspace.mjs";
 import { prebuiltConsole } from "./prebuilt-console.mjs";
 
 const root = join(import.meta.dirname, "../..");
+const workspace = packagesByName(root);
 const builtIns = join(import.meta.dirname, "built-ins.mjs");
 
 /** Libraries that ship only as ES modules, which Jest cannot require. They are compiled in. */
@@ -15,16 +16,16 @@ export const inlinedLibraries = ["@marcbachmann/cel-js", "commander"];
 
 /** Modules that few commands use. Some import the server, YAML or the replay library. */
 const occasionalModules =
-  /\/cli\/src\/(?:(?:access|certificates|replay)\/(?!commands|flags)|index\.ts|local-cluster\/|supervisor\/|files\/write-|parsing\/settings-file)/;
+  /\/cli\/src\/(?:(?:access|certificates|replay)\/(?!commands|flags)|index\.ts|load\/|up\/|files\/write-|parsing\/settings-file)/;
 
 /** Each file costs half a millisecond at startup, so modules that load together share one. */
 const commandChunks = [
   {
     name: "shared",
-    test: /\/packages\/(?:model|record|runtime|proto(?!\/src\/reflection)|api|client|transport-grpc\/src\/(?!node\/))\b/,
+    test: /\/packages\/(?:base\/(?!sim|proto\/src\/reflection)|client|transports\/grpc\/src\/(?!node\/))\b/,
     priority: 3,
   },
-  { name: "server", test: /\/packages\/(?:raft|metadata|log|partition|controller|broker|server)\//, priority: 2 },
+  { name: "server", test: /\/packages\/(?:cluster\/(?:raft|metadata|partition)|storage|controller|broker|server)\//, priority: 2 },
   { name: "command-line", test: /\/packages\/cli\/src\/(?!commands\/|main\.ts)/, except: occasionalModules, priority: 1 },
 ].map(({ test, except, ...chunk }) => ({
   ...chunk,
@@ -40,10 +41,9 @@ const workspacePackages = {
   resolveId: {
     filter: { id: /^@varve\// },
     handler(specifier) {
-      const [, name, ...subpath] = specifier.split("/");
-      const directory = join(root, "packages", name);
-      const { exports } = JSON.parse(readFileSync(join(directory, "package.json"), "utf8"));
-      return join(directory, exports[[".", ...subpath].join("/")]);
+      const [scope, name, ...subpath] = specifier.split("/");
+      const { directory, exports } = workspace.get(`${scope}/${name}`);
+      return join(root, directory, exports[[".", ...subpath].join("/")]);
     },
   },
 };

@@ -14,7 +14,7 @@ const root = join(import.meta.dirname, "../..");
 
 const packages: Readonly<Record<string, PackageSource>> = {
   "@varve/client": { directory: "packages/client", kind: "library", shares: [] },
-  "@varve/testing": { directory: "packages/testing", kind: "library", shares: ["@varve/client"] },
+  "@varve/testing": { directory: "packages/tools/testing", kind: "library", shares: ["@varve/client"] },
   "@varve/replay": { directory: "packages/replay", kind: "library", shares: ["@varve/client"] },
   varve: { directory: "packages/cli", kind: "command", shares: [] },
 };

@@ -1,7 +1,7 @@
 // A rolldown plugin that replaces the console's build module with the files that it builds, so
 // that a bundled server needs neither the console's sources nor a bundler.
 
-import { buildConsole } from "../../packages/console/src/build.mjs";
+import { buildConsole } from "../../packages/gateways/console/src/build.mjs";
 
 export const prebuiltConsole = {
   name: "prebuilt-console",

@@ -3,7 +3,7 @@
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { LocalCluster } from "@varve/cli";
+import { LocalCluster } from "@varve/local-cluster";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { json, type Options, runCommand } from "./command.ts";
 import { bareEnvironment, varve } from "./server-process.ts";

@@ -6,7 +6,7 @@ import { describe, expect, test } from "vitest";
 import { json, jsonLines } from "./command.ts";
 import { stage } from "./stage.ts";
 
-const kafkaDirectory = join(import.meta.dirname, "../../packages/log/test/fixtures/orders-0");
+const kafkaDirectory = join(import.meta.dirname, "../../packages/storage/log/test/fixtures/orders-0");
 const { directory, server, run } = stage();
 
 describe("log", () => {

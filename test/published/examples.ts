@@ -18,7 +18,7 @@ export function examplesOf(page: string): readonly string[] {
 /** Pages whose examples start their own cluster. */
 export const selfContainedPages: readonly string[] = [
   "docs/testing.md",
-  "packages/testing/README.md",
+  "packages/tools/testing/README.md",
   "docs/replay.md",
   "packages/replay/README.md",
 ];

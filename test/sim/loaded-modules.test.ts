@@ -7,35 +7,35 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, onTestFinished, test } from "vitest";
+import { packageDirectories } from "../../scripts/workspace.mjs";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 
 /** Modules that a simulation does not load. */
 const outside: readonly RegExp[] = [
-  /^packages\/runtime\/src\/node\//,
-  /^packages\/transport-grpc\/src\/node\//,
+  /^packages\/base\/runtime\/src\/node\//,
+  /^packages\/transports\/grpc\/src\/node\//,
   /^packages\/cli\//,
-  /^packages\/load\//,
   /^packages\/replay\//,
   // Clients of the SDK that keep no durable state.
-  /^packages\/(gateway|gateway-grpc|gateway-http|rest-api|console)\//,
-  // For applications' tests; it runs the same servers.
-  /^packages\/testing\//,
+  /^packages\/gateways\//,
+  // They run the same servers, in a test or as processes.
+  /^packages\/tools\//,
   /^packages\/server\/src\/http\//,
   // The same server over Node's ports: process identity and exit.
   /^packages\/server\/src\/node\.ts$/,
   // Certificates, key files and JWT verification.
-  /^packages\/(security|server)\/src\/node\//,
+  /^packages\/(transports\/security|server)\/src\/node\//,
   // The contract as data, for programs that speak gRPC without our code.
-  /^packages\/proto\/src\/(descriptor|reflection)\.gen\.ts$/,
+  /^packages\/base\/proto\/src\/(descriptor|reflection)\.gen\.ts$/,
 ];
 /** Suites for tests. */
-const suites = /^packages\/[a-z-]+\/src\/contract\//;
+const suites = /^packages\/[a-z/-]+\/src\/contract\//;
 
 function modulesWithCode(): readonly string[] {
-  return readdirSync(join(root, "packages"))
-    .flatMap((name) =>
-      readdirSync(join(root, "packages", name, "src"), { recursive: true, encoding: "utf8" }).map((path) => `packages/${name}/src/${path}`),
+  return packageDirectories(root)
+    .flatMap((directory) =>
+      readdirSync(join(root, directory, "src"), { recursive: true, encoding: "utf8" }).map((path) => `${directory}/src/${path}`),
     )
     .filter((path) => path.endsWith(".ts") && !path.endsWith(".d.ts") && !suites.test(path) && hasCode(path))
     .sort();

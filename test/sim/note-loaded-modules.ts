@@ -9,7 +9,7 @@ const loaded = new Set<string>();
 
 registerHooks({
   load(url, context, nextLoad) {
-    const path = /\/(packages\/[^/]+\/src\/.+\.ts)$/.exec(url)?.[1];
+    const path = /\/(packages\/[^/]+(?:\/[^/]+)?\/src\/.+\.ts)$/.exec(url)?.[1];
     if (path !== undefined) loaded.add(path);
     return nextLoad(url, context);
   },

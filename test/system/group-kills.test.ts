@@ -7,8 +7,8 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { LocalCluster } from "@varve/cli";
 import { connect, type Varve } from "@varve/client";
+import { LocalCluster } from "@varve/local-cluster";
 import { expect, onTestFinished, test } from "vitest";
 import { bareEnvironment, varve as program } from "../cli/server-process.ts";
 

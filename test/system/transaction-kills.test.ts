@@ -8,8 +8,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { LocalCluster } from "@varve/cli";
 import { connect } from "@varve/client";
+import { LocalCluster } from "@varve/local-cluster";
 import { expect, onTestFinished, test } from "vitest";
 import { bareEnvironment, varve as program } from "../cli/server-process.ts";
 

@@ -3,7 +3,7 @@
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { LocalCluster } from "@varve/cli";
+import { LocalCluster } from "@varve/local-cluster";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { json, runCommand } from "../cli/command.ts";
 import { kafkaSend } from "../cli/kafka-client.ts";

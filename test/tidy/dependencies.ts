@@ -1,5 +1,6 @@
 // Checks package.json files against imports: no missing, unused or unpinned dependency.
 
+import { nameOfPackage, packageRules } from "./layers.ts";
 import { sourceOf } from "./source.ts";
 import { packageOf, partOf, type Rule, sources, type Tree } from "./tree.ts";
 
@@ -55,7 +56,7 @@ export const importsAreDeclared: Rule = (tree) => {
   const atRoot = namesOf(manifestOf(tree, "package.json").devDependencies);
   return packagesOf(tree).flatMap((directory) => {
     const { dependencies, devDependencies } = manifestOf(tree, `${directory}/package.json`);
-    const own = `@varve/${directory.replace("packages/", "")}`;
+    const own = `@varve/${nameOfPackage(directory)}`;
     const forTests = [...namesOf(dependencies), ...namesOf(devDependencies), ...atRoot, own];
     return usesIn(tree, directory).flatMap(({ path, line, name, isProduction }) => {
       if ((isProduction ? namesOf(dependencies) : forTests).includes(name)) return [];
@@ -115,7 +116,7 @@ export const rootListsTheCommandsLibraries: Rule = (tree) => {
   const needed = new Set(["@varve/cli", "rolldown"]);
   for (const name of needed) {
     if (!name.startsWith("@varve/")) continue;
-    const { dependencies } = manifestOf(tree, `${name.replace("@varve", "packages")}/package.json`);
+    const { dependencies } = manifestOf(tree, `packages/${packageRules[name.slice("@varve/".length)]?.directory}/package.json`);
     for (const dependency of namesOf(dependencies)) needed.add(dependency);
   }
   const listed = manifestOf(tree, "package.json").dependencies ?? {};
@@ -144,5 +145,5 @@ export const requiredLibrariesAreUsed: Rule = (tree) => {
   }
   return requiredLibraries
     .filter((name) => !imported.has(name))
-    .map((name) => `${name}: no file under packages/*/src imports it; it is a required library`);
+    .map((name) => `${name}: no file under packages/**/src imports it; it is a required library`);
 };

@@ -4,98 +4,132 @@ import { type Import, sourceOf } from "./source.ts";
 import { packageOf, partOf, type Rule, sources, type Tree } from "./tree.ts";
 
 export interface PackageRule {
-  readonly layer: number;
+  /** Its path from packages/, which decides its layer. */
+  readonly directory: string;
   /** The package's purpose, quoted in violation messages. */
   readonly job: string;
   readonly mayImport: readonly string[];
 }
 
+/** The entries of packages/ in each layer, from the bottom. */
+const layers: readonly (readonly string[])[] = [
+  ["base"],
+  ["storage"],
+  ["cluster"],
+  ["broker", "controller"],
+  ["transports"],
+  ["client", "replay"],
+  ["gateways"],
+  ["server"],
+  ["tools"],
+  ["cli"],
+];
+
+export function layerOf({ directory }: PackageRule): number {
+  return layers.findIndex((entries) => entries.includes(directory.split("/")[0]!));
+}
+
 // biome-ignore format: keeps the list compact
-const belowServer = [
-  "model", "proto", "raft", "record", "runtime", "log", "metadata", "api", "controller", "partition", "coordinator", "group",
-  "transaction", "share", "security", "transport-grpc", "transport-kafka", "broker",
+const belowClient = [
+  "model", "runtime", "record", "proto", "api", "log", "raft", "metadata", "coordinators",
+  "partition", "controller", "broker", "security", "transport-kafka", "transport-grpc",
 ] as const;
 
+/** By name without the scope, from the bottom. A package may import only from rows before its own. */
 export const packageRules: Readonly<Record<string, PackageRule>> = {
-  model: { layer: 0, job: "shared types: ids, offsets, error table, configuration tables", mayImport: [] },
-  "rest-api": { layer: 1, job: "the REST API's schemas and their types", mayImport: ["model"] },
-  console: { layer: 2, job: "the web console, which knows only the REST API", mayImport: ["rest-api"] },
-  runtime: { layer: 1, job: "the outside world as ports, and their Node implementations", mayImport: ["model"] },
-  record: { layer: 1, job: "record batches as bytes", mayImport: ["model"] },
-  raft: { layer: 1, job: "consensus; no I/O, no clock, no promises", mayImport: ["model"] },
-  proto: { layer: 1, job: "the gRPC contract as TypeScript", mayImport: ["model"] },
-  api: { layer: 2, job: "the operations that a cluster offers, in no protocol", mayImport: ["model", "record"] },
-  log: { layer: 2, job: "one partition on one disk", mayImport: ["model", "runtime", "record"] },
-  metadata: { layer: 2, job: "metadata records → immutable image and delta", mayImport: ["model", "proto"] },
-  coordinator: { layer: 2, job: "runs a state machine on a partition of an internal topic", mayImport: ["model", "runtime", "record"] },
-  sim: { layer: 2, job: "deterministic in-memory ports", mayImport: ["model", "runtime"] },
-  security: { layer: 3, job: "authentication, ACLs, quotas and the audit log", mayImport: ["model", "runtime", "api"] },
+  model: { directory: "base/model", job: "shared types: ids, offsets, error table, configuration tables", mayImport: [] },
+  runtime: { directory: "base/runtime", job: "the outside world as ports, and their Node implementations", mayImport: ["model"] },
+  sim: { directory: "base/sim", job: "deterministic in-memory ports", mayImport: ["model", "runtime"] },
+  record: { directory: "base/record", job: "record batches as bytes", mayImport: ["model"] },
+  proto: { directory: "base/proto", job: "the gRPC contract as TypeScript", mayImport: ["model"] },
+  api: { directory: "base/api", job: "the operations that a cluster offers, in no protocol", mayImport: ["model", "record"] },
+  log: { directory: "storage/log", job: "one partition on one disk", mayImport: ["model", "runtime", "record"] },
+  raft: { directory: "cluster/raft", job: "consensus; no I/O, no clock, no promises", mayImport: ["model"] },
+  metadata: { directory: "cluster/metadata", job: "metadata records → immutable image and delta", mayImport: ["model", "proto"] },
+  coordinators: {
+    directory: "cluster/coordinators",
+    job: "consumer groups, transactions and queues as state machines",
+    mayImport: ["model", "runtime", "record", "api", "metadata"],
+  },
+  partition: {
+    directory: "cluster/partition",
+    job: "one replicated partition",
+    mayImport: ["model", "runtime", "record", "api", "log", "metadata"],
+  },
   controller: {
-    layer: 4,
+    directory: "controller",
     job: "the quorum that owns cluster metadata",
-    mayImport: ["model", "runtime", "record", "raft", "metadata", "api"],
+    mayImport: ["model", "runtime", "record", "api", "raft", "metadata"],
   },
-  partition: { layer: 4, job: "one replicated partition", mayImport: ["model", "runtime", "record", "log", "metadata", "api"] },
-  group: {
-    layer: 4,
-    job: "consumer groups as a state machine",
-    mayImport: ["model", "runtime", "record", "metadata", "api", "coordinator"],
+  broker: {
+    directory: "broker",
+    job: "handles requests; turns metadata changes into partitions and groups",
+    mayImport: ["model", "runtime", "record", "api", "log", "metadata", "coordinators", "partition"],
   },
-  transaction: {
-    layer: 4,
-    job: "the transaction coordinator as a state machine",
-    mayImport: ["model", "runtime", "record", "metadata", "api", "coordinator"],
+  security: {
+    directory: "transports/security",
+    job: "authentication, ACLs, quotas and the audit log",
+    mayImport: ["model", "runtime", "api"],
   },
-  share: {
-    layer: 4,
-    job: "queues as state machines",
-    mayImport: ["model", "runtime", "record", "metadata", "api", "coordinator"],
-  },
-  "transport-grpc": { layer: 4, job: "the api over gRPC, both ends", mayImport: ["model", "runtime", "proto", "api", "security"] },
   "transport-kafka": {
-    layer: 4,
+    directory: "transports/kafka",
     job: "the api behind the Kafka wire protocol",
     mayImport: ["model", "runtime", "record", "api", "security"],
   },
-  broker: {
-    layer: 5,
-    job: "handles requests; turns metadata changes into partitions and groups",
-    mayImport: ["model", "runtime", "record", "log", "metadata", "api", "partition", "coordinator", "group", "transaction", "share"],
+  "transport-grpc": {
+    directory: "transports/grpc",
+    job: "the api over gRPC, both ends",
+    mayImport: ["model", "runtime", "proto", "api", "security"],
   },
   client: {
-    layer: 5,
+    directory: "client",
     job: "producer, consumer, admin: the SDK",
     mayImport: ["model", "runtime", "record", "api", "security", "transport-grpc"],
   },
-  replay: { layer: 6, job: "plan, run, diff, verify", mayImport: ["model", "runtime", "record", "api", "client"] },
-  load: { layer: 6, job: "workloads, open-loop schedule, histograms", mayImport: ["model", "runtime", "record", "api", "client"] },
+  replay: { directory: "replay", job: "plan, run, diff, verify", mayImport: ["model", "runtime", "record", "api", "client"] },
+  "rest-api": { directory: "gateways/rest-api", job: "the REST API's schemas and their types", mayImport: ["model"] },
+  console: { directory: "gateways/console", job: "the web console, which knows only the REST API", mayImport: ["rest-api"] },
   gateway: {
-    layer: 7,
+    directory: "gateways/core",
     job: "produces and reads for callers that do not find leaders themselves, in no protocol",
     mayImport: ["model", "runtime", "record", "api", "security", "client", "replay"],
   },
   "gateway-grpc": {
-    layer: 8,
+    directory: "gateways/grpc",
     job: "gRPC server reflection, and the gateway over gRPC",
     mayImport: ["model", "runtime", "proto", "transport-grpc", "client", "gateway"],
   },
   "gateway-http": {
-    layer: 8,
+    directory: "gateways/http",
     job: "the gateway over HTTP",
-    mayImport: ["model", "runtime", "api", "security", "client", "replay", "gateway", "rest-api", "console"],
+    mayImport: ["model", "runtime", "api", "security", "client", "replay", "rest-api", "console", "gateway"],
   },
   server: {
-    layer: 9,
+    directory: "server",
     job: "composes one process from configuration",
-    mayImport: ["gateway", "gateway-grpc", "gateway-http", ...belowServer],
+    mayImport: [...belowClient, "gateway", "gateway-grpc", "gateway-http"],
   },
-  cli: { layer: 10, job: "the varve command", mayImport: ["server", "client", "replay", "load", "gateway", ...belowServer] },
+  "local-cluster": {
+    directory: "tools/local-cluster",
+    job: "a supervised cluster of processes on one machine",
+    mayImport: ["model", "runtime", "server"],
+  },
   testing: {
-    layer: 10,
+    directory: "tools/testing",
     job: "a whole cluster inside a test",
-    mayImport: ["server", "client", "sim", "gateway", "gateway-http", ...belowServer],
+    mayImport: [...belowClient, "sim", "client", "gateway", "gateway-http", "server"],
+  },
+  cli: {
+    directory: "cli",
+    job: "the varve command",
+    mayImport: [...belowClient, "client", "replay", "gateway", "server", "local-cluster"],
   },
 };
+
+/** The name of the package in a directory such as `packages/gateways/core`, if the table has it. */
+export function nameOfPackage(directory: string | undefined): string | undefined {
+  return Object.keys(packageRules).find((name) => `packages/${packageRules[name]!.directory}` === directory);
+}
 
 /** Any package's tests may import these to use the simulator. */
 const simForTests = ["sim", "runtime", "model"];
@@ -111,9 +145,9 @@ const nodeEntry: readonly { readonly path: RegExp; readonly how: "any" | "lazy" 
   { path: /^packages\/client\/src\//, how: "lazy" },
   { path: /^packages\/server\/src\/node(\/|\.ts$)/, how: "any" },
   { path: /^packages\/server\/src\//, how: "lazy" },
-  { path: /^packages\/(replay|security|transport-grpc)\/src\/node\//, how: "any" },
-  { path: /^packages\/(cli|gateway-http|load|testing)\/src\//, how: "any" },
-  { path: /^(packages\/[^/]+\/test|test|bench|scripts|examples)\//, how: "any" },
+  { path: /^packages\/(replay|transports\/(security|grpc))\/src\/node\//, how: "any" },
+  { path: /^packages\/(cli|gateways\/http|tools\/[^/]+)\/src\//, how: "any" },
+  { path: /^(packages\/.+\/test|test|bench|scripts|examples)\//, how: "any" },
 ];
 
 interface Reference {
@@ -135,10 +169,11 @@ function mayImport(from: string, to: string, part: "src" | "test"): boolean {
 }
 
 function describeViolation(from: string, to: string): string {
-  const { layer, mayImport: allowed } = packageRules[from]!;
+  const allowed = packageRules[from]!.mayImport;
+  const layer = layerOf(packageRules[from]!);
   const list = allowed.length === 0 ? "nothing" : allowed.join(", ");
-  const reason = packageRules[to]!.layer >= layer ? "imports go down only, never sideways" : "the table does not allow this dependency";
-  return `${from} (layer ${layer}) may import ${list}, not ${to} (layer ${packageRules[to]!.layer}, ${packageRules[to]!.job}): ${reason}. Inject the dependency from a higher layer, or move the code.`;
+  const reason = layerOf(packageRules[to]!) > layer ? "imports go down only" : "the table does not allow this dependency";
+  return `${from} (layer ${layer}) may import ${list}, not ${to} (layer ${layerOf(packageRules[to]!)}, ${packageRules[to]!.job}): ${reason}. Inject the dependency from a higher layer, or move the code.`;
 }
 
 function violationOf(tree: Tree, path: string, reference: Import): string | undefined {
@@ -148,16 +183,15 @@ function violationOf(tree: Tree, path: string, reference: Import): string | unde
   if (target === undefined) return specifier.startsWith(".") ? relativeImportViolation(path, directory, specifier) : undefined;
   const to = packageRules[target.name];
   if (to === undefined) return `there is no package @varve/${target.name}; the packages are listed in test/tidy/layers.ts`;
-  if (!tree.has(`packages/${target.name}/package.json`)) return `packages/${target.name} does not exist yet`;
-  const from = directory?.startsWith("packages/") ? directory.slice("packages/".length) : undefined;
+  if (!tree.has(`packages/${to.directory}/package.json`)) return `packages/${to.directory} does not exist yet`;
+  const from = nameOfPackage(directory);
   const part = partOf(path) === "src" ? "src" : "test";
-  if (from !== undefined && packageRules[from] !== undefined && !mayImport(from, target.name, part))
-    return describeViolation(from, target.name);
+  if (from !== undefined && !mayImport(from, target.name, part)) return describeViolation(from, target.name);
   return entryViolation(path, target, reference);
 }
 
 /** bench/ and test/ may import these files by path, because scripts/ is not a package. */
-const sharedScripts = /^scripts\/(program\.mjs$|kafka\/)/;
+const sharedScripts = /^scripts\/((program|workspace)\.mjs$|kafka\/)/;
 
 function relativeImportViolation(path: string, directory: string | undefined, specifier: string): string | undefined {
   if (directory === undefined) return undefined;
@@ -171,6 +205,8 @@ function entryViolation(path: string, target: Reference, reference: Import): str
   switch (target.entry) {
     case ".":
       return undefined;
+    case "load":
+      return target.name === "cli" ? undefined : "only cli has a /load entry";
     case "contract":
       return partOf(path) === "test" ? undefined : "a contract suite is for tests: import it from a test only";
     case "node": {
@@ -180,7 +216,7 @@ function entryViolation(path: string, target: Reference, reference: Import): str
       if (allowed === "any" || (allowed === "lazy" && reference.kind !== "static")) return undefined;
       return allowed === "lazy"
         ? `@varve/${target.name}/node is loaded here by "await import(…)" only, so that this module runs in simulation`
-        : `@varve/${target.name}/node is only for code that starts a process (client, server's node entry, cli, load, tests, bench): take the ports as an argument`;
+        : `@varve/${target.name}/node is only for code that starts a process (client, server's node entry, cli, tools, tests, bench): take the ports as an argument`;
     }
     default:
       return `"${target.entry}" is not an entry point: import from "@varve/${target.name}" (or its /contract, or runtime's /node)`;
@@ -204,9 +240,9 @@ interface Manifest {
 /** Checks each package's declared dependencies and entry points. */
 export const manifestsGoDown: Rule = (tree) =>
   tree.paths.flatMap((path) => {
-    const from = /^packages\/([^/]+)\/package\.json$/.exec(path)?.[1];
-    if (from === undefined) return [];
-    if (packageRules[from] === undefined) return [`${path}: ${from} is in no layer; add it to test/tidy/layers.ts`];
+    if (!path.startsWith("packages/") || !path.endsWith("/package.json")) return [];
+    const from = nameOfPackage(packageOf(path));
+    if (from === undefined) return [`${path}: the package is in no layer; add it to test/tidy/layers.ts`];
     const manifest = JSON.parse(tree.read(path)) as Manifest;
     const found: string[] = [];
     for (const [names, part] of [
@@ -221,19 +257,21 @@ export const manifestsGoDown: Rule = (tree) =>
       }
     }
     const entries = [".", "./contract", "./package.json", ...(packagesWithNodeEntry.includes(from) ? ["./node"] : [])];
+    if (from === "cli") entries.push("./load");
     for (const entry of Object.keys(manifest.exports ?? {})) {
       if (!entries.includes(entry)) found.push(`${path}: "${entry}" is not an entry point; there are ${entries.join(", ")}`);
     }
     return found;
   });
 
-/** Checks that the table allows only imports from lower layers, which rules out cycles. */
+/** Checks that the rows ascend by layer and import only from earlier rows, which rules out cycles. */
 export function tableIsSound(table: Readonly<Record<string, PackageRule>>): readonly string[] {
-  return Object.entries(table).flatMap(([from, { layer, mayImport: allowed }]) =>
-    allowed.flatMap((to) => {
-      const other = table[to];
-      if (other === undefined) return [`${from} may import ${to}, which is not in the table`];
-      return other.layer < layer ? [] : [`${from} (layer ${layer}) may import ${to} (layer ${other.layer}), which is not below it`];
-    }),
-  );
+  const names = Object.keys(table);
+  return Object.values(table).flatMap((rule, at, rules) => {
+    const found = rule.mayImport
+      .filter((to) => !names.slice(0, at).includes(to))
+      .map((to) => `${names[at]} may import ${to}, which is not in an earlier row`);
+    const layerMin = at === 0 ? 0 : layerOf(rules[at - 1]!);
+    return layerOf(rule) >= layerMin ? found : [...found, `${names[at]} is out of the order of the layers`];
+  });
 }

@@ -5,7 +5,7 @@ import { portsOnly } from "./outside-world.ts";
 import { planted, repository } from "./tree.ts";
 
 const inRoom = (path: string, code: string) => portsOnly(planted({ [path]: code }));
-const inLog = (code: string) => inRoom("packages/log/src/a.ts", code);
+const inLog = (code: string) => inRoom("packages/storage/log/src/a.ts", code);
 
 test("the repository touches the outside world only where it may", () => {
   expect(portsOnly(repository())).toEqual([]);
@@ -13,7 +13,7 @@ test("the repository touches the outside world only where it may", () => {
 
 test("a direct clock read is reported with the port to use", () => {
   expect(inLog("\nconst now = Date.now();")).toEqual([
-    "packages/log/src/a.ts:2: Date bypasses the ports: take a Clock (runtime/src/clock.ts)",
+    "packages/storage/log/src/a.ts:2: Date bypasses the ports: take a Clock (runtime/src/clock.ts)",
   ]);
 });
 
@@ -52,20 +52,20 @@ test.each([
 test("exempt directories and tests may use the platform", () => {
   const code = 'import { open } from "node:fs"; setTimeout(open, Date.now());';
   for (const path of [
-    "runtime/src/node/disk.ts",
-    "transport-grpc/src/node/server.ts",
+    "base/runtime/src/node/disk.ts",
+    "transports/grpc/src/node/server.ts",
     "server/src/main.ts",
     "cli/src/main.ts",
-    "log/test/a.test.ts",
+    "storage/log/test/a.test.ts",
   ]) {
     expect(inRoom(`packages/${path}`, code)).toEqual([]);
   }
   for (const path of [
-    "runtime/src/clock.ts",
-    "transport-grpc/src/listener.ts",
-    "proto/src/index.ts",
+    "base/runtime/src/clock.ts",
+    "transports/grpc/src/listener.ts",
+    "base/proto/src/index.ts",
     "client/src/connect.ts",
-    "sim/src/world.ts",
+    "base/sim/src/world.ts",
   ]) {
     expect(inRoom(`packages/${path}`, code)).toHaveLength(3);
   }

@@ -6,16 +6,16 @@ import { partOf, type Rule, sources } from "./tree.ts";
 
 /** Tests, benchmarks and scripts are exempt too. */
 const exemptDirectories = [
-  "packages/runtime/src/node/",
-  "packages/security/src/node/",
-  "packages/transport-grpc/src/node/",
-  "packages/gateway-http/src/",
-  "packages/console/src/",
+  "packages/base/runtime/src/node/",
+  "packages/transports/security/src/node/",
+  "packages/transports/grpc/src/node/",
+  "packages/gateways/http/src/",
+  "packages/gateways/console/src/",
   "packages/server/src/",
   "packages/cli/src/",
   "packages/replay/src/node/",
-  "packages/load/src/",
-  "packages/testing/src/",
+  "packages/tools/local-cluster/src/",
+  "packages/tools/testing/src/",
 ];
 
 const portOf = {

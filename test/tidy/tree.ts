@@ -76,15 +76,17 @@ export function sources(tree: Tree): readonly string[] {
   return tree.paths.filter(isSource);
 }
 
-/** The package directory that contains the path: `packages/log`, `test` or `bench`, for example. */
+/** The package directory that contains the path: `packages/storage/log`, `test` or `bench`, for example. */
 export function packageOf(path: string): string | undefined {
-  return /^(packages\/[^/]+|test|bench)\//.exec(path)?.[1];
+  return /^(packages\/[^/]+(?:\/(?!src\/|test\/)[^/]+)?|test|bench)\//.exec(path)?.[1];
 }
 
 export type Part = "src" | "test" | "other";
 
 /** Whether a path is production code of its package, its tests, or neither. */
 export function partOf(path: string): Part {
-  if (/^packages\/[^/]+\/src\//.test(path)) return "src";
-  return /^packages\/[^/]+\/test\//.test(path) || path.startsWith("test/") || path.startsWith("bench/") ? "test" : "other";
+  const directory = packageOf(path);
+  if (directory === undefined) return "other";
+  if (!directory.startsWith("packages/") || path.startsWith(`${directory}/test/`)) return "test";
+  return path.startsWith(`${directory}/src/`) ? "src" : "other";
 }

@@ -23,7 +23,7 @@ export function hasRelease(commit = releaseCommit): boolean {
   return spawnSync("git", ["cat-file", "-e", `${commit}^{tree}`], { cwd: root }).status === 0;
 }
 
-/** Third-party dependencies are linked from this checkout, so no registry is needed. */
+/** Third-party dependencies are linked from this checkout's root, which lists them all, so no registry is needed. */
 export async function extractRelease(directory: string, commit = releaseCommit): Promise<Release> {
   const archive = join(directory, "release.tar");
   execFileSync("git", ["archive", "-o", archive, commit, "package.json", "tsconfig.json", "packages", "proto"], { cwd: root });
@@ -33,7 +33,9 @@ export async function extractRelease(directory: string, commit = releaseCommit):
     const manifest = JSON.parse(readFileSync(join(packages, name, "package.json"), "utf8")) as Record<string, object | undefined>;
     for (const dependency of Object.keys({ ...manifest.dependencies, ...manifest.optionalDependencies })) {
       const link = join(name, "node_modules", dependency);
-      const target = dependency.startsWith("@varve/") ? join(packages, dependency.slice("@varve/".length)) : join(root, "packages", link);
+      const target = dependency.startsWith("@varve/")
+        ? join(packages, dependency.slice("@varve/".length))
+        : join(root, "node_modules", dependency);
       mkdirSync(dirname(join(packages, link)), { recursive: true });
       symlinkSync(target, join(packages, link));
     }

@@ -2,7 +2,7 @@
 
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
-import { LatencyHistogram, OpenLoop } from "@varve/load";
+import { LatencyHistogram, OpenLoop } from "@varve/cli/load";
 import { type Job, type JobResult, type NodeClientName, workload } from "./client.ts";
 import { type IsOver, libraries, type Session } from "./node-libraries.ts";
 

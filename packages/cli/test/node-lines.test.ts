@@ -1,7 +1,7 @@
 // How `varve up` prints its nodes' log lines.
 
 import { expect, test } from "vitest";
-import { NodeLines } from "../src/local-cluster/node-lines.ts";
+import { NodeLines } from "../src/up/node-lines.ts";
 
 const layout = { clusterId: "Jq5m0Xw2TzG7bY4cKs9dLA", nodes: [{ nodeId: 1, roles: ["broker"], ports: { http: 9644 } }] } as const;
 const text = "\u001b[33mwarn \u001b[0m rejected client=\u001b[2J\u001b[8m\r\u202e";

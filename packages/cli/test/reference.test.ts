@@ -112,7 +112,7 @@ test("docs/cli.md matches the command tree", async () => {
 test("docs/settings.md lists the server, topic and queue settings", async () => {
   const sections = [
     "# Settings",
-    "Generated from the tables in `packages/model/src/config`. [Operations](operations.md) explains how to set them.",
+    "Generated from the tables in `packages/base/model/src/config`. [Operations](operations.md) explains how to set them.",
     "## Server",
     settingsTable(serverConfigTable),
     "## Topic",
@@ -140,7 +140,7 @@ test("docs/errors.md lists the error table", async () => {
   const rows = errors.filter((error) => !isBrief(error)).map((error) => `| ${label(error)} | ${error[1].about} |`);
   const sections = [
     "# Errors",
-    "Varve uses Kafka's error numbers and names. The SDK throws a `ClusterError` whose `code` is the name; match on that, since messages may change. ↻ marks a retriable error: the same request may succeed later. The CLI's usual [exit code](cli.md#exit-codes) is 1 unless shown. This page is generated from `packages/model/src/error-table.ts`.",
+    "Varve uses Kafka's error numbers and names. The SDK throws a `ClusterError` whose `code` is the name; match on that, since messages may change. ↻ marks a retriable error: the same request may succeed later. The CLI's usual [exit code](cli.md#exit-codes) is 1 unless shown. This page is generated from `packages/base/model/src/error-table.ts`.",
     ["| Error | Meaning |", "|---|---|", ...rows].join("\n"),
     `The rest are self-explanatory, or handled by clients and nodes. \`varve errors NAME\` describes each: ${errors.filter(isBrief).map(label).join(", ")}.`,
   ];

@@ -22,7 +22,7 @@ export function typeCheck(directory: string): { output: string; status: number |
   const settings = {
     extends: "../../tsconfig.json",
     compilerOptions: { isolatedDeclarations: false },
-    include: [".", "../../../packages/model/src/ambient.d.ts"],
+    include: [".", "../../../packages/base/model/src/ambient.d.ts"],
   };
   writeFileSync(join(directory, "tsconfig.json"), JSON.stringify(settings));
   const tsc = join(root, "node_modules/typescript/bin/tsc");

@@ -1,6 +1,6 @@
 // Calls every operation of the client and HTTP listeners as an anonymous client, as a user who has
 // every permission but one that it needs, and as a user who has only those. The cluster listener has
-// its own matrix, in packages/transport-grpc/test.
+// its own matrix, in packages/transports/grpc/test.
 
 import { type Acl, type AclOperation, type AclResourceType, ClusterError, clusterResource, errorName, toOffset } from "@varve/model";
 import { gatewayMethods, loadPackageDefinition } from "@varve/proto";

@@ -94,14 +94,14 @@ async function huntBySeeds(copy: string, kind: string, count: number, running: S
   return { by: "seeds", count: seeds, message: found, command: [program, "1", String(firstSeed + seeds - 1), kind] };
 }
 
-const replicationCode = /packages\/(partition\/src|broker\/src\/replication)\//;
+const replicationCode = /packages\/(cluster\/partition\/src|broker\/src\/replication)\//;
 
 /**
  * Random histories of a single component run 10 to 1,000 times faster than seeds. A bug must be found
  * within `countMax` of them. One process runs `perRun`, which must fit `huntMsMax` on a busy machine.
  */
 const components = {
-  quorums: { program: "packages/raft/test/main.ts", patched: /packages\/raft\/src\//, countMax: 20_000, perRun: 400 },
+  quorums: { program: "packages/cluster/raft/test/main.ts", patched: /packages\/cluster\/raft\/src\//, countMax: 20_000, perRun: 400 },
   controllers: {
     program: "packages/controller/test/quorum/main.ts",
     patched: /packages\/controller\/src\/quorum\//,
@@ -115,7 +115,12 @@ const components = {
     perRun: 400,
   },
   scenarios: { program: "packages/broker/test/replication/scenarios.ts", patched: replicationCode, countMax: 10, perRun: 10 },
-  logs: { program: "packages/log/test/history/main.ts", patched: /packages\/(log|record)\/src\//, countMax: historiesMax, perRun: 400 },
+  logs: {
+    program: "packages/storage/log/test/history/main.ts",
+    patched: /packages\/(storage\/log|base\/record)\/src\//,
+    countMax: historiesMax,
+    perRun: 400,
+  },
 } as const;
 type Component = keyof typeof components;
 

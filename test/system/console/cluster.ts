@@ -3,8 +3,9 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { LocalCluster } from "@varve/cli";
+import { adminCredentials, openSecurity } from "@varve/cli";
 import { connect } from "@varve/client";
+import { LocalCluster } from "@varve/local-cluster";
 import { afterAll } from "vitest";
 import { bareEnvironment, varve as program } from "../../cli/server-process.ts";
 
@@ -20,6 +21,7 @@ export async function startNodes({ isSecure = false } = {}) {
     folder: join(directory, "data"),
     brokers: 3,
     areRolesApart: false,
+    openSecurity,
     port: 0,
     gatewayPort: 0,
     isSecure,
@@ -36,7 +38,7 @@ export async function startNodes({ isSecure = false } = {}) {
     const signal = AbortSignal.timeout(60_000);
     cluster.supervisor.start();
     await cluster.supervisor.whenServing(signal);
-    const varve = await connect(cluster.bootstrap, await cluster.credentials(signal));
+    const varve = await connect(cluster.bootstrap, cluster.security === undefined ? {} : await adminCredentials(cluster.security, signal));
     afterAll(async () => {
       await varve.close();
       await stop();

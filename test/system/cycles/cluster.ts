@@ -3,7 +3,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Supervisor } from "@varve/cli";
+import { Supervisor } from "@varve/local-cluster";
 import type { NodeId } from "@varve/model";
 import { bareEnvironment, varve } from "../../cli/server-process.ts";
 import { Network } from "./network.ts";

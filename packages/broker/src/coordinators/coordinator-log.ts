@@ -1,6 +1,6 @@
 // Presents one leadership of a local partition as the log of a coordinator.
 
-import type { CoordinatorLog } from "@varve/coordinator";
+import type { CoordinatorLog } from "@varve/coordinators";
 import { ClusterError, type Failure, type Offset } from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
 import type { BrokerContext } from "../context.ts";

@@ -2,7 +2,7 @@
 // on election, unloads it when the leadership ends, and tells it about topic changes.
 
 import type { CoordinatorAddress } from "@varve/api";
-import { type CoordinatorLog, partitionForId } from "@varve/coordinator";
+import { type CoordinatorLog, partitionForId } from "@varve/coordinators";
 import { brokerAddress, stateTopicOf, type TopicImage } from "@varve/metadata";
 import { ClusterError, failureOf, type ListenerId } from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";

@@ -2,7 +2,7 @@
 // stopped groups that are losing records.
 
 import type { LogBounds } from "@varve/api";
-import type { MonitoredOffset } from "@varve/group";
+import type { MonitoredOffset } from "@varve/coordinators";
 import type { Clock } from "@varve/runtime";
 import { findingsPerSourceMax, type LocalFinding } from "../health/health-sources.ts";
 

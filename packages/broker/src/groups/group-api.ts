@@ -1,8 +1,8 @@
 // Routes group requests to the shard that coordinates the group.
 
 import type { CoordinatorApi } from "@varve/api";
-import { partitionForId } from "@varve/coordinator";
-import type { GroupShard } from "@varve/group";
+import type { GroupShard } from "@varve/coordinators";
+import { partitionForId } from "@varve/coordinators";
 import { offsetsTopicOf, topicByName } from "@varve/metadata";
 import { ClusterError, type ListenerId, offsetsTopicName, validateGroupId } from "@varve/model";
 import type { BrokerContext } from "../context.ts";

@@ -1,6 +1,6 @@
 // Sets up the group coordinator: its topic, shards and metrics.
 
-import { GroupShard, type GroupShardOptions, TopicCatalog } from "@varve/group";
+import { GroupShard, type GroupShardOptions, TopicCatalog } from "@varve/coordinators";
 import { offsetsTopicName } from "@varve/model";
 import type { Logger, Metrics } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";

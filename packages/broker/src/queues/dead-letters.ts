@@ -1,11 +1,11 @@
 // Copies a partition's dead jobs to the group's dead-letter topic, and only then finishes them. A
 // crash in between writes the dead letter again.
 
+import { type DeadJob, deadLetterHeaders, type JobQueue } from "@varve/coordinators";
 import { topicByName } from "@varve/metadata";
 import { ClusterError, failureOf, featureLevels } from "@varve/model";
 import { BatchBuilder, decompressedBytesMax, type LogRecord } from "@varve/record";
 import { sleep } from "@varve/runtime";
-import { type DeadJob, deadLetterHeaders, type JobQueue } from "@varve/share";
 import type { QueueContext, QueuePlace } from "./queue-context.ts";
 import type { QueueSource } from "./queue-source.ts";
 

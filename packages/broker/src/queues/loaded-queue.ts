@@ -2,10 +2,10 @@
 // a caller must await `commit` before it responds. A failed write unloads the partition.
 
 import type { JobSummary, QueueConfig, QueuePartitionStatus } from "@varve/api";
+import { concurrencyMaxOf, type Instant, JobQueue, takeBlocks } from "@varve/coordinators";
 import { ClusterError, failureOf, type Offset, parseQueueConfig } from "@varve/model";
 import type { LogRecord } from "@varve/record";
 import { type Timer, turn } from "@varve/runtime";
-import { concurrencyMaxOf, type Instant, JobQueue, takeBlocks } from "@varve/share";
 import { recordBytes } from "./committed-records.ts";
 import { DeadLetters } from "./dead-letters.ts";
 import { GroupCommit } from "./group-commit.ts";

@@ -1,10 +1,9 @@
 // Serves the queue calls of clients: checks them, and runs them here or at the group's coordinator.
 
 import type { BrokerQueueApi, QueuePage, QueuePeerApi, QueueSummary } from "@varve/api";
-import { partitionForId } from "@varve/coordinator";
+import { partitionForId, type QueueShard, queueMemberIdLengthMax, queuesPerPageMax } from "@varve/coordinators";
 import { offsetsTopicOf } from "@varve/metadata";
 import { ClusterError, type Failure, failureOf, partitionKey, validateGroupId } from "@varve/model";
-import { type QueueShard, queueMemberIdLengthMax, queuesPerPageMax } from "@varve/share";
 import type { ShardHost } from "../coordinators/shard-host.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
 import { acknowledge } from "./acknowledge.ts";

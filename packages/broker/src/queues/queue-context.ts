@@ -1,8 +1,8 @@
 // What the parts of a broker's queue service share.
 
+import type { Instant } from "@varve/coordinators";
 import type { Leadership, Partition } from "@varve/partition";
 import type { Clock, Logger } from "@varve/runtime";
-import type { Instant } from "@varve/share";
 import type { BrokerContext } from "../context.ts";
 import type { QueueMetrics } from "./queue-metrics.ts";
 import type { QueueRouter } from "./queue-router.ts";

@@ -3,9 +3,9 @@
 // per leader for all log ends tells when it has jobs again.
 
 import type { QueueProblem } from "@varve/api";
+import type { QueueShard, StoredQueue } from "@varve/coordinators";
 import { type PartitionId, partitionKey } from "@varve/model";
 import { type Metrics, sleep, TimeSlicer } from "@varve/runtime";
-import type { QueueShard, StoredQueue } from "@varve/share";
 import type { BoundsCache } from "../group-lag/bounds-cache.ts";
 import type { LocalFinding } from "../health/health-sources.ts";
 import type { QueueContext } from "./queue-context.ts";

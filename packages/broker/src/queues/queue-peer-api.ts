@@ -1,8 +1,8 @@
 // Serves the queue calls of other brokers, and this broker's own.
 
 import type { QueuePeerApi } from "@varve/api";
+import type { QueueShard } from "@varve/coordinators";
 import { ClusterError } from "@varve/model";
-import type { QueueShard } from "@varve/share";
 import type { ShardHost } from "../coordinators/shard-host.ts";
 import { produce } from "../handlers/produce.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";

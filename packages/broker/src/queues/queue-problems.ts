@@ -1,9 +1,9 @@
 // Says why the jobs of a queue partition wait, fail or are at risk, and what to do about it.
 
 import type { QueuePartitionStatus, QueueProblem } from "@varve/api";
+import type { Instant, JobQueue } from "@varve/coordinators";
 import { topicByName } from "@varve/metadata";
 import type { Partition } from "@varve/partition";
-import type { Instant, JobQueue } from "@varve/share";
 import { longTransactionMs } from "../health/transaction-findings.ts";
 import type { QueueContext, QueuePlace } from "./queue-context.ts";
 

@@ -2,9 +2,9 @@
 // unloads it when the leadership ends or a write fails.
 
 import type { QueueStart, QueueStatePage, QueueStateQuery } from "@varve/api";
+import { guaranteedBlocks } from "@varve/coordinators";
 import { ClusterError, type Failure, failureOf, type PartitionId, partitionKey } from "@varve/model";
 import { TimeSlicer } from "@varve/runtime";
-import { guaranteedBlocks } from "@varve/share";
 import { attempt } from "../attempt.ts";
 import { internalTopicFailure, isInternal } from "../coordinators/internal-topic.ts";
 import { queueLoadWaitMsMax } from "./limits.ts";

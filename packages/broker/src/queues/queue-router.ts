@@ -1,7 +1,7 @@
 // Sends peer calls to a group's coordinator or a partition's leader, in process if that is this broker.
 
 import type { QueuePeerApi, QueueReader } from "@varve/api";
-import { partitionForId } from "@varve/coordinator";
+import { partitionForId } from "@varve/coordinators";
 import { stateTopicOf, type TopicImage } from "@varve/metadata";
 import { ClusterError, type Failure, failureOf, type NodeId, type PartitionId, queueTopicName } from "@varve/model";
 import { sleep } from "@varve/runtime";

@@ -2,10 +2,10 @@
 // reports the jobs whose records are gone.
 
 import type { JobSummary } from "@varve/api";
+import { type JobQueue, type NewJob, toJob } from "@varve/coordinators";
 import type { Offset } from "@varve/model";
 import type { LogRecord } from "@varve/record";
 import { turn } from "@varve/runtime";
-import { type JobQueue, type NewJob, toJob } from "@varve/share";
 import { type CommittedRecords, type JobRecord, readCommittedRecords, recordBytes } from "./committed-records.ts";
 import { withoutForeignCopies } from "./foreign-copies.ts";
 import { delayMsMax, jobBytesMax, jobHeadersMax } from "./limits.ts";

@@ -1,8 +1,8 @@
 // Asks the partition leaders for a group's status in each partition of its topics.
 
 import type { QueueDescription } from "@varve/api";
+import type { StoredQueue } from "@varve/coordinators";
 import { failureOf, type NodeId } from "@varve/model";
-import type { StoredQueue } from "@varve/share";
 import { failed } from "./outcomes.ts";
 import type { QueueContext } from "./queue-context.ts";
 

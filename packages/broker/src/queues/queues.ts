@@ -2,9 +2,9 @@
 // leads, and hands out the jobs of the other partitions that it leads.
 
 import type { BrokerQueueApi, QueuePeerApi } from "@varve/api";
+import { QueueShard } from "@varve/coordinators";
 import { ClusterError, failureOf, queueTopicName } from "@varve/model";
 import type { Logger, Metrics } from "@varve/runtime";
-import { QueueShard } from "@varve/share";
 import type { BrokerContext } from "../context.ts";
 import { ShardHost } from "../coordinators/shard-host.ts";
 import type { BoundsCache } from "../group-lag/bounds-cache.ts";

@@ -1,9 +1,9 @@
 // Stores queue state. The writes of one event loop turn share a call to each coordinator.
 
 import type { Outcome, QueueConfig, QueueStateWrite } from "@varve/api";
+import { blockCost } from "@varve/coordinators";
 import { ClusterError, failureOf, type NodeId } from "@varve/model";
 import type { Clock } from "@varve/runtime";
-import { blockCost } from "@varve/share";
 import { failed } from "./outcomes.ts";
 import { isCoordinatorMoving, type QueueRouter } from "./queue-router.ts";
 

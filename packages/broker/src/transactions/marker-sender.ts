@@ -1,9 +1,9 @@
 // Sends a coordinator's markers to the partition leaders until each is committed.
 
 import type { Outcome, TransactionMarker } from "@varve/api";
+import type { MarkerOrder } from "@varve/coordinators";
 import type { Failure, NodeId, PartitionId } from "@varve/model";
 import { sleep } from "@varve/runtime";
-import type { MarkerOrder } from "@varve/transaction";
 import type { BrokerContext } from "../context.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
 import type { TransactionPeers } from "./transaction-peers.ts";

@@ -1,8 +1,8 @@
 // Routes clients' transaction requests to the transaction or group shard that handles them.
 
 import type { BrokerTransactionApi, TransactionalProducer, TransactionalWrite } from "@varve/api";
-import { partitionForId } from "@varve/coordinator";
-import type { CommitTransaction, GroupShard } from "@varve/group";
+import type { CommitTransaction, GroupShard } from "@varve/coordinators";
+import { partitionForId } from "@varve/coordinators";
 import { topicByName } from "@varve/metadata";
 import {
   ClusterError,

@@ -1,9 +1,8 @@
 // Sets up the transaction coordinator: its topic, shards and metrics.
 
-import { partitionForId } from "@varve/coordinator";
+import { partitionForId, TransactionShard } from "@varve/coordinators";
 import { ClusterError, failureOf, transactionalProducerId, transactionTopicName, validateTransactionalId } from "@varve/model";
 import type { Clock, Logger, Metrics } from "@varve/runtime";
-import { TransactionShard } from "@varve/transaction";
 import { attempt } from "../attempt.ts";
 import type { BrokerContext } from "../context.ts";
 import { loadedShard } from "../coordinators/loaded-shard.ts";

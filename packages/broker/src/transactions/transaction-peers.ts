@@ -1,7 +1,7 @@
 // Calls between transaction coordinators, partition leaders and group coordinators.
 
 import type { Outcome, TransactionPeerApi, TransactionStamp, VerifyRequest } from "@varve/api";
-import { partitionForId } from "@varve/coordinator";
+import { partitionForId } from "@varve/coordinators";
 import { stateTopicOf } from "@varve/metadata";
 import { ClusterError, type Failure, failureOf, type NodeId, transactionTopicName } from "@varve/model";
 import { attempt } from "../attempt.ts";

@@ -3,7 +3,11 @@
 import { expect, test, vi } from "vitest";
 import { withQueues } from "./queue-rig.ts";
 
-vi.mock("../../../share/src/limits.ts", async (original) => ({ ...(await original()), queueShardBytesMax: 2_000, guaranteedBlocks: 4 }));
+vi.mock("../../../cluster/coordinators/src/queues/limits.ts", async (original) => ({
+  ...(await original()),
+  queueShardBytesMax: 2_000,
+  guaranteedBlocks: 4,
+}));
 
 test("a full coordinator stops the reading ahead, and the queue recovers as it drains", () =>
   withQueues(async (rig) => {

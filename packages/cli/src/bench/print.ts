@@ -1,6 +1,6 @@
 // Formats the progress and the result of a benchmark.
 
-import type { BenchmarkResult, Workload } from "@varve/load";
+import type { BenchmarkResult, Workload } from "../load/index.ts";
 import { counted, grouped, sized } from "../terminal/table.ts";
 
 /** The JSON form. Bytes are those of values, before compression. */

@@ -2,9 +2,9 @@
 
 import process from "node:process";
 import type { Varve } from "@varve/client";
-import type { BenchmarkProgress, Workload } from "@varve/load";
 import { withCluster } from "../cluster/connection.ts";
 import { type Invocation, UsageError } from "../definition/command.ts";
+import type { BenchmarkProgress, Workload } from "../load/index.ts";
 import { parseTopicSettings } from "../parsing/topic-settings.ts";
 import { exitCodes } from "../process/exit-codes.ts";
 import { counted, sized } from "../terminal/table.ts";
@@ -16,7 +16,7 @@ const managedSettings = ["segment.bytes", "cleanup.policy", "retention.bytes", "
 
 export async function runBench(mode: Workload["mode"], invocation: Invocation<WriteFlags>): Promise<number> {
   // A static import would put the load generator in the chunk that every command loads.
-  const { Benchmark, diskBytesMin, withTemporaryTopic } = await import("@varve/load");
+  const { Benchmark, diskBytesMin, withTemporaryTopic } = await import("../load/index.ts");
   const [{ memoryFlags }, { setFlagsFromString }] = await Promise.all([import("@varve/runtime/node"), import("node:v8")]);
   // Otherwise this process's garbage collection would limit the load.
   for (const flag of memoryFlags) setFlagsFromString(flag);

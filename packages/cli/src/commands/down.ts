@@ -1,8 +1,8 @@
 // `varve down`: stops the cluster that `varve up` started, keeping its data.
 
+import { takeDown } from "@varve/local-cluster";
 import type { Invocation } from "../definition/command.ts";
 import type { dataDirFlags, formatFlags } from "../definition/flag-tables.ts";
-import { takeDown } from "../local-cluster/take-down.ts";
 
 export async function run({ flags, output, say }: Invocation<typeof formatFlags & typeof dataDirFlags>): Promise<number> {
   const folder = flags["data-dir"];

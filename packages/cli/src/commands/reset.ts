@@ -3,16 +3,13 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
+import { nodeFolder, readLayout, removeLayout, securityFilesOf, takeDown } from "@varve/local-cluster";
 import type { Invocation } from "../definition/command.ts";
 import type { dataDirFlags, formatFlags, resetFlags } from "../definition/flag-tables.ts";
-import { logFile } from "../local-cluster/background.ts";
-import { nodeFolder } from "../local-cluster/layout.ts";
-import { removeLocalProfile } from "../local-cluster/local-profile.ts";
-import { securityFilesOf } from "../local-cluster/security-files.ts";
-import { readLayout, removeLayout } from "../local-cluster/state-files.ts";
-import { takeDown } from "../local-cluster/take-down.ts";
 import { exitCodes } from "../process/exit-codes.ts";
 import { isConfirmed } from "../terminal/confirmation.ts";
+import { logFile } from "../up/background.ts";
+import { removeLocalProfile } from "../up/local-profile.ts";
 
 type Flags = typeof formatFlags & typeof dataDirFlags & typeof resetFlags;
 

@@ -1,17 +1,16 @@
 // `varve up`: runs a local cluster with one process per node, in the foreground or detached.
 
 import process from "node:process";
+import { LocalCluster, Startup } from "@varve/local-cluster";
 import type { Invocation } from "../definition/command.ts";
 import { dataDirFlags, type formatFlags, type upFlags } from "../definition/flag-tables.ts";
-import { startInBackground, withLogSizeLimit } from "../local-cluster/background.ts";
-import { LocalCluster } from "../local-cluster/local-cluster.ts";
-import { isPasswordStale } from "../local-cluster/local-security.ts";
-import { NodeLines } from "../local-cluster/node-lines.ts";
-import { parsePortChoice } from "../local-cluster/optional-ports.ts";
-import { type ClusterReport, reachingFlags, reportOf, reportText } from "../local-cluster/report.ts";
-import { Startup } from "../local-cluster/startup.ts";
 import { CommandError } from "../process/failure.ts";
 import { shellWord } from "../terminal/shell-word.ts";
+import { startInBackground, withLogSizeLimit } from "../up/background.ts";
+import { isPasswordStale, openSecurity } from "../up/local-security.ts";
+import { NodeLines } from "../up/node-lines.ts";
+import { parsePortChoice } from "../up/port-choice.ts";
+import { type ClusterReport, reachingFlags, reportOf, reportText } from "../up/report.ts";
 
 type Flags = typeof formatFlags & typeof dataDirFlags & typeof upFlags;
 
@@ -55,6 +54,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
     kafkaPort,
     gatewayPort,
     isSecure: flags.secure,
+    openSecurity,
     program: {
       file: process.execPath,
       args: [...process.execArgv, process.argv[1]!],

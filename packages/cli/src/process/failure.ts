@@ -1,6 +1,7 @@
 // Turns errors into an exit code, a message and advice, as text or JSON.
 
 import { stat } from "node:fs/promises";
+import type { LocalClusterError } from "@varve/local-cluster";
 import { ClusterError, type ErrorCode, errorTable } from "@varve/model";
 import { UsageError } from "../definition/command.ts";
 import { type Exit, exitCodes, exitOf } from "./exit-codes.ts";
@@ -47,6 +48,11 @@ export async function rejectDirectory(path: string): Promise<void> {
   if ((await stat(path)).isDirectory()) throw new CommandError(exit, `${path}: ${problem}`);
 }
 
+/** Checks the name, since importing the class would make every command load the supervisor and the server. */
+function isLocalClusterError(error: unknown): error is LocalClusterError {
+  return error instanceof Error && error.name === "LocalClusterError";
+}
+
 /** @returns undefined for an unexpected error, which should be shown with its stack. */
 export function failureOf(error: unknown, command: string): Failure | undefined {
   if (error instanceof ClusterError) {
@@ -65,7 +71,7 @@ export function failureOf(error: unknown, command: string): Failure | undefined 
       help: `\`varve ${command} --help\` shows the usage.`,
     };
   }
-  if (error instanceof CommandError) {
+  if (error instanceof CommandError || isLocalClusterError(error)) {
     const { exit, message, help, cause } = error;
     return { exitCode: exitCodes[exit].code, code: cause instanceof ClusterError ? cause.code : undefined, message, help };
   }

@@ -1,5 +1,5 @@
 // Resolves member addresses and runs an operator's membership changes, retrying until Raft permits
-// them (packages/raft/src/membership.ts) or time runs out.
+// them (packages/cluster/raft/src/membership.ts) or time runs out.
 
 import { ClusterError, hostOf, type NodeId } from "@varve/model";
 import { type Configuration, type ConfigurationChange, membersOf, type Raft } from "@varve/raft";

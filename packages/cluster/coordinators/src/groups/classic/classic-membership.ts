@@ -1,0 +1,203 @@
+// Serves the classic protocol for one shard: hosts each group that has members, runs its timer,
+// writes its records and holds responses until those are committed.
+//
+// A group is written when its phase changes, not on every join. The stored member list can thus
+// trail during a rebalance, but it is empty exactly when the group is.
+
+import type {
+  JoinGroupRequest,
+  JoinGroupResponse,
+  LeavingMember,
+  MemberGeneration,
+  Outcome,
+  SyncGroupRequest,
+  SyncGroupResponse,
+} from "@varve/api";
+import { ClusterError, failureOf } from "@varve/model";
+import { type Clock, sleep, type Timer } from "@varve/runtime";
+import { type ReplicatedState, StepQueue } from "../../shard/index.ts";
+import { storableClientId, validateJoin } from "../decide/validate.ts";
+import { evictIfFull } from "../group-eviction.ts";
+import { classicGroupShareBytes, classicShardBytesMax, largeGroupSizeMin, pendingMembersMax } from "../limits.ts";
+import { collectMsOf } from "../member-changes.ts";
+import { retryBackoffMs } from "../membership.ts";
+import { outcomeOf } from "../outcome.ts";
+import type { GroupRecord } from "../records/record.ts";
+import { type Groups, groupOrNew, hasClassicMembers, unknownMember } from "../state.ts";
+import type { TopicCatalog } from "../topic-catalog.ts";
+import { ClassicGroup, type ClassicGroupOptions } from "./classic-group.ts";
+import { rejectParked } from "./member.ts";
+
+export interface ClassicMembershipOptions extends Omit<ClassicGroupOptions, "freeBytes"> {
+  readonly clock: Clock;
+  readonly store: ReplicatedState<Groups, GroupRecord>;
+  readonly topics: TopicCatalog;
+  /** Never repeats a value, on any coordinator. */
+  readonly uniqueId: () => string;
+}
+
+export class ClassicMembership {
+  readonly #options: ClassicMembershipOptions & ClassicGroupOptions;
+  readonly #hosted = new Map<string, { readonly group: ClassicGroup; readonly timer: Timer; readonly sizeBytes: number }>();
+  /** Group ids by the member ids that were issued but have not joined yet, oldest first. */
+  readonly #pending = new Map<string, string>();
+  #sizeBytes = 0;
+
+  constructor(options: ClassicMembershipOptions) {
+    const freeBytes = (groupBytes: number) => {
+      const withinShare = Math.min(classicGroupShareBytes - groupBytes, 2 * classicShardBytesMax - this.#sizeBytes);
+      return Math.max(0, classicShardBytesMax - this.#sizeBytes, withinShare);
+    };
+    this.#options = { ...options, freeBytes };
+    const { state, signal } = options.store;
+    for (const group of state.values()) if (hasClassicMembers(group)) this.#host(new ClassicGroup(group, this.#options));
+    signal.addEventListener("abort", () => {
+      for (const { group, timer } of this.#hosted.values()) {
+        timer.cancel();
+        for (const member of group.members) rejectParked(member, signal.reason);
+      }
+    });
+  }
+
+  /** Undefined unless the group has classic members. */
+  get(groupId: string): ClassicGroup | undefined {
+    return this.#hosted.get(groupId)?.group;
+  }
+
+  join(request: JoinGroupRequest, signal: AbortSignal): Promise<JoinGroupResponse> {
+    return this.#respond<JoinGroupResponse>(signal, async () => {
+      validateJoin(request);
+      const { store, topics, uniqueId } = this.#options;
+      const { groupId, memberId, instanceId, clientId } = request;
+      evictIfFull(store, groupId, topics);
+      const stored = groupOrNew(store.state, groupId);
+      if (stored.members.size > 0) {
+        const message = `group ${JSON.stringify(groupId)} has members that use the consumer protocol (KIP-848); stop them first`;
+        throw new ClusterError("INCONSISTENT_GROUP_PROTOCOL", message);
+      }
+      let newId: string | undefined;
+      if (memberId === "") {
+        newId = `${instanceId ?? storableClientId(clientId)}-${uniqueId()}`;
+        if (request.requiresMemberId && instanceId === undefined) return this.#issue(groupId, newId);
+      } else if (this.#pending.get(memberId) === groupId) {
+        this.#pending.delete(memberId);
+        newId = memberId;
+      }
+      const group = this.get(groupId) ?? new ClassicGroup(stored, this.#options);
+      const join = () => group.join(request, newId);
+      const mayReplaceMember = instanceId !== undefined && newId !== undefined && group.state === "Stable";
+      return mayReplaceMember && group.size >= largeGroupSizeMin ? this.#changeWithSharedWrite(group, join) : this.#change(group, join);
+    });
+  }
+
+  sync(request: SyncGroupRequest, signal: AbortSignal): Promise<SyncGroupResponse> {
+    return this.#respond(signal, async () => {
+      const group = this.#groupOf(request);
+      return this.#change(group, () => group.sync(request));
+    });
+  }
+
+  /** Only a rejection waits for writes in flight, so a slow follower does not delay heartbeats. */
+  async heartbeat(sender: MemberGeneration): Promise<void> {
+    const { store } = this.#options;
+    store.signal.throwIfAborted();
+    try {
+      this.#groupOf(sender).heartbeat(sender);
+    } catch (error) {
+      await store.committed();
+      throw error;
+    }
+  }
+
+  /** The caller waits for the commit. */
+  leave(groupId: string, members: readonly LeavingMember[]): Outcome<void>[] {
+    const leaveAll = () =>
+      members.map((member) =>
+        outcomeOf(() => {
+          if (this.#pending.get(member.memberId) === groupId) this.#pending.delete(member.memberId);
+          else this.#groupOf({ groupId, ...member }).leave(member);
+        }),
+      );
+    const group = this.get(groupId);
+    return group === undefined ? leaveAll() : this.#change(group, leaveAll);
+  }
+
+  #groupOf({ groupId, memberId }: Pick<MemberGeneration, "groupId" | "memberId">): ClassicGroup {
+    const group = this.get(groupId);
+    if (group === undefined) throw unknownMember(groupId, memberId);
+    return group;
+  }
+
+  /** A client whose id is evicted gets UNKNOWN_MEMBER_ID and asks for another. */
+  #issue(groupId: string, memberId: string): JoinGroupResponse {
+    if (this.#pending.size >= pendingMembersMax) this.#pending.delete(this.#pending.keys().next().value!);
+    this.#pending.set(memberId, groupId);
+    return { kind: "member-id-required", memberId };
+  }
+
+  /** An abort ends only the caller's wait: the member keeps its place in the rebalance. */
+  async #respond<Response>(signal: AbortSignal, request: () => Promise<Response>): Promise<Response> {
+    signal.throwIfAborted();
+    const { promise, resolve, reject } = Promise.withResolvers<Response>();
+    const abort = () => reject(signal.reason);
+    signal.addEventListener("abort", abort);
+    StepQueue.of(this.#options.clock).run(request).then(resolve, reject);
+    try {
+      return await promise;
+    } finally {
+      signal.removeEventListener("abort", abort);
+      if (!signal.aborted) await this.#options.store.committed();
+    }
+  }
+
+  /** A group cannot roll back, so it changes only while the store accepts writes. */
+  #change<Result>(group: ClassicGroup, change: () => Result): Result {
+    this.#options.store.requireWritable();
+    const result = change();
+    this.#host(group);
+    this.#write(group);
+    return result;
+  }
+
+  /** Each write holds the whole group, so static members that restart together share one. */
+  async #changeWithSharedWrite<Result>(group: ClassicGroup, change: () => Promise<Result>): Promise<Result> {
+    const { store, clock } = this.#options;
+    store.requireWritable();
+    const result = change();
+    this.#host(group);
+    const written = sleep(clock, collectMsOf(group.size)).then(() => this.#write(group));
+    return (await Promise.all([result, written]))[0];
+  }
+
+  #write(group: ClassicGroup): void {
+    const { store } = this.#options;
+    try {
+      store.accept(group.takeRecords());
+    } catch (error) {
+      // Closing fails every response that depends on the change.
+      store.close(failureOf(error).message);
+    }
+  }
+
+  /** Updates the group's timer and memory account, and drops the group once it is empty. */
+  #host(group: ClassicGroup, delayMsMin = 0): void {
+    const { clock } = this.#options;
+    const { groupId, sizeBytes } = group;
+    const before = this.#hosted.get(groupId);
+    before?.timer.cancel();
+    this.#sizeBytes += sizeBytes - (before?.sizeBytes ?? 0);
+    this.#hosted.delete(groupId);
+    if (group.state === "Empty") return;
+    const timer = clock.setTimer(Math.max(delayMsMin, Math.ceil(group.deadlineMs - clock.monotonicMs())), () => this.#expire(group));
+    this.#hosted.set(groupId, { group, timer, sizeBytes });
+  }
+
+  #expire(group: ClassicGroup): void {
+    try {
+      this.#change(group, () => group.expire());
+    } catch (error) {
+      failureOf(error);
+      this.#host(group, retryBackoffMs);
+    }
+  }
+}

@@ -1,0 +1,53 @@
+// Commits the offsets of a Kafka client. As in Kafka, a member of the current generation or epoch
+// may commit any partition, and each partition succeeds or fails alone.
+
+import type { MemberGeneration, NamedOffset, Outcome } from "@varve/api";
+import { ClusterError, type Offset } from "@varve/model";
+import type { Decision } from "../../shard/index.ts";
+import type { ClassicGroup } from "../classic/classic-group.ts";
+import { outcomeOf } from "../outcome.ts";
+import type { OffsetRecord } from "../records/record.ts";
+import { type Groups, groupOfMember, groupOrNew } from "../state.ts";
+import { checkCommit, checkCommitSize } from "./commit-offsets.ts";
+import type { DecisionContext } from "./context.ts";
+
+/** @param classic undefined unless the group has classic members. */
+export function commitNamedOffsets(
+  groups: Groups,
+  classic: ClassicGroup | undefined,
+  sender: MemberGeneration,
+  offsets: readonly NamedOffset[],
+  context: DecisionContext,
+  isTransactional = false,
+): Decision<OffsetRecord, Outcome<void>[]> {
+  const { groupId, memberId, generation } = sender;
+  checkCommitSize(offsets.length);
+  const group = groupOrNew(groups, groupId);
+  // A producer that predates KIP-447 sends no generation.
+  const isFenceable = !isTransactional || generation >= 0;
+  if (isFenceable) classic?.checkCommit(sender, isTransactional);
+  const needsEpoch = isFenceable && classic === undefined && (generation >= 0 || group.members.size > 0);
+  const isStale = needsEpoch && (groupOfMember(groups, groupId, memberId).current.get(memberId)!.epoch !== generation || generation < 0);
+  // With an older epoch, a member may still commit the partitions that it has owned since then.
+  const owner = isStale ? { memberId, memberEpoch: generation } : undefined;
+
+  const records: OffsetRecord[] = [];
+  const response = offsets.map(({ topicName, partition, offset, leaderEpoch, metadata }) =>
+    outcomeOf(() => {
+      const id = context.topics.partitionId(topicName, partition);
+      const failure = checkCommit(group, owner, { id, metadata }, context);
+      if (failure !== undefined) throw new ClusterError(failure.code, failure.message);
+      if (!Number.isSafeInteger(offset)) throw new ClusterError("INVALID_COMMIT_OFFSET_SIZE", `offset ${offset} is beyond 2^53`);
+      const value = {
+        topicId: id.topicId,
+        offset: offset as Offset,
+        leaderEpoch,
+        metadata,
+        commitTimeMs: context.nowMs,
+        committer: undefined,
+      };
+      records.push({ kind: "offset", groupId, topicName, partition, value });
+    }),
+  );
+  return { records, response };
+}

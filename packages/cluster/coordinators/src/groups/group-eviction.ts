@@ -1,0 +1,24 @@
+// Frees a place in a full shard. Only a group that has nothing to lose is evicted.
+
+import type { ReplicatedState } from "../shard/index.ts";
+import { deleteGroup } from "./decide/delete.ts";
+import { groupsPerShardMax } from "./limits.ts";
+import type { GroupRecord } from "./records/record.ts";
+import { type Group, type Groups, hasClassicMembers } from "./state.ts";
+import type { TopicCatalog } from "./topic-catalog.ts";
+
+/** Call before a request that may create the group. @throws {ClusterError} if the eviction cannot be written. */
+export function evictIfFull(store: ReplicatedState<Groups, GroupRecord>, groupId: string, topics: TopicCatalog): void {
+  if (store.state.size < groupsPerShardMax || store.state.has(groupId)) return;
+  for (const group of store.state.values()) if (isEvictable(group, topics)) return store.accept(deleteGroup(group));
+}
+
+function isEvictable(group: Group, catalog: TopicCatalog): boolean {
+  if (group.offsets.size + group.pending.size + group.members.size > 0 || hasClassicMembers(group)) return false;
+  // Even without offsets, a group reads partitions that were added after it subscribed from their start.
+  if (group.metadata?.lastPattern !== undefined) return false;
+  return [...group.topics.values()].every(({ topicId, topicName, firstAddedPartition }) => {
+    const topic = catalog.named(topicName);
+    return topic === undefined || (topic.topicId === topicId && topic.partitions.size <= firstAddedPartition);
+  });
+}

@@ -1,0 +1,273 @@
+// The coordinator of the groups in one partition of the offsets topic, for one leader epoch.
+// Its request methods have the contracts of `CoordinatorApi`.
+
+import type {
+  ClassicGroupDescription,
+  CommitOffsetsRequest,
+  CommittedOffset,
+  ConsumerHeartbeatRequest,
+  ConsumerHeartbeatResponse,
+  FetchedOffset,
+  GroupDescription,
+  GroupHeartbeatRequest,
+  GroupHeartbeatResponse,
+  GroupListing,
+  GroupPage,
+  JoinGroupRequest,
+  JoinGroupResponse,
+  LeavingMember,
+  MemberGeneration,
+  NamedOffset,
+  NamedPartition,
+  Outcome,
+  SyncGroupRequest,
+  SyncGroupResponse,
+  TopicPartitions,
+} from "@varve/api";
+import { ClusterError, failureOf } from "@varve/model";
+import { sleep, TimeSlicer } from "@varve/runtime";
+import { type CoordinatorLog, type CoordinatorPorts, type Decision, ReplicatedState } from "../shard/index.ts";
+import { ClassicMembership, type ClassicMembershipOptions } from "./classic/classic-membership.ts";
+import { describeAsClassic, describeAsConsumer, listingOf, summaryOf } from "./classic/views.ts";
+import { commitNamedOffsets } from "./decide/commit-named-offsets.ts";
+import { commitOffsets } from "./decide/commit-offsets.ts";
+import type { DecisionContext } from "./decide/context.ts";
+import {
+  canExpire,
+  deleteGroup,
+  deleteNamedOffsets,
+  deleteOffsets,
+  expireOffsets,
+  subscriptionTest,
+  unsubscribedAtMs,
+} from "./decide/delete.ts";
+import { superseding } from "./decide/pending-offsets.ts";
+import { evictIfFull } from "./group-eviction.ts";
+import { groupsPerShardMax, leavingMembersMax, pendingOffsetsWaitMsMax } from "./limits.ts";
+import { Membership, retryBackoffMs } from "./membership.ts";
+import { type CommitTransaction, OffsetTransactions } from "./offset-transactions.ts";
+import { hasPendingOffsets, listGroups, namedOffsetsOf, offsetsOf } from "./queries.ts";
+import { decode, encode } from "./records/codec.ts";
+import type { GroupRecord, OffsetRecord } from "./records/record.ts";
+import { existingGroup, type Group, type Groups, replay } from "./state.ts";
+
+export interface GroupShardOptions
+  extends CoordinatorPorts,
+    Omit<DecisionContext, "nowMs">,
+    Pick<ClassicMembershipOptions, "onRebalance" | "uniqueId"> {
+  readonly expiryIntervalMs: number;
+}
+
+export interface MonitoredOffset extends CommittedOffset {
+  readonly groupId: string;
+  /** Wall time at which a member last subscribed to the topic: infinite while one does, and 0 if unknown. */
+  readonly subscribedUntilMs: number;
+  /** Wall time; infinite if the offset is not due to expire. */
+  readonly expiresAtMs: number;
+}
+
+export class GroupShard {
+  readonly transactions: OffsetTransactions;
+  readonly #options: GroupShardOptions;
+  readonly #store: ReplicatedState<Groups, GroupRecord>;
+  readonly #membership: Membership;
+  readonly #classic: ClassicMembership;
+  #refresh: "idle" | "running" | "due" = "idle";
+
+  private constructor(options: GroupShardOptions, store: ReplicatedState<Groups, GroupRecord>) {
+    const { clock, onRebalance } = options;
+    this.#options = options;
+    this.#store = store;
+    this.#membership = new Membership({ clock, store, onRebalance, context: () => this.#context() });
+    this.#classic = new ClassicMembership({ ...options, store });
+    this.transactions = new OffsetTransactions(clock, store);
+    this.#expirePeriodically().catch(failureOf);
+  }
+
+  /** @throws {ClusterError} if the log cannot be read or repaired. */
+  static async load(log: CoordinatorLog, options: GroupShardOptions): Promise<GroupShard> {
+    return new GroupShard(options, await ReplicatedState.load(options, log, { initial: (): Groups => new Map(), replay, encode, decode }));
+  }
+
+  /** Aborts when the shard closes, which a failed write also causes. */
+  get signal(): AbortSignal {
+    return this.#store.signal;
+  }
+
+  get groupCount(): number {
+    return this.#store.state.size;
+  }
+
+  /** For metrics: the groups as a fraction of their limit. */
+  get fillRatio(): number {
+    return this.groupCount / groupsPerShardMax;
+  }
+
+  heartbeat(request: GroupHeartbeatRequest, connection: AbortSignal): Promise<GroupHeartbeatResponse> {
+    return this.#membership.heartbeat(request, connection);
+  }
+
+  commitOffsets(request: CommitOffsetsRequest, transaction?: CommitTransaction): Promise<readonly Outcome<void>[]> {
+    return this.#commit(request.groupId, transaction, (groups) => commitOffsets(groups, request, this.#context()));
+  }
+
+  async fetchOffsets(groupId: string, topics: readonly TopicPartitions[] | undefined): Promise<readonly CommittedOffset[]> {
+    const isStable = () => !hasPendingOffsets(this.#store.state.get(groupId), topics);
+    if (!isStable()) await this.transactions.until(isStable, pendingOffsetsWaitMsMax);
+    return this.#store.read((groups) => {
+      if (isStable()) return offsetsOf(groups.get(groupId), this.#options.topics, topics);
+      throw new ClusterError("UNSTABLE_OFFSET_COMMIT", `an open transaction has offsets of group ${JSON.stringify(groupId)}`);
+    });
+  }
+
+  deleteOffsets(groupId: string, topics: readonly TopicPartitions[]): Promise<void> {
+    return this.#delete(groupId, (group) => deleteOffsets(group, topics, this.#context()));
+  }
+
+  listGroups(after: string): Promise<GroupPage> {
+    return this.#store.read((groups) => listGroups(groups, after, (group) => summaryOf(group, this.#classic.get(group.groupId))));
+  }
+
+  describeGroup(groupId: string): Promise<GroupDescription> {
+    return this.#store.read((groups) =>
+      describeAsConsumer(existingGroup(groups, groupId), this.#classic.get(groupId), this.#options.topics),
+    );
+  }
+
+  deleteGroup(groupId: string): Promise<void> {
+    return this.#delete(groupId, deleteGroup);
+  }
+
+  joinGroup(request: JoinGroupRequest, signal: AbortSignal): Promise<JoinGroupResponse> {
+    return this.#classic.join(request, signal);
+  }
+
+  syncGroup(request: SyncGroupRequest, signal: AbortSignal): Promise<SyncGroupResponse> {
+    return this.#classic.sync(request, signal);
+  }
+
+  classicHeartbeat(sender: MemberGeneration): Promise<void> {
+    return this.#classic.heartbeat(sender);
+  }
+
+  async leaveGroup(groupId: string, members: readonly LeavingMember[]): Promise<readonly Outcome<void>[]> {
+    if (members.length > leavingMembersMax)
+      throw new ClusterError("INVALID_REQUEST", `at most ${leavingMembersMax} members can leave at once`);
+    const group = this.#store.state.get(groupId);
+    const outcomes = group?.members.size ? await this.#membership.remove(groupId, members) : this.#classic.leave(groupId, members);
+    await this.#store.committed();
+    return outcomes;
+  }
+
+  consumerHeartbeat(request: ConsumerHeartbeatRequest, connection: AbortSignal): Promise<ConsumerHeartbeatResponse> {
+    return this.#membership.consumerHeartbeat({ ...request, memberId: request.memberId || this.#options.uniqueId() }, connection);
+  }
+
+  commitNamedOffsets(
+    sender: MemberGeneration,
+    offsets: readonly NamedOffset[],
+    transaction?: CommitTransaction,
+  ): Promise<readonly Outcome<void>[]> {
+    return this.#commit(sender.groupId, transaction, (groups) =>
+      commitNamedOffsets(groups, this.#classic.get(sender.groupId), sender, offsets, this.#context(), transaction !== undefined),
+    );
+  }
+
+  fetchNamedOffsets(groupId: string): Promise<readonly FetchedOffset[]> {
+    return this.#store.read((groups) => namedOffsetsOf(groups.get(groupId), this.#options.topics));
+  }
+
+  deleteNamedOffsets(groupId: string, partitions: readonly NamedPartition[]): Promise<readonly Outcome<void>[]> {
+    return this.#store.execute((groups) => deleteNamedOffsets(existingGroup(groups, groupId), partitions, this.#context()));
+  }
+
+  listLocalGroups(): Promise<readonly GroupListing[]> {
+    return this.#store.read((groups) => [...groups.values()].map((group) => listingOf(group, this.#classic.get(group.groupId))));
+  }
+
+  describeAsClassic(groupId: string): Promise<ClassicGroupDescription> {
+    return this.#store.read((groups) => describeAsClassic(existingGroup(groups, groupId), this.#classic.get(groupId)));
+  }
+
+  /** For metrics and health: includes commits that are still being replicated. */
+  *committedOffsets(): Iterable<MonitoredOffset> {
+    const { topics, offsetsRetentionMs } = this.#options;
+    for (const [groupId, group] of this.#store.state) {
+      const isInUse = subscriptionTest(group, topics);
+      const retentionMs = canExpire(group) ? offsetsRetentionMs : Number.POSITIVE_INFINITY;
+      for (const offset of offsetsOf(group, topics)) {
+        const { topicId } = offset.id;
+        const subscribedUntilMs = isInUse(topicId) ? Number.POSITIVE_INFINITY : (unsubscribedAtMs(group, topicId) ?? 0);
+        yield { groupId, ...offset, subscribedUntilMs, expiresAtMs: Math.max(subscribedUntilMs, offset.commitTimeMs) + retentionMs };
+      }
+    }
+  }
+
+  /** Call after the load, and whenever topics were created, extended or deleted. */
+  topicsChanged(): void {
+    const wasIdle = this.#refresh === "idle";
+    this.#refresh = "due";
+    if (wasIdle) this.#refreshTopics().catch(failureOf);
+  }
+
+  close(reason: string): void {
+    this.#store.close(reason);
+  }
+
+  #context(): DecisionContext {
+    const { clock, topics, groupSizeMax, offsetsRetentionMs } = this.#options;
+    return { nowMs: clock.wallMs(), topics, groupSizeMax, offsetsRetentionMs };
+  }
+
+  async #commit(
+    groupId: string,
+    transaction: CommitTransaction | undefined,
+    decide: (groups: Groups) => Decision<OffsetRecord, Outcome<void>[]>,
+  ): Promise<Outcome<void>[]> {
+    evictIfFull(this.#store, groupId, this.#options.topics);
+    if (transaction !== undefined) return this.transactions.commit(groupId, transaction, decide);
+    return this.#store.execute((groups) => {
+      const { records, response } = decide(groups);
+      return { records: superseding(groups.get(groupId), records), response };
+    });
+  }
+
+  #delete(groupId: string, decide: (group: Group) => GroupRecord[]): Promise<void> {
+    return this.#store.execute((groups) => ({ records: decide(existingGroup(groups, groupId)), response: undefined, canSplit: true }));
+  }
+
+  async #refreshTopics(): Promise<void> {
+    while (this.#refresh === "due") {
+      this.#refresh = "running";
+      while (!(await this.#forEachGroup((group) => this.#membership.refreshTopics(group)))) {
+        await sleep(this.#options.clock, retryBackoffMs, this.signal);
+      }
+    }
+    this.#refresh = "idle";
+  }
+
+  async #expirePeriodically(): Promise<void> {
+    for (;;) {
+      await sleep(this.#options.clock, this.#options.expiryIntervalMs, this.signal);
+      await this.#forEachGroup((group) => this.#store.accept(expireOffsets(group, this.#context()), true));
+    }
+  }
+
+  /** Runs in short steps. @returns false if a write was rejected. @throws once the shard is closed. */
+  async #forEachGroup(update: (group: Group) => void): Promise<boolean> {
+    const { clock } = this.#options;
+    let isComplete = true;
+    const slicer = new TimeSlicer(clock);
+    for (const group of this.#store.state.values()) {
+      this.signal.throwIfAborted();
+      try {
+        update(group);
+      } catch (error) {
+        failureOf(error);
+        isComplete = false;
+      }
+      if (slicer.shouldYield) await slicer.yieldNow();
+    }
+    return isComplete;
+  }
+}

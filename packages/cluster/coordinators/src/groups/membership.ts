@@ -1,0 +1,275 @@
+// Serves heartbeats for one shard: runs the membership decisions, keeps a session for each member
+// and pushes assignment changes through held heartbeats.
+
+import {
+  type ConsumerHeartbeatRequest,
+  type ConsumerHeartbeatResponse,
+  type GroupHeartbeatRequest,
+  type GroupHeartbeatResponse,
+  joinEpoch,
+  type LeavingMember,
+  type Outcome,
+  type Rebalance,
+  staticLeaveEpoch,
+} from "@varve/api";
+import { ClusterError } from "@varve/model";
+import type { Clock } from "@varve/runtime";
+import { type ReplicatedState, StepQueue } from "../shard/index.ts";
+import { changeMembers, type MemberChange } from "./decide/change-members.ts";
+import { consumerResponse, resumeStaticMember, toHeartbeat } from "./decide/consumer-heartbeat.ts";
+import type { DecisionContext } from "./decide/context.ts";
+import { admit, hasSameSubscription } from "./decide/join.ts";
+import { type ExpiryCause, leave, removalByExpiry, removalByLeave, removalByOperator, remove } from "./decide/leave.ts";
+import { refreshTopics } from "./decide/rebalance.ts";
+import { reconcile } from "./decide/reconcile.ts";
+import { repairMembership } from "./decide/repair.ts";
+import { requireSubscription, validateHeartbeat } from "./decide/validate.ts";
+import { evictIfFull } from "./group-eviction.ts";
+import { MemberChanges } from "./member-changes.ts";
+import { outcomeOf } from "./outcome.ts";
+import { assignedTopics } from "./queries.ts";
+import type { GroupRecord } from "./records/record.ts";
+import { Session } from "./session.ts";
+import { existingGroup, type Group, type Groups, groupOfMember } from "./state.ts";
+
+/** Backoff for background writes while the offsets topic is not writable. */
+export const retryBackoffMs = 1_000;
+
+export interface MembershipOptions {
+  readonly clock: Clock;
+  readonly store: ReplicatedState<Groups, GroupRecord>;
+  readonly context: () => DecisionContext;
+  readonly onRebalance: (groupId: string, rebalance: Rebalance) => void;
+}
+
+export class Membership {
+  readonly #options: MembershipOptions;
+  /** By group id, then member id. Mirrors the members of the accepted state. */
+  readonly #sessions = new Map<string, Map<string, Session>>();
+  readonly #changes: MemberChanges;
+  /** Groups whose held heartbeats are being reconsidered, and whether another pass is due. */
+  readonly #passes = new Map<string, boolean>();
+
+  /**
+   * Every loaded member gets a full session timeout to find this coordinator.
+   * @throws {ClusterError} if a group needs a repair that cannot be written.
+   */
+  constructor(options: MembershipOptions) {
+    this.#options = options;
+    const { state, signal } = options.store;
+    this.#changes = new MemberChanges(options.clock, state, (group, changes) => {
+      const { records, response } = changeMembers(group, changes, options.context());
+      this.#accept(group.groupId, records);
+      return response;
+    });
+    for (const group of state.values()) this.#accept(group.groupId, repairMembership(group, options.context()));
+    for (const { groupId, members } of state.values()) for (const memberId of members.keys()) this.#syncSession(groupId, memberId);
+    signal.addEventListener("abort", () => {
+      for (const sessions of this.#sessions.values()) for (const session of sessions.values()) session.close();
+      this.#sessions.clear();
+    });
+  }
+
+  /** As `GroupApi.heartbeat`. */
+  async heartbeat(request: GroupHeartbeatRequest, connection: AbortSignal): Promise<GroupHeartbeatResponse> {
+    validateHeartbeat(request);
+    if (request.settings !== undefined) requireSubscription(request.settings);
+    return this.#whenCommitted(
+      request.memberEpoch < joinEpoch ? this.#leave(request) : this.#schedule(request, () => this.#poll(request, connection)),
+    );
+  }
+
+  /** As `CoordinatorApi.consumerHeartbeat`, for a request that has a member id. */
+  async consumerHeartbeat(request: ConsumerHeartbeatRequest, connection: AbortSignal): Promise<ConsumerHeartbeatResponse> {
+    const { groupId, memberId, memberEpoch } = request;
+    const heartbeat = toHeartbeat(this.#options.store.state.get(groupId), request);
+    validateHeartbeat(heartbeat);
+    if (memberEpoch >= joinEpoch) return this.#whenCommitted(this.#schedule(heartbeat, () => this.#pollConsumer(request, connection)));
+    await this.#whenCommitted(this.#leave(heartbeat));
+    return { memberId, memberEpoch, heartbeatIntervalMs: 0, assignment: undefined };
+  }
+
+  /** Removes members at an operator's request. The caller waits for the commit. */
+  remove(groupId: string, members: readonly LeavingMember[]): Promise<Outcome<void>[]> {
+    const { store, context } = this.#options;
+    store.requireWritable();
+    const removeOne = (member: LeavingMember) =>
+      this.#changes.submit(groupId, {
+        memberId: member.memberId || undefined,
+        describe: (group) => removalByOperator(group, member),
+        finish: async (isApplied) =>
+          outcomeOf(() => {
+            if (isApplied) return;
+            const group = existingGroup(store.state, groupId);
+            this.#accept(groupId, remove(group, removalByOperator(group, member), context()));
+          }),
+      });
+    return Promise.all(members.map(removeOne));
+  }
+
+  async #whenCommitted<Response extends { readonly assignment: unknown }>(pending: Promise<Response>): Promise<Response> {
+    const { store } = this.#options;
+    const response = await pending.catch(async (error) => {
+      // A rejection can stem from uncommitted records too.
+      await store.committed();
+      throw error;
+    });
+    // "No change" reveals nothing uncommitted, so a slow follower does not delay heartbeats.
+    if (response.assignment !== undefined) await store.committed();
+    return response;
+  }
+
+  /** Rebalances the group if its topics changed. @throws {ClusterError} if that cannot be written. */
+  refreshTopics(group: Group): void {
+    this.#accept(group.groupId, refreshTopics(group, this.#options.context()));
+  }
+
+  async #leave(request: GroupHeartbeatRequest): Promise<GroupHeartbeatResponse> {
+    const { store, context } = this.#options;
+    await this.#changes.submit(request.groupId, {
+      memberId: request.memberId,
+      describe: (group) => removalByLeave(group, request),
+      finish: async (isApplied) => this.#accept(request.groupId, isApplied ? [] : leave(store.state, request, context())),
+    });
+    return { memberEpoch: request.memberEpoch, assignmentVersion: request.assignmentVersion, assignment: [] };
+  }
+
+  /** A heartbeat that may start a rebalance waits for its turn. Any other is served at once. */
+  #schedule<Response>(request: GroupHeartbeatRequest, serve: () => Promise<Response>): Promise<Response> {
+    const { groupId, memberId, memberEpoch, assignmentVersion, settings } = request;
+    const stored = this.#options.store.state.get(groupId)?.members.get(memberId);
+    const isJoin = memberEpoch === joinEpoch;
+    if (settings === undefined || (!isJoin && (stored === undefined || hasSameSubscription(stored, settings)))) return serve();
+    const addition: MemberChange | undefined = isJoin && assignmentVersion === 0 ? { memberId, settings } : undefined;
+    return this.#changes.submit(groupId, { memberId, describe: () => addition, finish: serve });
+  }
+
+  async #poll(request: GroupHeartbeatRequest, connection: AbortSignal): Promise<GroupHeartbeatResponse> {
+    const { store } = this.#options;
+    const { groupId, memberId } = request;
+    const session = this.#apply(request, connection);
+    const group = store.state.get(groupId)!;
+    const { sessionTimeoutMs } = group.members.get(memberId)!;
+    if (group.current.get(memberId)!.version === request.assignmentVersion && request.waitMs > 0 && !connection.aborted) {
+      await session.hold(request, Math.min(request.waitMs, sessionTimeoutMs / 3));
+      store.signal.throwIfAborted();
+    }
+    return responseTo(request, store.state);
+  }
+
+  async #pollConsumer(request: ConsumerHeartbeatRequest, connection: AbortSignal): Promise<ConsumerHeartbeatResponse> {
+    const { state } = this.#options.store;
+    const { groupId } = request;
+    const heartbeat = toHeartbeat(state.get(groupId), request);
+    this.#accept(groupId, resumeStaticMember(state.get(groupId), heartbeat));
+    this.#apply(heartbeat, connection);
+    const group = state.get(groupId)!;
+    // A client that never received a partition would never ack its revocation, so what it owns
+    // also counts for a revocation that this heartbeat started.
+    if (request.owned !== undefined) this.#accept(groupId, reconcile(group, toHeartbeat(group, request)));
+    return consumerResponse(group, request, heartbeat.assignmentVersion);
+  }
+
+  /** Admits the sender, renews its session and moves it toward its target. */
+  #apply(request: GroupHeartbeatRequest, connection: AbortSignal): Session {
+    const { store, context } = this.#options;
+    const { groupId, memberId } = request;
+    store.signal.throwIfAborted();
+    if (request.memberEpoch === joinEpoch) evictIfFull(store, groupId, context().topics);
+    const sessionOf = (id: string) => this.#sessions.get(groupId)!.get(id)!;
+    const isPresumedDead = (id: string) => sessionOf(id).isPresumedDead;
+    this.#accept(groupId, admit(store.state, request, isPresumedDead, context()));
+
+    const group = store.state.get(groupId)!;
+    const { sessionTimeoutMs, disconnectTimeoutMs, instanceId } = group.members.get(memberId)!;
+    const session = sessionOf(memberId);
+    session.release();
+    session.setDeadline("session-timeout", sessionTimeoutMs);
+    session.attach(connection, instanceId === undefined ? disconnectTimeoutMs : undefined);
+    this.#accept(groupId, reconcile(group, request));
+    return session;
+  }
+
+  #accept(groupId: string, records: readonly GroupRecord[]): void {
+    this.#write(groupId, records);
+    if (records.length === 0) return;
+    if (!this.#passes.has(groupId)) this.#options.clock.defer(() => this.#reconcileHeld(groupId));
+    this.#passes.set(groupId, true);
+  }
+
+  #write(groupId: string, records: readonly GroupRecord[]): void {
+    const { store, onRebalance } = this.#options;
+    store.accept(records);
+    for (const record of records) {
+      if (record.kind === "current") this.#syncSession(groupId, record.memberId);
+      if (record.kind === "group") onRebalance(groupId, record.value!.rebalances.at(-1)!);
+    }
+  }
+
+  /** Creates, updates or closes a session after the member's current assignment changed. */
+  #syncSession(groupId: string, memberId: string): void {
+    const { store, clock } = this.#options;
+    const group = store.state.get(groupId)!;
+    const settings = group.members.get(memberId);
+    const sessions = this.#sessions.get(groupId) ?? new Map<string, Session>();
+    if (settings === undefined) {
+      sessions.get(memberId)?.close();
+      sessions.delete(memberId);
+      if (sessions.size === 0) this.#sessions.delete(groupId);
+      return;
+    }
+    const { epoch, revoking } = group.current.get(memberId)!;
+    const session = sessions.get(memberId) ?? new Session(clock, (cause) => this.#expire(groupId, memberId, cause));
+    if (!sessions.has(memberId) || epoch === staticLeaveEpoch) session.setDeadline("session-timeout", settings.sessionTimeoutMs);
+    session.setDeadline("rebalance-timeout", revoking.length > 0 ? settings.rebalanceTimeoutMs : undefined);
+    session.release();
+    this.#sessions.set(groupId, sessions.set(memberId, session));
+  }
+
+  #reconcileHeld(groupId: string): void {
+    const { clock, store } = this.#options;
+    const steps = StepQueue.of(clock);
+    this.#passes.set(groupId, false);
+    for (const session of this.#sessions.get(groupId)?.values() ?? []) {
+      if (session.heldRequest === undefined) continue;
+      steps.push(() => {
+        const request = session.heldRequest;
+        if (request === undefined) return;
+        // A held heartbeat acks no new revocation, so this frees nothing that needs another pass.
+        const written = outcomeOf(() => this.#write(groupId, reconcile(store.state.get(groupId)!, request)));
+        // The member's next heartbeat retries.
+        if (written.kind === "failed") session.release();
+      });
+    }
+    steps.push(() => {
+      if (this.#passes.get(groupId)) clock.defer(() => this.#reconcileHeld(groupId));
+      else this.#passes.delete(groupId);
+    });
+  }
+
+  #expire(groupId: string, memberId: string, cause: ExpiryCause): void {
+    const { store, context } = this.#options;
+    const sessionOf = () => this.#sessions.get(groupId)?.get(memberId);
+    const session = sessionOf()!;
+    // The member may leave, or come back, while its removal waits.
+    const isDue = () => sessionOf() === session && (cause === "rebalance-timeout" || session.isPresumedDead);
+    void this.#changes.submit(groupId, {
+      memberId,
+      describe: (group) => (isDue() ? removalByExpiry(group, memberId, cause) : undefined),
+      finish: async () => {
+        if (!isDue()) return;
+        const group = store.state.get(groupId)!;
+        const removed = outcomeOf(() => this.#accept(groupId, remove(group, removalByExpiry(group, memberId, cause), context())));
+        if (removed.kind === "failed" && isDue()) session.setDeadline(cause, retryBackoffMs);
+      },
+    });
+  }
+}
+
+function responseTo({ groupId, memberId, assignmentVersion }: GroupHeartbeatRequest, groups: Groups): GroupHeartbeatResponse {
+  const group = groupOfMember(groups, groupId, memberId);
+  const { epoch, version, assigned } = group.current.get(memberId)!;
+  if (epoch === staticLeaveEpoch) throw new ClusterError("FENCED_MEMBER_EPOCH", `member ${memberId} has left the group`);
+  const assignment = version === assignmentVersion ? undefined : assignedTopics(group, assigned);
+  return { memberEpoch: epoch, assignmentVersion: version, assignment };
+}

@@ -1,0 +1,140 @@
+// The queue coordinator's decisions: pure functions from state and request to records and response.
+
+import type { QueueConfig, QueueConfigChange, QueueStateBlock, QueueStatePage, QueueStateQuery, QueueStateWrite } from "@varve/api";
+import { ClusterError, internalTopicNames, type PartitionId, parseQueueConfig, queueConfigTable, type TopicId } from "@varve/model";
+import type { Decision } from "../../shard/index.ts";
+import { guaranteedBlocks, queuePartitionsPerShardMax, queueShardBytesMax, queuesPerShardMax } from "../limits.ts";
+import type { QueueRecord } from "./records.ts";
+import { type ShardState, type StoredGroup, type StoredPartition, takeBlocks } from "./state.ts";
+
+const pageBytes = 1_048_576;
+const noConfig: QueueConfig = new Map();
+
+export function configOf(state: ShardState, groupId: string): QueueConfig {
+  return state.groups.get(groupId)?.config ?? noConfig;
+}
+
+export function groupNotFound(groupId: string): ClusterError {
+  return new ClusterError("GROUP_ID_NOT_FOUND", `queue group ${groupId} does not exist`);
+}
+
+export function alterConfig(state: ShardState, { groupId, set, unset, validateOnly }: QueueConfigChange): Decision<QueueRecord, void> {
+  const unknown = unset.find((key) => !Object.hasOwn(queueConfigTable, key));
+  if (unknown !== undefined) throw new ClusterError("INVALID_CONFIG", `${JSON.stringify(unknown.slice(0, 100))} is not a queue setting`);
+  const config = new Map([...[...configOf(state, groupId)].filter(([key]) => !unset.includes(key)), ...set]);
+  const settings = parseQueueConfig(config);
+  if (internalTopicNames.includes(settings["errors.deadletterqueue.topic.name"])) {
+    throw new ClusterError("INVALID_CONFIG", "errors.deadletterqueue.topic.name cannot be an internal topic");
+  }
+  // Stores the parsed values, whose length is bounded.
+  const entries = [...config.keys()].map((key) => ({ key, value: String(settings[key as keyof typeof settings]) }));
+  const record = groupRecord(state, groupId, entries);
+  return { records: validateOnly ? [] : [record], response: undefined };
+}
+
+function groupRecord(state: ShardState, groupId: string, config: readonly { key: string; value: string }[]): QueueRecord {
+  if (!state.groups.has(groupId) && state.groups.size >= queuesPerShardMax) {
+    throw new ClusterError(
+      "POLICY_VIOLATION",
+      `the coordinator of ${groupId} has ${queuesPerShardMax} queue groups; \`varve queue prune\` deletes unused ones`,
+    );
+  }
+  return { kind: "group", key: { groupId }, value: { config } };
+}
+
+/** Begins a state epoch, or continues its load. @param partitionCount of the topic, now. */
+export function loadState(
+  state: ShardState,
+  { groupId, id, leaderEpoch, create, resume }: QueueStateQuery,
+  partitionCount: number,
+  nowMs: number,
+): Decision<QueueRecord, QueueStatePage> {
+  const group = state.groups.get(groupId);
+  const topic = group?.topics.get(id.topicId);
+  const partition = topic?.partitions.get(id.partition);
+  const isAddedPartition = id.partition >= (topic?.firstAddedPartition ?? Number.POSITIVE_INFINITY);
+  const page = (stateEpoch: number, afterIndex: number): QueueStatePage => {
+    const indexes = [...(partition?.blocks.keys() ?? [])].filter((index) => index > afterIndex).sort((one, other) => one - other);
+    const blocks = takeBlocks(blocksAt(partition!, indexes), pageBytes);
+    return { stateEpoch, config: configOf(state, groupId), isAddedPartition, blocks, more: blocks.length < indexes.length };
+  };
+  if (resume !== undefined) {
+    requireEpoch(state, groupId, id, resume.stateEpoch);
+    return { records: [], response: page(resume.stateEpoch, resume.afterIndex) };
+  }
+  if (!create && !isAddedPartition && !partition?.blocks.size) {
+    throw group ? new ClusterError("GROUP_ID_NOT_FOUND", `queue group ${groupId} has not read this partition`) : groupNotFound(groupId);
+  }
+  if (partition?.epochs !== undefined && leaderEpoch < partition.epochs.leaderEpoch) {
+    throw new ClusterError(
+      "FENCED_LEADER_EPOCH",
+      `leader epoch ${partition.epochs.leaderEpoch} has loaded the queue, after ${leaderEpoch}`,
+    );
+  }
+  if (partition === undefined && (state.partitionCount >= queuePartitionsPerShardMax || state.bytes > queueShardBytesMax)) {
+    throw shardFull(groupId);
+  }
+  // The clock keeps epochs unique even if an unclean election loses the shard's latest records.
+  const stateEpoch = Math.max(state.lastStateEpoch + 1, nowMs);
+  const records: QueueRecord[] = [
+    { kind: "epoch", key: {}, value: { stateEpoch } },
+    { kind: "partition", key: { groupId, ...id }, value: { stateEpoch, leaderEpoch } },
+  ];
+  if (group?.config === undefined) records.push(groupRecord(state, groupId, []));
+  if (topic?.firstAddedPartition === undefined) {
+    records.push({ kind: "topic", key: { groupId, topicId: id.topicId }, value: { firstAddedPartition: partitionCount } });
+  }
+  return { records, response: page(stateEpoch, -1) };
+}
+
+function* blocksAt(partition: StoredPartition, indexes: readonly number[]): Iterable<QueueStateBlock> {
+  for (const index of indexes) yield { index, bytes: partition.blocks.get(index)! };
+}
+
+export function writeState(state: ShardState, { groupId, id, stateEpoch, blocks }: QueueStateWrite): Decision<QueueRecord, QueueConfig> {
+  const stored = requireEpoch(state, groupId, id, stateEpoch).blocks;
+  if (state.bytes > queueShardBytesMax) {
+    const growth = blocks.reduce((sum, { index, bytes }) => sum + Number(bytes.length > 0) - Number(stored.has(index)), 0);
+    if (growth > 0 && stored.size > guaranteedBlocks) throw shardFull(groupId);
+  }
+  // The copy keeps a stored block from pinning the buffer of a whole request.
+  const records = blocks.map(
+    ({ index, bytes }): QueueRecord => ({
+      kind: "block",
+      key: { groupId, topicId: id.topicId, partition: id.partition, index },
+      value: bytes.length === 0 ? null : { bytes: new Uint8Array(bytes) },
+    }),
+  );
+  return { records, response: configOf(state, groupId) };
+}
+
+function requireEpoch(state: ShardState, groupId: string, id: PartitionId, stateEpoch: number): StoredPartition {
+  const partition = state.groups.get(groupId)?.topics.get(id.topicId)?.partitions.get(id.partition);
+  if (partition?.epochs?.stateEpoch === stateEpoch) return partition;
+  throw new ClusterError("FENCED_STATE_EPOCH", `the state of queue group ${groupId} was loaded again or deleted`);
+}
+
+function shardFull(groupId: string): ClusterError {
+  return new ClusterError("POLICY_VIOLATION", `the coordinator of ${groupId} is full; purge or delete queues that are no longer needed`);
+}
+
+/**
+ * Tombstones for the group's state in `topicIds`. Every prefix is a valid state: a partition is
+ * fenced first, and without its lowest block its leader ignores the others.
+ */
+export function topicTombstones(groupId: string, group: StoredGroup, topicIds: Iterable<TopicId>): QueueRecord[] {
+  const records: QueueRecord[] = [];
+  for (const topicId of new Set(topicIds)) {
+    const topic = group.topics.get(topicId);
+    if (topic === undefined) continue;
+    for (const [partition, { blocks }] of topic.partitions) {
+      const key = { groupId, topicId, partition };
+      records.push({ kind: "partition", key, value: null });
+      for (const index of [...blocks.keys()].sort((one, other) => one - other)) {
+        records.push({ kind: "block", key: { ...key, index }, value: null });
+      }
+    }
+    records.push({ kind: "topic", key: { groupId, topicId }, value: null });
+  }
+  return records;
+}

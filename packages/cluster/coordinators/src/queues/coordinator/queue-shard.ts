@@ -1,0 +1,192 @@
+// The queue coordinator for one partition of the queue topic, during one leader epoch.
+
+import type {
+  QueueConfig,
+  QueueConfigChange,
+  QueueHeartbeatRequest,
+  QueueHeartbeatResponse,
+  QueueMember,
+  QueuePage,
+  QueueReader,
+  QueueStatePage,
+  QueueStateQuery,
+  QueueStateWrite,
+} from "@varve/api";
+import { type MetadataImage, topicByName } from "@varve/metadata";
+import { ClusterError, failureOf, type Offset, type PartitionId, type TopicId } from "@varve/model";
+import type { Timer } from "@varve/runtime";
+import { type CoordinatorLog, type CoordinatorPorts, ReplicatedState } from "../../shard/index.ts";
+import { queuesPerPageMax } from "../limits.ts";
+import { alterConfig, configOf, groupNotFound, loadState, topicTombstones, writeState } from "./decisions.ts";
+import { Members } from "./members.ts";
+import { storedStartOf } from "./progress.ts";
+import type { QueueRecord } from "./records.ts";
+import { queueMachine, type ShardState } from "./state.ts";
+
+export interface QueueShardOptions extends CoordinatorPorts {
+  /** Has every topic that an earlier coordinator knew, so a missing topic is a deleted one. */
+  image(): MetadataImage;
+}
+
+export interface StoredQueue {
+  readonly groupId: string;
+  readonly topicIds: readonly TopicId[];
+}
+
+const heartbeatIntervalMs = 3_000;
+
+export class QueueShard {
+  readonly #replicated: ReplicatedState<ShardState, QueueRecord>;
+  readonly #options: QueueShardOptions;
+  readonly #members = new Members();
+  #sweep: Timer | undefined;
+
+  private constructor(replicated: ReplicatedState<ShardState, QueueRecord>, options: QueueShardOptions) {
+    this.#replicated = replicated;
+    this.#options = options;
+    replicated.signal.addEventListener("abort", () => this.#sweep?.cancel());
+  }
+
+  /** @throws {ClusterError} if the log cannot be read or decoded. */
+  static async load(log: CoordinatorLog, options: QueueShardOptions): Promise<QueueShard> {
+    return new QueueShard(await ReplicatedState.load(options, log, queueMachine), options);
+  }
+
+  get signal(): AbortSignal {
+    return this.#replicated.signal;
+  }
+
+  get groupCount(): number {
+    return this.#replicated.state.groups.size;
+  }
+
+  /** Includes uncommitted changes; for monitoring. */
+  queues(): StoredQueue[] {
+    return [...this.#replicated.state.groups].map(([groupId, { topics }]) => ({ groupId, topicIds: [...topics.keys()] }));
+  }
+
+  hasMembers(groupId: string): boolean {
+    return this.#members.has(groupId);
+  }
+
+  /** Includes uncommitted changes; for monitoring. */
+  configOf(groupId: string): QueueConfig {
+    return configOf(this.#replicated.state, groupId);
+  }
+
+  /** Every record below it is finished. Includes uncommitted changes; for monitoring. */
+  startOf(groupId: string, { topicId, partition }: PartitionId): number {
+    return storedStartOf(this.#replicated.state.groups.get(groupId)?.topics.get(topicId)?.partitions.get(partition));
+  }
+
+  /** As `QueuePeerApi.queueReaders`. */
+  readers(id: PartitionId): Promise<QueueReader[]> {
+    return this.#replicated.read(({ groups }) => {
+      const readers: QueueReader[] = [];
+      for (const [groupId, { topics }] of groups) {
+        if (topics.has(id.topicId)) readers.push({ groupId, startOffset: this.startOf(groupId, id) as Offset });
+      }
+      return readers;
+    });
+  }
+
+  heartbeat({
+    groupId,
+    isLeaving,
+    memberId,
+    clientId,
+    clientHost,
+    topicNames,
+  }: QueueHeartbeatRequest): Pick<QueueHeartbeatResponse, "heartbeatIntervalMs" | "assignment"> {
+    this.signal.throwIfAborted();
+    if (isLeaving) {
+      this.#members.remove(groupId, memberId);
+      return { heartbeatIntervalMs, assignment: [] };
+    }
+    this.#members.renew(groupId, { memberId, clientId, clientHost, topicNames }, this.#options.clock.monotonicMs());
+    this.#sweepLater();
+    const topics = [...new Set(topicNames)].flatMap((name) => topicByName(this.#options.image(), name) ?? []);
+    return { heartbeatIntervalMs, assignment: topics.map(({ topicId, partitions }) => ({ topicId, partitions: [...partitions.keys()] })) };
+  }
+
+  config(groupId: string): Promise<QueueConfig> {
+    return this.#replicated.read((state) => configOf(state, groupId));
+  }
+
+  alterConfig(change: QueueConfigChange): Promise<void> {
+    return this.#replicated.execute((state) => alterConfig(state, change));
+  }
+
+  /** @throws {ClusterError} GROUP_ID_NOT_FOUND */
+  describe(groupId: string): Promise<StoredQueue & { readonly config: QueueConfig; readonly members: readonly QueueMember[] }> {
+    return this.#replicated.read((state) => {
+      const group = state.groups.get(groupId);
+      const members = this.#members.of(groupId);
+      if (group === undefined && members.length === 0) throw groupNotFound(groupId);
+      return { groupId, config: configOf(state, groupId), members, topicIds: [...(group?.topics.keys() ?? [])] };
+    });
+  }
+
+  list(after: string): Promise<QueuePage> {
+    return this.#replicated.read(({ groups }) => {
+      const ids = [...new Set([...groups.keys(), ...this.#members.groupIds()])].filter((groupId) => groupId > after).sort();
+      const queues = ids.slice(0, queuesPerPageMax).map((groupId) => ({ groupId, memberCount: this.#members.of(groupId).length }));
+      return { queues, more: ids.length > queues.length };
+    });
+  }
+
+  /** @throws {ClusterError} GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP */
+  delete(groupId: string, topicIds: readonly TopicId[] | undefined): Promise<void> {
+    return this.#replicated.execute(({ groups }) => {
+      const { length } = this.#members.of(groupId);
+      if (length > 0) throw new ClusterError("NON_EMPTY_GROUP", `queue group ${groupId} has ${length} workers; stop them first`);
+      const group = groups.get(groupId);
+      if (group === undefined) throw groupNotFound(groupId);
+      const records = topicTombstones(groupId, group, topicIds ?? group.topics.keys());
+      if (topicIds === undefined) records.push({ kind: "group", key: { groupId }, value: null });
+      return { records, response: undefined, canSplit: true };
+    });
+  }
+
+  loadState(query: QueueStateQuery): Promise<QueueStatePage> {
+    return this.#replicated.execute((state) => {
+      const topic = this.#options.image().topics.get(query.id.topicId);
+      if (topic === undefined) throw new ClusterError("UNKNOWN_TOPIC_ID", `no topic has the id ${query.id.topicId}`);
+      return loadState(state, query, topic.partitions.size, this.#options.clock.wallMs());
+    });
+  }
+
+  writeState(write: QueueStateWrite): Promise<QueueConfig> {
+    return this.#replicated.execute((state) => writeState(state, write));
+  }
+
+  /** Deletes the state of deleted topics, and retries until the log accepts that. */
+  topicsChanged(): void {
+    const { topics } = this.#options.image();
+    try {
+      for (const [groupId, group] of this.#replicated.state.groups) {
+        const deleted = [...group.topics.keys()].filter((topicId) => !topics.has(topicId));
+        if (deleted.length > 0) this.#replicated.accept(topicTombstones(groupId, group, deleted), true);
+      }
+    } catch (error) {
+      failureOf(error);
+      this.#sweepLater();
+    }
+  }
+
+  close(reason: string): void {
+    this.#replicated.close(reason);
+  }
+
+  #sweepLater(): void {
+    if (this.signal.aborted) return;
+    const { clock } = this.#options;
+    this.#sweep ??= clock.setTimer(heartbeatIntervalMs, () => {
+      this.#sweep = undefined;
+      this.#members.expire(clock.monotonicMs());
+      this.topicsChanged();
+      const [anyGroup] = this.#members.groupIds();
+      if (anyGroup !== undefined) this.#sweepLater();
+    });
+  }
+}

@@ -1,0 +1,94 @@
+// The state of one queue coordinator shard, and how records change it. Compaction can reorder a
+// parent's record after its children's, so each entry exists while any record at or below it does.
+
+import type { QueueConfig, QueueStateBlock } from "@varve/api";
+import type { TopicId } from "@varve/model";
+import type { StateMachine } from "../../shard/index.ts";
+import { decodeRecord, encodeRecord, type PartitionEpochs, type QueueRecord } from "./records.ts";
+
+export interface StoredPartition {
+  epochs: PartitionEpochs | undefined;
+  readonly blocks: Map<number, Uint8Array>;
+}
+
+export interface StoredTopic {
+  /** The topic's partition count when the group began to read it. */
+  firstAddedPartition: number | undefined;
+  readonly partitions: Map<number, StoredPartition>;
+}
+
+export interface StoredGroup {
+  config: QueueConfig | undefined;
+  readonly topics: Map<TopicId, StoredTopic>;
+}
+
+export interface ShardState {
+  readonly groups: Map<string, StoredGroup>;
+  lastStateEpoch: number;
+  partitionCount: number;
+  /** Of all blocks, with their overhead. */
+  bytes: number;
+}
+
+/** Approximates both a block's memory overhead and its record's key. */
+const blockOverheadBytes = 256;
+
+export function blockCost(bytes: Uint8Array | undefined): number {
+  return bytes === undefined ? 0 : blockOverheadBytes + bytes.length;
+}
+
+/** The longest prefix of `blocks` that costs at most `bytesMax`, but at least one block. */
+export function takeBlocks(blocks: Iterable<QueueStateBlock>, bytesMax: number): QueueStateBlock[] {
+  const taken: QueueStateBlock[] = [];
+  let bytes = 0;
+  for (const block of blocks) {
+    bytes += blockCost(block.bytes);
+    if (bytes > bytesMax && taken.length > 0) break;
+    taken.push(block);
+  }
+  return taken;
+}
+
+export const queueMachine: StateMachine<ShardState, QueueRecord> = {
+  initial: () => ({ groups: new Map(), lastStateEpoch: 0, partitionCount: 0, bytes: 0 }),
+  replay,
+  encode: encodeRecord,
+  decode: decodeRecord,
+};
+
+function replay(state: ShardState, record: QueueRecord): void {
+  if (record.kind === "epoch") {
+    state.lastStateEpoch = record.value?.stateEpoch ?? state.lastStateEpoch;
+    return;
+  }
+  const group = state.groups.get(record.key.groupId) ?? { config: undefined, topics: new Map() };
+  if (record.kind === "group") group.config = record.value ? new Map(record.value.config.map(({ key, value }) => [key, value])) : undefined;
+  else replayInGroup(state, group, record);
+  keepIf(group.config !== undefined || group.topics.size > 0, state.groups, record.key.groupId, group);
+}
+
+function replayInGroup(state: ShardState, group: StoredGroup, record: QueueRecord & { kind: "topic" | "partition" | "block" }): void {
+  const topic = group.topics.get(record.key.topicId) ?? { firstAddedPartition: undefined, partitions: new Map() };
+  if (record.kind === "topic") topic.firstAddedPartition = record.value?.firstAddedPartition;
+  else replayInTopic(state, topic, record);
+  keepIf(topic.firstAddedPartition !== undefined || topic.partitions.size > 0, group.topics, record.key.topicId, topic);
+}
+
+function replayInTopic(state: ShardState, { partitions }: StoredTopic, record: QueueRecord & { kind: "partition" | "block" }): void {
+  const partition = partitions.get(record.key.partition) ?? { epochs: undefined, blocks: new Map() };
+  if (record.kind === "partition") {
+    partition.epochs = record.value ?? undefined;
+  } else {
+    const bytes = record.value?.bytes;
+    state.bytes += blockCost(bytes) - blockCost(partition.blocks.get(record.key.index));
+    keepIf(bytes !== undefined, partition.blocks, record.key.index, bytes);
+  }
+  state.partitionCount -= partitions.size;
+  keepIf(partition.epochs !== undefined || partition.blocks.size > 0, partitions, record.key.partition, partition);
+  state.partitionCount += partitions.size;
+}
+
+function keepIf<Key, Value>(condition: boolean, map: Map<Key, Value>, key: Key, value: Value): void {
+  if (condition) map.set(key, value);
+  else map.delete(key);
+}

@@ -1,0 +1,117 @@
+// Moves active transactions forward without a client: aborts them on timeout, and writes the
+// markers of decided ones.
+
+import type { ProducerIdentity, TransactionOutcome } from "@varve/api";
+import { failureOf, type PartitionId } from "@varve/model";
+import { type Clock, sleep, type Timer } from "@varve/runtime";
+import type { ReplicatedState } from "../shard/index.ts";
+import { abortByCoordinator, complete } from "./decide/end.ts";
+import { isCompleting, type TransactionEntry, type TransactionRecord, type Transactions } from "./state.ts";
+
+/** The markers of one transaction. */
+export interface MarkerOrder extends ProducerIdentity {
+  readonly outcome: TransactionOutcome;
+  readonly transactionNumber: number;
+  readonly partitions: readonly PartitionId[];
+}
+
+export interface DriverOptions {
+  readonly clock: Clock;
+  /** Resolves once every partition has committed its marker or is deleted. Rejects only when `signal` aborts. */
+  writeMarkers(order: MarkerOrder, signal: AbortSignal): Promise<void>;
+  onCompleted(outcome: TransactionOutcome): void;
+  onTimeout(transactionalId: string, timeoutMs: number): void;
+}
+
+/** Backoff before a write that the log rejected is tried again. */
+const retryBackoffMs = 200;
+
+export class TransactionDriver {
+  readonly #options: DriverOptions;
+  readonly #store: ReplicatedState<Transactions, TransactionRecord>;
+  readonly #timeouts = new Map<string, Timer>();
+  /** For each transaction whose markers are being written, the requests that wait for it. */
+  readonly #completing = new Map<string, Set<() => void>>();
+
+  constructor(options: DriverOptions, store: ReplicatedState<Transactions, TransactionRecord>) {
+    this.#options = options;
+    this.#store = store;
+    store.signal.addEventListener("abort", () => {
+      for (const timer of this.#timeouts.values()) timer.cancel();
+    });
+    for (const transactionalId of store.state.active.values()) this.update(transactionalId);
+  }
+
+  /** Call after each change of an id's entry. */
+  update(transactionalId: string): void {
+    const entry = this.#store.state.entries.get(transactionalId);
+    if (entry?.phase.state === "Ongoing") {
+      if (this.#timeouts.has(transactionalId)) return;
+      // The wall clock only carries a deadline over to the next coordinator, and cannot extend it.
+      const elapsedMs = Math.max(0, this.#options.clock.wallMs() - entry.phase.startTimeMs);
+      this.#abortAfter(transactionalId, Math.max(0, entry.timeoutMs - elapsedMs));
+    } else if (entry !== undefined && isCompleting(entry.phase) && !this.#completing.has(transactionalId)) {
+      this.#timeouts.get(transactionalId)?.cancel();
+      this.#timeouts.delete(transactionalId);
+      const { state, writer, markerEpoch, partitions } = entry.phase;
+      const outcome = state === "PrepareCommit" ? "commit" : "abort";
+      const { transactionNumber } = entry;
+      const order = { producerId: writer.producerId, producerEpoch: markerEpoch, outcome, transactionNumber, partitions } as const;
+      this.#complete(transactionalId, order).catch(failureOf);
+    }
+  }
+
+  /** Undefined unless markers are being written. Otherwise resolves when that ends, or after `waitMs`. */
+  completion(transactionalId: string, waitMs: number): Promise<void> | undefined {
+    const waiters = this.#completing.get(transactionalId);
+    if (waiters === undefined) return undefined;
+    return new Promise((resolve) => {
+      const wake = () => {
+        timer.cancel();
+        waiters.delete(wake);
+        resolve();
+      };
+      const timer = this.#options.clock.setTimer(waitMs, wake);
+      waiters.add(wake);
+    });
+  }
+
+  #abortAfter(transactionalId: string, delayMs: number): void {
+    const { clock, onTimeout } = this.#options;
+    const abort = () => {
+      if (!this.#tryChange(transactionalId, abortByCoordinator)) return this.#abortAfter(transactionalId, retryBackoffMs);
+      onTimeout(transactionalId, this.#store.state.entries.get(transactionalId)!.timeoutMs);
+      this.update(transactionalId);
+    };
+    if (!this.#store.signal.aborted) this.#timeouts.set(transactionalId, clock.setTimer(delayMs, abort));
+  }
+
+  async #complete(transactionalId: string, order: MarkerOrder): Promise<void> {
+    const { clock, writeMarkers, onCompleted } = this.#options;
+    const { signal } = this.#store;
+    const waiters = new Set<() => void>();
+    this.#completing.set(transactionalId, waiters);
+    try {
+      // No marker may exist for an outcome that a successor could decide differently.
+      await this.#store.committed();
+      await writeMarkers(order, signal);
+      while (!this.#tryChange(transactionalId, complete)) await sleep(clock, retryBackoffMs, signal);
+      onCompleted(order.outcome);
+    } finally {
+      this.#completing.delete(transactionalId);
+      for (const wake of waiters) wake();
+    }
+  }
+
+  /** @returns false if the log rejected the write. */
+  #tryChange(transactionalId: string, change: (entry: TransactionEntry, nowMs: number) => TransactionEntry): boolean {
+    try {
+      const value = change(this.#store.state.entries.get(transactionalId)!, this.#options.clock.wallMs());
+      this.#store.accept([{ transactionalId, value }]);
+      return true;
+    } catch (error) {
+      failureOf(error);
+      return false;
+    }
+  }
+}

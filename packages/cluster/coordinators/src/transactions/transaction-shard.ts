@@ -1,0 +1,226 @@
+// The coordinator of the transactional ids in one partition of the transaction topic, for one
+// leader epoch. Its request methods have the contracts of `BrokerTransactionApi`.
+
+import type {
+  EndTransactionRequest,
+  InitTransactionsRequest,
+  OpenTransaction,
+  ProducerIdentity,
+  TransactionalProducer,
+  TransactionDescription,
+  TransactionPage,
+  TransactionStamp,
+  TransactionSummary,
+  VerifyRequest,
+} from "@varve/api";
+import { ClusterError, failureOf, type PartitionId, type TopicId } from "@varve/model";
+import { sleep, TimeSlicer } from "@varve/runtime";
+import { type CoordinatorLog, type CoordinatorPorts, ReplicatedState } from "../shard/index.ts";
+import { decode, encode } from "./codec.ts";
+import { addPartitions, verify } from "./decide/add-partitions.ts";
+import { type DecisionContext, mayNeedProducerId, requireNotCompleting, type Transition } from "./decide/context.ts";
+import { abortByCoordinator, end } from "./decide/end.ts";
+import { init } from "./decide/init.ts";
+import { completionWaitMsMax, transactionalIdsPerShardMax } from "./limits.ts";
+import { describe, existing, pageOf, summaryOf, willEnd } from "./queries.ts";
+import { activeOf, initial, replay, type TransactionEntry, type TransactionRecord, type Transactions } from "./state.ts";
+import { type DriverOptions, TransactionDriver } from "./transaction-driver.ts";
+
+export type { MarkerOrder } from "./transaction-driver.ts";
+
+export interface TransactionShardOptions extends CoordinatorPorts, DriverOptions {
+  /** The leader epoch of the shard's partition. */
+  readonly coordinatorEpoch: number;
+  readonly timeoutMsMax: number;
+  readonly idExpirationMs: number;
+  /** @throws {ClusterError} */
+  allocateProducerId(): Promise<number>;
+  topicNameOf(topicId: TopicId): string | undefined;
+  onEvicted(transactionalId: string): void;
+}
+
+type Decide<Response> = (entry: TransactionEntry | undefined, context: DecisionContext) => Transition<Response>;
+
+const expiryIntervalMsMax = 600_000;
+
+export class TransactionShard {
+  readonly #options: TransactionShardOptions;
+  readonly #store: ReplicatedState<Transactions, TransactionRecord>;
+  readonly #driver: TransactionDriver;
+
+  private constructor(options: TransactionShardOptions, store: ReplicatedState<Transactions, TransactionRecord>) {
+    this.#options = options;
+    this.#store = store;
+    this.#driver = new TransactionDriver(options, store);
+    this.#expirePeriodically().catch(failureOf);
+  }
+
+  /** Resumes timeouts and markers. @throws {ClusterError} if the log cannot be read. */
+  static async load(log: CoordinatorLog, options: TransactionShardOptions): Promise<TransactionShard> {
+    return new TransactionShard(options, await ReplicatedState.load(options, log, { initial, replay, encode, decode }));
+  }
+
+  /** Aborts when the shard closes, which a failed write also causes. */
+  get signal(): AbortSignal {
+    return this.#store.signal;
+  }
+
+  get idCount(): number {
+    return this.#store.state.entries.size;
+  }
+
+  /** For metrics: the ids as a fraction of their limit. */
+  get fillRatio(): number {
+    return this.idCount / transactionalIdsPerShardMax;
+  }
+
+  /** For metrics: when each incomplete transaction began. */
+  startTimesMs(): number[] {
+    const { active, entries } = this.#store.state;
+    return [...active.values()].map((transactionalId) => activeOf(entries.get(transactionalId))!.startTimeMs);
+  }
+
+  /** For health: the incomplete transactions that began by `timeMs`. Does not wait for pending writes. */
+  incompleteSince(timeMs: number): TransactionDescription[] {
+    const { state } = this.#store;
+    return [...state.active.values()]
+      .filter((transactionalId) => activeOf(state.entries.get(transactionalId))!.startTimeMs <= timeMs)
+      .map((transactionalId) => describe(state, transactionalId, this.#options.topicNameOf));
+  }
+
+  async init(request: InitTransactionsRequest, signal: AbortSignal): Promise<ProducerIdentity> {
+    const { transactionalId, timeoutMs } = request;
+    const { timeoutMsMax } = this.#options;
+    if (!Number.isInteger(timeoutMs) || timeoutMs < 1 || timeoutMs > timeoutMsMax) {
+      const message = `the transaction timeout is ${timeoutMs} ms; it must be 1 to ${timeoutMsMax} (transaction.max.timeout.ms)`;
+      throw new ClusterError("INVALID_TRANSACTION_TIMEOUT", message);
+    }
+    const { entries } = this.#store.state;
+    const decide: Decide<ProducerIdentity> = (entry, context) => {
+      const transition = init(entry, request, context);
+      if (entry === undefined && entries.size >= transactionalIdsPerShardMax) this.#evictLongestIdle();
+      return transition;
+    };
+    const spareProducerId = mayNeedProducerId(entries.get(transactionalId)) ? await this.#options.allocateProducerId() : undefined;
+    // A client that has given up on this attempt may have succeeded with another.
+    signal.throwIfAborted();
+    const producer = await this.#execute(transactionalId, decide, { spareProducerId });
+    await this.#driver.completion(transactionalId, completionWaitMsMax);
+    await this.#store.read(() => requireNotCompleting(entries.get(transactionalId)));
+    return producer;
+  }
+
+  async addPartitions(producer: TransactionalProducer, partitions: readonly PartitionId[]): Promise<void> {
+    const { transactionalId } = producer;
+    await this.#driver.completion(transactionalId, completionWaitMsMax);
+    await this.#execute(transactionalId, (entry, context) => addPartitions(entry, producer, partitions, context));
+  }
+
+  /** @param mayBeStale the caller detects a deposed coordinator by its epoch, which saves a write. */
+  async verify(request: VerifyRequest, mayBeStale: boolean): Promise<TransactionStamp> {
+    const { transactionalId, protocol } = request;
+    // A protocol 1 write that finds its transaction decided is late, and must not wait for the next one.
+    if (protocol === 2) await this.#driver.completion(transactionalId, completionWaitMsMax);
+    const transactionNumber = await this.#execute(transactionalId, (entry, context) => verify(entry, request, context), { mayBeStale });
+    return { coordinatorEpoch: this.#options.coordinatorEpoch, transactionNumber };
+  }
+
+  async end(request: EndTransactionRequest): Promise<ProducerIdentity> {
+    const { transactionalId } = request;
+    const entry = this.#store.state.entries.get(transactionalId);
+    const needsId = entry !== undefined && mayNeedProducerId(entry) && (request.protocol === 2 || request.outcome === "abort");
+    const spareProducerId = needsId ? await this.#options.allocateProducerId() : undefined;
+    const attempt = () => this.#execute(transactionalId, (found, context) => end(found, request, context), { spareProducerId });
+    try {
+      return await attempt();
+    } catch (error) {
+      if (failureOf(error).code !== "CONCURRENT_TRANSACTIONS") throw error;
+      await this.#driver.completion(transactionalId, completionWaitMsMax);
+      return attempt();
+    }
+  }
+
+  abort(transactionalId: string): Promise<boolean> {
+    return this.#execute(transactionalId, (found, { nowMs }) => {
+      const entry = abortByCoordinator(existing(found, transactionalId), nowMs);
+      return { entry, response: entry !== found };
+    });
+  }
+
+  list(after: string): Promise<TransactionPage> {
+    return this.#store.read((state) => pageOf(state, after));
+  }
+
+  listAll(): Promise<TransactionSummary[]> {
+    return this.#store.read(({ entries }) => [...entries].map(([transactionalId, entry]) => summaryOf(transactionalId, entry)));
+  }
+
+  describe(transactionalId: string): Promise<TransactionDescription> {
+    return this.#store.read((state) => describe(state, transactionalId, this.#options.topicNameOf));
+  }
+
+  /** As `TransactionPeerApi.checkTransactions`. */
+  willEnd(open: OpenTransaction): Promise<boolean> {
+    return this.#store.read((state) => willEnd(state, open));
+  }
+
+  close(reason: string): void {
+    this.#store.close(reason);
+  }
+
+  /**
+   * Writes the entry even if the decision fails or changes nothing. A deposed coordinator cannot
+   * commit that write, so it never reports an outcome from stale state.
+   */
+  async #execute<Response>(
+    transactionalId: string,
+    decide: Decide<Response>,
+    { spareProducerId, mayBeStale }: { spareProducerId?: number | undefined; mayBeStale?: boolean } = {},
+  ): Promise<Response> {
+    const before = this.#store.state.entries.get(transactionalId);
+    let transition: Transition<Response>;
+    try {
+      transition = decide(before, { nowMs: this.#options.clock.wallMs(), spareProducerId });
+    } catch (error) {
+      if (failureOf(error).code !== "CONCURRENT_TRANSACTIONS") await this.#write(transactionalId, before);
+      throw error;
+    }
+    await (mayBeStale && transition.entry === before ? this.#store.committed() : this.#write(transactionalId, transition.entry));
+    return transition.response;
+  }
+
+  /** To its producer, an evicted id looks expired. @throws {ClusterError} POLICY_VIOLATION if no id is idle. */
+  #evictLongestIdle(): void {
+    const [transactionalId] = this.#store.state.idle;
+    if (transactionalId === undefined) {
+      const message = `a partition of the transaction topic holds at most ${transactionalIdsPerShardMax} transactional ids`;
+      throw new ClusterError("POLICY_VIOLATION", `${message}, and each has an open transaction`);
+    }
+    this.#store.accept([{ transactionalId, value: undefined }]);
+    this.#options.onEvicted(transactionalId);
+  }
+
+  #write(transactionalId: string, value: TransactionEntry | undefined): Promise<void> {
+    this.#store.accept([{ transactionalId, value }]);
+    this.#driver.update(transactionalId);
+    return this.#store.committed();
+  }
+
+  async #expirePeriodically(): Promise<void> {
+    const { clock, idExpirationMs } = this.#options;
+    for (;;) {
+      await sleep(clock, Math.min(Math.max(idExpirationMs, 1_000), expiryIntervalMsMax), this.signal);
+      const slicer = new TimeSlicer(clock);
+      try {
+        for (const [transactionalId, entry] of this.#store.state.entries) {
+          const isExpired = activeOf(entry) === undefined && clock.wallMs() - entry.updateTimeMs >= idExpirationMs;
+          if (isExpired) this.#store.accept([{ transactionalId, value: undefined }]);
+          if (slicer.shouldYield) await slicer.yieldNow();
+        }
+      } catch (error) {
+        // The log rejects writes for now; the next pass continues.
+        failureOf(error);
+      }
+    }
+  }
+}

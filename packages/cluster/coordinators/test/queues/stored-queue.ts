@@ -1,0 +1,72 @@
+// A job queue with the blocks that a coordinator would store for it, and a clock that tests move.
+
+import { parseQueueConfig } from "@varve/model";
+import { JobQueue } from "../../src/queues/index.ts";
+
+export class StoredQueue {
+  readonly blocks = new Map<number, Uint8Array>();
+  nowMs = 1_000_000;
+  /** How far the wall clock is off. */
+  wallErrorMs = 0;
+  jobs: JobQueue;
+
+  constructor(config: Record<string, string | number> = {}) {
+    this.jobs = new JobQueue(settingsOf(config), { count() {}, finished() {} });
+    this.jobs.reset(0, 0);
+  }
+
+  get now() {
+    return { wallMs: this.nowMs + this.wallErrorMs, monotonicMs: this.nowMs };
+  }
+
+  append(...jobs: { keyHash?: number; delayMs?: number }[]): void {
+    const { readOffset } = this.jobs.head;
+    const added = jobs.map(({ keyHash = 0, delayMs = 0 }, at) => ({
+      offset: readOffset + at,
+      keyHash,
+      dueMs: this.nowMs + delayMs,
+      isDelayed: delayMs > 0,
+      cause: undefined,
+    }));
+    this.jobs.append(added, readOffset + jobs.length, 0);
+  }
+
+  acquire(memberId: string, limit: number): number[] {
+    const lockNext = this.jobs.locker(memberId);
+    const offsets: number[] = [];
+    do {
+      this.jobs.advance(this.now);
+      const job = this.jobs.next(this.now);
+      if (job === undefined) continue;
+      lockNext(job, this.now);
+      offsets.push(job.offset);
+    } while (offsets.length < limit && this.jobs.canLock && this.jobs.hasCandidates(this.now));
+    return offsets;
+  }
+
+  /** @returns the error code, if any. */
+  acknowledge(memberId: string, firstOffset: number, action: object, range: object = {}): string | undefined {
+    return this.jobs.acknowledge(memberId, { firstOffset, lastOffset: firstOffset, action, ...range }, this.now)?.code;
+  }
+
+  store(changes = this.jobs.takeChanges()): void {
+    for (const { index, bytes } of changes) {
+      if (bytes.length === 0) this.blocks.delete(index);
+      else this.blocks.set(index, bytes);
+    }
+  }
+
+  /** Continues from the stored blocks, as a new leader would. */
+  reload(): void {
+    this.jobs = new JobQueue(this.jobs.settings, { count() {}, finished() {} });
+    for (const [index, bytes] of [...this.blocks].sort(([one], [other]) => one - other)) this.jobs.restore({ index, bytes }, this.now);
+  }
+
+  offsets(): number[] {
+    return this.jobs.peek(0, Number.POSITIVE_INFINITY).map(({ offset }) => offset);
+  }
+}
+
+export function settingsOf(config: Record<string, string | number>) {
+  return parseQueueConfig(new Map(Object.entries(config).map(([key, value]) => [key, String(value)])));
+}

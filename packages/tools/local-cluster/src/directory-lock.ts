@@ -1,0 +1,111 @@
+// Locks the directories of a local cluster, and stops orphaned nodes. This is the lock that a
+// server takes on its data directory; the kernel releases it when its holder exits.
+
+import { existsSync } from "node:fs";
+import { DiskError, type DiskLock } from "@varve/runtime";
+import { lockHolder, nodeDisk } from "@varve/runtime/node";
+import { LocalClusterError } from "./error.ts";
+import type { LocalLayout } from "./layout.ts";
+import { nodeFolder } from "./layout.ts";
+import { readProcesses } from "./state-files.ts";
+
+const pollIntervalMs = 50;
+/** Orphaned nodes shut down on their own. One that takes longer than this is killed. */
+const orphanWaitMsMax = 20_000;
+
+const permissionAdvice =
+  "Run it as the user who started the cluster there (with sudo after `sudo varve up`); --data-dir names another directory.";
+
+/**
+ * Returns undefined if already locked.
+ * @throws {LocalClusterError} if the directory is not writable.
+ */
+export async function tryLockDirectory(directory: string): Promise<DiskLock | undefined> {
+  try {
+    return await nodeDisk(directory).lock();
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error;
+    if (error.kind === "locked") return undefined;
+    const { cause } = error;
+    throw new LocalClusterError("denied", `${directory} cannot be used: ${cause instanceof Error ? cause.message : error.message}`, {
+      cause,
+      help: permissionAdvice,
+    });
+  }
+}
+
+/**
+ * Takes the lock for a new supervisor.
+ * @throws {LocalClusterError} naming the current holder.
+ */
+export async function claimDirectory(directory: string): Promise<DiskLock> {
+  const lock = await tryLockDirectory(directory);
+  if (lock !== undefined) return lock;
+  const pid = readProcesses(directory)?.supervisor;
+  const reason = (await isHolder(directory, pid)) ? `the cluster in it is up (process ${pid})` : "another process uses it";
+  throw new LocalClusterError(
+    "failed",
+    `${directory} cannot be used: ${reason}; \`varve down\` stops a cluster, --data-dir names another directory`,
+  );
+}
+
+/** Waits for the lock. Returns undefined after `waitMs`. */
+export async function lockWhenFree(directory: string, waitMs: number): Promise<DiskLock | undefined> {
+  const deadlineMs = performance.now() + waitMs;
+  for (;;) {
+    const lock = await tryLockDirectory(directory);
+    if (lock !== undefined || performance.now() >= deadlineMs) return lock;
+    await new Promise((resolve) => setTimeout(resolve, pollIntervalMs));
+  }
+}
+
+/**
+ * Resolves when no process uses any node's directory. The caller must hold the cluster's lock, so
+ * that any node still running is an orphan.
+ * @throws {LocalClusterError} if one cannot be stopped.
+ */
+export async function stopOrphans(directory: string, { nodes }: LocalLayout, say: (line: string) => void): Promise<void> {
+  const pids = new Map(readProcesses(directory)?.nodes.map(({ nodeId, pid }) => [nodeId, pid]));
+  for (const { nodeId } of nodes) {
+    const data = nodeFolder(directory, nodeId);
+    if (!existsSync(data)) continue;
+    const free = await tryLockDirectory(data);
+    if (free !== undefined) {
+      await free.release();
+      continue;
+    }
+    say(`varve: waiting for node ${nodeId} of the previous run to stop`);
+    const pid = pids.get(nodeId);
+    // A suspended node notices its supervisor's exit only after it resumes.
+    await signalHolder(data, pid, "SIGCONT");
+    let lock = await lockWhenFree(data, orphanWaitMsMax);
+    if (lock === undefined && (await signalHolder(data, pid, "SIGKILL"))) lock = await lockWhenFree(data, orphanWaitMsMax);
+    if (lock === undefined) throw new LocalClusterError("failed", `${data} is still in use by another process; stop it first`);
+    await lock.release();
+  }
+}
+
+/**
+ * Signals `pid` only if it holds the lock: a pid read from a file may have been reused.
+ * @returns whether the signal was sent.
+ * @throws {LocalClusterError} if permission is denied.
+ */
+export async function signalHolder(directory: string, pid: number | undefined, signal: NodeJS.Signals): Promise<boolean> {
+  if (pid === undefined || !(await isHolder(directory, pid))) return false;
+  try {
+    process.kill(pid, signal);
+    return true;
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (code === "ESRCH") return false;
+    if (code === "EPERM")
+      throw new LocalClusterError("denied", `${directory} is in use by process ${pid} of another user`, { help: permissionAdvice });
+    throw error;
+  }
+}
+
+/** True for any pid if the operating system does not reveal the lock's holder. */
+async function isHolder(directory: string, pid: number | undefined): Promise<boolean> {
+  const holder = await lockHolder(directory);
+  return pid !== undefined && (holder === pid || holder === "hidden");
+}

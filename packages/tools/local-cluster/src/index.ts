@@ -1,0 +1,16 @@
+// A cluster on one machine: its data directory, its ports and a supervised process per node.
+
+export { generateClusterId } from "./cluster-id.ts";
+export { claimDirectory } from "./directory-lock.ts";
+export { LocalClusterError } from "./error.ts";
+export { addressOf, bootstrapOf, gatewayUrlOf, kafkaBootstrapOf, type LocalLayout, type LocalNode, nodeFolder } from "./layout.ts";
+export { LocalCluster, type LocalClusterOptions } from "./local-cluster.ts";
+export type { OptionalListener, PortChoice } from "./optional-ports.ts";
+export { adminFlags, type LocalSecurity, type SecurityFiles, securityFilesOf } from "./security-files.ts";
+export { Startup } from "./startup.ts";
+export { readLayout, removeLayout } from "./state-files.ts";
+export type { Program } from "./supervisor/node-process.ts";
+export { commandExitCodes, type ProcessExit } from "./supervisor/restart-policy.ts";
+export type { NodeEvent, NodeState } from "./supervisor/supervised-node.ts";
+export { type NodeArguments, NodeDownError, Supervisor } from "./supervisor/supervisor.ts";
+export { takeDown } from "./take-down.ts";

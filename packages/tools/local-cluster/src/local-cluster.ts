@@ -1,0 +1,194 @@
+// A cluster on one machine: a locked directory with a subdirectory and a supervised process per
+// node. Used by `varve up`, `npm start` and tests.
+
+import { mkdirSync } from "node:fs";
+import type { NodeId } from "@varve/model";
+import type { DiskLock } from "@varve/runtime";
+import { generateClusterId } from "./cluster-id.ts";
+import { claimDirectory, stopOrphans } from "./directory-lock.ts";
+import { LocalClusterError } from "./error.ts";
+import { freePort, isFree } from "./free-ports.ts";
+import { bootstrapOf, gatewayUrlOf, kafkaBootstrapOf, type LocalLayout, type LocalNode, rolesOf, serverArguments } from "./layout.ts";
+import { type PortChoice, withPorts } from "./optional-ports.ts";
+import type { LocalSecurity } from "./security-files.ts";
+import {
+  markNewCluster,
+  readLayout,
+  readProcesses,
+  removeProcesses,
+  unmarkNewCluster,
+  writeLayout,
+  writeProcesses,
+} from "./state-files.ts";
+import type { Program } from "./supervisor/node-process.ts";
+import type { NodeEvent } from "./supervisor/supervised-node.ts";
+import { Supervisor } from "./supervisor/supervisor.ts";
+
+export interface LocalClusterOptions {
+  /** The data directory; created if missing. */
+  readonly folder: string;
+  /** Number of brokers. If given, it must match that of an existing cluster. */
+  readonly brokers: number | undefined;
+  /** Runs the controllers of a new cluster as separate processes. */
+  readonly areRolesApart: boolean;
+  /** The first port that a new cluster tries; 0 picks random ports. */
+  readonly port: number;
+  /** If omitted, a new cluster serves no Kafka clients and an existing one stays as it is. */
+  readonly kafkaPort?: PortChoice | undefined;
+  /** The same for the HTTP API and the console. */
+  readonly gatewayPort?: PortChoice | undefined;
+  /** Secures a new or existing cluster. One that was secured stays so without it. */
+  readonly isSecure?: boolean;
+  /** Creates or renews the certificates and the password of a secure cluster before its nodes start. */
+  readonly openSecurity?: (directory: string, layout: LocalLayout, environment: ReadonlyMap<string, string>) => Promise<LocalSecurity>;
+  /** How to run `varve`. Its environment also locates the profiles file. */
+  readonly program: Program;
+  /** Makes nodes write readable log lines instead of JSON. */
+  readonly isPretty: boolean;
+  readonly tell: (nodeId: NodeId, event: NodeEvent) => void;
+  readonly say: (line: string) => void;
+}
+
+const defaultBrokerCount = 3;
+/** The default port of `http.listener`. */
+const httpPortFirst = 9_644;
+
+export class LocalCluster {
+  readonly folder: string;
+  readonly layout: LocalLayout;
+  readonly supervisor: Supervisor;
+  /** Undefined for a cluster without TLS and logins. */
+  readonly security: LocalSecurity | undefined;
+  readonly #lock: DiskLock;
+
+  private constructor(
+    { folder, program, isPretty, tell }: LocalClusterOptions,
+    layout: LocalLayout,
+    lock: DiskLock,
+    security?: LocalSecurity,
+  ) {
+    this.folder = folder;
+    this.layout = layout;
+    this.security = security;
+    this.#lock = lock;
+    const extra = isPretty ? ["--pretty"] : [];
+    const nodes = layout.nodes.map((node) => ({ nodeId: node.nodeId, args: [...serverArguments(folder, layout, node), ...extra] }));
+    // A variable, unlike a flag, can be overridden by the user's own.
+    const autoCreation = this.kafkaBootstrap === undefined ? {} : { VARVE_AUTO_CREATE_TOPICS_ENABLE: "true" };
+    const environment = { ...autoCreation, ...program.environment };
+    this.supervisor = new Supervisor({ ...program, environment }, nodes, (nodeId, event) => {
+      if (event.kind === "started" || event.kind === "serving") this.#writeProcesses();
+      if (event.kind === "serving") unmarkNewCluster(folder);
+      tell(nodeId, event);
+    });
+  }
+
+  /**
+   * Locks the directory and loads or creates the layout. Starts no nodes.
+   * @throws {LocalClusterError}
+   */
+  static async open(options: LocalClusterOptions): Promise<LocalCluster> {
+    const { folder, kafkaPort, gatewayPort, say } = options;
+    mkdirSync(folder, { recursive: true });
+    const lock = await claimDirectory(folder);
+    try {
+      // Record this pid for `varve down`, keeping the old node pids so that orphans can be stopped.
+      writeProcesses(folder, { supervisor: process.pid, nodes: readProcesses(folder)?.nodes ?? [] });
+      const existing = readLayout(folder);
+      if (existing !== undefined) await stopOrphans(folder, existing, say);
+      const base = existing === undefined ? await newLayout(options) : await reuseLayout(existing, options);
+      const ported = await withPorts(await withPorts(base, "kafka", kafkaPort), "gateway", gatewayPort);
+      const layout: LocalLayout = options.isSecure ? { ...ported, isSecure: true } : ported;
+      writeLayout(folder, layout);
+      if (existing === undefined) markNewCluster(folder);
+      const security =
+        layout.isSecure && (await options.openSecurity?.(folder, layout, new Map(Object.entries(options.program.environment))));
+      return new LocalCluster(options, layout, lock, security);
+    } catch (error) {
+      await lock.release();
+      throw error;
+    }
+  }
+
+  /** The addresses to pass to `connect`. */
+  get bootstrap(): string {
+    return bootstrapOf(this.layout);
+  }
+
+  /** `bootstrap.servers` for Kafka clients; undefined if the cluster does not serve them. */
+  get kafkaBootstrap(): string | undefined {
+    return kafkaBootstrapOf(this.layout);
+  }
+
+  /** The first broker's HTTP API and console; undefined if the cluster does not serve them. */
+  get gatewayUrl(): string | undefined {
+    return gatewayUrlOf(this.layout, this.layout.nodes[0]!);
+  }
+
+  /** Gracefully stops the brokers, then the controller-only nodes, and releases the lock. */
+  async stop(graceMs: number): Promise<void> {
+    const isBroker = ({ roles }: LocalNode) => roles.includes("broker");
+    const { nodes } = this.layout;
+    await this.supervisor.stop(idsOf(nodes.filter(isBroker)), graceMs);
+    await this.supervisor.stop(idsOf(nodes.filter((node) => !isBroker(node))), graceMs);
+    removeProcesses(this.folder);
+    await this.#lock.release();
+  }
+
+  #writeProcesses(): void {
+    const nodes = this.supervisor.nodeIds.flatMap((nodeId) => {
+      const pid = this.supervisor.pidOf(nodeId);
+      return pid === undefined ? [] : [{ nodeId, pid }];
+    });
+    try {
+      writeProcesses(this.folder, { supervisor: process.pid, nodes });
+    } catch (error) {
+      // On a full disk, keep the old file: it has this supervisor's pid and is rewritten once a
+      // node serves.
+      const { code } = error as NodeJS.ErrnoException;
+      if (code !== "ENOSPC" && code !== "EDQUOT") throw error;
+    }
+  }
+}
+
+function idsOf(nodes: readonly LocalNode[]): readonly NodeId[] {
+  return nodes.map(({ nodeId }) => nodeId);
+}
+
+async function newLayout({ brokers = defaultBrokerCount, areRolesApart, port }: LocalClusterOptions): Promise<LocalLayout> {
+  const taken = new Set<number>();
+  const nodes: LocalNode[] = [];
+  const planned = rolesOf(brokers, areRolesApart);
+  for (const node of planned) {
+    const client = node.roles.includes("broker") ? { client: await freePort(port, taken) } : {};
+    const cluster = planned.length > 1 ? { cluster: await freePort(port, taken) } : {};
+    nodes.push({ ...node, ports: { ...client, ...cluster, http: await freePort(port === 0 ? 0 : httpPortFirst, taken) } });
+  }
+  return { clusterId: generateClusterId(), nodes };
+}
+
+/**
+ * The existing layout, with occupied ports replaced.
+ * @throws {LocalClusterError} if the options conflict with it.
+ */
+async function reuseLayout(layout: LocalLayout, { folder, brokers, areRolesApart }: LocalClusterOptions): Promise<LocalLayout> {
+  const { nodes } = layout;
+  const count = nodes.filter(({ roles }) => roles.includes("broker")).length;
+  if ((brokers !== undefined && brokers !== count) || (areRolesApart && !nodes.some(({ roles }) => !roles.includes("broker")))) {
+    throw new LocalClusterError(
+      "usage",
+      `the cluster in ${folder} has ${nodes.map((node) => `node ${node.nodeId} (${node.roles.join(", ")})`).join(", ")}; omit --nodes and --roles-apart to start it, name another --data-dir, or delete it with \`varve reset\``,
+    );
+  }
+  const taken = new Set(nodes.flatMap(({ ports }) => Object.values(ports)));
+  const updated: LocalNode[] = [];
+  for (const node of nodes) {
+    const ports = { ...node.ports };
+    for (const kind of ["client", "cluster", "http", "kafka", "gateway"] as const) {
+      const port = ports[kind];
+      if (port !== undefined && !(await isFree(port))) ports[kind] = await freePort(port, taken);
+    }
+    updated.push({ ...node, ports });
+  }
+  return { ...layout, nodes: updated };
+}

@@ -1,0 +1,33 @@
+// Assigns the ports on which the brokers of a local cluster serve Kafka clients and HTTP.
+
+import { freePort, randomRange } from "./free-ports.ts";
+import type { LocalLayout, LocalNode } from "./layout.ts";
+
+const standardPorts = { kafka: 9092, gateway: 8080 } as const;
+export type OptionalListener = keyof typeof standardPorts;
+
+/**
+ * The first port to try, 0 for random ports, or "off". "auto" keeps the cluster's earlier choice;
+ * without one it starts at the standard port, or at random if the cluster's other ports are random.
+ */
+export type PortChoice = number | "auto" | "off";
+
+/** Repeating the earlier choice, or making none, keeps the ports, even if lower ones have become free. */
+export async function withPorts(layout: LocalLayout, listener: OptionalListener, choice: PortChoice | undefined): Promise<LocalLayout> {
+  const earlier = layout[`${listener}Port`];
+  const hasRandomPorts = layout.nodes.some(({ ports }) => ports.http >= randomRange.first);
+  const first = choice === "auto" ? (earlier ?? (hasRandomPorts ? 0 : standardPorts[listener])) : choice;
+  if (first === undefined || first === earlier) return layout;
+
+  const nodes: LocalNode[] = layout.nodes.map((node) => {
+    const ports = { ...node.ports };
+    delete ports[listener];
+    return { ...node, ports };
+  });
+  const taken = new Set(nodes.flatMap(({ ports }) => Object.values(ports)));
+  for (const [at, node] of nodes.entries()) {
+    if (first === "off" || !node.roles.includes("broker")) continue;
+    nodes[at] = { ...node, ports: { ...node.ports, [listener]: await freePort(first, taken, `--${listener}-port`) } };
+  }
+  return { ...layout, [`${listener}Port`]: first, nodes };
+}

@@ -1,0 +1,108 @@
+// A local cluster's state files: `cluster.json` holds its layout, and `processes.json` its pids
+// while it runs.
+
+import { closeSync, existsSync, fsyncSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import type { NodeId } from "@varve/model";
+import { LocalClusterError } from "./error.ts";
+import type { LocalLayout } from "./layout.ts";
+
+const layoutFile = "cluster.json";
+const processesFile = "processes.json";
+/** Exists from the creation of a cluster until one of its nodes has served. */
+const newClusterFile = "new-cluster";
+/** The format version of `cluster.json`. A release without security rejects 2, and so cannot start it unprotected. */
+const versionOf = ({ isSecure }: LocalLayout) => (isSecure ? 2 : 1);
+
+export interface Processes {
+  readonly supervisor: number;
+  readonly nodes: readonly { readonly nodeId: NodeId; readonly pid: number }[];
+}
+
+/**
+ * Returns undefined if there is no cluster.
+ * @throws {LocalClusterError} if the format is unknown.
+ */
+export function readLayout(directory: string): LocalLayout | undefined {
+  const path = join(directory, layoutFile);
+  const text = readIfExists(path);
+  if (text === undefined) return undefined;
+  const layout = tryParseJson(text) as (LocalLayout & { readonly version?: unknown }) | undefined;
+  if (layout && layout.version === versionOf(layout) && typeof layout.clusterId === "string" && Array.isArray(layout.nodes))
+    return {
+      clusterId: layout.clusterId,
+      kafkaPort: layout.kafkaPort,
+      gatewayPort: layout.gatewayPort,
+      ...(layout.isSecure && { isSecure: true }),
+      nodes: layout.nodes,
+    };
+  throw new LocalClusterError(
+    "failed",
+    `${path} is corrupt or from another version of varve. The nodes' data is untouched: restore the file, or run the version that wrote it`,
+  );
+}
+
+/** Writes durably: nodes reject a different cluster id, so the id must survive a power failure. */
+export function writeLayout(directory: string, layout: LocalLayout): void {
+  const path = join(directory, layoutFile);
+  writeFileSync(`${path}.new`, `${JSON.stringify({ version: versionOf(layout), ...layout }, undefined, 2)}\n`, { flush: true });
+  renameSync(`${path}.new`, path);
+  // Windows rejects fsync on a directory with EPERM.
+  if (process.platform === "win32") return;
+  const descriptor = openSync(directory, "r");
+  try {
+    fsyncSync(descriptor);
+  } finally {
+    closeSync(descriptor);
+  }
+}
+
+/** The pids are stale unless the directory is locked. */
+export function readProcesses(directory: string): Processes | undefined {
+  const text = readIfExists(join(directory, processesFile));
+  return text === undefined ? undefined : (tryParseJson(text) as Processes | undefined);
+}
+
+export function writeProcesses(directory: string, processes: Processes): void {
+  const path = join(directory, processesFile);
+  writeFileSync(`${path}.new`, JSON.stringify(processes));
+  renameSync(`${path}.new`, path);
+}
+
+export function removeProcesses(directory: string): void {
+  rmSync(join(directory, processesFile), { force: true });
+}
+
+export function isNewCluster(directory: string): boolean {
+  return existsSync(join(directory, newClusterFile));
+}
+
+export function markNewCluster(directory: string): void {
+  writeFileSync(join(directory, newClusterFile), "");
+}
+
+export function unmarkNewCluster(directory: string): void {
+  rmSync(join(directory, newClusterFile), { force: true });
+}
+
+export function removeLayout(directory: string): void {
+  unmarkNewCluster(directory);
+  rmSync(join(directory, layoutFile), { force: true });
+}
+
+function readIfExists(path: string): string | undefined {
+  try {
+    return readFileSync(path, "utf8");
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
+    throw error;
+  }
+}
+
+function tryParseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}
