@@ -1,10 +1,10 @@
 // State shared by the producers, consumers and admin client of one `Varve`.
 
 import type { Hashing, Ports } from "@varve/runtime";
-import type { Brokers } from "./brokers.ts";
-import type { CoordinatorCalls } from "./coordinator-calls.ts";
-import type { MetadataCache } from "./metadata-cache.ts";
-import type { WaitWarnings } from "./wait-warnings.ts";
+import type { MetadataCache } from "./metadata/metadata-cache.ts";
+import type { WaitWarnings } from "./retries/wait-warnings.ts";
+import type { Brokers } from "./routing/brokers.ts";
+import type { CoordinatorCalls } from "./routing/coordinator-calls.ts";
 
 /** A client's I/O. If these are supplied, no Node module is loaded. */
 export type ClientPorts = Pick<Ports, "clock" | "entropy" | "network" | "compression"> & {

@@ -2,19 +2,19 @@
 
 import { ClusterError, type Failure } from "@varve/model";
 import { grpcCaller, loadGrpcNetwork, secureNetwork } from "@varve/transport-grpc";
-import { Brokers } from "./brokers.ts";
 import type { ClientPorts } from "./client-context.ts";
-import type { ConnectOptions } from "./connect-options.ts";
-import { parseAuth, parseTls } from "./connect-security.ts";
-import { CoordinatorCalls } from "./coordinator-calls.ts";
-import { ConnectError } from "./errors.ts";
-import { isBrokerUnavailable } from "./hedged-request.ts";
-import { MetadataCache } from "./metadata-cache.ts";
-import { connectBounds, withDefaults } from "./options.ts";
-import { UnknownOptions } from "./unknown-options.ts";
+import { ConnectError } from "./errors/errors.ts";
+import { MetadataCache } from "./metadata/metadata-cache.ts";
+import { resolveWildcardHosts } from "./metadata/wildcard-hosts.ts";
+import type { ConnectOptions } from "./options/connect-options.ts";
+import { parseAuth, parseTls } from "./options/connect-security.ts";
+import { connectBounds, withDefaults } from "./options/options.ts";
+import { UnknownOptions } from "./options/unknown-options.ts";
+import { type Wait, type WaitCause, WaitWarnings } from "./retries/wait-warnings.ts";
+import { Brokers } from "./routing/brokers.ts";
+import { CoordinatorCalls } from "./routing/coordinator-calls.ts";
+import { isBrokerUnavailable } from "./routing/hedged-request.ts";
 import { Varve } from "./varve.ts";
-import { type Wait, type WaitCause, WaitWarnings } from "./wait-warnings.ts";
-import { resolveWildcardHosts } from "./wildcard-hosts.ts";
 
 /** Used for an address without a port. */
 export const defaultPort = 7_070;

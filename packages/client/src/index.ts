@@ -43,12 +43,13 @@ export {
 } from "@varve/model";
 export type { RecordField, RecordHeader } from "@varve/record";
 export { ConnectionQuotaError, TlsError } from "@varve/transport-grpc";
-export { Admin, type CreateTopicOptions, type PartitionMove, type RecordsBefore, type ReplicaOffsets } from "./admin.ts";
-export type { ChangeOptions, ConfigChanges, TopicSpec } from "./admin-options.ts";
-export type { CallOptions } from "./call-options.ts";
+export { Admin, type CreateTopicOptions, type PartitionMove, type RecordsBefore, type ReplicaOffsets } from "./admin/admin.ts";
+export type { ChangeOptions, ConfigChanges, TopicSpec } from "./admin/admin-options.ts";
+export { type HealthProblem, healthProblems, healthWarnings } from "./admin/health-problems.ts";
+export { type HeldPartition, type HoldingTransaction, heldPartitionNotes } from "./admin/held-partitions.ts";
+export type { TransactionAdmin } from "./admin/transaction-admin.ts";
 export type { ClientPorts } from "./client-context.ts";
 export { connect, defaultPort } from "./connect.ts";
-export type { AuthOptions, ConnectOptions, PasswordAuth, TlsOptions, TokenAuth } from "./connect-options.ts";
 export { ConsumedBatch, type RecordView } from "./consumer/consumed-batch.ts";
 export { Consumer } from "./consumer/consumer.ts";
 export type { Assignment, ConsumerOptions, Until } from "./consumer/consumer-options.ts";
@@ -62,7 +63,7 @@ export {
   type DeliveryOutcome,
   HandlerError,
   ProcessingTimeoutError,
-} from "./errors.ts";
+} from "./errors/errors.ts";
 export { type CommitOptions, type Committable, GroupConsumer } from "./group/group-consumer.ts";
 export type {
   Checkpoint,
@@ -79,11 +80,9 @@ export type { GroupOffset } from "./group-admin/queries.ts";
 export { rebalanceNotes } from "./group-admin/rebalance-notes.ts";
 export type { PartitionSeek, SeekOptions, SeekPlan } from "./group-admin/seek-plan.ts";
 export type { SeekOffset, SeekTarget } from "./group-admin/seek-target.ts";
-export { type HealthProblem, healthProblems, healthWarnings } from "./health-problems.ts";
-export { type HeldPartition, type HoldingTransaction, heldPartitionNotes } from "./held-partitions.ts";
-export type { TopicPartition } from "./leader-calls.ts";
-export type { PartitionOffset, Position } from "./list-positions.ts";
-export { type Bounds, connectBounds, consumerBounds, groupBounds, producerBounds, retryBounds, runBounds } from "./options.ts";
+export type { CallOptions } from "./options/call-options.ts";
+export type { AuthOptions, ConnectOptions, PasswordAuth, TlsOptions, TokenAuth } from "./options/connect-options.ts";
+export { type Bounds, connectBounds, consumerBounds, groupBounds, producerBounds, retryBounds, runBounds } from "./options/options.ts";
 export { partitionOfKey } from "./producer/partitioner.ts";
 export type { Receipt, Settled } from "./producer/pending-batch.ts";
 export { Producer } from "./producer/producer.ts";
@@ -93,8 +92,9 @@ export type { RawBatch, RawClient } from "./producer/raw-client.ts";
 export * from "./queue/index.ts";
 export type { JobLocation, RawJobs, TakenJob, TakeOptions } from "./queue/raw-jobs.ts";
 export type * from "./queue-admin/index.ts";
+export type { TopicPartition } from "./routing/leader-calls.ts";
+export type { PartitionOffset, Position } from "./routing/list-positions.ts";
 export type { GroupRun, HandlerContext, RecordHandler, RetryOptions, RunOptions } from "./run/run-options.ts";
 export type * from "./security-admin/index.ts";
 export * from "./transaction/index.ts";
-export type { TransactionAdmin } from "./transaction-admin.ts";
 export { Varve, type VarveSendOptions } from "./varve.ts";

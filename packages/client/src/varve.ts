@@ -3,17 +3,15 @@
 
 import type { Acks } from "@varve/api";
 import { ClusterError, type Codec } from "@varve/model";
-import { Admin } from "./admin.ts";
-import { closedError } from "./brokers.ts";
-import type { CallOptions } from "./call-options.ts";
+import { Admin } from "./admin/admin.ts";
 import type { ClientContext } from "./client-context.ts";
 import { Consumer } from "./consumer/consumer.ts";
 import type { Assignment, ConsumerOptions } from "./consumer/consumer-options.ts";
 import type { ConsumerRecord } from "./consumer/consumer-record.ts";
-import { abandonable } from "./deadline.ts";
 import { GroupConsumer } from "./group/group-consumer.ts";
 import type { GroupConsumerOptions, Subscription } from "./group/group-options.ts";
 import type { Member } from "./group/member.ts";
+import type { CallOptions } from "./options/call-options.ts";
 import type { Receipt } from "./producer/pending-batch.ts";
 import { Producer } from "./producer/producer.ts";
 import type { ProducerOptions, SendOptions, WaitOptions } from "./producer/producer-options.ts";
@@ -30,6 +28,8 @@ import type {
   WorkOptions,
 } from "./queue/index.ts";
 import { Queues } from "./queue/queues.ts";
+import { abandonable } from "./retries/deadline.ts";
+import { closedError } from "./routing/brokers.ts";
 import { startRun } from "./run/dispatcher.ts";
 import type { GroupRun, RecordHandler, RunOptions } from "./run/run-options.ts";
 import type { Pipeline, PipelineHandler, PipelineOptions, TransactionBody, TransactionOptions } from "./transaction/options.ts";

@@ -3,7 +3,7 @@
 import type { MessageNetwork } from "@varve/runtime";
 import { expect, test } from "vitest";
 import { type ClusterError, type ConnectOptions, connect, TlsError } from "../src/index.ts";
-import { UnknownOptions } from "../src/unknown-options.ts";
+import { UnknownOptions } from "../src/options/unknown-options.ts";
 import { withBroker } from "./broker-fixture.ts";
 import { rejection } from "./driving.ts";
 

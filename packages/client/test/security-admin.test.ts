@@ -6,13 +6,13 @@ import { type Hashing, sleep } from "@varve/runtime";
 import { blockingHashing } from "@varve/runtime/node";
 import { createWorld, noFaults } from "@varve/sim";
 import { expect, test, vi } from "vitest";
-import { Brokers } from "../src/brokers.ts";
 import type { ClientContext } from "../src/client-context.ts";
-import type { Connection } from "../src/connections.ts";
+import { WaitWarnings } from "../src/retries/wait-warnings.ts";
+import { Brokers } from "../src/routing/brokers.ts";
+import type { Connection } from "../src/routing/connections.ts";
 import type { AclSpec } from "../src/security-admin/index.ts";
 import { SecurityAdmin } from "../src/security-admin/security-admin.ts";
 import { syncAccessMsMax } from "../src/security-admin/sync-brokers.ts";
-import { WaitWarnings } from "../src/wait-warnings.ts";
 import { compression } from "./broker-fixture.ts";
 
 const ok = { kind: "ok", value: undefined } as const;

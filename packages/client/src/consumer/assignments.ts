@@ -3,7 +3,7 @@
 import { ClusterError, type NodeId } from "@varve/model";
 import type { Backoff } from "@varve/runtime";
 import type { ClientContext } from "../client-context.ts";
-import type { TopicPartition } from "../leader-calls.ts";
+import type { TopicPartition } from "../routing/leader-calls.ts";
 import type { Assignment, ConsumerOptions } from "./consumer-options.ts";
 import { type Place, type PlacedPartition, retryIndefinitely } from "./locator.ts";
 import { type Resolved, resolvePlace } from "./places.ts";

@@ -15,7 +15,7 @@ import {
   RecordReader,
   recordsBytesBound,
 } from "@varve/record";
-import { DamagedRecordsError } from "../errors.ts";
+import { DamagedRecordsError } from "../errors/errors.ts";
 import { isRedrivenCopy } from "../queue/redrive-mark.ts";
 import { epochAt } from "./checked-batches.ts";
 import { ConsumerRecord } from "./consumer-record.ts";

@@ -2,9 +2,9 @@
 
 import type { Isolation } from "@varve/api";
 import { ClusterError, type LogPlaceInput, type Offset } from "@varve/model";
-import { describeValue } from "../describe-value.ts";
-import type { DamagedRecordsError } from "../errors.ts";
-import type { TopicPartition } from "../leader-calls.ts";
+import { describeValue } from "../errors/describe-value.ts";
+import type { DamagedRecordsError } from "../errors/errors.ts";
+import type { TopicPartition } from "../routing/leader-calls.ts";
 
 /** A partition to read. Its `from` overrides the consumer's. */
 export interface Assignment extends TopicPartition {

@@ -1,10 +1,10 @@
 // The public API of a consumer without a group. The work is done in partition-reader.ts.
 
 import { ClusterError, type LogPlaceInput, type Offset } from "@varve/model";
-import type { CallOptions } from "../call-options.ts";
 import type { ClientContext } from "../client-context.ts";
-import { abandonable } from "../deadline.ts";
-import type { TopicPartition } from "../leader-calls.ts";
+import type { CallOptions } from "../options/call-options.ts";
+import { abandonable } from "../retries/deadline.ts";
+import type { TopicPartition } from "../routing/leader-calls.ts";
 import { findPartition } from "./assignments.ts";
 import type { ConsumedBatch } from "./consumed-batch.ts";
 import type { Assignment, ConsumerOptions } from "./consumer-options.ts";

@@ -3,8 +3,8 @@
 
 import type { AbortedTransaction, FetchEntry, FetchResult, Isolation } from "@varve/api";
 import { ClusterError, type Compression, type Failure, type Offset } from "@varve/model";
-import { isTransient } from "../brokers.ts";
-import { isStaleMetadataError } from "../stale-metadata.ts";
+import { isStaleMetadataError } from "../metadata/stale-metadata.ts";
+import { isTransient } from "../routing/brokers.ts";
 import { type CheckedBatches, checkBatches, epochAt } from "./checked-batches.ts";
 import type { PartitionPosition } from "./position.ts";
 

@@ -2,10 +2,10 @@
 
 import type { FetchResult, Isolation } from "@varve/api";
 import type { Offset } from "@varve/model";
+import { heldPartitionNotes } from "../admin/held-partitions.ts";
+import { TransactionAdmin } from "../admin/transaction-admin.ts";
 import type { ClientContext } from "../client-context.ts";
-import { heldPartitionNotes } from "../held-partitions.ts";
-import { TransactionAdmin } from "../transaction-admin.ts";
-import type { Wait, WaitCause } from "../wait-warnings.ts";
+import type { Wait, WaitCause } from "../retries/wait-warnings.ts";
 import type { PartitionPosition } from "./position.ts";
 
 export class FetchWaits {

@@ -3,10 +3,10 @@
 import type { Isolation } from "@varve/api";
 import type { Offset, TopicId } from "@varve/model";
 import { type Backoff, sleep } from "@varve/runtime";
-import { FinalError, isTransient } from "../brokers.ts";
 import type { ClientContext } from "../client-context.ts";
-import { knownTopic, type TopicPartition } from "../leader-calls.ts";
-import { listPositions, type Position } from "../list-positions.ts";
+import { FinalError, isTransient } from "../routing/brokers.ts";
+import { knownTopic, type TopicPartition } from "../routing/leader-calls.ts";
+import { listPositions, type Position } from "../routing/list-positions.ts";
 
 /** A position in a partition. A timestamp after the newest record resolves to "latest". */
 export type Place = Position | { readonly offset: Offset | number };

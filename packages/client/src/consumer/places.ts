@@ -2,7 +2,7 @@
 
 import { ClusterError, type LogPlaceInput, resolveLogPlace, toOffset } from "@varve/model";
 import type { ClientContext } from "../client-context.ts";
-import { describeValue } from "../describe-value.ts";
+import { describeValue } from "../errors/describe-value.ts";
 import type { ConsumerOptions, Until } from "./consumer-options.ts";
 import type { Place } from "./locator.ts";
 

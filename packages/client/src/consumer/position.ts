@@ -2,8 +2,8 @@
 
 import type { FetchEntry } from "@varve/api";
 import { type Offset, offsetZero, type TopicId } from "@varve/model";
-import type { RetryState } from "../retry-state.ts";
-import type { PartitionMetadata } from "../topic-metadata.ts";
+import type { PartitionMetadata } from "../metadata/topic-metadata.ts";
+import type { RetryState } from "../retries/retry-state.ts";
 
 /**
  * - locating: the offset is being looked up.

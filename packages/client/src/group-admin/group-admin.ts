@@ -2,9 +2,9 @@
 
 import type { GroupDescription, GroupSummary } from "@varve/api";
 import { type LogPlaceInput, resolveLogPlace } from "@varve/model";
-import type { CallOptions } from "../call-options.ts";
 import type { ClientContext } from "../client-context.ts";
-import type { CoordinatorCall } from "../coordinator-calls.ts";
+import type { CallOptions } from "../options/call-options.ts";
+import type { CoordinatorCall } from "../routing/coordinator-calls.ts";
 import { type GroupLag, groupLag, type LagOptions } from "./lag.ts";
 import { describeTopics } from "./partition-ranges.ts";
 import { describeGroup, fetchOffsets, type GroupOffset, ignoreMissingGroup, listGroups } from "./queries.ts";

@@ -2,7 +2,7 @@
 
 import { ClusterError } from "@varve/model";
 import type { ClientContext } from "../client-context.ts";
-import { withDeadline } from "../deadline.ts";
+import { withDeadline } from "../retries/deadline.ts";
 import { keyOf, type PartitionRange } from "./partition-ranges.ts";
 
 const lookupMsMax = 2_000;

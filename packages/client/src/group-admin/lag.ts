@@ -2,10 +2,10 @@
 
 import type { GroupState } from "@varve/api";
 import type { Offset } from "@varve/model";
-import type { CallOptions } from "../call-options.ts";
+import { type HeldPartition, heldPartitionNotes } from "../admin/held-partitions.ts";
+import { TransactionAdmin } from "../admin/transaction-admin.ts";
 import type { ClientContext } from "../client-context.ts";
-import { type HeldPartition, heldPartitionNotes } from "../held-partitions.ts";
-import { TransactionAdmin } from "../transaction-admin.ts";
+import type { CallOptions } from "../options/call-options.ts";
 import { deletedRecordNotes, healthNotes } from "./lag-notes.ts";
 import { byPartition, describeTopics, keyOf, type PartitionRange, partitionsOf, rangesOf } from "./partition-ranges.ts";
 import { describeGroup, fetchOffsets } from "./queries.ts";

@@ -4,8 +4,8 @@ import type { TopicDescription } from "@varve/api";
 import { ClusterError, type Offset, type TopicId } from "@varve/model";
 import { entriesMax } from "@varve/transport-grpc";
 import type { ClientContext } from "../client-context.ts";
-import type { TopicPartition } from "../leader-calls.ts";
-import { listPositions } from "../list-positions.ts";
+import type { TopicPartition } from "../routing/leader-calls.ts";
+import { listPositions } from "../routing/list-positions.ts";
 
 export interface IdentifiedPartition extends TopicPartition {
   readonly topicId: TopicId;

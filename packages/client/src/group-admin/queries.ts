@@ -3,8 +3,8 @@
 import type { GroupDescription, GroupSummary } from "@varve/api";
 import { ClusterError, type Offset, offsetsTopicName } from "@varve/model";
 import type { ClientContext } from "../client-context.ts";
-import type { TopicPartition } from "../leader-calls.ts";
-import { listShards, type ShardListing } from "../list-shards.ts";
+import type { TopicPartition } from "../routing/leader-calls.ts";
+import { listShards, type ShardListing } from "../routing/list-shards.ts";
 
 /** A group's committed position in one partition. */
 export interface GroupOffset extends TopicPartition {

@@ -2,8 +2,8 @@
 
 import { ClusterError, commitOffsetsMax, type Offset } from "@varve/model";
 import type { ClientContext } from "../client-context.ts";
-import type { TopicPartition } from "../leader-calls.ts";
-import { listPositions } from "../list-positions.ts";
+import type { TopicPartition } from "../routing/leader-calls.ts";
+import { listPositions } from "../routing/list-positions.ts";
 import {
   byPartition,
   describeTopics,

@@ -1,7 +1,7 @@
 // What a group can be moved to, and the validation of a caller's target.
 
 import { ClusterError } from "@varve/model";
-import type { TopicPartition } from "../leader-calls.ts";
+import type { TopicPartition } from "../routing/leader-calls.ts";
 import { keyOf } from "./partition-ranges.ts";
 
 export interface SeekOffset extends TopicPartition {

@@ -3,7 +3,7 @@
 
 import { ClusterError } from "@varve/model";
 import type { Clock } from "@varve/runtime";
-import { Alarm } from "../alarm.ts";
+import { Alarm } from "../retries/alarm.ts";
 import type { Checkpoint, GroupOptions } from "./group-options.ts";
 import type { OwnedPartition } from "./owned-partition.ts";
 import { isFencing, type Session } from "./session.ts";

@@ -1,14 +1,14 @@
 // The public API of a group member that is read with `for await`.
 
 import { ClusterError, type LogPlaceInput, type Offset, offsetMetadataBytesMax, toOffset } from "@varve/model";
-import type { CallOptions } from "../call-options.ts";
 import type { ClientContext } from "../client-context.ts";
 import { findPartition } from "../consumer/assignments.ts";
 import { ConsumedBatch } from "../consumer/consumed-batch.ts";
 import { ConsumerRecord } from "../consumer/consumer-record.ts";
 import { resolveSeek } from "../consumer/places.ts";
-import { abandonable } from "../deadline.ts";
-import type { TopicPartition } from "../leader-calls.ts";
+import type { CallOptions } from "../options/call-options.ts";
+import { abandonable } from "../retries/deadline.ts";
+import type { TopicPartition } from "../routing/leader-calls.ts";
 import { byBatch, byRecord, type Granularity, GroupLoop } from "./group-loop.ts";
 import type { GroupConsumerOptions, Subscription } from "./group-options.ts";
 import { Member } from "./member.ts";

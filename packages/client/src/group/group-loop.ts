@@ -5,7 +5,7 @@ import { ClusterError, type Offset } from "@varve/model";
 import { type Clock, sleep } from "@varve/runtime";
 import type { ConsumedBatch } from "../consumer/consumed-batch.ts";
 import type { ConsumerRecord } from "../consumer/consumer-record.ts";
-import { ProcessingTimeoutError } from "../errors.ts";
+import { ProcessingTimeoutError } from "../errors/errors.ts";
 import type { AssignedBatch, Member } from "./member.ts";
 import { Watchdog } from "./watchdog.ts";
 

@@ -3,8 +3,8 @@
 import type { AssignorName, MemberSettings } from "@varve/api";
 import { ClusterError, type LogPlaceInput, type Offset, validateGroupId, validateTopicName } from "@varve/model";
 import type { ConsumerOptions } from "../consumer/consumer-options.ts";
-import type { TopicPartition } from "../leader-calls.ts";
-import type { groupBounds, Values } from "../options.ts";
+import type { groupBounds, Values } from "../options/options.ts";
+import type { TopicPartition } from "../routing/leader-calls.ts";
 
 /** Topic names, or a pattern that also matches topics created later. */
 export type Subscription = string | readonly string[] | RegExp;

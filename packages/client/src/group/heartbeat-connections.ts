@@ -2,7 +2,7 @@
 // the general pool, which closes connections freely, because the coordinator takes a closed
 // heartbeat connection for a crashed member.
 
-import type { Connection } from "../connections.ts";
+import type { Connection } from "../routing/connections.ts";
 
 /** One user's share of a connection, which closes when the last share is released. */
 export interface HeartbeatLease {

@@ -14,11 +14,11 @@ import {
 } from "@varve/api";
 import { ClusterError, type ErrorCode, uuidToText } from "@varve/model";
 import { Backoff, type Timer } from "@varve/runtime";
-import { Alarm } from "../alarm.ts";
-import { isTransient } from "../brokers.ts";
 import type { ClientContext } from "../client-context.ts";
 import { retryIndefinitely } from "../consumer/locator.ts";
-import type { Wait } from "../wait-warnings.ts";
+import { Alarm } from "../retries/alarm.ts";
+import type { Wait } from "../retries/wait-warnings.ts";
+import { isTransient } from "../routing/brokers.ts";
 import type { MemberIdentity } from "./group-options.ts";
 import type { HeartbeatLease } from "./heartbeat-connections.ts";
 

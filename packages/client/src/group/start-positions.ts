@@ -3,12 +3,12 @@
 
 import { ClusterError, type Offset, partitionKey } from "@varve/model";
 import { sleep } from "@varve/runtime";
-import { isTransient } from "../brokers.ts";
 import type { ClientContext } from "../client-context.ts";
 import { byLeader } from "../consumer/assignments.ts";
 import { locate, type Place } from "../consumer/locator.ts";
 import type { Resolved } from "../consumer/places.ts";
-import { withDeadline } from "../deadline.ts";
+import { withDeadline } from "../retries/deadline.ts";
+import { isTransient } from "../routing/brokers.ts";
 import type { Committer } from "./committer.ts";
 import type { GroupOptions } from "./group-options.ts";
 import { type OwnedPartition, toTopicPartitions } from "./owned-partition.ts";

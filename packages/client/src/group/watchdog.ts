@@ -1,7 +1,7 @@
 // A time limit that is restarted for every record, without a new timer each time.
 
 import type { Clock } from "@varve/runtime";
-import { Alarm } from "../alarm.ts";
+import { Alarm } from "../retries/alarm.ts";
 
 export class Watchdog {
   readonly #alarm: Alarm;

@@ -5,10 +5,10 @@ import { ClusterError, type Failure, type TopicId, validateTopicName } from "@va
 import { type HeaderField, type RecordField, recordBytesBound } from "@varve/record";
 import type { Clock, Entropy } from "@varve/runtime";
 import { isAccessError } from "@varve/transport-grpc";
-import { type Brokers, isTransient } from "../brokers.ts";
-import type { DeliveryError } from "../errors.ts";
-import type { MetadataCache } from "../metadata-cache.ts";
-import type { TopicMetadata } from "../topic-metadata.ts";
+import type { DeliveryError } from "../errors/errors.ts";
+import type { MetadataCache } from "../metadata/metadata-cache.ts";
+import type { TopicMetadata } from "../metadata/topic-metadata.ts";
+import { type Brokers, isTransient } from "../routing/brokers.ts";
 import { BatchQueue } from "./batch-queue.ts";
 import { namesPartition, recordsOf, ticketOf } from "./batch-records.ts";
 import { FlushTracker } from "./flush-tracker.ts";

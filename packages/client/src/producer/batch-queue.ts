@@ -4,10 +4,10 @@
 import type { ProduceResult, ProducerIdentity } from "@varve/api";
 import { errorTable, type Failure, type TopicId } from "@varve/model";
 import type { HeaderField, RecordField } from "@varve/record";
-import type { DeliveryError, DeliveryOutcome } from "../errors.ts";
-import { RetryState, silentMsMax } from "../retry-state.ts";
-import { isStaleMetadataError } from "../stale-metadata.ts";
-import type { Wait } from "../wait-warnings.ts";
+import type { DeliveryError, DeliveryOutcome } from "../errors/errors.ts";
+import { isStaleMetadataError } from "../metadata/stale-metadata.ts";
+import { RetryState, silentMsMax } from "../retries/retry-state.ts";
+import type { Wait } from "../retries/wait-warnings.ts";
 import { endsTooSoon, intakeEndMs } from "./batch-intake.ts";
 import { BatchSplitter } from "./batch-splitter.ts";
 import { isNotAppended, isSequenceGap, SequenceRun } from "./idempotence.ts";

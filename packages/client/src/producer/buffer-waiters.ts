@@ -2,7 +2,7 @@
 // order.
 
 import type { ClusterError } from "@varve/model";
-import { DeliveryError } from "../errors.ts";
+import { DeliveryError } from "../errors/errors.ts";
 import type { Settled } from "./pending-batch.ts";
 import type { ProducerRecord } from "./producer-record.ts";
 

@@ -2,7 +2,7 @@
 
 import type { Codec, Compression, Failure, Offset, TopicId } from "@varve/model";
 import { type BatchBuilder, type BatchProducer, stampProducer } from "@varve/record";
-import type { DeliveryError } from "../errors.ts";
+import type { DeliveryError } from "../errors/errors.ts";
 
 /** Where a record was stored. */
 export interface Receipt {

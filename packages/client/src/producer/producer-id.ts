@@ -5,7 +5,7 @@ import type { ProducerIdentity } from "@varve/api";
 import { ClusterError, type Failure } from "@varve/model";
 import { type Backoff, type Clock, sleep } from "@varve/runtime";
 import { isAccessError } from "@varve/transport-grpc";
-import type { BrokerCall, Brokers } from "../brokers.ts";
+import type { BrokerCall, Brokers } from "../routing/brokers.ts";
 
 export interface ProducerIdOwner {
   known(): void;

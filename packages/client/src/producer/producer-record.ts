@@ -2,7 +2,7 @@
 
 import { ClusterError } from "@varve/model";
 import type { HeaderField, RecordField } from "@varve/record";
-import { describeValue } from "../describe-value.ts";
+import { describeValue } from "../errors/describe-value.ts";
 
 /** Headers as an object, or as pairs if a key repeats. Order is preserved. */
 export type HeadersInput = readonly (readonly [key: string, value: RecordField])[] | Readonly<Record<string, RecordField>>;

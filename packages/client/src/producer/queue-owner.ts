@@ -3,8 +3,8 @@
 import type { Acks } from "@varve/api";
 import type { Codec, Compression, Failure } from "@varve/model";
 import type { Backoff } from "@varve/runtime";
-import type { DeliveryError } from "../errors.ts";
-import type { WaitWarnings } from "../wait-warnings.ts";
+import type { DeliveryError } from "../errors/errors.ts";
+import type { WaitWarnings } from "../retries/wait-warnings.ts";
 import type { BuilderPool } from "./builder-pool.ts";
 import type { PendingBatch } from "./pending-batch.ts";
 import type { PartitionName } from "./settlement.ts";

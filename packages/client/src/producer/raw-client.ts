@@ -4,9 +4,9 @@ import type { Outcome, ProduceEntry, ProducerIdentity } from "@varve/api";
 import { ClusterError, type Offset, type TopicId } from "@varve/model";
 import { uploadBytesPerMsMin } from "@varve/transport-grpc";
 import type { ClientContext, ClientPorts } from "../client-context.ts";
-import { abandonable } from "../deadline.ts";
-import { callLeaders, type LeaderCall, type TopicPartition } from "../leader-calls.ts";
 import { RawJobs } from "../queue/raw-jobs.ts";
+import { abandonable } from "../retries/deadline.ts";
+import { callLeaders, type LeaderCall, type TopicPartition } from "../routing/leader-calls.ts";
 
 export interface RawBatch extends TopicPartition {
   /** The batch never goes to a recreated topic of the same name. */

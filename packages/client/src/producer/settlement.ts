@@ -1,7 +1,7 @@
 // Builds the receipts and errors passed to delivery callbacks.
 
 import type { ErrorCode, Failure, Offset } from "@varve/model";
-import { DeliveryError, type DeliveryOutcome } from "../errors.ts";
+import { DeliveryError, type DeliveryOutcome } from "../errors/errors.ts";
 import type { Receipt, Waiter } from "./pending-batch.ts";
 
 export interface PartitionName {

@@ -3,7 +3,7 @@
 
 import { ClusterError, featureLevels } from "@varve/model";
 import type { Clock } from "@varve/runtime";
-import type { Brokers } from "../brokers.ts";
+import type { Brokers } from "../routing/brokers.ts";
 import type { BatchQueue } from "./batch-queue.ts";
 import { type SizeLimit, sizeKeys } from "./rejections.ts";
 

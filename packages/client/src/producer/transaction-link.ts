@@ -1,7 +1,7 @@
 // What makes a producer transactional. Its owner is transaction/transactional-producer.ts.
 
 import type { ProducerIdentity, TransactionalWrite } from "@varve/api";
-import type { DeliveryError } from "../errors.ts";
+import type { DeliveryError } from "../errors/errors.ts";
 
 export interface TransactionLink {
   readonly write: TransactionalWrite;

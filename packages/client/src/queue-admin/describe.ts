@@ -2,9 +2,9 @@
 
 import type { QueueMember, QueuePartitionStatus } from "@varve/api";
 import { ClusterError, type Failure, type QueueConfigKey } from "@varve/model";
-import type { CallOptions } from "../call-options.ts";
 import type { ClientContext } from "../client-context.ts";
 import type { IdentifiedPartition } from "../group-admin/partition-ranges.ts";
+import type { CallOptions } from "../options/call-options.ts";
 
 export const deadLetterTopicKey: QueueConfigKey = "errors.deadletterqueue.topic.name";
 

@@ -6,7 +6,7 @@ import { recordBytesBound } from "@varve/record";
 import type { ClientContext } from "../client-context.ts";
 import { Consumer } from "../consumer/consumer.ts";
 import { ConsumerRecord } from "../consumer/consumer-record.ts";
-import { callLeaders, type LeaderCall, type TopicPartition } from "../leader-calls.ts";
+import { callLeaders, type LeaderCall, type TopicPartition } from "../routing/leader-calls.ts";
 import { DeadLetters, originOf } from "./dead-letters.ts";
 import { partitionsIn, type QueueDetails, type QueueScope } from "./describe.ts";
 

@@ -1,9 +1,9 @@
 // Deletes unused queues in bulk, with the dead-letter topics that were created for them and hold nothing.
 
 import { toFailure } from "@varve/model";
-import type { CallOptions } from "../call-options.ts";
 import type { ClientContext } from "../client-context.ts";
 import { describeTopics, partitionsOf, rangesOf } from "../group-admin/partition-ranges.ts";
+import type { CallOptions } from "../options/call-options.ts";
 import { deadLetterTopicKey, describeQueue, type QueueDetails } from "./describe.ts";
 import { inParallel } from "./in-parallel.ts";
 

@@ -2,13 +2,13 @@
 
 import type { QueueSummary } from "@varve/api";
 import { ClusterError, deadLetterTopicConfig, type Offset, toFailure } from "@varve/model";
-import type { ChangeOptions, ConfigChanges, TopicSpec } from "../admin-options.ts";
-import type { CallOptions } from "../call-options.ts";
+import type { ChangeOptions, ConfigChanges, TopicSpec } from "../admin/admin-options.ts";
 import type { ClientContext } from "../client-context.ts";
 import { describeTopics } from "../group-admin/partition-ranges.ts";
 import { fetchOffsets, listGroups } from "../group-admin/queries.ts";
-import type { TopicPartition } from "../leader-calls.ts";
-import { withDefaults } from "../options.ts";
+import type { CallOptions } from "../options/call-options.ts";
+import { withDefaults } from "../options/options.ts";
+import type { TopicPartition } from "../routing/leader-calls.ts";
 import { deadLetterTopicKey, describeQueue, partitionsIn, type QueueDetails, type QueueScope } from "./describe.ts";
 import { inParallel } from "./in-parallel.ts";
 import { type PeekedJob, PeekedJobs, type PeekOptions, peekDeadLetters, peekedJobsMax, peekJobs } from "./peek.ts";

@@ -3,10 +3,10 @@
 
 import { ClusterError, isQueueHeader, type TopicId } from "@varve/model";
 import { decompressedBytesMax, redriveHeaders } from "@varve/record";
-import type { CallOptions } from "../call-options.ts";
 import type { ClientContext } from "../client-context.ts";
 import type { ConsumerRecord } from "../consumer/consumer-record.ts";
 import { keyOf } from "../group-admin/partition-ranges.ts";
+import type { CallOptions } from "../options/call-options.ts";
 import { Producer } from "../producer/producer.ts";
 import type { ProducerRecord } from "../producer/producer-record.ts";
 import { DeadLetters, originOf } from "./dead-letters.ts";

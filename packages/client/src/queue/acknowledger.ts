@@ -3,9 +3,9 @@
 
 import type { JobAction } from "@varve/api";
 import type { Failure, NodeId } from "@varve/model";
-import { Alarm } from "../alarm.ts";
 import type { ClientContext } from "../client-context.ts";
-import { entriesPerCallMax } from "../leader-calls.ts";
+import { Alarm } from "../retries/alarm.ts";
+import { entriesPerCallMax } from "../routing/leader-calls.ts";
 import { type AckRange, acknowledgementOf, type PendingAck, rangesOf } from "./ack-ranges.ts";
 import { AckError } from "./job.ts";
 import type { AckCallback, Lease } from "./lease.ts";

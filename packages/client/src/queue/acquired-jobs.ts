@@ -4,7 +4,7 @@ import type { AcquiredJobs } from "@varve/api";
 import type { Compression, Offset } from "@varve/model";
 import { batchSize, leaderEpochOf, RecordReader } from "@varve/record";
 import { ConsumerRecord } from "../consumer/consumer-record.ts";
-import type { TopicPartition } from "../leader-calls.ts";
+import type { TopicPartition } from "../routing/leader-calls.ts";
 
 /** @throws {ClusterError} CORRUPT_MESSAGE */
 export function forEachJob(

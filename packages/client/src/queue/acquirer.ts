@@ -8,11 +8,11 @@
 
 import type { AcquiredJobs, Outcome, QueueStart } from "@varve/api";
 import { acquireRecordsMax, ClusterError, type NodeId, toFailure } from "@varve/model";
-import { Alarm } from "../alarm.ts";
 import type { ClientContext } from "../client-context.ts";
-import { entriesPerCallMax } from "../leader-calls.ts";
-import { silentMsMax } from "../retry-state.ts";
-import type { Wait, WaitCause } from "../wait-warnings.ts";
+import { Alarm } from "../retries/alarm.ts";
+import { silentMsMax } from "../retries/retry-state.ts";
+import type { Wait, WaitCause } from "../retries/wait-warnings.ts";
+import { entriesPerCallMax } from "../routing/leader-calls.ts";
 import type { Acknowledger } from "./acknowledger.ts";
 import { forEachJob } from "./acquired-jobs.ts";
 import { type Grant, Lease } from "./lease.ts";

@@ -2,10 +2,10 @@
 
 import { ClusterError, queueHeaders } from "@varve/model";
 import type { ClientContext } from "../client-context.ts";
-import { abandonable } from "../deadline.ts";
-import { type DateLike, describeValue, isDate } from "../describe-value.ts";
-import { topicsMax } from "../metadata-cache.ts";
+import { type DateLike, describeValue, isDate } from "../errors/describe-value.ts";
+import { topicsMax } from "../metadata/metadata-cache.ts";
 import type { ProducerRecord } from "../producer/producer-record.ts";
+import { abandonable } from "../retries/deadline.ts";
 import { withHeaders } from "./with-headers.ts";
 
 const refreshMs = 10_000;

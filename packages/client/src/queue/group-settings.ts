@@ -1,12 +1,12 @@
 // Translates the options of `work` that are group settings, and stores those that differ.
 
 import { ClusterError, parseQueueConfig, type QueueConfigKey, queueConfigTable, toFailure, topicNameProblem } from "@varve/model";
-import { isTransient } from "../brokers.ts";
 import type { ClientContext } from "../client-context.ts";
 import { checkChoice } from "../group/group-options.ts";
-import { withDefaults } from "../options.ts";
+import { withDefaults } from "../options/options.ts";
+import type { Wait } from "../retries/wait-warnings.ts";
+import { isTransient } from "../routing/brokers.ts";
 import { DeadLetterTopic } from "../run/dead-letter-topic.ts";
-import type { Wait } from "../wait-warnings.ts";
 import type { WorkOptions } from "./work-options.ts";
 
 export type Settings = { readonly [Key in QueueConfigKey]?: string };

@@ -1,7 +1,7 @@
 // `work` with a handler: `concurrency` loops that each run one job at a time and acknowledge it.
 
 import type { JobAction } from "@varve/api";
-import type { CallOptions } from "../call-options.ts";
+import type { CallOptions } from "../options/call-options.ts";
 import { failureOf } from "./job.ts";
 import type { Lease } from "./lease.ts";
 import type { QueueWorker } from "./queue-worker.ts";

@@ -1,8 +1,8 @@
 // `work` without a handler: an async iterable of jobs, which the application acknowledges.
 
 import { ClusterError } from "@varve/model";
-import type { CallOptions } from "../call-options.ts";
-import { abandonable } from "../deadline.ts";
+import type { CallOptions } from "../options/call-options.ts";
+import { abandonable } from "../retries/deadline.ts";
 import type { Job } from "./job.ts";
 import type { QueueWorker } from "./queue-worker.ts";
 import type { JobStream } from "./work-options.ts";

@@ -3,8 +3,8 @@
 import type { JobAction } from "@varve/api";
 import { ClusterError, deadLetterCauseLengthMax, type ErrorCode, type Offset, toFailure } from "@varve/model";
 import { ConsumerRecord } from "../consumer/consumer-record.ts";
-import { describeFailure } from "../describe-failure.ts";
-import type { DeliveryOutcome } from "../errors.ts";
+import { describeFailure } from "../errors/describe-failure.ts";
+import type { DeliveryOutcome } from "../errors/errors.ts";
 import { checkDelayMs } from "./delay.ts";
 
 export interface JobLock {

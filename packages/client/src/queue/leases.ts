@@ -3,8 +3,8 @@
 import type { JobAction } from "@varve/api";
 import { ClusterError, partitionKey } from "@varve/model";
 import type { Clock } from "@varve/runtime";
-import { Alarm } from "../alarm.ts";
-import { ProcessingTimeoutError } from "../errors.ts";
+import { ProcessingTimeoutError } from "../errors/errors.ts";
+import { Alarm } from "../retries/alarm.ts";
 import type { Acknowledger } from "./acknowledger.ts";
 import { AckError } from "./job.ts";
 import type { AckCallback, Lease, LeaseOwner } from "./lease.ts";

@@ -4,7 +4,7 @@
 // batches, while slow jobs stay in the queue for other workers.
 
 import type { Clock } from "@varve/runtime";
-import { Alarm } from "../alarm.ts";
+import { Alarm } from "../retries/alarm.ts";
 import type { Lease } from "./lease.ts";
 
 /** Long enough to cover an acquire's round trip. */

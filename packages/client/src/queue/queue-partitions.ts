@@ -3,12 +3,12 @@
 import type { Outcome, QueueApi, TopicPartitions } from "@varve/api";
 import { ClusterError, type Failure, type NodeId, type PartitionId, toFailure } from "@varve/model";
 import type { Backoff } from "@varve/runtime";
-import { isTransient } from "../brokers.ts";
 import type { ClientContext } from "../client-context.ts";
-import { withDeadline } from "../deadline.ts";
-import { type TopicPartition, whileLeaderUnchanged } from "../leader-calls.ts";
-import { RetryState } from "../retry-state.ts";
-import type { TopicMetadata } from "../topic-metadata.ts";
+import type { TopicMetadata } from "../metadata/topic-metadata.ts";
+import { withDeadline } from "../retries/deadline.ts";
+import { RetryState } from "../retries/retry-state.ts";
+import { isTransient } from "../routing/brokers.ts";
+import { type TopicPartition, whileLeaderUnchanged } from "../routing/leader-calls.ts";
 
 export interface QueuePartition extends TopicPartition {
   readonly id: PartitionId;

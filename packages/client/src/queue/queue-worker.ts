@@ -4,12 +4,12 @@
 import type { QueueHeartbeatResponse } from "@varve/api";
 import { ClusterError, uuidToText, validateGroupId, validateTopicName } from "@varve/model";
 import { Backoff, type Timer, TimeSlicer } from "@varve/runtime";
-import type { CallOptions } from "../call-options.ts";
 import type { ClientContext } from "../client-context.ts";
 import { retryIndefinitely } from "../consumer/locator.ts";
-import { abandonable, withGrace } from "../deadline.ts";
 import { checkChoice } from "../group/group-options.ts";
-import { type Values, withDefaults } from "../options.ts";
+import type { CallOptions } from "../options/call-options.ts";
+import { type Values, withDefaults } from "../options/options.ts";
+import { abandonable, withGrace } from "../retries/deadline.ts";
 import { Acknowledger } from "./acknowledger.ts";
 import { Acquirer } from "./acquirer.ts";
 import { GroupSettings, type Settings } from "./group-settings.ts";

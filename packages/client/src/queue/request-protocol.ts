@@ -1,8 +1,8 @@
 // What `request` and `serve` agree on: the headers, and the topic that carries the replies.
 
+import { createTopicIfMissing } from "../admin/create-topic.ts";
 import type { ClientContext } from "../client-context.ts";
-import { createTopicIfMissing } from "../create-topic.ts";
-import type { BoundsTable } from "../options.ts";
+import type { BoundsTable } from "../options/options.ts";
 import type { ProducerRecord } from "../producer/producer-record.ts";
 
 export const requestHeaders = {

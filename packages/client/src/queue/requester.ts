@@ -2,14 +2,14 @@
 
 import { ClusterError, uuidToText, validateTopicName } from "@varve/model";
 import type { Timer } from "@varve/runtime";
-import { closedError } from "../brokers.ts";
-import type { CallOptions } from "../call-options.ts";
 import type { ClientContext } from "../client-context.ts";
 import { Consumer } from "../consumer/consumer.ts";
 import { ConsumerRecord } from "../consumer/consumer-record.ts";
-import { abandonable, withDeadline } from "../deadline.ts";
-import { withDefaults } from "../options.ts";
+import type { CallOptions } from "../options/call-options.ts";
+import { withDefaults } from "../options/options.ts";
 import type { ProducerRecord } from "../producer/producer-record.ts";
+import { abandonable, withDeadline } from "../retries/deadline.ts";
+import { closedError } from "../routing/brokers.ts";
 import { createReplyTopic, replyTopicOf, requestBounds, requestHeaders, type Send } from "./request-protocol.ts";
 import { probeLeadMs, ServerProbe } from "./server-probe.ts";
 import { withHeaders } from "./with-headers.ts";

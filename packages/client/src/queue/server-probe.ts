@@ -1,7 +1,7 @@
 // Finds out whether a topic has a server, for the error of a request that is about to time out.
 
 import { ClusterError, toFailure } from "@varve/model";
-import { Admin } from "../admin.ts";
+import { Admin } from "../admin/admin.ts";
 import type { ClientContext } from "../client-context.ts";
 import { serveGroupOf } from "./request-protocol.ts";
 

@@ -1,7 +1,7 @@
 // The public types of `varve.work`, and the defaults and bounds of its numeric options.
 
-import type { CallOptions } from "../call-options.ts";
-import type { BoundsTable } from "../options.ts";
+import type { CallOptions } from "../options/call-options.ts";
+import type { BoundsTable } from "../options/options.ts";
 import type { Job } from "./job.ts";
 
 export const workBounds = {

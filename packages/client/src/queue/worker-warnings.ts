@@ -3,7 +3,7 @@
 import type { QueueProblem } from "@varve/api";
 import { toFailure } from "@varve/model";
 import type { ClientContext } from "../client-context.ts";
-import { describeFailure } from "../describe-failure.ts";
+import { describeFailure } from "../errors/describe-failure.ts";
 import { AckError } from "./job.ts";
 import type { Lease } from "./lease.ts";
 import type { QueuePartition } from "./queue-partitions.ts";

@@ -9,13 +9,13 @@ import {
   topicConfigTable,
   validateTopicName,
 } from "@varve/model";
+import { createTopicIfMissing } from "../admin/create-topic.ts";
 import type { ClientContext } from "../client-context.ts";
 import type { ConsumerRecord } from "../consumer/consumer-record.ts";
-import { createTopicIfMissing } from "../create-topic.ts";
-import { describeFailure } from "../describe-failure.ts";
-import { HandlerError } from "../errors.ts";
+import { describeFailure } from "../errors/describe-failure.ts";
+import { HandlerError } from "../errors/errors.ts";
 import type { Subscription } from "../group/group-options.ts";
-import { producerBounds } from "../options.ts";
+import { producerBounds } from "../options/options.ts";
 import { Producer } from "../producer/producer.ts";
 import type { ProducerRecord } from "../producer/producer-record.ts";
 

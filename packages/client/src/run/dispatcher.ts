@@ -6,7 +6,7 @@ import type { ClientContext } from "../client-context.ts";
 import { checkChoice, type GroupConsumerOptions, type Subscription } from "../group/group-options.ts";
 import { Member } from "../group/member.ts";
 import type { OwnedPartition } from "../group/owned-partition.ts";
-import { runBounds, type Values, withDefaults } from "../options.ts";
+import { runBounds, type Values, withDefaults } from "../options/options.ts";
 import { FailurePolicy } from "./failure-policy.ts";
 import { toGroupRun } from "./group-run.ts";
 import { PartitionQueue, type Task } from "./partition-queue.ts";

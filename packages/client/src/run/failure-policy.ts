@@ -4,11 +4,11 @@ import { ClusterError, toFailure } from "@varve/model";
 import { Backoff } from "@varve/runtime";
 import type { ClientContext } from "../client-context.ts";
 import type { ConsumerRecord } from "../consumer/consumer-record.ts";
-import { describeFailure } from "../describe-failure.ts";
-import { HandlerError } from "../errors.ts";
+import { describeFailure } from "../errors/describe-failure.ts";
+import { HandlerError } from "../errors/errors.ts";
 import type { Subscription } from "../group/group-options.ts";
 import type { Member } from "../group/member.ts";
-import { retryBounds, withDefaults } from "../options.ts";
+import { retryBounds, withDefaults } from "../options/options.ts";
 import { DeadLetterTopic } from "./dead-letter-topic.ts";
 import type { FailureOptions } from "./run-options.ts";
 

@@ -1,7 +1,7 @@
 // The promise with `ready` and `close` that `run` and `pipeline` return.
 
-import type { CallOptions } from "../call-options.ts";
 import type { Member } from "../group/member.ts";
+import type { CallOptions } from "../options/call-options.ts";
 import type { GroupRun } from "./run-options.ts";
 
 /** @param explain may replace the error that ends the run. */

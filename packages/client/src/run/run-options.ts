@@ -1,8 +1,8 @@
 // The public types of `varve.run`.
 
-import type { CallOptions } from "../call-options.ts";
 import type { ConsumerRecord } from "../consumer/consumer-record.ts";
 import type { GroupOptions } from "../group/group-options.ts";
+import type { CallOptions } from "../options/call-options.ts";
 
 /** Defaults and bounds are in `retryBounds`. */
 export interface RetryOptions {

@@ -2,7 +2,7 @@
 
 import { sleep } from "@varve/runtime";
 import type { ConsumerRecord } from "../consumer/consumer-record.ts";
-import { ProcessingTimeoutError } from "../errors.ts";
+import { ProcessingTimeoutError } from "../errors/errors.ts";
 import type { Member } from "../group/member.ts";
 import type { OwnedPartition } from "../group/owned-partition.ts";
 import { Watchdog } from "../group/watchdog.ts";

@@ -4,9 +4,9 @@ import type { AccessDecision, CallerDescription, Outcome, Quota, SecurityApi, Us
 import { type Acl, type AclFilter, ClusterError, scramMechanisms } from "@varve/model";
 import { deriveCredential } from "@varve/security";
 import { entriesMax } from "@varve/transport-grpc";
-import type { CallOptions } from "../call-options.ts";
 import type { ClientContext } from "../client-context.ts";
-import { ChangeError } from "../errors.ts";
+import { ChangeError } from "../errors/errors.ts";
+import type { CallOptions } from "../options/call-options.ts";
 import {
   type AccessTest,
   type AclSpec,

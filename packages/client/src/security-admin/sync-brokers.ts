@@ -2,7 +2,7 @@
 
 import { ClusterError } from "@varve/model";
 import type { ClientContext } from "../client-context.ts";
-import { withDeadline } from "../deadline.ts";
+import { withDeadline } from "../retries/deadline.ts";
 
 /** How long a change waits for brokers that do not respond. They apply it when they catch up. */
 export const syncAccessMsMax = 3_000;

@@ -1,8 +1,8 @@
 // The errors that end a transaction.
 
 import { ClusterError, type ErrorCode, toFailure } from "@varve/model";
-import { isTransient } from "../brokers.ts";
-import { DeliveryError } from "../errors.ts";
+import { DeliveryError } from "../errors/errors.ts";
+import { isTransient } from "../routing/brokers.ts";
 
 /** Not retriable as a request, but the next transaction has a new epoch. */
 const repeatableCodes: ReadonlySet<ErrorCode> = new Set([

@@ -1,7 +1,7 @@
 // The `tx` of one transaction: passes records to the producer, and turns any failure into an abort.
 
 import { ClusterError } from "@varve/model";
-import { producerBounds } from "../options.ts";
+import { producerBounds } from "../options/options.ts";
 import type { Receipt, Settled } from "../producer/pending-batch.ts";
 import type { Producer } from "../producer/producer.ts";
 import type { ProducerRecord } from "../producer/producer-record.ts";

@@ -3,7 +3,7 @@
 import type { Codec, LogPlaceInput } from "@varve/model";
 import type { ConsumerRecord } from "../consumer/consumer-record.ts";
 import type { GroupOptions, Subscription } from "../group/group-options.ts";
-import { type BoundsTable, consumerBounds, groupBounds } from "../options.ts";
+import { type BoundsTable, consumerBounds, groupBounds } from "../options/options.ts";
 import type { Receipt, Settled } from "../producer/pending-batch.ts";
 import type { ProducerRecord } from "../producer/producer-record.ts";
 import type { DelayOptions } from "../queue/delay.ts";

@@ -1,7 +1,7 @@
 // Makes one attempt at a pipeline's record, and remembers failed attempts across transactions.
 
 import type { ConsumerRecord } from "../consumer/consumer-record.ts";
-import { DeliveryError, HandlerError } from "../errors.ts";
+import { DeliveryError, HandlerError } from "../errors/errors.ts";
 import type { Member } from "../group/member.ts";
 import type { OwnedPartition } from "../group/owned-partition.ts";
 import type { FailurePolicy } from "../run/failure-policy.ts";

@@ -4,7 +4,7 @@ import type { Offset } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import type { ConsumerRecord } from "../consumer/consumer-record.ts";
 import type { AssignedBatch, Member } from "../group/member.ts";
-import type { Values } from "../options.ts";
+import type { Values } from "../options/options.ts";
 import { TransactionTimeoutError } from "./errors.ts";
 import type { OpenTransaction } from "./open-transaction.ts";
 import type { pipelineBounds } from "./options.ts";

@@ -3,12 +3,12 @@
 
 import type { Outcome, TransactionalProducer } from "@varve/api";
 import { ClusterError, type Offset, partitionKey } from "@varve/model";
-import type { BrokerCall } from "../brokers.ts";
 import { offsetsPerRequest } from "../group/committer.ts";
 import type { Checkpoint } from "../group/group-options.ts";
 import type { Member } from "../group/member.ts";
 import { type OwnedPartition, toTopicPartitions } from "../group/owned-partition.ts";
 import type { Ownership } from "../group/ownership.ts";
+import type { BrokerCall } from "../routing/brokers.ts";
 
 /** How far the transaction has read in one partition. */
 export interface Progress {

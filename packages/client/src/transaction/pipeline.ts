@@ -4,12 +4,12 @@
 import { ClusterError, codecs, transactionalIdLengthMax } from "@varve/model";
 import { Backoff, sleep } from "@varve/runtime";
 import { retryIndefinitely } from "../consumer/locator.ts";
-import { abandonable, withDeadline } from "../deadline.ts";
-import { HandlerError } from "../errors.ts";
+import { HandlerError } from "../errors/errors.ts";
 import { checkChoice } from "../group/group-options.ts";
 import { Member } from "../group/member.ts";
 import { isFencing } from "../group/session.ts";
-import { type Values, withDefaults } from "../options.ts";
+import { type Values, withDefaults } from "../options/options.ts";
+import { abandonable, withDeadline } from "../retries/deadline.ts";
 import { FailurePolicy } from "../run/failure-policy.ts";
 import { toGroupRun } from "../run/group-run.ts";
 import { CommitUnknownError, isRepeatable } from "./errors.ts";

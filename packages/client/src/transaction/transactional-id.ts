@@ -4,7 +4,7 @@
 import type { ProducerIdentity, TransactionApi, TransactionOutcome } from "@varve/api";
 import { ClusterError, type ErrorCode, uuidToText } from "@varve/model";
 import type { ClientContext } from "../client-context.ts";
-import type { CoordinatorCalls } from "../coordinator-calls.ts";
+import type { CoordinatorCalls } from "../routing/coordinator-calls.ts";
 import { abortedByCoordinatorError, CommitUnknownError, hasCode } from "./errors.ts";
 
 /** After this long without a commit, the id is initialized again, in case it has expired. */

@@ -2,9 +2,9 @@
 
 import type { ProducerIdentity, TransactionalProducer as Sender } from "@varve/api";
 import { type Codec, uuidToText } from "@varve/model";
-import { abandonable, withDeadline } from "../deadline.ts";
 import { Producer } from "../producer/producer.ts";
 import type { TransactionLink } from "../producer/transaction-link.ts";
+import { abandonable, withDeadline } from "../retries/deadline.ts";
 import { abortedByCoordinatorError, CommitUnknownError, hasCode, TransactionTimeoutError } from "./errors.ts";
 import { OpenTransaction } from "./open-transaction.ts";
 import { TransactionalId, type TransactionContext } from "./transactional-id.ts";

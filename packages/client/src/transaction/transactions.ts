@@ -1,15 +1,15 @@
 // `varve.transaction`: gives each call a transactional producer, of its own id or from a pool.
 
 import { ClusterError, codecs, validateTransactionalId } from "@varve/model";
-import { closedError } from "../brokers.ts";
-import { CallLimiter } from "../call-limiter.ts";
 import type { ClientContext } from "../client-context.ts";
-import { CoordinatorCalls, transactionCoordinators } from "../coordinator-calls.ts";
-import { abandonable } from "../deadline.ts";
 import { checkChoice } from "../group/group-options.ts";
 import type { Member } from "../group/member.ts";
-import { withDefaults } from "../options.ts";
+import { withDefaults } from "../options/options.ts";
 import type { WaitOptions } from "../producer/producer-options.ts";
+import { abandonable } from "../retries/deadline.ts";
+import { closedError } from "../routing/brokers.ts";
+import { CallLimiter } from "../routing/call-limiter.ts";
+import { CoordinatorCalls, transactionCoordinators } from "../routing/coordinator-calls.ts";
 import {
   type Pipeline,
   type PipelineHandler,

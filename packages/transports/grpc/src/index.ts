@@ -2,21 +2,21 @@
 
 import type { MessageNetwork } from "@varve/runtime";
 
-export { ConnectionQuotaError, isAccessError, TlsError } from "./access-errors.ts";
-export { type GrpcCaller, type GrpcCallerOptions, grpcCaller } from "./caller.ts";
-export type { GatewayRoute } from "./deferred-gateway.ts";
-export type { FetchCall, FetchCallEvents, FetchDone } from "./fetch-call.ts";
-export { Health } from "./health.ts";
+export { type GrpcCaller, type GrpcCallerOptions, grpcCaller } from "./client/caller.ts";
+export type { FetchCall, FetchCallEvents, FetchDone } from "./fetch/fetch-call.ts";
 export * from "./limits.ts";
-export { type ClientEndpoint, type GrpcListener, type GrpcListenerOptions, requestPool, serveGrpc } from "./listener.ts";
 export { type ConnectPeersOptions, connectPeers, type Peers } from "./peers/connect-peers.ts";
 export { type PeerListener, type ServePeersOptions, servePeers } from "./peers/serve-peers.ts";
-export type { ProduceCall, ProduceCallEvents, ProduceDone } from "./produce-call.ts";
-export { UnaryCall, type UnaryHandler } from "./serve-unary.ts";
-export { drainingStatus, type GrpcServices, type GrpcSession, type ServedContext, type ServedStream } from "./served-stream.ts";
+export type { ProduceCall, ProduceCallEvents, ProduceDone } from "./produce/produce-call.ts";
+export type { GatewayRoute } from "./server/deferred-gateway.ts";
+export { Health } from "./server/health.ts";
+export { type ClientEndpoint, type GrpcListener, type GrpcListenerOptions, requestPool, serveGrpc } from "./server/listener.ts";
+export { UnaryCall, type UnaryHandler } from "./server/serve-unary.ts";
+export { drainingStatus, type GrpcServices, type GrpcSession, type ServedContext, type ServedStream } from "./server/served-stream.ts";
 export { secureNetwork } from "./sessions/secure-network.ts";
-export { errorStatus, failedStatus, okStatus, toClusterError } from "./status.ts";
-export { WireReader } from "./wire-reader.ts";
+export { ConnectionQuotaError, isAccessError, TlsError } from "./wire/access-errors.ts";
+export { errorStatus, failedStatus, okStatus, toClusterError } from "./wire/status.ts";
+export { WireReader } from "./wire/wire-reader.ts";
 
 /** Loads the network on demand, which saves 40 ms in processes that do not use it. */
 export async function loadGrpcNetwork(): Promise<MessageNetwork> {
@@ -29,4 +29,4 @@ export async function loadHttp2Network(): Promise<MessageNetwork> {
   const { http2Network } = await import("./node/http2/network.ts");
   return http2Network();
 }
-export { lacksMethod } from "./released-errors.ts";
+export { lacksMethod } from "./wire/released-errors.ts";

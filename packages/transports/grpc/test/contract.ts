@@ -6,7 +6,7 @@ import { uuidToText } from "@varve/model";
 import type { OutgoingMessage } from "@varve/runtime";
 import fc from "fast-check";
 import protobuf from "protobufjs";
-import { attachedBytesMin } from "../src/wire-writer.ts";
+import { attachedBytesMin } from "../src/wire/wire-writer.ts";
 
 export const protoDirectory: string = fileURLToPath(new URL("../../../../proto/", import.meta.url));
 

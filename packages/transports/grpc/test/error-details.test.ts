@@ -2,10 +2,10 @@
 
 import { ClusterError, type ErrorDetails, type Failure } from "@varve/model";
 import { describe, expect, test } from "vitest";
-import { ConnectionQuotaError } from "../src/access-errors.ts";
 import { connectionFailure, fromTrailers, toTrailers } from "../src/node/trailers.ts";
-import { decodeProduceResponse, encodeProduceResponse } from "../src/produce-codec.ts";
-import { errorStatus, fromStatus } from "../src/status.ts";
+import { decodeProduceResponse, encodeProduceResponse } from "../src/produce/produce-codec.ts";
+import { ConnectionQuotaError } from "../src/wire/access-errors.ts";
+import { errorStatus, fromStatus } from "../src/wire/status.ts";
 
 function received(failure: Failure): unknown {
   const { message } = encodeProduceResponse({ answers: [{ correlation: 1, results: [{ kind: "failed", failure }] }], creditBytes: 0 });

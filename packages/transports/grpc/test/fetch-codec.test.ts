@@ -11,9 +11,9 @@ import {
   encodeFetchRequest,
   encodeFetchResponse,
   type FetchResponse,
-} from "../src/fetch-codec.ts";
+} from "../src/fetch/fetch-codec.ts";
 import { fetchBytesMax, fetchWaitMsMax } from "../src/limits.ts";
-import { TopicIds } from "../src/topic-ids.ts";
+import { TopicIds } from "../src/wire/topic-ids.ts";
 import {
   batchBytes,
   corrupted,

@@ -4,7 +4,7 @@ import { ClusterError } from "@varve/model";
 import { fetchMethod } from "@varve/proto";
 import type { MessageConnection } from "@varve/runtime";
 import { expect, test } from "vitest";
-import { decodeFetchResponse, type FetchResponse } from "../src/fetch-codec.ts";
+import { decodeFetchResponse, type FetchResponse } from "../src/fetch/fetch-codec.ts";
 import { fetchInFlightMax, initialCreditBytes } from "../src/limits.ts";
 import { encodeTheirs } from "./contract.ts";
 import { batches, onStage, RecordedStream, topicBytes } from "./rig.ts";

@@ -12,9 +12,9 @@ import {
   encodeProduceRequest,
   encodeProduceResponse,
   type ProduceResponse,
-} from "../src/produce-codec.ts";
-import { TopicIds } from "../src/topic-ids.ts";
-import { attachedBytesMin } from "../src/wire-writer.ts";
+} from "../src/produce/produce-codec.ts";
+import { TopicIds } from "../src/wire/topic-ids.ts";
+import { attachedBytesMin } from "../src/wire/wire-writer.ts";
 import {
   batchBytes,
   corrupted,

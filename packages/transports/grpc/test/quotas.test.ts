@@ -2,9 +2,9 @@
 
 import { fetchMethod, produceMethod } from "@varve/proto";
 import { expect, test } from "vitest";
-import { decodeFetchResponse } from "../src/fetch-codec.ts";
+import { decodeFetchResponse } from "../src/fetch/fetch-codec.ts";
 import { throttledFetchMsMax } from "../src/limits.ts";
-import { decodeProduceResponse } from "../src/produce-codec.ts";
+import { decodeProduceResponse } from "../src/produce/produce-codec.ts";
 import { batches, RecordedStream, stored } from "./rig.ts";
 import { basic, fetchRequest, onSecureStage, produceRequest } from "./secure-rig.ts";
 

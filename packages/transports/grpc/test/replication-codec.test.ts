@@ -8,7 +8,7 @@ import { peerMessageBytesMax, replicationEntriesMax, replicationErrorCharactersM
 import { decodeFollowerMessage, encodeFollowerMessage, splitFollowerMessage } from "../src/peers/follower-codec.ts";
 import { decodeLeaderMessage, encodeLeaderEntries, splitLeaderMessage } from "../src/peers/leader-codec.ts";
 import { encodeCloseError } from "../src/peers/stream-kinds.ts";
-import { TopicIds } from "../src/topic-ids.ts";
+import { TopicIds } from "../src/wire/topic-ids.ts";
 import {
   batchBytes,
   corrupted,

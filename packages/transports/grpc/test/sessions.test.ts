@@ -4,9 +4,9 @@ import { fetchMethod, groupMethods, healthMethods, produceMethod, securityMethod
 import { loginMessageBytesMax, loginMsMax, sessionTokenMs } from "@varve/security";
 import { expect, test } from "vitest";
 import { sessionlessStreamsMax, unaryCallMsMax } from "../src/limits.ts";
-import { sessionMethods } from "../src/methods.ts";
 import { adminOperations } from "../src/operations/admin.ts";
-import { decodeProduceResponse } from "../src/produce-codec.ts";
+import { decodeProduceResponse } from "../src/produce/produce-codec.ts";
+import { sessionMethods } from "../src/server/methods.ts";
 import { RecordedStream, stored } from "./rig.ts";
 import { basic, fetchRequest, onSecureStage, produceRequest } from "./secure-rig.ts";
 

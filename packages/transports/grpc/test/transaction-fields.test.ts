@@ -3,10 +3,10 @@
 import type { FetchRequest, FetchResult, ProduceRequest } from "@varve/api";
 import { toOffset } from "@varve/model";
 import { expect, test } from "vitest";
-import { decodeFetchRequest, decodeFetchResponse, encodeFetchRequest, encodeFetchResponse } from "../src/fetch-codec.ts";
+import { decodeFetchRequest, decodeFetchResponse, encodeFetchRequest, encodeFetchResponse } from "../src/fetch/fetch-codec.ts";
 import { adminOperations } from "../src/operations/admin.ts";
-import { decodeProduceRequest, encodeProduceRequest } from "../src/produce-codec.ts";
-import { TopicIds } from "../src/topic-ids.ts";
+import { decodeProduceRequest, encodeProduceRequest } from "../src/produce/produce-codec.ts";
+import { TopicIds } from "../src/wire/topic-ids.ts";
 import { encodeTheirs, sent, theirs } from "./contract.ts";
 import { batches, topicBytes, topicId } from "./rig.ts";
 

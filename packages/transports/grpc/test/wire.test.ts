@@ -4,9 +4,9 @@ import { uuidToText } from "@varve/model";
 import fc from "fast-check";
 import protobuf from "protobufjs";
 import { expect, test } from "vitest";
-import { TopicIds, topicIdsCachedMax } from "../src/topic-ids.ts";
-import { WireReader } from "../src/wire-reader.ts";
-import { int32Size, int64Size, uint32Size, WireWriter } from "../src/wire-writer.ts";
+import { TopicIds, topicIdsCachedMax } from "../src/wire/topic-ids.ts";
+import { WireReader } from "../src/wire/wire-reader.ts";
+import { int32Size, int64Size, uint32Size, WireWriter } from "../src/wire/wire-writer.ts";
 import { sent } from "./contract.ts";
 
 test("an int64 is written as protobufjs writes it and read back, over all safe integers", () => {

@@ -5,7 +5,7 @@ import { ClusterError } from "@varve/model";
 import { groupMethods } from "@varve/proto";
 import type { Clock, MessageConnection, OutgoingStream, StreamEvents, StreamStatus } from "@varve/runtime";
 import { heartbeatsPerStreamMax } from "../limits.ts";
-import { fromStatus, toClusterError } from "../status.ts";
+import { fromStatus, toClusterError } from "../wire/status.ts";
 import { decodeResults, encodeHeartbeat, takeMessage } from "./heartbeat-codec.ts";
 
 export class HeartbeatCall implements StreamEvents {

@@ -5,7 +5,7 @@ import { type GroupHeartbeatRequest, type GroupHeartbeatResponse, type Outcome, 
 import { type contract, groupMethods } from "@varve/proto";
 import { atLeast, fromOutcome, invalidRequest, toOutcome } from "../admin/values.ts";
 import { adminRequestBytesMax, entriesMax } from "../limits.ts";
-import { WireReader } from "../wire-reader.ts";
+import { WireReader } from "../wire/wire-reader.ts";
 import { fromTopics, toAssignedTopics, toSettings, toTopicPartitions } from "./values.ts";
 
 const codec = groupMethods.Heartbeat;

@@ -12,8 +12,8 @@ import {
   quietStreamHeartbeatBytesMax,
   quietStreamHeartbeatsMax,
 } from "../limits.ts";
-import { drainingStatus, type ServedContext, type ServedStream } from "../served-stream.ts";
-import { failedStatus, okStatus, toClusterError } from "../status.ts";
+import { drainingStatus, type ServedContext, type ServedStream } from "../server/served-stream.ts";
+import { failedStatus, okStatus, toClusterError } from "../wire/status.ts";
 import { decodeHeartbeats, encodeResult, type HeartbeatResult, takeMessage, toHeartbeatRequest } from "./heartbeat-codec.ts";
 
 const labels = { method: "heartbeat" } as const;

@@ -3,7 +3,7 @@
 import type { IncomingHttpHeaders, OutgoingHttpHeaders } from "node:http2";
 import type { ErrorReason } from "@varve/model";
 import { type StatusName, type StreamStatus, statusNumbers } from "@varve/runtime";
-import { releasedStatusReason } from "../released-errors.ts";
+import { releasedStatusReason } from "../wire/released-errors.ts";
 import { statusMessageCharactersMax } from "./settings.ts";
 
 const errorTrailer = "varve-error";

@@ -6,7 +6,7 @@ import { atLeast, invalidRequest, mapOutcomes, onePerItem, required } from "../a
 import { checkPartitions } from "../groups/values.ts";
 import { acquireWaitMsMax, entriesMax, fetchBytesMax, groupTopicsMax, throttledFetchMsMax } from "../limits.ts";
 import { checkRange, fromAcknowledgement, toAcknowledgement, withinRequestLimits } from "../queues/acknowledgements.ts";
-import { repeatedPartition } from "../request-validation.ts";
+import { repeatedPartition } from "../server/request-validation.ts";
 import { defineOperations, type Operations } from "./table.ts";
 import type * as values from "./values.gen.ts";
 import { type QueueService, queueService } from "./values.gen.ts";

@@ -1,8 +1,8 @@
 // Custom codec for the `Error` message embedded in replication messages.
 
 import { errorName, errorTable, type Failure } from "@varve/model";
-import type { WireReader } from "../wire-reader.ts";
-import { int32Size, lengthSize, type WireWriter } from "../wire-writer.ts";
+import type { WireReader } from "../wire/wire-reader.ts";
+import { int32Size, lengthSize, type WireWriter } from "../wire/wire-writer.ts";
 
 const errorTag = { code: 8, message: 18 } as const;
 

@@ -4,9 +4,9 @@
 import type { FollowerEntry, FollowerMessage } from "@varve/api";
 import { ClusterError, type Offset } from "@varve/model";
 import { replicationEntriesMax } from "../limits.ts";
-import type { TopicIds } from "../topic-ids.ts";
-import { WireReader } from "../wire-reader.ts";
-import { type EncodedMessage, int32Size, int64Size, lengthSize, WireWriter } from "../wire-writer.ts";
+import type { TopicIds } from "../wire/topic-ids.ts";
+import { WireReader } from "../wire/wire-reader.ts";
+import { type EncodedMessage, int32Size, int64Size, lengthSize, WireWriter } from "../wire/wire-writer.ts";
 import { readFailure } from "./failure-codec.ts";
 import { malformed, readOffset, SubjectReader, subjectSize, writeSubject } from "./subject-codec.ts";
 

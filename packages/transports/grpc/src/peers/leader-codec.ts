@@ -4,9 +4,9 @@
 import type { LeaderEntry, LeaderMessage, ReplicationSubject } from "@varve/api";
 import { ClusterError, invariant, type Offset } from "@varve/model";
 import { replicationEntriesMax, replicationErrorCharactersMax, replicationMessageBytesMax } from "../limits.ts";
-import type { TopicIds } from "../topic-ids.ts";
-import { WireReader } from "../wire-reader.ts";
-import { copiedSize, type EncodedMessage, int32Size, int64Size, lengthSize, utf8Bytes, WireWriter } from "../wire-writer.ts";
+import type { TopicIds } from "../wire/topic-ids.ts";
+import { WireReader } from "../wire/wire-reader.ts";
+import { copiedSize, type EncodedMessage, int32Size, int64Size, lengthSize, utf8Bytes, WireWriter } from "../wire/wire-writer.ts";
 import { failureSize, readFailure, writeFailure } from "./failure-codec.ts";
 import { malformed, readOffset, SubjectReader, subjectSize, writeSubject } from "./subject-codec.ts";
 

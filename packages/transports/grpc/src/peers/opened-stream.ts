@@ -5,7 +5,7 @@ import type { PeerStream, PeerStreamEvents } from "@varve/api";
 import { ClusterError } from "@varve/model";
 import type { Clock, MessageConnection, OutgoingStream, StreamEvents, StreamStatus, Timer } from "@varve/runtime";
 import { peerCloseMsMax, peerDisconnectMsMax } from "../limits.ts";
-import { fromStatus, toClusterError } from "../status.ts";
+import { fromStatus, toClusterError } from "../wire/status.ts";
 import { encodeCloseError, type StreamKind } from "./stream-kinds.ts";
 
 export class OpenedStream<Up, Down> implements PeerStream<Up>, StreamEvents {

@@ -5,7 +5,7 @@ import type { PeerConnection } from "@varve/api";
 import { ClusterError } from "@varve/model";
 import { callerMessage, type contract } from "@varve/proto";
 import type { Clock, MessageConnection } from "@varve/runtime";
-import { callUnary } from "../call-unary.ts";
+import { callUnary } from "../client/call-unary.ts";
 import { controllerCallMsMax, coordinationCallMsMax, forwardedCallMsMax, forwardedCallsMax } from "../limits.ts";
 import { controllerOperations, nodeOperations } from "../operations/cluster.ts";
 import { queuePeerOperations, transactionPeerOperations } from "../operations/coordination.ts";

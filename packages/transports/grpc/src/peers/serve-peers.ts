@@ -20,10 +20,10 @@ import { controllerRequestBytesMax, defaultPeerLimits, type PeerLimits, peerCont
 import { controllerOperations, nodeOperations } from "../operations/cluster.ts";
 import { queuePeerOperations, transactionPeerOperations } from "../operations/coordination.ts";
 import { invoke, type Operation } from "../operations/table.ts";
-import { type CallContext, UnaryCall, type UnaryHandler } from "../serve-unary.ts";
-import { drainingMessage } from "../served-stream.ts";
-import { failedStatus } from "../status.ts";
-import { type PeerMethod, transportMetrics } from "../transport-metrics.ts";
+import { type CallContext, UnaryCall, type UnaryHandler } from "../server/serve-unary.ts";
+import { drainingMessage } from "../server/served-stream.ts";
+import { type PeerMethod, transportMetrics } from "../server/transport-metrics.ts";
+import { failedStatus } from "../wire/status.ts";
 import { AcceptedStream, type AcceptedStreamContext, type AcceptPeerStream } from "./accepted-stream.ts";
 import { verifyHello } from "./handshake.ts";
 import { checkCaller, listenerTls, TlsFailureLog } from "./peer-tls.ts";

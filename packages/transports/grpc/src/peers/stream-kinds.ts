@@ -6,9 +6,9 @@ import { ClusterError, type Failure, invariant } from "@varve/model";
 import { callerMessage, metadataMethod, metadataUpdate, presenceMethod, quorumMethod, replicateMethod, snapshotMethod } from "@varve/proto";
 import { fromFailure, invalidRequest, toFailure, toOffset } from "../admin/values.ts";
 import { peerContentBytesMax } from "../limits.ts";
-import { TopicIds } from "../topic-ids.ts";
-import type { PeerMethod } from "../transport-metrics.ts";
-import type { EncodedMessage } from "../wire-writer.ts";
+import type { PeerMethod } from "../server/transport-metrics.ts";
+import { TopicIds } from "../wire/topic-ids.ts";
+import type { EncodedMessage } from "../wire/wire-writer.ts";
 import { decodeFollowerMessage, encodeFollowerMessage, splitFollowerMessage } from "./follower-codec.ts";
 import { decodeLeaderMessage, encodeLeaderEntries, splitLeaderMessage } from "./leader-codec.ts";
 

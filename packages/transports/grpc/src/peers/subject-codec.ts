@@ -2,9 +2,9 @@
 
 import type { ReplicationSubject } from "@varve/api";
 import { ClusterError, type Offset, type PartitionId, type TopicId } from "@varve/model";
-import type { TopicIds } from "../topic-ids.ts";
-import type { WireReader } from "../wire-reader.ts";
-import { int32Size, lengthSize, uint32Size, type WireWriter } from "../wire-writer.ts";
+import type { TopicIds } from "../wire/topic-ids.ts";
+import type { WireReader } from "../wire/wire-reader.ts";
+import { int32Size, lengthSize, uint32Size, type WireWriter } from "../wire/wire-writer.ts";
 
 /** Protobuf tags of fields 1 to 4, common to leader and follower entries. */
 const subjectTag = { topicId: 10, partition: 16, leaderEpoch: 24, generation: 32 } as const;

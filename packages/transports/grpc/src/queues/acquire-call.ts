@@ -4,12 +4,12 @@
 import type { AcquiredJobs, Outcome, QueueApi } from "@varve/api";
 import { ClusterError } from "@varve/model";
 import type { IncomingStream, StreamStatus } from "@varve/runtime";
-import { fetchBytesMaxNow } from "../fetch-responses.ts";
+import { fetchBytesMaxNow } from "../fetch/fetch-responses.ts";
 import { throttledFetchMsMax } from "../limits.ts";
 import { queueOperations } from "../operations/queues.ts";
-import { UnaryCall } from "../serve-unary.ts";
-import { drainingStatus, type ServedContext, type ServedStream } from "../served-stream.ts";
-import type { Throttle } from "../throttle.ts";
+import { UnaryCall } from "../server/serve-unary.ts";
+import { drainingStatus, type ServedContext, type ServedStream } from "../server/served-stream.ts";
+import type { Throttle } from "../server/throttle.ts";
 
 const noJobs: Outcome<AcquiredJobs> = {
   kind: "ok",

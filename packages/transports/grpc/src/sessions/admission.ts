@@ -4,14 +4,14 @@
 import { healthMethods, securityMethods } from "@varve/proto";
 import type { IncomingStream, StreamStatus } from "@varve/runtime";
 import type { Gate } from "@varve/security";
-import type { DeferredGateway } from "../deferred-gateway.ts";
-import { checkHealth, type Health, HealthWatch } from "../health.ts";
 import { sessionlessStreamsMax } from "../limits.ts";
-import { isDataMethod, serveMethod } from "../methods.ts";
-import { UnaryCall } from "../serve-unary.ts";
-import type { GrpcServices, GrpcSession, ServedContext, ServedStream } from "../served-stream.ts";
-import { errorStatus, failedStatus } from "../status.ts";
-import type { StreamCounts } from "../stream-counts.ts";
+import type { DeferredGateway } from "../server/deferred-gateway.ts";
+import { checkHealth, type Health, HealthWatch } from "../server/health.ts";
+import { isDataMethod, serveMethod } from "../server/methods.ts";
+import { UnaryCall } from "../server/serve-unary.ts";
+import type { GrpcServices, GrpcSession, ServedContext, ServedStream } from "../server/served-stream.ts";
+import type { StreamCounts } from "../server/stream-counts.ts";
+import { errorStatus, failedStatus } from "../wire/status.ts";
 import { LoginStream } from "./login-stream.ts";
 import { PendingStream } from "./pending-stream.ts";
 

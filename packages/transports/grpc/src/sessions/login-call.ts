@@ -5,7 +5,7 @@ import { securityMethods } from "@varve/proto";
 import type { Clock, Entropy, Hashing, MessageConnection, OutgoingStream } from "@varve/runtime";
 import { type Credentials, type SaslClient, saslClient } from "@varve/security";
 import { callerLoginMsMax } from "../limits.ts";
-import { errorStatus, failedStatus, type LocalStatus } from "../status.ts";
+import { errorStatus, failedStatus, type LocalStatus } from "../wire/status.ts";
 
 export interface LoginOptions {
   readonly clock: Clock;

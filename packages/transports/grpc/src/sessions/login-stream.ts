@@ -4,8 +4,8 @@ import { ClusterError } from "@varve/model";
 import { securityMethods } from "@varve/proto";
 import type { IncomingStream, StreamStatus, Timer } from "@varve/runtime";
 import { type Gate, type Login, loginMessageBytesMax, loginMsMax, sessionTokenMs } from "@varve/security";
-import { drainingStatus, type ServedContext, type ServedStream } from "../served-stream.ts";
-import { errorStatus, failedStatus, okStatus } from "../status.ts";
+import { drainingStatus, type ServedContext, type ServedStream } from "../server/served-stream.ts";
+import { errorStatus, failedStatus, okStatus } from "../wire/status.ts";
 
 const labels = { method: "login" } as const;
 /** Allows for the mechanism's name and the field headers. */

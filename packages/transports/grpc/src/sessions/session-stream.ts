@@ -3,7 +3,7 @@
 // a unary call that has started runs to its end, and fetches and heartbeats may be repeated.
 
 import type { Clock, MessageConnection, OutgoingMessage, OutgoingStream, StreamEvents, StreamStatus, Timer } from "@varve/runtime";
-import type { LocalStatus } from "../status.ts";
+import type { LocalStatus } from "../wire/status.ts";
 import type { HeldToken, TokenSource } from "./token-source.ts";
 
 /** The held token, another connection's newer one, and one from this connection's own login. */

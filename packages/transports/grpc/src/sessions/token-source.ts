@@ -2,7 +2,7 @@
 // token, but each runs its own login if there is none, so that a stalled connection blocks no other.
 
 import type { MessageConnection } from "@varve/runtime";
-import type { LocalStatus } from "../status.ts";
+import type { LocalStatus } from "../wire/status.ts";
 import { callLogin, type LoginOptions, type SessionToken } from "./login-call.ts";
 
 /** The part of a token's remaining lifetime after which a new stream logs in again. */

@@ -1,0 +1,369 @@
+// The admin client. Reads are retried across brokers. A metadata change is sent once, because it
+// may have taken effect even if its response is lost.
+
+import type {
+  BrokerTraffic,
+  ClusterDescription,
+  ClusterHealth,
+  ConfigEntry,
+  DeletedTopic,
+  DeleteRecordsEntry,
+  ElectionKind,
+  Isolation,
+  NewTopic,
+  Outcome,
+  RangeChecksum,
+  TopicDescription,
+  TopicSummary,
+} from "@varve/api";
+import { ClusterError, type LogPlaceInput, type NodeId, type Offset, type PartitionId } from "@varve/model";
+import type { ClientContext } from "../client-context.ts";
+import { resolvePlace } from "../consumer/places.ts";
+import { GroupAdmin } from "../group-admin/group-admin.ts";
+import type { CallOptions } from "../options/call-options.ts";
+import { QueueAdmin } from "../queue-admin/queue-admin.ts";
+import { withDeadline } from "../retries/deadline.ts";
+import type { Connection } from "../routing/connections.ts";
+import { callLeaders, type LeaderCall, type TopicPartition } from "../routing/leader-calls.ts";
+import { listPositions, type PartitionOffset } from "../routing/list-positions.ts";
+import { SecurityAdmin } from "../security-admin/security-admin.ts";
+import type { ChangeOptions, ConfigChanges, TopicSpec } from "./admin-options.ts";
+import { TransactionAdmin } from "./transaction-admin.ts";
+
+const topicsPerPage = 1_000;
+
+export interface CreateTopicOptions extends ChangeOptions {
+  /** The default of each topic's `ifNotExists`. */
+  readonly ifNotExists?: boolean | undefined;
+}
+
+export interface RecordsBefore {
+  readonly partition: number;
+  /** The new log start offset. Defaults to the high watermark, which deletes every committed record. */
+  readonly before?: Offset | undefined;
+}
+
+export interface PartitionMove extends TopicPartition {
+  /** The new replicas, preferred leader first. An empty list cancels an ongoing reassignment. */
+  readonly replicas: readonly NodeId[];
+}
+
+export interface ReplicaOffsets extends TopicPartition {
+  readonly from: Offset;
+  /** Exclusive. A batch that extends past this offset is left out. */
+  readonly below: Offset;
+}
+
+/** Manages topics, groups, queues, transactions, security and the cluster. Available as `varve.admin`. */
+export class Admin {
+  readonly groups: GroupAdmin;
+  readonly queues: QueueAdmin;
+  readonly transactions: TransactionAdmin;
+  readonly security: SecurityAdmin;
+  readonly #context: ClientContext;
+
+  constructor(context: ClientContext) {
+    this.#context = context;
+    this.groups = new GroupAdmin(context);
+    this.queues = new QueueAdmin(context, this);
+    this.transactions = new TransactionAdmin(context);
+    this.security = new SecurityAdmin(context);
+  }
+
+  /** Returns the cluster id and its brokers. */
+  describeCluster(options: CallOptions = {}): Promise<ClusterDescription> {
+    return this.#context.brokers.describeCluster("describing the cluster", options.signal);
+  }
+
+  /** Lists all topics, sorted by name (UTF-16 code units). */
+  async listTopics(options: CallOptions = {}): Promise<readonly TopicSummary[]> {
+    const topics: TopicSummary[] = [];
+    for (let more = true; more; ) {
+      const after = topics.at(-1)?.name ?? "";
+      const page = await this.#context.brokers.lookUp(
+        "listing topics",
+        ({ admin }, signal) => admin.listTopics(after, topicsPerPage, signal),
+        options.signal,
+      );
+      topics.push(...page.topics);
+      more = page.more && page.topics.length > 0;
+    }
+    return topics;
+  }
+
+  /** @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION. */
+  async describeTopic(name: string, options: CallOptions = {}): Promise<TopicDescription> {
+    return unwrap((await this.describeTopics([name], options))[0]!);
+  }
+
+  /** @returns one outcome per name, in request order. */
+  describeTopics(names: readonly string[], options: CallOptions = {}): Promise<readonly Outcome<TopicDescription>[]> {
+    const references = names.map((name) => ({ name }));
+    return this.#context.brokers.lookUp(
+      "describing topics",
+      ({ admin }, signal) => admin.describeTopics(references, signal),
+      options.signal,
+    );
+  }
+
+  /** @throws {ClusterError} TOPIC_ALREADY_EXISTS, INVALID_TOPIC_EXCEPTION, INVALID_PARTITIONS, INVALID_CONFIG, … */
+  async createTopic(topic: TopicSpec, options: CreateTopicOptions = {}): Promise<TopicSummary> {
+    return unwrap((await this.createTopics([topic], options))[0]!);
+  }
+
+  /** @returns one outcome per topic, in request order. */
+  async createTopics(topics: readonly TopicSpec[], options: CreateTopicOptions = {}): Promise<readonly Outcome<TopicSummary>[]> {
+    for (const topic of topics) {
+      if (typeof topic === "string") throw new ClusterError("INVALID_CONFIG", `a topic to create is an object, as in { name: "${topic}" }`);
+      this.#context.unknownOptions.check("createTopic", topic);
+    }
+    const newTopics: readonly NewTopic[] = topics.map(({ name, partitions, replicationFactor, config }) => ({
+      name,
+      partitionCount: partitions,
+      replicationFactor,
+      config: configMap(config),
+    }));
+    const { ifNotExists, ...changeOptions } = options;
+    this.#context.unknownOptions.check("admin", changeOptions);
+    const { validateOnly = false, signal } = options;
+    const outcomes = await this.#context.brokers.change(
+      "creating topics",
+      ({ admin }, within) => admin.createTopics(newTopics, validateOnly, within),
+      signal,
+    );
+    for (const { name } of topics) this.#context.metadata.invalidate(name);
+    const existing = topics.filter((topic, at) => {
+      const outcome = outcomes[at]!;
+      return (topic.ifNotExists ?? ifNotExists) && outcome.kind === "failed" && outcome.failure.code === "TOPIC_ALREADY_EXISTS";
+    });
+    if (existing.length === 0) return outcomes;
+    const summaries = await this.#summarize(existing, signal);
+    return outcomes.map((outcome, at) => summaries.get(topics[at]!) ?? outcome);
+  }
+
+  async #summarize(topics: readonly TopicSpec[], signal: AbortSignal | undefined): Promise<Map<TopicSpec, Outcome<TopicSummary>>> {
+    const names = topics.map(({ name }) => name);
+    // A topic that another client has just created may not have reached this client's broker yet.
+    await Promise.allSettled(names.map((name) => this.#context.metadata.resolve(name, signal)));
+    const described = await this.describeTopics(names, { signal });
+    return new Map(
+      described.map((outcome, at) => [topics[at]!, outcome.kind === "ok" ? { kind: "ok", value: summaryOf(outcome.value) } : outcome]),
+    );
+  }
+
+  /** @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION. */
+  async deleteTopic(name: string, options: CallOptions = {}): Promise<DeletedTopic> {
+    return unwrap((await this.deleteTopics([name], options))[0]!);
+  }
+
+  /** @returns one outcome per name, in request order. */
+  async deleteTopics(names: readonly string[], options: CallOptions = {}): Promise<readonly Outcome<DeletedTopic>[]> {
+    const references = names.map((name) => ({ name }));
+    const outcomes = await this.#context.brokers.change(
+      "deleting topics",
+      ({ admin }, signal) => admin.deleteTopics(references, signal),
+      options.signal,
+    );
+    for (const outcome of outcomes) if (outcome.kind === "ok") this.#context.metadata.deleted(outcome.value.topicId);
+    for (const name of names) this.#context.metadata.invalidate(name);
+    return outcomes;
+  }
+
+  /**
+   * Adds partitions to a topic.
+   * @param partitions the new total.
+   */
+  async createPartitions(topic: string, partitions: number, options: ChangeOptions = {}): Promise<void> {
+    this.#context.unknownOptions.check("admin", options);
+    const { validateOnly = false, signal } = options;
+    await this.#context.brokers.change(
+      `adding partitions to ${topic}`,
+      ({ admin }, within) => admin.createPartitions(topic, partitions, validateOnly, within),
+      signal,
+    );
+    await this.#context.metadata.refresh(topic);
+  }
+
+  /** Returns a topic's settings. */
+  describeConfigs(topic: string, options: CallOptions = {}): Promise<readonly ConfigEntry[]> {
+    const what = `describing the configuration of ${topic}`;
+    return this.#context.brokers.lookUp(what, ({ admin }, signal) => admin.describeConfigs(topic, signal), options.signal);
+  }
+
+  /** Sets or resets the given topic settings, and leaves the others unchanged. */
+  alterConfigs(topic: string, changes: ConfigChanges, options: ChangeOptions = {}): Promise<void> {
+    this.#context.unknownOptions.check("admin", options);
+    const { validateOnly = false, signal } = options;
+    this.#context.unknownOptions.check("alterConfigs", changes);
+    const change = { topicName: topic, set: configMap(changes.set), unset: changes.unset ?? [], validateOnly };
+    const what = `changing the configuration of ${topic}`;
+    return this.#context.brokers.change(what, ({ admin }, within) => admin.alterConfigs(change, within), signal);
+  }
+
+  /**
+   * Deletes the oldest records of partitions.
+   * @returns the new log start offsets, in request order.
+   */
+  async deleteRecords(topic: string, records: readonly RecordsBefore[], options: CallOptions = {}): Promise<readonly Offset[]> {
+    for (const entry of records) this.#context.unknownOptions.check("deleteRecords", entry);
+    // Resolved before the first attempt, so that a delayed attempt cannot delete newer records.
+    const unbounded = records
+      .filter(({ before }) => before === undefined)
+      .map(({ partition }) => ({ topic, partition, position: "latest" }) as const);
+    const ends = (await listPositions(this.#context, unbounded, options.signal)).values();
+    const operation: LeaderCall<TopicPartition & RecordsBefore, DeleteRecordsEntry, Offset> = {
+      what: `deleting records of ${topic}`,
+      entryOf: ({ before }, id) => ({ id, before }),
+      call: ({ admin }, entries, signal) => admin.deleteRecords(entries, signal),
+    };
+    const items = records.map(({ partition, before }) => ({ topic, partition, before: before ?? ends.next().value?.offset }));
+    records.forEach((entry, at) => {
+      // Ignoring a misnamed `before` would delete records that the caller means to keep.
+      const misnamed = Object.entries(entry).find(
+        ([key, value]) => /offset|before/i.test(key) && Number(value) >= 0 && Number(value) < items[at]!.before!,
+      );
+      if (entry.before !== undefined || misnamed === undefined) return;
+      throw new ClusterError("INVALID_CONFIG", `deleteRecords: unknown option "${misnamed[0]}"; use before. Nothing was deleted`);
+    });
+    return callLeaders(this.#context, operation, items, options.signal);
+  }
+
+  /**
+   * Resolves a position to offsets.
+   * @param options `partitions` defaults to all. "latest" is the high watermark, or with the isolation
+   * "read-committed" the last stable offset.
+   * @returns one result per partition, in request order.
+   */
+  async listOffsets(
+    topic: string,
+    place: Exclude<LogPlaceInput, { readonly offset: number } | `@${number}`>,
+    options: CallOptions & { readonly partitions?: readonly number[] | undefined; readonly isolation?: Isolation | undefined } = {},
+  ): Promise<readonly PartitionOffset[]> {
+    const position = resolvePlace(this.#context, "the position", place);
+    if (typeof position === "object" && "offset" in position)
+      throw new ClusterError("INVALID_CONFIG", "listOffsets takes the start, the end or a time, not an offset");
+    const partitions = options.partitions ?? [...(await this.#context.metadata.resolveFresh(topic, options.signal)).partitions.keys()];
+    return listPositions(
+      this.#context,
+      partitions.map((partition) => ({ topic, partition, position, isolation: options.isolation })),
+      options.signal,
+    );
+  }
+
+  /** Reports broker liveness and unhealthy partitions, as seen by one broker. */
+  describeHealth(options: CallOptions = {}): Promise<ClusterHealth> {
+    return this.#context.brokers.lookUp("describing cluster health", ({ admin }, signal) => admin.describeHealth(signal), options.signal);
+  }
+
+  /**
+   * One broker's produce and fetch totals since it started. Not retried.
+   * @throws {ClusterError} BROKER_NOT_AVAILABLE if the broker is unknown.
+   */
+  describeTraffic(brokerId: NodeId, options: CallOptions = {}): Promise<BrokerTraffic> {
+    return this.#callBroker(brokerId, ({ admin }, signal) => admin.describeTraffic(brokerId, signal), options.signal);
+  }
+
+  /**
+   * Runs leader elections.
+   * @param partitions empty selects every partition that needs this kind of election.
+   * @returns the leader of each partition, in request order.
+   */
+  async electLeaders(
+    partitions: readonly TopicPartition[],
+    kind: ElectionKind,
+    options: CallOptions = {},
+  ): Promise<readonly Outcome<{ readonly id: PartitionId; readonly leader: NodeId }>[]> {
+    const ids = await this.#idsOf(partitions, options.signal);
+    const elect = ({ admin }: Connection, signal: AbortSignal) => admin.electLeaders(ids, kind, signal);
+    return this.#context.brokers.change("electing leaders", elect, options.signal);
+  }
+
+  /**
+   * Starts reassignments and resolves without waiting for them. One completes when all its new
+   * replicas are in sync.
+   * @returns one outcome per move, in request order.
+   */
+  async reassignPartitions(moves: readonly PartitionMove[], options: CallOptions = {}): Promise<readonly Outcome<void>[]> {
+    const ids = await this.#idsOf(moves, options.signal);
+    const changes = moves.map(({ replicas }, at) => ({ id: ids[at]!, replicas }));
+    const reassign = ({ admin }: Connection, signal: AbortSignal) => admin.reassignPartitions(changes, signal);
+    return this.#context.brokers.change("moving partitions", reassign, options.signal);
+  }
+
+  /**
+   * A draining broker hands off its leaderships and takes no new ones, until draining is turned off
+   * or the broker restarts.
+   * @throws {ClusterError} BROKER_NOT_AVAILABLE if the broker is unknown.
+   */
+  setDraining(brokerId: NodeId, isDraining: boolean, options: CallOptions = {}): Promise<void> {
+    return this.#callBroker(brokerId, ({ admin }, signal) => admin.setDraining(brokerId, isDraining, signal), options.signal);
+  }
+
+  /**
+   * Unregisters a decommissioned node, and removes it from the quorum if it is a controller.
+   * @throws {ClusterError} BROKER_ID_NOT_REGISTERED if it is unknown or already removed, possibly
+   * by a call whose response was lost; INVALID_REQUEST if it is up, still has replicas, or other
+   * controllers must be up first.
+   */
+  removeBroker(brokerId: NodeId, options: CallOptions = {}): Promise<void> {
+    const remove = ({ admin }: Connection, signal: AbortSignal) => admin.removeBroker(brokerId, signal);
+    return this.#context.brokers.change(`removing broker ${brokerId}`, remove, options.signal);
+  }
+
+  /**
+   * Adds a running node with the controller role to the quorum; a no-op for an existing controller.
+   * Resolves when the node starts replicating metadata. It votes, and appears in `describeHealth`,
+   * once it has caught up.
+   * @param address `host:port` of its `cluster.listener`.
+   * @throws {ClusterError} INVALID_REQUEST, naming the unmet precondition.
+   */
+  addController(nodeId: NodeId, address: string, options: CallOptions = {}): Promise<void> {
+    const add = ({ admin }: Connection, signal: AbortSignal) => admin.addController(nodeId, address, signal);
+    return this.#context.brokers.change(`adding controller ${nodeId}`, add, options.signal);
+  }
+
+  /**
+   * Checksums an offset range on one replica, for comparison with the others.
+   * @param range must be below the high watermark.
+   * @throws {ClusterError} BROKER_NOT_AVAILABLE, OFFSET_OUT_OF_RANGE, CORRUPT_MESSAGE.
+   */
+  async checksumRecords(brokerId: NodeId, range: ReplicaOffsets, options: CallOptions = {}): Promise<RangeChecksum> {
+    const [id] = await this.#idsOf([range], options.signal);
+    const { from, below } = range;
+    const checksum = ({ admin }: Connection, signal: AbortSignal) => admin.checksumRecords(brokerId, { id: id!, from, below }, signal);
+    return this.#callBroker(brokerId, checksum, options.signal);
+  }
+
+  async #callBroker<T>(
+    brokerId: NodeId,
+    call: (connection: Connection, signal: AbortSignal) => Promise<T>,
+    signal: AbortSignal | undefined,
+  ): Promise<T> {
+    const { brokers, ports, requestTimeoutMs } = this.#context;
+    const address = brokers.addressOf(brokerId);
+    if (address === undefined) throw new ClusterError("BROKER_NOT_AVAILABLE", `the cluster has no broker ${brokerId}, or it is down`);
+    return withDeadline(ports.clock, requestTimeoutMs, `calling broker ${brokerId}`, signal, (within) =>
+      brokers.call(address, (connection) => call(connection, within)),
+    );
+  }
+
+  async #idsOf(partitions: readonly TopicPartition[], signal: AbortSignal | undefined): Promise<readonly PartitionId[]> {
+    const ids: PartitionId[] = [];
+    for (const { topic, partition } of partitions)
+      ids.push({ topicId: (await this.#context.metadata.resolve(topic, signal)).topicId, partition });
+    return ids;
+  }
+}
+
+function unwrap<T>(outcome: Outcome<T>): T {
+  if (outcome.kind === "ok") return outcome.value;
+  throw new ClusterError(outcome.failure.code, outcome.failure.message);
+}
+
+function summaryOf({ name, topicId, partitions }: TopicDescription): TopicSummary {
+  return { name, topicId, partitionCount: partitions.length, replicationFactor: partitions[0]!.replicas.length };
+}
+
+function configMap(config: TopicSpec["config"]): ReadonlyMap<string, string> {
+  return new Map(Object.entries(config ?? {}).map(([key, value]) => [key, String(value)]));
+}

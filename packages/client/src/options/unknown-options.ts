@@ -1,0 +1,161 @@
+// Warns of options that the SDK ignores: typos, and the names that other Kafka clients use.
+// The tables are typed by the option interfaces, so a new option does not compile until it is listed.
+
+import type { RecordsBefore } from "../admin/admin.ts";
+import type { ChangeOptions, ConfigChanges, TopicSpec } from "../admin/admin-options.ts";
+import type { OptionChecker, OptionPlace } from "../client-context.ts";
+import type { Assignment, ConsumerOptions } from "../consumer/consumer-options.ts";
+import { describeValue } from "../errors/describe-value.ts";
+import type { GroupConsumerOptions } from "../group/group-options.ts";
+import type { ProducerOptions, SendOptions } from "../producer/producer-options.ts";
+import type { ProducerRecord } from "../producer/producer-record.ts";
+import {
+  type DelayOptions,
+  type JobRetryOptions,
+  type Reply,
+  type RequestOptions,
+  type ServeOptions,
+  type WorkOptions,
+  workBounds,
+} from "../queue/index.ts";
+import type { RetryOptions, RunOptions } from "../run/run-options.ts";
+import { type PipelineOptions, pipelineOptionNames, type TransactionOptions, transactionOptionNames } from "../transaction/options.ts";
+import type { VarveSendOptions } from "../varve.ts";
+import type { CallOptions } from "./call-options.ts";
+import type { AuthOptions, ConnectOptions, TlsOptions } from "./connect-options.ts";
+import { connectBounds, consumerBounds, groupBounds, producerBounds, retryBounds, runBounds } from "./options.ts";
+
+interface OptionsByPlace {
+  connect: ConnectOptions;
+  tls: TlsOptions;
+  auth: AuthOptions;
+  producer: ProducerOptions;
+  send: VarveSendOptions;
+  "producer.send": SendOptions;
+  record: ProducerRecord;
+  reply: Extract<Reply, { value: unknown }>;
+  consume: ConsumerOptions & { group?: undefined };
+  assignment: Assignment;
+  "group consume": GroupConsumerOptions;
+  run: RunOptions;
+  retry: RetryOptions;
+  work: WorkOptions;
+  "work retry": JobRetryOptions;
+  serve: ServeOptions;
+  request: RequestOptions;
+  delayed: DelayOptions & CallOptions;
+  transaction: TransactionOptions;
+  pipeline: PipelineOptions;
+  createTopic: TopicSpec;
+  alterConfigs: ConfigChanges;
+  deleteRecords: RecordsBefore;
+  admin: ChangeOptions;
+}
+
+function names<Name extends string>(...list: Name[]): Record<Name, unknown> {
+  return Object.fromEntries(list.map((name) => [name, true])) as Record<Name, unknown>;
+}
+
+const reading = { ...names("from", "until", "group", "signal", "isolation", "onOutOfRange", "onDamaged"), ...consumerBounds };
+const member = {
+  ...reading,
+  ...groupBounds,
+  ...names("assignor", "instanceId", "clientId", "onAssigned", "onRevoked", "onLost", "onCommitted", "onReset"),
+};
+const worker = { ...workBounds, ...names("group", "from", "lockMs", "orderBy", "retry", "deadLetter", "signal", "onError", "clientId") };
+
+const known: { readonly [Place in OptionPlace]: Record<keyof OptionsByPlace[Place], unknown> } = {
+  connect: { ...names("signal", "ports", "onUnreachable", "onWarning", "tls", "auth"), ...connectBounds },
+  tls: names("ca", "cert", "key", "passphrase", "serverName"),
+  auth: names("username", "password", "mechanism", "token"),
+  producer: { ...names("acks", "compression", "idempotent", "stopOnError", "extendOnProgress"), ...producerBounds },
+  send: names("acks", "compression", "signal", "delayMs", "deliverAt"),
+  "producer.send": names("signal", "delayMs", "deliverAt"),
+  reply: names("value", "headers"),
+  record: names("key", "value", "headers", "timestamp", "partition"),
+  consume: { ...reading, ...names("partitions") },
+  assignment: names("topic", "partition", "from"),
+  "group consume": { ...member, ...names("commit") },
+  run: { ...member, ...runBounds, ...names("orderBy", "retry", "deadLetter", "onError") },
+  retry: { ...retryBounds, ...names("when") },
+  work: worker,
+  "work retry": retryBounds,
+  serve: worker,
+  request: names("timeoutMs", "signal"),
+  delayed: names("delayMs", "deliverAt", "signal"),
+  transaction: transactionOptionNames,
+  pipeline: pipelineOptionNames,
+  createTopic: names("name", "partitions", "replicationFactor", "config", "ifNotExists"),
+  alterConfigs: names("set", "unset"),
+  deleteRecords: names("partition", "before"),
+  admin: names("validateOnly", "signal"),
+};
+
+/** By normalized name. Each suggestion starts with one of our options. */
+const suggestions: ReadonlyMap<string, string> = new Map([
+  ["ssl", "tls: true, or tls: { ca, cert, key }"],
+  ["sasl", "auth: { username, password, mechanism }, or auth: { token }"],
+  ["oauthbearerprovider", "token"],
+  ["numpartitions", "partitions"],
+  ["partitioncount", "partitions"],
+  ["replicas", "replicationFactor"],
+  ["topic", "name"],
+  ["frombeginning", 'from: "earliest"'],
+  ["autooffsetreset", "from"],
+  ["autocommit", "commit"],
+  ["enableautocommit", "commit"],
+  ["enableidempotence", "idempotent"],
+  ["batchsize", "batchBytes"],
+  ["maxinflightrequests", "inFlightMax"],
+  ["maxbytesperpartition", "partitionMaxBytes"],
+  ["maxwaittimeinms", "maxWaitMs"],
+  ["retries", "attempts"],
+  ["offset", "before"],
+  ["dryrun", "validateOnly"],
+]);
+
+const replyAdvice = "a reply has only a value and headers; use JSON.stringify to send an object";
+const warningsMax = 100;
+
+export class UnknownOptions implements OptionChecker {
+  readonly #warn: (message: string) => void;
+  readonly #warned = new Set<string>();
+
+  constructor(warn: (message: string) => void) {
+    this.#warn = warn;
+  }
+
+  /** Warns once for each place and name. */
+  check(place: OptionPlace, given: object | undefined): void {
+    if (typeof given === "string") return this.warnOnce(`${place}: ${describeValue(given)} is ignored; options are an object`);
+    for (const name in given) {
+      if (name in known[place] || (given as Record<string, unknown>)[name] === undefined) continue;
+      // A consumed record may be sent on as it is.
+      if (place === "record" && "offset" in given) return;
+      const problem = `${place}: unknown ${place === "reply" ? "field" : "option"} ${JSON.stringify(name)} is ignored`;
+      if (this.#isNew(problem)) this.#warn(`${problem}; ${place === "reply" ? replyAdvice : advice(name, Object.keys(known[place]))}`);
+    }
+  }
+
+  warnOnce(message: string): void {
+    if (this.#isNew(message)) this.#warn(message);
+  }
+
+  #isNew(problem: string): boolean {
+    if (this.#warned.has(problem) || this.#warned.size === warningsMax) return false;
+    this.#warned.add(problem);
+    return true;
+  }
+}
+
+function advice(name: string, options: readonly string[]): string {
+  const given = normalize(name);
+  const suggestion = suggestions.get(given);
+  if (suggestion !== undefined && options.includes(suggestion.split(":")[0]!)) return `use ${suggestion}`;
+  const similar = options.find((option) => given.startsWith(normalize(option)) || normalize(option).startsWith(given));
+  return similar === undefined ? `the options are ${options.join(", ")}` : `use ${similar}`;
+}
+
+function normalize(name: string): string {
+  return name.toLowerCase().replace(/[._-]/g, "");
+}

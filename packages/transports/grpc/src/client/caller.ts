@@ -1,0 +1,94 @@
+// gRPC client for one broker: unary calls, and produce and fetch streams. It
+// connects on first use and after a lost connection, but never retries a request.
+
+import type { GroupApi, QueueApi, SecurityApi, TransactionApi } from "@varve/api";
+import { healthMethods, servingStatus } from "@varve/proto";
+import type { Clock, MessageNetwork } from "@varve/runtime";
+import { type FetchCall, type FetchCallEvents, openFetchCall } from "../fetch/fetch-call.ts";
+import { HeartbeatCall } from "../groups/heartbeat-call.ts";
+import { callerCallMsDefault, fetchWindowBytesDefault, messageBytesMax } from "../limits.ts";
+import { type AdminApi, adminOperations } from "../operations/admin.ts";
+import { groupOperations } from "../operations/groups.ts";
+import { queueOperations } from "../operations/queues.ts";
+import { securityOperations } from "../operations/security.ts";
+import { callerOf } from "../operations/table.ts";
+import { transactionOperations } from "../operations/transactions.ts";
+import { openProduceCall, type ProduceCall, type ProduceCallEvents } from "../produce/produce-call.ts";
+import { TopicIds } from "../wire/topic-ids.ts";
+import { callUnary, operationCaller, type UnaryCalls } from "./call-unary.ts";
+
+export interface GrpcCallerOptions {
+  readonly network: MessageNetwork;
+  /** `host:port`. */
+  readonly address: string;
+  readonly clock: Clock;
+  /** How long a unary call may take before it fails with REQUEST_TIMED_OUT. */
+  readonly callTimeoutMs?: number;
+  /** See `ConnectOptions`. Set it on a connection for produce and fetch streams. */
+  readonly isData?: boolean;
+}
+
+export interface GrpcCaller {
+  readonly address: string;
+  /**
+   * Calls reject with the server's `ClusterError`, NETWORK_EXCEPTION on a transport failure, or the
+   * signal's reason on abort.
+   */
+  readonly admin: AdminApi;
+  /**
+   * Rejects as `admin` does. All heartbeats share one stream, which stays open when a heartbeat is
+   * aborted. Heartbeats have no timeout of their own.
+   */
+  readonly groups: GroupApi;
+  /** Rejects as `admin` does. */
+  readonly transactions: TransactionApi;
+  /** Rejects as `admin` does. The timeout of `acquire` starts after its `maxWaitMs`. */
+  readonly queues: QueueApi;
+  /** Rejects as `admin` does. */
+  readonly security: SecurityApi;
+  /** See `MessageConnection`. */
+  receivedBytes(): number;
+  openProduce(events: ProduceCallEvents): ProduceCall;
+  /** @param windowBytes see `openFetchCall`. */
+  openFetch(events: FetchCallEvents, windowBytes?: number): FetchCall;
+  /** Whether `service` ("" for the whole server) reports SERVING. Rejects as `admin` does. */
+  checkHealth(service: string, signal: AbortSignal): Promise<boolean>;
+  /** Cancels all calls and streams, and resolves once they have closed. */
+  close(): Promise<void>;
+}
+
+/** A maximum-size batch must fit in a fetch response along with other partitions' results. */
+const responseBytesMax = messageBytesMax + 1_048_576;
+
+export function grpcCaller(options: GrpcCallerOptions): GrpcCaller {
+  const { address, clock, network } = options;
+  const connection = network.connect(address, { messageBytesMax: responseBytesMax, isData: options.isData ?? false });
+  const topicIds = new TopicIds();
+  const timeoutMs = options.callTimeoutMs ?? callerCallMsDefault;
+  const calls: UnaryCalls = { connection, clock, timeoutMs, timeoutCode: "REQUEST_TIMED_OUT" };
+  const call = operationCaller(calls);
+  let heartbeats: HeartbeatCall | undefined;
+  return {
+    address,
+    admin: callerOf(adminOperations, call),
+    groups: {
+      ...callerOf(groupOperations, call),
+      heartbeat(request, signal) {
+        if (heartbeats === undefined || heartbeats.isClosed) heartbeats = new HeartbeatCall(connection, clock);
+        return heartbeats.send(request, signal);
+      },
+    },
+    transactions: callerOf(transactionOperations, call),
+    queues: callerOf(queueOperations, call),
+    security: callerOf(securityOperations, call),
+    receivedBytes: () => connection.receivedBytes ?? 0,
+    openProduce: (events) => openProduceCall(connection, clock, topicIds, events),
+    openFetch: (events, windowBytes = fetchWindowBytesDefault) => openFetchCall(connection, clock, topicIds, windowBytes, events),
+    async checkHealth(service, signal) {
+      const { path, request, response } = healthMethods.Check;
+      const { status } = response.decode(await callUnary(calls, path, request.encode({ service }), signal));
+      return status === servingStatus.SERVING;
+    },
+    close: () => connection.close(),
+  };
+}

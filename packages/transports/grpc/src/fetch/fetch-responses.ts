@@ -1,0 +1,28 @@
+// Builds and measures the responses of a fetch stream.
+
+import type { FetchResult } from "@varve/api";
+import type { Failure } from "@varve/model";
+import type { RateQuota } from "@varve/security";
+import { fetchBytesMax, fetchBytesUnderPressureMax } from "../limits.ts";
+import type { ServedContext } from "../server/served-stream.ts";
+import type { FetchResponse } from "./fetch-codec.ts";
+
+export function batchBytes(response: FetchResponse): number {
+  return response.results.reduce((bytes, result) => (result.kind === "batches" ? bytes + result.byteLength : bytes), 0);
+}
+
+export function failures(count: number, failure: Failure): readonly FetchResult[] {
+  const result = { kind: "failed", failure: { code: failure.code, message: failure.message } } as const;
+  return new Array<FetchResult>(count).fill(result);
+}
+
+/** Keeps the offsets and failures. */
+export function withoutBatches({ correlation, results }: FetchResponse): FetchResponse {
+  return { correlation, results: results.map((result) => (result.kind === "batches" ? { ...result, chunks: [], byteLength: 0 } : result)) };
+}
+
+/** The batch bytes that one response may hold, given the server's unsent bytes and the user's quota. */
+export function fetchBytesMaxNow({ fetches, limits }: ServedContext, quota: RateQuota): number {
+  const bytesMax = fetches.unsentBytes > limits.fetchUnsentBytesMax ? fetchBytesUnderPressureMax : fetchBytesMax;
+  return Math.min(bytesMax, Math.ceil(quota.bytesPerSecond));
+}

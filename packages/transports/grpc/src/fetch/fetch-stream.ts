@@ -1,0 +1,310 @@
+// Server side of a fetch stream. Requests wait for data concurrently; responses need credit and a
+// writable transport. At most one response with batches is buffered, and others are reread later.
+// While its user is over quota, a stream starts no reads and buffers no batches.
+
+import type { ClusterApi, FetchRequest } from "@varve/api";
+import { ClusterError, type ErrorCode, invariant } from "@varve/model";
+import type { IncomingStream, StreamStatus, Timer } from "@varve/runtime";
+import { busyStreamsShare, fetchCreditBytesMax, fetchInFlightMax, initialCreditBytes, throttledFetchMsMax } from "../limits.ts";
+import { drainingStatus, type GrpcSession, type ServedContext, type ServedStream } from "../server/served-stream.ts";
+import type { Throttle } from "../server/throttle.ts";
+import type { RejectionReason } from "../server/transport-metrics.ts";
+import { failedStatus, okStatus, toClusterError } from "../wire/status.ts";
+import { type DecodedFetch, decodeFetchRequest, encodeFetchResponse, type FetchResponse } from "./fetch-codec.ts";
+import { batchBytes, failures, fetchBytesMaxNow, withoutBatches } from "./fetch-responses.ts";
+
+const labels = { method: "fetch" } as const;
+const overdueCheckMs = 1_000;
+
+interface PendingFetch {
+  readonly correlation: number;
+  readonly request: FetchRequest;
+  /** From then on (monotonic), the quota no longer delays the response but empties it. */
+  readonly overdueMs: number;
+}
+
+/** A response that cannot be sent yet, with the request to reread if its batches are dropped. */
+interface HeldResponse {
+  readonly response: FetchResponse;
+  readonly pending: PendingFetch | undefined;
+}
+
+export class FetchStream implements ServedStream {
+  readonly #stream: IncomingStream;
+  readonly #context: ServedContext;
+  readonly #onClosed: (stream: ServedStream) => void;
+  readonly #api: ClusterApi;
+  readonly #throttle: Throttle;
+  readonly #abort = new AbortController();
+  /** Correlation ids of pending requests. */
+  readonly #correlations = new Set<number>();
+  /** Requests not yet passed to the API, because sending is blocked or this turn already read one. */
+  #queued: PendingFetch[] = [];
+  /** Requests whose results were dropped while sending was blocked. They are reread without waiting. */
+  #rereads: PendingFetch[] = [];
+  #isRereading = false;
+  /** Whether a queued request was started in this event loop turn. */
+  #hasReadThisTurn = false;
+  /** UnsentBytes responses, oldest first. At most one has batches. */
+  #held: HeldResponse[] = [];
+  #heldBatchesSinceMs: number | undefined;
+  #state: "open" | "half-closed" | "finished" = "open";
+  #creditBytes = initialCreditBytes;
+  #isWritable = true;
+  /** Size of the response that filled the transport's buffer. */
+  #unsentBytes = 0;
+  /** Batch bytes in `#held`. */
+  #heldBytes = 0;
+  #lastActivityMs: number;
+  #overdueCheck: Timer | undefined;
+
+  constructor(stream: IncomingStream, context: ServedContext, onClosed: (stream: ServedStream) => void, session: GrpcSession) {
+    this.#stream = stream;
+    this.#context = context;
+    this.#onClosed = onClosed;
+    this.#api = session.services.api;
+    this.#throttle = context.throttles.of(session.fetchQuota);
+    this.#lastActivityMs = context.clock.monotonicMs();
+  }
+
+  message(bytes: Uint8Array): void {
+    if (this.#state !== "open") return;
+    this.#touch();
+    try {
+      this.#handleRequest(decodeFetchRequest(bytes, this.#context.topicIds));
+    } catch (error) {
+      const { code, message } = toClusterError(error);
+      this.#reject("malformed", code, message);
+    }
+  }
+
+  room(): void {
+    this.#isWritable = true;
+    this.#setBufferedBytes(0, this.#heldBytes);
+    this.#touch();
+    this.#advance();
+  }
+
+  ended(): void {
+    if (this.#state === "open") this.#state = "half-closed";
+    this.#finishIfComplete();
+  }
+
+  closed(): void {
+    this.#release();
+    this.#setBufferedBytes(0, 0);
+    this.#onClosed(this);
+  }
+
+  /** Closes at once: fetches have no side effects, so the client can retry on the next leader. */
+  drain(status: StreamStatus = drainingStatus): void {
+    this.#finish(status);
+  }
+
+  sweep(nowMs: number): void {
+    if (this.#state === "finished") return;
+    const quietMs = nowMs - this.#lastActivityMs;
+    const { streamIdleMsMax, streamStallMsMax } = this.#context.limits;
+    if (!this.#isWritable && quietMs >= streamStallMsMax) {
+      this.#reject("stalled", "THROTTLING_QUOTA_EXCEEDED", `the client read no response for ${streamStallMsMax} ms`);
+    } else if (this.#correlations.size === 0 && quietMs >= streamIdleMsMax) {
+      this.#context.metrics.rejections.add(1, { reason: "idle" });
+      this.#finish({ status: "UNAVAILABLE", message: `the stream was idle for ${streamIdleMsMax} ms` });
+    } else if (this.#heldBatchesSinceMs !== undefined && nowMs - this.#heldBatchesSinceMs >= streamStallMsMax) {
+      this.#dropHeldBatches();
+    }
+  }
+
+  /** @throws {ClusterError} if the stream must end. */
+  #handleRequest(decoded: DecodedFetch): void {
+    this.#creditBytes = Math.min(this.#creditBytes + decoded.creditBytes, fetchCreditBytesMax);
+    if (decoded.kind === "credit") {
+      this.#advance();
+      return;
+    }
+    const { correlation } = decoded;
+    if (this.#correlations.has(correlation)) throw new ClusterError("INVALID_REQUEST", `correlation ${correlation} is already in flight`);
+    if (this.#correlations.size === fetchInFlightMax) {
+      this.#reject("in-flight", "THROTTLING_QUOTA_EXCEEDED", `more than ${fetchInFlightMax} fetch requests are in flight on one stream`);
+      return;
+    }
+    this.#context.metrics.requests.add(1, labels);
+    this.#correlations.add(correlation);
+    this.#context.fetches.count += 1;
+    const countMax = Math.ceil(this.#context.limits.fetchesInProcessMax * (this.#correlations.size > 1 ? busyStreamsShare : 1));
+    if (decoded.kind === "invalid") {
+      this.#respond({ correlation, results: failures(decoded.entryCount, decoded.failure) }, undefined);
+    } else if (this.#context.fetches.count > countMax) {
+      this.#context.metrics.rejections.add(1, { reason: "in-flight" });
+      const message = `the server holds ${countMax} fetch requests, which is the limit for this stream`;
+      const failure = { code: "THROTTLING_QUOTA_EXCEEDED", message } as const;
+      this.#respond({ correlation, results: failures(decoded.request.entries.length, failure) }, undefined);
+    } else {
+      const { request } = decoded;
+      this.#queued.push({ correlation, request, overdueMs: this.#lastActivityMs + request.maxWaitMs + throttledFetchMsMax });
+    }
+    this.#advance();
+  }
+
+  get #canSend(): boolean {
+    return this.#isWritable && this.#creditBytes > 0 && this.#state !== "finished";
+  }
+
+  /** Sends held responses and starts reads, as far as credit, backpressure and the quota allow. */
+  #advance(hasQuota = false): void {
+    while (this.#canSend) {
+      const held = this.#held.shift();
+      if (held === undefined) break;
+      const heldBytes = batchBytes(held.response);
+      if (heldBytes > 0) this.#heldBatchesSinceMs = undefined;
+      this.#setBufferedBytes(this.#unsentBytes, this.#heldBytes - heldBytes);
+      this.#send(held.response);
+    }
+    if (!this.#canSend || this.#queued.length + this.#rereads.length === 0) return;
+    if (!hasQuota && this.#throttle.isBlocked) return this.#awaitQuota();
+    if (!this.#isRereading) {
+      const pending = this.#rereads.shift();
+      if (pending !== undefined) {
+        this.#isRereading = true;
+        this.#read(pending, { ...pending.request, maxWaitMs: 0 }, () => {
+          this.#isRereading = false;
+        });
+      }
+    }
+    if (this.#hasReadThisTurn) return;
+    const pending = this.#queued.shift();
+    if (pending === undefined) return;
+    // One read per event loop turn: a cached read is sent before the next starts, so none is
+    // wasted.
+    this.#hasReadThisTurn = true;
+    this.#context.clock.defer(this.#onTurnEnd);
+    this.#read(pending, pending.request, () => {});
+  }
+
+  readonly #onTurnEnd = (): void => {
+    this.#hasReadThisTurn = false;
+    this.#advance();
+  };
+
+  readonly #onQuota = (): void => this.#advance(true);
+
+  #awaitQuota(): void {
+    const { clock } = this.#context;
+    this.#throttle.wait(this.#onQuota);
+    this.#overdueCheck ??= clock.setTimer(overdueCheckMs, () => {
+      this.#overdueCheck = undefined;
+      const nowMs = clock.monotonicMs();
+      const overdue = [...this.#rereads, ...this.#queued].filter(({ overdueMs }) => overdueMs <= nowMs);
+      this.#rereads = this.#rereads.filter(({ overdueMs }) => overdueMs > nowMs);
+      this.#queued = this.#queued.filter(({ overdueMs }) => overdueMs > nowMs);
+      // The smallest read that still yields each partition's offsets.
+      for (const pending of overdue) this.#read(pending, { ...pending.request, maxWaitMs: 0, maxBytes: 1 }, () => {}, withoutBatches);
+      this.#advance();
+    });
+  }
+
+  /** @param onSettled called when the read completes, before its response is handled. */
+  #read(pending: PendingFetch, request: FetchRequest, onSettled: () => void, filter = (response: FetchResponse) => response): void {
+    const entryCount = request.entries.length;
+    const limitedRequest = { ...request, bytesMaxNow: this.#bytesMaxNow };
+    // Invariant and corruption errors stay unhandled on purpose, to end the process.
+    void this.#api.fetch(limitedRequest, this.#abort.signal).then(
+      (results) => {
+        onSettled();
+        invariant(results.length === entryCount, () => `${entryCount} fetch entries had ${results.length} results`);
+        this.#respond(filter({ correlation: pending.correlation, results }), pending);
+        this.#advance();
+      },
+      (error: unknown) => {
+        onSettled();
+        this.#respond({ correlation: pending.correlation, results: failures(entryCount, toClusterError(error)) }, pending);
+        this.#advance();
+      },
+    );
+  }
+
+  readonly #bytesMaxNow = (): number => fetchBytesMaxNow(this.#context, this.#throttle.quota);
+
+  #respond(response: FetchResponse, pending: PendingFetch | undefined): void {
+    if (this.#state === "finished") return;
+    const bytes = batchBytes(response);
+    if (bytes > 0 && pending !== undefined && this.#throttle.isOverdrawn) {
+      // Long polls that started within the quota can all complete at once.
+      this.#rereads.push(pending);
+    } else if (this.#canSend && this.#held.length === 0) {
+      this.#send(response);
+    } else if (bytes === 0) {
+      this.#held.push({ response, pending });
+    } else if (this.#heldBatchesSinceMs === undefined) {
+      this.#heldBatchesSinceMs = this.#context.clock.monotonicMs();
+      this.#held.push({ response, pending });
+      this.#setBufferedBytes(this.#unsentBytes, bytes);
+    } else if (pending !== undefined) {
+      this.#rereads.push(pending);
+    }
+  }
+
+  /** Frees the memory held for a client that withholds credit. The request is reread later. */
+  #dropHeldBatches(): void {
+    const index = this.#held.findIndex(({ response }) => batchBytes(response) > 0);
+    const [dropped] = this.#held.splice(index, 1);
+    this.#heldBatchesSinceMs = undefined;
+    this.#setBufferedBytes(this.#unsentBytes, 0);
+    if (dropped?.pending !== undefined) this.#rereads.unshift(dropped.pending);
+  }
+
+  #send(response: FetchResponse): void {
+    const { message, byteLength } = encodeFetchResponse(response);
+    this.#throttle.quota.charge(batchBytes(response));
+    this.#creditBytes -= byteLength;
+    this.#correlations.delete(response.correlation);
+    this.#context.fetches.count -= 1;
+    this.#context.metrics.sentBytes.add(byteLength, labels);
+    this.#touch();
+    if (!this.#stream.write(message)) {
+      this.#isWritable = false;
+      this.#setBufferedBytes(byteLength, this.#heldBytes);
+    }
+    this.#finishIfComplete();
+  }
+
+  /** Updates this stream's share of the process-wide count of unsent bytes. */
+  #setBufferedBytes(unsentBytes: number, heldBytes: number): void {
+    this.#context.fetches.unsentBytes += unsentBytes - this.#unsentBytes + heldBytes - this.#heldBytes;
+    this.#unsentBytes = unsentBytes;
+    this.#heldBytes = heldBytes;
+  }
+
+  #touch(): void {
+    this.#lastActivityMs = this.#context.clock.monotonicMs();
+  }
+
+  #finishIfComplete(): void {
+    if (this.#state === "half-closed" && this.#correlations.size === 0) this.#finish(okStatus);
+  }
+
+  #reject(reason: RejectionReason, code: ErrorCode, message: string): void {
+    this.#context.metrics.rejections.add(1, { reason });
+    this.#finish(failedStatus(code, message));
+  }
+
+  #finish(status: StreamStatus): void {
+    if (this.#state === "finished") return;
+    this.#release();
+    this.#stream.finish(status);
+  }
+
+  #release(): void {
+    this.#state = "finished";
+    this.#throttle.cancel(this.#onQuota);
+    this.#overdueCheck?.cancel();
+    this.#context.fetches.count -= this.#correlations.size;
+    this.#correlations.clear();
+    this.#queued = [];
+    this.#rereads = [];
+    this.#held = [];
+    this.#setBufferedBytes(this.#unsentBytes, 0);
+    this.#heldBatchesSinceMs = undefined;
+    this.#abort.abort();
+  }
+}

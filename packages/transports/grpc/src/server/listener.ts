@@ -1,0 +1,259 @@
+// The client-facing gRPC server: gives each connection a gate, sweeps the open streams, and drains
+// them on shutdown.
+
+import { gatewayMethods, healthMethods, produceMethod, securityMethods } from "@varve/proto";
+import {
+  type Clock,
+  type ConnectionOwner,
+  type IncomingConnection,
+  type IncomingStream,
+  type Logger,
+  MemoryPool,
+  type MessageListener,
+  type MessageNetwork,
+  type Metrics,
+  type ServerTls,
+  type StreamEvents,
+  type StreamStatus,
+  type Timer,
+} from "@varve/runtime";
+import { type Gatekeeper, unauthenticatedBytesMax } from "@varve/security";
+import {
+  adminRequestBytesMax,
+  defaultGrpcLimits,
+  type GrpcLimits,
+  initialCreditBytes,
+  messageBytesMax,
+  produceWindowBytesMax,
+  sweepIntervalMs,
+} from "../limits.ts";
+import { Admission, type AdmissionHost, isHealthMethod } from "../sessions/admission.ts";
+import { TopicIds } from "../wire/topic-ids.ts";
+import { DeferredGateway, type GatewayRoute } from "./deferred-gateway.ts";
+import { type Health, HealthWatch } from "./health.ts";
+import { sessionMethods } from "./methods.ts";
+import { drainingMessage, type GrpcServices, type ServedStream, startingMessage } from "./served-stream.ts";
+import { StreamCounts } from "./stream-counts.ts";
+import { Throttles } from "./throttle.ts";
+import { transportMetrics } from "./transport-metrics.ts";
+
+/** One address that serves clients. */
+export interface ClientEndpoint {
+  /** `host:port`; port 0 picks a free port. */
+  readonly address: string;
+  /** The only way to the broker. Its API advertises the addresses reachable from this endpoint's network. */
+  readonly gatekeeper: Gatekeeper<GrpcServices>;
+  readonly tls?: ServerTls | undefined;
+}
+
+export interface GrpcListenerOptions extends ClientEndpoint {
+  readonly network: MessageNetwork;
+  /** Endpoints for other client networks. All share limits, memory and metrics. */
+  readonly additionalEndpoints?: readonly ClientEndpoint[];
+  /** Overrides of `defaultGrpcLimits`. */
+  readonly limits?: Partial<GrpcLimits>;
+  /** Shared with other transports. Defaults to a private pool of `producePoolBytesMax`. */
+  readonly pool?: MemoryPool;
+  /** Gives the handlers of reflection and `Records` when a call needs them. Without it they are UNIMPLEMENTED. */
+  readonly loadGateway?: () => Promise<GatewayRoute>;
+  /** While not serving, only health calls are accepted. `drain` sets it to not serving. */
+  readonly health: Health;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+}
+
+export interface GrpcListener {
+  /** `host:port` with the real port; the first of `addresses`. */
+  readonly address: string;
+  /** The bound address of each endpoint, in order. */
+  readonly addresses: readonly string[];
+  /**
+   * Reports NOT_SERVING, rejects new streams except health checks, completes requests in flight and
+   * closes. Streams still open after `graceMs` are cancelled. Repeated calls share one promise.
+   */
+  drain(graceMs: number): Promise<void>;
+}
+
+/**
+ * Resolves once the server accepts connections.
+ * @throws if an address is in use.
+ */
+export async function serveGrpc(options: GrpcListenerOptions): Promise<GrpcListener> {
+  const server = new GrpcServer(options);
+  await server.listen();
+  return server;
+}
+
+/** A pool whose shares match the credit that produce streams are granted. */
+export function requestPool(poolBytesMax: number): MemoryPool {
+  return new MemoryPool({ poolBytesMax, windowBytesMax: produceWindowBytesMax, windowBytesMin: initialCreditBytes });
+}
+
+const resetsLogIntervalMs = 10_000;
+
+interface BoundEndpoint extends ClientEndpoint {
+  listener: MessageListener | undefined;
+}
+
+class GrpcServer implements GrpcListener {
+  readonly #options: GrpcListenerOptions;
+  readonly #host: AdmissionHost;
+  readonly #endpoints: readonly BoundEndpoint[];
+  readonly #streams = new Set<ServedStream>();
+  readonly #admissions = new WeakMap<IncomingConnection, Admission>();
+  #sweep: Timer | undefined;
+  #draining: Promise<void> | undefined;
+  #resetsLoggedMs = Number.NEGATIVE_INFINITY;
+  /** Called whenever a stream has ended. */
+  #onEnded: () => void = () => {};
+
+  constructor(options: GrpcListenerOptions) {
+    const { clock, health, additionalEndpoints = [] } = options;
+    const limits = { ...defaultGrpcLimits, ...options.limits };
+    const producePool = options.pool ?? requestPool(limits.producePoolBytesMax);
+    const counts = new StreamCounts(limits);
+    const metrics = transportMetrics(options.metrics, "varve_grpc", {
+      streams: () => this.#streams.size,
+      connections: () => counts.connections,
+    });
+    const held = { name: "varve_grpc_produce_held_bytes", help: "Bytes of pending gRPC produce requests and Kafka requests." } as const;
+    options.metrics.gauge(held, () => producePool.heldBytes);
+    this.#options = options;
+    const fetches = { count: 0, unsentBytes: 0 };
+    const heartbeats = { count: 0, bytes: 0 };
+    const context = {
+      clock,
+      limits,
+      topicIds: new TopicIds(),
+      producePool,
+      throttles: new Throttles(clock),
+      metrics,
+      callBytesMax: adminRequestBytesMax,
+      fetches,
+      heartbeats,
+    };
+    this.#host = {
+      context,
+      counts,
+      health,
+      gateway: new DeferredGateway(options.loadGateway),
+      opened: (stream) => {
+        this.#streams.add(stream);
+        this.#scheduleSweep();
+      },
+      closed: (stream) => {
+        this.#streams.delete(stream);
+        this.#onEnded();
+      },
+    };
+    this.#endpoints = [options, ...additionalEndpoints].map((endpoint) => ({ ...endpoint, listener: undefined }));
+  }
+
+  get address(): string {
+    return this.addresses[0]!;
+  }
+
+  get addresses(): readonly string[] {
+    return this.#endpoints.map(({ address, listener }) => listener?.address ?? address);
+  }
+
+  /** @throws if an address is in use, after closing the endpoints already bound. */
+  async listen(): Promise<void> {
+    const { network, logger } = this.#options;
+    const { streamsPerConnectionMax } = this.#host.context.limits;
+    const sessionless = [securityMethods.Login.path, healthMethods.Check.path, healthMethods.Watch.path];
+    const methods = [...sessionMethods(), ...this.#host.gateway.methods, ...sessionless];
+    const bulkMethods = [produceMethod, gatewayMethods.publish];
+    const common = { messageBytesMax, unauthenticatedBytesMax, streamsPerConnectionMax, methods, bulkMethods };
+    try {
+      for (const endpoint of this.#endpoints) {
+        const { address, gatekeeper, tls } = endpoint;
+        const onConnection = (connection: IncomingConnection) => this.#connected(connection, gatekeeper);
+        endpoint.listener = await network.listen({ ...common, address, tls, onConnection }, (stream) => this.#accept(stream));
+        logger.info("gRPC listener started", { address: endpoint.listener.address });
+      }
+    } catch (error) {
+      await this.#closeEndpoints(0);
+      throw error;
+    }
+  }
+
+  drain(graceMs: number): Promise<void> {
+    this.#draining ??= this.#drain(graceMs);
+    return this.#draining;
+  }
+
+  async #drain(graceMs: number): Promise<void> {
+    const { clock, health, logger } = this.#options;
+    const untilMs = clock.monotonicMs() + graceMs;
+    health.set(false);
+    logger.info("gRPC listener draining", { streams: this.#streams.size, graceMs });
+    for (const stream of [...this.#streams]) if (!(stream instanceof HealthWatch)) stream.drain();
+    await this.#awaitStreamsEnded(graceMs);
+    for (const stream of [...this.#streams]) stream.drain();
+    await this.#closeEndpoints(Math.max(0, untilMs - clock.monotonicMs()));
+    this.#sweep?.cancel();
+    logger.info("gRPC listener closed", { cutStreams: this.#streams.size });
+  }
+
+  async #closeEndpoints(graceMs: number): Promise<void> {
+    await Promise.all(this.#endpoints.map(({ listener }) => listener?.close(graceMs)));
+  }
+
+  /** Resolves when only health watches remain, or after `graceMs`. */
+  #awaitStreamsEnded(graceMs: number): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = this.#options.clock.setTimer(graceMs, resolve);
+      this.#onEnded = () => {
+        for (const stream of this.#streams) if (!(stream instanceof HealthWatch)) return;
+        timer.cancel();
+        resolve();
+      };
+      this.#onEnded();
+    });
+  }
+
+  #connected(connection: IncomingConnection, gatekeeper: Gatekeeper<GrpcServices>): ConnectionOwner {
+    const { address, certificate, isTls } = connection;
+    const gate = gatekeeper.accept({ protocol: "grpc", address, isTls, certificate }, (cause) => {
+      this.#options.logger.debug("gRPC connection dropped", { address, cause });
+      connection.close();
+    });
+    this.#admissions.set(connection, new Admission(this.#host, gate));
+    return {
+      get isAuthenticated() {
+        return gate.isAuthenticated;
+      },
+      exceededResetLimit: (limit) => this.#reportResets(address, limit),
+      closed: () => gate.close(),
+    };
+  }
+
+  #reportResets(address: string, limit: string): void {
+    const { clock, logger } = this.#options;
+    this.#host.context.metrics.rejections.add(1, { reason: "resets" });
+    if (clock.monotonicMs() - this.#resetsLoggedMs < resetsLogIntervalMs) return;
+    this.#resetsLoggedMs = clock.monotonicMs();
+    logger.warn("a gRPC connection cancelled too many calls; its client must reconnect for new ones", { address, limit });
+  }
+
+  #accept(stream: IncomingStream): StreamEvents | StreamStatus {
+    if (!this.#options.health.isServing && !isHealthMethod(stream.method)) {
+      // Until the metadata is applied, clients would wrongly be told that their topics or users do
+      // not exist.
+      return { status: "UNAVAILABLE", message: this.#draining === undefined ? startingMessage : drainingMessage };
+    }
+    return this.#admissions.get(stream.connection)!.admit(stream);
+  }
+
+  /** One timer serves all streams, and stops when there are none. */
+  #scheduleSweep(): void {
+    this.#sweep ??= this.#options.clock.setTimer(sweepIntervalMs, () => {
+      this.#sweep = undefined;
+      const nowMs = this.#options.clock.monotonicMs();
+      for (const stream of [...this.#streams]) stream.sweep(nowMs);
+      if (this.#streams.size > 0 && this.#draining === undefined) this.#scheduleSweep();
+    });
+  }
+}

@@ -1,0 +1,97 @@
+// Routes a stream that has a session to its method's handler.
+
+import type { ForwardedQueueApi } from "@varve/api";
+import { hostOf } from "@varve/model";
+import { fetchMethod, groupMethods, produceMethod } from "@varve/proto";
+import type { IncomingStream, StreamStatus } from "@varve/runtime";
+import { FetchStream } from "../fetch/fetch-stream.ts";
+import { HeartbeatStream } from "../groups/heartbeat-stream.ts";
+import { adminOperations } from "../operations/admin.ts";
+import { groupOperations } from "../operations/groups.ts";
+import { queueOperations } from "../operations/queues.ts";
+import { securityOperations } from "../operations/security.ts";
+import { invoke, type Operation } from "../operations/table.ts";
+import { transactionOperations } from "../operations/transactions.ts";
+import { ProduceStream } from "../produce/produce-stream.ts";
+import { AcquireCall } from "../queues/acquire-call.ts";
+import { UnaryCall } from "./serve-unary.ts";
+import type { GrpcSession, ServedContext, ServedStream } from "./served-stream.ts";
+import type { ServedMethod } from "./transport-metrics.ts";
+
+/** Returns undefined if the session lacks the method's service. */
+type Route = (
+  stream: IncomingStream,
+  context: ServedContext,
+  session: GrpcSession,
+  onClosed: (stream: ServedStream) => void,
+) => ServedStream | undefined;
+
+let routes: ReadonlyMap<string, Route> | undefined;
+
+/** Built on first use, so that a bundler can drop the handlers from a client. */
+function routeTable(): ReadonlyMap<string, Route> {
+  if (routes !== undefined) return routes;
+  const { acquire, queueHeartbeat, ...otherQueueOperations } = queueOperations;
+  routes = new Map<string, Route>([
+    [produceMethod, (stream, context, session, onClosed) => new ProduceStream(stream, context, onClosed, session)],
+    [fetchMethod, (stream, context, session, onClosed) => new FetchStream(stream, context, onClosed, session)],
+    [
+      groupMethods.Heartbeat.path,
+      (stream, context, { services: { groups } }, onClosed) => groups && new HeartbeatStream(stream, context, onClosed, groups),
+    ],
+    ...unaryRoutes(adminOperations, "admin", ({ services }) => services.api),
+    ...unaryRoutes(groupOperations, "groups", ({ services }) => services.groups),
+    ...unaryRoutes(transactionOperations, "transactions", ({ services }) => services.transactions),
+    [
+      acquire.path,
+      (stream, context, { services: { queues }, fetchQuota }, onClosed) =>
+        queues && new AcquireCall(stream, context, onClosed, queues, context.throttles.of(fetchQuota)),
+    ],
+    ...unaryRoutes(otherQueueOperations, "queues", ({ services }) => services.queues),
+    ...unaryRoutes({ queueHeartbeat }, "queues", ({ services: { queues } }, stream) => queues && withClientHost(queues, stream)),
+    ...unaryRoutes(securityOperations, "security", ({ services }) => services.security),
+  ]);
+  return routes;
+}
+
+/** The paths of the methods that need a session. */
+export function sessionMethods(): readonly string[] {
+  return [...routeTable().keys()];
+}
+
+export function isDataMethod(method: string): boolean {
+  return method === produceMethod || method === fetchMethod;
+}
+
+export function serveMethod(
+  stream: IncomingStream,
+  context: ServedContext,
+  session: GrpcSession,
+  onClosed: (stream: ServedStream) => void,
+): ServedStream | StreamStatus {
+  const served = routeTable().get(stream.method)?.(stream, context, session, onClosed);
+  return served ?? { status: "UNIMPLEMENTED", message: `unknown method ${stream.method.slice(0, 100)}` };
+}
+
+/** A member's host comes from its connection, whatever the request claims. */
+function withClientHost(queues: ForwardedQueueApi, { connection }: IncomingStream): Pick<ForwardedQueueApi, "queueHeartbeat"> {
+  const clientHost = hostOf(connection.address) ?? "";
+  return { queueHeartbeat: (request, signal) => queues.queueHeartbeat({ ...request, clientHost }, signal) };
+}
+
+function unaryRoutes<Name extends string>(
+  operations: Readonly<Record<Name, Operation>>,
+  label: ServedMethod,
+  apiOf: (session: GrpcSession, stream: IncomingStream) => NoInfer<Record<Name, unknown>> | undefined,
+): readonly (readonly [string, Route])[] {
+  return Object.values<Operation>(operations).map((operation) => [
+    operation.path,
+    (stream, context, session, onClosed) => {
+      const api = apiOf(session, stream);
+      if (api === undefined) return undefined;
+      return new UnaryCall(stream, context, onClosed, label, async (bytes, signal) =>
+        operation.encodeResult(await invoke(api, operation, operation.decodeRequest(bytes), signal)),
+      );
+    },
+  ]);
+}

@@ -1,0 +1,115 @@
+// Server side of a unary call: reads one message and the half-close, then responds within a
+// deadline.
+
+import type { IncomingStream, StreamStatus, Timer } from "@varve/runtime";
+import { unaryCallMsMax } from "../limits.ts";
+import { errorStatus, failedStatus, okStatus } from "../wire/status.ts";
+import { drainingStatus, type ServedContext, type ServedStream } from "./served-stream.ts";
+import type { ServedMethod } from "./transport-metrics.ts";
+
+/** Returns the encoded response or a failure status. A thrown `ClusterError` becomes a status. */
+export type UnaryHandler = (request: Uint8Array, signal: AbortSignal) => Uint8Array | StreamStatus | Promise<Uint8Array | StreamStatus>;
+
+export type CallContext = Pick<ServedContext, "clock" | "metrics" | "callBytesMax">;
+
+export class UnaryCall implements ServedStream {
+  readonly #stream: IncomingStream;
+  readonly #context: CallContext;
+  readonly #onClosed: (stream: ServedStream) => void;
+  readonly #labels: { readonly method: ServedMethod };
+  readonly #handler: UnaryHandler;
+  readonly #abort = new AbortController();
+  readonly #deadline: Timer;
+  #state: "open" | "running" | "finished" = "open";
+  #request: Uint8Array | undefined;
+
+  constructor(
+    stream: IncomingStream,
+    context: CallContext,
+    onClosed: (stream: ServedStream) => void,
+    method: ServedMethod,
+    handler: UnaryHandler,
+  ) {
+    this.#stream = stream;
+    this.#context = context;
+    this.#onClosed = onClosed;
+    this.#labels = { method };
+    this.#handler = handler;
+    this.#deadline = context.clock.setTimer(unaryCallMsMax, () => {
+      this.finish(failedStatus("REQUEST_TIMED_OUT", `no response within ${unaryCallMsMax} ms; whether the call took effect is unknown`));
+    });
+  }
+
+  message(bytes: Uint8Array): void {
+    if (this.#state !== "open") return;
+    this.#context.metrics.receivedBytes.add(bytes.length, this.#labels);
+    if (this.#request !== undefined) {
+      this.#reject("a unary call must have exactly one message");
+    } else if (bytes.length > this.#context.callBytesMax) {
+      this.#reject(`the request has ${bytes.length} bytes, the limit is ${this.#context.callBytesMax}`);
+    } else {
+      this.#request = bytes;
+    }
+  }
+
+  /** A single response needs no backpressure. */
+  room(): void {}
+
+  ended(): void {
+    if (this.#state !== "open") return;
+    if (this.#request === undefined) {
+      this.#reject("the call ended without a request");
+      return;
+    }
+    this.#state = "running";
+    this.#context.metrics.requests.add(1, this.#labels);
+    void this.#run(this.#request);
+  }
+
+  closed(): void {
+    if (this.#state !== "finished") this.#end();
+    this.#onClosed(this);
+  }
+
+  /** A running call completes. One still awaiting its request is safe to close. */
+  drain(status: StreamStatus = drainingStatus): void {
+    if (this.#state === "open") this.finish(status);
+  }
+
+  /** The deadline already covers idle and stalled calls. */
+  sweep(): void {}
+
+  /** Rejects only with invariant and corruption errors, which must end the process. */
+  async #run(request: Uint8Array): Promise<void> {
+    try {
+      const response = await this.#handler(request, this.#abort.signal);
+      if (this.#state !== "running") return;
+      if (!(response instanceof Uint8Array)) {
+        this.finish(response);
+        return;
+      }
+      this.#context.metrics.sentBytes.add(response.length, this.#labels);
+      this.#stream.write(response);
+      this.finish(okStatus);
+    } catch (error) {
+      this.finish(errorStatus(error));
+    }
+  }
+
+  #reject(message: string): void {
+    this.#context.metrics.rejections.add(1, { reason: "malformed" });
+    this.finish(failedStatus("INVALID_REQUEST", message));
+  }
+
+  protected finish(status: StreamStatus): void {
+    if (this.#state === "finished") return;
+    this.#end();
+    this.#stream.finish(status);
+  }
+
+  #end(): void {
+    this.#state = "finished";
+    this.#deadline.cancel();
+    this.#abort.abort();
+  }
+}

@@ -1,0 +1,50 @@
+// The interface between the listener and its stream handlers.
+
+import type { ClusterApi, GroupApi, QueueApi, SecurityApi, TransactionApi } from "@varve/api";
+import type { Clock, MemoryPool, StreamEvents, StreamStatus } from "@varve/runtime";
+import type { Session } from "@varve/security";
+import type { GrpcLimits } from "../limits.ts";
+import type { TopicIds } from "../wire/topic-ids.ts";
+import type { Throttles } from "./throttle.ts";
+import type { TransportMetrics } from "./transport-metrics.ts";
+
+export interface ServedStream extends StreamEvents {
+  /** Stops accepting requests, completes those in flight, then finishes with `status`, by default `drainingStatus`. */
+  drain(status?: StreamStatus): void;
+  /**
+   * Called periodically to close an idle or stalled stream.
+   * @param nowMs monotonic time.
+   */
+  sweep(nowMs: number): void;
+}
+
+/** What a session gives access to. A missing service is UNIMPLEMENTED. */
+export interface GrpcServices {
+  readonly api: ClusterApi;
+  readonly groups?: GroupApi | undefined;
+  readonly transactions?: TransactionApi | undefined;
+  readonly queues?: QueueApi | undefined;
+  readonly security?: SecurityApi | undefined;
+}
+
+export type GrpcSession = Session<GrpcServices>;
+
+/** State shared by a listener's streams. */
+export interface ServedContext {
+  readonly clock: Clock;
+  readonly limits: GrpcLimits;
+  readonly topicIds: TopicIds;
+  readonly producePool: MemoryPool;
+  readonly throttles: Throttles;
+  readonly metrics: TransportMetrics;
+  /** Maximum encoded size of a unary request. */
+  readonly callBytesMax: number;
+  /** Pending requests and unsent response bytes across all fetch streams and acquire calls. */
+  readonly fetches: { count: number; unsentBytes: number };
+  /** Pending heartbeats of all streams, and their encoded size. */
+  readonly heartbeats: { count: number; bytes: number };
+}
+
+export const startingMessage = "the server is starting";
+export const drainingMessage = "the server is shutting down";
+export const drainingStatus: StreamStatus = { status: "UNAVAILABLE", message: drainingMessage };

@@ -1,0 +1,43 @@
+// Counts the open streams of authenticated clients against the connection and stream limits.
+
+import type { GrpcLimits } from "../limits.ts";
+
+export class StreamCounts {
+  readonly #limits: GrpcLimits;
+  readonly #byPeer = new Map<string, { all: number; data: number }>();
+  #streams = 0;
+
+  constructor(limits: GrpcLimits) {
+    this.#limits = limits;
+  }
+
+  /** Connections with an open stream. */
+  get connections(): number {
+    return this.#byPeer.size;
+  }
+
+  /** Describes the limit that another stream from `peer` would exceed, if any. */
+  exceededLimit(peer: string, isData: boolean): string | undefined {
+    const { connectionsMax, dataStreamsPerConnectionMax, streamsMax, streamsPerConnectionMax } = this.#limits;
+    const counts = this.#byPeer.get(peer);
+    if (this.#streams >= streamsMax) return `the server has ${streamsMax} open streams, which is the limit`;
+    if (counts === undefined) {
+      const isFull = this.#byPeer.size >= connectionsMax;
+      return isFull ? `the server has ${connectionsMax} connections with open streams, which is the limit` : undefined;
+    }
+    if (counts.all >= streamsPerConnectionMax) return `the connection has ${streamsPerConnectionMax} open streams, which is the limit`;
+    if (isData && counts.data >= dataStreamsPerConnectionMax) {
+      return `the connection has ${dataStreamsPerConnectionMax} produce and fetch streams, which is the limit`;
+    }
+    return undefined;
+  }
+
+  add(peer: string, isData: boolean, change: 1 | -1): void {
+    const counts = this.#byPeer.get(peer) ?? { all: 0, data: 0 };
+    this.#streams += change;
+    counts.all += change;
+    if (isData) counts.data += change;
+    if (counts.all === 0) this.#byPeer.delete(peer);
+    else this.#byPeer.set(peer, counts);
+  }
+}

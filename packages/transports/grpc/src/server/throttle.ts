@@ -1,0 +1,79 @@
+// Queues the streams of a user who is over a byte-rate quota, and resumes them in arrival order.
+
+import type { Clock, Timer } from "@varve/runtime";
+import type { RateQuota } from "@varve/security";
+import { quotaDebtMsMax } from "../limits.ts";
+
+/** A long wait is checked this often, so that a raised quota takes effect. */
+const recheckMs = 1_000;
+
+export class Throttle {
+  readonly quota: RateQuota;
+  readonly #clock: Clock;
+  readonly #waiting = new Set<() => void>();
+  #timer: Timer | undefined;
+
+  constructor(clock: Clock, quota: RateQuota) {
+    this.#clock = clock;
+    this.quota = quota;
+  }
+
+  get hasWaiters(): boolean {
+    return this.#waiting.size > 0;
+  }
+
+  /** Whether a stream must wait before it grants credit or starts a read. */
+  get isBlocked(): boolean {
+    return this.hasWaiters || this.quota.delayMs() > 0;
+  }
+
+  /** Whether even requests that were already admitted must wait, because many ran at once. */
+  get isOverdrawn(): boolean {
+    return this.quota.delayMs() > quotaDebtMsMax;
+  }
+
+  /** Calls `resume` once, in its turn, when the user is within the quota. Waiting again keeps its place. */
+  wait(resume: () => void): void {
+    this.#waiting.add(resume);
+    this.#schedule();
+  }
+
+  isWaiting(resume: () => void): boolean {
+    return this.#waiting.has(resume);
+  }
+
+  cancel(resume: () => void): void {
+    if (!this.#waiting.delete(resume) || this.hasWaiters) return;
+    this.#timer?.cancel();
+    this.#timer = undefined;
+  }
+
+  /** One stream per timer, so that its bytes are charged before the next one's turn. */
+  #schedule(): void {
+    this.#timer ??= this.#clock.setTimer(Math.min(recheckMs, this.quota.delayMs()), () => {
+      this.#timer = undefined;
+      if (this.quota.delayMs() === 0) {
+        const [resume] = this.#waiting;
+        this.#waiting.delete(resume!);
+        resume!();
+      }
+      if (this.hasWaiters) this.#schedule();
+    });
+  }
+}
+
+/** One throttle per quota, which all connections of a user share. */
+export class Throttles {
+  readonly #clock: Clock;
+  readonly #byQuota = new WeakMap<RateQuota, Throttle>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  of(quota: RateQuota): Throttle {
+    const throttle = this.#byQuota.get(quota) ?? new Throttle(this.#clock, quota);
+    this.#byQuota.set(quota, throttle);
+    return throttle;
+  }
+}
