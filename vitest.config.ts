@@ -8,17 +8,7 @@ const TEST_MS_MAX = 120_000;
 const allTests = ["packages/**/test/**/*.test.ts", "test/**/*.test.ts"];
 
 /** Tests that take long, or need many processes, third-party clients or tools other than Node. */
-const systemTests = [
-  "test/{system,upgrade,compat}/**/*.test.ts",
-  "test/kafka/clients/*.test.ts",
-  "test/launch.test.ts",
-  "test/cli/{cluster,million}.test.ts",
-  "test/bad-input/{slow-clients,unread}.test.ts",
-  "test/sim/loaded-modules.test.ts",
-  "packages/storage/log/test/exhaustive.test.ts",
-  "packages/controller/test/quorum/histories.test.ts",
-  "packages/transports/grpc/test/peers-process.test.ts",
-];
+const systemTests = ["packages/**/test/system/**/*.test.ts", "test/system/**/*.test.ts"];
 
 const tier = process.env.VARVE_TEST_TIER;
 
@@ -27,7 +17,7 @@ export default defineConfig({
   test: {
     include: tier === "system" ? systemTests : allTests,
     exclude: [...configDefaults.exclude, ...(tier === "fast" ? systemTests : [])],
-    globalSetup: "test/bundle.ts",
+    globalSetup: "test/runner/bundle.ts",
     pool: "forks",
     maxWorkers: 2,
     testTimeout: TEST_MS_MAX,

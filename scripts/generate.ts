@@ -4,7 +4,7 @@ import { spawnSync } from "node:child_process";
 import process from "node:process";
 
 /** These tests compare a page with what the source says, and `--update` makes them write it. */
-const pageTests = ["packages/cli/test/reference.test.ts", "test/limits-page.test.ts"];
+const pageTests = ["packages/cli/test/reference.test.ts", "test/fast/limits-page.test.ts"];
 
 for (const args of [["packages/base/proto/generate.ts"], ["node_modules/vitest/vitest.mjs", "run", ...pageTests, "--update"]]) {
   const { status } = spawnSync(process.execPath, args, { stdio: "inherit" });

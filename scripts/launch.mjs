@@ -21,8 +21,8 @@ const BIOME = "node_modules/@biomejs/biome/bin/biome";
 /** Each command's script and leading arguments. */
 const ENTRIES = {
   start: [bundledSources.start],
-  test: ["test/main.ts"],
-  soak: ["test/soak.ts"],
+  test: ["test/runner/main.ts"],
+  soak: ["test/runner/soak.ts"],
   sim: ["test/sim/main.ts"],
   bench: ["bench/main.ts"],
   varve: [bundledSources.varve],

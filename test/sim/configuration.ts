@@ -3,7 +3,7 @@
 
 import { defaults, type ServerConfig, serverConfigTable } from "@varve/model";
 import { drawDiskFaults, drawNetworkFaults, healthyDisk, healthyNetwork, type Random, type WorldFaults } from "@varve/sim";
-import type { Value } from "../workload/history.ts";
+import type { Value } from "../support/workload/history.ts";
 import { type ConsumerPlan, draw, drawConsumer, drawProducers, type ProducerPlan } from "./client-plans.ts";
 import type { DeliveryPlan } from "./delivery/plan.ts";
 import { type FaultKind, serverFaultKinds } from "./faults/kinds.ts";

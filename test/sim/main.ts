@@ -3,8 +3,8 @@
 
 import { mkdirSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
-import { countOf, parseFlags } from "../flags.ts";
-import { toNdjson } from "../workload/history.ts";
+import { countOf, parseFlags } from "../support/flags.ts";
+import { toNdjson } from "../support/workload/history.ts";
 import { runBugs } from "./bugs/run.ts";
 import { Report } from "./report.ts";
 import { runSeed, type SeedKind } from "./run-seed.ts";

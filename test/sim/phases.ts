@@ -1,7 +1,7 @@
 // The phases of a seed: workload under faults, recovery, a final restart, a full read and shutdown.
 
 import { internalTopicNames } from "@varve/model";
-import { acknowledgedMin } from "../workload/checker/inconclusive.ts";
+import { acknowledgedMin } from "../support/workload/checker/inconclusive.ts";
 import { FinalReader } from "./clients/final-reader.ts";
 import { topicSpecs } from "./delivery/topics.ts";
 import type { DeliveryWorkload } from "./delivery/workload.ts";

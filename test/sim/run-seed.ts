@@ -1,9 +1,9 @@
 // Runs and checks one seed. The same seed always gives the same trace hash.
 
 import { Random, SimulationError } from "@varve/sim";
-import { check } from "../workload/checker/check.ts";
-import { whyInconclusive } from "../workload/checker/inconclusive.ts";
-import type { HistoryEvent } from "../workload/history.ts";
+import { check } from "../support/workload/checker/check.ts";
+import { whyInconclusive } from "../support/workload/checker/inconclusive.ts";
+import type { HistoryEvent } from "../support/workload/history.ts";
 import { drawClusterConfiguration } from "./cluster-configuration.ts";
 import { type Configuration, drawConfiguration } from "./configuration.ts";
 import { drawDeliveryConfiguration } from "./delivery/configuration.ts";

@@ -1,6 +1,6 @@
 // Checks L2: every send that starts after the cluster has recovered succeeds.
 
-import type { EventOf, HistoryEvent, Key } from "../workload/history.ts";
+import type { EventOf, HistoryEvent, Key } from "../support/workload/history.ts";
 import type { Topics } from "./clients/topics.ts";
 
 /** Errors caused by the client's own records. */

@@ -3,9 +3,9 @@
 import { type PartitionId, partitionKey } from "@varve/model";
 import { nodeCompression } from "@varve/runtime/node";
 import { createWorld, noFaults, SimulationError, type World } from "@varve/sim";
-import { acknowledgedBy } from "../workload/checker/inconclusive.ts";
-import { History, type HistoryEvent } from "../workload/history.ts";
-import { SyncProof } from "../workload/sync-proof.ts";
+import { acknowledgedBy } from "../support/workload/checker/inconclusive.ts";
+import { History, type HistoryEvent } from "../support/workload/history.ts";
+import { SyncProof } from "../support/workload/sync-proof.ts";
 import { adminLoop } from "./clients/admin.ts";
 import { SimClient } from "./clients/client.ts";
 import { consumerLoop } from "./clients/consumer.ts";

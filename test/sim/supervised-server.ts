@@ -5,8 +5,8 @@ import { DiskError, type Ports } from "@varve/runtime";
 import { type ExitReason, type RunningServer, type ServerView, startServer } from "@varve/server";
 import type { Death, Random, SimNode, SimPorts, World } from "@varve/sim";
 import { serveKafka } from "@varve/transport-kafka";
-import type { History } from "../workload/history.ts";
-import type { SyncProof } from "../workload/sync-proof.ts";
+import type { History } from "../support/workload/history.ts";
+import type { SyncProof } from "../support/workload/sync-proof.ts";
 import type { LossTracker } from "./loss-tracker.ts";
 import { simulatedHashing, superUser } from "./security/plan.ts";
 

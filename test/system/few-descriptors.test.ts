@@ -2,7 +2,7 @@
 
 import { connect } from "@varve/client";
 import { expect, onTestFinished, test } from "vitest";
-import { ServerProcess } from "../cli/server-process.ts";
+import { ServerProcess } from "../support/processes/server-process.ts";
 
 const partitions = 400;
 

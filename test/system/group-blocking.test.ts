@@ -3,7 +3,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { connect } from "@varve/client";
 import { expect, onTestFinished, test } from "vitest";
-import { startServer } from "../cli/server-process.ts";
+import { startServer } from "../support/processes/server-process.ts";
 
 test.each(["consume", "run"])("%s heartbeats between synchronous handlers", async (mode) => {
   const server = await startServer();

@@ -1,7 +1,7 @@
 // The producers and consumers that a `Load` drives, and their implementation with the SDK.
 
 import { connect } from "@varve/client";
-import type { ReadRecord, SentRecord } from "../workload/records.ts";
+import type { ReadRecord, SentRecord } from "../support/workload/records.ts";
 
 /** Longer than any fault, so every send must eventually be acked. */
 export const timeoutMs = 120_000;

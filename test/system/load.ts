@@ -1,12 +1,12 @@
-// Produces and consumes against a real cluster, and records a history for test/workload/checker.
+// Produces and consumes against a real cluster, and records a history for test/support/workload/checker.
 // The caller injects the faults and records them with `fault`.
 
 import { type ConsumerRecord, connect, DeliveryError, type Varve } from "@varve/client";
 import { ClusterError, type NodeId } from "@varve/model";
-import type { Anomaly } from "../workload/checker/anomaly.ts";
-import { check } from "../workload/checker/check.ts";
-import { History, type Key, type Operation, type OperationOf, type Polled, type Read, type Send } from "../workload/history.ts";
-import { differenceOf, numberOf, recordOf } from "../workload/records.ts";
+import type { Anomaly } from "../support/workload/checker/anomaly.ts";
+import { check } from "../support/workload/checker/check.ts";
+import { History, type Key, type Operation, type OperationOf, type Polled, type Read, type Send } from "../support/workload/history.ts";
+import { differenceOf, numberOf, recordOf } from "../support/workload/records.ts";
 import { type LoadClients, type LoadConsumer, type LoadProducer, type LoadRecord, sdkClients, timeoutMs } from "./load-clients.ts";
 
 export interface LoadOptions {

@@ -12,8 +12,8 @@ import { nodeCompression, nodeLogger, nodeMetrics, nodePorts } from "@varve/runt
 import { startServer } from "@varve/server";
 import { loadGrpcNetwork } from "@varve/transport-grpc";
 import { afterEach, expect, test } from "vitest";
-import { bareEnvironment, startServer as startProcess, varve } from "../cli/server-process.ts";
-import { SyncProof } from "../workload/sync-proof.ts";
+import { bareEnvironment, startServer as startProcess, varve } from "../support/processes/server-process.ts";
+import { SyncProof } from "../support/workload/sync-proof.ts";
 
 const disposals: (() => unknown)[] = [];
 afterEach(async () => {

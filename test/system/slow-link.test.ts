@@ -7,8 +7,8 @@ import { join } from "node:path";
 import { connect } from "@varve/client";
 import { loadGrpcNetwork } from "@varve/transport-grpc";
 import { expect, onTestFinished, test } from "vitest";
-import { varve as cli } from "../cli/server-process.ts";
-import { freeAddresses, VersionedNode } from "../upgrade/versioned-node.ts";
+import { varve as cli } from "../support/processes/server-process.ts";
+import { freeAddresses, VersionedNode } from "../support/processes/versioned-node.ts";
 import { ThrottlingProxy } from "./throttling-proxy.ts";
 
 const megabit = 125;

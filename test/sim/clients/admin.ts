@@ -4,7 +4,7 @@
 import type { Varve } from "@varve/client";
 import { ClusterError, type Offset, type TopicId } from "@varve/model";
 import { sleep } from "@varve/runtime";
-import type { Operation } from "../../workload/history.ts";
+import type { Operation } from "../../support/workload/history.ts";
 import { joinersAmong } from "../server-plans.ts";
 import type { ClientContext, ClientLoop } from "./client.ts";
 import { Operator } from "./operator.ts";

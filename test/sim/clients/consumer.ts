@@ -4,7 +4,7 @@
 import { type Consumer, DamagedRecordsError, type ErrorCode, type Varve } from "@varve/client";
 import { ClusterError } from "@varve/model";
 import { sleep } from "@varve/runtime";
-import type { From, Key } from "../../workload/history.ts";
+import type { From, Key } from "../../support/workload/history.ts";
 import type { ConsumerPlan } from "../client-plans.ts";
 import type { ClientContext, ClientLoop } from "./client.ts";
 import { connectWithRetry } from "./producer.ts";

@@ -3,7 +3,7 @@
 import type { Varve } from "@varve/client";
 import { ClusterError } from "@varve/model";
 import type { World } from "@varve/sim";
-import type { Key } from "../../workload/history.ts";
+import type { Key } from "../../support/workload/history.ts";
 import type { ClientContext } from "./client.ts";
 import { SimClient } from "./client.ts";
 import { connectWithRetry } from "./producer.ts";

@@ -3,8 +3,8 @@
 import { connect, DeliveryError, type Producer, type ProducerOptions, type Receipt, type Varve } from "@varve/client";
 import { ClusterError } from "@varve/model";
 import { sleep } from "@varve/runtime";
-import type { Key, OperationOf, Send } from "../../workload/history.ts";
-import { recordOf } from "../../workload/records.ts";
+import type { Key, OperationOf, Send } from "../../support/workload/history.ts";
+import { recordOf } from "../../support/workload/records.ts";
 import type { ProducerPlan } from "../client-plans.ts";
 import { paddingBytesMaxOf } from "../configuration.ts";
 import { simulatedHashing } from "../security/plan.ts";

@@ -2,8 +2,8 @@
 
 import type { DamagedRecordsError } from "@varve/client";
 import type { LogRecord } from "@varve/record";
-import type { Key, Polled, Read } from "../../workload/history.ts";
-import { differenceOf, numberOf } from "../../workload/records.ts";
+import type { Key, Polled, Read } from "../../support/workload/history.ts";
+import { differenceOf, numberOf } from "../../support/workload/records.ts";
 import { paddingBytesMaxOf } from "../configuration.ts";
 import { complete, invoke, type SharedState } from "./shared-state.ts";
 import type { Topic } from "./topics.ts";

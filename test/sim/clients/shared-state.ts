@@ -2,7 +2,7 @@
 
 import type { PartitionId, TopicConfig, TopicId } from "@varve/model";
 import type { World } from "@varve/sim";
-import type { History, Key, Operation, Value } from "../../workload/history.ts";
+import type { History, Key, Operation, Value } from "../../support/workload/history.ts";
 import type { Configuration } from "../configuration.ts";
 import type { Topic, Topics } from "./topics.ts";
 

@@ -1,7 +1,7 @@
 // Tracks the incarnations of the simulated topics and gives each partition a history key.
 
 import type { TopicId } from "@varve/model";
-import type { Key, KeyRules } from "../../workload/history.ts";
+import type { Key, KeyRules } from "../../support/workload/history.ts";
 import type { TopicPlan } from "../configuration.ts";
 
 export interface Topic {

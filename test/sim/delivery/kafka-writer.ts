@@ -5,7 +5,7 @@ import { ClusterError, errorName } from "@varve/model";
 import { BatchBuilder } from "@varve/record";
 import { sleep } from "@varve/runtime";
 import { type Decoded, schemas } from "@varve/transport-kafka";
-import { connectWire } from "../../kafka/wire-client.ts";
+import { connectWire } from "../../support/clients/wire-client.ts";
 import type { ClientContext } from "../clients/client.ts";
 import { ledgerTopic, partitionCount } from "./topics.ts";
 import type { TransactionChecker } from "./transaction-checker.ts";

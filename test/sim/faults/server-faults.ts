@@ -1,7 +1,7 @@
 // Faults that hit one server or client. schedule.ts decides when they happen.
 
 import type { Death, Random, SimNode, World } from "@varve/sim";
-import type { History } from "../../workload/history.ts";
+import type { History } from "../../support/workload/history.ts";
 import type { ClusterObserver } from "../cluster-observer.ts";
 import type { LossTracker } from "../loss-tracker.ts";
 import type { SupervisedServer } from "../supervised-server.ts";

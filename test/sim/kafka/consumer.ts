@@ -4,7 +4,7 @@
 import type { ErrorCode } from "@varve/model";
 import { leaderEpochOf, readRecords, walkBatches } from "@varve/record";
 import { sleep } from "@varve/runtime";
-import type { From, Key } from "../../workload/history.ts";
+import type { From, Key } from "../../support/workload/history.ts";
 import type { ConsumerPlan } from "../client-plans.ts";
 import type { ClientContext, ClientLoop } from "../clients/client.ts";
 import { Reads } from "../clients/reads.ts";

@@ -4,7 +4,7 @@
 import { ClusterError, type ErrorCode, errorName } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import { type Decoded, type Draft, schemas } from "@varve/transport-kafka";
-import { connectWire, type WireClient } from "../../kafka/wire-client.ts";
+import { connectWire, type WireClient } from "../../support/clients/wire-client.ts";
 import type { ClientContext } from "../clients/client.ts";
 import { describeViolation } from "../invariants/table.ts";
 import { type ApiName, recoverableErrors } from "./recoverable-errors.ts";

@@ -1,6 +1,6 @@
 // What the simulated Kafka producers and consumers share: their topics and their operation counter.
 
-import type { Operation } from "../../workload/history.ts";
+import type { Operation } from "../../support/workload/history.ts";
 import type { ClientContext } from "../clients/client.ts";
 import { complete } from "../clients/shared-state.ts";
 import type { Topic } from "../clients/topics.ts";

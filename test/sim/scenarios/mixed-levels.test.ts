@@ -1,5 +1,5 @@
 // Nodes move between feature levels in random order, by power cuts, while a client produces.
-// `feature.level.max=1` stands in for the old version; test/upgrade runs the real one.
+// `feature.level.max=1` stands in for the old version; test/system/upgrade runs the real one.
 
 import { supportedFeatureLevels } from "@varve/model";
 import { noFaults } from "@varve/sim";

@@ -4,7 +4,7 @@ import { type ClientPorts, connect, type Varve } from "@varve/client";
 import { defaults, type ServerConfig, serverConfigTable } from "@varve/model";
 import { nodeCompression } from "@varve/runtime/node";
 import { createWorld, noFaults, type SimNode, type World, type WorldFaults } from "@varve/sim";
-import { History } from "../../workload/history.ts";
+import { History } from "../../support/workload/history.ts";
 import { ClusterObserver } from "../cluster-observer.ts";
 import type { ServerPlan } from "../configuration.ts";
 import { whyUnhealthy } from "../health.ts";

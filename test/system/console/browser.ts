@@ -7,7 +7,7 @@ import { delimiter, join } from "node:path";
 import { promisify } from "node:util";
 import { chromium, type Locator, type Page } from "playwright-core";
 import { afterAll, expect, onTestFinished } from "vitest";
-import { bareEnvironment, varve as program } from "../../cli/server-process.ts";
+import { bareEnvironment, varve as program } from "../../support/processes/server-process.ts";
 
 /** Only ends a wait that hangs. */
 export const patience = { timeout: 30_000 };

@@ -7,7 +7,7 @@ import { adminCredentials, openSecurity } from "@varve/cli";
 import { connect } from "@varve/client";
 import { LocalCluster } from "@varve/local-cluster";
 import { afterAll } from "vitest";
-import { bareEnvironment, varve as program } from "../../cli/server-process.ts";
+import { bareEnvironment, varve as program } from "../../support/processes/server-process.ts";
 
 export async function startNodes({ isSecure = false } = {}) {
   const directory = mkdtempSync(join(tmpdir(), "varve-console-"));

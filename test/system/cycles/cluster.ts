@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Supervisor } from "@varve/local-cluster";
 import type { NodeId } from "@varve/model";
-import { bareEnvironment, varve } from "../../cli/server-process.ts";
+import { bareEnvironment, varve } from "../../support/processes/server-process.ts";
 import { Network } from "./network.ts";
 
 const stopMsMax = 60_000;

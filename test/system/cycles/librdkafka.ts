@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { createInterface, type Interface } from "node:readline";
 import type { Writable } from "node:stream";
 import { ClusterError } from "@varve/model";
-import type { SentRecord } from "../../workload/records.ts";
+import type { SentRecord } from "../../support/workload/records.ts";
 import { type LoadClients, type LoadConsumer, type LoadProducer, timeoutMs } from "../load-clients.ts";
 
 const python = process.env.VARVE_TEST_PYTHON ?? "python3";

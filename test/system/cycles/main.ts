@@ -4,7 +4,7 @@
 
 import process from "node:process";
 import type { NodeId } from "@varve/model";
-import { countOf, parseFlags } from "../../flags.ts";
+import { countOf, parseFlags } from "../../support/flags.ts";
 import { Load } from "../load.ts";
 import { NamespacedCluster } from "./cluster.ts";
 import { librdkafkaClients, whyNoLibrdkafka } from "./librdkafka.ts";

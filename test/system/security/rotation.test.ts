@@ -6,8 +6,8 @@ import { connect as connectTls } from "node:tls";
 import { connect, type Varve } from "@varve/client";
 import { splitAddress } from "@varve/runtime";
 import { expect, test, vi } from "vitest";
-import { Pki } from "../../security/pki.ts";
-import { admin, SecureCluster, type SecureNode } from "../../security/secure-cluster.ts";
+import { Pki } from "../../support/security/pki.ts";
+import { admin, SecureCluster, type SecureNode } from "../../support/security/secure-cluster.ts";
 
 const topic = "orders";
 const partitions = 3;

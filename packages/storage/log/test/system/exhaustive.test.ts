@@ -1,0 +1,23 @@
+// Checks the durability guarantees by crashing short histories at every disk operation.
+
+import { expect, test } from "vitest";
+import { everyDeath, everySecondDeath, recoveryAgain, shortHistories } from "../history/exhaustive.ts";
+
+const inFormat2 = shortHistories.map((history) => ({ ...history, name: `${history.name}, in format 2`, raisesFormat: true }));
+
+for (const history of [...shortHistories, ...inFormat2]) {
+  test(`${history.name}: no crash loses acked data or restores truncated data`, async () => {
+    const { histories, effects } = await everyDeath(history, 1_000);
+    expect(histories).toBeGreaterThan(effects);
+  });
+
+  test(`${history.name}: nor does a second crash at any step of recovery`, async () => {
+    const { histories } = await everySecondDeath(history, 50_000, 19, 45);
+    expect(histories).toBeGreaterThan(45);
+  });
+
+  test(`${history.name}: an interrupted recovery is repeated with the same result`, async () => {
+    const { histories } = await recoveryAgain(history, 7_000, 23);
+    expect(histories).toBeGreaterThan(20);
+  });
+}

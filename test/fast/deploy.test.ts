@@ -1,0 +1,101 @@
+// The files in deploy/ agree with the server: its settings, exit codes and metrics.
+
+import { execFile, spawn } from "node:child_process";
+import { once } from "node:events";
+import { existsSync, readFileSync } from "node:fs";
+import type { IncomingMessage } from "node:http";
+import { get } from "node:https";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { readSettingsFile } from "@varve/cli";
+import { exitCodes, loadServerConfig } from "@varve/server";
+import { expect, test } from "vitest";
+import { bareEnvironment, varve } from "../support/processes/server-process.ts";
+import { Pki } from "../support/security/pki.ts";
+import { admin, SecureCluster } from "../support/security/secure-cluster.ts";
+
+const pathOf = (name: string) => join(import.meta.dirname, "../../deploy", name);
+const unitSetting = (key: string) => new RegExp(`^${key}=(.*)$`, "m").exec(readFileSync(pathOf("varve.service"), "utf8"))![1]!;
+
+test("the sample settings are secure, and fit the systemd unit", async () => {
+  const file = { name: "varve.yaml", values: await readSettingsFile(pathOf("varve.yaml")) };
+  const loaded = loadServerConfig({ file, environment: new Map(), flags: new Map([["cluster.id", "AAAAAAAAAAAAAAAAAAAAAQ"]]) });
+  if (loaded.kind === "problems") expect.fail(loaded.problems.join("\n"));
+  expect(loaded.config).toMatchObject({
+    insecure: false,
+    "tls.required": true,
+    "access.control": "enforce",
+    "data.dir": `/var/lib/${unitSetting("StateDirectory")}`,
+  });
+  expect(Number.parseInt(unitSetting("TimeoutStopSec"), 10) * 1000).toBeGreaterThan(loaded.config["shutdown.grace.ms"]);
+});
+
+const dockerfile = readFileSync(pathOf("Dockerfile"), "utf8");
+
+/** The image's variables, with their paths moved into `root`. */
+function imageVariables(root: string): Record<string, string> {
+  const pairs = [.../^ENV (?:.*\\\n)*.*/m.exec(dockerfile)![0].matchAll(/(VARVE_\w+)=(\S+)/g)];
+  return Object.fromEntries(pairs.map(([, name, value]) => [name, value!.replace(/^\/(?:.*\/)?/, `${root}/`)]));
+}
+
+/** Starts a node as the image does, runs the image's health check, and stops the node. */
+async function runAsImage(root: string, configFile: string): Promise<{ readonly isHealthy: boolean; readonly log: string }> {
+  const env = { ...bareEnvironment(), ...imageVariables(root) };
+  const node = spawn(process.execPath, [varve, "server", "-c", configFile], { env, stdio: ["ignore", "pipe", "pipe"] });
+  const log = text(node.stderr);
+  try {
+    await Promise.race([once(node.stdout, "data"), log.then((printed) => Promise.reject(new Error(printed)))]);
+    const [, ...probe] = JSON.parse(/^ +CMD (\[.*)/m.exec(dockerfile)![1]!) as string[];
+    const [exitCode] = await once(execFile(process.execPath, probe, { env }), "exit");
+    node.kill();
+    return { isHealthy: exitCode === 0, log: await log };
+  } finally {
+    node.kill();
+  }
+}
+
+const loopback = "listener: 127.0.0.1:0\nhttp.listener: 127.0.0.1:0\n";
+
+test("a config file overrides the image's defaults, and the health check follows its port and TLS", async () => {
+  using pki = await Pki.create();
+  const { certFile, keyFile } = await pki.node(1);
+  const root = pki.directory;
+  const file = pki.write("varve.yaml", `${loopback}data.dir: ${root}/mounted\ntls.cert.file: ${certFile}\ntls.key.file: ${keyFile}\n`);
+  expect(await runAsImage(root, file)).toMatchObject({ isHealthy: true });
+  expect(["mounted", "data"].map((name) => existsSync(join(root, name)))).toEqual([true, false]);
+});
+
+test("a node that has data in the image's directory keeps it, and names the conflict", async () => {
+  using pki = await Pki.create();
+  const root = pki.directory;
+  await runAsImage(root, pki.write("varve.yaml", loopback));
+  const ended = await runAsImage(root, pki.write("varve.yaml", `${loopback}data.dir: ${root}/mounted\n`));
+  expect(ended).toMatchObject({ isHealthy: true, log: expect.stringContaining(`${root}/data already holds a node's data`) });
+  expect(existsSync(join(root, "mounted"))).toBe(false);
+});
+
+test("a variable that overrides the config file is named", () => {
+  const file = { name: "varve.yaml", values: new Map(Object.entries({ "data.dir": "/a", "node.id": 2 })) };
+  const environment = new Map(Object.entries({ VARVE_DEFAULT_DATA_DIR: "/data", VARVE_DATA_DIR: "/b", VARVE_NODE_ID: "2" }));
+  expect(loadServerConfig({ file, environment, flags: new Map() })).toMatchObject({
+    config: { "data.dir": "/b" },
+    warnings: ["environment variable VARVE_DATA_DIR overrides data.dir in varve.yaml"],
+  });
+});
+
+test("the systemd unit restarts a node only after exits that need no operator", () => {
+  const prevented = unitSetting("RestartPreventExitStatus").split(" ").map(Number);
+  const restarted = Object.entries(exitCodes).filter(([, { code }]) => !prevented.includes(code));
+  expect(restarted.map(([reason]) => reason)).toEqual(["ok", "failed", "diskFailed", "diskFull", "interrupted"]);
+});
+
+test("a secure node exports every metric that the alert rules name", async () => {
+  await using cluster = await SecureCluster.start();
+  const options = { ca: cluster.pki.authority.cert, auth: `${admin.username}:${admin.password}`, agent: false };
+  const response = await new Promise<IncomingMessage>((resolve, reject) => {
+    get(`https://${cluster.nodes[0]!.httpAddress}/metrics`, options, resolve).on("error", reject);
+  });
+  const exported = [...(await text(response)).matchAll(/^# TYPE (\w+) /gm)].map(([, name]) => name);
+  const named = readFileSync(pathOf("alerts.yaml"), "utf8").match(/\b(?:varve|process)_\w+/g)!;
+  expect(named.filter((name) => !exported.includes(name))).toEqual([]);
+});

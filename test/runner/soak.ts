@@ -1,0 +1,88 @@
+// `npm run soak`: repeats the randomized checks with fresh seeds until the time budget is spent.
+// Steps take turns, so a short budget still samples each kind. The last step is allowed to finish.
+
+import { spawnSync } from "node:child_process";
+import { patchNames } from "../sim/bugs/run.ts";
+import { countOf, parseFlags } from "../support/flags.ts";
+import { whyNoLibrdkafka } from "../system/cycles/librdkafka.ts";
+import { finish, type Program, runProgram, vitestProgram } from "./run-program.ts";
+import { nothing, sum } from "./tally.ts";
+
+const usage = "npm run soak -- [--minutes N] [--first-seed N] [STEP …]";
+const { values, positionals } = parseFlags(usage, {
+  allowPositionals: true,
+  options: { minutes: { type: "string", default: "60" }, "first-seed": { type: "string", default: "1" } },
+});
+const deadlineMs = performance.now() + countOf("minutes", values.minutes) * 60_000;
+const firstSeed = Math.max(1, countOf("first-seed", values["first-seed"]));
+
+/** Returns the programs of one pass. Passes count from 0. */
+type Step = (pass: number) => readonly Program[];
+
+/** Named by its command, which reproduces a failure. */
+const command = (line: string): Program => ({ name: line, args: line.split(" ") });
+
+/** Each pass takes the next `count` seeds. */
+function seeded(count: number, line: (count: number, first: number) => string): Step {
+  return (pass) => [command(line(count, firstSeed + pass * count))];
+}
+
+const bugsPerPass = 8;
+const propertyTests = ["codec", "properties", "idempotence", "client/test/faults", "cluster-faults"];
+
+const steps: Readonly<Record<string, Step>> = {
+  patches: (pass) => (pass === 0 ? [command("test/sim/bugs/check-patches.ts")] : []),
+  clusters: seeded(100, (count, first) => `test/sim/main.ts --cluster --seeds ${count} --first-seed ${first}`),
+  kafka: seeded(50, (count, first) => `test/sim/main.ts --cluster --kafka --seeds ${count} --first-seed ${first}`),
+  delivery: seeded(100, (count, first) => `test/sim/main.ts --cluster --delivery --seeds ${count} --first-seed ${first}`),
+  secure: seeded(50, (count, first) => `test/sim/main.ts --cluster --secure --seeds ${count} --first-seed ${first}`),
+  brokers: seeded(200, (count, first) => `test/sim/main.ts --seeds ${count} --first-seed ${first}`),
+  logs: seeded(1_000, (count, first) => `packages/storage/log/test/history/main.ts ${count} ${first}`),
+  raft: seeded(400, (count, first) => `packages/cluster/raft/test/main.ts ${count} ${first}`),
+  controllers: seeded(50, (count, first) => `packages/controller/test/quorum/main.ts ${count} ${first}`),
+  replicas: seeded(400, (count, first) => `packages/broker/test/replication/main.ts ${count} ${first}`),
+  fuzz: (pass) => {
+    const env = { VARVE_PROPERTY_RUNS: "5000", VARVE_FAULT_SEEDS: "100", VARVE_FIRST_SEED: String(firstSeed + pass * 100) };
+    return [{ ...vitestProgram("fuzz", env, propertyTests), isShown: false }];
+  },
+  frames: (pass) => [command(`test/system/kafka-fuzz/main.ts --frames 200000 --seed ${firstSeed + pass}`)],
+  kills: () => [command("test/system/kills/kill-cycles.ts --cycles 50")],
+  network: (pass) => [{ ...command(`test/system/cycles/main.ts --cycles 20 --first ${pass * 20}`), skipReason: whyNoNamespaces }],
+  librdkafka: (pass) => [
+    {
+      ...command(`test/system/cycles/main.ts --kafka --cycles 20 --first ${pass * 20}`),
+      skipReason: () => whyNoNamespaces() ?? whyNoLibrdkafka(),
+    },
+  ],
+  bugs: (pass) =>
+    patchNames()
+      .slice(pass * bugsPerPass, (pass + 1) * bugsPerPass)
+      .map((name) => command(`test/sim/bugs/run.ts ${name}`)),
+};
+
+function whyNoNamespaces(): string | undefined {
+  const { status } = spawnSync("unshare", ["--net", "sh", "-c", "ip link && iptables --version"]);
+  return status === 0 ? undefined : "needs root, unshare, ip and iptables";
+}
+
+/** Ends when a pass has nothing left that can run here. */
+function* programsOf(names: readonly string[]): Iterable<Program> {
+  for (let pass = 0; ; pass++) {
+    const programs = names.flatMap((name) => steps[name]!(pass));
+    yield* programs;
+    if (programs.every((program) => program.skipReason?.() !== undefined)) return;
+  }
+}
+
+const unknown = positionals.filter((name) => !Object.hasOwn(steps, name));
+if (unknown.length > 0) {
+  console.error(`npm run soak: unknown step ${unknown.join(", ")}; choose from ${Object.keys(steps).join(", ")}`);
+  process.exit(2);
+}
+
+let tally = nothing;
+for (const program of programsOf(positionals.length > 0 ? positionals : Object.keys(steps))) {
+  tally = sum(tally, await runProgram(program));
+  if (performance.now() >= deadlineMs) break;
+}
+finish(tally);

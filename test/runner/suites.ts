@@ -1,0 +1,57 @@
+// The programs of the fast and system test tiers, in the order that main.ts runs them.
+
+import { existsSync } from "node:fs";
+import { packageDirectories } from "../../scripts/workspace.mjs";
+import { whyNoEngine } from "../system/compose/compose-engine.ts";
+import { type Program, vitestProgram } from "./run-program.ts";
+
+export interface Suite {
+  readonly name: string;
+  /** `npm test` runs "fast"; CI runs "system" after it. */
+  readonly tier: "fast" | "system";
+  readonly concurrency: number;
+  readonly programs: readonly Program[];
+}
+
+const biome = ["node_modules/@biomejs/biome/bin/biome", "check", "."];
+
+export const suites: readonly Suite[] = [
+  { name: "types", tier: "fast", concurrency: 2, programs: typeChecks() },
+  { name: "style", tier: "fast", concurrency: 1, programs: [{ name: "style", args: biome }] },
+  { name: "unit", tier: "fast", concurrency: 1, programs: [vitestProgram("unit", { VARVE_TEST_TIER: "fast" })] },
+  {
+    name: "cluster",
+    tier: "system",
+    concurrency: 2,
+    // Real processes often wait for timeouts. Simulated time does not depend on the CPU that it gets.
+    programs: [
+      vitestProgram("processes", { VARVE_TEST_TIER: "system" }),
+      seeds("sim clusters", 20, "--cluster"),
+      seeds("sim delivery", 10, "--cluster", "--delivery"),
+      seeds("sim kafka", 3, "--cluster", "--kafka"),
+      seeds("sim secure", 2, "--cluster", "--secure"),
+      seeds("sim seeds", 20),
+    ],
+  },
+  {
+    name: "whole",
+    tier: "system",
+    concurrency: 2,
+    programs: [
+      { name: "compose", args: ["test/system/compose/compose.ts"], isShown: true, skipReason: whyNoEngine },
+      { name: "published packages", args: ["test/system/published/main.ts"], isShown: true },
+      { name: "kafka fuzz", args: ["test/system/kafka-fuzz/main.ts", "--frames", "20000"] },
+    ],
+  },
+];
+
+function seeds(name: string, count: number, ...flags: readonly string[]): Program {
+  return { name, args: ["test/sim/main.ts", ...flags, "--seeds", String(count), "--jobs", "1"], isBackground: true };
+}
+
+/** Source only: tests are checked by running them. */
+function typeChecks(): readonly Program[] {
+  return [...packageDirectories("."), "scripts", "bench"]
+    .filter((directory) => existsSync(`${directory}/tsconfig.json`))
+    .map((directory) => ({ name: `types ${directory}`, args: ["node_modules/typescript/bin/tsc", "-p", directory] }));
+}

@@ -1,0 +1,56 @@
+// Checks of the installed libraries: the documented examples, their types, and bundles.
+
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { rolldown } from "rolldown";
+import { clientPages, exampleAddress, exampleOutput, examplesOf, selfContainedPages } from "../../support/examples.ts";
+import { type Project, root } from "./project.ts";
+
+const tsc = join(root, "node_modules/typescript/bin/tsc");
+
+/** Compiles the examples strictly and runs them. Needs a Node that runs TypeScript and `await using`. */
+export async function checkExamples(project: Project, bootstrap: string): Promise<void> {
+  for (const [index, example] of selfContainedPages.flatMap(examplesOf).entries()) {
+    project.write(`cluster-${index}.mts`, example);
+    await project.run("node", `cluster-${index}.mts`);
+  }
+  for (const [index, page] of clientPages.entries()) {
+    const example = examplesOf(page)[0]!.replace(exampleAddress, bootstrap).replaceAll('"orders"', `"orders-${index}"`);
+    project.write(`client-${index}.mts`, example);
+    assert.match(await project.run("node", `client-${index}.mts`), exampleOutput);
+  }
+  const strictness = { strict: true, exactOptionalPropertyTypes: true, noUncheckedIndexedAccess: true, skipLibCheck: false };
+  const compilerOptions = { ...strictness, target: "es2022", module: "nodenext", types: ["node"], noEmit: true };
+  project.write("tsconfig.json", JSON.stringify({ compilerOptions, include: ["*.mts"] }));
+  await project.run("node", tsc);
+}
+
+/** Type-checks the sources against the project's @types/node, to find calls that the oldest Node lacks. */
+export async function checkNodeApis(project: Project): Promise<void> {
+  const compilerOptions = { types: ["node"], typeRoots: [project.path("node_modules/@types")], rootDir: root };
+  const files = ["cli/src/main.ts", "tools/testing/src/index.ts"].map((entry) => join(root, "packages", entry));
+  project.write("sources.json", JSON.stringify({ extends: join(root, "tsconfig.json"), compilerOptions, files }));
+  const output = await project.run("node", tsc, "-p", "sources.json").catch((error: Error) => error.message);
+  const errors = output.split("\n").filter((line) => line.includes("error TS"));
+  // These have a fallback. Their errors also show that the old types were used.
+  const hasFallback = (line: string) => /node\/(?:compression\.ts.*zstd|disk\.ts.*frsize|lock\.ts.*node:sqlite)/i.test(line);
+  assert.ok(errors.some(hasFallback), output);
+  assert.deepEqual(
+    errors.filter((line) => !hasFallback(line)),
+    [],
+  );
+}
+
+/** Bundles app/bundled.mjs into `target`, which has no node_modules, and runs it there. */
+export async function checkBundles(project: Project, target: Project, bootstrap: string): Promise<void> {
+  const esbuild = (name: string, ...flags: string[]) =>
+    project.run("node_modules/.bin/esbuild", "bundled.mjs", "--bundle", "--platform=node", `--outfile=${target.path(name)}`, ...flags);
+  await esbuild("esbuild.cjs", "--minify");
+  const banner = 'import { createRequire } from "node:module"; const require = createRequire(import.meta.url);';
+  await esbuild("esbuild.mjs", "--format=esm", `--banner:js=${banner}`);
+  await using build = await rolldown({ cwd: project.directory, input: "bundled.mjs", platform: "node" });
+  await build.write({ file: target.path("rolldown.mjs") });
+  for (const name of ["esbuild.cjs", "esbuild.mjs", "rolldown.mjs"]) {
+    assert.equal(await target.run("node", name, bootstrap, name), "done\n");
+  }
+}

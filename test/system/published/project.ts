@@ -1,0 +1,58 @@
+// A user's project directory outside the checkout, with a chosen Node first on its PATH.
+
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { mkdirSync, writeFileSync } from "node:fs";
+import { delimiter, join } from "node:path";
+import { promisify } from "node:util";
+
+export const root: string = join(import.meta.dirname, "../../..");
+
+/** Only ends a command that hangs. */
+const commandMsMax = 300_000;
+
+export class Project {
+  readonly directory: string;
+  readonly #environment: NodeJS.ProcessEnv;
+
+  /** @param nodeDirectory from `installNode`; without it, the machine's Node is used. */
+  constructor(directory: string, nodeDirectory?: string) {
+    this.directory = directory;
+    const inherited = Object.entries(process.env).filter(([name]) => !/^(?:VARVE_|GIT_|NODE_PATH|NODE_COMPILE_CACHE)/.test(name));
+    this.#environment = { ...Object.fromEntries(inherited), VARVE_PROFILES_FILE: join(directory, "profiles.json") };
+    if (nodeDirectory !== undefined) this.#environment.PATH = `${nodeDirectory}${delimiter}${process.env.PATH}`;
+    mkdirSync(directory, { recursive: true });
+  }
+
+  path(name: string): string {
+    return join(this.directory, name);
+  }
+
+  write(name: string, text: string): void {
+    writeFileSync(this.path(name), text);
+  }
+
+  /** @returns standard output. @throws with all output, when the command fails. */
+  async run(file: string, ...args: string[]): Promise<string> {
+    try {
+      return (await promisify(execFile)(file, args, { cwd: this.directory, env: this.#environment, timeout: commandMsMax })).stdout;
+    } catch (error) {
+      const { stdout, message } = error as Error & { readonly stdout: string };
+      throw new Error(`${message}\n${stdout}`);
+    }
+  }
+
+  /** The directory is also the prefix of a `--global` install. */
+  async install(...args: string[]): Promise<void> {
+    await this.run("npm", "install", "--prefix", this.directory, "--prefer-offline", "--no-audit", "--no-fund", ...args);
+  }
+}
+
+/** @returns the directory that holds the `node` executable. */
+export async function installNode(parent: string, version: string): Promise<string> {
+  const project = new Project(join(parent, `node-${version}`));
+  await project.install(`node@${version}`);
+  const nodeDirectory = project.path("node_modules/.bin");
+  assert.equal(await new Project(parent, nodeDirectory).run("node", "--version"), `v${version}\n`);
+  return nodeDirectory;
+}
