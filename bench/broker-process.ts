@@ -58,7 +58,16 @@ export async function spawnBroker(options: BrokerOptions): Promise<BrokerProcess
   const address = `127.0.0.1:${port}`;
   const httpAddress = `127.0.0.1:${httpPort}`;
   const { args, environment } = varveProgram();
-  const flags = ["--data-dir", dataDirectory, "--listener", address, "--http-listener", httpAddress, "--log-level", "warn"];
+  const flags = [
+    "--data-dir",
+    dataDirectory,
+    "--listener",
+    address,
+    "--http-listener",
+    httpAddress,
+    "--log-level",
+    "warn",
+  ];
   const spawnedMs = performance.now();
   const argv = [...(options.nodeFlags ?? []), ...args, "server", ...flags, ...(options.flags ?? [])];
   const child: ChildProcess = spawn(process.execPath, argv, {
@@ -126,7 +135,12 @@ export async function callerWhenListening(address: string, login?: LoadLogin): P
   const [host, port] = address.split(":");
   const network = await loadGrpcNetwork();
   await retry(() => probe(host!, Number(port)));
-  return grpcCaller({ network: login === undefined ? network : loggedIn(network, login), address, clock: nodeClock, isData: true });
+  return grpcCaller({
+    network: login === undefined ? network : loggedIn(network, login),
+    address,
+    clock: nodeClock,
+    isData: true,
+  });
 }
 
 function loggedIn(network: MessageNetwork, { ca, username, password }: LoadLogin): MessageNetwork {
@@ -157,7 +171,8 @@ export async function createTopic(
   const topic = { name, partitionCount, replicationFactor, config: new Map(Object.entries(config)) };
   const outcome = await retry(async () => {
     const [response] = await caller.admin.createTopics([topic], false, new AbortController().signal);
-    if (response?.kind === "failed" && response.failure.code === "INVALID_REPLICATION_FACTOR") throw new Error(response.failure.message);
+    if (response?.kind === "failed" && response.failure.code === "INVALID_REPLICATION_FACTOR")
+      throw new Error(response.failure.message);
     return response;
   });
   if (outcome?.kind !== "ok") throw new Error(`topic ${name}: ${outcome?.failure.message ?? "no response"}`);

@@ -37,7 +37,11 @@ export interface ClusterProcesses extends Pick<LocalCluster, "bootstrap" | "layo
 }
 
 /** Starts a cluster; it may not serve yet when this returns. */
-export async function startProcesses({ directory, dataDirectory, environment = {} }: ClusterOptions): Promise<ClusterProcesses> {
+export async function startProcesses({
+  directory,
+  dataDirectory,
+  environment = {},
+}: ClusterOptions): Promise<ClusterProcesses> {
   const clusterDirectory = dataDirectory ?? mkdtempSync(join(directory || tmpdir(), "varve-bench-cluster-"));
   const program = varveProgram();
   const cluster = await LocalCluster.open({
@@ -48,7 +52,12 @@ export async function startProcesses({ directory, dataDirectory, environment = {
     program: {
       file: process.execPath,
       args: program.args,
-      environment: { ...(process.env as Record<string, string>), ...program.environment, VARVE_LOG_LEVEL: "error", ...environment },
+      environment: {
+        ...(process.env as Record<string, string>),
+        ...program.environment,
+        VARVE_LOG_LEVEL: "error",
+        ...environment,
+      },
     },
     isPretty: false,
     tell: (nodeId, event) => {
@@ -79,7 +88,10 @@ export async function startProcesses({ directory, dataDirectory, environment = {
     },
     async whenServing() {
       const late = new AbortController();
-      const timer = setTimeout(() => late.abort(new Error(`a cluster does not serve after ${startMsMax} ms`)), startMsMax);
+      const timer = setTimeout(
+        () => late.abort(new Error(`a cluster does not serve after ${startMsMax} ms`)),
+        startMsMax,
+      );
       await supervisor.whenServing(late.signal).finally(() => clearTimeout(timer));
     },
     async end() {

@@ -61,7 +61,8 @@ export function figureOf(name: string, { unit, goal }: Measure, samples: readonl
     min: Math.min(...spread),
     max: Math.max(...spread),
     reps: samples.length,
-    goal: goal.kind === "shown" ? "shown" : `${goal.kind} ${"value" in goal ? goal.value : Number(goal.ratio.toFixed(2))}`,
+    goal:
+      goal.kind === "shown" ? "shown" : `${goal.kind} ${"value" in goal ? goal.value : Number(goal.ratio.toFixed(2))}`,
     holds: isLoadLimited && holds === false ? null : holds,
     ...(isLoadLimited ? { note: "the load generator was the limit" } : {}),
   };

@@ -5,7 +5,8 @@ import { tmpdir } from "node:os";
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 
-const usage = "usage: npm run bench -- [--vs kafka] [--rows NAME,…] [--pairs N] [--seconds N] [--minutes N] [--folder PATH] [--quick]";
+const usage =
+  "usage: npm run bench -- [--vs kafka] [--rows NAME,…] [--pairs N] [--seconds N] [--minutes N] [--folder PATH] [--quick]";
 
 export interface Flags {
   readonly isVersus: boolean;
@@ -19,13 +20,23 @@ export interface Flags {
 
 export function readFlags(): Flags {
   const text = { type: "string" } as const;
-  const options = { vs: text, rows: text, pairs: text, seconds: text, minutes: text, folder: text, quick: { type: "boolean" } } as const;
+  const options = {
+    vs: text,
+    rows: text,
+    pairs: text,
+    seconds: text,
+    minutes: text,
+    folder: text,
+    quick: { type: "boolean" },
+  } as const;
   try {
     const { vs, rows, pairs, seconds, minutes, folder, quick = false } = parseArgs({ options }).values;
     if (vs !== undefined && vs !== "kafka") throw new Error(`--vs must be kafka, not "${vs}"`);
-    if (vs !== undefined && minutes !== undefined) throw new Error("--minutes does not apply to --vs; use --rows or --pairs");
+    if (vs !== undefined && minutes !== undefined)
+      throw new Error("--minutes does not apply to --vs; use --rows or --pairs");
     const directory = resolve(folder || tmpdir());
-    if (!existsSync(directory) || !statSync(directory).isDirectory()) throw new Error(`${directory} is not a directory`);
+    if (!existsSync(directory) || !statSync(directory).isDirectory())
+      throw new Error(`${directory} is not a directory`);
     const numbers = { pairs: positive(pairs), seconds: positive(seconds), minutes: positive(minutes) };
     return { isVersus: vs !== undefined, rows: rows?.split(","), ...numbers, directory, isQuick: quick };
   } catch (error) {

@@ -70,7 +70,10 @@ async function runRow(row: Row): Promise<readonly Figure[]> {
 
 async function runRows(): Promise<void> {
   let [goals, held, undecided] = [0, 0, 0];
-  const selected = flags.rows === undefined ? rows.filter(({ longSeconds }) => longSeconds === undefined) : selectRows(rows, flags.rows);
+  const selected =
+    flags.rows === undefined
+      ? rows.filter(({ longSeconds }) => longSeconds === undefined)
+      : selectRows(rows, flags.rows);
   for (const row of selected) {
     try {
       for (const { holds, goal } of await runRow(row)) {

@@ -31,7 +31,13 @@ export function tableOf({ row, about, noisyReps, figures }: RowResult): string {
     const ratio = figure.ratio === null ? "" : short(figure.ratio);
     const spread = `${of} ${short(figure.min)}–${short(figure.max)}`;
     const holds = figure.holds === null ? (figure.note ?? "") : figure.holds ? "yes" : "NO";
-    const cells = [figure.name, `${short(figure.value)} ${figure.unit}`, figure.floor === null ? "" : short(figure.floor), ratio, spread];
+    const cells = [
+      figure.name,
+      `${short(figure.value)} ${figure.unit}`,
+      figure.floor === null ? "" : short(figure.floor),
+      ratio,
+      spread,
+    ];
     return `| ${[...cells, figure.goal, holds].join(" | ")} |`;
   });
   const head = ["| measure | median | floor | ratio | min–max | goal | holds |", "|---|---|---|---|---|---|---|"];

@@ -62,9 +62,14 @@ export function bareCell(
 }
 
 /** A job without the fields that the run context supplies. */
-export type LoadOf<Job extends LoadJob> = Job extends LoadJob ? Omit<Job, "servers" | "warmupSeconds" | "seconds"> : never;
+export type LoadOf<Job extends LoadJob> = Job extends LoadJob
+  ? Omit<Job, "servers" | "warmupSeconds" | "seconds">
+  : never;
 
-export function loadCell({ directory, warmupSeconds, seconds }: RunContext, load: LoadOf<LoadJob>): Promise<LoadResult> {
+export function loadCell(
+  { directory, warmupSeconds, seconds }: RunContext,
+  load: LoadOf<LoadJob>,
+): Promise<LoadResult> {
   return runLoad({ ...load, warmupSeconds, seconds } as Load, directory);
 }
 
@@ -91,7 +96,8 @@ const busyShare = 0.9;
 const idleShare = 0.8;
 
 export function throughputSamples(ours: Figures, floor: Figures): Readonly<Record<"throughput" | "cpu", Sample>> {
-  const isLoadLimited = ours.clientCpuSeconds / ours.seconds >= busyShare && ours.serverCpuSeconds / ours.seconds <= idleShare;
+  const isLoadLimited =
+    ours.clientCpuSeconds / ours.seconds >= busyShare && ours.serverCpuSeconds / ours.seconds <= idleShare;
   return {
     throughput: { value: ours.bytesPerSecond / 1e6, floor: floor.bytesPerSecond / 1e6, isLoadLimited },
     cpu: { value: ours.serverCpuSecondsPerGb, floor: floor.serverCpuSecondsPerGb },

@@ -22,7 +22,8 @@ export async function journalGrown(dataDirectory: string, bytesMin: number = jou
   for (;;) {
     const bytes = sizeOf(journal);
     if (bytes >= bytesMin) return;
-    if (performance.now() > deadlineMs) throw new Error(`${journal} holds ${bytes} bytes after ${growMsMax} ms, less than ${bytesMin}`);
+    if (performance.now() > deadlineMs)
+      throw new Error(`${journal} holds ${bytes} bytes after ${growMsMax} ms, less than ${bytesMin}`);
     await delay(pollMs);
   }
 }

@@ -29,7 +29,11 @@ const chunks = [
   },
   { name: "http2", test: /\/transports\/grpc\/src\/node\/(?!grpc-js\/|network\.ts)/, priority: 4 },
   { name: "grpc", test: /\/(?:@grpc\/grpc-js|transports\/grpc\/src\/node)\//, priority: 3 },
-  { name: "server", test: /\/packages\/(?:cluster\/(?:metadata|partition)|storage|controller|broker|server)\//, priority: 2 },
+  {
+    name: "server",
+    test: /\/packages\/(?:cluster\/(?:metadata|partition)|storage|controller|broker|server)\//,
+    priority: 2,
+  },
   {
     name: "command-line",
     test: (id: string) => /\/packages\/cli\/src\/(?!commands\/|main\.ts)/.test(id) && !occasionalModules.test(id),

@@ -6,7 +6,10 @@ import process from "node:process";
 /** These tests compare a page with what the source says, and `--update` makes them write it. */
 const pageTests = ["packages/cli/test/reference.test.ts", "test/fast/limits-page.test.ts"];
 
-for (const args of [["packages/base/proto/generate.ts"], ["node_modules/vitest/vitest.mjs", "run", ...pageTests, "--update"]]) {
+for (const args of [
+  ["packages/base/proto/generate.ts"],
+  ["node_modules/vitest/vitest.mjs", "run", ...pageTests, "--update"],
+]) {
   const { status } = spawnSync(process.execPath, args, { stdio: "inherit" });
   if (status !== 0) process.exit(status ?? 1);
 }

@@ -19,7 +19,9 @@ interface Manifest {
 function withDependencies(directory: string, found: Set<string> = new Set()): ReadonlySet<string> {
   if (found.has(directory)) return found;
   found.add(directory);
-  const { dependencies, optionalDependencies } = JSON.parse(readFileSync(join(directory, "package.json"), "utf8")) as Manifest;
+  const { dependencies, optionalDependencies } = JSON.parse(
+    readFileSync(join(directory, "package.json"), "utf8"),
+  ) as Manifest;
   for (const name of Object.keys({ ...dependencies, ...optionalDependencies })) {
     // The bundle holds the compiled console, which needs none of its libraries.
     if (name === "@varve/console") continue;
@@ -48,7 +50,9 @@ async function layOut(image: string): Promise<void> {
     // A pnpm store entry includes its dependency links. Workspace packages are bundled, so they
     // need only their manifest and links.
     if (store !== undefined) copy(store, image);
-    else for (const name of ["package.json", "node_modules"]) if (existsSync(join(directory, name))) copy(join(directory, name), image);
+    else
+      for (const name of ["package.json", "node_modules"])
+        if (existsSync(join(directory, name))) copy(join(directory, name), image);
   }
   copy(join(root, "proto"), image);
   const bundle = await makeBundle(root, "image");

@@ -4,7 +4,17 @@
 
 import { spawn, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { closeSync, existsSync, mkdirSync, openSync, readFileSync, realpathSync, rmSync, statSync, writeFileSync } from "node:fs";
+import {
+  closeSync,
+  existsSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { constants } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -106,7 +116,8 @@ function underLock(install) {
   try {
     takeLock();
   } catch (error) {
-    if (["EACCES", "EPERM", "EROFS"].includes(error.code)) throw new ReadOnlyError(`cannot write to ${MODULES}: ${error.message}`);
+    if (["EACCES", "EPERM", "EROFS"].includes(error.code))
+      throw new ReadOnlyError(`cannot write to ${MODULES}: ${error.message}`);
     throw error;
   }
   try {
@@ -130,7 +141,8 @@ function takeLock() {
     }
     const holder = lockHolder();
     if (holder === "gone") rmSync(LOCK, { force: true });
-    else if (Date.now() > deadline) throw new LaunchError(`process ${holder} has been installing for too long; end it, or remove ${LOCK}`);
+    else if (Date.now() > deadline)
+      throw new LaunchError(`process ${holder} has been installing for too long; end it, or remove ${LOCK}`);
     else Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, LOCK_POLL_MS);
   }
 }
@@ -272,7 +284,8 @@ function main(command, args) {
     log(`usage: node scripts/launch.mjs ${Object.keys(ENTRIES).join("|")} [arguments]\n`);
     process.exit(2);
   }
-  if (Number.parseInt(process.versions.node, 10) < 20) throw new LaunchError(`Node ${process.versions.node} is too old; use 20 or newer`);
+  if (Number.parseInt(process.versions.node, 10) < 20)
+    throw new LaunchError(`Node ${process.versions.node} is too old; use 20 or newer`);
   const wanted = fingerprint();
   const node = installedNode(wanted) ?? underLock(() => installedNode(wanted) ?? install(wanted));
   const [script] = ENTRIES[command];

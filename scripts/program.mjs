@@ -69,7 +69,11 @@ export function programOf(root, command) {
   if (!isFresh || stamp.folder === undefined)
     return { isFresh, args: [join(root, bundledSources[command])], environment: environmentOf(root) };
   const folder = join(bundlesDirectory(root), stamp.folder);
-  return { isFresh, args: [join(folder, `${command}.cjs`)], environment: { ...environmentOf(root), ...compileCacheIn(folder) } };
+  return {
+    isFresh,
+    args: [join(folder, `${command}.cjs`)],
+    environment: { ...environmentOf(root), ...compileCacheIn(folder) },
+  };
 }
 
 /** Like `programOf`, but rebuilds a stale bundle first. */

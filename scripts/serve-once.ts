@@ -19,7 +19,9 @@ function addressOf(server: ChildProcess): Promise<string> {
       text += piece.toString();
       if (text.includes("\n")) resolve((JSON.parse(text) as { address: string }).address);
     });
-    server.once("exit", (code, signal) => reject(new Error(`the bundled server ended with ${code ?? signal} before it served`)));
+    server.once("exit", (code, signal) =>
+      reject(new Error(`the bundled server ended with ${code ?? signal} before it served`)),
+    );
   });
 }
 
@@ -29,7 +31,16 @@ export async function serveOnce(root: string, bundle: string): Promise<void> {
   // The user's VARVE_* settings must not affect the smoke test.
   const bare = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("VARVE_")));
   const environment = { ...bare, ...environmentOf(root), ...compileCacheIn(bundle) };
-  const settings = ["--data-dir", dataDirectory, "--listener", "127.0.0.1:0", "--http-listener", "127.0.0.1:0", "--log-level", "warn"];
+  const settings = [
+    "--data-dir",
+    dataDirectory,
+    "--listener",
+    "127.0.0.1:0",
+    "--http-listener",
+    "127.0.0.1:0",
+    "--log-level",
+    "warn",
+  ];
   const server = spawn(process.execPath, [join(bundle, "varve.cjs"), "server", ...settings, "--format", "json"], {
     stdio: ["ignore", "pipe", "inherit"],
     env: environment,

@@ -2,7 +2,14 @@
 
 import { subscribe } from "node:diagnostics_channel";
 import type { Http2Session } from "node:http2";
-import { Client, credentials, Server, ServerCredentials, type ServerDuplexStream, type ServerWritableStream } from "@grpc/grpc-js";
+import {
+  Client,
+  credentials,
+  Server,
+  ServerCredentials,
+  type ServerDuplexStream,
+  type ServerWritableStream,
+} from "@grpc/grpc-js";
 import type { BareOptions } from "./protocol.ts";
 
 export const produceMethod = "/varve.bare.Loop/Produce";
@@ -38,7 +45,9 @@ export function serve(
   const server = new Server({ "grpc.max_receive_message_length": messageBytesMax, "grpc.enable_channelz": 0 });
   server.register(method, handle as never, identity, identity, type);
   return new Promise((resolve, reject) =>
-    server.bindAsync("127.0.0.1:0", ServerCredentials.createInsecure(), (error, port) => (error ? reject(error) : resolve(port))),
+    server.bindAsync("127.0.0.1:0", ServerCredentials.createInsecure(), (error, port) =>
+      error ? reject(error) : resolve(port),
+    ),
   );
 }
 

@@ -17,7 +17,12 @@ export async function runProduce(options: BareOptions): Promise<BareResult> {
 }
 
 /** @param serverPids every server process whose CPU time counts. */
-export async function driveProduce(loop: BareLoop, options: BareOptions, port: number, serverPids: readonly number[]): Promise<BareResult> {
+export async function driveProduce(
+  loop: BareLoop,
+  options: BareOptions,
+  port: number,
+  serverPids: readonly number[],
+): Promise<BareResult> {
   const meter = new Meter(loop, options);
   const client = connect(port, options);
   const call = client.makeBidiStreamRequest(produceMethod, identity, identity);

@@ -56,7 +56,8 @@ function handle(call: DuplexCall): void {
   }
 
   function sendAcks(messages: number): void {
-    for (let left = messages; left > 0; left -= acksMax) call.write(acks.subarray(0, ackBytes * Math.min(left, acksMax)));
+    for (let left = messages; left > 0; left -= acksMax)
+      call.write(acks.subarray(0, ackBytes * Math.min(left, acksMax)));
   }
 }
 

@@ -91,7 +91,10 @@ export const bareCells = {
   "replicated-64k": { loop: "replicated", options: { bytes: 65_536, depth: 48, durable: true } },
   "fetch-1m-unread": { loop: "fetch", options: { bytes: 1_048_576, windowBytes: 1_048_576, batchBytes: 0 } },
   "fetch-1m": { loop: "fetch", options: { bytes: 1_048_576, windowBytes: 1_048_576 } },
-  "round-trip-durable": { loop: "produce", options: { bytes: 1_024, depth: 1, durable: true, blocking: true, ringBytes: 1_048_576 } },
+  "round-trip-durable": {
+    loop: "produce",
+    options: { bytes: 1_024, depth: 1, durable: true, blocking: true, ringBytes: 1_048_576 },
+  },
   "paced-1k": { loop: "produce", options: { bytes: 1_152, perSecond: 2_000, durable: true } },
   "paced-1k-replicated": { loop: "replicated", options: { bytes: 1_152, perSecond: 2_000, durable: true } },
   "node-start": { loop: "node-start", options: { count: 20 } },
@@ -109,25 +112,40 @@ const overheadMsMax = 60_000;
 export async function runCell(cell: BareCell, options: Partial<BareOptions> = {}): Promise<BareResult> {
   const flags = Object.entries(options).flatMap(([name, value]) => [`--${name}`, String(value)]);
   const seconds = (options.seconds ?? bareDefaults.seconds) + (options.warmupSeconds ?? bareDefaults.warmupSeconds);
-  const { stdout } = await promisify(execFile)(process.execPath, [join(import.meta.dirname, "run.ts"), cell, ...flags], {
-    timeout: seconds * 1_000 + overheadMsMax,
-  });
+  const { stdout } = await promisify(execFile)(
+    process.execPath,
+    [join(import.meta.dirname, "run.ts"), cell, ...flags],
+    {
+      timeout: seconds * 1_000 + overheadMsMax,
+    },
+  );
   return JSON.parse(stdout) as BareResult;
 }
 
 /** @throws on an unknown name or flag. */
-export function parseCommand(name: string, flags: readonly string[]): { readonly loop: BareLoop; readonly options: BareOptions } {
+export function parseCommand(
+  name: string,
+  flags: readonly string[],
+): { readonly loop: BareLoop; readonly options: BareOptions } {
   const cell: { readonly loop: BareLoop; readonly options: Partial<BareOptions> } | undefined =
-    name in bareCells ? bareCells[name as BareCell] : name in bareLoops ? { loop: name as BareLoop, options: {} } : undefined;
+    name in bareCells
+      ? bareCells[name as BareCell]
+      : name in bareLoops
+        ? { loop: name as BareLoop, options: {} }
+        : undefined;
   if (cell === undefined)
-    throw new Error(`no such cell or loop: ${name}; choose from ${[...Object.keys(bareCells), ...Object.keys(bareLoops)].join(", ")}`);
+    throw new Error(
+      `no such cell or loop: ${name}; choose from ${[...Object.keys(bareCells), ...Object.keys(bareLoops)].join(", ")}`,
+    );
   const options: Record<string, string | number | boolean> = { ...bareDefaults, ...cell.options };
   for (let at = 0; at < flags.length; at += 2) {
     const [flag = "", value = ""] = flags.slice(at, at + 2);
     const option = flag.replace(/^--/, "");
     const current = options[option];
-    if (current === undefined) throw new Error(`no such flag: ${flag}; choose from ${Object.keys(bareDefaults).join(", ")}`);
-    options[option] = typeof current === "string" ? value : typeof current === "boolean" ? value === "true" : Number(value);
+    if (current === undefined)
+      throw new Error(`no such flag: ${flag}; choose from ${Object.keys(bareDefaults).join(", ")}`);
+    options[option] =
+      typeof current === "string" ? value : typeof current === "boolean" ? value === "true" : Number(value);
   }
   return { loop: cell.loop, options: options as unknown as BareOptions };
 }

@@ -61,7 +61,8 @@ function handle(call: DuplexCall): void {
   function onSynced(replica: number, messages: number): void {
     synced[replica] = messages;
     const all = Math.min(...synced);
-    for (; acked < all; acked += Math.min(all - acked, acksMax)) call.write(acks.subarray(0, ackBytes * Math.min(all - acked, acksMax)));
+    for (; acked < all; acked += Math.min(all - acked, acksMax))
+      call.write(acks.subarray(0, ackBytes * Math.min(all - acked, acksMax)));
   }
 }
 

@@ -1,7 +1,16 @@
 // A baseline's output file: either preallocated and overwritten in place, or truncated on each
 // wrap-around so that every write extends it.
 
-import { fdatasync, fdatasyncSync, fsyncSync, ftruncateSync, openSync, unlinkSync, writeSync, writevSync } from "node:fs";
+import {
+  fdatasync,
+  fdatasyncSync,
+  fsyncSync,
+  ftruncateSync,
+  openSync,
+  unlinkSync,
+  writeSync,
+  writevSync,
+} from "node:fs";
 import { join } from "node:path";
 import type { BareOptions } from "./protocol.ts";
 
@@ -23,7 +32,8 @@ export class RingFile {
     this.#extend = extend;
     if (extend) return;
     const zeros = new Uint8Array(zerosBytes);
-    for (let at = 0; at < ringBytes; at += zerosBytes) writeSync(this.#descriptor, zeros, 0, Math.min(zerosBytes, ringBytes - at), at);
+    for (let at = 0; at < ringBytes; at += zerosBytes)
+      writeSync(this.#descriptor, zeros, 0, Math.min(zerosBytes, ringBytes - at), at);
     fsyncSync(this.#descriptor);
   }
 

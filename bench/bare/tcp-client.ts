@@ -14,7 +14,12 @@ export async function runTcp(options: BareOptions): Promise<BareResult> {
   const inbox = Buffer.allocUnsafeSlow(65_536);
   let partialBytes = 0;
   let sentMs = 0;
-  const socket = connect({ host: "127.0.0.1", port: server.port, noDelay: true, onread: { buffer: inbox, callback: receive } });
+  const socket = connect({
+    host: "127.0.0.1",
+    port: server.port,
+    noDelay: true,
+    onread: { buffer: inbox, callback: receive },
+  });
   await new Promise<void>((resolve, reject) => socket.once("connect", resolve).once("error", reject));
 
   function receive(byteLength: number): boolean {

@@ -27,7 +27,8 @@ const server = createServer({ noDelay: true, pauseOnConnect: true }, (accepted) 
   socket.resume();
 
   function sendAcks(frames: number): void {
-    for (let left = frames; left > 0; left -= acksMax) socket.write(acks.subarray(0, ackBytes * Math.min(left, acksMax)));
+    for (let left = frames; left > 0; left -= acksMax)
+      socket.write(acks.subarray(0, ackBytes * Math.min(left, acksMax)));
   }
 
   function receive(byteLength: number): boolean {

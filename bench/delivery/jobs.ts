@@ -9,7 +9,12 @@ export const jobValue: Buffer = Buffer.alloc(1_024, "job");
 /** Fills a new queue with `count` jobs, then times the workers. @returns jobs per second. */
 export type Drain = (queue: string, count: number) => Promise<number>;
 
-export async function fill(varve: Varve, topic: string, count: number, headers?: Record<string, string>): Promise<void> {
+export async function fill(
+  varve: Varve,
+  topic: string,
+  count: number,
+  headers?: Record<string, string>,
+): Promise<void> {
   await varve.admin.createTopic({ name: topic, partitions: partitionCount });
   await using producer = varve.producer();
   for (let sent = 0; sent < count; sent++) {
@@ -20,7 +25,9 @@ export async function fill(varve: Varve, topic: string, count: number, headers?:
 /** Each worker has its own client. The time ends when the last accept is confirmed. */
 export async function drainVarve(bootstrap: readonly string[], topic: string, count: number): Promise<number> {
   await using clients = new AsyncDisposableStack();
-  const varves = await Promise.all(Array.from({ length: workerCount }, async () => clients.use(await connect(bootstrap))));
+  const varves = await Promise.all(
+    Array.from({ length: workerCount }, async () => clients.use(await connect(bootstrap))),
+  );
   await fill(varves[0]!, topic, count);
   const drained = Promise.withResolvers<void>();
   let left = count;

@@ -24,7 +24,9 @@ export async function startKafka(directory: string, resources: AsyncDisposableSt
   if (whyNot !== undefined) throw new Error(whyNot);
   const cluster = resources.use(await Cluster.start("Kafka", 1, directory, properties));
   const source = join(import.meta.dirname, "Delivery.java");
-  const client = resources.use(await startJava(source, cluster.bootstrap("kafka"), ["-Xms512m", "-Xmx512m", "-XX:+UseParallelGC"]));
+  const client = resources.use(
+    await startJava(source, cluster.bootstrap("kafka"), ["-Xms512m", "-Xmx512m", "-XX:+UseParallelGC"]),
+  );
   const lines = createInterface({ input: client.child.stdout });
   return async (...command) => {
     client.child.stdin.write(`${command.join(" ")}\n`);

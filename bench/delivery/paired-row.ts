@@ -21,7 +21,12 @@ type Cell = (topic: string) => Promise<number>;
 /** Untimed pairs, for the JIT compilers. */
 const warmUpPairs = 3;
 
-export function pairedRow(name: string, about: string, measure: Measure, cells: (stage: Stage) => Promise<readonly [Cell, Cell]>): Row {
+export function pairedRow(
+  name: string,
+  about: string,
+  measure: Measure,
+  cells: (stage: Stage) => Promise<readonly [Cell, Cell]>,
+): Row {
   return {
     name,
     about,
@@ -30,14 +35,26 @@ export function pairedRow(name: string, about: string, measure: Measure, cells: 
     measures: { [name]: measure },
     async open({ directory, isQuick }) {
       await using resources = new AsyncDisposableStack();
-      const broker = resources.adopt(await spawnBroker({ directory }), async (started) => void (await started.end("SIGTERM")));
+      const broker = resources.adopt(
+        await spawnBroker({ directory }),
+        async (started) => void (await started.end("SIGTERM")),
+      );
       const bootstrap = [broker.address];
       const varve = resources.use(await connect(bootstrap));
       const kept = resources.use(new AsyncDisposableStack());
-      const [ours, baseline] = await cells({ varve, bootstrap, directory: directory || tmpdir(), resources: kept, isQuick });
+      const [ours, baseline] = await cells({
+        varve,
+        bootstrap,
+        directory: directory || tmpdir(),
+        resources: kept,
+        isQuick,
+      });
       let topicCount = 0;
       const pair = async (at: number) => {
-        const [value, floor] = await interleaved(at, [() => ours(`t${topicCount++}`), () => baseline(`t${topicCount++}`)] as const);
+        const [value, floor] = await interleaved(at, [
+          () => ours(`t${topicCount++}`),
+          () => baseline(`t${topicCount++}`),
+        ] as const);
         return { [name]: { value, floor } };
       };
       for (let at = 0; at < (isQuick ? 0 : warmUpPairs); at++) await pair(at);

@@ -44,7 +44,8 @@ export async function startRabbitMq(parentDirectory: string, resources: AsyncDis
 
 async function drain(url: string, queue: string, count: number): Promise<number> {
   await using connections = new AsyncDisposableStack();
-  const open = async (): Promise<ChannelModel> => connections.adopt(await connect(url, { noDelay: true }), (model) => model.close());
+  const open = async (): Promise<ChannelModel> =>
+    connections.adopt(await connect(url, { noDelay: true }), (model) => model.close());
   const publisher = await (await open()).createConfirmChannel();
   await publisher.assertQueue(queue, { durable: true, arguments: { "x-queue-type": "quorum" } });
   for (let sent = 1; sent <= count; sent++) {

@@ -9,10 +9,16 @@ import type { RunContext } from "../row.ts";
 /** Resolves after the whole response. @throws unless the status is 2xx. */
 export function post(url: string, body: string | Uint8Array, agent?: Agent): Promise<void> {
   return new Promise((resolve, reject) => {
-    const sent = request(url, { method: "POST", agent, headers: { "content-type": "application/json" } }, (response) => {
-      const { statusCode = 0 } = response;
-      response.resume().on("end", () => (statusCode < 300 ? resolve() : reject(new Error(`POST ${url}: status ${statusCode}`))));
-    });
+    const sent = request(
+      url,
+      { method: "POST", agent, headers: { "content-type": "application/json" } },
+      (response) => {
+        const { statusCode = 0 } = response;
+        response
+          .resume()
+          .on("end", () => (statusCode < 300 ? resolve() : reject(new Error(`POST ${url}: status ${statusCode}`))));
+      },
+    );
     sent.on("error", reject).end(body);
   });
 }
@@ -44,14 +50,20 @@ export async function postRepeatedly(
     const before = await readAfter(warmupSeconds);
     const after = await readAfter(seconds);
     const count = after.requests - before.requests;
-    return { requestsPerSecond: (count * 1_000) / (after.ms - before.ms), cpuSecondsPerRequest: (after.cpu - before.cpu) / count };
+    return {
+      requestsPerSecond: (count * 1_000) / (after.ms - before.ms),
+      cpuSecondsPerRequest: (after.cpu - before.cpu) / count,
+    };
   } finally {
     isRunning = false;
     await loops.finally(() => agent.destroy());
   }
 }
 
-/** Calls `received` with the text of a topic's events, from its end on. @returns a function that closes the connection. */
+/**
+ * Calls `received` with the text of a topic's events, from its end on.
+ * @returns a function that closes the connection.
+ */
 export type Subscribe = (address: string, topic: string, received: (text: string) => void) => Promise<() => void>;
 
 export const subscribeBySse: Subscribe = async (address, topic, received) => {

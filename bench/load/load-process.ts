@@ -18,7 +18,15 @@ import { recordCountOf } from "@varve/record";
 import { nodeCompression } from "@varve/runtime/node";
 import type { GrpcCaller } from "@varve/transport-grpc";
 import { callerWhenListening, createTopic, settled } from "../broker-process.ts";
-import { type FetchJob, type LoadJob, type LoadLogin, type LoadResult, loginVariable, type ProduceJob, type SendJob } from "./protocol.ts";
+import {
+  type FetchJob,
+  type LoadJob,
+  type LoadLogin,
+  type LoadResult,
+  loginVariable,
+  type ProduceJob,
+  type SendJob,
+} from "./protocol.ts";
 
 const timeoutMs = 30_000;
 const valueBytes = 1_000;
@@ -40,7 +48,11 @@ async function produce(callers: readonly GrpcCaller[], job: ProduceJob): Promise
     const pace = job.perSecond === undefined ? {} : { perSecond: job.perSecond * share };
     const depth = Math.max(1, Math.round(job.depth * share));
     const call = caller.openProduce({ ready: () => load.pump(), closed: () => {} });
-    const load = new ProduceLoad(call, { partitions, batch, recordCount, acks: "all", timeoutMs, depth, ...pace }, counts);
+    const load = new ProduceLoad(
+      call,
+      { partitions, batch, recordCount, acks: "all", timeoutMs, depth, ...pace },
+      counts,
+    );
     return { call, load };
   });
   for (const { load } of streams) load.start();
@@ -51,10 +63,16 @@ async function produce(callers: readonly GrpcCaller[], job: ProduceJob): Promise
 }
 
 /** Groups the topic's partitions by leader. */
-async function partitionsByLeader(callers: readonly GrpcCaller[], name: string): Promise<ReadonlyMap<GrpcCaller, readonly PartitionId[]>> {
+async function partitionsByLeader(
+  callers: readonly GrpcCaller[],
+  name: string,
+): Promise<ReadonlyMap<GrpcCaller, readonly PartitionId[]>> {
   const { signal } = new AbortController();
   const { admin } = callers[0]!;
-  const [{ brokers }, [outcome]] = await Promise.all([admin.describeCluster(signal), admin.describeTopics([{ name }], signal)]);
+  const [{ brokers }, [outcome]] = await Promise.all([
+    admin.describeCluster(signal),
+    admin.describeTopics([{ name }], signal),
+  ]);
   if (outcome?.kind !== "ok") throw new Error(`topic ${name}: ${outcome?.failure.message ?? "no response"}`);
   const { topicId, partitions } = outcome.value;
   const led = new Map<GrpcCaller, PartitionId[]>();
@@ -97,21 +115,28 @@ async function fetchLog(caller: GrpcCaller, job: FetchJob): Promise<LoadFigures>
  * Writes `batchCount` batches to each partition.
  * @throws if one is rejected.
  */
-async function fill(caller: GrpcCaller, partitions: readonly PartitionId[], batch: Uint8Array, batchCount: number): Promise<void> {
+async function fill(
+  caller: GrpcCaller,
+  partitions: readonly PartitionId[],
+  batch: Uint8Array,
+  batchCount: number,
+): Promise<void> {
   const total = batchCount * partitions.length;
   let sent = 0;
   let stored = 0;
   await new Promise<void>((resolve, reject) => {
     const call = caller.openProduce({
       ready: pump,
-      closed: (error) => (stored === total ? resolve() : reject(error ?? new Error("the stream ended before the log was full"))),
+      closed: (error) =>
+        stored === total ? resolve() : reject(error ?? new Error("the stream ended before the log was full")),
     });
     function pump(): void {
       while (sent < total && sent - stored < fillDepth && call.isReady) {
         const id = partitions[sent % partitions.length]!;
         sent += 1;
         call.send({ acks: "all", timeoutMs, entries: [{ id, leaderEpoch: undefined, batch }] }, (outcome) => {
-          const failure = outcome instanceof Error ? outcome : outcome.find((result) => result.kind === "failed")?.failure;
+          const failure =
+            outcome instanceof Error ? outcome : outcome.find((result) => result.kind === "failed")?.failure;
           if (failure !== undefined) return reject(new Error(failure.message));
           stored += 1;
           if (stored === total) call.end();
@@ -151,7 +176,11 @@ async function run(job: LoadJob): Promise<LoadResult> {
   const callers = await Promise.all(job.servers.map(({ address }) => callerWhenListening(address, login ?? undefined)));
   const caller = callers[0]!;
   const figures =
-    job.kind === "produce" ? await produce(callers, job) : job.kind === "fetch" ? await fetchLog(caller, job) : await send(caller, job);
+    job.kind === "produce"
+      ? await produce(callers, job)
+      : job.kind === "fetch"
+        ? await fetchLog(caller, job)
+        : await send(caller, job);
   // A secure broker serves its metrics only after a login.
   if (login !== null) return figures;
   const delaysMs = await Promise.all(job.servers.map(({ httpAddress }) => loopDelayMs(httpAddress)));

@@ -44,7 +44,8 @@ export class ProduceGaps {
     const sent = this.#ackedMs.map((_, partition) => this.#producer.send(this.#topic, { value, partition }));
     await Promise.race([Promise.all(sent), delay(acknowledgedMsMax, undefined, { ref: false })]);
     if (this.#failure !== undefined) throw this.#failure;
-    if (performance.now() - sinceMs >= acknowledgedMsMax) throw new Error(`no acknowledgement for ${acknowledgedMsMax} ms`);
+    if (performance.now() - sinceMs >= acknowledgedMsMax)
+      throw new Error(`no acknowledgement for ${acknowledgedMsMax} ms`);
     return [...this.#gapsMs];
   }
 

@@ -63,8 +63,15 @@ async function deleteTopic(address: string, name: string): Promise<void> {
 }
 
 /** @param servers one, or all brokers of a cluster. */
-export async function runLoadOn(servers: readonly ServerEndpoint[], load: Load, login?: LoadLogin): Promise<LoadResult> {
-  const job: LoadJob = { ...load, servers: servers.map(({ address, pid, httpAddress }) => ({ address, pid, httpAddress })) };
+export async function runLoadOn(
+  servers: readonly ServerEndpoint[],
+  load: Load,
+  login?: LoadLogin,
+): Promise<LoadResult> {
+  const job: LoadJob = {
+    ...load,
+    servers: servers.map(({ address, pid, httpAddress }) => ({ address, pid, httpAddress })),
+  };
   const program = [...memoryFlags, join(import.meta.dirname, "load-process.ts"), JSON.stringify(job)];
   const { stdout } = await promisify(execFile)(process.execPath, program, {
     env: { ...process.env, [loginVariable]: JSON.stringify(login ?? null) },

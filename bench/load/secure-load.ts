@@ -46,7 +46,11 @@ async function writeSecrets(directory: string): Promise<{ readonly ca: string; r
   const validity = { notBefore: new Date(Date.now() - dayMs), notAfter: new Date(Date.now() + dayMs) };
   const authority = await createAuthority("Benchmark CA", validity);
   const { cert, key } = await issueCertificate(authority, { kind: "node", nodeId: 1, hosts: ["127.0.0.1"] }, validity);
-  const files = Object.entries({ "tls-cert-file": cert, "tls-key-file": key, "super-user-password-file": admin.password });
+  const files = Object.entries({
+    "tls-cert-file": cert,
+    "tls-key-file": key,
+    "super-user-password-file": admin.password,
+  });
   for (const [name, text] of files) writeFileSync(join(directory, name), text, { mode: 0o600 });
   const flags = files.map(([name]) => `--${name}=${join(directory, name)}`);
   return { ca: authority.cert, flags: [...flags, "--access-control=enforce", `--super-users=User:${admin.username}`] };

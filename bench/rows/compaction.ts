@@ -32,7 +32,11 @@ export const compaction: Row = rowOfPairs(
       await fill(writer, keys);
       // A new process, so that the cleaner cannot reuse memory left over from the load.
       await writer.end("SIGTERM");
-      cleaner = await spawnBroker({ directory, dataDirectory: writer.dataDirectory, flags: ["--log-cleaner-backoff-ms", "100"] });
+      cleaner = await spawnBroker({
+        directory,
+        dataDirectory: writer.dataDirectory,
+        flags: ["--log-cleaner-backoff-ms", "100"],
+      });
       return await measure(cleaner, keys);
     } finally {
       await cleaner?.remove();
@@ -68,7 +72,8 @@ async function measure({ address, httpAddress, pid }: BrokerProcess, keys: numbe
   let peakBytes = idleBytes;
   let loopDelaySeconds = 0;
   for (let removed = 0; removed < keys * (versions - 1); ) {
-    if (performance.now() - startMs > waitMsMax) throw new Error(`compaction removed only ${removed} records in ${waitMsMax} ms`);
+    if (performance.now() - startMs > waitMsMax)
+      throw new Error(`compaction removed only ${removed} records in ${waitMsMax} ms`);
     for (let sample = 0; sample < 20; sample++) {
       await delay(10);
       peakBytes = Math.max(peakBytes, residentBytes(pid));

@@ -41,7 +41,8 @@ async function open({ directory }: RunContext, stopBroker: StopBroker): Promise<
       await cluster.whenServing();
       await whenInSync(varve, topic);
       const back = await gaps.settled();
-      const longest = (isLed: boolean) => Math.max(...away.filter((_, partition) => (partitions[partition]!.leader === nodeId) === isLed));
+      const longest = (isLed: boolean) =>
+        Math.max(...away.filter((_, partition) => (partitions[partition]!.leader === nodeId) === isLed));
       return {
         "it led": { value: longest(true) },
         "it led, worst": { value: longest(true) },

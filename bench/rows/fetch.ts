@@ -23,7 +23,15 @@ export const fetch1m: Row = rowOfPairs(
   },
   async (context, at) => {
     const [ours, bare] = await interleaved(at, [
-      () => loadCell(context, { kind: "fetch", topic: "bench", partitionCount: 4, logBytes, batchBytes: 16_384, maxBytes: 1_048_576 }),
+      () =>
+        loadCell(context, {
+          kind: "fetch",
+          topic: "bench",
+          partitionCount: 4,
+          logBytes,
+          batchBytes: 16_384,
+          maxBytes: 1_048_576,
+        }),
       () => bareCell(context, "fetch-1m"),
     ] as const);
     return { ...throughputSamples(ours, bare), ...commonSamples(ours) };

@@ -16,13 +16,20 @@ const connections = 8;
 /** About 170 bytes. */
 function order(id: number): object {
   const items = [{ sku: `sku-${id % 97}`, quantity: 1 + (id % 3) }];
-  return { key: `customer-${id}`, value: { id, status: "paid", total: 19.9 + id, currency: "EUR", at: "2026-05-01T12:00:00Z", items } };
+  return {
+    key: `customer-${id}`,
+    value: { id, status: "paid", total: 19.9 + id, currency: "EUR", at: "2026-05-01T12:00:00Z", items },
+  };
 }
 
-async function startGateway({ directory }: RunContext): Promise<AsyncDisposable & { readonly pid: number; readonly address: string }> {
+async function startGateway({
+  directory,
+}: RunContext): Promise<AsyncDisposable & { readonly pid: number; readonly address: string }> {
   const address = `127.0.0.1:${await freePort()}`;
   await using setup = new AsyncDisposableStack();
-  const broker = setup.adopt(await spawnBroker({ directory, flags: ["--gateway-listener", address] }), (started) => started.remove());
+  const broker = setup.adopt(await spawnBroker({ directory, flags: ["--gateway-listener", address] }), (started) =>
+    started.remove(),
+  );
   await retry(() => post(`http://${address}/v1/topics`, JSON.stringify({ name: topic, partitions: 1 })));
   await settled(broker.pid);
   setup.move();
@@ -55,7 +62,10 @@ export const restProduce: Row = rowOfPairs(
     const perMillion = 1e6 / batchRecords;
     return {
       throughput: { value: ours.requestsPerSecond * batchRecords, floor: bare.requestsPerSecond * batchRecords },
-      "CPU per million records": { value: ours.cpuSecondsPerRequest * perMillion, floor: bare.cpuSecondsPerRequest * perMillion },
+      "CPU per million records": {
+        value: ours.cpuSecondsPerRequest * perMillion,
+        floor: bare.cpuSecondsPerRequest * perMillion,
+      },
     };
   },
 );
@@ -66,7 +76,10 @@ const fanOutMsMax = 60_000;
 const groupSize = 100;
 
 /** Each record reaches every subscriber before the next is produced. */
-async function fanOut(context: RunContext, subscribe: Subscribe): Promise<{ readonly kb: number; readonly cpuMicros: number }> {
+async function fanOut(
+  context: RunContext,
+  subscribe: Subscribe,
+): Promise<{ readonly kb: number; readonly cpuMicros: number }> {
   const count = context.isQuick ? groupSize : 5_000;
   await using gateway = await startGateway(context);
   using closers = new DisposableStack();
@@ -83,7 +96,8 @@ async function fanOut(context: RunContext, subscribe: Subscribe): Promise<{ read
     expected += subscribed;
     await post(`http://${gateway.address}${recordsPath}`, JSON.stringify(order(id)));
     for (const untilMs = performance.now() + fanOutMsMax; received < expected; await delay(5)) {
-      if (performance.now() > untilMs) throw new Error(`${expected - received} records did not reach their subscribers`);
+      if (performance.now() > untilMs)
+        throw new Error(`${expected - received} records did not reach their subscribers`);
     }
   };
   // The first subscriber loads the code and starts the shared read.
@@ -106,11 +120,19 @@ export const subscribers: Row = rowOfPairs(
   {
     name: "subscribers",
     about: `5,000 connections follow one topic and get ${fanOutRecords} records one by one: growth of the broker's resident memory`,
-    measures: { "SSE memory": memoryGoal, "WebSocket memory": memoryGoal, "SSE CPU": cpuShown, "WebSocket CPU": cpuShown },
+    measures: {
+      "SSE memory": memoryGoal,
+      "WebSocket memory": memoryGoal,
+      "SSE CPU": cpuShown,
+      "WebSocket CPU": cpuShown,
+    },
     pairs: 3,
   },
   async (context, at) => {
-    const [sse, socket] = await interleaved(at, [() => fanOut(context, subscribeBySse), () => fanOut(context, subscribeBySocket)] as const);
+    const [sse, socket] = await interleaved(at, [
+      () => fanOut(context, subscribeBySse),
+      () => fanOut(context, subscribeBySocket),
+    ] as const);
     return {
       "SSE memory": { value: sse.kb },
       "WebSocket memory": { value: socket.kb },

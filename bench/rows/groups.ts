@@ -39,14 +39,19 @@ const nearAssigned = { unit: "records/s", goal: { kind: "ratio at least", ratio:
 export const groupConsume: Row = {
   name: "group-consume",
   about: "one group member reads 4 million records of 100 B from 8 partitions, against a consumer without a group",
-  measures: { "by record": nearAssigned, "by batch": nearAssigned, "run, 64 at once by key": { unit: "records/s", goal: shown } },
+  measures: {
+    "by record": nearAssigned,
+    "by batch": nearAssigned,
+    "run, 64 at once by key": { unit: "records/s", goal: shown },
+  },
   open: (context) =>
     onOneBroker(context, async (varve) => {
       const records = context.isQuick ? 100_000 : 4_000_000;
       await varve.admin.createTopic({ name: "bench", partitions: 8 });
       await using producer = varve.producer({ lingerMs: 5 });
       const value = new Uint8Array(100);
-      for (let at = 0; at < records; at += 1) if (!producer.post("bench", { key: `k${at % 10_000}`, value })) await producer.ready();
+      for (let at = 0; at < records; at += 1)
+        if (!producer.post("bench", { key: `k${at % 10_000}`, value })) await producer.ready();
       const range = { from: "earliest", until: "end" } as const;
       const byRecord = (consumer: AsyncIterable<ConsumerRecord>) =>
         rate(records, async (count) => {
@@ -64,7 +69,8 @@ export const groupConsume: Row = {
           () => byRecord(varve.consume("bench", range)),
           () => byBatch(varve.consume("bench", inNewGroup()).batches()),
           () => byBatch(varve.consume("bench", range).batches()),
-          () => rate(records, (count) => varve.run("bench", { ...inNewGroup(), concurrency: 64, orderBy: "key" }, count)),
+          () =>
+            rate(records, (count) => varve.run("bench", { ...inNewGroup(), concurrency: 64, orderBy: "key" }, count)),
         ] as const);
         return {
           "by record": { value: grouped, floor: assigned },
@@ -96,7 +102,8 @@ async function takeoverMs(bootstrap: string, group: string, how: "leave" | "kill
 
 export const groupTakeover: Row = {
   name: "group-takeover",
-  about: "three brokers, default settings: from stopping a member's process to the first record at the member that takes over",
+  about:
+    "three brokers, default settings: from stopping a member's process to the first record at the member that takes over",
   measures: {
     "after a leave": { unit: "ms", goal: { kind: "at most", value: 200 } },
     "after SIGKILL": { unit: "ms", goal: { kind: "at most", value: 2_000 } },
@@ -119,7 +126,8 @@ export const groupTakeover: Row = {
 
 export const idleGroups: Row = {
   name: "idle-groups",
-  about: "one broker, 1,000 groups of 10 members on one client, a partition each; paused, so they heartbeat but do not fetch",
+  about:
+    "one broker, 1,000 groups of 10 members on one client, a partition each; paused, so they heartbeat but do not fetch",
   pairs: 3,
   measures: {
     "broker CPU": { unit: "% of a core", goal: { kind: "at most", value: 15 } },
@@ -131,7 +139,9 @@ export const idleGroups: Row = {
       await varve.admin.createTopic({ name: "bench", partitions: 10 });
       let lost = 0;
       for (let at = 0; at < groups; at += 1) {
-        const members = Array.from({ length: 10 }, () => varve.consume("bench", { group: `bench-${at}`, onLost: () => lost++ }));
+        const members = Array.from({ length: 10 }, () =>
+          varve.consume("bench", { group: `bench-${at}`, onLost: () => lost++ }),
+        );
         for (const member of members) member.pause();
         await Promise.all(members.map((member) => member.ready()));
       }
@@ -142,10 +152,15 @@ export const idleGroups: Row = {
         const before = cpuSeconds(pid);
         await delay(seconds * 1_000);
         const used = cpuSeconds(pid) - before;
-        const stable = (await varve.admin.groups.list()).filter(({ state, memberCount }) => state === "stable" && memberCount === 10);
+        const stable = (await varve.admin.groups.list()).filter(
+          ({ state, memberCount }) => state === "stable" && memberCount === 10,
+        );
         if (stable.length < groups || lost > 0)
           throw new Error(`${stable.length} of ${groups} groups are stable; ${lost} members were fenced`);
-        return { "broker CPU": { value: (100 * used) / seconds }, "broker memory": { value: residentBytes(pid) / 1e6 } };
+        return {
+          "broker CPU": { value: (100 * used) / seconds },
+          "broker memory": { value: residentBytes(pid) / 1e6 },
+        };
       };
     }),
 };

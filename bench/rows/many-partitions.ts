@@ -37,7 +37,13 @@ async function costsOf(partitions: number, { directory, isQuick }: RunContext): 
     const { cpuShare, bytes } = await idle(cluster, isQuick ? quickIdleSeconds : idleSeconds);
     const { killedMs, backMs } = await loseController(cluster, varve);
     await varve.admin.deleteTopics([topic]);
-    return { create: createMs, "idle cpu": cpuShare * 100, memory: bytes / 1e6, "controller killed": killedMs, "broker back": backMs };
+    return {
+      create: createMs,
+      "idle cpu": cpuShare * 100,
+      memory: bytes / 1e6,
+      "controller killed": killedMs,
+      "broker back": backMs,
+    };
   } finally {
     await varve.close();
     await cluster.end();
@@ -48,7 +54,9 @@ async function costsOf(partitions: number, { directory, isQuick }: RunContext): 
 async function createAndWrite({ servers }: ClusterProcesses, varve: Varve, partitions: number): Promise<void> {
   await varve.admin.createTopic({ name: topic, partitions, replicationFactor: servers.length });
   const producer = varve.producer();
-  await Promise.all(Array.from({ length: partitions }, (_, partition) => producer.send(topic, { value: "first", partition })));
+  await Promise.all(
+    Array.from({ length: partitions }, (_, partition) => producer.send(topic, { value: "first", partition })),
+  );
 }
 
 /** Resolves when every log has synced its first record, which writes its leader epoch checkpoint. */
@@ -65,7 +73,10 @@ async function whenSynced({ nodeDirectories }: ClusterProcesses): Promise<void> 
 }
 
 /** Idle CPU and memory, summed over all nodes. */
-async function idle({ servers }: ClusterProcesses, seconds: number): Promise<{ readonly cpuShare: number; readonly bytes: number }> {
+async function idle(
+  { servers }: ClusterProcesses,
+  seconds: number,
+): Promise<{ readonly cpuShare: number; readonly bytes: number }> {
   const sumOf = (measure: (pid: number) => number) => servers.reduce((sum, { pid }) => sum + measure(pid), 0);
   await Promise.all(servers.map(({ pid }) => settled(pid)));
   const before = sumOf(cpuSeconds);
@@ -74,11 +85,15 @@ async function idle({ servers }: ClusterProcesses, seconds: number): Promise<{ r
 }
 
 /** Kills the active controller. Times the failover of its partitions, then its restart and catch-up. */
-async function loseController(cluster: ClusterProcesses, varve: Varve): Promise<{ readonly killedMs: number; readonly backMs: number }> {
+async function loseController(
+  cluster: ClusterProcesses,
+  varve: Varve,
+): Promise<{ readonly killedMs: number; readonly backMs: number }> {
   const { controllerId } = await varve.admin.describeCluster();
   const startMs = performance.now();
   await cluster.supervisor.kill(controllerId);
-  const isOver = ({ leader }: { readonly leader: number | undefined }) => leader !== undefined && leader !== controllerId;
+  const isOver = ({ leader }: { readonly leader: number | undefined }) =>
+    leader !== undefined && leader !== controllerId;
   while (!(await varve.admin.describeTopic(topic)).partitions.every(isOver)) await delay(pollMs);
   const killedMs = performance.now() - startMs;
   const backFromMs = performance.now();
@@ -87,13 +102,21 @@ async function loseController(cluster: ClusterProcesses, varve: Varve): Promise<
   return { killedMs, backMs: performance.now() - backFromMs };
 }
 
-const units = { create: "ms", "idle cpu": "% of a processor", memory: "MB RSS", "controller killed": "ms", "broker back": "ms" } as const;
+const units = {
+  create: "ms",
+  "idle cpu": "% of a processor",
+  memory: "MB RSS",
+  "controller killed": "ms",
+  "broker back": "ms",
+} as const;
 
 export const manyPartitions: Row = rowOfPairs(
   {
     name: "partitions-1000",
     about: `a cluster of 3 brokers with ${many} partitions against one with ${few}, 3 replicas each, all nodes together`,
-    measures: Object.fromEntries(names.map((name) => [name, { unit: units[name], goal: { kind: "ratio at most", ratio: many / few } }])),
+    measures: Object.fromEntries(
+      names.map((name) => [name, { unit: units[name], goal: { kind: "ratio at most", ratio: many / few } }]),
+    ),
     pairs: 3,
   },
   async (context, at) => {

@@ -1,6 +1,15 @@
 // The cost of fsync with 100 partitions, against one partition.
 
-import { commonMeasures, commonSamples, interleaved, loadCell, type Row, rowOfPairs, throughputGoals, throughputSamples } from "../row.ts";
+import {
+  commonMeasures,
+  commonSamples,
+  interleaved,
+  loadCell,
+  type Row,
+  rowOfPairs,
+  throughputGoals,
+  throughputSamples,
+} from "../row.ts";
 import { produceLoad } from "./produce.ts";
 
 const partitionCount = 100;

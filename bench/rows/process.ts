@@ -136,7 +136,8 @@ const loadSeconds = 1;
 
 export const restart: Row = {
   name: "restart",
-  about: "from the start of the process to the first durable acknowledgement on a log of 1 GB, against the same on an empty directory",
+  about:
+    "from the start of the process to the first durable acknowledgement on a log of 1 GB, against the same on an empty directory",
   measures: {
     "after a clean stop": { unit: "ms", goal: { kind: "ratio at most", ratio: 1.5 } },
     "after kill -9 under load": { unit: "ms", goal: { kind: "ratio at most", ratio: 3 } },

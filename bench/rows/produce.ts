@@ -29,7 +29,12 @@ export function produceLoad(
     depth,
     partitionCount = 1,
     isBounded = true,
-  }: { readonly batchBytes?: number; readonly depth: number; readonly partitionCount?: number; readonly isBounded?: boolean },
+  }: {
+    readonly batchBytes?: number;
+    readonly depth: number;
+    readonly partitionCount?: number;
+    readonly isBounded?: boolean;
+  },
 ): LoadOf<ProduceJob> {
   const config = isBounded ? { durability, ...boundedLog } : { durability };
   return { kind: "produce", topic: "bench", partitionCount, config, batchBytes, depth };

@@ -37,17 +37,24 @@ export const queueVersusKafka: Row = pairedRow(
 export const queueDelayed: Row = rowOfPairs(
   {
     name: "queue-delayed",
-    about: "growth of one broker's resident memory while a queue reads past a million 1 KiB jobs that are delayed for a day",
+    about:
+      "growth of one broker's resident memory while a queue reads past a million 1 KiB jobs that are delayed for a day",
     pairs: 1,
     longSeconds: 3,
     measures: { memory: { unit: "MB", goal: { kind: "at most", value: 100 } } },
   },
   async ({ directory, isQuick }) => {
     await using resources = new AsyncDisposableStack();
-    const broker = resources.adopt(await spawnBroker({ directory }), async (started) => void (await started.end("SIGTERM")));
+    const broker = resources.adopt(
+      await spawnBroker({ directory }),
+      async (started) => void (await started.end("SIGTERM")),
+    );
     const varve = resources.use(await connect([broker.address]));
-    await fill(varve, "jobs", isQuick ? 10_000 : 1_000_000, { [queueHeaders.deliverAt]: String(Date.now() + 86_400_000) });
-    for (let partition = 0; partition < partitionCount; partition++) await varve.send("jobs", { value: jobValue, partition });
+    await fill(varve, "jobs", isQuick ? 10_000 : 1_000_000, {
+      [queueHeaders.deliverAt]: String(Date.now() + 86_400_000),
+    });
+    for (let partition = 0; partition < partitionCount; partition++)
+      await varve.send("jobs", { value: jobValue, partition });
     const before = residentBytes(broker.pid);
     let left = partitionCount;
     for await (const job of varve.work("jobs", { group: "bench", deadLetter: false })) {

@@ -15,7 +15,8 @@ const program = join(import.meta.dirname, "..", "load", "copy-topic.ts");
 
 export const replay: Row = {
   name: "replay",
-  about: "replay of 900,000 records of 1 KiB in 6 partitions, fsync: speed against an SDK copy loop, memory against a third of the range",
+  about:
+    "replay of 900,000 records of 1 KiB in 6 partitions, fsync: speed against an SDK copy loop, memory against a third of the range",
   measures: {
     throughput: { unit: "records/s", goal: { kind: "ratio at least", ratio: 0.7 } },
     "peak memory": { unit: "MB", goal: { kind: "ratio at most", ratio: 1.25 } },
@@ -26,7 +27,10 @@ export const replay: Row = {
     const records = perPartition * partitions;
     await using setup = new AsyncDisposableStack();
     const state = setup.use(await mkdtempDisposable(join(directory || tmpdir(), "varve-replay-")));
-    const broker = setup.adopt(await spawnBroker({ directory }), async (started) => void (await started.end("SIGTERM")));
+    const broker = setup.adopt(
+      await spawnBroker({ directory }),
+      async (started) => void (await started.end("SIGTERM")),
+    );
     const varve = setup.use(await connect(broker.address));
     await retry(() => varve.admin.createTopic({ name: "source", partitions }));
     const producer = varve.producer();
@@ -47,7 +51,10 @@ export const replay: Row = {
     const resources = setup.move();
     return {
       async pair(at) {
-        const [whole, loop] = await interleaved(at, [() => copy("replay", perPartition), () => copy("loop", perPartition)] as const);
+        const [whole, loop] = await interleaved(at, [
+          () => copy("replay", perPartition),
+          () => copy("loop", perPartition),
+        ] as const);
         const third = await copy("replay", perPartition / 3);
         return {
           throughput: { value: records / whole.seconds, floor: records / loop.seconds },

@@ -102,7 +102,10 @@ export const replicatedLatency: Row = rowOfPairs(
       p50: { value: ours.p50 / 1_000, floor: alone.p50 / 1_000 },
       p99: { value: ours.p99 / 1_000, floor: alone.p99 / 1_000 },
       max: { value: ours.max / 1_000, floor: alone.max / 1_000 },
-      "p50, one in flight": { value: serialThree.latencyMicros!.p50 / 1_000, floor: serialOne.latencyMicros!.p50 / 1_000 },
+      "p50, one in flight": {
+        value: serialThree.latencyMicros!.p50 / 1_000,
+        floor: serialOne.latencyMicros!.p50 / 1_000,
+      },
       "p50 of the bare loops": {
         value: bareThree.latencyMicros!.p50 / 1_000,
         floor: bareOne.latencyMicros!.p50 / 1_000,

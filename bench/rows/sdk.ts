@@ -5,7 +5,8 @@ import { bareCell, interleaved, loadCell, type Row, rowOfPairs, shown } from "..
 export const oneInFlight: Row = rowOfPairs(
   {
     name: "one-in-flight",
-    about: "the SDK's send of one record of 1 KiB after the other, acks=all, fsync: p50 against a bare bidi round trip with one fdatasync",
+    about:
+      "the SDK's send of one record of 1 KiB after the other, acks=all, fsync: p50 against a bare bidi round trip with one fdatasync",
     measures: {
       p50: { unit: "µs", goal: { kind: "ratio at most", ratio: 2 } },
       p99: { unit: "µs", goal: shown },
@@ -14,7 +15,14 @@ export const oneInFlight: Row = rowOfPairs(
   },
   async (context, at) => {
     const [send, bare, raw] = await interleaved(at, [
-      () => loadCell(context, { kind: "send", topic: "bench", config: { durability: "fsync" }, valueBytes: 1_024, depth: 1 }),
+      () =>
+        loadCell(context, {
+          kind: "send",
+          topic: "bench",
+          config: { durability: "fsync" },
+          valueBytes: 1_024,
+          depth: 1,
+        }),
       () => bareCell(context, "round-trip-durable"),
       () =>
         loadCell(context, {

@@ -36,7 +36,8 @@ const intervalMeasures = Array.from({ length: intervalCount }, (_, at): [string,
 export const sustained: Row = rowOfPairs(
   {
     name: "sustained",
-    about: "3 brokers, fsync, size retention, 1 KiB records at full speed and a tailing consumer: the last third against the first",
+    about:
+      "3 brokers, fsync, size retention, 1 KiB records at full speed and a tailing consumer: the last third against the first",
     pairs: 1,
     longSeconds: 600,
     measures: {
@@ -49,7 +50,10 @@ export const sustained: Row = rowOfPairs(
     },
   },
   async (context) => {
-    const cluster = await startCluster({ directory: context.directory, environment: { VARVE_LOG_RETENTION_CHECK_INTERVAL_MS: "500" } });
+    const cluster = await startCluster({
+      directory: context.directory,
+      environment: { VARVE_LOG_RETENTION_CHECK_INTERVAL_MS: "500" },
+    });
     try {
       await using varve = await connect(cluster.bootstrap);
       return await sustain(cluster, varve, context);
@@ -83,7 +87,9 @@ async function sustain(cluster: ClusterProcesses, varve: Varve, { seconds, isQui
       const interval = await measureInterval(intervalMs, counts, pids, segments);
       intervals.push(interval);
       const memory = interval.residentMb.map(Math.round).join(", ");
-      process.stdout.write(`interval ${intervals.length}: ${Math.round(interval.recordsPerSecond)} records/s; ${memory} MB\n`);
+      process.stdout.write(
+        `interval ${intervals.length}: ${Math.round(interval.recordsPerSecond)} records/s; ${memory} MB\n`,
+      );
     }
   } finally {
     load.stop();
@@ -91,7 +97,8 @@ async function sustain(cluster: ClusterProcesses, varve: Varve, { seconds, isQui
   await producer.flush();
   // Lets the consumer read the last records.
   await delay(500);
-  if (segments.deletedMin === 0) throw new Error("retention deleted no segment on one of the nodes; is --seconds too short?");
+  if (segments.deletedMin === 0)
+    throw new Error("retention deleted no segment on one of the nodes; is --seconds too short?");
 
   const growths = pids.map((_, node) => drift(intervals.map(({ residentMb }) => residentMb[node]!)));
   return {
@@ -110,7 +117,12 @@ async function sustain(cluster: ClusterProcesses, varve: Varve, { seconds, isQui
 }
 
 /** @throws if a send or the consumer failed, or a node exited. */
-async function measureInterval(lengthMs: number, counts: LoadCounts, pids: readonly number[], segments: SegmentWatch): Promise<Interval> {
+async function measureInterval(
+  lengthMs: number,
+  counts: LoadCounts,
+  pids: readonly number[],
+  segments: SegmentWatch,
+): Promise<Interval> {
   const before = { ms: performance.now(), records: counts.records };
   const polls: number[][] = [];
   while (performance.now() < before.ms + lengthMs) {

@@ -43,7 +43,8 @@ export const transactionProduce: Row = pairedRow(
     const durationMs = isQuick ? 300 : 2_000;
     async function inTransactions(topic: string, startMs: number): Promise<number> {
       let count = 0;
-      while (performance.now() < startMs + durationMs) count += await varve.transaction((tx) => write(tx, topic, commitIntervalMs));
+      while (performance.now() < startMs + durationMs)
+        count += await varve.transaction((tx) => write(tx, topic, commitIntervalMs));
       return count;
     }
     async function plain(topic: string): Promise<number> {

@@ -59,9 +59,15 @@ export class Cluster implements AsyncDisposable {
   }
 
   /** The nodes may not serve yet when this resolves. @param properties more settings for Kafka. */
-  static async start(system: System, nodeCount: number, parentDirectory: string, properties: Properties = {}): Promise<Cluster> {
+  static async start(
+    system: System,
+    nodeCount: number,
+    parentDirectory: string,
+    properties: Properties = {},
+  ): Promise<Cluster> {
     const nodes: Addresses[] = [];
-    while (nodes.length < nodeCount) nodes.push({ kafka: await freeAddress(), grpc: await freeAddress(), controller: await freeAddress() });
+    while (nodes.length < nodeCount)
+      nodes.push({ kafka: await freeAddress(), grpc: await freeAddress(), controller: await freeAddress() });
     const cluster = new Cluster(system, mkdtempSync(join(parentDirectory, system)), nodes, properties);
     const starts = await Promise.allSettled(nodes.map((_, index) => cluster.startNode(index)));
     const failure = starts.find((start) => start.status === "rejected");
@@ -76,7 +82,9 @@ export class Cluster implements AsyncDisposable {
 
   /** The end of each node's log. */
   get logs(): string {
-    return this.#processes.map(({ stderr }, index) => `${this.system} node ${index + 1}: ${stderr.slice(-1_500)}`).join("\n");
+    return this.#processes
+      .map(({ stderr }, index) => `${this.system} node ${index + 1}: ${stderr.slice(-1_500)}`)
+      .join("\n");
   }
 
   /** The addresses of the running nodes. */
@@ -90,7 +98,14 @@ export class Cluster implements AsyncDisposable {
     const directory = join(this.directory, `node-${nodeId}`);
     const controllers = this.nodes.map((node) => node.controller);
     if (this.system === "Kafka") {
-      const options = { directory, nodeId, controllers, listener: kafka, properties: this.#properties, jvmOptions: kafkaJvmOptions };
+      const options = {
+        directory,
+        nodeId,
+        controllers,
+        listener: kafka,
+        properties: this.#properties,
+        jvmOptions: kafkaJvmOptions,
+      };
       this.#processes[index] = await startKafkaBroker(options);
       return;
     }
@@ -101,13 +116,17 @@ export class Cluster implements AsyncDisposable {
       listener: grpc,
       "kafka-listener": kafka,
       "cluster-listener": controller,
-      "controller-quorum-voters": controllers.length === 1 ? "" : controllers.map((address, at) => `${at + 1}@${address}`).join(","),
+      "controller-quorum-voters":
+        controllers.length === 1 ? "" : controllers.map((address, at) => `${at + 1}@${address}`).join(","),
       "http-listener": "",
       "log-level": "warn",
     };
     const flags = Object.entries(settings).map(([name, value]) => `--${name}=${value}`);
     const { args, environment } = varveProgram();
-    this.#processes[index] = new Subprocess(process.execPath, [...args, "server", ...flags], { ...process.env, ...environment });
+    this.#processes[index] = new Subprocess(process.execPath, [...args, "server", ...flags], {
+      ...process.env,
+      ...environment,
+    });
   }
 
   killNode(index: number): Promise<void> {

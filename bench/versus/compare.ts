@@ -24,13 +24,18 @@ interface CompareOptions extends Flags {
 /** A failed row is reported and sets the exit code; the remaining rows still run. */
 export async function compare(flags: Flags): Promise<void> {
   const selected = selectRows(rows, flags.rows);
-  const options = { ...flags, pairs: flags.pairs ?? (flags.isQuick ? 1 : 5), seconds: flags.seconds ?? (flags.isQuick ? 0.3 : 2) };
+  const options = {
+    ...flags,
+    pairs: flags.pairs ?? (flags.isQuick ? 1 : 5),
+    seconds: flags.seconds ?? (flags.isQuick ? 0.3 : 2),
+  };
   // kafkajs sets a negative timeout when its request queue is empty.
   process.removeAllListeners("warning").on("warning", ({ name, message }) => {
     if (name !== "TimeoutNegativeWarning") process.stderr.write(`${name}: ${message}\n`);
   });
   const whyNot = whyNoKafka();
-  if (whyNot !== undefined) process.stdout.write(`${whyNot}: running Varve alone, without the Java client. docs/ is not updated.\n\n`);
+  if (whyNot !== undefined)
+    process.stdout.write(`${whyNot}: running Varve alone, without the Java client. docs/ is not updated.\n\n`);
   const canRun = ({ system, client }: Contender) => whyNot === undefined || (system === "Varve" && client !== "Java");
   const testbed = new Testbed(mkdtempSync(join(options.directory, "varve-versus-")));
   cleanUpOnExit(testbed.directory);
@@ -41,7 +46,12 @@ export async function compare(flags: Flags): Promise<void> {
     process.stdout.write(`${row.name}\n`);
     try {
       const series = await runRow(row, contenders, testbed, options);
-      const result = { at: new Date().toISOString(), machine: machine(options.directory), seconds: options.seconds, series };
+      const result = {
+        at: new Date().toISOString(),
+        machine: machine(options.directory),
+        seconds: options.seconds,
+        series,
+      };
       saveResult(row, result, options.isQuick || whyNot !== undefined);
       const table = renderTable([{ ...row, ...result }], varveFirst(row.contenders));
       process.stdout.write(`${table}\ntook ${Math.round((performance.now() - startMs) / 1_000)} s\n\n`);
@@ -57,7 +67,12 @@ export async function compare(flags: Flags): Promise<void> {
   process.exitCode = 1;
 }
 
-async function runRow(row: Row, contenders: readonly Contender[], testbed: Testbed, options: CompareOptions): Promise<readonly Series[]> {
+async function runRow(
+  row: Row,
+  contenders: readonly Contender[],
+  testbed: Testbed,
+  options: CompareOptions,
+): Promise<readonly Series[]> {
   const { pairs, seconds, isQuick } = options;
   await using resources = new AsyncDisposableStack();
   const prepared = [];
@@ -67,7 +82,8 @@ async function runRow(row: Row, contenders: readonly Contender[], testbed: Testb
     prepared.push({ run, series });
   }
   for (let pair = 0; pair < pairs; pair++) {
-    for (const { run, series } of pair % 2 === 0 ? prepared : prepared.toReversed()) series.samples.push(await run(pair));
+    for (const { run, series } of pair % 2 === 0 ? prepared : prepared.toReversed())
+      series.samples.push(await run(pair));
   }
   return prepared.map(({ series }) => series);
 }

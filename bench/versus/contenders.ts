@@ -15,4 +15,8 @@ export const javaOnVarve: Contender = { label: "Varve, Java client", system: "Va
 export const kafkajsOnVarve: Contender = { label: "Varve, kafkajs", system: "Varve", client: "kafkajs" };
 export const javaOnKafka: Contender = { label: "Kafka, Java client", system: "Kafka", client: "Java" };
 export const kafkajsOnKafka: Contender = { label: "Kafka, kafkajs", system: "Kafka", client: "kafkajs" };
-export const platformaticOnKafka: Contender = { label: "Kafka, @platformatic", system: "Kafka", client: "@platformatic/kafka" };
+export const platformaticOnKafka: Contender = {
+  label: "Kafka, @platformatic",
+  system: "Kafka",
+  client: "@platformatic/kafka",
+};

@@ -24,7 +24,9 @@ export class Testbed {
 
   /** The end of every process's log. */
   get logs(): string {
-    const clients = [...this.#clients].map(([name, { subprocess }]) => `${name} client: ${subprocess.stderr.slice(-3_000)}`);
+    const clients = [...this.#clients].map(
+      ([name, { subprocess }]) => `${name} client: ${subprocess.stderr.slice(-3_000)}`,
+    );
     return [...this.#clusters.values().map(({ logs }) => logs), ...clients].join("\n");
   }
 

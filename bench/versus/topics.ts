@@ -87,5 +87,9 @@ function untilAdmin(cluster: Cluster, what: string, attempt: (admin: Admin) => P
 }
 
 function client(cluster: Cluster): Kafka {
-  return new kafkajs.Kafka({ brokers: cluster.bootstrap("kafka"), logLevel: kafkajs.logLevel.NOTHING, retry: { retries: 0 } });
+  return new kafkajs.Kafka({
+    brokers: cluster.bootstrap("kafka"),
+    logLevel: kafkajs.logLevel.NOTHING,
+    retry: { retries: 0 },
+  });
 }

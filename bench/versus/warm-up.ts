@@ -30,7 +30,8 @@ export async function warmUp({ label, round, pids, secondsMax }: WarmUpOptions):
     const before = { seconds: elapsedSeconds(), compiler: compilerSeconds() };
     const speed = await round();
     const compilerLoad = (compilerSeconds() - before.compiler) / (elapsedSeconds() - before.seconds);
-    isWarm = speeds.length + 1 >= roundsMin && speed <= riseMax * Math.max(...speeds) && compilerLoad <= compilerLoadMax;
+    isWarm =
+      speeds.length + 1 >= roundsMin && speed <= riseMax * Math.max(...speeds) && compilerLoad <= compilerLoadMax;
     speeds.push(speed);
     process.stdout.write(` ${Math.round(speed)}${compilerLoad > 0 ? ` (JIT ${Math.round(compilerLoad * 100)}%)` : ""}`);
   } while (!isWarm && elapsedSeconds() < secondsMax);

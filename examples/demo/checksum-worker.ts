@@ -24,9 +24,22 @@ export interface JobResult {
 }
 
 /** The lock is short so that the jobs of a dead worker return soon. */
-const workOptions = { concurrency: 16, lockMs: 1_000, retry: { attempts: 20, backoffMs: 0 }, deadLetter: false } as const;
+const workOptions = {
+  concurrency: 16,
+  lockMs: 1_000,
+  retry: { attempts: 20, backoffMs: 0 },
+  deadLetter: false,
+} as const;
 
-async function work({ name, bootstrap, credentials, group, jobTopic, resultTopic, fatalJob }: WorkerSettings): Promise<void> {
+async function work({
+  name,
+  bootstrap,
+  credentials,
+  group,
+  jobTopic,
+  resultTopic,
+  fatalJob,
+}: WorkerSettings): Promise<void> {
   await using varve = await connect(bootstrap, credentials);
   let jobs = 0;
   const worker = varve.work(jobTopic, { group, ...workOptions }, async (job) => {

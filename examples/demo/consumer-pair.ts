@@ -56,7 +56,8 @@ export class ConsumerPair {
   untilSharing(): Promise<void> {
     return this.#until("share the topic", async () => {
       const { state, members } = await this.#options.varve.admin.groups.describe(groupId, this.#options);
-      const hasJoined = ({ child }: Member) => members.some(({ settings }) => settings.clientId === `varve-cli-${child.pid}`);
+      const hasJoined = ({ child }: Member) =>
+        members.some(({ settings }) => settings.clientId === `varve-cli-${child.pid}`);
       return state === "stable" && hasJoined(this.victim) && hasJoined(this.survivor);
     });
   }
@@ -65,7 +66,10 @@ export class ConsumerPair {
   untilCaughtUp(): Promise<void> {
     return this.#until("read every record", async () => {
       const { lag, partitions } = await this.#options.varve.admin.groups.lag(groupId, this.#options);
-      return lag === 0 && this.#seen.size === partitions.reduce((sum, { partition, end }) => sum + end - this.#startOf(partition), 0);
+      return (
+        lag === 0 &&
+        this.#seen.size === partitions.reduce((sum, { partition, end }) => sum + end - this.#startOf(partition), 0)
+      );
     });
   }
 
@@ -88,7 +92,12 @@ export class ConsumerPair {
     );
     // The IPC channel ends the consumer if this process is killed.
     const child = spawn(program.file, [...program.args, ...args], { env, stdio: ["ignore", "pipe", "inherit", "ipc"] });
-    const member: Member = { child, closed: new Promise((resolve) => child.once("close", resolve)), partitions: new Set(), records: 0 };
+    const member: Member = {
+      child,
+      closed: new Promise((resolve) => child.once("close", resolve)),
+      partitions: new Set(),
+      records: 0,
+    };
     createInterface({ input: child.stdout! }).on("line", (line) => {
       // A process that is being killed may leave half a line.
       if (child.killed) return;
@@ -107,7 +116,11 @@ export class ConsumerPair {
 
   async #until(goal: string, isReached: () => Promise<boolean>): Promise<void> {
     const deadlineMs = performance.now() + waitMsMax;
-    while (performance.now() < deadlineMs && this.victim.child.exitCode === null && this.survivor.child.exitCode === null) {
+    while (
+      performance.now() < deadlineMs &&
+      this.victim.child.exitCode === null &&
+      this.survivor.child.exitCode === null
+    ) {
       try {
         if (await isReached()) return;
       } catch (error) {

@@ -5,8 +5,10 @@ import process from "node:process";
 export const isTerminal = process.stdout.isTTY === true;
 const redrawMs = 100;
 
-export const bold = (text: string) => (isTerminal && process.env.NO_COLOR === undefined ? `\u001b[1m${text}\u001b[22m` : text);
-export const dim = (text: string) => (isTerminal && process.env.NO_COLOR === undefined ? `\u001b[2m${text}\u001b[22m` : text);
+export const bold = (text: string) =>
+  isTerminal && process.env.NO_COLOR === undefined ? `\u001b[1m${text}\u001b[22m` : text;
+export const dim = (text: string) =>
+  isTerminal && process.env.NO_COLOR === undefined ? `\u001b[2m${text}\u001b[22m` : text;
 
 export function say(text: string): void {
   process.stdout.write(`${text}\n`);
@@ -20,7 +22,10 @@ export function report(label: string, outcome: string): void {
 /** Shows live progress on a terminal. Returns a function that stops it. */
 export function watch(label: string, outcome: () => string): () => void {
   if (!isTerminal) return () => undefined;
-  const timer = setInterval(() => process.stdout.write(`\r\u001b[K  ${bold(label.padEnd(9))} ${outcome()} …`), redrawMs);
+  const timer = setInterval(
+    () => process.stdout.write(`\r\u001b[K  ${bold(label.padEnd(9))} ${outcome()} …`),
+    redrawMs,
+  );
   return () => clearInterval(timer);
 }
 

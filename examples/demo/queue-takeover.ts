@@ -74,15 +74,27 @@ async function runWorker(
   isDone: (child: ChildProcess) => Promise<boolean>,
 ): Promise<void> {
   const { args, environment } = programOf(root, "demo-worker");
-  const child = spawn(process.execPath, args, { env: { ...environment, ...process.env }, stdio: ["ignore", "inherit", "inherit", "ipc"] });
+  const child = spawn(process.execPath, args, {
+    env: { ...environment, ...process.env },
+    stdio: ["ignore", "inherit", "inherit", "ipc"],
+  });
   const exited = new Promise((resolve) => child.once("exit", resolve));
-  child.send({ name, bootstrap, credentials, group: queueGroupId, jobTopic, resultTopic, fatalJob } satisfies WorkerSettings);
+  child.send({
+    name,
+    bootstrap,
+    credentials,
+    group: queueGroupId,
+    jobTopic,
+    resultTopic,
+    fatalJob,
+  } satisfies WorkerSettings);
   const deadlineMs = performance.now() + waitMsMax;
   try {
     while (!(await isDone(child))) {
       const exit = child.exitCode ?? child.signalCode;
       if (exit !== null) throw new CommandError("failed", `queue worker ${name} exited with ${exit}`);
-      if (performance.now() > deadlineMs) throw new CommandError("failed", `queue worker ${name} did not finish its jobs`);
+      if (performance.now() > deadlineMs)
+        throw new CommandError("failed", `queue worker ${name} did not finish its jobs`);
       await setTimeout(pollMs, undefined, { signal });
     }
   } finally {

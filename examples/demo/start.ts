@@ -21,7 +21,13 @@ import {
   shellWord,
   sized,
 } from "../../packages/cli/src/index.ts";
-import { ClusterError, connect, type PartitionOffset, type Producer, type Varve } from "../../packages/client/src/index.ts";
+import {
+  ClusterError,
+  connect,
+  type PartitionOffset,
+  type Producer,
+  type Varve,
+} from "../../packages/client/src/index.ts";
 import { diffTopics, runReplay } from "../../packages/replay/src/index.ts";
 import { adminFlags, LocalCluster } from "../../packages/tools/local-cluster/src/index.ts";
 import { programOf } from "../../scripts/program.mjs";
@@ -151,7 +157,8 @@ async function writeInventory(producer: Producer, loss: LeaderLoss, signal: Abor
     `node ${nodeId}, leader of ${partitionList(led)}, by SIGKILL during writes: failover took ${bold(`${grouped(loss.gapMs)} ms`)}`,
   );
   ackMs.sort((one, other) => one - other);
-  const quantile = (part: number) => `${(ackMs[Math.min(ackMs.length - 1, Math.floor(part * ackMs.length))] ?? 0).toFixed(1)} ms`;
+  const quantile = (part: number) =>
+    `${(ackMs[Math.min(ackMs.length - 1, Math.floor(part * ackMs.length))] ?? 0).toFixed(1)} ms`;
   const tookS = seconds(startedMs);
   report(
     "written",
@@ -184,15 +191,24 @@ function check(written: Sums, read: Sums): boolean {
   const [before, after] = [written.digest(), read.digest()];
   const isSame = before === after && written.records === read.records;
   if (isSame)
-    report("checked", `count, order within each package, SHA-256 of all records: ${bold("identical")} ${dim(`(${before.slice(0, 16)}…)`)}`);
-  else report("checked", `MISMATCH: ${written.records} records went in with ${before}, ${read.records} came out with ${after}`);
+    report(
+      "checked",
+      `count, order within each package, SHA-256 of all records: ${bold("identical")} ${dim(`(${before.slice(0, 16)}…)`)}`,
+    );
+  else
+    report(
+      "checked",
+      `MISMATCH: ${written.records} records went in with ${before}, ${read.records} came out with ${after}`,
+    );
   return isSame;
 }
 
 async function showTakeover(varve: Varve, consumers: ConsumerPair, signal: AbortSignal): Promise<void> {
   const { victim, survivor } = consumers;
   await consumers.untilCaughtUp();
-  const [a, b] = [victim, survivor].map((member) => `${grouped(member.records)} records of ${partitionList(member.partitions)}`);
+  const [a, b] = [victim, survivor].map(
+    (member) => `${grouped(member.records)} records of ${partitionList(member.partitions)}`,
+  );
   report("shared", `consumer A read ${a}, consumer B ${b}`);
   const records = [];
   for await (const { value } of inventory(join(root, "node_modules"))) {
@@ -218,9 +234,20 @@ async function showReplay(varve: Varve, sinceMs: number, signal: AbortSignal): P
   const from = { timestamp: sinceMs };
   const startedMs = performance.now();
   const { written } = await runReplay(varve, { topic, from, to: { topic: copyTopic } }, { signal });
-  report("replayed", `${grouped(written)} records into ${copyTopic} ${dim(`(${grouped(performance.now() - startedMs)} ms)`)}`);
-  const { equal, missing, extra, changed, reordered } = await diffTopics(varve, { topic, from }, { topic: copyTopic, from }, { signal });
-  report("diff", `${equal ? bold("empty") : "NOT empty"}: ${missing} missing, ${extra} extra, ${changed} changed, ${reordered} reordered`);
+  report(
+    "replayed",
+    `${grouped(written)} records into ${copyTopic} ${dim(`(${grouped(performance.now() - startedMs)} ms)`)}`,
+  );
+  const { equal, missing, extra, changed, reordered } = await diffTopics(
+    varve,
+    { topic, from },
+    { topic: copyTopic, from },
+    { signal },
+  );
+  report(
+    "diff",
+    `${equal ? bold("empty") : "NOT empty"}: ${missing} missing, ${extra} extra, ${changed} changed, ${reordered} reordered`,
+  );
   return equal;
 }
 
@@ -241,7 +268,10 @@ async function demonstrate(cluster: LocalCluster, signal: AbortSignal): Promise<
     const written = await writeInventory(varve.producer({ lingerMs: 5 }), loss, signal);
     const startedMs = performance.now();
     await loss.restart(signal);
-    report("restarted", `the node is up, and its replicas are in sync ${dim(`(${grouped(performance.now() - startedMs)} ms)`)}`);
+    report(
+      "restarted",
+      `the node is up, and its replicas are in sync ${dim(`(${grouped(performance.now() - startedMs)} ms)`)}`,
+    );
     if (!check(written, await readBack(varve, starts, signal))) return false;
     await showTakeover(varve, consumers, signal);
   } finally {
@@ -255,7 +285,10 @@ async function demonstrate(cluster: LocalCluster, signal: AbortSignal): Promise<
 
 function printNextSteps({ bootstrap, kafkaBootstrap, gatewayUrl, supervisor, security }: LocalCluster): void {
   const to = reachingFlags({ bootstrap, security }, new Map(Object.entries(process.env as Record<string, string>)));
-  const kcat = security === undefined ? `kcat -b ${kafkaBootstrap?.split(",")[0]}` : `kcat -F ${shellWord(security.kcatConfigFile)}`;
+  const kcat =
+    security === undefined
+      ? `kcat -b ${kafkaBootstrap?.split(",")[0]}`
+      : `kcat -F ${shellWord(security.kcatConfigFile)}`;
   say("\n  In a second terminal:");
   say(`    npm run -s varve -- topic desc ${topic}${to}`);
   say(`    npm run -s varve -- consume ${topic} --count 3 --format json${to}`);
@@ -281,7 +314,9 @@ async function main(): Promise<number> {
     // The launcher was killed.
     process.on("disconnect", () => end("disconnect"));
   });
-  say(`\n  ${bold("Varve")} · an append-only log; every write is fsynced on its in-sync replicas before it is acknowledged\n`);
+  say(
+    `\n  ${bold("Varve")} · an append-only log; every write is fsynced on its in-sync replicas before it is acknowledged\n`,
+  );
   const isTemporary = !isTerminal && process.env.VARVE_DATA_DIR === undefined;
   const folder = isTemporary ? mkdtempSync(join(tmpdir(), "varve-")) : (process.env.VARVE_DATA_DIR ?? ".data");
   const nodes = new Nodes();

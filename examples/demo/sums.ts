@@ -26,7 +26,8 @@ export class Sums {
   /** Combines the hashes of all packages. */
   digest(): string {
     const all = createHash("sha256");
-    for (const key of [...this.#byPackage.keys()].sort()) all.update(`${key} ${this.#byPackage.get(key)!.copy().digest("hex")}\n`);
+    for (const key of [...this.#byPackage.keys()].sort())
+      all.update(`${key} ${this.#byPackage.get(key)!.copy().digest("hex")}\n`);
     return all.digest("hex");
   }
 }

@@ -29,7 +29,8 @@ export async function startKafkaBroker(options: KafkaBrokerOptions): Promise<Sub
   mkdirSync(options.directory, { recursive: true });
   writeFileSync(config, formatProperties(serverProperties(options)));
   const format = ["format", "--cluster-id", "QXBhY2hlIEthZmthIHRlcw", "--config", config];
-  if (!existsSync(join(options.directory, "data/meta.properties"))) await (await startJava("kafka.tools.StorageTool", format)).output();
+  if (!existsSync(join(options.directory, "data/meta.properties")))
+    await (await startJava("kafka.tools.StorageTool", format)).output();
 
   const broker = await startJava("kafka.Kafka", [config], options.jvmOptions);
   for (const deadline = Date.now() + startTimeoutMs; broker.isRunning && Date.now() < deadline; await sleep(100)) {
@@ -39,7 +40,13 @@ export async function startKafkaBroker(options: KafkaBrokerOptions): Promise<Sub
   throw new Error(`Kafka did not start on ${options.listener}\n${broker.stderr}`);
 }
 
-function serverProperties({ directory, listener, controllers, nodeId = 1, properties }: KafkaBrokerOptions): Properties {
+function serverProperties({
+  directory,
+  listener,
+  controllers,
+  nodeId = 1,
+  properties,
+}: KafkaBrokerOptions): Properties {
   return {
     "node.id": nodeId,
     "process.roles": "broker,controller",

@@ -39,7 +39,11 @@ async function fetchJars(): Promise<void> {
 }
 
 /** @param main A class in the jars, or the path of a Java source file. */
-export async function startJava(main: string, args: readonly string[], jvmOptions: readonly string[] = quickStart): Promise<Subprocess> {
+export async function startJava(
+  main: string,
+  args: readonly string[],
+  jvmOptions: readonly string[] = quickStart,
+): Promise<Subprocess> {
   await fetchJars();
   const logging = `-Dlog4j2.configurationFile=${join(import.meta.dirname, "log4j2.xml")}`;
   return new Subprocess("java", [...jvmOptions, logging, "-cp", join(jars, "*"), main, ...args]);

@@ -28,7 +28,10 @@ export class Subprocess implements AsyncDisposable {
   async output(): Promise<string> {
     this.child.stdin.end();
     const code = await this.exited;
-    if (code !== 0) throw new Error(`${this.child.spawnargs.join(" ")} exited with ${code}\n${this.stdout.slice(-4000)}${this.stderr}`);
+    if (code !== 0)
+      throw new Error(
+        `${this.child.spawnargs.join(" ")} exited with ${code}\n${this.stdout.slice(-4000)}${this.stderr}`,
+      );
     return this.stdout;
   }
 

@@ -25,8 +25,17 @@ const commandChunks = [
     test: /\/packages\/(?:base\/(?!sim|proto\/src\/reflection)|client|transports\/grpc\/src\/(?!node\/))\b/,
     priority: 3,
   },
-  { name: "server", test: /\/packages\/(?:cluster\/(?:raft|metadata|partition)|storage|controller|broker|server)\//, priority: 2 },
-  { name: "command-line", test: /\/packages\/cli\/src\/(?!commands\/|main\.ts)/, except: occasionalModules, priority: 1 },
+  {
+    name: "server",
+    test: /\/packages\/(?:cluster\/(?:raft|metadata|partition)|storage|controller|broker|server)\//,
+    priority: 2,
+  },
+  {
+    name: "command-line",
+    test: /\/packages\/cli\/src\/(?!commands\/|main\.ts)/,
+    except: occasionalModules,
+    priority: 1,
+  },
 ].map(({ test, except, ...chunk }) => ({
   ...chunk,
   test(id) {
@@ -56,7 +65,10 @@ const foreignLoaders = {
     handler: (code) =>
       code
         .replaceAll(/instanceof Error\b/g, "instanceof ErrorOfAnyRealm")
-        .replaceAll("createRequire(import.meta.url)", 'createRequire(typeof __filename === "string" ? __filename : process.argv[1])'),
+        .replaceAll(
+          "createRequire(import.meta.url)",
+          'createRequire(typeof __filename === "string" ? __filename : process.argv[1])',
+        ),
   },
 };
 
@@ -66,7 +78,10 @@ const sharedErrorClass = {
   transform: {
     filter: { id: /model[\\/]src[\\/]errors\.ts$/ },
     handler: (code) =>
-      code.replace(/^export class ClusterError .*?^}/ms, 'import { ClusterError } from "@varve/client";\nexport { ClusterError };'),
+      code.replace(
+        /^export class ClusterError .*?^}/ms,
+        'import { ClusterError } from "@varve/client";\nexport { ClusterError };',
+      ),
   },
 };
 
@@ -91,7 +106,12 @@ export async function buildPackage(source, outputDirectory) {
     ...inputOptions(source),
     // Below node_modules, a search would find the application's tsconfig.json.
     tsconfig: join(root, "tsconfig.json"),
-    plugins: [workspacePackages, prebuiltConsole, source.shares.includes("@varve/client") && sharedErrorClass, isLibrary && foreignLoaders],
+    plugins: [
+      workspacePackages,
+      prebuiltConsole,
+      source.shares.includes("@varve/client") && sharedErrorClass,
+      isLibrary && foreignLoaders,
+    ],
     transform: {
       target: "es2023",
       // Keep in step with `lib` in tsconfig.json, which hides the other built-ins after ES2023.

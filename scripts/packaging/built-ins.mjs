@@ -38,5 +38,6 @@ export function objectGroupBy(items, keyOf) {
 
 /** Jest runs tests in a separate realm, where errors from Node's modules are not `instanceof Error`. */
 export const ErrorOfAnyRealm = {
-  [Symbol.hasInstance]: (value) => value instanceof Error || types.isNativeError(value) || value instanceof DOMException,
+  [Symbol.hasInstance]: (value) =>
+    value instanceof Error || types.isNativeError(value) || value instanceof DOMException,
 };

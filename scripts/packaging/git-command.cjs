@@ -16,7 +16,8 @@ if (existsSync(join(__dirname, "../../pnpm-workspace.yaml"))) {
   import("./cached-command.mjs")
     .then(({ compiledCommand }) => compiledCommand())
     .then(require, (error) => {
-      const advice = error.syscall === undefined ? "" : "; run it once as the user who installed it, or set XDG_CACHE_HOME";
+      const advice =
+        error.syscall === undefined ? "" : "; run it once as the user who installed it, or set XDG_CACHE_HOME";
       console.error(`varve: cannot compile the command: ${error.message}${advice}`);
       process.exit(1);
     });

@@ -8,5 +8,7 @@ if (!(major === 20 ? minor >= 19 : isAtLeast(22, 12))) {
   process.exit(1);
 }
 if (process.argv[2] === "server" && !(major === 22 ? minor >= 23 : isAtLeast(24, 17))) {
-  console.error(`varve: Node ${process.versions.node} lacks HTTP/2 security fixes; run production servers on Node 24.17 or newer`);
+  console.error(
+    `varve: Node ${process.versions.node} lacks HTTP/2 security fixes; run production servers on Node 24.17 or newer`,
+  );
 }

@@ -2,7 +2,16 @@
 // Design: docs/decisions/0013-published-packages.md.
 
 import { execSync } from "node:child_process";
-import { appendFileSync, copyFileSync, cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  appendFileSync,
+  copyFileSync,
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import process from "node:process";
@@ -87,7 +96,9 @@ async function writeLibraryEntries(source: PackageSource, chunks: readonly Outpu
 
 function writeCommandEntry(dist: string): void {
   const versionCheck = readFileSync(join(import.meta.dirname, "node-version.cjs"), "utf8");
-  writeFileSync(join(dist, "varve.cjs"), `#!/usr/bin/env node\n${versionCheck}require("./main.cjs");\n`, { mode: 0o755 });
+  writeFileSync(join(dist, "varve.cjs"), `#!/usr/bin/env node\n${versionCheck}require("./main.cjs");\n`, {
+    mode: 0o755,
+  });
 }
 
 function writeInlinedLicenses(chunks: readonly OutputChunk[], dist: string): void {
@@ -127,4 +138,5 @@ if (argument === undefined || argument.startsWith("-") || extra.length > 0) {
 }
 const destination = resolve(argument);
 mkdirSync(destination, { recursive: true });
-for (const [name, source] of Object.entries(packages)) process.stdout.write(`${await pack(name, source, destination)}\n`);
+for (const [name, source] of Object.entries(packages))
+  process.stdout.write(`${await pack(name, source, destination)}\n`);

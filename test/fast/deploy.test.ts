@@ -15,11 +15,16 @@ import { Pki } from "../support/security/pki.ts";
 import { admin, SecureCluster } from "../support/security/secure-cluster.ts";
 
 const pathOf = (name: string) => join(import.meta.dirname, "../../deploy", name);
-const unitSetting = (key: string) => new RegExp(`^${key}=(.*)$`, "m").exec(readFileSync(pathOf("varve.service"), "utf8"))![1]!;
+const unitSetting = (key: string) =>
+  new RegExp(`^${key}=(.*)$`, "m").exec(readFileSync(pathOf("varve.service"), "utf8"))![1]!;
 
 test("the sample settings are secure, and fit the systemd unit", async () => {
   const file = { name: "varve.yaml", values: await readSettingsFile(pathOf("varve.yaml")) };
-  const loaded = loadServerConfig({ file, environment: new Map(), flags: new Map([["cluster.id", "AAAAAAAAAAAAAAAAAAAAAQ"]]) });
+  const loaded = loadServerConfig({
+    file,
+    environment: new Map(),
+    flags: new Map([["cluster.id", "AAAAAAAAAAAAAAAAAAAAAQ"]]),
+  });
   if (loaded.kind === "problems") expect.fail(loaded.problems.join("\n"));
   expect(loaded.config).toMatchObject({
     insecure: false,
@@ -39,7 +44,10 @@ function imageVariables(root: string): Record<string, string> {
 }
 
 /** Starts a node as the image does, runs the image's health check, and stops the node. */
-async function runAsImage(root: string, configFile: string): Promise<{ readonly isHealthy: boolean; readonly log: string }> {
+async function runAsImage(
+  root: string,
+  configFile: string,
+): Promise<{ readonly isHealthy: boolean; readonly log: string }> {
   const env = { ...bareEnvironment(), ...imageVariables(root) };
   const node = spawn(process.execPath, [varve, "server", "-c", configFile], { env, stdio: ["ignore", "pipe", "pipe"] });
   const log = text(node.stderr);
@@ -60,7 +68,10 @@ test("a config file overrides the image's defaults, and the health check follows
   using pki = await Pki.create();
   const { certFile, keyFile } = await pki.node(1);
   const root = pki.directory;
-  const file = pki.write("varve.yaml", `${loopback}data.dir: ${root}/mounted\ntls.cert.file: ${certFile}\ntls.key.file: ${keyFile}\n`);
+  const file = pki.write(
+    "varve.yaml",
+    `${loopback}data.dir: ${root}/mounted\ntls.cert.file: ${certFile}\ntls.key.file: ${keyFile}\n`,
+  );
   expect(await runAsImage(root, file)).toMatchObject({ isHealthy: true });
   expect(["mounted", "data"].map((name) => existsSync(join(root, name)))).toEqual([true, false]);
 });
@@ -70,13 +81,18 @@ test("a node that has data in the image's directory keeps it, and names the conf
   const root = pki.directory;
   await runAsImage(root, pki.write("varve.yaml", loopback));
   const ended = await runAsImage(root, pki.write("varve.yaml", `${loopback}data.dir: ${root}/mounted\n`));
-  expect(ended).toMatchObject({ isHealthy: true, log: expect.stringContaining(`${root}/data already holds a node's data`) });
+  expect(ended).toMatchObject({
+    isHealthy: true,
+    log: expect.stringContaining(`${root}/data already holds a node's data`),
+  });
   expect(existsSync(join(root, "mounted"))).toBe(false);
 });
 
 test("a variable that overrides the config file is named", () => {
   const file = { name: "varve.yaml", values: new Map(Object.entries({ "data.dir": "/a", "node.id": 2 })) };
-  const environment = new Map(Object.entries({ VARVE_DEFAULT_DATA_DIR: "/data", VARVE_DATA_DIR: "/b", VARVE_NODE_ID: "2" }));
+  const environment = new Map(
+    Object.entries({ VARVE_DEFAULT_DATA_DIR: "/data", VARVE_DATA_DIR: "/b", VARVE_NODE_ID: "2" }),
+  );
   expect(loadServerConfig({ file, environment, flags: new Map() })).toMatchObject({
     config: { "data.dir": "/b" },
     warnings: ["environment variable VARVE_DATA_DIR overrides data.dir in varve.yaml"],

@@ -5,6 +5,8 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 
 test("docs/limits.md matches the constants and settings", async () => {
-  const page = execFileSync(process.execPath, [join(import.meta.dirname, "../../scripts/limits-page/main.ts")], { encoding: "utf8" });
+  const page = execFileSync(process.execPath, [join(import.meta.dirname, "../../scripts/limits-page/main.ts")], {
+    encoding: "utf8",
+  });
   await expect(page).toMatchFileSnapshot("../../docs/limits.md");
 });

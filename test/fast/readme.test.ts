@@ -42,11 +42,18 @@ async function run(path: string): Promise<Ended> {
 test("the README's example compiles", () => {
   expect(examplesOf("README.md")).toHaveLength(1);
   writeFileSync(file, examplesOf("README.md")[0]!);
-  const settings = { extends: "../../../tsconfig.json", include: [".", "../../../../packages/base/model/src/ambient.d.ts"] };
+  const settings = {
+    extends: "../../../tsconfig.json",
+    include: [".", "../../../../packages/base/model/src/ambient.d.ts"],
+  };
   writeFileSync(join(directory, "tsconfig.json"), JSON.stringify(settings));
-  const { stdout, stderr, status } = spawnSync(process.execPath, [join(root, "node_modules/typescript/bin/tsc"), "-p", directory], {
-    encoding: "utf8",
-  });
+  const { stdout, stderr, status } = spawnSync(
+    process.execPath,
+    [join(root, "node_modules/typescript/bin/tsc"), "-p", directory],
+    {
+      encoding: "utf8",
+    },
+  );
   expect({ output: stdout + stderr, status }).toEqual({ output: "", status: 0 });
 });
 
@@ -57,7 +64,9 @@ test("the README's example stores a record and reads it back", async () => {
   expect(await run(file)).toEqual({ output: expect.stringMatching(exampleOutput), code: 0 });
 });
 
-const examples = selfContainedPages.flatMap((page) => examplesOf(page).map((text, at) => ({ page, number: at + 1, text })));
+const examples = selfContainedPages.flatMap((page) =>
+  examplesOf(page).map((text, at) => ({ page, number: at + 1, text })),
+);
 
 test.each(examples)("example $number of $page runs and exits", async ({ text }) => {
   const path = join(testingDirectory, "example.ts");

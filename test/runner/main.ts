@@ -17,7 +17,9 @@ if (unknown.length > 0) {
 
 const tallies: Tally[] = [];
 for (const suite of suites) {
-  const queue = suite.programs.filter((program) => namesOf(suite, program).some((name) => requested.includes(name))).values();
+  const queue = suite.programs
+    .filter((program) => namesOf(suite, program).some((name) => requested.includes(name)))
+    .values();
   const work = async () => {
     for (const program of queue) tallies.push(await runProgram(program));
   };

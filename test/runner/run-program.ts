@@ -46,7 +46,9 @@ export async function runProgram(program: Program): Promise<Tally> {
   const startedAtMs = performance.now();
   const { code, output } = await run(program);
   const tally =
-    report === undefined ? tallyOfExit(code) : tallyOfVitest(existsSync(report) ? readFileSync(report, "utf8") : undefined, code);
+    report === undefined
+      ? tallyOfExit(code)
+      : tallyOfVitest(existsSync(report) ? readFileSync(report, "utf8") : undefined, code);
   const seconds = ((performance.now() - startedAtMs) / 1000).toFixed(1);
   console.log(`${tally.failed === 0 ? "ok    " : "FAILED"} ${name} (${seconds} s)`);
   if (tally.failed > 0 && output !== "") console.log(output.trimEnd());
@@ -62,7 +64,12 @@ export function finish(tally: Tally): void {
   process.exitCode = total.failed === 0 ? 0 : 1;
 }
 
-function run({ args, env, isShown, isBackground }: Program): Promise<{ readonly code: number; readonly output: string }> {
+function run({
+  args,
+  env,
+  isShown,
+  isBackground,
+}: Program): Promise<{ readonly code: number; readonly output: string }> {
   return new Promise((resolve) => {
     const output: Buffer[] = [];
     const child = spawn(process.execPath, args, {

@@ -34,7 +34,10 @@ const steps: Readonly<Record<string, Step>> = {
   patches: (pass) => (pass === 0 ? [command("test/sim/bugs/check-patches.ts")] : []),
   clusters: seeded(100, (count, first) => `test/sim/main.ts --cluster --seeds ${count} --first-seed ${first}`),
   kafka: seeded(50, (count, first) => `test/sim/main.ts --cluster --kafka --seeds ${count} --first-seed ${first}`),
-  delivery: seeded(100, (count, first) => `test/sim/main.ts --cluster --delivery --seeds ${count} --first-seed ${first}`),
+  delivery: seeded(
+    100,
+    (count, first) => `test/sim/main.ts --cluster --delivery --seeds ${count} --first-seed ${first}`,
+  ),
   secure: seeded(50, (count, first) => `test/sim/main.ts --cluster --secure --seeds ${count} --first-seed ${first}`),
   brokers: seeded(200, (count, first) => `test/sim/main.ts --seeds ${count} --first-seed ${first}`),
   logs: seeded(1_000, (count, first) => `packages/storage/log/test/history/main.ts ${count} ${first}`),
@@ -42,12 +45,18 @@ const steps: Readonly<Record<string, Step>> = {
   controllers: seeded(50, (count, first) => `packages/controller/test/quorum/main.ts ${count} ${first}`),
   replicas: seeded(400, (count, first) => `packages/broker/test/replication/main.ts ${count} ${first}`),
   fuzz: (pass) => {
-    const env = { VARVE_PROPERTY_RUNS: "5000", VARVE_FAULT_SEEDS: "100", VARVE_FIRST_SEED: String(firstSeed + pass * 100) };
+    const env = {
+      VARVE_PROPERTY_RUNS: "5000",
+      VARVE_FAULT_SEEDS: "100",
+      VARVE_FIRST_SEED: String(firstSeed + pass * 100),
+    };
     return [{ ...vitestProgram("fuzz", env, propertyTests), isShown: false }];
   },
   frames: (pass) => [command(`test/system/kafka-fuzz/main.ts --frames 200000 --seed ${firstSeed + pass}`)],
   kills: () => [command("test/system/kills/kill-cycles.ts --cycles 50")],
-  network: (pass) => [{ ...command(`test/system/cycles/main.ts --cycles 20 --first ${pass * 20}`), skipReason: whyNoNamespaces }],
+  network: (pass) => [
+    { ...command(`test/system/cycles/main.ts --cycles 20 --first ${pass * 20}`), skipReason: whyNoNamespaces },
+  ],
   librdkafka: (pass) => [
     {
       ...command(`test/system/cycles/main.ts --kafka --cycles 20 --first ${pass * 20}`),

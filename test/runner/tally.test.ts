@@ -15,13 +15,21 @@ test("a program that is judged by its exit code is one test", () => {
 });
 
 test("vitest's report is counted test by test, and what it skipped is named", () => {
-  const tally = tallyOfVitest(report(file("passed", "passed", "passed", "skipped"), file("failed", "passed", "failed", "todo")), 1);
+  const tally = tallyOfVitest(
+    report(file("passed", "passed", "passed", "skipped"), file("failed", "passed", "failed", "todo")),
+    1,
+  );
   expect(formatTally(tally)).toBe("3 passed, 1 failed, 2 skipped");
-  expect(tally.skipReasons).toEqual(['a.test.ts › test 2: marked "skipped" in its file', 'a.test.ts › test 2: marked "todo" in its file']);
+  expect(tally.skipReasons).toEqual([
+    'a.test.ts › test 2: marked "skipped" in its file',
+    'a.test.ts › test 2: marked "todo" in its file',
+  ]);
 });
 
 test("a file that does not load is one failure", () => {
-  expect(formatTally(tallyOfVitest(report(file("failed"), file("passed", "passed")), 1))).toBe("1 passed, 1 failed, 0 skipped");
+  expect(formatTally(tallyOfVitest(report(file("failed"), file("passed", "passed")), 1))).toBe(
+    "1 passed, 1 failed, 0 skipped",
+  );
 });
 
 test("a missing report, an empty run or an unexplained exit code counts as one failure", () => {

@@ -19,7 +19,8 @@ export function* partitionsThatChanged(before: MetadataImage, after: MetadataIma
     const known = change.kind === "changed" ? change.before.partitions : undefined;
     for (const [number, partition] of topic.partitions) {
       const previous = known?.get(number);
-      if (previous !== partition) yield { id: { topicId: topic.topicId, partition: number }, topic, partition, previous };
+      if (previous !== partition)
+        yield { id: { topicId: topic.topicId, partition: number }, topic, partition, previous };
     }
   }
 }

@@ -84,7 +84,9 @@ export class ClusterObserver {
 
   /** Picks a server, weighted by the number of partitions in which it has the role. */
   #pickServer(random: Random, nodesOf: (partition: PartitionImage) => readonly NodeId[]): SupervisedServer | undefined {
-    const partitions = [...(this.#committed?.image.topics.values() ?? [])].flatMap((topic) => [...topic.partitions.values()]);
+    const partitions = [...(this.#committed?.image.topics.values() ?? [])].flatMap((topic) => [
+      ...topic.partitions.values(),
+    ]);
     const found = partitions.flatMap(nodesOf).flatMap((nodeId) => this.#byNodeId.get(nodeId) ?? []);
     const serving = found.filter(({ isUp }) => isUp);
     return serving.length === 0 ? undefined : random.pick(serving);

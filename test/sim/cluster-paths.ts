@@ -56,5 +56,6 @@ function* taken(before: PartitionImage, after: PartitionImage): Iterable<Cluster
     if (before.eligibleReplicas.includes(after.leader)) yield "cluster.led-by-eligible";
   }
   if (before.inSyncReplicas.some((nodeId) => !after.inSyncReplicas.includes(nodeId))) yield "cluster.left-in-sync-set";
-  if (after.inSyncReplicas.some((nodeId) => !before.inSyncReplicas.includes(nodeId))) yield "cluster.joined-in-sync-set";
+  if (after.inSyncReplicas.some((nodeId) => !before.inSyncReplicas.includes(nodeId)))
+    yield "cluster.joined-in-sync-set";
 }

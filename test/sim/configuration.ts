@@ -2,7 +2,14 @@
 // cluster-configuration.ts). As in swarm testing, each seed enables only a subset of the faults.
 
 import { defaults, type ServerConfig, serverConfigTable } from "@varve/model";
-import { drawDiskFaults, drawNetworkFaults, healthyDisk, healthyNetwork, type Random, type WorldFaults } from "@varve/sim";
+import {
+  drawDiskFaults,
+  drawNetworkFaults,
+  healthyDisk,
+  healthyNetwork,
+  type Random,
+  type WorldFaults,
+} from "@varve/sim";
 import type { Value } from "../support/workload/history.ts";
 import { type ConsumerPlan, draw, drawConsumer, drawProducers, type ProducerPlan } from "./client-plans.ts";
 import type { DeliveryPlan } from "./delivery/plan.ts";
@@ -134,7 +141,8 @@ export function drawTopic(random: Random): TopicPlan {
     ["retention.ms", isRetained && random.chance(0.5) ? String(random.pick([20_000, 60_000])) : "-1"],
   ]);
   if (random.chance(0.2)) config.set("segment.ms", String(random.pick([3_000, 30_000])));
-  if (isRetained && config.get("retention.ms") === "-1") config.set("retention.bytes", String(random.pick([20_000, 100_000])));
+  if (isRetained && config.get("retention.ms") === "-1")
+    config.set("retention.bytes", String(random.pick([20_000, 100_000])));
   return {
     name: "",
     partitionCount: random.pick([1, 1, 2, 4, 8]),

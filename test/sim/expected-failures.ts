@@ -15,7 +15,12 @@ export class ExpectedFailures {
   readonly #isGuaranteed: (partition: string) => boolean;
 
   /** @param isGuaranteed whether the partition with this key must still hold all committed records. */
-  constructor(world: World, corruption: CorruptionInjector, faultsUntilMs: number, isGuaranteed: (partition: string) => boolean) {
+  constructor(
+    world: World,
+    corruption: CorruptionInjector,
+    faultsUntilMs: number,
+    isGuaranteed: (partition: string) => boolean,
+  ) {
     this.#world = world;
     this.#corruption = corruption;
     this.#faultsUntilMs = faultsUntilMs;

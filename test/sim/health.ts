@@ -43,7 +43,12 @@ export function whyUnhealthy(
   return undefined;
 }
 
-function whyPartitionUnhealthy(observer: ClusterObserver, id: PartitionId, image: PartitionImage, isCorrupt: boolean): string | undefined {
+function whyPartitionUnhealthy(
+  observer: ClusterObserver,
+  id: PartitionId,
+  image: PartitionImage,
+  isCorrupt: boolean,
+): string | undefined {
   const { leader, leaderEpoch, replicas, inSyncReplicas, eligibleReplicas, targetReplicas } = image;
   if (leader === undefined) return `no leader among ${replicas}; eligible are ${eligibleReplicas.join() || "none"}`;
   for (const nodeId of replicas) {
@@ -73,7 +78,8 @@ export function differenceBetweenReplicas(
       if (leader === undefined || isCorrupt(id)) continue;
       for (const nodeId of replicas) {
         const difference = differenceOf(observer.server(leader), observer.server(nodeId), id, compactedEnd(id));
-        if (difference !== undefined) return `${name}-${partition} on node ${nodeId} differs from leader ${leader}: ${difference}`;
+        if (difference !== undefined)
+          return `${name}-${partition} on node ${nodeId} differs from leader ${leader}: ${difference}`;
       }
     }
   }
@@ -88,10 +94,12 @@ function differenceOf(
 ): string | undefined {
   const leader = replicaOf(leading, id);
   const follower = replicaOf(following, id);
-  if (leading === undefined || following === undefined || leader === undefined || follower === undefined) return "a replica is missing";
+  if (leading === undefined || following === undefined || leader === undefined || follower === undefined)
+    return "a replica is missing";
   const { logEnd } = leader.log;
   if (follower.log.logEnd !== logEnd) return `it ends at ${follower.log.logEnd}, its leader's at ${logEnd}`;
-  if (leader.highWatermark !== logEnd) return `the high watermark is ${leader.highWatermark}, and the log ends at ${logEnd}`;
+  if (leader.highWatermark !== logEnd)
+    return `the high watermark is ${leader.highWatermark}, and the log ends at ${logEnd}`;
   // The leader is compared with itself only for the high watermark check above.
   if (leading === following) return undefined;
   if (follower.highWatermark !== logEnd) return `it knows the high watermark ${follower.highWatermark} of ${logEnd}`;

@@ -79,12 +79,16 @@ const recoveryPaths: Readonly<Record<string, RegExp>> = {
 export function pathCounts(kind: SeedKind, counts: ReadonlyMap<string, number>): ReadonlyMap<string, number> {
   const names = [...faultKinds[kind].map((fault) => `fault.${fault}`), ...worldFaults];
   const faults = names.map((name) => [name, counts.get(name) ?? 0] as const);
-  const together = kind === "broker" ? [] : Object.entries(clusterPaths).map(([name, about]) => [about, counts.get(name) ?? 0] as const);
+  const together =
+    kind === "broker"
+      ? []
+      : Object.entries(clusterPaths).map(([name, about]) => [about, counts.get(name) ?? 0] as const);
   const paths = Object.entries(recoveryPaths).map(([name, pattern]) => {
     const taken = [...counts].filter(([kind]) => pattern.test(kind));
     return [name, taken.reduce((sum, [, count]) => sum + count, 0)] as const;
   });
-  const queues = kind === "delivery" ? deliveryPaths.map((name) => [name, counts.get(`queue: ${name}`) ?? 0] as const) : [];
+  const queues =
+    kind === "delivery" ? deliveryPaths.map((name) => [name, counts.get(`queue: ${name}`) ?? 0] as const) : [];
   return new Map([...faults, ...paths, ...together, ...queues]);
 }
 

@@ -65,7 +65,10 @@ export async function runDeliveryPhases(sim: Simulation, workload: DeliveryWorkl
   });
   await world.runUntil(() => isHealed);
   await sim.awaitHealthy(recoveryMsMax);
-  await sim.waitFor("too few transactions or jobs succeed", () => world.nowMs >= configuration.timing.busyMs && workload.hasProgressed);
+  await sim.waitFor(
+    "too few transactions or jobs succeed",
+    () => world.nowMs >= configuration.timing.busyMs && workload.hasProgressed,
+  );
   sim.end();
   await workload.converge();
   await finalRestart(sim);
@@ -107,7 +110,8 @@ async function finalRestart(sim: Simulation): Promise<void> {
 async function shutDown(sim: Simulation): Promise<void> {
   const { servers } = sim;
   const held = ["varve_waiting_writes", "varve_grpc_produce_held_bytes", "varve_grpc_streams"] as const;
-  const atRest = () => servers.every(({ ports }) => ports !== undefined && held.every((name) => ports.metrics.value(name) === 0));
+  const atRest = () =>
+    servers.every(({ ports }) => ports !== undefined && held.every((name) => ports.metrics.value(name) === 0));
   await sim.waitFor("a server still holds resources for disconnected clients", atRest);
   let downCount = 0;
   for (const server of servers) {
@@ -122,12 +126,16 @@ async function shutDown(sim: Simulation): Promise<void> {
 /** Checks that no directory of a deleted topic remains. */
 function checkDirectories(sim: Simulation): void {
   const topicIds = new Set<string | undefined>(sim.topics.all.map(({ topicId }) => topicId));
-  const deliveryTopics = sim.configuration.delivery ? topicSpecs(sim.configuration.delivery).map(({ name }) => name) : [];
-  for (const name of [...groupTopics, ...deliveryTopics, ...internalTopicNames]) topicIds.add(sim.observer.topic(name)?.topicId);
+  const deliveryTopics = sim.configuration.delivery
+    ? topicSpecs(sim.configuration.delivery).map(({ name }) => name)
+    : [];
+  for (const name of [...groupTopics, ...deliveryTopics, ...internalTopicNames])
+    topicIds.add(sim.observer.topic(name)?.topicId);
   for (const { name, node } of sim.servers) {
     for (const directory of node.disk.root.names()) {
       const topicId = /^(.{22})-\d+$/.exec(directory)?.[1];
-      if (topicId !== undefined && !topicIds.has(topicId)) sim.report(`${name}: ${directory} belongs to a deleted topic`);
+      if (topicId !== undefined && !topicIds.has(topicId))
+        sim.report(`${name}: ${directory} belongs to a deleted topic`);
     }
   }
 }

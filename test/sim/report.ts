@@ -25,15 +25,18 @@ export class Report {
 
   add(outcome: SeedOutcome): void {
     this.#outcomes.set(outcome.seed, outcome);
-    for (const [kind, count] of Object.entries(outcome.counts)) this.#counts.set(kind, (this.#counts.get(kind) ?? 0) + count);
-    if (outcome.violations.length > 0) this.#fail(outcome.seed, [...outcome.tail.slice(-tailLines), ...outcome.violations]);
+    for (const [kind, count] of Object.entries(outcome.counts))
+      this.#counts.set(kind, (this.#counts.get(kind) ?? 0) + count);
+    if (outcome.violations.length > 0)
+      this.#fail(outcome.seed, [...outcome.tail.slice(-tailLines), ...outcome.violations]);
   }
 
   /** Checks the second run of a seed against the hash of its first. */
   addRepeat(outcome: SeedOutcome): void {
     this.#repeats++;
     const before = this.#outcomes.get(outcome.seed)?.hash;
-    if (before !== outcome.hash) this.#fail(outcome.seed, [`the second run has the hash ${outcome.hash}, the first one had ${before}`]);
+    if (before !== outcome.hash)
+      this.#fail(outcome.seed, [`the second run has the hash ${outcome.hash}, the first one had ${before}`]);
   }
 
   get isGood(): boolean {
@@ -58,7 +61,10 @@ export class Report {
       `${this.#repeats} seeds twice`,
       `${missing.length} paths not taken`,
     ];
-    const never = missing.length === 0 ? [] : [`${this.#mustBeComplete ? "FAILED" : "note"}: never happened: ${missing.join(", ")}`];
+    const never =
+      missing.length === 0
+        ? []
+        : [`${this.#mustBeComplete ? "FAILED" : "note"}: never happened: ${missing.join(", ")}`];
     const fired = `fired: ${[...pathCounts(this.#kind, this.#counts)].map(([name, count]) => `${name} ${count}`).join(", ")}`;
     return `${[...this.#table(), fired, ...never, last.join(", ")].join("\n")}\n`;
   }
@@ -87,8 +93,12 @@ export class Report {
   /** Prints immediately, so that a long batch shows failures early. */
   #fail(seed: number, lines: readonly string[]): void {
     this.#failures++;
-    const options = this.#kind === "broker" ? "" : this.#kind === "cluster" ? "--cluster " : `--cluster --${this.#kind} `;
-    const text = [`seed ${seed} FAILED; again: npm run sim -- ${options}--first-seed ${seed} --trace`, ...lines.map((line) => `  ${line}`)];
+    const options =
+      this.#kind === "broker" ? "" : this.#kind === "cluster" ? "--cluster " : `--cluster --${this.#kind} `;
+    const text = [
+      `seed ${seed} FAILED; again: npm run sim -- ${options}--first-seed ${seed} --trace`,
+      ...lines.map((line) => `  ${line}`),
+    ];
     this.#print(`${text.join("\n")}\n`);
   }
 }

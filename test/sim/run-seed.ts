@@ -54,7 +54,9 @@ export async function runSeed(seed: number, kind: SeedKind): Promise<SeedRecord>
     await (sim.delivery === undefined ? runPhases(sim) : runDeliveryPhases(sim, sim.delivery));
     violations.push(...verdict(sim));
   } catch (error) {
-    violations.push(error instanceof SimulationError ? describe(error) : `the simulation itself failed: ${describe(error)}`);
+    violations.push(
+      error instanceof SimulationError ? describe(error) : `the simulation itself failed: ${describe(error)}`,
+    );
   }
   const { trace } = world;
   const outcome: SeedOutcome = {
@@ -72,14 +74,23 @@ export async function runSeed(seed: number, kind: SeedKind): Promise<SeedRecord>
 }
 
 /** Collects the violations in the history, the fsync proof and the server logs. */
-function verdict({ world, servers, history, topics, proof, expectedFailures, delivery }: Simulation): readonly string[] {
+function verdict({
+  world,
+  servers,
+  history,
+  topics,
+  proof,
+  expectedFailures,
+  delivery,
+}: Simulation): readonly string[] {
   const anomalies = check(history.events).anomalies.map(({ type, key, what }) => `${type}: key ${key}: ${what}`);
   const serverErrors: string[] = [];
   for (const { name, node } of servers) {
     for (const line of node.logBook.lines) {
       const { level, message, timeMs } = line;
       if (level !== "error") world.trace.count(`log: ${message}`);
-      else if (!expectedFailures.mayLogError(line)) serverErrors.push(`at ${timeMs.toFixed(3)} ms ${name} logged an error: ${message}`);
+      else if (!expectedFailures.mayLogError(line))
+        serverErrors.push(`at ${timeMs.toFixed(3)} ms ${name} logged an error: ${message}`);
     }
   }
   // A delivery seed has checkers of its own, and only faults in its history.

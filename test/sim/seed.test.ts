@@ -21,7 +21,9 @@ test("a seed has at least a thousand operations, lasts five virtual minutes, and
   expect(outcome.violations).toEqual([]);
   expect(outcome.operations).toBeGreaterThanOrEqual(operationsMin);
   expect(outcome.virtualMs).toBeGreaterThanOrEqual(configuration.timing.busyMs);
-  expect(history.some((event) => event.f === "poll" && event.isFinal && event.value.some(({ reads }) => reads.length > 0))).toBe(true);
+  expect(
+    history.some((event) => event.f === "poll" && event.isFinal && event.value.some(({ reads }) => reads.length > 0)),
+  ).toBe(true);
 });
 
 test("a cluster seed rebalances groups, compacts both kinds of topic and is deterministic", async () => {
@@ -39,7 +41,16 @@ test("a Kafka seed checks Kafka clients and is deterministic", async () => {
   expect((await runSeed(4, "kafka")).outcome.hash).toBe(outcome.hash);
 });
 
-const outcome: SeedOutcome = { seed: 1, hash: "a", violations: [], events: 10, virtualMs: 1_000, operations: 5, counts: {}, tail: [] };
+const outcome: SeedOutcome = {
+  seed: 1,
+  hash: "a",
+  violations: [],
+  events: 10,
+  virtualMs: 1_000,
+  operations: 5,
+  counts: {},
+  tail: [],
+};
 
 test("a batch without violations passes and prints a summary", () => {
   const report = new Report("broker", 0, () => {});
@@ -79,7 +90,9 @@ test("a violation or hash mismatch fails the batch and immediately prints a repr
 });
 
 test("missing coverage fails a batch of a thousand seeds, and is only noted in a smaller one", () => {
-  expect(missingPaths("broker", new Map())).toEqual(expect.arrayContaining(serverFaultKinds.map((kind) => `fault.${kind}`)));
+  expect(missingPaths("broker", new Map())).toEqual(
+    expect.arrayContaining(serverFaultKinds.map((kind) => `fault.${kind}`)),
+  );
   const report = new Report("broker", 0, () => {});
   for (let seed = 1; seed < 1_000; seed++) report.add({ ...outcome, seed });
   expect(report.isGood).toBe(true);

@@ -33,5 +33,7 @@ export function failedSendsAfterRecovery(events: readonly HistoryEvent[], topics
  * corruption that is detected late still changes the leader.
  */
 function followsInDoubtBatch(send: EventOf<"send">, key: Key): boolean {
-  return send.value.some((other) => other.key === key && other.outcome === "info" && oversizeErrors.includes(other.error ?? ""));
+  return send.value.some(
+    (other) => other.key === key && other.outcome === "info" && oversizeErrors.includes(other.error ?? ""),
+  );
 }

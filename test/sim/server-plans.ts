@@ -40,10 +40,13 @@ export function planServers(
 }
 
 /** The controllers that are not among the initial voters. */
-export function joinersAmong(servers: readonly ServerPlan[]): readonly { readonly nodeId: NodeId; readonly address: string }[] {
+export function joinersAmong(
+  servers: readonly ServerPlan[],
+): readonly { readonly nodeId: NodeId; readonly address: string }[] {
   return servers.flatMap(({ config }) => {
     const { "node.id": nodeId, "cluster.listener": address, "controller.quorum.voters": voters, roles } = config;
-    const isJoiner = roles.includes("controller") && voters.length > 0 && !voters.some((voter) => voter.startsWith(`${nodeId}@`));
+    const isJoiner =
+      roles.includes("controller") && voters.length > 0 && !voters.some((voter) => voter.startsWith(`${nodeId}@`));
     return isJoiner ? { nodeId, address } : [];
   });
 }

@@ -105,9 +105,12 @@ export class Simulation implements WorkloadHost, Disposable {
     this.invariants = new Invariants(this.observer, this.#losses, (id) => this.isCorrupt(id));
     const { busyMs, faultsUntilMs } = configuration.timing;
     this.#corruption = new CorruptionInjector(world, this.servers, world.random.stream("rot"), busyMs);
-    this.expectedFailures = new ExpectedFailures(world, this.#corruption, faultsUntilMs, (key) => this.#isGuaranteed(key));
+    this.expectedFailures = new ExpectedFailures(world, this.#corruption, faultsUntilMs, (key) =>
+      this.#isGuaranteed(key),
+    );
     this.shared = this.#share();
-    const client = (name: string, loop: ConstructorParameters<typeof SimClient>[3]) => new SimClient(name, world, this.shared, loop);
+    const client = (name: string, loop: ConstructorParameters<typeof SimClient>[3]) =>
+      new SimClient(name, world, this.shared, loop);
     const administrator = client("admin", adminLoop);
     this.kafka = configuration.kafka && new KafkaWorkload(this, configuration.kafka);
     this.delivery = configuration.delivery && new DeliveryWorkload(this, configuration.delivery);
@@ -118,7 +121,12 @@ export class Simulation implements WorkloadHost, Disposable {
       ...(this.delivery?.clients ?? []),
     ];
     this.security = configuration.security && new SecurityWorkload(this, configuration.security);
-    this.clients = [administrator, ...this.#killableClients, client("operator", uncleanElectionLoop), ...(this.security?.clients ?? [])];
+    this.clients = [
+      administrator,
+      ...this.#killableClients,
+      client("operator", uncleanElectionLoop),
+      ...(this.security?.clients ?? []),
+    ];
     this.groups = configuration.groups && new GroupWorkload(this, configuration.groups);
   }
 
@@ -134,7 +142,8 @@ export class Simulation implements WorkloadHost, Disposable {
   /** Records that were acknowledged. */
   get acknowledged(): number {
     const { events } = this.history;
-    while (this.#countedEvents < events.length) this.#acknowledged += acknowledgedBy(events[this.#countedEvents++] as HistoryEvent);
+    while (this.#countedEvents < events.length)
+      this.#acknowledged += acknowledgedBy(events[this.#countedEvents++] as HistoryEvent);
     return this.#acknowledged;
   }
 
@@ -201,14 +210,17 @@ export class Simulation implements WorkloadHost, Disposable {
     const { world } = this;
     const deadlineMs = world.nowMs + withinMs;
     for (let found = missing(); found !== undefined; found = missing()) {
-      if (world.nowMs >= deadlineMs) throw new SimulationError(world.seed, world.nowMs, `not ${what} within ${withinMs} ms: ${found}`);
+      if (world.nowMs >= deadlineMs)
+        throw new SimulationError(world.seed, world.nowMs, `not ${what} within ${withinMs} ms: ${found}`);
       await world.runFor(pollMs);
     }
   }
 
   #isGuaranteed(key: string): boolean {
     for (const topic of this.observer.committed?.image.topics.values() ?? []) {
-      const partition = key.startsWith(topic.topicId) ? topic.partitions.get(Number(key.slice(topic.topicId.length + 1))) : undefined;
+      const partition = key.startsWith(topic.topicId)
+        ? topic.partitions.get(Number(key.slice(topic.topicId.length + 1)))
+        : undefined;
       if (partition !== undefined) return this.#losses.isGuaranteed(topic, partition);
     }
     // The topic was deleted.
@@ -219,7 +231,9 @@ export class Simulation implements WorkloadHost, Disposable {
     const { observer, world, configuration } = this;
     if (world.nowMs < configuration.timing.faultsUntilMs || !observer.servers.every(({ isUp }) => isUp)) return [];
     return [...(observer.committed?.image.topics.values() ?? [])].flatMap((topic) => {
-      const lost = [...topic.partitions].filter(([, image]) => image.leader === undefined && !this.#losses.isGuaranteed(topic, image));
+      const lost = [...topic.partitions].filter(
+        ([, image]) => image.leader === undefined && !this.#losses.isGuaranteed(topic, image),
+      );
       return lost.map(([partition]) => ({ topicId: topic.topicId, partition }));
     });
   }
@@ -244,7 +258,8 @@ export class Simulation implements WorkloadHost, Disposable {
         return this.#corruption.has(id.topicId, id.partition) || !this.#isGuaranteed(partitionKey(id));
       },
       mayBeStale: () => this.servers.length > 1 && !this.#isStable,
-      isDroppedEverywhere: (topicId) => this.servers.every(({ view }) => view?.broker?.metadata.image.topics.has(topicId) !== true),
+      isDroppedEverywhere: (topicId) =>
+        this.servers.every(({ view }) => view?.broker?.metadata.image.topics.has(topicId) !== true),
       isAppliedEverywhere: ({ topicId }, durability) =>
         topicId === undefined ||
         this.servers.every(({ view }) => {
@@ -280,6 +295,8 @@ export class Simulation implements WorkloadHost, Disposable {
  * @param hexId the topic id in hex.
  */
 function copiesOf(topics: Topics, hexId: string): number {
-  const topic = topics.all.find(({ topicId }) => topicId !== undefined && Buffer.from(topicId, "base64url").toString("hex") === hexId);
+  const topic = topics.all.find(
+    ({ topicId }) => topicId !== undefined && Buffer.from(topicId, "base64url").toString("hex") === hexId,
+  );
   return topic?.plan.durability === "fsync" && !topic.plan.isAltered ? topic.plan.inSyncMin : 0;
 }

@@ -48,7 +48,10 @@ export async function recoverDeletedLog(world: World, server: SupervisedServer):
   return isLost() ? "lost" : "restored";
 }
 
-function someReplica({ servers }: Simulation, random: Random): { readonly server: SupervisedServer; readonly key: string } | undefined {
+function someReplica(
+  { servers }: Simulation,
+  random: Random,
+): { readonly server: SupervisedServer; readonly key: string } | undefined {
   const replicas = servers.flatMap((server) =>
     [...(server.view?.broker?.partitions() ?? [])].map(({ id }) => ({ server, key: partitionKey(id) })),
   );

@@ -39,7 +39,11 @@ export interface SupervisedServerOptions {
 }
 
 /** Metrics that count towards path coverage. */
-const countedMetrics = ["varve_journal_rounds_total", "varve_journal_direct_rounds_total", "varve_journal_waits_total"] as const;
+const countedMetrics = [
+  "varve_journal_rounds_total",
+  "varve_journal_direct_rounds_total",
+  "varve_journal_waits_total",
+] as const;
 /** Extra backoff after a failed start, whose cause usually persists for a while. */
 const failedStartMs = 500;
 const moments = ["before", "torn", "after"] as const;
@@ -185,11 +189,22 @@ export class SupervisedServer {
       fatal: (reason: ExitReason, error: Error) => this.#fatal(reason, error),
     };
     const watched: Ports =
-      proof === undefined ? ports : { ...ports, disk: proof.disk(ports.disk, node.name), network: proof.network(ports.network) };
-    const security = config["access.control"] === "off" ? undefined : { hashing: simulatedHashing, superUserPassword: superUser.password };
+      proof === undefined
+        ? ports
+        : { ...ports, disk: proof.disk(ports.disk, node.name), network: proof.network(ports.network) };
+    const security =
+      config["access.control"] === "off"
+        ? undefined
+        : { hashing: simulatedHashing, superUserPassword: superUser.password };
     startServer(
       config,
-      { ...watched, tcp: ports.tcp, security, kafkaTransport: { serveKafka }, loadNetwork: async () => watched.network },
+      {
+        ...watched,
+        tcp: ports.tcp,
+        security,
+        kafkaTransport: { serveKafka },
+        loadNetwork: async () => watched.network,
+      },
       hooks,
       new AbortController().signal,
     ).then(

@@ -38,7 +38,10 @@ async function runNext(kind: SeedKind, waiting: Iterable<number>, done: (outcome
       child = undefined;
     }
     if (child === undefined) {
-      child = fork(fileURLToPath(new URL("worker.ts", import.meta.url)), { execArgv, stdio: ["ignore", "inherit", "inherit", "ipc"] });
+      child = fork(fileURLToPath(new URL("worker.ts", import.meta.url)), {
+        execArgv,
+        stdio: ["ignore", "inherit", "inherit", "ipc"],
+      });
       seedsOfChild = 0;
     }
     seedsOfChild += 1;
@@ -54,7 +57,10 @@ async function runNext(kind: SeedKind, waiting: Iterable<number>, done: (outcome
 
 function runInWorker(child: ChildProcess, request: SeedRequest): Promise<SeedOutcome> {
   return new Promise((resolve) => {
-    const timer = setTimeout(() => settle(failedOutcome(request.seed, `the seed did not end within ${seedMsMax} ms`)), seedMsMax);
+    const timer = setTimeout(
+      () => settle(failedOutcome(request.seed, `the seed did not end within ${seedMsMax} ms`)),
+      seedMsMax,
+    );
     const exited = (code: number | null, signal: string | null) =>
       settle(failedOutcome(request.seed, `its process ended with ${signal ?? `code ${code}`}`));
     const settle = (outcome: SeedOutcome): void => {

@@ -10,7 +10,9 @@ const root = join(import.meta.dirname, "../..");
  * @throws if the page has no example.
  */
 export function examplesOf(page: string): readonly string[] {
-  const blocks = [...readFileSync(join(root, page), "utf8").matchAll(/^```ts\n(.*?)^```$/gms)].map((match) => match[1]!);
+  const blocks = [...readFileSync(join(root, page), "utf8").matchAll(/^```ts\n(.*?)^```$/gms)].map(
+    (match) => match[1]!,
+  );
   if (blocks.length === 0) throw new Error(`${page} has no example`);
   return blocks;
 }

@@ -20,7 +20,9 @@ test("a cluster full of the largest ACLs lists them, and one filter deletes them
       patternType: "prefixed",
     });
     await world.run(security.createAcls(Array.from({ length: aclsMax }, largest)), 60_000);
-    await expect(world.run(security.createAcls([largest(0, aclsMax)]))).rejects.toMatchObject({ code: "POLICY_VIOLATION" });
+    await expect(world.run(security.createAcls([largest(0, aclsMax)]))).rejects.toMatchObject({
+      code: "POLICY_VIOLATION",
+    });
     expect((await world.run(security.listAcls(), 60_000)).length).toBe(aclsMax);
     expect((await world.run(security.deleteAcls({}), 60_000)).length).toBe(aclsMax);
     for (const server of servers) server.kill("power");

@@ -3,7 +3,17 @@
 
 import { type ChildProcessWithoutNullStreams, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { chmodSync, copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -108,15 +118,28 @@ beforeEach(() => {
 afterEach(() => rmSync(clone, { recursive: true, force: true }));
 
 function environment(): NodeJS.ProcessEnv {
-  const { NODE_COMPILE_CACHE: _cache, UV_THREADPOOL_SIZE: _threads, npm_lifecycle_event: _event, ...rest } = process.env;
+  const {
+    NODE_COMPILE_CACHE: _cache,
+    UV_THREADPOOL_SIZE: _threads,
+    npm_lifecycle_event: _event,
+    ...rest
+  } = process.env;
   // What is set for the tests themselves is no setting of the program's.
   for (const name of Object.keys(rest)) if (name.startsWith("VARVE_")) delete rest[name];
   return { ...rest, PATH: [join(clone, "bin"), process.env.PATH].join(delimiter), REAL_NODE: process.execPath };
 }
 
-function launch(args: readonly string[], more: { readonly input?: string; readonly environment?: NodeJS.ProcessEnv } = {}) {
+function launch(
+  args: readonly string[],
+  more: { readonly input?: string; readonly environment?: NodeJS.ProcessEnv } = {},
+) {
   const env = { ...environment(), ...more.environment };
-  return spawnSync(process.execPath, [launcher(), ...args], { env, cwd: clone, encoding: "utf8", input: more.input ?? "" });
+  return spawnSync(process.execPath, [launcher(), ...args], {
+    env,
+    cwd: clone,
+    encoding: "utf8",
+    input: more.input ?? "",
+  });
 }
 
 /** Makes creating the launcher's lock fail. File permissions would not stop root. */
@@ -166,21 +189,27 @@ function printed(child: ChildProcessWithoutNullStreams, pattern: RegExp): Promis
   });
 }
 
-const ended = (child: ChildProcessWithoutNullStreams): Promise<number | null> => new Promise((resolve) => child.on("exit", resolve));
+const ended = (child: ChildProcessWithoutNullStreams): Promise<number | null> =>
+  new Promise((resolve) => child.on("exit", resolve));
 
 test("the first run installs what the lockfile pins, the second one does not", () => {
-  expect(launch(["varve", "say"]).stderr).toMatch(/^varve: installing dependencies with pnpm@12\.0\.0 … done in [\d.]+ s\n$/);
+  expect(launch(["varve", "say"]).stderr).toMatch(
+    /^varve: installing dependencies with pnpm@12\.0\.0 … done in [\d.]+ s\n$/,
+  );
   expect(launch(["varve", "say"]).stderr).toBe("");
   expect(installs()).toEqual([expect.stringMatching(/^-y pnpm@12\.0\.0 install --frozen-lockfile /)]);
 });
 
-test.each(["pnpm-lock.yaml", "pnpm-workspace.yaml", "packages/storage/log/package.json"])("a change of %s installs again", (path) => {
-  launch(["varve", "say"]);
-  mkdirSync(join(clone, path, ".."), { recursive: true });
-  writeFileSync(join(clone, path), "{}");
-  launch(["varve", "say"]);
-  expect(installs()).toHaveLength(2);
-});
+test.each(["pnpm-lock.yaml", "pnpm-workspace.yaml", "packages/storage/log/package.json"])(
+  "a change of %s installs again",
+  (path) => {
+    launch(["varve", "say"]);
+    mkdirSync(join(clone, path, ".."), { recursive: true });
+    writeFileSync(join(clone, path), "{}");
+    launch(["varve", "say"]);
+    expect(installs()).toHaveLength(2);
+  },
+);
 
 test("a failed install prints pnpm's output, runs nothing and is retried", () => {
   launch(["varve", "say"]);
@@ -217,7 +246,9 @@ test("a stale lock is ignored even if its pid was reused, as in a restarted cont
 });
 
 test("two launchers at once install once", async () => {
-  const both = [1, 2].map(() => spawn(process.execPath, [launcher(), "varve", "say"], { env: environment(), cwd: clone }));
+  const both = [1, 2].map(() =>
+    spawn(process.execPath, [launcher(), "varve", "say"], { env: environment(), cwd: clone }),
+  );
   expect(await Promise.all(both.map(ended))).toEqual([0, 0]);
   expect(installs()).toHaveLength(1);
 });
@@ -256,20 +287,28 @@ test.each([
   expect(launch(["varve", "exit", "6"])).toMatchObject({ status: 6, stderr: expect.stringContaining(told) });
 });
 
-test.each(["EACCES", "EPERM", "EROFS"])("with read-only node_modules (%s), a stale bundle falls back to the sources", (code) => {
-  writeFileSync(join(clone, "scripts", "warm.ts"), warm);
-  launch(["varve", "say"]);
-  writeFileSync(join(clone, "packages", "cli", "src", "main.ts"), `${command}\n`);
-  expect(launch(["varve", "exit", "6"], { environment: refusingLock(code) })).toMatchObject({
-    status: 6,
-    stderr: expect.stringMatching(new RegExp(`^varve: the sources have changed and are run without a bundle, .* ${code}.*\\n$`)),
-  });
-  expect(bundles()).toHaveLength(1);
-});
+test.each(["EACCES", "EPERM", "EROFS"])(
+  "with read-only node_modules (%s), a stale bundle falls back to the sources",
+  (code) => {
+    writeFileSync(join(clone, "scripts", "warm.ts"), warm);
+    launch(["varve", "say"]);
+    writeFileSync(join(clone, "packages", "cli", "src", "main.ts"), `${command}\n`);
+    expect(launch(["varve", "exit", "6"], { environment: refusingLock(code) })).toMatchObject({
+      status: 6,
+      stderr: expect.stringMatching(
+        new RegExp(`^varve: the sources have changed and are run without a bundle, .* ${code}.*\\n$`),
+      ),
+    });
+    expect(bundles()).toHaveLength(1);
+  },
+);
 
 test("with read-only node_modules, a required install fails with the reason", () => {
   const { status, stderr } = launch(["varve", "say"], { environment: refusingLock("EACCES") });
-  expect({ status, stderr }).toEqual({ status: 1, stderr: expect.stringMatching(/^varve: cannot write to .*node_modules: EACCES.*\n$/) });
+  expect({ status, stderr }).toEqual({
+    status: 1,
+    stderr: expect.stringMatching(/^varve: cannot write to .*node_modules: EACCES.*\n$/),
+  });
 });
 
 test("an editor's dangling symlink is ignored", () => {
@@ -282,12 +321,18 @@ test("an editor's dangling symlink is ignored", () => {
 test("the user's VARVE_* variables do not reach the bundle's smoke test", () => {
   layOutWarmUp(bundler);
   const { stdout, stderr } = launch(["varve", "say"], { environment: { VARVE_NONSENSE: "1" } });
-  expect({ stdout, stderr }).toEqual({ stdout: "bundled, with VARVE_NONSENSE=1\n", stderr: expect.not.stringContaining("failed") });
+  expect({ stdout, stderr }).toEqual({
+    stdout: "bundled, with VARVE_NONSENSE=1\n",
+    stderr: expect.not.stringContaining("failed"),
+  });
 });
 
 test("if the bundler cannot load, the sources run and it is not retried until they change", () => {
   layOutWarmUp(`${bundler}throw new Error("no native binding");`);
-  expect(launch(["varve", "exit", "6"])).toMatchObject({ status: 6, stderr: expect.stringContaining("Error: no native binding") });
+  expect(launch(["varve", "exit", "6"])).toMatchObject({
+    status: 6,
+    stderr: expect.stringContaining("Error: no native binding"),
+  });
   expect(launch(["varve", "exit", "6"])).toMatchObject({ status: 6, stderr: "" });
 });
 
@@ -340,9 +385,16 @@ test("a command is notified when its launcher is killed", async () => {
 });
 
 test("an unknown command prints the usage and exits with 2", () => {
-  expect(launch(["serve"])).toMatchObject({ status: 2, stdout: "", stderr: expect.stringContaining("start|test|soak|sim|bench|varve") });
+  expect(launch(["serve"])).toMatchObject({
+    status: 2,
+    stdout: "",
+    stderr: expect.stringContaining("start|test|soak|sim|bench|varve"),
+  });
 });
 
 test("a command whose entry this clone lacks says which file is missing", () => {
-  expect(launch(["bench"])).toMatchObject({ status: 1, stderr: expect.stringContaining("bench/main.ts is not in this clone") });
+  expect(launch(["bench"])).toMatchObject({
+    status: 1,
+    stderr: expect.stringContaining("bench/main.ts is not in this clone"),
+  });
 });

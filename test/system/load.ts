@@ -5,9 +5,24 @@ import { type ConsumerRecord, connect, DeliveryError, type Varve } from "@varve/
 import { ClusterError, type NodeId } from "@varve/model";
 import type { Anomaly } from "../support/workload/checker/anomaly.ts";
 import { check } from "../support/workload/checker/check.ts";
-import { History, type Key, type Operation, type OperationOf, type Polled, type Read, type Send } from "../support/workload/history.ts";
+import {
+  History,
+  type Key,
+  type Operation,
+  type OperationOf,
+  type Polled,
+  type Read,
+  type Send,
+} from "../support/workload/history.ts";
 import { differenceOf, numberOf, recordOf } from "../support/workload/records.ts";
-import { type LoadClients, type LoadConsumer, type LoadProducer, type LoadRecord, sdkClients, timeoutMs } from "./load-clients.ts";
+import {
+  type LoadClients,
+  type LoadConsumer,
+  type LoadProducer,
+  type LoadRecord,
+  sdkClients,
+  timeoutMs,
+} from "./load-clients.ts";
 
 export interface LoadOptions {
   readonly bootstrap: string;
@@ -57,12 +72,21 @@ export class Load {
     const topic = load.#topic;
     const rules = { topic, durability: "fsync", isUnclean: false, isRetained: false, predecessor: null } as const;
     const replicas = options.replicationFactor;
-    const declared = keys.map((key) => ({ ...rules, key, partition: key, replicas, inSyncMin: Math.min(inSyncMin, replicas) }));
+    const declared = keys.map((key) => ({
+      ...rules,
+      key,
+      partition: key,
+      replicas,
+      inSyncMin: Math.min(inSyncMin, replicas),
+    }));
     await load.#operate(load.#nextProcess++, { f: "create-topic", value: declared }, async () => {
       await load.#varve.admin.createTopic({ name: topic, partitions: keys.length, replicationFactor: replicas });
       return undefined;
     });
-    const loops = [...Array.from({ length: producers }, () => load.#produce()), ...Array.from({ length: readers }, () => load.#follow())];
+    const loops = [
+      ...Array.from({ length: producers }, () => load.#produce()),
+      ...Array.from({ length: readers }, () => load.#follow()),
+    ];
     load.#loops = loops;
     // Avoids an unhandled rejection; `end` rethrows the error.
     for (const loop of loops) loop.catch(() => undefined);
@@ -152,7 +176,13 @@ export class Load {
         const value = this.#nextValue++;
         return { key: keys[value % keys.length]!, value, offset: null, outcome: "info" };
       });
-      const operation: OperationOf<"send"> = { f: "send", acks: "all", isIdempotent: true, producer: process, value: planned };
+      const operation: OperationOf<"send"> = {
+        f: "send",
+        acks: "all",
+        isIdempotent: true,
+        producer: process,
+        value: planned,
+      };
       await this.#operate(process, operation, async () => ({
         ...operation,
         value: await Promise.all(planned.map((send) => this.#send(producer, send))),
@@ -172,7 +202,11 @@ export class Load {
       if (!(error instanceof ClusterError)) throw error;
       // The delivery timeout outlasts every fault, so any failure is a violation.
       this.#violations.push(`value ${send.value} could not be stored: ${error.code}: ${error.message}`);
-      return { ...send, outcome: error instanceof DeliveryError && error.outcome === "unknown" ? "info" : "fail", error: error.code };
+      return {
+        ...send,
+        outcome: error instanceof DeliveryError && error.outcome === "unknown" ? "info" : "fail",
+        error: error.code,
+      };
     }
   }
 
@@ -210,7 +244,9 @@ export class Load {
   async #readAll(): Promise<void> {
     const process = this.#nextProcess++;
     const consumer = this.#varve.consume(this.#topic, { from: "earliest", until: "end" });
-    await this.#operate(process, { f: "assign", value: keys, from: { kind: "earliest" } }, () => consumer.ready().then(() => undefined));
+    await this.#operate(process, { f: "assign", value: keys, from: { kind: "earliest" } }, () =>
+      consumer.ready().then(() => undefined),
+    );
     await this.#operate(process, { f: "poll", isFinal: true, value: [] }, async () => {
       const records: ConsumerRecord[] = [];
       for await (const record of consumer) records.push(record);
@@ -219,7 +255,11 @@ export class Load {
     await this.#operate(process, { f: "list-offsets", value: [] }, async () => {
       const starts = await this.#varve.admin.listOffsets(this.#topic, "earliest");
       const ends = await this.#varve.admin.listOffsets(this.#topic, "latest");
-      const value = keys.map((key) => ({ key, logStart: starts[key]?.offset ?? null, highWatermark: ends[key]?.offset ?? null }));
+      const value = keys.map((key) => ({
+        key,
+        logStart: starts[key]?.offset ?? null,
+        highWatermark: ends[key]?.offset ?? null,
+      }));
       return { f: "list-offsets", value };
     });
   }
@@ -228,8 +268,10 @@ export class Load {
     const reads = new Map<Key, Read[]>();
     for (const record of records) {
       const value = numberOf(record);
-      const difference = value === undefined ? "a record that was never sent" : differenceOf(record, value, paddingBytesMax);
-      if (difference !== undefined) this.#violations.push(`partition ${record.partition} at ${record.offset}: ${difference}`);
+      const difference =
+        value === undefined ? "a record that was never sent" : differenceOf(record, value, paddingBytesMax);
+      if (difference !== undefined)
+        this.#violations.push(`partition ${record.partition} at ${record.offset}: ${difference}`);
       if (value === undefined) continue;
       const read = reads.get(record.partition) ?? [];
       reads.set(record.partition, read);

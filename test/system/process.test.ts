@@ -31,14 +31,24 @@ async function serve(change: (ports: Ports) => Ports, settings: Partial<ServerCo
   const config = { ...defaults(serverConfigTable), listener: ["127.0.0.1:0"], "http.listener": "", ...settings };
   const network = await loadGrpcNetwork();
   const logger = nodeLogger({ level: "error", descriptor: 2 });
-  const ports = nodePorts({ dataFolder: temporaryDirectory(), compression: nodeCompression, logger, metrics: nodeMetrics() });
+  const ports = nodePorts({
+    dataFolder: temporaryDirectory(),
+    compression: nodeCompression,
+    logger,
+    metrics: nodeMetrics(),
+  });
   const changed = change({ ...ports, network });
   const hooks = {
     fatal: (reason: string, error: Error) => {
       throw new Error(`${reason}: ${error.message}`);
     },
   };
-  const server = await startServer(config, { ...changed, loadNetwork: async () => changed.network }, hooks, new AbortController().signal);
+  const server = await startServer(
+    config,
+    { ...changed, loadNetwork: async () => changed.network },
+    hooks,
+    new AbortController().signal,
+  );
   disposals.push(() => server.stop());
   const client = await connect(server.address);
   disposals.push(() => client[Symbol.asyncDispose]());
@@ -47,7 +57,11 @@ async function serve(change: (ports: Ports) => Ports, settings: Partial<ServerCo
 
 test("under load, every batch is written and then fsynced before its ack", async () => {
   const proof = new SyncProof(() => 1);
-  const client = await serve((ports) => ({ ...ports, disk: proof.disk(ports.disk, "here"), network: proof.network(ports.network) }));
+  const client = await serve((ports) => ({
+    ...ports,
+    disk: proof.disk(ports.disk, "here"),
+    network: proof.network(ports.network),
+  }));
   await client.admin.createTopic({ name: "proven", partitions: 4 });
   const records = Array.from({ length: 3_000 }, (_, at) => ({ key: `k${at % 50}`, value: `${at} `.padEnd(400, "y") }));
   await using producer = client.producer({ lingerMs: 0, batchBytes: 4_096 });
@@ -118,7 +132,8 @@ test("a nearly full disk rejects writes but serves reads, and writes resume when
   expect(quota.wasFull).toBe(false);
   const count = async () => {
     let records = 0;
-    for await (const batch of client.consume("big", { from: "earliest", until: "end" }).batches()) records += [...batch].length;
+    for await (const batch of client.consume("big", { from: "earliest", until: "end" }).batches())
+      records += [...batch].length;
     return records;
   };
   expect(await count()).toBeGreaterThanOrEqual(stored);
@@ -149,7 +164,10 @@ class Quota {
   disk(disk: Disk): Disk {
     const bounded: Pick<Disk, "open" | "space"> = {
       open: async (path, mode) => this.#file(await disk.open(path, mode)),
-      space: async () => ({ totalBytes: this.capacityBytes, freeBytes: Math.max(0, this.capacityBytes - this.#usedBytes) }),
+      space: async () => ({
+        totalBytes: this.capacityBytes,
+        freeBytes: Math.max(0, this.capacityBytes - this.#usedBytes),
+      }),
     };
     return new Proxy(disk, {
       get: (target, name) => {

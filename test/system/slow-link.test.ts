@@ -50,14 +50,25 @@ test("a download outlasts the silence limit, and a silent peer does not", { time
   using proxy = new ThrottlingProxy(megabit);
   const network = await loadGrpcNetwork();
   const ignore = { message() {}, room() {}, ended() {}, closed() {} };
-  const options = { address: "127.0.0.1:0", messageBytesMax: 1e6, streamsPerConnectionMax: 1, methods: ["/t.T/Get"], bulkMethods: [] };
-  const listener = await network.listen(options, (stream) => ({ ...ignore, message: () => stream.write(new Uint8Array(700_000)) }));
+  const options = {
+    address: "127.0.0.1:0",
+    messageBytesMax: 1e6,
+    streamsPerConnectionMax: 1,
+    methods: ["/t.T/Get"],
+    bulkMethods: [],
+  };
+  const listener = await network.listen(options, (stream) => ({
+    ...ignore,
+    message: () => stream.write(new Uint8Array(700_000)),
+  }));
   proxy.targetPort = portOf(listener.address);
   const connection = network.connect(await proxy.listen(), { ...options, silenceMsMax: 2_000 });
   const message = () => {
     proxy.isSilent = true;
   };
-  const status = await new Promise((closed) => connection.open("/t.T/Get", { ...ignore, message, closed }).write(new Uint8Array(1)));
+  const status = await new Promise((closed) =>
+    connection.open("/t.T/Get", { ...ignore, message, closed }).write(new Uint8Array(1)),
+  );
   await Promise.all([connection.close(), listener.close(0)]);
   expect([proxy.isSilent, status]).toMatchObject([true, { status: "UNAVAILABLE" }]);
 });

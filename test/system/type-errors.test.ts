@@ -17,11 +17,18 @@ test("an object as a record's value is reported as the value's type", () => {
     varve.send("t", [{ value: { id: 1 } }]);
     tx.send("t", { value: { id: 1 } });`;
   writeFileSync(join(directory, "app.mts"), source);
-  const config = { extends: join(root, "tsconfig.json"), files: ["app.mts", join(root, "packages/base/model/src/ambient.d.ts")] };
+  const config = {
+    extends: join(root, "tsconfig.json"),
+    files: ["app.mts", join(root, "packages/base/model/src/ambient.d.ts")],
+  };
   writeFileSync(join(directory, "tsconfig.json"), JSON.stringify(config));
-  const { stdout } = spawnSync(process.execPath, [join(root, "node_modules/typescript/bin/tsc"), "-p", directory], { encoding: "utf8" });
+  const { stdout } = spawnSync(process.execPath, [join(root, "node_modules/typescript/bin/tsc"), "-p", directory], {
+    encoding: "utf8",
+  });
   const errors = stdout.split(/^(?=\S)/m);
   expect(errors).toEqual(
-    Array(3).fill(expect.stringMatching(/'id' does not exist in type 'Uint8Array|not assignable to type 'RecordField'/)),
+    Array(3).fill(
+      expect.stringMatching(/'id' does not exist in type 'Uint8Array|not assignable to type 'RecordField'/),
+    ),
   );
 });

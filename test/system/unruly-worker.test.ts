@@ -30,7 +30,8 @@ async function drain(values: readonly string[], fault: "kill" | "block") {
   };
   start();
   onTestFinished(() => void child.kill("SIGTERM"));
-  const depths = async (group: string) => (await varve.admin.queues.describe(group)).partitions.map(({ status }) => status?.depth);
+  const depths = async (group: string) =>
+    (await varve.admin.queues.describe(group)).partitions.map(({ status }) => status?.depth);
   await expect.poll(() => depths("g"), patiently).toEqual([0, 0, 0]);
   await expect.poll(() => depths("reporter"), patiently).toEqual([0]);
   const letters = await Array.fromAsync(varve.consume(["dlq.g", "dlq.reporter"], { from: "earliest", until: "end" }));
@@ -46,7 +47,9 @@ test("only the job that kills its workers is dead-lettered", { timeout: 120_000 
   expect(stderr).toContain("have outlived their workers");
 });
 
-test("a handler that blocks the event loop past its lock runs once, and the worker names lockMs", { timeout: 120_000 }, async () => {
+test("a handler that blocks the event loop past its lock runs once, and the worker names lockMs", {
+  timeout: 120_000,
+}, async () => {
   const { done, letters, stderr } = await drain(["poison"], "block");
   expect([done, letters]).toEqual([["poison"], []]);
   expect(stderr).toMatch(/the event loop was blocked .* \(lockMs 1000\)/);

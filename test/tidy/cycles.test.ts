@@ -21,10 +21,16 @@ test.each([
     "src/b.ts": 'import "./deep/c.ts";',
     "src/deep/c.ts": code,
   });
-  expect(importsHaveNoCycles(tree).map((line) => line.split(":")[0])).toEqual(["src/a.ts -> src/b.ts -> src/deep/c.ts -> src/a.ts"]);
+  expect(importsHaveNoCycles(tree).map((line) => line.split(":")[0])).toEqual([
+    "src/a.ts -> src/b.ts -> src/deep/c.ts -> src/a.ts",
+  ]);
 });
 
 test("two import paths to one file are not a cycle", () => {
-  const tree = planted({ "a.ts": 'import "./b.ts"; import "./c.ts";', "b.ts": 'import "./c.ts";', "c.ts": 'import "node:fs";' });
+  const tree = planted({
+    "a.ts": 'import "./b.ts"; import "./c.ts";',
+    "b.ts": 'import "./c.ts";',
+    "c.ts": 'import "node:fs";',
+  });
   expect(importsHaveNoCycles(tree)).toEqual([]);
 });

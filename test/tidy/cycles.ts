@@ -8,7 +8,9 @@ import { type Rule, sources, type Tree } from "./tree.ts";
 function importedBy(tree: Tree, path: string): ReadonlySet<string> {
   const specifiers = sourceOf(tree.read(path)).imports.map(({ specifier }) => specifier);
   return new Set(
-    specifiers.filter((specifier) => specifier.startsWith(".")).map((specifier) => posix.join(posix.dirname(path), specifier)),
+    specifiers
+      .filter((specifier) => specifier.startsWith("."))
+      .map((specifier) => posix.join(posix.dirname(path), specifier)),
   );
 }
 

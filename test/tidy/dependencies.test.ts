@@ -25,7 +25,8 @@ test("an undeclared import is found, in production code also when only tests hav
     }),
     "packages/storage/log/src/a.ts": 'import "@varve/model";\nimport "@varve/sim";\nimport "vitest";',
     "packages/storage/log/src/contract/suite.ts": 'import "vitest";',
-    "packages/storage/log/test/a.test.ts": 'import "@varve/log/contract";\nimport "@varve/sim";\nimport "vitest";\nimport "level";',
+    "packages/storage/log/test/a.test.ts":
+      'import "@varve/log/contract";\nimport "@varve/sim";\nimport "vitest";\nimport "level";',
   });
   expect(importsAreDeclared(tree)).toEqual([
     'packages/storage/log/src/a.ts:2: imports @varve/sim: add it to "dependencies" of packages/storage/log/package.json',
@@ -103,5 +104,8 @@ test("the root lists exactly the libraries that an install from git needs", () =
     "packages/cli/package.json": json({ dependencies: { "@varve/log": "workspace:*" } }),
     "packages/storage/log/package.json": json({ dependencies: { level: "catalog:" } }),
   });
-  expect(rootListsTheCommandsLibraries(tree)).toEqual([expect.stringContaining('"level": "10.0.0"'), expect.stringContaining("pino")]);
+  expect(rootListsTheCommandsLibraries(tree)).toEqual([
+    expect.stringContaining('"level": "10.0.0"'),
+    expect.stringContaining("pino"),
+  ]);
 });

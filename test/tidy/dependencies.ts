@@ -19,7 +19,8 @@ function manifestOf(tree: Tree, path: string): Manifest {
   return tree.has(path) ? (JSON.parse(tree.read(path)) as Manifest) : {};
 }
 
-const namesOf = (versions: Readonly<Record<string, string>> | undefined): readonly string[] => Object.keys(versions ?? {});
+const namesOf = (versions: Readonly<Record<string, string>> | undefined): readonly string[] =>
+  Object.keys(versions ?? {});
 
 /** `@varve/log/contract` → `@varve/log`; undefined for relative paths and Node built-ins. */
 function dependencyOf(specifier: string): string | undefined {
@@ -28,7 +29,9 @@ function dependencyOf(specifier: string): string | undefined {
 }
 
 function packagesOf(tree: Tree): readonly string[] {
-  return tree.paths.filter((path) => path.endsWith("/package.json") && packageOf(path) !== undefined).map((path) => packageOf(path)!);
+  return tree.paths
+    .filter((path) => path.endsWith("/package.json") && packageOf(path) !== undefined)
+    .map((path) => packageOf(path)!);
 }
 
 interface Use {
@@ -75,11 +78,15 @@ export const declaredIsImported: Rule = (tree) => {
     const { dependencies, devDependencies } = manifestOf(tree, `${directory}/package.json`);
     const uses = usesIn(tree, directory);
     for (const use of uses) everywhere.add(use.name);
-    const byProduction = new Set(uses.filter((use) => use.isProduction || !directory.startsWith("packages/")).map((use) => use.name));
+    const byProduction = new Set(
+      uses.filter((use) => use.isProduction || !directory.startsWith("packages/")).map((use) => use.name),
+    );
     const byAny = new Set(uses.map((use) => use.name));
     for (const name of namesOf(dependencies)) {
       if (byProduction.has(name)) continue;
-      const advice = byAny.has(name) ? 'only tests import it, so move it to "devDependencies"' : "no file imports it, so remove it";
+      const advice = byAny.has(name)
+        ? 'only tests import it, so move it to "devDependencies"'
+        : "no file imports it, so remove it";
       found.push(`${directory}/package.json: ${name}: ${advice}`);
     }
     for (const name of namesOf(devDependencies)) {
@@ -87,7 +94,8 @@ export const declaredIsImported: Rule = (tree) => {
     }
   }
   for (const name of namesOf(manifestOf(tree, "package.json").devDependencies)) {
-    if (!programs.includes(name) && !everywhere.has(name)) found.push(`package.json: ${name}: no file imports it, so remove it`);
+    if (!programs.includes(name) && !everywhere.has(name))
+      found.push(`package.json: ${name}: no file imports it, so remove it`);
   }
   return found;
 };
@@ -98,7 +106,10 @@ export const versionsAreInCatalog: Rule = (tree) => {
   const used = new Set<string>();
   for (const path of ["package.json", ...packagesOf(tree).map((directory) => `${directory}/package.json`)]) {
     const { dependencies, devDependencies } = manifestOf(tree, path);
-    for (const [name, version] of Object.entries({ ...(path === "package.json" ? {} : dependencies), ...devDependencies })) {
+    for (const [name, version] of Object.entries({
+      ...(path === "package.json" ? {} : dependencies),
+      ...devDependencies,
+    })) {
       const wanted = name.startsWith("@varve/") ? "workspace:*" : "catalog:";
       if (version !== wanted) found.push(`${path}: ${name} is "${version}"; write "${wanted}"`);
       used.add(name);
@@ -111,12 +122,18 @@ export const versionsAreInCatalog: Rule = (tree) => {
   return found;
 };
 
-/** An install from git gets only the root's `dependencies`: the command's libraries and the bundler, in versions that npm can read. */
+/**
+ * An install from git gets only the root's `dependencies`: the command's libraries and the bundler,
+ * in versions that npm can read.
+ */
 export const rootListsTheCommandsLibraries: Rule = (tree) => {
   const needed = new Set(["@varve/cli", "rolldown"]);
   for (const name of needed) {
     if (!name.startsWith("@varve/")) continue;
-    const { dependencies } = manifestOf(tree, `packages/${packageRules[name.slice("@varve/".length)]?.directory}/package.json`);
+    const { dependencies } = manifestOf(
+      tree,
+      `packages/${packageRules[name.slice("@varve/".length)]?.directory}/package.json`,
+    );
     for (const dependency of namesOf(dependencies)) needed.add(dependency);
   }
   const listed = manifestOf(tree, "package.json").dependencies ?? {};
@@ -141,7 +158,8 @@ export const requiredLibrariesAreUsed: Rule = (tree) => {
   const imported = new Set<string>();
   for (const path of sources(tree)) {
     if (partOf(path) !== "src" || !path.startsWith("packages/")) continue;
-    for (const { specifier, kind } of sourceOf(tree.read(path)).imports) if (kind !== "type") imported.add(dependencyOf(specifier) ?? "");
+    for (const { specifier, kind } of sourceOf(tree.read(path)).imports)
+      if (kind !== "type") imported.add(dependencyOf(specifier) ?? "");
   }
   return requiredLibraries
     .filter((name) => !imported.has(name))

@@ -4,7 +4,9 @@ import { expect, test } from "vitest";
 import { importsGoDown, layerOf, manifestsGoDown, packageRules, tableIsSound } from "./layers.ts";
 import { planted, repository } from "./tree.ts";
 
-const manifests = Object.fromEntries(Object.values(packageRules).map(({ directory }) => [`packages/${directory}/package.json`, "{}"]));
+const manifests = Object.fromEntries(
+  Object.values(packageRules).map(({ directory }) => [`packages/${directory}/package.json`, "{}"]),
+);
 
 function importing(path: string, code: string): readonly string[] {
   return importsGoDown(planted({ ...manifests, [path]: code }));
@@ -16,7 +18,9 @@ test("the table has only imports that go down", () => {
 
 test("a table with a later or unknown dependency, or with layers out of order, is rejected", () => {
   const rule = (directory: string, ...mayImport: string[]) => ({ directory, job: "planted", mayImport });
-  expect(tableIsSound({ a: rule("base/a", "b"), b: rule("base/b"), c: rule("cli", "b", "x"), d: rule("base/d") })).toEqual([
+  expect(
+    tableIsSound({ a: rule("base/a", "b"), b: rule("base/b"), c: rule("cli", "b", "x"), d: rule("base/d") }),
+  ).toEqual([
     "a may import b, which is not in an earlier row",
     "c may import x, which is not in an earlier row",
     "d is out of the order of the layers",
@@ -100,7 +104,9 @@ test("a package.json with an upward dependency, no layer or an unknown entry poi
   });
   expect(manifestsGoDown(broken)).toEqual([
     "packages/extras/package.json: the package is in no layer; add it to test/tidy/layers.ts",
-    expect.stringContaining("packages/storage/log/package.json: log (layer 1) may import model, runtime, record, not broker"),
+    expect.stringContaining(
+      "packages/storage/log/package.json: log (layer 1) may import model, runtime, record, not broker",
+    ),
     'packages/storage/log/package.json: "./internal" is not an entry point; there are ., ./contract, ./package.json',
   ]);
 });

@@ -37,15 +37,31 @@ const belowClient = [
 
 /** By name without the scope, from the bottom. A package may import only from rows before its own. */
 export const packageRules: Readonly<Record<string, PackageRule>> = {
-  model: { directory: "base/model", job: "shared types: ids, offsets, error table, configuration tables", mayImport: [] },
-  runtime: { directory: "base/runtime", job: "the outside world as ports, and their Node implementations", mayImport: ["model"] },
+  model: {
+    directory: "base/model",
+    job: "shared types: ids, offsets, error table, configuration tables",
+    mayImport: [],
+  },
+  runtime: {
+    directory: "base/runtime",
+    job: "the outside world as ports, and their Node implementations",
+    mayImport: ["model"],
+  },
   sim: { directory: "base/sim", job: "deterministic in-memory ports", mayImport: ["model", "runtime"] },
   record: { directory: "base/record", job: "record batches as bytes", mayImport: ["model"] },
   proto: { directory: "base/proto", job: "the gRPC contract as TypeScript", mayImport: ["model"] },
-  api: { directory: "base/api", job: "the operations that a cluster offers, in no protocol", mayImport: ["model", "record"] },
+  api: {
+    directory: "base/api",
+    job: "the operations that a cluster offers, in no protocol",
+    mayImport: ["model", "record"],
+  },
   log: { directory: "storage/log", job: "one partition on one disk", mayImport: ["model", "runtime", "record"] },
   raft: { directory: "cluster/raft", job: "consensus; no I/O, no clock, no promises", mayImport: ["model"] },
-  metadata: { directory: "cluster/metadata", job: "metadata records → immutable image and delta", mayImport: ["model", "proto"] },
+  metadata: {
+    directory: "cluster/metadata",
+    job: "metadata records → immutable image and delta",
+    mayImport: ["model", "proto"],
+  },
   coordinators: {
     directory: "cluster/coordinators",
     job: "consumer groups, transactions and queues as state machines",
@@ -86,9 +102,17 @@ export const packageRules: Readonly<Record<string, PackageRule>> = {
     job: "producer, consumer, admin: the SDK",
     mayImport: ["model", "runtime", "record", "api", "security", "transport-grpc"],
   },
-  replay: { directory: "replay", job: "plan, run, diff, verify", mayImport: ["model", "runtime", "record", "api", "client"] },
+  replay: {
+    directory: "replay",
+    job: "plan, run, diff, verify",
+    mayImport: ["model", "runtime", "record", "api", "client"],
+  },
   "rest-api": { directory: "gateways/rest-api", job: "the REST API's schemas and their types", mayImport: ["model"] },
-  console: { directory: "gateways/console", job: "the web console, which knows only the REST API", mayImport: ["rest-api"] },
+  console: {
+    directory: "gateways/console",
+    job: "the web console, which knows only the REST API",
+    mayImport: ["rest-api"],
+  },
   gateway: {
     directory: "gateways/core",
     job: "produces and reads for callers that do not find leaders themselves, in no protocol",
@@ -172,7 +196,8 @@ function describeViolation(from: string, to: string): string {
   const allowed = packageRules[from]!.mayImport;
   const layer = layerOf(packageRules[from]!);
   const list = allowed.length === 0 ? "nothing" : allowed.join(", ");
-  const reason = layerOf(packageRules[to]!) > layer ? "imports go down only" : "the table does not allow this dependency";
+  const reason =
+    layerOf(packageRules[to]!) > layer ? "imports go down only" : "the table does not allow this dependency";
   return `${from} (layer ${layer}) may import ${list}, not ${to} (layer ${layerOf(packageRules[to]!)}, ${packageRules[to]!.job}): ${reason}. Inject the dependency from a higher layer, or move the code.`;
 }
 
@@ -180,9 +205,11 @@ function violationOf(tree: Tree, path: string, reference: Import): string | unde
   const { specifier } = reference;
   const target = parseSpecifier(specifier);
   const directory = packageOf(path);
-  if (target === undefined) return specifier.startsWith(".") ? relativeImportViolation(path, directory, specifier) : undefined;
+  if (target === undefined)
+    return specifier.startsWith(".") ? relativeImportViolation(path, directory, specifier) : undefined;
   const to = packageRules[target.name];
-  if (to === undefined) return `there is no package @varve/${target.name}; the packages are listed in test/tidy/layers.ts`;
+  if (to === undefined)
+    return `there is no package @varve/${target.name}; the packages are listed in test/tidy/layers.ts`;
   if (!tree.has(`packages/${to.directory}/package.json`)) return `packages/${to.directory} does not exist yet`;
   const from = nameOfPackage(directory);
   const part = partOf(path) === "src" ? "src" : "test";
@@ -259,7 +286,8 @@ export const manifestsGoDown: Rule = (tree) =>
     const entries = [".", "./contract", "./package.json", ...(packagesWithNodeEntry.includes(from) ? ["./node"] : [])];
     if (from === "cli") entries.push("./load");
     for (const entry of Object.keys(manifest.exports ?? {})) {
-      if (!entries.includes(entry)) found.push(`${path}: "${entry}" is not an entry point; there are ${entries.join(", ")}`);
+      if (!entries.includes(entry))
+        found.push(`${path}: "${entry}" is not an entry point; there are ${entries.join(", ")}`);
     }
     return found;
   });

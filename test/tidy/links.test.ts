@@ -18,7 +18,11 @@ test("links to missing files and headings are reported; code, directories, URLs 
     "[gone](gone.md), [no heading](sub/b.md#third) and ![picture](p.svg)",
     "[reference]: lost.md",
   ];
-  const tree = planted({ "docs/a.md": page.join("\n"), "docs/sub/b.md": "## Second & part\n", "proto/varve/v1/data.proto": "" });
+  const tree = planted({
+    "docs/a.md": page.join("\n"),
+    "docs/sub/b.md": "## Second & part\n",
+    "proto/varve/v1/data.proto": "",
+  });
   expect(linksResolve(tree)).toEqual([
     'docs/a.md:6: "gone.md" is broken: there is no docs/gone.md',
     'docs/a.md:6: "sub/b.md#third" is broken: docs/sub/b.md has no heading for #third',

@@ -44,17 +44,23 @@ function exists(tree: Tree, path: string): boolean {
 function linkProblem(tree: Tree, page: string, target: string): string | undefined {
   if (/^[a-z][a-z0-9+.-]*:/i.test(target)) return undefined;
   const [path, anchor] = target.split("#") as [string, string?];
-  const file = path === "" ? page : posix.normalize(path.startsWith("/") ? path.slice(1) : posix.join(posix.dirname(page), path));
+  const file =
+    path === "" ? page : posix.normalize(path.startsWith("/") ? path.slice(1) : posix.join(posix.dirname(page), path));
   if (!exists(tree, file)) return `"${target}" is broken: there is no ${file}`;
   if (anchor === undefined || !file.endsWith(".md")) return undefined;
-  return anchorsOf(tree.read(file)).has(anchor) ? undefined : `"${target}" is broken: ${file} has no heading for #${anchor}`;
+  return anchorsOf(tree.read(file)).has(anchor)
+    ? undefined
+    : `"${target}" is broken: ${file} has no heading for #${anchor}`;
 }
 
 /** Every relative link must point to an existing file, directory or heading. */
 export const linksResolve: Rule = (tree) =>
   pages(tree).flatMap((page) =>
     prose(tree.read(page)).flatMap((line, at) => {
-      const targets = [...line.matchAll(/\]\(\s*<?([^)\s>]+)>?[^)]*\)/g), ...line.matchAll(/^\s*\[[^\]]+\]:\s*<?(\S+?)>?\s*$/g)];
+      const targets = [
+        ...line.matchAll(/\]\(\s*<?([^)\s>]+)>?[^)]*\)/g),
+        ...line.matchAll(/^\s*\[[^\]]+\]:\s*<?(\S+?)>?\s*$/g),
+      ];
       return targets.flatMap((match) => {
         const problem = linkProblem(tree, page, match[1]!);
         return problem === undefined ? [] : [`${page}:${at + 1}: ${problem}`];

@@ -97,5 +97,7 @@ export const portsOnly: Rule = (tree) =>
   sources(tree)
     .filter((path) => partOf(path) === "src" && !exemptDirectories.some((directory) => path.startsWith(directory)))
     .flatMap((path) =>
-      findings(sourceOf(tree.read(path))).map(({ line, what, instead }) => `${path}:${line}: ${what} bypasses the ports: ${instead}`),
+      findings(sourceOf(tree.read(path))).map(
+        ({ line, what, instead }) => `${path}:${line}: ${what} bypasses the ports: ${instead}`,
+      ),
     );

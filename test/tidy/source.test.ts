@@ -16,7 +16,21 @@ test("words in comments, strings, templates and regular expressions are not code
     "const c = /Date[/]/.test(a) ? 1 / 2 / Infinity : 3;",
     "/* Date */",
   ].join("\n");
-  expect(words(text)).toEqual(["const", "a", "const", "b", "now", "deep", "x", "x", "const", "c", "test", "a", "Infinity"]);
+  expect(words(text)).toEqual([
+    "const",
+    "a",
+    "const",
+    "b",
+    "now",
+    "deep",
+    "x",
+    "x",
+    "const",
+    "c",
+    "test",
+    "a",
+    "Infinity",
+  ]);
 });
 
 test("a regular expression may start a template substitution", () => {

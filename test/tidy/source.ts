@@ -42,7 +42,8 @@ const wordPattern = /^[\p{ID_Start}$_#]/u;
 function endsValue(token: Token | undefined): boolean {
   if (token === undefined) return false;
   if (token.kind === "text") return true;
-  if (token.kind === "word") return !/^(return|typeof|case|in|of|delete|void|throw|new|await|yield|else|do)$/.test(token.text);
+  if (token.kind === "word")
+    return !/^(return|typeof|case|in|of|delete|void|throw|new|await|yield|else|do)$/.test(token.text);
   return /^([)\]}]|\+\+|--|\d.*)$/.test(token.text);
 }
 
@@ -57,7 +58,8 @@ function tokensOf(text: string): readonly Token[] {
   // Undefined at the start of an expression.
   let last: Token | undefined;
   for (let kind = scanner.scan(); kind !== SyntaxKind.EndOfFile; kind = scanner.scan()) {
-    if ((kind === SyntaxKind.SlashToken || kind === SyntaxKind.SlashEqualsToken) && !endsValue(last)) kind = scanner.reScanSlashToken();
+    if ((kind === SyntaxKind.SlashToken || kind === SyntaxKind.SlashEqualsToken) && !endsValue(last))
+      kind = scanner.reScanSlashToken();
     if (kind === SyntaxKind.CloseBraceToken && braces.pop() === true) kind = scanner.reScanTemplateToken(false);
     if (kind === SyntaxKind.OpenBraceToken) braces.push(false);
     const opensSubstitution = kind === SyntaxKind.TemplateHead || kind === SyntaxKind.TemplateMiddle;
@@ -109,10 +111,16 @@ function importsOf(tokens: readonly Token[]): readonly Import[] {
       imports.push({ specifier: tokens[at + 9]!.text, line: tokens[at + 9]!.line, kind: "lazy" });
     } else if (token.text === "import" && next?.kind === "text") {
       imports.push({ specifier: next.text, line: next.line, kind: "static" });
-    } else if (token.text === "import" ? next?.text !== "." : token.text === "export" && /^([*{]|type)$/.test(next?.text ?? "")) {
+    } else if (
+      token.text === "import" ? next?.text !== "." : token.text === "export" && /^([*{]|type)$/.test(next?.text ?? "")
+    ) {
       const specifier = specifierAfter(tokens, at + 1);
       if (specifier === undefined) continue;
-      imports.push({ specifier: specifier.text, line: specifier.line, kind: next?.text === "type" ? "type" : "static" });
+      imports.push({
+        specifier: specifier.text,
+        line: specifier.line,
+        kind: next?.text === "type" ? "type" : "static",
+      });
     }
   }
   return imports;
@@ -124,7 +132,10 @@ function isRequireHere(tokens: readonly Token[], at: number): boolean {
   return signs.join("") === "(import.meta.url)(" && tokens[at + 9]?.kind === "text";
 }
 
-/** The string after the clause's `from`, or undefined when the statement is no import after all (`export type X = …`). */
+/**
+ * The string after the clause's `from`, or undefined when the statement is no import after all
+ * (`export type X = …`).
+ */
 function specifierAfter(tokens: readonly Token[], start: number): Token | undefined {
   for (let at = start; at < Math.min(tokens.length, start + clauseTokensMax); at++) {
     const token = tokens[at]!;

@@ -10,7 +10,9 @@ test("every production file is reached from an entry point", () => {
 
 test("files imported only by tests or unused files are reported, but not a worker referenced by path", () => {
   const tree = planted({
-    "packages/storage/log/package.json": JSON.stringify({ exports: { ".": "./src/index.ts", "./package.json": "./package.json" } }),
+    "packages/storage/log/package.json": JSON.stringify({
+      exports: { ".": "./src/index.ts", "./package.json": "./package.json" },
+    }),
     "packages/storage/log/src/index.ts": 'export * from "./log.ts";',
     "packages/storage/log/src/log.ts": 'new Worker(new URL("./deep/worker.ts", import.meta.url));',
     "packages/storage/log/src/deep/worker.ts": "",

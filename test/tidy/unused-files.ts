@@ -25,8 +25,12 @@ function referencedBy(tree: Tree, path: string): readonly string[] {
 
 /** Imports from tests do not count. */
 export const everyFileIsReached: Rule = (tree) => {
-  const directories = tree.paths.filter((path) => /^packages\/.+\/package\.json$/.test(path)).map((path) => packageOf(path)!);
-  const waiting = [...directories.flatMap((directory) => entriesOf(tree, directory)), ...mains].filter((path) => tree.has(path));
+  const directories = tree.paths
+    .filter((path) => /^packages\/.+\/package\.json$/.test(path))
+    .map((path) => packageOf(path)!);
+  const waiting = [...directories.flatMap((directory) => entriesOf(tree, directory)), ...mains].filter((path) =>
+    tree.has(path),
+  );
   const reached = new Set(waiting);
   for (let path = waiting.pop(); path !== undefined; path = waiting.pop()) {
     for (const target of referencedBy(tree, path)) {

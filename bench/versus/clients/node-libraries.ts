@@ -36,7 +36,8 @@ const varveSdk: Library = async ({ kind, bootstrap, topic, batchBytes }, resourc
     async subscribe(onRecord) {
       const consumer = resources.use(varve.consume(topic, { from: "earliest", maxWaitMs }));
       void (async () => {
-        for await (const batch of consumer.batches()) batch.forEach((record) => void (record.value?.length === valueBytes && onRecord()));
+        for await (const batch of consumer.batches())
+          batch.forEach((record) => void (record.value?.length === valueBytes && onRecord()));
       })();
     },
   };
@@ -94,7 +95,10 @@ const platformatic: Library = async (job, resources) => {
 };
 
 /** For libraries whose `send` leaves batching to the caller. */
-function batchSender({ batchBytes }: Job, send: (partition: number, count: number) => Promise<unknown>): Omit<Session, "subscribe"> {
+function batchSender(
+  { batchBytes }: Job,
+  send: (partition: number, count: number) => Promise<unknown>,
+): Omit<Session, "subscribe"> {
   const count = batchBytes / valueBytes;
   return {
     sendOne: (partition) => send(partition, 1),
@@ -106,10 +110,16 @@ function batchSender({ batchBytes }: Job, send: (partition: number, count: numbe
           await send(partition, count);
         }
       }
-      await Promise.all(Array.from({ length: partitions * batchesInFlightPerPartition }, (_, at) => sendBatches(at % partitions)));
+      await Promise.all(
+        Array.from({ length: partitions * batchesInFlightPerPartition }, (_, at) => sendBatches(at % partitions)),
+      );
       return sent;
     },
   };
 }
 
-export const libraries: Readonly<Record<NodeClientName, Library>> = { "Varve SDK": varveSdk, kafkajs, "@platformatic/kafka": platformatic };
+export const libraries: Readonly<Record<NodeClientName, Library>> = {
+  "Varve SDK": varveSdk,
+  kafkajs,
+  "@platformatic/kafka": platformatic,
+};

@@ -5,5 +5,9 @@ import { Subprocess } from "../../../scripts/kafka/subprocess.ts";
 import { type Client, clientOf, type NodeClientName } from "./client.ts";
 
 export function startNodeClient(name: NodeClientName): Client {
-  return clientOf(name, new Subprocess(process.execPath, [join(import.meta.dirname, "node-worker.ts"), name]), JSON.stringify);
+  return clientOf(
+    name,
+    new Subprocess(process.execPath, [join(import.meta.dirname, "node-worker.ts"), name]),
+    JSON.stringify,
+  );
 }

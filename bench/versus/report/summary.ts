@@ -17,7 +17,11 @@ export function varveFirst(contenders: readonly Contender[]): readonly Contender
 export function summarize({ samples }: Series, metric: Metric): Record<"median" | "min" | "max", number> {
   const values = samples.map((sample) => sample[metric]!).sort((a, b) => a - b);
   const middle = (values.length - 1) / 2;
-  return { median: (values[Math.floor(middle)]! + values[Math.ceil(middle)]!) / 2, min: values[0]!, max: values.at(-1)! };
+  return {
+    median: (values[Math.floor(middle)]! + values[Math.ceil(middle)]!) / 2,
+    min: values[0]!,
+    max: values.at(-1)!,
+  };
 }
 
 export const formatNumber = new Intl.NumberFormat("en-US", { maximumSignificantDigits: 3 }).format;

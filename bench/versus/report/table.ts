@@ -31,7 +31,9 @@ export function renderReport(rows: readonly MeasuredRow[]): string {
     group.length === rows.length ? text : `${group.map(({ name }) => `\`${name}\``).join(", ")}: ${text}`,
   );
   const sections = tables.flatMap(({ title, columns }) => {
-    const shown = rows.filter((row) => columns.every((one) => row.contenders.includes(one)) && seriesOf(row, columns[0]!) !== undefined);
+    const shown = rows.filter(
+      (row) => columns.every((one) => row.contenders.includes(one)) && seriesOf(row, columns[0]!) !== undefined,
+    );
     return shown.length === 0 ? [] : [`### ${title}\n\n${renderTable(shown, columns)}`];
   });
   const notes = rows.some(({ series }) => series.some(coldMark)) ? [coldNote] : [];
@@ -65,7 +67,9 @@ function cell(series: Series | undefined, metric: Metric): string {
 
 /** Compares the first column's median with the best of Kafka's. */
 function verdict(row: MeasuredRow, columns: readonly Contender[], metric: Metric): string {
-  const compared = [columns[0]!, ...columns.filter(({ system }) => system === "Kafka")].map((contender) => seriesOf(row, contender));
+  const compared = [columns[0]!, ...columns.filter(({ system }) => system === "Kafka")].map((contender) =>
+    seriesOf(row, contender),
+  );
   const medians = compared.map((series) => (series === undefined ? 0 : summarize(series, metric).median));
   if (medians.some((median) => median <= 0)) return "";
   const [varve, ...others] = medians;

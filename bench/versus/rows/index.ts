@@ -1,6 +1,13 @@
 // All rows of the comparison, ordered so that each cluster is started and warmed once.
 
-import { javaOnKafka, javaOnVarve, kafkajsOnKafka, kafkajsOnVarve, platformaticOnKafka, sdkOnVarve } from "../contenders.ts";
+import {
+  javaOnKafka,
+  javaOnVarve,
+  kafkajsOnKafka,
+  kafkajsOnVarve,
+  platformaticOnKafka,
+  sdkOnVarve,
+} from "../contenders.ts";
 import type { Row } from "../row.ts";
 import { measureFailover } from "./failover.ts";
 import { prepareLoad } from "./load.ts";
@@ -21,7 +28,12 @@ const kinds: Readonly<Record<Load["kind"], Measures>> = {
   e2e: { title: "End-to-end latency", metrics: ["p50Ms", "p99Ms"], charted: ["p50Ms"] },
 };
 
-function loadRow(nodeCount: 1 | 3, kind: Load["kind"], durability: "fsync" | "no fsync", overrides: Partial<Row> = {}): Row {
+function loadRow(
+  nodeCount: 1 | 3,
+  kind: Load["kind"],
+  durability: "fsync" | "no fsync",
+  overrides: Partial<Row> = {},
+): Row {
   const fsync = durability === "fsync";
   return {
     ...kinds[kind],

@@ -44,7 +44,12 @@ export class LoadRunner {
 
   static async open(testbed: Testbed, { system, client }: Contender, nodeCount: number): Promise<LoadRunner> {
     const cluster = await testbed.cluster(system, nodeCount);
-    return new LoadRunner(testbed, cluster, await testbed.client(client), cluster.bootstrap(client === "Varve SDK" ? "grpc" : "kafka"));
+    return new LoadRunner(
+      testbed,
+      cluster,
+      await testbed.client(client),
+      cluster.bootstrap(client === "Varve SDK" ? "grpc" : "kafka"),
+    );
   }
 
   /** The brokers and the client. */
@@ -73,7 +78,13 @@ export class LoadRunner {
   }
 
   read({ topic, records }: Backlog, seconds: number): Promise<LoadSample> {
-    return this.#measure({ kind: "consume", topic: topic.name, seconds, recordsMax: records, batchBytes: defaultBatchBytes });
+    return this.#measure({
+      kind: "consume",
+      topic: topic.name,
+      seconds,
+      recordsMax: records,
+      batchBytes: defaultBatchBytes,
+    });
   }
 
   async delete(topic: Topic): Promise<void> {

@@ -18,7 +18,12 @@ const spareWarmUpSeconds = new WeakMap<Cluster, number>();
 /** Written by a system's first contender, and read by all of them. */
 const backlogs = new WeakMap<Cluster, Backlog>();
 
-export async function prepareLoad(load: Load, nodeCount: number, contender: Contender, context: RowContext): ReturnType<Row["prepare"]> {
+export async function prepareLoad(
+  load: Load,
+  nodeCount: number,
+  contender: Contender,
+  context: RowContext,
+): ReturnType<Row["prepare"]> {
   const { testbed, seconds, isQuick } = context;
   const runner = await LoadRunner.open(testbed, contender, nodeCount);
   const isKafkaBaseline = contender === javaOnKafka;
@@ -42,7 +47,10 @@ export async function prepareLoad(load: Load, nodeCount: number, contender: Cont
   return { isWarm, batchBytes, run: () => run(seconds, batchBytes) };
 }
 
-async function fastestBatchSize(trials: readonly number[], run: (batchBytes: number) => Promise<LoadSample>): Promise<number> {
+async function fastestBatchSize(
+  trials: readonly number[],
+  run: (batchBytes: number) => Promise<LoadSample>,
+): Promise<number> {
   const totals = new Map<number, number>();
   for (const size of trials) totals.set(size, (totals.get(size) ?? 0) + (await run(size)).recordsPerSecond);
   const best = [...totals].reduce((one, other) => (other[1] > one[1] ? other : one))[0];
@@ -66,7 +74,12 @@ async function primeKafka(runner: LoadRunner, seconds: number): Promise<void> {
   await warmUpKafka(runner, "Kafka with small requests", round, kafkaLimits(runner).start * seconds);
 }
 
-async function warmUpKafka({ cluster, pids }: LoadRunner, label: string, round: () => Promise<number>, seconds: number): Promise<boolean> {
+async function warmUpKafka(
+  { cluster, pids }: LoadRunner,
+  label: string,
+  round: () => Promise<number>,
+  seconds: number,
+): Promise<boolean> {
   const secondsMax = seconds + (spareWarmUpSeconds.get(cluster) ?? 0);
   const startMs = performance.now();
   const isWarm = await warmUp({ label, round, pids, secondsMax });

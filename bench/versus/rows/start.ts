@@ -36,10 +36,15 @@ export async function measureStart(system: System, { testbed }: RowContext): Pro
     return once(socket, "data");
   }
   try {
-    while (sockets.length < connections) await withTimeout("ApiVersions", Promise.all(Array.from({ length: connectionsAtOnce }, open)));
+    while (sockets.length < connections)
+      await withTimeout("ApiVersions", Promise.all(Array.from({ length: connectionsAtOnce }, open)));
     await sleep(settleMs);
     if (sockets.some(({ destroyed }) => destroyed)) throw new Error(`${system} closed an idle connection`);
-    return { firstAckMs, residentMb: idleBytes / 1e6, connectionKb: (residentBytes(pid) - idleBytes) / connections / 1_000 };
+    return {
+      firstAckMs,
+      residentMb: idleBytes / 1e6,
+      connectionKb: (residentBytes(pid) - idleBytes) / connections / 1_000,
+    };
   } finally {
     for (const socket of sockets) socket.resetAndDestroy();
   }

@@ -20,8 +20,13 @@ export function compileFiles(directory: string, names: readonly string[]): reado
   const compiled = new Set<protobuf.ReflectionObject>();
   const parsed = names.map((name) => {
     const source = readFileSync(join(directory, name), "utf8");
-    const { package: packageName, imports = [] } = protobuf.parse(source, root, { keepCase: true, alternateCommentMode: true });
-    const declared = (root.lookup(packageName!) as protobuf.Namespace).nestedArray.filter((element) => !compiled.has(element));
+    const { package: packageName, imports = [] } = protobuf.parse(source, root, {
+      keepCase: true,
+      alternateCommentMode: true,
+    });
+    const declared = (root.lookup(packageName!) as protobuf.Namespace).nestedArray.filter(
+      (element) => !compiled.has(element),
+    );
     for (const element of declared) compiled.add(element);
     return { name, packageName, imports, declared };
   });
@@ -78,20 +83,29 @@ class FileCompiler {
       (one, other) => Number(isOptional(one.fieldsArray[0]!)) - Number(isOptional(other.fieldsArray[0]!)),
     );
     for (const [at, oneof] of oneofs.entries()) this.#comment(oneof.comment, [...path, inMessage.oneofs, at]);
-    const nestedType = only(type.nestedArray, protobuf.Type).map((nested, at) => this.message(nested, [...path, inMessage.messages, at]));
+    const nestedType = only(type.nestedArray, protobuf.Type).map((nested, at) =>
+      this.message(nested, [...path, inMessage.messages, at]),
+    );
     const field = type.fieldsArray.map((one, at) => {
       this.#comment(one.comment, [...path, inMessage.fields, at]);
       const described = fieldOf(one.name, one.id, one.resolvedType ?? one.type);
       if (!(one instanceof protobuf.MapField)) {
         const oneofIndex = one.partOf === null ? undefined : oneofs.indexOf(one.partOf);
-        return { ...described, ...(one.repeated && { label: "LABEL_REPEATED" }), oneofIndex, proto3Optional: isOptional(one) || undefined };
+        return {
+          ...described,
+          ...(one.repeated && { label: "LABEL_REPEATED" }),
+          oneofIndex,
+          proto3Optional: isOptional(one) || undefined,
+        };
       }
       const name = `${camelCase(`_${one.name}`)}Entry`;
       const pair = [fieldOf("key", 1, one.keyType), fieldOf("value", 2, one.resolvedType ?? one.type)];
       nestedType.push({ name, field: pair, options: { mapEntry: true } });
       return { ...described, label: "LABEL_REPEATED", type: "TYPE_MESSAGE", typeName: `${type.fullName}.${name}` };
     });
-    const enumType = only(type.nestedArray, protobuf.Enum).map((nested, at) => this.enumeration(nested, [...path, inMessage.enums, at]));
+    const enumType = only(type.nestedArray, protobuf.Enum).map((nested, at) =>
+      this.enumeration(nested, [...path, inMessage.enums, at]),
+    );
     return { name: type.name, field, nestedType, enumType, oneofDecl: oneofs.map(({ name }) => ({ name })) };
   }
 
@@ -101,7 +115,8 @@ class FileCompiler {
   }
 
   #comment(comment: string | null | undefined, path: Path): void {
-    if (comment) this.locations.push({ path, span: [0, 0, 0], leadingComments: `${comment.replaceAll(/^(?=.)/gm, " ")}\n` });
+    if (comment)
+      this.locations.push({ path, span: [0, 0, 0], leadingComments: `${comment.replaceAll(/^(?=.)/gm, " ")}\n` });
   }
 }
 

@@ -41,18 +41,29 @@ function elementConversion(field: protobuf.Field): Conversion {
     if (isPartitionId(message))
       return { type: "PartitionId", decode: (x) => `toPartitionId(${x})`, encode: (x) => `fromPartitionId(${x})` };
     const { name } = message;
-    return { type: name, input: `${name}Input`, decode: (x) => `to${name}(${x}, bounds)`, encode: (x) => `from${name}(${x})` };
+    return {
+      type: name,
+      input: `${name}Input`,
+      decode: (x) => `to${name}(${x}, bounds)`,
+      encode: (x) => `from${name}(${x})`,
+    };
   }
   if (field.map) {
-    return { type: "ReadonlyMap<string, string>", decode: (x) => `toConfig(${x})`, encode: (x) => `Object.fromEntries(${x})` };
+    return {
+      type: "ReadonlyMap<string, string>",
+      decode: (x) => `toConfig(${x})`,
+      encode: (x) => `Object.fromEntries(${x})`,
+    };
   }
   if (field.type === "bytes") {
     const encode = (x: string) => `uuidFromText(${x})`;
     if (/^topicIds?$/.test(field.name)) return { type: "TopicId", decode: (x) => `toTopicId(${x}, ${label})`, encode };
-    if (/^(incarnation|directoryId)$/.test(field.name)) return { type: "string", decode: (x) => `toUuid(${x}, ${label})`, encode };
+    if (/^(incarnation|directoryId)$/.test(field.name))
+      return { type: "string", decode: (x) => `toUuid(${x}, ${label})`, encode };
     return decoded("Uint8Array", (x) => `toBytes(${x})`);
   }
-  if (field.type === "string") return displayedAs ? decoded(displayedAs, (x) => `${x} as ${displayedAs}`) : decoded("string");
+  if (field.type === "string")
+    return displayedAs ? decoded(displayedAs, (x) => `${x} as ${displayedAs}`) : decoded("string");
   if (field.type === "bool") return decoded("boolean");
   if (typeof range === "number") return decoded("number", (x) => `atLeast(${range}, ${x}, ${label})`);
   if (!field.type.endsWith("int64") || range === "unchecked") return decoded("number");
@@ -63,7 +74,8 @@ function elementConversion(field: protobuf.Field): Conversion {
 function fieldConversion(field: protobuf.Field): Conversion {
   const element = elementConversion(field);
   if (!field.repeated) return element;
-  const each = (list: string, convert: Conversion["decode"]) => (convert === same ? list : `${list}.map((item) => ${convert("item")})`);
+  const each = (list: string, convert: Conversion["decode"]) =>
+    convert === same ? list : `${list}.map((item) => ${convert("item")})`;
   return {
     type: `readonly ${element.type}[]`,
     input: `readonly ${element.input ?? element.type}[]`,
@@ -98,11 +110,20 @@ function properties(message: protobuf.Type): readonly Property[] {
     if (field.name === "error" || (topicId && field === partition)) return [];
     if (field !== topicId || partition === undefined) return [fieldProperty(field)];
     const decode = `id: { ${fieldProperty(topicId)[2]}, ${fieldProperty(partition)[2]} }`;
-    return [["id: PartitionId", "id: PartitionId", decode, "topicId: uuidFromText(value.id.topicId), partition: value.id.partition"]];
+    return [
+      [
+        "id: PartitionId",
+        "id: PartitionId",
+        decode,
+        "topicId: uuidFromText(value.id.topicId), partition: value.id.partition",
+      ],
+    ];
   });
   // An optional field is a oneof of its own.
   const oneofs = message.oneofsArray.filter(({ oneof }) => oneof.length > 1);
-  const cases = oneofs.map(({ name }): Property => [`${name}: contract.${message.name}["${name}"]`, "", `${name}: message.${name}`, ""]);
+  const cases = oneofs.map(
+    ({ name }): Property => [`${name}: contract.${message.name}["${name}"]`, "", `${name}: message.${name}`, ""],
+  );
   return [...fields, ...cases];
 }
 
@@ -116,10 +137,20 @@ function messageConversion(message: protobuf.Type): Property {
   const all = properties(message);
   const block = (column: 0 | 1 | 2 | 3, start: string, end: string) =>
     `{\n${all.map((property) => property[column] && `  ${start}${property[column]}${end}\n`).join("")}}`;
-  const [type, input, decode, encode] = [block(0, "readonly ", ";"), block(1, "readonly ", ";"), block(2, "", ","), block(3, "", ",")];
+  const [type, input, decode, encode] = [
+    block(0, "readonly ", ";"),
+    block(1, "readonly ", ";"),
+    block(2, "", ","),
+    block(3, "", ","),
+  ];
   if (message.fields.error === undefined) return [type, input, decode, encode];
   if (all.length === 0)
-    return ["api.Outcome<void>", "api.Outcome<void>", "toOutcome(message, () => undefined)", "fromOutcome(value, () => ({}))"];
+    return [
+      "api.Outcome<void>",
+      "api.Outcome<void>",
+      "toOutcome(message, () => undefined)",
+      "fromOutcome(value, () => ({}))",
+    ];
   return [
     `api.Outcome<${type}>`,
     `api.Outcome<${input}>`,

@@ -79,11 +79,22 @@ function contractTypes(): string {
   const directory = mkdtempSync(join(tmpdir(), "varve-proto-"));
   try {
     const generator = require.resolve("@grpc/proto-loader/build/bin/proto-loader-gen-types.js");
-    const shape = ["--longs=Number", "--defaults", "--oneofs", "--includeComments", "--inputTemplate=%sInput", "--outputTemplate=%s"];
-    execFileSync(process.execPath, [generator, ...shape, "--includeDirs=proto", `--outDir=${directory}`, ...protoFiles], {
-      cwd: repository,
-      stdio: ["ignore", "ignore", "inherit"],
-    });
+    const shape = [
+      "--longs=Number",
+      "--defaults",
+      "--oneofs",
+      "--includeComments",
+      "--inputTemplate=%sInput",
+      "--outputTemplate=%s",
+    ];
+    execFileSync(
+      process.execPath,
+      [generator, ...shape, "--includeDirs=proto", `--outDir=${directory}`, ...protoFiles],
+      {
+        cwd: repository,
+        stdio: ["ignore", "ignore", "inherit"],
+      },
+    );
     const parts: string[] = [];
     for (const file of protoFiles) {
       const from = `// Original file: proto/${file}`;

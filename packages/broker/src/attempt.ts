@@ -7,7 +7,12 @@ import type { Clock } from "@varve/runtime";
  * Settles with `work`, unless it times out or is aborted first. The work may still take effect.
  * @throws REQUEST_TIMED_OUT after `timeoutMs`, the signal's reason, or the error from `work`.
  */
-export function attempt<T>(clock: Clock, timeoutMs: number, signal: AbortSignal, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+export function attempt<T>(
+  clock: Clock,
+  timeoutMs: number,
+  signal: AbortSignal,
+  work: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
   return new Promise((resolve, reject) => {
     if (signal.aborted) return reject(signal.reason);
     const own = new AbortController();
@@ -18,7 +23,12 @@ export function attempt<T>(clock: Clock, timeoutMs: number, signal: AbortSignal,
     };
     const abort = () => end(signal.reason);
     const timer = clock.setTimer(timeoutMs, () => {
-      end(new ClusterError("REQUEST_TIMED_OUT", `no response within ${timeoutMs} ms; whether the request took effect is unknown`));
+      end(
+        new ClusterError(
+          "REQUEST_TIMED_OUT",
+          `no response within ${timeoutMs} ms; whether the request took effect is unknown`,
+        ),
+      );
     });
     const stop = () => {
       timer.cancel();

@@ -235,9 +235,18 @@ export function createBroker(
   const transactions = createTransactions(context, groups, logger, metrics);
   const queues = createQueues(context, logger, metrics, new BoundsCache(bounds));
   const coordinators = [groups, transactions, queues];
-  const draining: DrainingOptions = { clock, nodeId, membership, image: () => metadata.image, held: () => partitions.all() };
+  const draining: DrainingOptions = {
+    clock,
+    nodeId,
+    membership,
+    image: () => metadata.image,
+    held: () => partitions.all(),
+  };
   metrics.gauge({ name: "varve_partitions", help: "Partitions on this broker." }, () => partitions.count);
-  metrics.gauge({ name: "varve_damaged_logs", help: "Local logs with a corrupt range, awaiting repair." }, () => repairs?.count ?? 0);
+  metrics.gauge(
+    { name: "varve_damaged_logs", help: "Local logs with a corrupt range, awaiting repair." },
+    () => repairs?.count ?? 0,
+  );
   metrics.gauge({ name: "varve_waiting_writes", help: "Produce requests awaiting a commit." }, () => deadlines.count);
 
   function follow(listener: MetadataListener): void {
@@ -250,7 +259,11 @@ export function createBroker(
     if (connect === undefined) throw new InvariantError("a broker without a local controller needs peer connections");
     const { clusterId } = logs.identity;
     const { committedIndex } = link;
-    void followMetadata({ clock, entropy, logger, connect, controllers, clusterId, committedIndex }, listener, lifetime.signal);
+    void followMetadata(
+      { clock, entropy, logger, connect, controllers, clusterId, committedIndex },
+      listener,
+      lifetime.signal,
+    );
   }
 
   /** Waits for the first image's logs, with a timeout so that one stuck log cannot block the rest. */
@@ -342,7 +355,8 @@ export function createBroker(
       stallMonitor.close();
       topics.close();
       replication.close();
-      for (const partition of partitions.all()) partition.close({ code: "NOT_LEADER_OR_FOLLOWER", message: "the broker shuts down" });
+      for (const partition of partitions.all())
+        partition.close({ code: "NOT_LEADER_OR_FOLLOWER", message: "the broker shuts down" });
       deadlines.close();
       context.peers.close();
     },

@@ -4,7 +4,12 @@ import type { BrokerApi, NewTopic } from "@varve/api";
 import type { WriteClass } from "@varve/log";
 import { ClusterError, type ListenerId } from "@varve/model";
 import type { BrokerContext } from "./context.ts";
-import { checkInternalConfig, internalTopicFailure, isInternal, rejectInternal } from "./coordinators/internal-topic.ts";
+import {
+  checkInternalConfig,
+  internalTopicFailure,
+  isInternal,
+  rejectInternal,
+} from "./coordinators/internal-topic.ts";
 import { checksumRecords } from "./handlers/checksum-records.ts";
 import { deleteRecords } from "./handlers/delete-records.ts";
 import { setDraining } from "./handlers/draining.ts";
@@ -43,7 +48,9 @@ export function clientApi(context: BrokerContext, gate: WriteGate, listener: Lis
           signal,
         )),
       ];
-      return topics.map((topic) => (isReserved(topic) ? { kind: "failed", failure: internalTopicFailure(topic.name) } : outcomes.shift()!));
+      return topics.map((topic) =>
+        isReserved(topic) ? { kind: "failed", failure: internalTopicFailure(topic.name) } : outcomes.shift()!,
+      );
     },
     deleteTopics: (topics, signal) => link.deleteTopics(topics, signal),
     createPartitions: async (name, target, validateOnly, signal) => {
@@ -76,5 +83,6 @@ export function clientApi(context: BrokerContext, gate: WriteGate, listener: Lis
  */
 function rejectIfDiskFull({ logs, metadata }: BrokerContext, writeClass: WriteClass): void {
   const rejection = logs.rejectionOf(writeClass);
-  if (rejection !== undefined && metadata.image.brokers.size <= 1) throw new ClusterError(rejection.code, rejection.message);
+  if (rejection !== undefined && metadata.image.brokers.size <= 1)
+    throw new ClusterError(rejection.code, rejection.message);
 }

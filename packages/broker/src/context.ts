@@ -59,13 +59,24 @@ export interface BrokerContext {
 export function brokerMetrics(metrics: Metrics): BrokerMetrics {
   return {
     producedRecords: new ReadableCounter(metrics, "varve_produced_records_total", "Records that were appended."),
-    producedBytes: new ReadableCounter(metrics, "varve_produced_bytes_total", "Bytes of record batches that were appended."),
-    producedBatches: metrics.counter({ name: "varve_produced_batches_total", help: "Record batches that were appended." }),
+    producedBytes: new ReadableCounter(
+      metrics,
+      "varve_produced_bytes_total",
+      "Bytes of record batches that were appended.",
+    ),
+    producedBatches: metrics.counter({
+      name: "varve_produced_batches_total",
+      help: "Record batches that were appended.",
+    }),
     rejectedBatches: metrics.counter({
       name: "varve_refused_batches_total",
       help: "Record batches rejected, by error code.",
       labels: ["code"],
     }),
-    fetchedBytes: new ReadableCounter(metrics, "varve_fetched_bytes_total", "Bytes of record batches returned by fetches."),
+    fetchedBytes: new ReadableCounter(
+      metrics,
+      "varve_fetched_bytes_total",
+      "Bytes of record batches returned by fetches.",
+    ),
   };
 }

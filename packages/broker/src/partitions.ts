@@ -63,15 +63,21 @@ export class Partitions {
     if (topic === undefined) return { code: "UNKNOWN_TOPIC_ID", message: `no topic has the id ${id.topicId} here` };
     const { name, partitions } = topic;
     const state = partitions.get(id.partition);
-    if (state === undefined) return { code: "UNKNOWN_TOPIC_OR_PARTITION", message: `topic ${name} has no partition ${id.partition}` };
-    return { code: "NOT_LEADER_OR_FOLLOWER", message: `${name}-${id.partition} is not on this broker (leader: ${state.leader ?? "none"})` };
+    if (state === undefined)
+      return { code: "UNKNOWN_TOPIC_OR_PARTITION", message: `topic ${name} has no partition ${id.partition}` };
+    return {
+      code: "NOT_LEADER_OR_FOLLOWER",
+      message: `${name}-${id.partition} is not on this broker (leader: ${state.leader ?? "none"})`,
+    };
   }
 
   /** Looks up a partition that this broker leads, or returns the error for the client. */
   led(
     id: PartitionId,
     leaderEpoch: number | undefined,
-  ): (Extract<LeaderLookup, { kind: "leader" }> & { readonly partition: Partition }) | Extract<LeaderLookup, { kind: "failed" }> {
+  ):
+    | (Extract<LeaderLookup, { kind: "leader" }> & { readonly partition: Partition })
+    | Extract<LeaderLookup, { kind: "failed" }> {
     const partition = this.get(id);
     if (partition === undefined) return { kind: "failed", failure: this.missing(id) };
     const led = partition.led(leaderEpoch);

@@ -44,7 +44,12 @@ class Metadata {
       return this.commit([{ kind: "remove-topic", topicId: topic.topicId }]);
     }
     const [partition, before] = this.#random.pick([...topic.partitions]);
-    const ids = { topicId: topic.topicId, partition, leaderEpoch: before.leaderEpoch + 1, partitionEpoch: before.partitionEpoch + 1 };
+    const ids = {
+      topicId: topic.topicId,
+      partition,
+      leaderEpoch: before.leaderEpoch + 1,
+      partitionEpoch: before.partitionEpoch + 1,
+    };
     this.commit([{ ...partitionRecord({ ...ids, ...this.#members() }), kind: "partition-change" }]);
   }
 
@@ -103,7 +108,8 @@ async function history(seed: number): Promise<{ readonly dropped: number; readon
       partitions,
       logger,
       replication: {
-        assign: (partition, state, image) => roles.set(partitionKey(partition.id), { ...roleOf(image, partition.id), state }),
+        assign: (partition, state, image) =>
+          roles.set(partitionKey(partition.id), { ...roleOf(image, partition.id), state }),
         forget: (id) => roles.delete(partitionKey(id)),
         updateBrokers: () => {},
       },
@@ -137,7 +143,8 @@ async function history(seed: number): Promise<{ readonly dropped: number; readon
       applied.commit(metadata.image, ++index);
       await sleep(clock, random.exponential(20));
       if (random.chance(0.05)) host.disk.stall(random.exponential(2_000));
-      if (random.chance(0.05)) host.disk.stallDirectory(partitionKey({ topicId: topicId(random.integer(1, 20)), partition: 0 }), 3_000);
+      if (random.chance(0.05))
+        host.disk.stallDirectory(partitionKey({ topicId: topicId(random.integer(1, 20)), partition: 0 }), 3_000);
       if (random.chance(0.05)) host.disk.capacityBytes = host.disk.usedBytes;
       if (random.chance(0.2)) host.disk.capacityBytes = capacityBytes;
     }

@@ -21,7 +21,9 @@ export function topicId(number: number) {
 }
 
 export function topicRecords(id = orders, name = "orders", partitions = 1, leaderEpoch = 0): MetadataRecord[] {
-  const made = Array.from({ length: partitions }, (_, partition) => partitionRecord({ topicId: id, partition, leaderEpoch }));
+  const made = Array.from({ length: partitions }, (_, partition) =>
+    partitionRecord({ topicId: id, partition, leaderEpoch }),
+  );
   return [{ kind: "topic", topicId: id, name }, ...made];
 }
 

@@ -23,7 +23,10 @@ import { brokerRecord, FakeController } from "./fake-controller.ts";
 const [ordersTopic] = topicRecords();
 
 /** Brokers 2 and 3 beside this one, and partitions of `orders`. */
-function inCluster(partitions: readonly Partial<PartitionRecord>[], script: (rig: Rig) => Promise<void>): Promise<void> {
+function inCluster(
+  partitions: readonly Partial<PartitionRecord>[],
+  script: (rig: Rig) => Promise<void>,
+): Promise<void> {
   const others = [2, 3].map((id) =>
     brokerRecord(id, { epoch: id, rack: `rack-${id}`, addresses: [`broker-${id}:7070`, `outside-${id}:7070`] }),
   );
@@ -31,7 +34,10 @@ function inCluster(partitions: readonly Partial<PartitionRecord>[], script: (rig
   return withBroker(machine(), new FakeController([...others, ordersTopic!, ...records]), script);
 }
 
-const changed = (changes: Partial<PartitionRecord>): MetadataRecord => ({ ...partitionRecord(changes), kind: "partition-change" });
+const changed = (changes: Partial<PartitionRecord>): MetadataRecord => ({
+  ...partitionRecord(changes),
+  kind: "partition-change",
+});
 const written = (acks: "leader" | "all", partition = 0) => ({
   acks,
   timeoutMs: 1_000,
@@ -78,7 +84,9 @@ describe("a new leader with no follower reports yet", () => {
   /** It took over two records, of which it does not know that they are committed. */
   const takenOver = (script: (rig: Rig) => Promise<void>) =>
     inCluster([{ replicas: [1, 2, 3], inSyncReplicas: [1] }], async (rig) => {
-      expect(await rig.broker.api(0).produce(written("leader"), signal)).toMatchObject([{ kind: "stored", baseOffset: 0 }]);
+      expect(await rig.broker.api(0).produce(written("leader"), signal)).toMatchObject([
+        { kind: "stored", baseOffset: 0 },
+      ]);
       await rig.commit(changed({ replicas: [1, 2, 3], inSyncReplicas: [1], leaderEpoch: 1, partitionEpoch: 1 }));
       await script(rig);
     });
@@ -103,7 +111,9 @@ describe("a new leader with no follower reports yet", () => {
         api.listOffsets([{ id: ordersPartition, position, leaderEpoch: undefined }], signal);
       expect(await at({ kind: "earliest" })).toMatchObject([{ value: { offset: 0 } }]);
       expect(await at({ kind: "latest" })).toMatchObject([{ failure: { code: "OFFSET_NOT_AVAILABLE" } }]);
-      expect(await at({ kind: "timestamp", timestampMs: 1 })).toMatchObject([{ failure: { code: "OFFSET_NOT_AVAILABLE" } }]);
+      expect(await at({ kind: "timestamp", timestampMs: 1 })).toMatchObject([
+        { failure: { code: "OFFSET_NOT_AVAILABLE" } },
+      ]);
       for (const before of [undefined, toOffset(2)]) {
         expect(await api.deleteRecords([{ id: ordersPartition, before }], signal)).toMatchObject([
           { failure: { code: "OFFSET_NOT_AVAILABLE" } },
@@ -116,7 +126,9 @@ describe("a new leader with no follower reports yet", () => {
 
   test("appends nothing that it could not commit", () =>
     takenOver(async ({ broker, logs }) => {
-      expect(await broker.api(0).produce(written("all"), signal)).toMatchObject([{ failure: { code: "NOT_ENOUGH_REPLICAS" } }]);
+      expect(await broker.api(0).produce(written("all"), signal)).toMatchObject([
+        { failure: { code: "NOT_ENOUGH_REPLICAS" } },
+      ]);
       expect(logs.get(ordersPartition)!.logEnd).toBe(2);
     }));
 });
@@ -181,10 +193,25 @@ test("health lists all brokers, counts unhealthy partitions and names the first 
       count: found.length,
       first: found.map((partition) => ({ topicName: "orders", id: { topicId: orders, partition } })),
     });
-    expect(health).toMatchObject({ controllerId: 1, partitionCount: partitions.length, leaderless: named(1), belowMinInSync: named(1, 2) });
+    expect(health).toMatchObject({
+      controllerId: 1,
+      partitionCount: partitions.length,
+      leaderless: named(1),
+      belowMinInSync: named(1, 2),
+    });
     expect(underReplicated.count).toBe(partitions.length - 1);
-    expect(underReplicated.first.map(({ id }) => id.partition)).toEqual(Array.from({ length: namedPartitionsMax }, (_, at) => at + 1));
-    expect(brokers[1]).toEqual({ id: 2, address: "broker-2:7070", epoch: 2, rack: "rack-2", host: "", isFenced: true, isDraining: false });
+    expect(underReplicated.first.map(({ id }) => id.partition)).toEqual(
+      Array.from({ length: namedPartitionsMax }, (_, at) => at + 1),
+    );
+    expect(brokers[1]).toEqual({
+      id: 2,
+      address: "broker-2:7070",
+      epoch: 2,
+      rack: "rack-2",
+      host: "",
+      isFenced: true,
+      isDraining: false,
+    });
     expect(brokers.map(({ id }) => id)).toEqual([1, 2, 3]);
   });
 });

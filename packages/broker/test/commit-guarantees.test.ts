@@ -62,7 +62,13 @@ test("a raised min.insync.replicas applies before the ISR chosen under it, even 
     controller.commit({ ...setting, value: "2" });
     await sleep(1);
     // Broker 2 dies, and may lead when it comes back: nothing is committed without it.
-    controller.commit({ ...both, kind: "partition-change", inSyncReplicas: [1], eligibleReplicas: [2], partitionEpoch: 1 });
+    controller.commit({
+      ...both,
+      kind: "partition-change",
+      inSyncReplicas: [1],
+      eligibleReplicas: [2],
+      partitionEpoch: 1,
+    });
     await sleep(1);
     expect(await write(rig)).toBe("NOT_ENOUGH_REPLICAS");
   });
@@ -94,9 +100,13 @@ test("commits wait for an added member even if the response is lost and the retr
   const asked: (readonly NodeId[])[] = [];
   controller.api.alterInSync = async (_id, _epoch, changes) => {
     asked.push(changes[0]!.inSyncReplicas.map(({ nodeId }) => nodeId));
-    // The controller commits, then dies before responding. Its successor has the new partition epoch; this broker does not.
+    // The controller commits, then dies before responding. Its successor has the new partition
+    // epoch; this broker does not.
     if (asked.length === 1) throw new ClusterError("NETWORK_EXCEPTION", "the connection broke");
-    return changes.map(() => ({ kind: "failed", failure: { code: "INVALID_UPDATE_VERSION", message: "partition epoch 0 is over" } }));
+    return changes.map(() => ({
+      kind: "failed",
+      failure: { code: "INVALID_UPDATE_VERSION", message: "partition epoch 0 is over" },
+    }));
   };
   return withBroker(
     machine(),
@@ -122,7 +132,9 @@ test("progress from a previous incarnation does not count", () => {
   const both = partitionRecord({ replicas: [1, 2], inSyncReplicas: [1, 2], leader: 1 });
   return withBroker(machine(), new FakeController([brokerRecord(2, { epoch: 2 }), topic, both]), async (rig) => {
     await rig.sleep(100);
-    expect(() => follower(rig, 2, incarnationOf(2, 1))).toThrow(expect.objectContaining({ code: "STALE_BROKER_EPOCH" }));
+    expect(() => follower(rig, 2, incarnationOf(2, 1))).toThrow(
+      expect.objectContaining({ code: "STALE_BROKER_EPOCH" }),
+    );
     const present = follower(rig, 2, incarnationOf(2, 2));
     const written = write(rig);
     await rig.sleep(50);
@@ -147,7 +159,10 @@ test("a broker keeps its logs when the controllers lose all metadata", () =>
     const { controller, logs, sleep } = rig;
     expect(await write(rig)).toBe("stored");
     const { incarnation } = controller.registrations[0]!;
-    controller.image = replayAll(emptyImage, [{ kind: "cluster", clusterId }, brokerRecord(brokerId, { incarnation, epoch: 1 })]);
+    controller.image = replayAll(emptyImage, [
+      { kind: "cluster", clusterId },
+      brokerRecord(brokerId, { incarnation, epoch: 1 }),
+    ]);
     controller.commit(...topicRecords(topicId(9), "other"));
     await sleep(1_000);
     expect([...logs.logs()].map(({ id }) => id.topicId)).toContain(orders);

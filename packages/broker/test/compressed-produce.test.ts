@@ -16,7 +16,11 @@ function compressed(records: readonly (readonly [key: string | null, sizeBytes: 
 
 /** Sends the batches without waiting for each other. @returns each one's offset or error. */
 async function pipeline({ broker }: Rig, batches: readonly Uint8Array[]) {
-  const requests = batches.map((batch) => ({ acks: "all", timeoutMs: 1_000, entries: [{ id: ordersPartition, batch }] }));
+  const requests = batches.map((batch) => ({
+    acks: "all",
+    timeoutMs: 1_000,
+    entries: [{ id: ordersPartition, batch }],
+  }));
   const results = await Promise.all(requests.map((request) => broker.api(0).produce(request, signal)));
   return results.map(([result]) => result.baseOffset ?? result.failure.message);
 }
@@ -33,7 +37,12 @@ test("a compacted topic checks the keys of a large batch, and later requests do 
   withBroker(machine(), new FakeController(topicRecords()), async (rig) => {
     await rig.commit({ kind: "topic-config", topicId: orders, key: "cleanup.policy", value: "compact" });
     const large = ["a", 3_000_000] as const;
-    const batches = [compressed([large, ["b", 1]]), compressed([["c", 100]]), compressed([large, [null, 1]]), compressed([[null, 100]])];
+    const batches = [
+      compressed([large, ["b", 1]]),
+      compressed([["c", 100]]),
+      compressed([large, [null, 1]]),
+      compressed([[null, 100]]),
+    ];
     expect(await pipeline(rig, [...batches, compressed([["d", 100]])])).toEqual([
       0,
       2,
@@ -45,7 +54,10 @@ test("a compacted topic checks the keys of a large batch, and later requests do 
 
 test("a delayed request that throws fails alone, and leaves its partition open", async () => {
   const partition = {} as Partition;
-  const requests = [delayWrite([partition], () => Promise.reject(new Error("bug"))), delayWrite([partition], async () => {})];
+  const requests = [
+    delayWrite([partition], () => Promise.reject(new Error("bug"))),
+    delayWrite([partition], async () => {}),
+  ];
   expect((await Promise.allSettled(requests)).map(({ status }) => status)).toEqual(["rejected", "fulfilled"]);
   expect(hasDelayedWrite(partition)).toBe(false);
 });

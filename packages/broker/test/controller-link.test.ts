@@ -36,7 +36,11 @@ async function withLink(
 ): Promise<void> {
   const outcome = await machine(seed).run(async ({ clock, entropy }) => {
     const metadata = new AppliedMetadata(apply);
-    await script({ link: controllerLink({ clock, entropy, controllers: { all: controllers }, localId, metadata }), metadata, clock });
+    await script({
+      link: controllerLink({ clock, entropy, controllers: { all: controllers }, localId, metadata }),
+      metadata,
+      clock,
+    });
   });
   expect(outcome.kind).toBe("finished");
 }
@@ -64,7 +68,10 @@ describe("an idempotent request", () => {
   });
 
   test("has an unknown outcome when only its retry is rejected as ineligible", async () => {
-    const rejected = { kind: "failed", failure: { code: "INELIGIBLE_REPLICA", message: "broker 2 is fenced" } } as const;
+    const rejected = {
+      kind: "failed",
+      failure: { code: "INELIGIBLE_REPLICA", message: "broker 2 is fenced" },
+    } as const;
     let attempts = 0;
     const active = controller(1, {
       alterInSync: () => {
@@ -82,22 +89,28 @@ describe("an idempotent request", () => {
   test.each(["NETWORK_EXCEPTION", "BROKER_NOT_AVAILABLE", "REQUEST_TIMED_OUT"] as const)(
     "is retried on the next controller after %s",
     (code) =>
-      withLink([controller(1, { heartbeat: failing(code) }), controller(2, { heartbeat: async () => alive })], async ({ link }) => {
-        expect(await link.heartbeat(heartbeat, signal)).toEqual(alive);
-        expect(link.likelyId).toBe(2);
-      }),
+      withLink(
+        [controller(1, { heartbeat: failing(code) }), controller(2, { heartbeat: async () => alive })],
+        async ({ link }) => {
+          expect(await link.heartbeat(heartbeat, signal)).toEqual(alive);
+          expect(link.likelyId).toBe(2);
+        },
+      ),
   );
 
   test("abandons a stalled remote controller after two seconds", () => {
     let asked = 0;
     const heartbeatOf = () => (++asked === 1 ? never() : Promise.resolve(alive));
-    return withLink([controller(1, { heartbeat: heartbeatOf }), controller(2, { heartbeat: heartbeatOf })], async ({ link, clock }) => {
-      const beganMs = clock.monotonicMs();
-      expect(await link.heartbeat(heartbeat, signal)).toEqual(alive);
-      const tookMs = clock.monotonicMs() - beganMs;
-      expect(tookMs).toBeGreaterThanOrEqual(idempotentTimeoutMs);
-      expect(tookMs).toBeLessThan(idempotentTimeoutMs + 10);
-    });
+    return withLink(
+      [controller(1, { heartbeat: heartbeatOf }), controller(2, { heartbeat: heartbeatOf })],
+      async ({ link, clock }) => {
+        const beganMs = clock.monotonicMs();
+        expect(await link.heartbeat(heartbeat, signal)).toEqual(alive);
+        const tookMs = clock.monotonicMs() - beganMs;
+        expect(tookMs).toBeGreaterThanOrEqual(idempotentTimeoutMs);
+        expect(tookMs).toBeLessThan(idempotentTimeoutMs + 10);
+      },
+    );
   });
 
   test("fails with NOT_CONTROLLER after ten seconds without an active controller, or earlier on abort", () =>
@@ -137,18 +150,21 @@ describe("a change", () => {
     });
   });
 
-  test.each(["NETWORK_EXCEPTION", "REQUEST_TIMED_OUT"] as const)("is not retried after %s, since it may have taken effect", (code) => {
-    let sent = 0;
-    const deleteTopics = () => {
-      sent += 1;
-      return failing(code)();
-    };
-    const both = [1, 2].map((nodeId) => controller(nodeId, { committedIndex: async () => 0, deleteTopics }));
-    return withLink(both, async ({ link }) => {
-      await expect(remove(link)).rejects.toMatchObject({ code });
-      expect(sent).toBe(1);
-    });
-  });
+  test.each(["NETWORK_EXCEPTION", "REQUEST_TIMED_OUT"] as const)(
+    "is not retried after %s, since it may have taken effect",
+    (code) => {
+      let sent = 0;
+      const deleteTopics = () => {
+        sent += 1;
+        return failing(code)();
+      };
+      const both = [1, 2].map((nodeId) => controller(nodeId, { committedIndex: async () => 0, deleteTopics }));
+      return withLink(both, async ({ link }) => {
+        await expect(remove(link)).rejects.toMatchObject({ code });
+        expect(sent).toBe(1);
+      });
+    },
+  );
 
   test("fails with REQUEST_TIMED_OUT after thirty seconds without a response", () =>
     withLink(
@@ -162,24 +178,30 @@ describe("a change", () => {
     ));
 
   test("on a remote controller resolves once applied locally", () =>
-    withLink([controller(1, { committedIndex: async () => 7, deleteTopics: async () => [] })], async ({ link, metadata, clock }) => {
-      let hasResponded = false;
-      const removing = remove(link).then(() => {
-        hasResponded = true;
-      });
-      metadata.commit({ ...emptyImage }, 6);
-      await sleep(clock, 1_000);
-      expect(hasResponded).toBe(false);
-      metadata.commit({ ...emptyImage }, 7);
-      await removing;
-    }));
+    withLink(
+      [controller(1, { committedIndex: async () => 7, deleteTopics: async () => [] })],
+      async ({ link, metadata, clock }) => {
+        let hasResponded = false;
+        const removing = remove(link).then(() => {
+          hasResponded = true;
+        });
+        metadata.commit({ ...emptyImage }, 6);
+        await sleep(clock, 1_000);
+        expect(hasResponded).toBe(false);
+        metadata.commit({ ...emptyImage }, 7);
+        await removing;
+      },
+    ));
 
   test("succeeds after twenty seconds even if not applied locally", () =>
-    withLink([controller(1, { committedIndex: async () => 7, deleteTopics: async () => [] })], async ({ link, clock }) => {
-      const beganMs = clock.monotonicMs();
-      expect(await remove(link)).toEqual([]);
-      expect(clock.monotonicMs() - beganMs).toBeGreaterThanOrEqual(applyTimeoutMs);
-    }));
+    withLink(
+      [controller(1, { committedIndex: async () => 7, deleteTopics: async () => [] })],
+      async ({ link, clock }) => {
+        const beganMs = clock.monotonicMs();
+        expect(await remove(link)).toEqual([]);
+        expect(clock.monotonicMs() - beganMs).toBeGreaterThanOrEqual(applyTimeoutMs);
+      },
+    ));
 
   test("on the local controller needs no extra request", async () => {
     const local = controller(1, { committedIndex: failing("UNKNOWN_SERVER_ERROR"), deleteTopics: async () => [] });
@@ -238,7 +260,9 @@ describe("under random controller and network faults", () => {
           await sleep(clock, random.exponential(2_000));
           const request = `request ${at}`;
           const isChange = at % 2 === 0;
-          const asking = isChange ? link.createPartitions(request, 2, false, signal) : link.confirmRemoval(9, [request as TopicId], signal);
+          const asking = isChange
+            ? link.createPartitions(request, 2, false, signal)
+            : link.confirmRemoval(9, [request as TopicId], signal);
           const outcome = await asking.then(
             () => "made" as const,
             ({ code }: ClusterError) => (code === "NOT_CONTROLLER" ? ("refused" as const) : ("unknown" as const)),
@@ -248,7 +272,8 @@ describe("under random controller and network faults", () => {
           if (!isChange) return;
           tally[outcome] += 1;
           expect(times.length, `seed ${seed}: ${request}`).toBeLessThanOrEqual(outcome === "refused" ? 0 : 1);
-          if (outcome === "made") expect(metadata.committedIndex, `seed ${seed}: ${request}`).toBeGreaterThanOrEqual(times[0]!);
+          if (outcome === "made")
+            expect(metadata.committedIndex, `seed ${seed}: ${request}`).toBeGreaterThanOrEqual(times[0]!);
         });
         await Promise.all(requests);
         isOver = true;

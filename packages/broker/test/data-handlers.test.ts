@@ -23,10 +23,19 @@ import {
 import { FakeController } from "./fake-controller.ts";
 
 const produceAll = { acks: "all", timeoutMs: 1_000 } as const;
-const entry = (batch: Uint8Array, id = ordersPartition, leaderEpoch: number | undefined = undefined) => ({ id, leaderEpoch, batch });
+const entry = (batch: Uint8Array, id = ordersPartition, leaderEpoch: number | undefined = undefined) => ({
+  id,
+  leaderEpoch,
+  batch,
+});
 const fetchOf = (from: number, changes: Partial<Record<"maxWaitMs" | "minBytes" | "maxBytes", number>> = {}) => {
   const { maxWaitMs = 0, minBytes = 1, maxBytes = 1_000_000 } = changes;
-  return { maxWaitMs, minBytes, maxBytes, entries: [{ id: ordersPartition, from: toOffset(from), maxBytes, leaderEpoch: undefined }] };
+  return {
+    maxWaitMs,
+    minBytes,
+    maxBytes,
+    entries: [{ id: ordersPartition, from: toOffset(from), maxBytes, leaderEpoch: undefined }],
+  };
 };
 
 function run<T>(script: (rig: Rig) => Promise<T>): Promise<T> {
@@ -36,7 +45,9 @@ function run<T>(script: (rig: Rig) => Promise<T>): Promise<T> {
 const oldBatches = 400;
 
 /** One record in each batch, and only the newest of them in memory. */
-async function withOldRecords(script: (rig: Rig & { stall(durationMs: number): void }) => Promise<void>): Promise<void> {
+async function withOldRecords(
+  script: (rig: Rig & { stall(durationMs: number): void }) => Promise<void>,
+): Promise<void> {
   const host = machine();
   const filled = async (rig: Rig) => {
     const value = "x".repeat(1_000);
@@ -141,7 +152,9 @@ describe("a write", () => {
 
   test("with acks=leader is acked before it is durable, but not readable until then", () =>
     run(async ({ broker, logs, sleep }) => {
-      const [stored] = await broker.api(0).produce({ acks: "leader", timeoutMs: 1_000, entries: [entry(batchOf(["a"]))] }, signal);
+      const [stored] = await broker
+        .api(0)
+        .produce({ acks: "leader", timeoutMs: 1_000, entries: [entry(batchOf(["a"]))] }, signal);
       expect(outcome(stored!)).toBe(0);
       expect(logs.get(ordersPartition)!.durableEnd).toBe(0);
       expect(valuesOf(await broker.api(0).fetch(fetchOf(0), signal))).toEqual([]);
@@ -153,7 +166,9 @@ describe("a write", () => {
     const host = machine();
     await withBroker(host, new FakeController(topicRecords()), async ({ broker, sleep }) => {
       host.disk.stall(10_000);
-      const results = await broker.api(0).produce({ acks: "all", timeoutMs: 500, entries: [entry(batchOf(["late"]))] }, signal);
+      const results = await broker
+        .api(0)
+        .produce({ acks: "all", timeoutMs: 500, entries: [entry(batchOf(["late"]))] }, signal);
       expect(results.map(outcome)).toEqual(["REQUEST_TIMED_OUT"]);
       await sleep(30_000);
       expect(valuesOf(await broker.api(0).fetch(fetchOf(0), signal))).toEqual(["late"]);
@@ -161,13 +176,21 @@ describe("a write", () => {
   });
 
   test("gets the broker's timestamp under LogAppendTime", async () => {
-    const config = { kind: "topic-config", topicId: orders, key: "message.timestamp.type", value: "LogAppendTime" } as const;
+    const config = {
+      kind: "topic-config",
+      topicId: orders,
+      key: "message.timestamp.type",
+      value: "LogAppendTime",
+    } as const;
     await withBroker(machine(), new FakeController([...topicRecords(), config]), async ({ broker }) => {
       const [stored] = await broker.api(0).produce({ ...produceAll, entries: [entry(batchOf(["a"], 1))] }, signal);
       expect(stored).toMatchObject({ kind: "stored", appendTimeMs: expect.any(Number) });
       const [listed] = await broker
         .api(0)
-        .listOffsets([{ id: ordersPartition, position: { kind: "timestamp", timestampMs: 2 }, leaderEpoch: undefined }], signal);
+        .listOffsets(
+          [{ id: ordersPartition, position: { kind: "timestamp", timestampMs: 2 }, leaderEpoch: undefined }],
+          signal,
+        );
       expect(listed).toMatchObject({ kind: "ok", value: { offset: 0 } });
     });
   });
@@ -193,7 +216,8 @@ describe("a fetch", () => {
   test("is charged in full for an oversized batch", async () => {
     const valueBytes = 900_000;
     const { responses, most } = await wakeAtOnce(150, 1_000, "x".repeat(valueBytes));
-    for (const [result] of responses) expect(result?.kind === "batches" && result.byteLength).toBeGreaterThan(valueBytes);
+    for (const [result] of responses)
+      expect(result?.kind === "batches" && result.byteLength).toBeGreaterThan(valueBytes);
     expect(most).toBeGreaterThan(1);
     expect(most).toBeLessThanOrEqual(Math.ceil(turnBudgetBytes / valueBytes));
   });
@@ -203,7 +227,10 @@ describe("a fetch", () => {
       for (const value of ["a", "b", "c"])
         await broker.api(0).produce({ ...produceAll, entries: [entry(batchOf([value.repeat(400)]))] }, signal);
       const [asked] = fetchOf(0).entries;
-      const request = { ...fetchOf(0, { maxWaitMs: 60_000, minBytes: 1_000 }), entries: [{ ...asked!, maxBytes: 1_100 }] };
+      const request = {
+        ...fetchOf(0, { maxWaitMs: 60_000, minBytes: 1_000 }),
+        entries: [{ ...asked!, maxBytes: 1_100 }],
+      };
       const response = broker.api(0).fetch(request, signal);
       expect(await Promise.race([response, sleep(1_000)])).toMatchObject([{ kind: "batches" }]);
     }));
@@ -211,7 +238,9 @@ describe("a fetch", () => {
   test("larger than the budget runs alone", () =>
     run(async ({ broker }) => {
       await broker.api(0).produce({ ...produceAll, entries: [entry(batchOf(["a"]))] }, signal);
-      const responses = [2, 1, 2].map((times) => broker.api(0).fetch(fetchOf(0, { maxBytes: times * turnBudgetBytes }), signal));
+      const responses = [2, 1, 2].map((times) =>
+        broker.api(0).fetch(fetchOf(0, { maxBytes: times * turnBudgetBytes }), signal),
+      );
       expect((await Promise.all(responses)).map(valuesOf)).toEqual([["a"], ["a"], ["a"]]);
     }));
 
@@ -226,7 +255,12 @@ describe("a fetch", () => {
       const late = broker.api(0).fetch(fetchOf(0, { maxWaitMs: 500, maxBytes }), signal);
       const abandoned = broker.api(0).fetch(fetchOf(0, { maxWaitMs: 60_000, maxBytes }), caller.signal);
       const patient = broker.api(0).fetch(fetchOf(0, { maxWaitMs: 60_000, maxBytes }), signal);
-      const isOver = { underWay: settled(underWay[0]!), late: settled(late), abandoned: settled(abandoned), patient: settled(patient) };
+      const isOver = {
+        underWay: settled(underWay[0]!),
+        late: settled(late),
+        abandoned: settled(abandoned),
+        patient: settled(patient),
+      };
       const newest = await broker.api(0).fetch(fetchOf(oldBatches - 1), signal);
       expect(newest).toMatchObject([{ kind: "batches", byteLength: expect.toSatisfy((bytes) => bytes > 0) }]);
       expect(reads.from(0)).toBe(0);
@@ -234,11 +268,17 @@ describe("a fetch", () => {
       expect(isOver.late()).toBe(false);
       caller.abort();
       await sleep(101);
-      expect([isOver.underWay(), isOver.late(), isOver.abandoned(), isOver.patient()]).toEqual([false, true, true, false]);
+      expect([isOver.underWay(), isOver.late(), isOver.abandoned(), isOver.patient()]).toEqual([
+        false,
+        true,
+        true,
+        false,
+      ]);
       const nothing = [{ kind: "batches", byteLength: 0, chunks: [], highWatermark: oldBatches, logStart: 0 }];
       expect([await late, await abandoned]).toEqual([nothing, nothing]);
       expect(reads.from(0)).toBe(0);
-      for (const response of [...(await Promise.all(underWay)), await patient]) expect(valuesOf(response).length).toBeGreaterThan(0);
+      for (const response of [...(await Promise.all(underWay)), await patient])
+        expect(valuesOf(response).length).toBeGreaterThan(0);
       expect(reads.from(0)).toBe(1);
     }));
 
@@ -249,7 +289,9 @@ describe("a fetch", () => {
       await sleep(1);
       const [fresh] = fetchOf(oldBatches - 1).entries;
       const [old] = fetchOf(0).entries;
-      const mixed = broker.api(0).fetch({ ...fetchOf(0, { maxWaitMs: 5_000, minBytes: 500_000 }), entries: [old!, fresh!] }, signal);
+      const mixed = broker
+        .api(0)
+        .fetch({ ...fetchOf(0, { maxWaitMs: 5_000, minBytes: 500_000 }), entries: [old!, fresh!] }, signal);
       const isOver = settled(mixed);
       await sleep(10);
       expect(isOver()).toBe(true);
@@ -286,7 +328,9 @@ describe("a fetch", () => {
     const host = machine();
     await withBroker(host, new FakeController(topicRecords()), async ({ broker, sleep }) => {
       host.disk.stall(2_000);
-      const writing = broker.api(0).produce({ ...produceAll, timeoutMs: 60_000, entries: [entry(batchOf(["early"]))] }, signal);
+      const writing = broker
+        .api(0)
+        .produce({ ...produceAll, timeoutMs: 60_000, entries: [entry(batchOf(["early"]))] }, signal);
       const waiting = broker.api(0).fetch(fetchOf(0, { maxWaitMs: 86_400_000 }), signal);
       let hasResponded = false;
       void waiting.then(() => {
@@ -302,7 +346,9 @@ describe("a fetch", () => {
   test("returns the available bytes after maxWaitMs", () =>
     run(async ({ broker }) => {
       await broker.api(0).produce({ ...produceAll, entries: [entry(batchOf(["a"]))] }, signal);
-      expect(valuesOf(await broker.api(0).fetch(fetchOf(0, { maxWaitMs: 300, minBytes: 100_000 }), signal))).toEqual(["a"]);
+      expect(valuesOf(await broker.api(0).fetch(fetchOf(0, { maxWaitMs: 300, minBytes: 100_000 }), signal))).toEqual([
+        "a",
+      ]);
     }));
 
   test("ends when aborted", () =>
@@ -340,7 +386,9 @@ describe("a fetch", () => {
 
 test("a deletion that a follower does not confirm times out", () =>
   withBroker(machine(), new FakeController(topicRecords()), async ({ broker, commit, controller, sleep }) => {
-    controller.api.alterInSync = async () => [{ kind: "failed", failure: { code: "NOT_CONTROLLER", message: "no active controller" } }];
+    controller.api.alterInSync = async () => [
+      { kind: "failed", failure: { code: "NOT_CONTROLLER", message: "no active controller" } },
+    ];
     const shared = { replicas: [1, 2], inSyncReplicas: [1, 2], partitionEpoch: 1 };
     await commit({ ...partitionRecord(shared), kind: "partition-change" });
     const deleting = broker.api(0).deleteRecords([{ id: ordersPartition, before: toOffset(0) }], signal);

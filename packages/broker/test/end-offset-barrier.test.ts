@@ -10,7 +10,9 @@ import { FakeController } from "./fake-controller.ts";
 type Position = ListOffsetsEntry["position"];
 
 async function ask({ broker }: Rig, position: Position): Promise<string> {
-  const [outcome] = await broker.api(0).listOffsets([{ id: ordersPartition, leaderEpoch: undefined, position }], signal);
+  const [outcome] = await broker
+    .api(0)
+    .listOffsets([{ id: ordersPartition, leaderEpoch: undefined, position }], signal);
   return outcome!.kind === "ok" ? `at ${outcome!.value.offset}` : outcome!.failure.code;
 }
 

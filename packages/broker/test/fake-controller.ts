@@ -72,7 +72,13 @@ export class FakeController {
   /** A cluster of which this is the only controller, in the broker's own process. */
   get cluster(): BrokerCluster {
     const metadata: BrokerCluster["metadata"] = (listener) => this.follow(listener);
-    return { controllers: [this], metadata, hasQuorumLeader: () => this.hasQuorumLeader, connect: undefined, voters: [] };
+    return {
+      controllers: [this],
+      metadata,
+      hasQuorumLeader: () => this.hasQuorumLeader,
+      connect: undefined,
+      voters: [],
+    };
   }
 
   /** The same as the only controller of a broker on another node; each commit is sent as a snapshot. */
@@ -122,7 +128,10 @@ export class FakeController {
   }
 }
 
-export function brokerRecord(brokerId: NodeId, changes: Partial<BrokerRecord> & { readonly epoch: number }): BrokerRecord {
+export function brokerRecord(
+  brokerId: NodeId,
+  changes: Partial<BrokerRecord> & { readonly epoch: number },
+): BrokerRecord {
   const { incarnation = incarnationOf(brokerId, changes.epoch), epoch, isFenced = false, isDraining = false } = changes;
   const {
     addresses = [`broker-${brokerId}:7070`],
@@ -131,7 +140,19 @@ export function brokerRecord(brokerId: NodeId, changes: Partial<BrokerRecord> & 
     host = "",
     directoryId = "",
   } = changes;
-  return { kind: "broker", brokerId, incarnation, epoch, addresses, clusterAddress, rack, host, directoryId, isFenced, isDraining };
+  return {
+    kind: "broker",
+    brokerId,
+    incarnation,
+    epoch,
+    addresses,
+    clusterAddress,
+    rack,
+    host,
+    directoryId,
+    isFenced,
+    isDraining,
+  };
 }
 
 export function incarnationOf(brokerId: NodeId, startCount: number): string {

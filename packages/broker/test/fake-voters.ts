@@ -1,7 +1,14 @@
 // Fake remote controllers, each streaming a prefix of one metadata log.
 
 import type { ConnectPeer, MetadataUpdate, PeerConnection, PeerStreamEvents } from "@varve/api";
-import { emptyImage, encodeRecords, type MetadataImage, type MetadataRecord, replayAll, snapshotRecords } from "@varve/metadata";
+import {
+  emptyImage,
+  encodeRecords,
+  type MetadataImage,
+  type MetadataRecord,
+  replayAll,
+  snapshotRecords,
+} from "@varve/metadata";
 import { ClusterError } from "@varve/model";
 import { type Clock, sleep } from "@varve/runtime";
 
@@ -88,7 +95,8 @@ export class FakeVoter {
     const wait = () => sleep(this.#clock, this.#delayMs());
     this.#streams.add(stream);
     const records = [...snapshotRecords(this.#log.images[this.index]!)];
-    for (const record of records) stream.send({ kind: "snapshot", index: this.index, records: encodeRecords([record]), isLast: false });
+    for (const record of records)
+      stream.send({ kind: "snapshot", index: this.index, records: encodeRecords([record]), isLast: false });
     stream.send({ kind: "snapshot", index: this.index, records: new Uint8Array(), isLast: true });
     return stream;
   }

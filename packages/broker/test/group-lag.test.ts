@@ -28,7 +28,8 @@ const at = (groupId: string, partition: number, offset: number): GroupPosition =
   expiresAtMs: Number.POSITIVE_INFINITY,
 });
 const lag = (group: string, value: number) => ({ labels: { group, topic: "orders" }, value });
-const bounds = (ids: readonly PartitionId[]) => ids.map((id) => ({ id, logStart: 10 as Offset, highWatermark: 100 as Offset }));
+const bounds = (ids: readonly PartitionId[]) =>
+  ids.map((id) => ({ id, logStart: 10 as Offset, highWatermark: 100 as Offset }));
 
 interface Stage {
   offsets: GroupPosition[];
@@ -40,7 +41,12 @@ interface Stage {
 async function withLag(script: (stage: Stage) => Promise<void>): Promise<void> {
   await machine().run(async ({ clock }) => {
     const gauges: (() => unknown)[] = [];
-    const stage: Stage = { offsets: [], isPeerStalled: false, peerCalls: 0, scrapeAfter: (ms) => sleep(clock, ms).then(gauges[0]) };
+    const stage: Stage = {
+      offsets: [],
+      isPeerStalled: false,
+      peerCalls: 0,
+      scrapeAfter: (ms) => sleep(clock, ms).then(gauges[0]),
+    };
     const logBounds = async (ids: readonly PartitionId[]) => {
       stage.peerCalls += 1;
       return stage.isPeerStalled ? new Promise(() => {}) : bounds(ids);

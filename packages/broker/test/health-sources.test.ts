@@ -6,7 +6,13 @@ import { expect, test } from "vitest";
 import { findingsMax, findingsPerSourceMax, HealthSources, type LocalFinding } from "../src/health/health-sources.ts";
 
 const signal = new AbortController().signal;
-const finding = (severity: LocalFinding["severity"]): LocalFinding => ({ kind: "test", severity, what: "w", next: "n", resources: [] });
+const finding = (severity: LocalFinding["severity"]): LocalFinding => ({
+  kind: "test",
+  severity,
+  what: "w",
+  next: "n",
+  resources: [],
+});
 
 function* endlessWarnings(): Iterable<LocalFinding> {
   for (;;) yield finding("warning");

@@ -12,7 +12,9 @@ const producerId = transactionalProducerId(1, 0);
 const target = { id: ordersPartition, leaderEpoch: undefined };
 
 /** Runs `script` on a log with a plain record at 0, a transaction open at 1, and a plain record at 2. */
-function withOpenTransaction(script: (rig: Rig, end: (outcome: TransactionOutcome) => Promise<void>) => Promise<void>): Promise<void> {
+function withOpenTransaction(
+  script: (rig: Rig, end: (outcome: TransactionOutcome) => Promise<void>) => Promise<void>,
+): Promise<void> {
   return withBroker(machine(), new FakeController(topicRecords()), async (rig) => {
     const append = async (batch: Uint8Array) => {
       rig.logs.get(ordersPartition)!.appendAsLeader(batch, 0, 0);
@@ -25,7 +27,13 @@ function withOpenTransaction(script: (rig: Rig, end: (outcome: TransactionOutcom
     await append(batchOf(["after"], 3_000));
     const place = { baseOffset: 0, leaderEpoch: 0, timestampMs: 4_000 };
     await script(rig, (outcome) =>
-      append(buildEndTransactionMarker({ outcome, producerId, producerEpoch: 0, coordinatorEpoch: 0 }, place, nodeCompression)),
+      append(
+        buildEndTransactionMarker(
+          { outcome, producerId, producerEpoch: 0, coordinatorEpoch: 0 },
+          place,
+          nodeCompression,
+        ),
+      ),
     );
   });
 }

@@ -11,7 +11,11 @@ const topicId = toTopicId("AAAAAAAAAAAAAAAAAAAAAQ");
 
 /** Queries `count` logs that each hold five unsynced records. */
 async function query(count: number, syncMs: number, error?: ClusterError) {
-  using world = createWorld({ seed: 1, turn: () => new Promise<void>((done) => setImmediate(done)), compression: {} as never });
+  using world = createWorld({
+    seed: 1,
+    turn: () => new Promise<void>((done) => setImmediate(done)),
+    compression: {} as never,
+  });
   const { clock } = world.node("broker").ports;
   let syncs = 0;
   const logs = Array.from({ length: count }, () => ({
@@ -26,7 +30,10 @@ async function query(count: number, syncMs: number, error?: ClusterError) {
       this.durableEnd = this.logEnd;
     },
   }));
-  const store = { get: ({ partition }: PartitionLog["id"]) => logs[partition] as unknown as PartitionLog, isCorrupt: () => false };
+  const store = {
+    get: ({ partition }: PartitionLog["id"]) => logs[partition] as unknown as PartitionLog,
+    isCorrupt: () => false,
+  };
   const queries = logs.map((_, partition) => ({ id: { topicId, partition }, epoch: -1 }));
   const positions = await world.run(logPositions(store, clock, "incarnation", queries));
   const tookMs = world.nowMs;

@@ -3,7 +3,16 @@
 import { ClusterError, type ErrorCode } from "@varve/model";
 import { expect, test } from "vitest";
 import { releaseMsMax, silenceMsMax } from "../src/membership/draining.ts";
-import { batchOf, machine, ordersPartition, partitionRecord, type Rig, signal, topicRecords, withBroker } from "./broker-rig.ts";
+import {
+  batchOf,
+  machine,
+  ordersPartition,
+  partitionRecord,
+  type Rig,
+  signal,
+  topicRecords,
+  withBroker,
+} from "./broker-rig.ts";
 import { brokerRecord, FakeController } from "./fake-controller.ts";
 
 const refuse = (code: ErrorCode) => Promise.reject(new ClusterError(code, "as the test says"));
@@ -26,7 +35,9 @@ test.each<readonly [ErrorCode, string]>([
   ["THROTTLING_QUOTA_EXCEEDED", "while the controller has too much to do"],
 ])("%s: a broker waits to be registered %s", (code) =>
   withBroker(machine(), reluctant(code, 5), async ({ broker, controller }) => {
-    expect(controller.registrations).toMatchObject([{ brokerId: 1, addresses: ["broker-1:7070"], clusterAddress: "broker-1:7071" }]);
+    expect(controller.registrations).toMatchObject([
+      { brokerId: 1, addresses: ["broker-1:7070"], clusterAddress: "broker-1:7071" },
+    ]);
     expect(broker.image.brokers.get(1)?.incarnation).toBe(controller.registrations[0]!.incarnation);
   }),
 );
@@ -40,7 +51,13 @@ test("a broker heartbeats every second", () =>
   withBroker(machine(), new FakeController(), async ({ controller, sleep }) => {
     await sleep(5_500);
     expect(controller.heartbeats).toHaveLength(5);
-    expect(controller.heartbeats[0]).toEqual({ brokerId: 1, brokerEpoch: 1, listeners: [], isDraining: false, problem: undefined });
+    expect(controller.heartbeats[0]).toEqual({
+      brokerId: 1,
+      brokerEpoch: 1,
+      listeners: [],
+      isDraining: false,
+      problem: undefined,
+    });
   }));
 
 test("heartbeats report disk problems", () =>
@@ -77,18 +94,20 @@ test.each([1_000, 60_000])(
   },
 );
 
-test.each(["STALE_BROKER_EPOCH", "BROKER_ID_NOT_REGISTERED"] as const)("%s: the same incarnation registers again", (code) =>
-  withBroker(machine(), new FakeController(), async ({ controller, sleep }) => {
-    const { heartbeat } = controller.api;
-    controller.api.heartbeat = () => {
-      controller.api.heartbeat = heartbeat;
-      return refuse(code);
-    };
-    await sleep(2_500);
-    const [first, second] = controller.registrations;
-    expect(second).toEqual(first);
-    expect(controller.heartbeats).toMatchObject([{ brokerEpoch: 2 }]);
-  }),
+test.each(["STALE_BROKER_EPOCH", "BROKER_ID_NOT_REGISTERED"] as const)(
+  "%s: the same incarnation registers again",
+  (code) =>
+    withBroker(machine(), new FakeController(), async ({ controller, sleep }) => {
+      const { heartbeat } = controller.api;
+      controller.api.heartbeat = () => {
+        controller.api.heartbeat = heartbeat;
+        return refuse(code);
+      };
+      await sleep(2_500);
+      const [first, second] = controller.registrations;
+      expect(second).toEqual(first);
+      expect(controller.heartbeats).toMatchObject([{ brokerEpoch: 2 }]);
+    }),
 );
 
 test("registration and re-registration wait until the local controller knows a leader", () => {
@@ -213,5 +232,8 @@ test("a drain request applies to the receiving broker, or gives the right broker
     await api.setDraining(1, false, signal);
     expect(controller.heartbeats.at(-1)).toMatchObject({ isDraining: false });
     const other = api.setDraining(2, true, signal);
-    await expect(other).rejects.toMatchObject({ code: "INVALID_REQUEST", message: expect.stringContaining("broker-2:7070") });
+    await expect(other).rejects.toMatchObject({
+      code: "INVALID_REQUEST",
+      message: expect.stringContaining("broker-2:7070"),
+    });
   }));

@@ -150,7 +150,9 @@ test("under random faults, applied metadata is committed, monotonic and eventual
           await sleep(clock, random.exponential(100));
           const topics = [...log.images.at(-1)!.topics.keys()];
           const change: MetadataRecord =
-            topics.length > 0 && random.chance(0.3) ? { kind: "remove-topic", topicId: random.pick(topics) } : topic(number++);
+            topics.length > 0 && random.chance(0.3)
+              ? { kind: "remove-topic", topicId: random.pick(topics) }
+              : topic(number++);
           // Tells an image by its index.
           log.append(change, { kind: "producer-ids", nextProducerId: log.index + 1 });
           for (const voter of voters) {

@@ -19,7 +19,12 @@ test("a manual assignment is not forwarded at feature level 1", async () => {
 });
 
 test("keys that the controller does not know are left out of an unset", async () => {
-  const change: ConfigChange = { topicName: "t", set: new Map(), unset: ["preallocate", "cleanup.policy"], validateOnly: false };
+  const change: ConfigChange = {
+    topicName: "t",
+    set: new Map(),
+    unset: ["preallocate", "cleanup.policy"],
+    validateOnly: false,
+  };
   const controller = { alterConfigs: vi.fn().mockRejectedValueOnce(new ClusterError("INVALID_CONFIG", "unknown key")) };
   await alterConfigs(change, 1)(controller as unknown as ControllerApi, signal, 1);
   expect(controller.alterConfigs).toHaveBeenLastCalledWith({ ...change, unset: ["cleanup.policy"] }, signal);
@@ -27,7 +32,11 @@ test("keys that the controller does not know are left out of an unset", async ()
 
 test("a security change that the controller does not implement names it, and a newer controller's error is kept", async () => {
   const failingWith = (message: string, details?: ErrorDetails) =>
-    securityChange(() => Promise.reject(new ClusterError("UNSUPPORTED_VERSION", message, { details })), 1)({} as ControllerApi, signal, 7);
+    securityChange(() => Promise.reject(new ClusterError("UNSUPPORTED_VERSION", message, { details })), 1)(
+      {} as ControllerApi,
+      signal,
+      7,
+    );
   await expect(failingWith("n7:7071: unknown method", { reason: "unknown-method" })).rejects.toThrow(
     "need feature level 3, but the cluster is at level 1: node 7, the active",
   );

@@ -24,7 +24,8 @@ const image: PartitionImage = {
   partitionEpoch: 7,
 };
 
-const granted: Reply = async (replicas) => replicas.map(({ leaderEpoch }) => ({ kind: "ok", value: { leaderEpoch: leaderEpoch + 1 } }));
+const granted: Reply = async (replicas) =>
+  replicas.map(({ leaderEpoch }) => ({ kind: "ok", value: { leaderEpoch: leaderEpoch + 1 } }));
 const rejected: Reply = async (replicas) =>
   replicas.map(() => ({ kind: "failed", failure: { code: "ELIGIBLE_LEADERS_NOT_AVAILABLE", message: "nobody" } }));
 
@@ -69,7 +70,11 @@ test("a follower is suspended in later epochs, and recreates its log in the gran
   expect([repairs.actionFor(id, image), repairs.actionFor(id, later)]).toEqual(["serve", "suspend"]);
   response.resolve([{ kind: "ok", value: { leaderEpoch: 4 } }]);
   await world.runFor(10);
-  expect([stage.changed, repairs.actionFor(id, image), repairs.actionFor(id, later)]).toEqual([[id], "serve", "recreate"]);
+  expect([stage.changed, repairs.actionFor(id, image), repairs.actionFor(id, later)]).toEqual([
+    [id],
+    "serve",
+    "recreate",
+  ]);
   repairs.forget(id);
   expect([repairs.count, repairs.actionFor(id, later)]).toEqual([0, "serve"]);
 });

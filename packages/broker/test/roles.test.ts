@@ -11,7 +11,10 @@ import { brokerId, machine, orders, partitionRecord, topicRecords } from "./brok
 import { brokerRecord, incarnationOf } from "./fake-controller.ts";
 
 interface RolesRig {
-  /** Commits `records`, and resolves when they are in force. @returns the roles that were given meanwhile, by partition number. */
+  /**
+   * Commits `records`, and resolves when they are in force.
+   * @returns the roles that were given meanwhile, by partition number.
+   */
   apply(...records: readonly MetadataRecord[]): Promise<readonly (readonly [number, PartitionImage])[]>;
   readonly partitions: Partitions;
   readonly clock: Clock;
@@ -19,7 +22,8 @@ interface RolesRig {
 
 /** A broker whose logs are all there, and cost nothing. */
 async function withRoles(script: (rig: RolesRig) => Promise<void>): Promise<void> {
-  const logOf = (id: PartitionId) => ({ id, logStart: 0, logEnd: 0, configure: async () => {} }) as unknown as PartitionLog;
+  const logOf = (id: PartitionId) =>
+    ({ id, logStart: 0, logEnd: 0, configure: async () => {} }) as unknown as PartitionLog;
   const outcome = await machine().run(async ({ clock, logger }) => {
     const partitions = new Partitions();
     let given: (readonly [number, PartitionImage])[] = [];
@@ -30,7 +34,11 @@ async function withRoles(script: (rig: RolesRig) => Promise<void>): Promise<void
       logger,
       partitions,
       logs: { get: logOf, logs: () => [], drop: async () => {} } as unknown as LogStore,
-      replication: { assign: ({ id }, state) => void given.push([id.partition, state]), forget: () => {}, updateBrokers: () => {} },
+      replication: {
+        assign: ({ id }, state) => void given.push([id.partition, state]),
+        forget: () => {},
+        updateBrokers: () => {},
+      },
       removed: () => {},
     });
     let image: MetadataImage = emptyImage;

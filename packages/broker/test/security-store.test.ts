@@ -8,7 +8,13 @@ import { machine, type Rig, signal, topicId, withBroker } from "./broker-rig.ts"
 import { FakeController } from "./fake-controller.ts";
 
 const key = new Uint8Array(32);
-const credential = { mechanism: "SCRAM-SHA-256", salt: key, iterations: 4_096, storedKey: key, serverKey: key } as const;
+const credential = {
+  mechanism: "SCRAM-SHA-256",
+  salt: key,
+  iterations: 4_096,
+  storedKey: key,
+  serverKey: key,
+} as const;
 const acl: Acl = {
   principal: "User:alice",
   host: "*",
@@ -31,7 +37,9 @@ test("listings wait for what the controller has committed, are sorted, and omit 
     ]);
     await sleep(100);
     controller.commit(
-      ...["bob", "alice"].map((name, at) => ({ kind: "user", user: { name, userId: topicId(at), credentials: [credential] } }) as const),
+      ...["bob", "alice"].map(
+        (name, at) => ({ kind: "user", user: { name, userId: topicId(at), credentials: [credential] } }) as const,
+      ),
       { kind: "acl", acl },
       { kind: "acl", acl: { ...acl, operation: "write" } },
       { kind: "quota", user: "*", values: { connections: 2 } },
@@ -93,5 +101,8 @@ test("an older image from a lagging controller does not reach access control", (
     deliver(image, index);
     expect(aclCounts.slice(-2)).toEqual([1, 0]);
   };
-  return withBroker(machine(), controller, script, { cluster: { ...controller.cluster, metadata }, broker: { onImage } });
+  return withBroker(machine(), controller, script, {
+    cluster: { ...controller.cluster, metadata },
+    broker: { onImage },
+  });
 });

@@ -42,7 +42,14 @@ async function watched(script: (stage: Stage) => Promise<void>): Promise<void> {
     };
     const stage: Stage = { orders, partitions, state: led, pending, creating, checks };
     const lists = { pending: () => pending, creating: () => creating };
-    const watch = new StallMonitor({ nodeId: brokerId, clock, logger, partitions, ...lists, stateOf: () => stage.state });
+    const watch = new StallMonitor({
+      nodeId: brokerId,
+      clock,
+      logger,
+      partitions,
+      ...lists,
+      stateOf: () => stage.state,
+    });
     let told = false;
     watch.onChange(() => {
       told = !told;

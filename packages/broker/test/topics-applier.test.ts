@@ -35,7 +35,9 @@ test("partitions added to a topic get a leadership too", () =>
 test("a new leader epoch ends the one before it", () =>
   withBroker(machine(), new FakeController(topicRecords()), async ({ broker, commit }) => {
     await commit({ ...partitionRecord({ leaderEpoch: 4, partitionEpoch: 1 }), kind: "partition-change" });
-    expect(await broker.api(0).produce(written(0), signal)).toMatchObject([{ failure: { code: "FENCED_LEADER_EPOCH" } }]);
+    expect(await broker.api(0).produce(written(0), signal)).toMatchObject([
+      { failure: { code: "FENCED_LEADER_EPOCH" } },
+    ]);
     expect(await broker.api(0).produce(written(4), signal)).toMatchObject([{ kind: "stored" }]);
   }));
 
@@ -45,7 +47,9 @@ test("the logs of a removed topic are deleted, and the controller is told", () =
     await sleep(100);
     expect([...logs.logs()]).toEqual([]);
     expect(controller.confirmed).toEqual([orders]);
-    expect(await broker.api(0).produce(written(undefined), signal)).toMatchObject([{ failure: { code: "UNKNOWN_TOPIC_ID" } }]);
+    expect(await broker.api(0).produce(written(undefined), signal)).toMatchObject([
+      { failure: { code: "UNKNOWN_TOPIC_ID" } },
+    ]);
   }));
 
 test("a failed deletion report is retried after five seconds", () =>
@@ -100,7 +104,9 @@ test("a partition reports a full disk, and is created once space is free", async
   await withBroker(host, new FakeController(), async ({ broker, commit, sleep }) => {
     host.disk.capacityBytes = host.disk.usedBytes;
     await commit(...topicRecords());
-    expect(await broker.api(0).produce(written(undefined), signal)).toMatchObject([{ failure: { code: "KAFKA_STORAGE_ERROR" } }]);
+    expect(await broker.api(0).produce(written(undefined), signal)).toMatchObject([
+      { failure: { code: "KAFKA_STORAGE_ERROR" } },
+    ]);
     host.disk.capacityBytes = 1_000_000_000;
     await sleep(30_000);
     expect(await broker.api(0).produce(written(undefined), signal)).toMatchObject([{ kind: "stored", baseOffset: 0 }]);
@@ -156,7 +162,10 @@ test("only a re-added partition waits for its old log to be deleted", () =>
     });
     const drop = logs.drop.bind(logs);
     logs.drop = (id) => gone.then(() => drop(id));
-    const moved = { ...partitionRecord({ replicas: [2], leaderEpoch: 1, partitionEpoch: 1 }), kind: "partition-change" } as const;
+    const moved = {
+      ...partitionRecord({ replicas: [2], leaderEpoch: 1, partitionEpoch: 1 }),
+      kind: "partition-change",
+    } as const;
     await commit(moved);
     await commit({ ...partitionRecord({ leaderEpoch: 2, partitionEpoch: 2 }), kind: "partition-change" });
     await commit(...topicRecords(payments, "payments"));
@@ -171,7 +180,10 @@ test("a reassigned partition starts empty, even if removing its old log failed a
   withBroker(machine(), new FakeController(topicRecords()), async ({ broker, commit, logs, sleep }) => {
     expect(await broker.api(0).produce(written(undefined), signal)).toMatchObject([{ kind: "stored", baseOffset: 0 }]);
     logs.drop = () => Promise.reject(new ClusterError("KAFKA_STORAGE_ERROR", "no more files can be opened"));
-    const moved = { ...partitionRecord({ replicas: [2], leaderEpoch: 1, partitionEpoch: 1 }), kind: "partition-change" } as const;
+    const moved = {
+      ...partitionRecord({ replicas: [2], leaderEpoch: 1, partitionEpoch: 1 }),
+      kind: "partition-change",
+    } as const;
     await commit(moved);
     await sleep(100);
     await commit({ ...partitionRecord({ leaderEpoch: 2, partitionEpoch: 2 }), kind: "partition-change" });
@@ -199,18 +211,22 @@ test("a stalled log creation blocks no other, and is undone if its topic is dele
 test("a stalled log creation delays startup only briefly", async () => {
   const host = machine();
   host.disk.stallDirectory(`${orders}-0`, 60_000);
-  await withBroker(host, new FakeController([...topicRecords(), ...topicRecords(topicId(8), "other")]), async ({ broker, sleep }) => {
-    const id = { topicId: topicId(8), partition: 0 };
-    const [other, missing] = await broker.api(0).produce(
-      {
-        acks: "all",
-        timeoutMs: 1_000,
-        entries: [id, ordersPartition].map((id) => ({ id, leaderEpoch: undefined, batch: batchOf(["a"]) })),
-      },
-      signal,
-    );
-    expect([other, missing]).toMatchObject([{ kind: "stored" }, { failure: { code: "NOT_LEADER_OR_FOLLOWER" } }]);
-    await sleep(60_000);
-    expect(await broker.api(0).produce(written(undefined), signal)).toMatchObject([{ kind: "stored" }]);
-  });
+  await withBroker(
+    host,
+    new FakeController([...topicRecords(), ...topicRecords(topicId(8), "other")]),
+    async ({ broker, sleep }) => {
+      const id = { topicId: topicId(8), partition: 0 };
+      const [other, missing] = await broker.api(0).produce(
+        {
+          acks: "all",
+          timeoutMs: 1_000,
+          entries: [id, ordersPartition].map((id) => ({ id, leaderEpoch: undefined, batch: batchOf(["a"]) })),
+        },
+        signal,
+      );
+      expect([other, missing]).toMatchObject([{ kind: "stored" }, { failure: { code: "NOT_LEADER_OR_FOLLOWER" } }]);
+      await sleep(60_000);
+      expect(await broker.api(0).produce(written(undefined), signal)).toMatchObject([{ kind: "stored" }]);
+    },
+  );
 });

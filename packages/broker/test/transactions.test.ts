@@ -5,12 +5,28 @@ import { attributesOf, BatchBuilder, batchSize, isControl, readControlBatch, rea
 import { nodeCompression } from "@varve/runtime/node";
 import { expect, test } from "vitest";
 import { backstopIntervalMs } from "../src/transactions/backstop.ts";
-import { machine, orders, ordersPartition, partitionRecord, signal, topicId, topicRecords, withBroker } from "./broker-rig.ts";
+import {
+  machine,
+  orders,
+  ordersPartition,
+  partitionRecord,
+  signal,
+  topicId,
+  topicRecords,
+  withBroker,
+} from "./broker-rig.ts";
 import { FakeController } from "./fake-controller.ts";
 
 const stateTopic = topicId(8);
-const compacted = (id, name) => [...topicRecords(id, name), { kind: "topic-config", topicId: id, key: "cleanup.policy", value: "compact" }];
-const topics = [...topicRecords(), ...compacted(stateTopic, transactionTopicName), ...compacted(topicId(9), offsetsTopicName)];
+const compacted = (id, name) => [
+  ...topicRecords(id, name),
+  { kind: "topic-config", topicId: id, key: "cleanup.policy", value: "compact" },
+];
+const topics = [
+  ...topicRecords(),
+  ...compacted(stateTopic, transactionTopicName),
+  ...compacted(topicId(9), offsetsTopicName),
+];
 const election = { ...partitionRecord({ leaderEpoch: 1, partitionEpoch: 1 }), kind: "partition-change" };
 
 function batchOf({ producerId, producerEpoch }, baseSequence, value) {
@@ -32,7 +48,13 @@ function driverOf(rig) {
     /** @returns "stored" or the error code. */
     async write(producer, sequence, value, protocol = 2, changes = {}) {
       const entries = [{ id: ordersPartition, batch: batchOf(producer, sequence, value) }];
-      const request = { acks: "all", timeoutMs: 30_000, entries, transaction: { transactionalId: "id", protocol }, ...changes };
+      const request = {
+        acks: "all",
+        timeoutMs: 30_000,
+        entries,
+        transaction: { transactionalId: "id", protocol },
+        ...changes,
+      };
       const [result] = await rig.broker.api(0).produce(request, signal);
       return result.failure?.code ?? result.kind;
     },
@@ -50,7 +72,8 @@ function driverOf(rig) {
       for (const chunk of (await log.read(0, 1_000_000, log.logEnd)).chunks) {
         for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) {
           if (isControl(attributesOf(chunk, at))) found.push(readControlBatch(chunk, at, nodeCompression)[0].type);
-          else for (const { value } of readRecords(chunk, at, nodeCompression)) found.push(Buffer.from(value).toString());
+          else
+            for (const { value } of readRecords(chunk, at, nodeCompression)) found.push(Buffer.from(value).toString());
         }
       }
       return found;
@@ -156,7 +179,11 @@ test(
 
 test.each([
   ["the backstop", ({ sleep }) => sleep(2 * backstopIntervalMs + 100), ["ABORT"]],
-  ["the next write", ({ write, end }, next) => write(next, 0, "b").then(() => end(next, "commit")), ["ABORT", "b", "COMMIT"]],
+  [
+    "the next write",
+    ({ write, end }, next) => write(next, 0, "b").then(() => end(next, "commit")),
+    ["ABORT", "b", "COMMIT"],
+  ],
   ["the next commit", ({ add, end }, next) => add(next).then(() => end(next, "commit")), ["ABORT"]],
 ])("a transaction that has lost its marker is aborted by %s", (_, act, expected) =>
   withProducer(async (driver, producer) => {
@@ -219,7 +246,10 @@ test(
 );
 
 test("with durability=replicated, a protocol 1 abort is fsynced before the next transaction begins", async () => {
-  const controller = new FakeController([...topics, { kind: "topic-config", topicId: orders, key: "durability", value: "replicated" }]);
+  const controller = new FakeController([
+    ...topics,
+    { kind: "topic-config", topicId: orders, key: "durability", value: "replicated" },
+  ]);
   const ends = withBroker(machine(), controller, async (rig) => {
     const { init, add, write, end, sleep } = driverOf(rig);
     const producer = await init();
@@ -239,7 +269,10 @@ test.each([
   [5, 0],
 ])("at feature level %i, a repeated first init with a producer key returns epoch %i", (level, producerEpoch) =>
   withBroker(machine(), new FakeController([...topics, { kind: "feature-level", level }]), async ({ broker }) => {
-    const init = () => broker.transactionApi(0).initTransactions({ transactionalId: "id", timeoutMs: 60_000, producerKey: "key" }, signal);
+    const init = () =>
+      broker
+        .transactionApi(0)
+        .initTransactions({ transactionalId: "id", timeoutMs: 60_000, producerKey: "key" }, signal);
     expect({ ...(await init()), producerEpoch }).toEqual(await init());
   }),
 );

@@ -51,8 +51,15 @@ async function main(): Promise<void> {
   // Output has just called fstat. After a synchronous stat of a pipe, Node 20's `require` stops
   // resolving symlinks until the next stat, and linked libraries do not find their dependencies.
   statSync(process.execPath);
-  const environment = new Map(Object.entries(process.env).flatMap(([name, text]) => (text === undefined ? [] : [[name, text] as const])));
-  const exitCode = await run(argv, { output, sayRaw: (text) => process.stderr.write(text), environment, signal: interruption.signal });
+  const environment = new Map(
+    Object.entries(process.env).flatMap(([name, text]) => (text === undefined ? [] : [[name, text] as const])),
+  );
+  const exitCode = await run(argv, {
+    output,
+    sayRaw: (text) => process.stderr.write(text),
+    environment,
+    signal: interruption.signal,
+  });
   await output.flush();
   process.exit(exitCode);
 }

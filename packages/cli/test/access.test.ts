@@ -19,7 +19,10 @@ function write(name: string, content: string | Uint8Array): string {
 function as(login: Readonly<Record<string, string>>, line: string): ReturnType<typeof varveWith> {
   return varveWith({ VARVE_BOOTSTRAP: secure.address, VARVE_TLS_CA: path("ca.crt"), ...login }, ...line.split(" "));
 }
-const byCertificate = (user: string) => ({ VARVE_TLS_CERT: path(`client-${user}.crt`), VARVE_TLS_KEY: path(`client-${user}.key`) });
+const byCertificate = (user: string) => ({
+  VARVE_TLS_CERT: path(`client-${user}.crt`),
+  VARVE_TLS_KEY: path(`client-${user}.key`),
+});
 const admin = (line: string) => as(byCertificate("admin"), line);
 const adminJson = async (line: string) => JSON.parse((await admin(`${line} --format json`)).out);
 const failure = (code: number, text: string) => ({ code, err: expect.stringContaining(text) });
@@ -90,10 +93,14 @@ test("a token file is read again for each login", async () => {
 
 test("a user is created, gets a new password and is deleted", async () => {
   const generated = (await admin("user add alice --generate")).out;
-  const whoami = (password: string) => as({ VARVE_USER: "alice", VARVE_PASSWORD: password }, "user whoami --mechanism SCRAM-SHA-512");
+  const whoami = (password: string) =>
+    as({ VARVE_USER: "alice", VARVE_PASSWORD: password }, "user whoami --mechanism SCRAM-SHA-512");
   expect((await whoami(generated.trimEnd())).out).toContain("alice, logged in by SCRAM-SHA-512");
   expect(await admin("user add alice --generate")).toMatchObject({ ...failure(1, "user passwd"), out: "" });
-  expect(await adminJson(`user passwd alice --new-password-file ${write("new", "changed\r\n")}`)).toEqual({ name: "alice", changed: true });
+  expect(await adminJson(`user passwd alice --new-password-file ${write("new", "changed\r\n")}`)).toEqual({
+    name: "alice",
+    changed: true,
+  });
   expect((await whoami("changed")).code).toBe(0);
   expect((await admin("user rm alice")).code).toBe(7);
   expect(await adminJson("user ls")).toMatchObject([{ name: "admin" }, { name: "alice" }]);
@@ -108,20 +115,35 @@ test("denials exit with 4 until an ACL allows the operation", async () => {
   expect(await carol(produce)).toMatchObject(failure(4, "varve acl allow"));
   await admin(produce);
   await admin("acl allow carol describe --topic orders");
-  for (const line of [produce, "consume orders", "topic rm orders --yes", "group rm g --yes", "partition verify orders", "acl ls"])
+  for (const line of [
+    produce,
+    "consume orders",
+    "topic rm orders --yes",
+    "group rm g --yes",
+    "partition verify orders",
+    "acl ls",
+  ])
     expect(await carol(line), line).toMatchObject(failure(4, "varve acl allow"));
   await admin("acl allow carol --producer --consumer --topic orders --group-prefix carol-");
   expect((await carol(produce)).code).toBe(0);
-  expect(await carol("topic desc orders")).toMatchObject({ code: 0, out: expect.stringContaining("settings are hidden") });
+  expect(await carol("topic desc orders")).toMatchObject({
+    code: 0,
+    out: expect.stringContaining("settings are hidden"),
+  });
   expect(await carol("consume orders --group carol-1")).toMatchObject({ code: 0, out: "one\none\n" });
 });
 
 test("a producer's role covers its transactional ids, and a consumer's does not", async () => {
-  const { acls } = await adminJson("acl allow carol --producer --consumer --topic orders --transactional-id-prefix pay- --dry-run");
+  const { acls } = await adminJson(
+    "acl allow carol --producer --consumer --topic orders --transactional-id-prefix pay- --dry-run",
+  );
   expect(acls.filter(({ resourceType }) => resourceType === "transactional-id")).toMatchObject([
     { operation: "write", resourceName: "pay-", patternType: "prefixed" },
   ]);
-  expect(await admin("acl test carol write --transactional-id pay-1")).toMatchObject({ code: 7, out: expect.stringContaining("denied") });
+  expect(await admin("acl test carol write --transactional-id pay-1")).toMatchObject({
+    code: 7,
+    out: expect.stringContaining("denied"),
+  });
 });
 
 test("a replay's checkpoint and output hold no password", async () => {
@@ -129,9 +151,9 @@ test("a replay's checkpoint and output hold no password", async () => {
   const result = await as({ VARVE_USER: "admin", VARVE_PASSWORD: "sécret" }, line);
   expect(result.code).toBe(0);
   const files = readdirSync(path("state"), { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
-  expect([result.out, result.err, ...files.map(({ parentPath, name }) => readFileSync(join(parentPath, name)))].join()).not.toContain(
-    "sécret",
-  );
+  expect(
+    [result.out, result.err, ...files.map(({ parentPath, name }) => readFileSync(join(parentPath, name)))].join(),
+  ).not.toContain("sécret");
 });
 
 test("acl test names the deciding rule, and acl rm deletes only exact matches", async () => {
@@ -143,13 +165,18 @@ test("acl test names the deciding rule, and acl rm deletes only exact matches", 
       /^allowed: .*allow User:dave read on topic prefix "logs."\ndenied: .*deny User:dave write on topic "logs.audit"\n$/,
     ),
   });
-  expect(await adminJson("acl test dave read --group g")).toMatchObject({ results: [{ allowed: false, reason: "default-deny" }] });
+  expect(await adminJson("acl test dave read --group g")).toMatchObject({
+    results: [{ allowed: false, reason: "default-deny" }],
+  });
   expect(await adminJson("acl ls --topic logs.audit")).toHaveLength(3);
   expect(await admin("acl rm --topic logs.audit")).toMatchObject({
     code: 7,
     out: 'would delete: deny User:dave write on topic "logs.audit"\n',
   });
-  expect(await adminJson("acl rm --topic logs.audit --yes")).toMatchObject({ deleted: true, acls: [{ permission: "deny" }] });
+  expect(await adminJson("acl rm --topic logs.audit --yes")).toMatchObject({
+    deleted: true,
+    acls: [{ permission: "deny" }],
+  });
   expect((await admin("acl test dave write --topic logs.audit")).code).toBe(0);
   expect((await admin("acl rm --topic logs.audit --yes")).code).toBe(3);
 });
@@ -170,7 +197,11 @@ test.each([
 });
 
 test("names from the cluster cannot drive the terminal", async () => {
-  const results = [await admin("acl allow e\u202eve read --group g\u202e"), await admin("acl ls"), await admin("acl rm e\u202eve --yes")];
+  const results = [
+    await admin("acl allow e\u202eve read --group g\u202e"),
+    await admin("acl ls"),
+    await admin("acl rm e\u202eve --yes"),
+  ];
   for (const { out, err } of results) {
     expect(out).toContain("e\\u202eve");
     expect(out + err).not.toContain("\u202e");

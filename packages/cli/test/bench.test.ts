@@ -63,14 +63,19 @@ test("an impossible rate is reported", async () => {
   expect((await bench("e2e --rate 100000000")).out).toContain("--rate 100000000 was not sustained");
 });
 
-test.each(["produce", "e2e"])("bench %s shows progress, stays within --disk and cleans up when interrupted", async (mode) => {
-  const running = watch(...`bench ${mode} --rate 100000 -p 2 --disk 1MiB --warmup 0 --duration 1h --timeout 60s`.split(" "));
-  await expect.poll(() => running.err, patience).toMatch(/measure \d+ s: .* p99 /);
-  const topic = running.err.split(":")[0]!;
-  await expect.poll(() => offsetSum(topic, "latest"), patience).toBeGreaterThan(2_048);
-  expect((await offsetSum(topic, "latest")) - (await offsetSum(topic, "earliest"))).toBeLessThanOrEqual(512);
-  expect(await running.interrupt()).toBe(130);
-});
+test.each(["produce", "e2e"])(
+  "bench %s shows progress, stays within --disk and cleans up when interrupted",
+  async (mode) => {
+    const running = watch(
+      ...`bench ${mode} --rate 100000 -p 2 --disk 1MiB --warmup 0 --duration 1h --timeout 60s`.split(" "),
+    );
+    await expect.poll(() => running.err, patience).toMatch(/measure \d+ s: .* p99 /);
+    const topic = running.err.split(":")[0]!;
+    await expect.poll(() => offsetSum(topic, "latest"), patience).toBeGreaterThan(2_048);
+    expect((await offsetSum(topic, "latest")) - (await offsetSum(topic, "earliest"))).toBeLessThanOrEqual(512);
+    expect(await running.interrupt()).toBe(130);
+  },
+);
 
 test.each([
   ["produce --size 4", 2, "--size must be"],
@@ -94,6 +99,8 @@ test("losing the cluster ends the run and names the topic that is left", async (
   const running = watch("bench", "e2e", "-b", doomed.address, "-p", "1", "--warmup", "1h", "--timeout", "4s");
   await expect.poll(() => running.err, patience).toContain("warmup");
   await doomed.stop();
-  await expect.poll(() => running.err, patience).toMatch(/varve topic remove varve-bench-\w+ --yes.*no record was delivered/s);
+  await expect
+    .poll(() => running.err, patience)
+    .toMatch(/varve topic remove varve-bench-\w+ --yes.*no record was delivered/s);
   expect(await running.interrupt()).toBe(5);
 });

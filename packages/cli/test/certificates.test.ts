@@ -14,11 +14,23 @@ const modeOf = (name: string) => statSync(join(dir, name)).mode & 0o777;
 
 beforeEach(async () => {
   dir = join(mkdtempSync(join(directory, "certs-")), "certs");
-  expect(await cert("init", "--days", "100")).toMatchObject({ code: 0, out: expect.stringContaining("varve cert node 1") });
+  expect(await cert("init", "--days", "100")).toMatchObject({
+    code: 0,
+    out: expect.stringContaining("varve cert node 1"),
+  });
 });
 
 test("a node's certificate names its id and hosts, is backdated, and has a private key file", async () => {
-  const { code, out } = await cert("node", "2", "--host", "Varve-2.example.com,10.0.0.2", "--cluster-id", "abc", "--days", "50");
+  const { code, out } = await cert(
+    "node",
+    "2",
+    "--host",
+    "Varve-2.example.com,10.0.0.2",
+    "--cluster-id",
+    "abc",
+    "--days",
+    "50",
+  );
   expect({ code, out }).toEqual({ code: 0, out: expect.stringContaining(`tls.key.file: ${join(dir, "node-2.key")}`) });
   const certificate = new X509Certificate(read("node-2.crt"));
   expect(certificate.subjectAltName).toBe("DNS:varve-2.example.com, IP Address:10.0.0.2, URI:urn:varve:node:2:abc");
@@ -53,11 +65,16 @@ test("a certificate that would outlive its CA is shortened, with a warning", asy
   expect(new X509Certificate(read("client-alice.crt")).validTo).toBe(new X509Certificate(read("ca.crt")).validTo);
 });
 
-test.each(["../../etc/x", "a\\b:c", "a,O=b", "é".repeat(120)])("the files of user %s stay in the directory", async (user) => {
-  const { certFile } = JSON.parse((await cert("client", user, "--format", "json")).out);
-  expect(dirname(certFile)).toBe(dir);
-  expect(JSON.parse((await cert("status", certFile, "--format", "json")).out)).toMatchObject([{ kind: "client", subject: user }]);
-});
+test.each(["../../etc/x", "a\\b:c", "a,O=b", "é".repeat(120)])(
+  "the files of user %s stay in the directory",
+  async (user) => {
+    const { certFile } = JSON.parse((await cert("client", user, "--format", "json")).out);
+    expect(dirname(certFile)).toBe(dir);
+    expect(JSON.parse((await cert("status", certFile, "--format", "json")).out)).toMatchObject([
+      { kind: "client", subject: user },
+    ]);
+  },
+);
 
 test("status exits with 7 for a certificate that expires soon, and shows one from another CA", async () => {
   await cert("node", "3", "--host", "localhost", "--days", "10");
@@ -68,7 +85,10 @@ test("status exits with 7 for a certificate that expires soon, and shows one fro
     { kind: "node", nodeId: 3, hosts: ["localhost"], signedByCa: true, daysLeft: 9, status: "expiring" },
   ]);
   await cert("init", "--force");
-  expect(await cert("status", "--within", "5d")).toMatchObject({ code: 0, out: expect.stringMatching(/node-3\.crt .* no +ok/) });
+  expect(await cert("status", "--within", "5d")).toMatchObject({
+    code: 0,
+    out: expect.stringMatching(/node-3\.crt .* no +ok/),
+  });
 });
 
 test("a missing or mismatched CA and a file that is no certificate are named", async () => {
@@ -76,7 +96,10 @@ test("a missing or mismatched CA and a file that is no certificate are named", a
     code: 3,
     err: expect.stringContaining("cert init"),
   });
-  expect(await cert("status", join(dir, "ca.key"))).toMatchObject({ code: 2, err: expect.stringContaining("holds no certificate") });
+  expect(await cert("status", join(dir, "ca.key"))).toMatchObject({
+    code: 2,
+    err: expect.stringContaining("holds no certificate"),
+  });
   await cert("client", "alice");
   writeFileSync(join(dir, "ca.key"), read("client-alice.key"));
   expect(await cert("client", "bob")).toMatchObject({ code: 1, err: expect.stringContaining("does not belong") });
@@ -87,7 +110,16 @@ test("host names are normalized", () => {
   expect(hosts).toEqual(["example.com", "::1", "*.svc.local", "xn--bcher-kva.example", "varve_1"]);
 });
 
-test.each(["", "a b", "host:7070", "https://host", "0.0.0.0", "10.0.0.256", "-a.com", "*", "*.com", "a..b", "fe80::1%eth0"])(
-  "the host %j is rejected",
-  (host) => expect(() => parseHosts([host])).toThrow("--host"),
-);
+test.each([
+  "",
+  "a b",
+  "host:7070",
+  "https://host",
+  "0.0.0.0",
+  "10.0.0.256",
+  "-a.com",
+  "*",
+  "*.com",
+  "a..b",
+  "fe80::1%eth0",
+])("the host %j is rejected", (host) => expect(() => parseHosts([host])).toThrow("--host"));

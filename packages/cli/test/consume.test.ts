@@ -42,7 +42,11 @@ test.each([
   ["--until now", 0, "9h\n14h\n10h\n", "3 records"],
   ["-n 2 -n 1", 0, "9h\n", "--count is given 2 times"],
 ])("%s exits with %i", async (flags, code, out, message) => {
-  expect(await varve("consume", "t", "-p", "3", ...flags.split(" "))).toEqual({ code, out, err: expect.stringContaining(message) });
+  expect(await varve("consume", "t", "-p", "3", ...flags.split(" "))).toEqual({
+    code,
+    out,
+    err: expect.stringContaining(message),
+  });
 });
 
 test("a time is a position and not a filter, as the help says", async () => {
@@ -61,15 +65,18 @@ test.each([
   expect(await text(stream.end())).toContain(expected);
 });
 
-test.each([[[]], [["--follow", "--format", "json"]]])("an unreachable advertised address is named (%j)", async (flags) => {
-  const advertised = await closedAddress();
-  const hidden = await startServer({ "data.dir": `${directory}/hidden`, "advertised.listener": advertised });
-  onTestFinished(() => hidden.stop());
-  await varve("topic", "create", "t", "--if-not-exists", "-b", hidden.address);
-  const command = watch("consume", "t", "-b", hidden.address, ...flags);
-  await expect.poll(() => command.err, { timeout: 60_000 }).toContain(`cannot reach ${advertised}`);
-  await command.interrupt();
-});
+test.each([[[]], [["--follow", "--format", "json"]]])(
+  "an unreachable advertised address is named (%j)",
+  async (flags) => {
+    const advertised = await closedAddress();
+    const hidden = await startServer({ "data.dir": `${directory}/hidden`, "advertised.listener": advertised });
+    onTestFinished(() => hidden.stop());
+    await varve("topic", "create", "t", "--if-not-exists", "-b", hidden.address);
+    const command = watch("consume", "t", "-b", hidden.address, ...flags);
+    await expect.poll(() => command.err, { timeout: 60_000 }).toContain(`cannot reach ${advertised}`);
+    await command.interrupt();
+  },
+);
 
 test("records of an open transaction need --isolation read-uncommitted", async () => {
   await varve("topic", "create", "pending", "-p", "1");
@@ -82,7 +89,10 @@ test("records of an open transaction need --isolation read-uncommitted", async (
       ["consume", "pending", "--until", "@2"],
     ]) {
       expect(await varve(...command)).toMatchObject({ code: 0, out: "plain\n" });
-      expect(await varve(...command, "--isolation", "read-uncommitted")).toMatchObject({ code: 0, out: "plain\nopen\n" });
+      expect(await varve(...command, "--isolation", "read-uncommitted")).toMatchObject({
+        code: 0,
+        out: "plain\nopen\n",
+      });
     }
   });
 });

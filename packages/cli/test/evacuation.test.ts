@@ -6,7 +6,16 @@ import { planEvacuation } from "../src/cluster/evacuation.ts";
 import type { TopicPartitionDescription } from "../src/cluster/list-partitions.ts";
 
 function broker(id: number, place: Partial<BrokerHealth> = {}): BrokerHealth {
-  return { id, address: `127.0.0.1:${7000 + id}`, epoch: 1, rack: "", host: "", isFenced: false, isDraining: false, ...place };
+  return {
+    id,
+    address: `127.0.0.1:${7000 + id}`,
+    epoch: 1,
+    rack: "",
+    host: "",
+    isFenced: false,
+    isDraining: false,
+    ...place,
+  };
 }
 
 /** Partitions of one topic by their replicas. */
@@ -36,10 +45,20 @@ test("each replica moves to the least loaded broker and keeps its list position"
 });
 
 test("replicas stay on distinct hosts and racks, counting ineligible brokers too", () => {
-  const brokers = [broker(1, { host: "a" }), broker(2, { host: "a" }), broker(3, { host: "b" }), broker(4, { host: "c" })];
+  const brokers = [
+    broker(1, { host: "a" }),
+    broker(2, { host: "a" }),
+    broker(3, { host: "b" }),
+    broker(4, { host: "c" }),
+  ];
   const partitions = held([1, 4], [3], [3]);
   expect(planEvacuation(4, partitions, brokers, ({ id }) => id !== 1).moves).toMatchObject([{ replicas: [1, 3] }]);
-  const racks = [broker(1, { rack: "a" }), broker(2, { rack: "a" }), broker(3, { rack: "b" }), broker(4, { rack: "c" })];
+  const racks = [
+    broker(1, { rack: "a" }),
+    broker(2, { rack: "a" }),
+    broker(3, { rack: "b" }),
+    broker(4, { rack: "c" }),
+  ];
   expect(planEvacuation(4, partitions, racks, anyBroker).moves).toMatchObject([{ replicas: [1, 3] }]);
 });
 
@@ -49,7 +68,9 @@ test("a reassignment away from the broker is kept, and one towards it is redirec
     { ...leaving!, targetReplicas: [2, 1] },
     { ...coming!, targetReplicas: [4, 1] },
   ];
-  expect(planEvacuation(4, partitions, four, anyBroker).moves).toEqual([{ topic: "t", partition: 1, replicas: [3, 1] }]);
+  expect(planEvacuation(4, partitions, four, anyBroker).moves).toEqual([
+    { topic: "t", partition: 1, replicas: [3, 1] },
+  ]);
 });
 
 test("a partition that every other broker holds has nowhere to go", () => {

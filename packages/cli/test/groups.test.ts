@@ -20,7 +20,11 @@ const offsets = async (group: string) => (await client.admin.groups.offsets(grou
 async function createTopic(name: string, ...counts: readonly number[]): Promise<void> {
   await client.admin.createTopic({ name, partitions: counts.length, config: { "retention.ms": -1 } });
   const records = counts.flatMap((length, partition) =>
-    Array.from({ length }, (_, at) => ({ partition, value: `{"n":${100 * partition + at}}`, timestamp: noonMs + at * 60_000 })),
+    Array.from({ length }, (_, at) => ({
+      partition,
+      value: `{"n":${100 * partition + at}}`,
+      timestamp: noonMs + at * 60_000,
+    })),
   );
   await client.send(name, records);
 }
@@ -46,7 +50,10 @@ describe("consume", () => {
     for (let run = 0; run < 4; run += 1) runs.push(await read("orders -g paged -n 5"));
     expect(runs.map(({ length }) => length)).toEqual([5, 5, 2, 0]);
     expect(new Set(runs.flat()).size).toBe(12);
-    expect(await cli("consume orders -g paged --from @1")).toMatchObject({ out: "", err: expect.stringContaining("override --from") });
+    expect(await cli("consume orders -g paged --from @1")).toMatchObject({
+      out: "",
+      err: expect.stringContaining("override --from"),
+    });
   });
 
   test("-g commits nothing that standard output has not accepted", async () => {
@@ -134,7 +141,10 @@ describe("group", () => {
     ["--shift +2", [5, 4]],
   ])("seek %s previews, and commits %j with --yes", async (flags, expected) => {
     await cli("group seek moved -t orders --to @3 --yes");
-    expect(await cli(`group seek moved ${flags}`)).toMatchObject({ code: 7, out: expect.stringContaining("would be moved") });
+    expect(await cli(`group seek moved ${flags}`)).toMatchObject({
+      code: 7,
+      out: expect.stringContaining("would be moved"),
+    });
     expect((await cli(`group seek moved ${flags} --yes --dry-run`)).code).toBe(0);
     expect(await offsets("moved")).toEqual([3, 3]);
     expect((await cli(`group seek moved ${flags} --yes`)).code).toBe(0);
@@ -211,7 +221,10 @@ describe("group", () => {
   test("rm deletes one topic's offsets or the group, only with --yes", async () => {
     await createTopic("refunds", 1);
     await cli("group seek old -t orders -t refunds --to end --yes");
-    expect(await cli("group rm old")).toMatchObject({ code: 7, out: "old would be deleted with 3 committed offsets\n" });
+    expect(await cli("group rm old")).toMatchObject({
+      code: 7,
+      out: "old would be deleted with 3 committed offsets\n",
+    });
     await cli("group rm old -t orders --yes");
     expect(await offsets("old")).toEqual([1]);
     expect((await cli("group rm old typo --yes")).code).toBe(6);

@@ -51,7 +51,10 @@ export function varve(...words: readonly string[]): Promise<Ended> {
 }
 
 /** Runs a command with only these variables. */
-export async function varveWith(environment: Readonly<Record<string, string>>, ...words: readonly string[]): Promise<Ended> {
+export async function varveWith(
+  environment: Readonly<Record<string, string>>,
+  ...words: readonly string[]
+): Promise<Ended> {
   const stream = new PassThrough();
   const out = text(stream);
   const ended = await varveInto(stream, words, { environment: new Map(Object.entries(environment)) });
@@ -83,7 +86,10 @@ export async function varveInto(
 export function watch(...words: readonly string[]): { readonly err: string; interrupt(): Promise<number> } {
   const interruption = new AbortController();
   const said: string[] = [];
-  const running = varveInto(new PassThrough().resume(), words, { signal: interruption.signal, sayRaw: (text) => said.push(text) });
+  const running = varveInto(new PassThrough().resume(), words, {
+    signal: interruption.signal,
+    sayRaw: (text) => said.push(text),
+  });
   return {
     get err() {
       return said.join("");

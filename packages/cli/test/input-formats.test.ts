@@ -17,7 +17,10 @@ const latin1 = (content: string) => Buffer.from(content, "latin1");
 
 async function readChunks(chunks: Iterable<Buffer>, flags: Flags) {
   const warnings = new Warnings();
-  const reader = readerFor({ input: "text", "skip-lines": 0, "line-bytes-max": 10_000, ...flags } as ProduceFlags, warnings);
+  const reader = readerFor(
+    { input: "text", "skip-lines": 0, "line-bytes-max": 10_000, ...flags } as ProduceFlags,
+    warnings,
+  );
   const records: InputRecord[] = [];
   let error: string | undefined;
   try {
@@ -86,7 +89,12 @@ test.each<[string, Flags, unknown, unknown]>([
   ["sql\nSELECT 1;\n", { ...csv, delimiter: "," }, undefined, '{"sql":"SELECT 1;"}'],
   ['{"value":1}', { input: "json-value" }, undefined, '{"value":1}'],
   ['{"value":{"b64":"dGVhcw"}}', json, undefined, "teas"],
-  ['id,7\n"Ash, Inc","two\r\n""lines"""', { ...csv, "key-column": "id" }, "Ash, Inc", '{"id":"Ash, Inc","7":"two\\r\\n\\"lines\\""}'],
+  [
+    'id,7\n"Ash, Inc","two\r\n""lines"""',
+    { ...csv, "key-column": "id" },
+    "Ash, Inc",
+    '{"id":"Ash, Inc","7":"two\\r\\n\\"lines\\""}',
+  ],
   ["sep=;\na,b;c\n1,50;007", csv, undefined, '{"a,b":"1,50","c":"007"}'],
   ['size ",item\n12",a 12" pizza', csv, undefined, String.raw`{"size \"":"12\"","item":"a 12\" pizza"}`],
   ['a::b\r\n"""x"" y"::"""z"""\r\n', { ...csv, delimiter: "::" }, undefined, String.raw`{"a":"\"x\" y","b":"\"z\""}`],
@@ -108,17 +116,31 @@ test.each<[string, string | Buffer, Flags, unknown[]]>([
   ["another partition", '{"key":7.0,"value":1}', json, ["1"]],
   ['"topic" or "offset" is not stored', '{"topic":"attic/temp","value":18}', json, ["18"]],
   ['"topic" or "offset" is not stored', '{"offset":-3,"value":18}', json, ["18"]],
-  ["line 2): a quoted cell spans lines", 'a\tb\r\n1\t"x\r\n2\ty"\r\n3\tz', { ...csv, "value-column": "b" }, ["x\r\n2\ty", "z"]],
+  [
+    "line 2): a quoted cell spans lines",
+    'a\tb\r\n1\t"x\r\n2\ty"\r\n3\tz',
+    { ...csv, "value-column": "b" },
+    ["x\r\n2\ty", "z"],
+  ],
   ["looks like a title", "# Sales, May\na,b\n", csv, ['{"# Sales":"a","May":"b"}']],
   ["line 1): taken as the header although it looks like a title", "Guests\n\nname\n", csv, ['{"Guests":"name"}']],
   ["looks like a title", "```csv\nname\n", csv, ['{"```csv":"name"}']],
   ["null is stored", '{"key":"a"}', json, [null]],
   ["taken as the header", "a,1\nb,2", csv, ['{"a":"b","1":"2"}']],
   ["white space", "a, b\n1, 2", csv, ['{"a":"1","b":" 2"}']],
-  ["2 lines (first: line 2): stored as a record", "a,b\n,kg\nx,2\nTotal,2", { ...csv, "value-column": "b" }, ["kg", "2", "2"]],
+  [
+    "2 lines (first: line 2): stored as a record",
+    "a,b\n,kg\nx,2\nTotal,2",
+    { ...csv, "value-column": "b" },
+    ["kg", "2", "2"],
+  ],
   ["repetition of the header", "a,b\n1,2\na,b\n", csv, ['{"a":"1","b":"2"}']],
 ])("warns: %s", async (warning, content, flags, values) => {
-  expect(await read(content, flags)).toMatchObject({ values, error: undefined, warnings: expect.stringContaining(warning) });
+  expect(await read(content, flags)).toMatchObject({
+    values,
+    error: undefined,
+    warnings: expect.stringContaining(warning),
+  });
 });
 
 test.each<[RegExp, string | Buffer, Flags, number]>([
@@ -171,7 +193,10 @@ test("headers may be objects with a key or name and a value", async () => {
 });
 
 test("truncated gzip is an error, and its partial line is no record", async () => {
-  expect(await read(gzipSync("half a line").subarray(0, -10))).toMatchObject({ values: [], error: expect.stringContaining("gzip") });
+  expect(await read(gzipSync("half a line").subarray(0, -10))).toMatchObject({
+    values: [],
+    error: expect.stringContaining("gzip"),
+  });
 });
 
 test.each<[Flags, string, string]>([
@@ -196,7 +221,9 @@ test("exact keeps every byte", async () => {
     const { records } = await read(content, { input: "exact" });
     expect(Buffer.concat(records.map(({ value }) => value as Buffer))).toEqual(content);
   });
-  await fc.assert(roundTrip, { examples: [[gzipSync("a")], [Buffer.from("\ufeffa\r\n")], [Buffer.from("\ufeffa", "utf16le")]] });
+  await fc.assert(roundTrip, {
+    examples: [[gzipSync("a")], [Buffer.from("\ufeffa\r\n")], [Buffer.from("\ufeffa", "utf16le")]],
+  });
 });
 
 test("any record that consume writes as JSON is read back unchanged", async () => {
@@ -212,8 +239,15 @@ test("any record that consume writes as JSON is read back unchanged", async () =
     fc.asyncProperty(bytes, bytes, headers, fc.nat(), async (key, value, pairs, timestamp) => {
       const line = JSON.stringify(toJson("t", 3, { offset: 7, timestamp, key, value, headers: () => pairs }));
       const record = (await readChunks([Buffer.from(line)], json)).records[0]!;
-      expect([record.partition, record.timestamp, hex(record.key), hex(record.value)]).toEqual([3, timestamp, hex(key), hex(value)]);
-      expect(record.headers!.map(([name, field]) => [name, hex(field)])).toEqual(pairs.map((pair) => [pair.key, hex(pair.value)]));
+      expect([record.partition, record.timestamp, hex(record.key), hex(record.value)]).toEqual([
+        3,
+        timestamp,
+        hex(key),
+        hex(value),
+      ]);
+      expect(record.headers!.map(([name, field]) => [name, hex(field)])).toEqual(
+        pairs.map((pair) => [pair.key, hex(pair.value)]),
+      );
     }),
   );
 });
@@ -221,7 +255,9 @@ test("any record that consume writes as JSON is read back unchanged", async () =
 test("any JSON array is split into its elements", async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(fc.jsonValue({ maxDepth: 2 }), { maxLength: 3 }), fc.nat(2), async (elements, indent) => {
-      const { values } = await readChunks([Buffer.from(JSON.stringify(elements, null, indent))], { input: "json-value" });
+      const { values } = await readChunks([Buffer.from(JSON.stringify(elements, null, indent))], {
+        input: "json-value",
+      });
       expect(values).toEqual(elements.map((element) => JSON.stringify(element)));
     }),
   );

@@ -58,7 +58,11 @@ test("a closed-loop produce load keeps its depth in flight, rotates partitions a
   const stream = line<ProduceRequest, ProduceResult>();
   const counts = new LoadCounts();
   const batch = batchOfSize(1_152, 1_000, 1_700_000_000_000, nodeCompression);
-  const load = new ProduceLoad(stream, { partitions, batch, recordCount: 1, acks: "all", timeoutMs: 1_000, depth: 3 }, counts);
+  const load = new ProduceLoad(
+    stream,
+    { partitions, batch, recordCount: 1, acks: "all", timeoutMs: 1_000, depth: 3 },
+    counts,
+  );
   load.start();
   expect(stream.asked.map(({ request }) => request.entries[0]?.id.partition)).toEqual([0, 1, 0]);
   stream.asked[0]?.done([stored], 0);
@@ -74,7 +78,11 @@ test("a produce load stops at the first error and reports it", () => {
   const stream = line<ProduceRequest, ProduceResult>();
   const counts = new LoadCounts();
   const batch = batchOfSize(1_152, 1_000, 1_700_000_000_000, nodeCompression);
-  const load = new ProduceLoad(stream, { partitions, batch, recordCount: 1, acks: "all", timeoutMs: 1_000, depth: 2 }, counts);
+  const load = new ProduceLoad(
+    stream,
+    { partitions, batch, recordCount: 1, acks: "all", timeoutMs: 1_000, depth: 2 },
+    counts,
+  );
   load.start();
   stream.asked[0]?.done([{ kind: "failed", failure: { code: "NOT_LEADER_OR_FOLLOWER", message: "led elsewhere" } }], 0);
   expect(counts).toMatchObject({ ops: 0, failures: 1, firstFailure: "led elsewhere" });
@@ -89,7 +97,9 @@ test("a fetch load advances, releases its window and wraps at the end offset", (
   const options = { partitions: partitions.slice(0, 1), endOffset: toOffset(recordCount), maxBytes: 1_048_576 };
   const load = new FetchLoad(stream, options, counts);
   load.start();
-  expect(stream.asked[0]?.request.entries).toEqual([{ id: partitions[0], from: 0, maxBytes: 1_048_576, leaderEpoch: undefined }]);
+  expect(stream.asked[0]?.request.entries).toEqual([
+    { id: partitions[0], from: 0, maxBytes: 1_048_576, leaderEpoch: undefined },
+  ]);
   const response: FetchResult = {
     kind: "batches",
     highWatermark: toOffset(recordCount),

@@ -4,7 +4,15 @@ import type { BrokerHealth } from "@varve/client";
 import { expect, test } from "vitest";
 import { addControllerAdvice, missingControllers, removeNodeAdvice } from "../src/cluster/membership-advice.ts";
 
-const broker = (id: number): BrokerHealth => ({ id, address: "", epoch: 1, rack: "", host: "", isFenced: false, isDraining: false });
+const broker = (id: number): BrokerHealth => ({
+  id,
+  address: "",
+  epoch: 1,
+  rack: "",
+  host: "",
+  isFenced: false,
+  isDraining: false,
+});
 const cluster = (brokers: readonly number[], controllers: readonly number[], down: readonly number[] = []) => ({
   brokers: brokers.map(broker),
   controllers: controllers.map((id) => ({ id, isUp: !down.includes(id) })),

@@ -30,12 +30,21 @@ test.each([
   expect(parsePosition("--from", text, nowMs)).toEqual(place);
 });
 
-test.each(["", "@", "@-1", "yesterday", "-2x", "2026-13-01", "12:00", "-", "-1h30", "2026-05-01-12", "@9007199254740993"])(
-  "%j is rejected with the valid forms",
-  (text) => {
-    expect(() => parsePosition("--from", text, nowMs)).toThrow(/^--from is start, end, @offset/);
-  },
-);
+test.each([
+  "",
+  "@",
+  "@-1",
+  "yesterday",
+  "-2x",
+  "2026-13-01",
+  "12:00",
+  "-",
+  "-1h30",
+  "2026-05-01-12",
+  "@9007199254740993",
+])("%j is rejected with the valid forms", (text) => {
+  expect(() => parsePosition("--from", text, nowMs)).toThrow(/^--from is start, end, @offset/);
+});
 
 test.each([
   ["-3", "add a unit"],

@@ -49,19 +49,24 @@ test.each([
   ["oversize", { key: "k", value: "x".repeat(70_000) }, "MESSAGE_TOO_LARGE"],
   ["keyless", { value: "x" }, "INVALID_RECORD"],
   ["syntax", "{oops", "invalid JSON"],
-])("a bad line (%s) is named, nothing after it is stored, and the advice completes the input", async (topic, bad, message) => {
-  await cli(`topic create ${topic} -p 3 -c max.message.bytes=64KiB -c cleanup.policy=compact`);
-  const good: unknown[] = numbers(1_000).map((value) => ({ key: value, value }));
-  const { code, err } = await produce(`${topic} -i json`, good.toSpliced(600, 0, "", bad));
-  expect([code, err]).toEqual([6, expect.stringMatching(`line 602: .*${message}`)]);
-  expect((await stored(topic)).sort()).toEqual(numbers(600).sort());
-  expect(await produce(`${topic} -i json ${advice(err)}`, good)).toMatchObject({ code: 0 });
-  expect((await stored(topic)).sort()).toEqual(numbers(1_000).sort());
-});
+])(
+  "a bad line (%s) is named, nothing after it is stored, and the advice completes the input",
+  async (topic, bad, message) => {
+    await cli(`topic create ${topic} -p 3 -c max.message.bytes=64KiB -c cleanup.policy=compact`);
+    const good: unknown[] = numbers(1_000).map((value) => ({ key: value, value }));
+    const { code, err } = await produce(`${topic} -i json`, good.toSpliced(600, 0, "", bad));
+    expect([code, err]).toEqual([6, expect.stringMatching(`line 602: .*${message}`)]);
+    expect((await stored(topic)).sort()).toEqual(numbers(600).sort());
+    expect(await produce(`${topic} -i json ${advice(err)}`, good)).toMatchObject({ code: 0 });
+    expect((await stored(topic)).sort()).toEqual(numbers(1_000).sort());
+  },
+);
 
 test("when one partition fails unforeseen, resuming repeats nothing in the others", async () => {
   await cli("topic create uneven -p 2");
-  const lines = numbers(6).map((value, at) => JSON.stringify({ value, partition: at % 2, key: "k".repeat(at === 2 ? 2_000 : 1) }));
+  const lines = numbers(6).map((value, at) =>
+    JSON.stringify({ value, partition: at % 2, key: "k".repeat(at === 2 ? 2_000 : 1) }),
+  );
   const stdin = new PassThrough();
   using _ = fakeStdin(stdin);
   const running = cli("produce uneven -i json");
@@ -88,7 +93,10 @@ test("an interruption waits for what was sent, and stores no partial line", asyn
   expect(await stored("stopped")).toEqual(["1", "2"]);
   await produce(`stopped ${advice(command.err)}`, ["1", "2", "34"]);
   expect(await stored("stopped")).toEqual(["1", "2", "34"]);
-  expect(await produce("stopped --resume 9", ["1"])).toMatchObject({ code: 1, err: expect.stringContaining("same input") });
+  expect(await produce("stopped --resume 9", ["1"])).toMatchObject({
+    code: 1,
+    err: expect.stringContaining("same input"),
+  });
 });
 
 test("any series of failed runs stores each record once, and each partition in order", () => {
@@ -140,23 +148,34 @@ test.each<[string, string, string | Buffer, { flag: string } | { edited: string 
   ["deleted-row", "-i csv", "id,a\n1,x\nend\n2,x", { edited: "id,a\n1,x\n2,x" }, 2],
   ["open-quote", "-i csv", 'id,a\n1,x\n2,"x\n3,x', { edited: 'id,a\n1,x\n2,"x"\n3,x' }, 3],
   ["delimiter", "-i csv", `${longColumn}41;\n42`, { flag: "--delimiter ," }, 42],
-  ["encoding", "-i csv", Buffer.concat([Buffer.from("id,a\n1,x\n2,"), accented]), { flag: "--encoding windows-1252" }, 2],
+  [
+    "encoding",
+    "-i csv",
+    Buffer.concat([Buffer.from("id,a\n1,x\n2,"), accented]),
+    { flag: "--encoding windows-1252" },
+    2,
+  ],
   ["long-line", "--line-bytes-max 5", "1\n2 and more\n3", { flag: "--line-bytes-max 50" }, 3],
   ["plain-value", "-i json", `${envelopes}{"value":3,"unit":"g"}\n4`, { flag: "-i json-value" }, 4],
   ["no-partition", "-i json", `${envelopes}{"value":3,"partition":9}`, { flag: "--repartition" }, 3],
   ["two-arrays", "-i json", "[1,\n2]\n[3]", { edited: "[1,\n2,3]" }, 3],
-])("following the advice after stored records loses and repeats none (%s)", async (topic, flags, content, fix, count) => {
-  await cli(`topic create ${topic}`);
-  const file = join(directory, "input");
-  writeFileSync(file, content);
-  const { code, err } = await cli(`produce ${topic} ${file} ${flags}`);
-  expect(code).toBe(6);
-  expect(err).not.toMatch(/--skip-lines|--columns|-i text/);
-  if ("edited" in fix) writeFileSync(file, fix.edited);
-  else expect(err).toContain(fix.flag.split(" ")[0]);
-  expect(await cli(`produce ${topic} ${file} ${flags} ${advice(err)}${"flag" in fix ? ` ${fix.flag}` : ""}`)).toMatchObject({ code: 0 });
-  expect((await stored(topic)).map((value) => /\d+/.exec(value)![0])).toEqual(numbers(count));
-});
+])(
+  "following the advice after stored records loses and repeats none (%s)",
+  async (topic, flags, content, fix, count) => {
+    await cli(`topic create ${topic}`);
+    const file = join(directory, "input");
+    writeFileSync(file, content);
+    const { code, err } = await cli(`produce ${topic} ${file} ${flags}`);
+    expect(code).toBe(6);
+    expect(err).not.toMatch(/--skip-lines|--columns|-i text/);
+    if ("edited" in fix) writeFileSync(file, fix.edited);
+    else expect(err).toContain(fix.flag.split(" ")[0]);
+    expect(
+      await cli(`produce ${topic} ${file} ${flags} ${advice(err)}${"flag" in fix ? ` ${fix.flag}` : ""}`),
+    ).toMatchObject({ code: 0 });
+    expect((await stored(topic)).map((value) => /\d+/.exec(value)![0])).toEqual(numbers(count));
+  },
+);
 
 test("a token is rejected under flags that renumber the records, and a plain number is accepted", async () => {
   await cli("topic create renumbered");
@@ -175,7 +194,13 @@ test("a token is rejected under flags that renumber the records, and a plain num
 
 test("a token that names partitions is rejected under flags that move records between them", async () => {
   await cli("topic create moved -p 2");
-  const flags = { input: "text", "skip-lines": 0, "literal-quotes": false, repartition: false, partition: 1 } as ProduceFlags;
+  const flags = {
+    input: "text",
+    "skip-lines": 0,
+    "literal-quotes": false,
+    repartition: false,
+    partition: 1,
+  } as ProduceFlags;
   const token = withCheck("4,p1:2,of2", flags);
   expect(await produce(`moved -p 0 --resume ${token}`, numbers(4))).toMatchObject({ code: 2 });
   for (const accepted of [token, "4,p1:2,of2"]) await produce(`moved -p 1 --resume ${accepted}`, numbers(4));
@@ -201,7 +226,10 @@ test.each([
   await cli(`topic create ${name}`);
   const file = join(directory, name);
   writeFileSync(file, content);
-  expect(await cli(`produce ${name} ${file}`)).toMatchObject({ code: 0, err: expect.stringMatching(`${warning}.*\n.*stores them again`) });
+  expect(await cli(`produce ${name} ${file}`)).toMatchObject({
+    code: 0,
+    err: expect.stringMatching(`${warning}.*\n.*stores them again`),
+  });
   expect(await stored(name)).toEqual(content.split("\n"));
   expect(await cli(`produce ${name} ${file} -q -i text`)).toMatchObject({ code: 0, err: "" });
 });

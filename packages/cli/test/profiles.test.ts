@@ -18,7 +18,17 @@ beforeEach(() => {
 test("a profile is saved privately with absolute paths, and is current only on request", async () => {
   const passwordFile = join(home, "password");
   writeFileSync(passwordFile, "hunter2\n");
-  await varve(["profile", "add", "prod", "-b", "a:1", "--user", "alice", "--password-file", relative(".", passwordFile)]);
+  await varve([
+    "profile",
+    "add",
+    "prod",
+    "-b",
+    "a:1",
+    "--user",
+    "alice",
+    "--password-file",
+    relative(".", passwordFile),
+  ]);
   expect(statSync(file).mode & 0o777).toBe(0o600);
   const list = async () => JSON.parse((await varve(["profile", "ls", "--format", "json"])).out);
   expect(await list()).toMatchObject([{ name: "prod", current: false, bootstrap: "a:1", user: "alice", passwordFile }]);
@@ -45,7 +55,9 @@ test("a saved password is never printed, even from a corrupt file", async () => 
 test("VARVE_PROFILES_FILE overrides XDG_CONFIG_HOME, which overrides HOME", async () => {
   const xdg = { XDG_CONFIG_HOME: join(home, "xdg") };
   expect((await varve(["profile", "add", "p"], xdg)).out).toContain(join(home, "xdg/varve/profiles.json"));
-  expect((await varve(["profile", "add", "p"], { ...xdg, VARVE_PROFILES_FILE: "~/p.json" })).out).toContain(join(home, "p.json"));
+  expect((await varve(["profile", "add", "p"], { ...xdg, VARVE_PROFILES_FILE: "~/p.json" })).out).toContain(
+    join(home, "p.json"),
+  );
 });
 
 test("the current profile supplies the address, unless a variable or a flag does", async () => {

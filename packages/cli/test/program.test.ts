@@ -13,21 +13,45 @@ test.each(Object.keys(groups))("varve %s without a second word lists all of its 
 test("topic alter changes what it names, and leaves the rest", async () => {
   const settings = async () => {
     const { out } = await varve("topic", "desc", "t", "--format", "json");
-    const set = (JSON.parse(out) as { settings: { key: string; value: string; isSet: boolean }[] }).settings.filter(({ isSet }) => isSet);
+    const set = (JSON.parse(out) as { settings: { key: string; value: string; isSet: boolean }[] }).settings.filter(
+      ({ isSet }) => isSet,
+    );
     return Object.fromEntries(set.map(({ key, value }) => [key, value]));
   };
   await varve("topic", "create", "t", "-c", "retention.ms=1d", "-c", "segment.ms=1h", "-c", "retention.bytes=1GiB");
-  const change = ["topic", "alter", "t", "--set", "retention.ms=1h", "--set", "max.message.bytes=1000", "--unset", "segment.ms"];
+  const change = [
+    "topic",
+    "alter",
+    "t",
+    "--set",
+    "retention.ms=1h",
+    "--set",
+    "max.message.bytes=1000",
+    "--unset",
+    "segment.ms",
+  ];
   expect(await varve(...change, "--dry-run")).toMatchObject({ code: 0, err: "" });
-  expect(await settings()).toEqual({ "retention.ms": "86400000", "segment.ms": "3600000", "retention.bytes": "1073741824" });
+  expect(await settings()).toEqual({
+    "retention.ms": "86400000",
+    "segment.ms": "3600000",
+    "retention.bytes": "1073741824",
+  });
   const out = "t has retention.ms=1h, max.message.bytes=1000, segment.ms at its default\n";
   expect(await varve(...change)).toEqual({ code: 0, out, err: "" });
-  expect(await settings()).toEqual({ "retention.ms": "3600000", "max.message.bytes": "1000", "retention.bytes": "1073741824" });
+  expect(await settings()).toEqual({
+    "retention.ms": "3600000",
+    "max.message.bytes": "1000",
+    "retention.bytes": "1073741824",
+  });
 });
 
 test.each([
   [["topic", "alter", "t"], 2, "give --set or --unset"],
-  [["topic", "alter", "t", "--set", "retention.ms"], 2, '--set must be key=value, as in retention.ms=7d, not "retention.ms"'],
+  [
+    ["topic", "alter", "t", "--set", "retention.ms"],
+    2,
+    '--set must be key=value, as in retention.ms=7d, not "retention.ms"',
+  ],
   [["topic", "alter", "t", "--set", "retention=1"], 2, '"retention" is not a topic configuration'],
   [["topic", "alter", "nowhere", "--unset", "retention.ms"], 3, "nowhere"],
   [["produce", "t", directory], 2, `${directory}: expected a file, found a directory`],

@@ -26,7 +26,10 @@ async function queueWithDeadLetters(name: string, ...values: readonly string[]):
     await job.reject("no such \u001b[2J address");
     if (--left === 0) break;
   }
-  await vi.waitFor(async () => expect(await json(`queue desc ${name}`)).toMatchObject({ depth: 0, members: [] }), patience);
+  await vi.waitFor(
+    async () => expect(await json(`queue desc ${name}`)).toMatchObject({ depth: 0, members: [] }),
+    patience,
+  );
 }
 
 function file(content: string): string {
@@ -44,7 +47,9 @@ afterAll(() => client.close());
 describe("queue", () => {
   test("dead letters are shown with their cause, and redriven only with --yes", async () => {
     await queueWithDeadLetters("mail", "a", "b", "c");
-    expect((await cli("queue peek mail --dead -n 1")).out).toMatch(/^TOPIC .*\nmail +0 +0 +1 +no such \\u001b\[2J address +k +a\n$/);
+    expect((await cli("queue peek mail --dead -n 1")).out).toMatch(
+      /^TOPIC .*\nmail +0 +0 +1 +no such \\u001b\[2J address +k +a\n$/,
+    );
     expect(await cli("queue redrive mail")).toMatchObject({
       code: 7,
       out: "mail: would redrive 3 jobs from dlq.mail\n",
@@ -54,7 +59,9 @@ describe("queue", () => {
       code: 0,
       out: "mail: redrove 2 jobs from dlq.mail; more are left\n",
     });
-    expect(await json("queue peek mail --dead")).toMatchObject([{ value: "c", state: "dead-lettered", deliveryCount: 1 }]);
+    expect(await json("queue peek mail --dead")).toMatchObject([
+      { value: "c", state: "dead-lettered", deliveryCount: 1 },
+    ]);
     expect(await json("queue redrive mail --yes")).toMatchObject({ redriven: 1, more: false });
     expect(await cli("queue redrive mail")).toMatchObject({ code: 0, out: has("0 jobs") });
     expect(await json("queue peek mail")).toMatchObject(
@@ -91,28 +98,44 @@ describe("queue", () => {
     await client.admin.groups.seek("reports", { offset: 0 }, { topics: ["tmp-1"] });
     expect((await cli("queue redrive tmp-1")).out).toContain("These consumer groups read the same topics: reports.");
     expect(await cli("queue prune --prefix tmp-")).toMatchObject({ code: 0, out: "would delete 0 queues\n" });
-    expect(await cli("queue prune --prefix tmp- --idle 0")).toMatchObject({ code: 7, out: has("would delete 1 queue") });
-    expect(await json("queue prune --prefix tmp- --idle 0 --yes")).toEqual({ dryRun: false, queues: [{ groupId: "tmp-1", depth: 0 }] });
+    expect(await cli("queue prune --prefix tmp- --idle 0")).toMatchObject({
+      code: 7,
+      out: has("would delete 1 queue"),
+    });
+    expect(await json("queue prune --prefix tmp- --idle 0 --yes")).toEqual({
+      dryRun: false,
+      queues: [{ groupId: "tmp-1", depth: 0 }],
+    });
     expect((await cli("queue desc tmp-1")).code).toBe(3);
   });
 
   test("delayed jobs are counted, shown and purged", async () => {
     await queueWithDeadLetters("later", "old");
     expect((await cli(`produce later ${file("x\ny\n")} --delay 2h`)).code).toBe(0);
-    expect(await cli(`produce later ${file("z\n")} --delay 2d`)).toMatchObject({ code: 1, err: has("retention.ms=86400000") });
+    expect(await cli(`produce later ${file("z\n")} --delay 2d`)).toMatchObject({
+      code: 1,
+      err: has("retention.ms=86400000"),
+    });
     expect((await cli("queue peek later")).out).toMatch(/delayed for 1h 59m +- +x\n.*y\n$/);
     expect((await cli("queue desc later")).out).toContain("later  2 jobs (0 locked, 2 delayed), 0 workers");
     expect(await cli("queue purge later")).toMatchObject({ code: 7, out: "later: would drop 2 jobs\n" });
-    expect(await cli("queue purge later -t latr --yes")).toMatchObject({ code: 3, err: has("does not read topic latr; it reads later") });
+    expect(await cli("queue purge later -t latr --yes")).toMatchObject({
+      code: 3,
+      err: has("does not read topic latr; it reads later"),
+    });
     expect(await cli("queue purge later --yes")).toMatchObject({ code: 0, out: "later: dropped 2 jobs\n" });
     expect(await json("queue peek later")).toEqual([]);
   });
 
   test("config creates a queue and its dead-letter topic, and rm deletes the queue", async () => {
     expect(await cli("queue config sms --set share.ordr=key")).toMatchObject({ code: 2, err: has("share.order") });
-    expect(await cli("queue config sms --set errors.deadletterqueue.topic.name=failed --dry-run")).toMatchObject({ code: 0 });
+    expect(await cli("queue config sms --set errors.deadletterqueue.topic.name=failed --dry-run")).toMatchObject({
+      code: 0,
+    });
     expect([(await cli("queue config sms")).code, (await cli("topic desc failed")).code]).toEqual([3, 3]);
-    expect((await cli("queue config sms --set errors.deadletterqueue.topic.name=failed")).out).toContain("the new queue sms has");
+    expect((await cli("queue config sms --set errors.deadletterqueue.topic.name=failed")).out).toContain(
+      "the new queue sms has",
+    );
     expect((await cli("topic desc failed")).code).toBe(0);
     expect((await cli("queue config sms")).out).toMatch(/share.order +none +default\n.*topic.name +failed +set/);
     expect((await cli("queue ls")).out).toMatch(/sms +0/);
@@ -147,5 +170,12 @@ test("an open transaction is listed, described and aborted", async () => {
 });
 
 test("an age has at most two units", () => {
-  expect([-5, 250, 12_900, 185_000, 7_200_000, 187_260_000].map(age)).toEqual(["0ms", "250ms", "12s", "3m 5s", "2h", "2d 4h"]);
+  expect([-5, 250, 12_900, 185_000, 7_200_000, 187_260_000].map(age)).toEqual([
+    "0ms",
+    "250ms",
+    "12s",
+    "3m 5s",
+    "2h",
+    "2d 4h",
+  ]);
 });

@@ -2,7 +2,15 @@
 
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { type ErrorCode, errorTable, type Property, printValue, queueConfigTable, serverConfigTable, topicConfigTable } from "@varve/model";
+import {
+  type ErrorCode,
+  errorTable,
+  type Property,
+  printValue,
+  queueConfigTable,
+  serverConfigTable,
+  topicConfigTable,
+} from "@varve/model";
 import { expect, test } from "vitest";
 import { exitCodes, exitOf } from "../src/process/exit-codes.ts";
 import { referencePage, serverExitTable } from "./reference.ts";
@@ -24,7 +32,10 @@ function rangeOf(property: Property): string {
 function settingsTable(table: Readonly<Record<string, Property>>): string {
   const rows = Object.entries(table)
     .filter(([, { about }]) => !about.startsWith("No effect"))
-    .map(([key, property]) => `| \`${key}\` | ${printed(property, property.default)} | ${rangeOf(property)} | ${property.about} |`);
+    .map(
+      ([key, property]) =>
+        `| \`${key}\` | ${printed(property, property.default)} | ${rangeOf(property)} | ${property.about} |`,
+    );
   return ["| Setting | Default | Values | Description |", "|---|---|---|---|", ...rows].join("\n");
 }
 
@@ -32,7 +43,9 @@ function settingsTable(table: Readonly<Record<string, Property>>): string {
 function ignoredSettings(table: Readonly<Record<string, Property>>): string {
   const ignored = Object.entries(table).filter(([, { about }]) => about.startsWith("No effect"));
   const byReason = Map.groupBy(ignored, ([, { about }]) => about.replace("No effect: ", ""));
-  return [...byReason].map(([reason, entries]) => `- ${entries.map(([key]) => `\`${key}\``).join(", ")}: ${reason}`).join("\n");
+  return [...byReason]
+    .map(([reason, entries]) => `- ${entries.map(([key]) => `\`${key}\``).join(", ")}: ${reason}`)
+    .join("\n");
 }
 
 /** Errors that get no row: clients and nodes handle them among themselves, or the name and the message say it all. */

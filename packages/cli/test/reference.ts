@@ -102,16 +102,24 @@ function commandItem(command: Command, described: Set<string>): string {
     described.add(line);
   };
   // The example shows what a plain name or id is.
-  for (const { usage, about: what } of args.filter(({ about: what }) => !/^The [\w ]*\b(name|id)s?\b[\w ']*$/.test(what))) {
+  for (const { usage, about: what } of args.filter(
+    ({ about: what }) => !/^The [\w ]*\b(name|id)s?\b[\w ']*$/.test(what),
+  )) {
     describeOnce(usage, `- \`${usage}\`: ${what}`);
   }
-  for (const [name, flag] of Object.entries(flags).filter((entry) => !isCommon(...entry) && base?.flags[entry[0]] === undefined)) {
+  for (const [name, flag] of Object.entries(flags).filter(
+    (entry) => !isCommon(...entry) && base?.flags[entry[0]] === undefined,
+  )) {
     if (name !== "yes" && name !== "dry-run") describeOnce(`--${name}`, flagLine(name, flag));
     else if (name === "yes" ? !example.includes("--yes") : flags.yes === undefined) repeated.push(`--${name}`);
   }
-  if (Object.values(flags).some(({ setting }) => setting !== undefined)) lines.push("- Each [server setting](settings.md#server)");
+  if (Object.values(flags).some(({ setting }) => setting !== undefined))
+    lines.push("- Each [server setting](settings.md#server)");
   if (path.join(" ") === "profile add") lines.push("- The [connection flags](#connecting)");
-  const others = [base && `the flags of \`${base.path.join(" ")}\``, repeated.length > 0 && `\`${repeated.join(" ")}\``].filter(Boolean);
+  const others = [
+    base && `the flags of \`${base.path.join(" ")}\``,
+    repeated.length > 0 && `\`${repeated.join(" ")}\``,
+  ].filter(Boolean);
   const also = others.length === 0 ? "" : `. Also takes ${others.join(" and ")}.`;
   return [`- \`varve ${example}\`: ${about}${also}`, ...lines].join("\n  ");
 }
@@ -119,7 +127,8 @@ function commandItem(command: Command, described: Set<string>): string {
 function commandSections(): string[] {
   const described = new Set<string>();
   return [...commandsByWord].map(
-    ([word, commands]) => `### varve ${word}\n\n${commands.map((command) => commandItem(command, described)).join("\n")}`,
+    ([word, commands]) =>
+      `### varve ${word}\n\n${commands.map((command) => commandItem(command, described)).join("\n")}`,
   );
 }
 

@@ -12,10 +12,16 @@ const end = 25;
 /** Overrides a replica's response for the range at this offset; undefined keeps the correct one. */
 type Strange = (
   from: number,
-) => { readonly checksum: number; readonly cleanedOffset?: Offset } | { readonly endsAt: number } | ClusterError | undefined;
+) =>
+  | { readonly checksum: number; readonly cleanedOffset?: Offset }
+  | { readonly endsAt: number }
+  | ClusterError
+  | undefined;
 
 function compare(strange: Readonly<Record<number, Strange>>) {
-  const offset = (value: number) => [{ topic: "t", partition: 0, offset: toOffset(value), timestamp: undefined, leaderEpoch: 0 }];
+  const offset = (value: number) => [
+    { topic: "t", partition: 0, offset: toOffset(value), timestamp: undefined, leaderEpoch: 0 },
+  ];
   const admin: Parameters<typeof compareReplicas>[0] = {
     listOffsets: async (_, position) => offset(position === "earliest" ? 0 : end),
     checksumRecords: async (nodeId, { from, below }) => {
@@ -24,7 +30,9 @@ function compare(strange: Readonly<Record<number, Strange>>) {
       const said = strange[nodeId]?.(from);
       if (said instanceof ClusterError) throw said;
       if (said === undefined) return answer;
-      return "endsAt" in said ? { ...answer, nextOffset: toOffset(Math.min(said.endsAt, nextOffset)) } : { ...answer, ...said };
+      return "endsAt" in said
+        ? { ...answer, nextOffset: toOffset(Math.min(said.endsAt, nextOffset)) }
+        : { ...answer, ...said };
     },
   };
   const partition = {
@@ -39,7 +47,8 @@ function compare(strange: Readonly<Record<number, Strange>>) {
   return compareReplicas(admin, partition, unhurried);
 }
 
-const verdicts = async (strange: Readonly<Record<number, Strange>>) => (await compare(strange)).replicas.map(({ verdict }) => verdict);
+const verdicts = async (strange: Readonly<Record<number, Strange>>) =>
+  (await compare(strange)).replicas.map(({ verdict }) => verdict);
 const same = { kind: "same" };
 
 test("a replica that is compacted to another offset is not reported as different", async () => {
@@ -58,7 +67,11 @@ test("replicas with equal checksums match", async () => {
 
 test("a checksum mismatch is reported with its range", async () => {
   const strange = (from: number) => (from === 10 ? { checksum: 4711 } : undefined);
-  expect(await verdicts({ 3: strange })).toEqual([same, same, { kind: "differs", from: 10, below: 20, why: "checksum mismatch" }]);
+  expect(await verdicts({ 3: strange })).toEqual([
+    same,
+    same,
+    { kind: "differs", from: 10, below: 20, why: "checksum mismatch" },
+  ]);
 });
 
 test("where the leader itself cannot read its records, the others are compared with each other", async () => {

@@ -44,7 +44,9 @@ test.each([
 });
 
 test("aliases and lists are read", async () => {
-  const values = await readSettingsFile(save("broker.host: &h 01\nbroker.rack: *h\nsuper.users: &u [*h, 2.0]\nlistener: *u\n"));
+  const values = await readSettingsFile(
+    save("broker.host: &h 01\nbroker.rack: *h\nsuper.users: &u [*h, 2.0]\nlistener: *u\n"),
+  );
   expect([...values.values()]).toEqual(["01", "01", ["01", "2.0"], ["01", "2.0"]]);
 });
 
@@ -84,5 +86,8 @@ test.each([
   "group seek g --to file:$UNSET/x",
   "replay plan t --to-file $UNSET/x",
 ])("varve %s expands its path", async (line) => {
-  expect(await varve(...line.split(" "))).toMatchObject({ code: 2, err: expect.stringContaining("UNSET, which is not set") });
+  expect(await varve(...line.split(" "))).toMatchObject({
+    code: 2,
+    err: expect.stringContaining("UNSET, which is not set"),
+  });
 });

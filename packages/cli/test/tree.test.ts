@@ -27,7 +27,11 @@ describe.each(each)("varve %s", (words, command) => {
 
   test("supports text and json", () => {
     const { format } = command.flags;
-    expect(format).toMatchObject({ kind: "choice", choices: expect.arrayContaining(["text", "json"]), default: "text" });
+    expect(format).toMatchObject({
+      kind: "choice",
+      choices: expect.arrayContaining(["text", "json"]),
+      default: "text",
+    });
   });
 
   test("has an example of itself, by its name or its alias, with its own flags only", () => {
@@ -39,7 +43,8 @@ describe.each(each)("varve %s", (words, command) => {
   });
 
   test("has capitalized help without a full stop for each flag and argument", () => {
-    for (const { about } of [...ownFlags(command).map(([, flag]) => flag), ...command.arguments]) expect(about).toMatch(/^[^a-z].*[^.]$/);
+    for (const { about } of [...ownFlags(command).map(([, flag]) => flag), ...command.arguments])
+      expect(about).toMatch(/^[^a-z].*[^.]$/);
     expect(command.about).toMatch(/^[A-Z].*[^.]$/);
   });
 
@@ -114,7 +119,10 @@ test.each([
   [
     "timeout",
     "30 seconds",
-    { problem: '--timeout must be a whole number of milliseconds or a duration such as 30s, 1h30m or 7d, not "30 seconds"' },
+    {
+      problem:
+        '--timeout must be a whole number of milliseconds or a duration such as 30s, 1h30m or 7d, not "30 seconds"',
+    },
   ],
   ["acks", "most", { problem: '--acks must be one of all, leader, none, not "most"' }],
   ["batch-bytes", "64KiB", { value: 65_536 }],

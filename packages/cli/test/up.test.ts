@@ -12,7 +12,12 @@ test.each(["", "no", "-1", "65536", "localhost:9092"])("--kafka-port %j is rejec
 
 test("a local cluster's error keeps its exit code and advice", () => {
   const error = new LocalClusterError("denied", "data is in use", { help: "Use another directory." });
-  expect(failureOf(error, "up")).toEqual({ exitCode: 4, code: undefined, message: "data is in use", help: "Use another directory." });
+  expect(failureOf(error, "up")).toEqual({
+    exitCode: 4,
+    code: undefined,
+    message: "data is in use",
+    help: "Use another directory.",
+  });
 });
 
 test("the supervisor knows the command's exit codes", () => {

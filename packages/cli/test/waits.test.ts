@@ -12,7 +12,9 @@ test("consume and group lag name an open transaction, its age and how to abort i
   await client.admin.createTopic({ name: "held", partitions: 1 });
   await client.send("held", { value: "before" });
   await client.admin.groups.seek("g", "earliest", { topics: ["held"] });
-  const note = expect.stringMatching(/transaction stuck, open for \d+ s.*held-0 from offset 1.*`varve txn abort stuck`/);
+  const note = expect.stringMatching(
+    /transaction stuck, open for \d+ s.*held-0 from offset 1.*`varve txn abort stuck`/,
+  );
   await client.transaction(
     async (tx) => {
       await tx.send("held", { value: "open" });
@@ -49,7 +51,10 @@ test("after a restart below disk.free.bytes, health names the disk and a group s
   const full = await startServer({ "data.dir": directory, "disk.free.bytes": "9000000000000000" });
   onTestFinished(() => full.stop());
   const run = (...words: string[]) => varveWith({ VARVE_BOOTSTRAP: full.address }, ...words);
-  expect(await run("cluster", "health")).toMatchObject({ code: 7, out: expect.stringContaining("is below disk.free.bytes") });
+  expect(await run("cluster", "health")).toMatchObject({
+    code: 7,
+    out: expect.stringContaining("is below disk.free.bytes"),
+  });
   expect(JSON.parse((await run("cluster", "health", "--format", "json")).out)).toMatchObject({
     isHealthy: false,
     warnings: [],

@@ -54,7 +54,8 @@ export async function connect(bootstrap: string | readonly string[], options: Co
   if (credentials !== undefined && hashing === undefined)
     throw new ClusterError("INVALID_CONFIG", "auth: the ports given to connect() lack hashing");
   const login = credentials && hashing && { clock, entropy, hashing, credentials };
-  const network = tls === undefined && login === undefined ? ports.network : secureNetwork(ports.network, { clock, tls, login });
+  const network =
+    tls === undefined && login === undefined ? ports.network : secureNetwork(ports.network, { clock, tls, login });
   const { requestTimeoutMs, retryBackoffMs, retryBackoffMsMax } = settings;
   const waits = new WaitWarnings(clock, warn);
   const brokers = new Brokers({
@@ -98,7 +99,8 @@ export async function connect(bootstrap: string | readonly string[], options: Co
     warn(lastFailure === undefined ? waiting : `${waiting} ${withPortHint(lastFailure)}`);
   };
   // A caller with its own handler or ports reports outages itself.
-  const slow = onUnreachable === undefined && given === undefined ? clock.setTimer(slowConnectMs, warnOfSilence) : undefined;
+  const slow =
+    onUnreachable === undefined && given === undefined ? clock.setTimer(slowConnectMs, warnOfSilence) : undefined;
   try {
     await brokers.describeCluster("connecting", signal, wait);
   } catch (error) {
@@ -120,7 +122,13 @@ function withPortHint({ message, details }: Pick<Failure, "message" | "details">
 async function nodePorts(): Promise<ClientPorts> {
   // Destructured, so that a bundler can drop the server-only exports.
   const { nodeClock, nodeCompression, nodeEntropy, nodeHashing } = await import("@varve/runtime/node");
-  return { clock: nodeClock, entropy: nodeEntropy(), compression: nodeCompression, hashing: nodeHashing, network: await loadGrpcNetwork() };
+  return {
+    clock: nodeClock,
+    entropy: nodeEntropy(),
+    compression: nodeCompression,
+    hashing: nodeHashing,
+    network: await loadGrpcNetwork(),
+  };
 }
 
 async function warnProcess(message: string): Promise<void> {
@@ -136,8 +144,14 @@ export function parseBootstrap(bootstrap: string | readonly string[]): readonly 
   const texts = typeof bootstrap === "string" ? [bootstrap] : bootstrap;
   if (!Array.isArray(texts) || !texts.every((text) => typeof text === "string")) {
     const example = `connect("localhost:${defaultPort}", options) or connect(["host-1:${defaultPort}", "host-2:${defaultPort}"], options)`;
-    const hint = (bootstrap as { readonly brokers?: unknown } | null)?.brokers === undefined ? "" : "; pass the value of `brokers` itself";
-    throw new ClusterError("INVALID_CONFIG", `the first argument must be the brokers' addresses, as in ${example}${hint}`);
+    const hint =
+      (bootstrap as { readonly brokers?: unknown } | null)?.brokers === undefined
+        ? ""
+        : "; pass the value of `brokers` itself";
+    throw new ClusterError(
+      "INVALID_CONFIG",
+      `the first argument must be the brokers' addresses, as in ${example}${hint}`,
+    );
   }
   // Checked before the split, since a password may contain commas. The message must not quote it.
   if (texts.some((text) => /[@?]/.test(text))) {
@@ -146,10 +160,16 @@ export function parseBootstrap(bootstrap: string | readonly string[]): readonly 
       "a broker address takes no user, password or parameters; log in with the option auth: { username, password }, or with --user in the CLI",
     );
   }
-  const addresses = texts.flatMap((text) => (text.startsWith(scheme) ? text.slice(scheme.length) : text).split(",")).map(parseAddress);
-  if (addresses.length === 0) throw new ClusterError("INVALID_CONFIG", "no bootstrap address given; expected varve://host:port,host:port");
+  const addresses = texts
+    .flatMap((text) => (text.startsWith(scheme) ? text.slice(scheme.length) : text).split(","))
+    .map(parseAddress);
+  if (addresses.length === 0)
+    throw new ClusterError("INVALID_CONFIG", "no bootstrap address given; expected varve://host:port,host:port");
   if (addresses.length > bootstrapMax)
-    throw new ClusterError("INVALID_CONFIG", `${addresses.length} bootstrap addresses given; the limit is ${bootstrapMax}`);
+    throw new ClusterError(
+      "INVALID_CONFIG",
+      `${addresses.length} bootstrap addresses given; the limit is ${bootstrapMax}`,
+    );
   return addresses;
 }
 

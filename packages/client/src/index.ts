@@ -43,7 +43,13 @@ export {
 } from "@varve/model";
 export type { RecordField, RecordHeader } from "@varve/record";
 export { ConnectionQuotaError, TlsError } from "@varve/transport-grpc";
-export { Admin, type CreateTopicOptions, type PartitionMove, type RecordsBefore, type ReplicaOffsets } from "./admin/admin.ts";
+export {
+  Admin,
+  type CreateTopicOptions,
+  type PartitionMove,
+  type RecordsBefore,
+  type ReplicaOffsets,
+} from "./admin/admin.ts";
 export type { ChangeOptions, ConfigChanges, TopicSpec } from "./admin/admin-options.ts";
 export { type HealthProblem, healthProblems, healthWarnings } from "./admin/health-problems.ts";
 export { type HeldPartition, type HoldingTransaction, heldPartitionNotes } from "./admin/held-partitions.ts";
@@ -82,7 +88,15 @@ export type { PartitionSeek, SeekOptions, SeekPlan } from "./group-admin/seek-pl
 export type { SeekOffset, SeekTarget } from "./group-admin/seek-target.ts";
 export type { CallOptions } from "./options/call-options.ts";
 export type { AuthOptions, ConnectOptions, PasswordAuth, TlsOptions, TokenAuth } from "./options/connect-options.ts";
-export { type Bounds, connectBounds, consumerBounds, groupBounds, producerBounds, retryBounds, runBounds } from "./options/options.ts";
+export {
+  type Bounds,
+  connectBounds,
+  consumerBounds,
+  groupBounds,
+  producerBounds,
+  retryBounds,
+  runBounds,
+} from "./options/options.ts";
 export { partitionOfKey } from "./producer/partitioner.ts";
 export type { Receipt, Settled } from "./producer/pending-batch.ts";
 export { Producer } from "./producer/producer.ts";

@@ -32,7 +32,13 @@ import { abandonable } from "./retries/deadline.ts";
 import { closedError } from "./routing/brokers.ts";
 import { startRun } from "./run/dispatcher.ts";
 import type { GroupRun, RecordHandler, RunOptions } from "./run/run-options.ts";
-import type { Pipeline, PipelineHandler, PipelineOptions, TransactionBody, TransactionOptions } from "./transaction/options.ts";
+import type {
+  Pipeline,
+  PipelineHandler,
+  PipelineOptions,
+  TransactionBody,
+  TransactionOptions,
+} from "./transaction/options.ts";
 import { Transactions } from "./transaction/transactions.ts";
 
 export interface VarveSendOptions extends SendOptions {
@@ -127,15 +133,20 @@ export class Varve implements AsyncDisposable {
   /**
    * Reads topics or partitions without a group. Starts at once; leaving the loop closes the consumer.
    *
-   * ```ts
-   * for await (const record of varve.consume("orders", { from: "earliest", signal })) console.log(record.offset, record.text());
-   * ```
+   * ```ts for await (const record of varve.consume("orders", { from: "earliest", signal }))
+   * console.log(record.offset, record.text()); ```
    */
   consume(what: string | readonly string[] | readonly Assignment[], options?: ConsumerOptions): Consumer;
-  consume(what: Subscription | readonly Assignment[], options: ConsumerOptions | GroupConsumerOptions = {}): Consumer | GroupConsumer {
+  consume(
+    what: Subscription | readonly Assignment[],
+    options: ConsumerOptions | GroupConsumerOptions = {},
+  ): Consumer | GroupConsumer {
     if (this.#closing !== undefined) throw closedError();
     if (typeof options !== "object" || options === null)
-      throw new ClusterError("INVALID_CONFIG", 'consume takes topics and an options object, as in consume("orders", { group: "billing" })');
+      throw new ClusterError(
+        "INVALID_CONFIG",
+        'consume takes topics and an options object, as in consume("orders", { group: "billing" })',
+      );
     const hasGroup = "group" in options && options.group !== undefined;
     this.#context.unknownOptions.check(hasGroup ? "group consume" : "consume", options);
     if (hasGroup) return new GroupConsumer(this.#context, what as Subscription, options, this.#members);
@@ -173,9 +184,8 @@ export class Varve implements AsyncDisposable {
   /**
    * Iterates over a queue's jobs. The application accepts, releases or rejects each one.
    *
-   * ```ts
-   * for await (const job of varve.work("mail", { group: "mailer" })) await sendMail(job.json()).then(() => job.accept());
-   * ```
+   * ```ts for await (const job of varve.work("mail", { group: "mailer" })) await
+   * sendMail(job.json()).then(() => job.accept()); ```
    */
   work(topics: string | readonly string[], options: WorkOptions): JobStream;
   work(topics: string | readonly string[], options: WorkOptions, handler?: JobHandler): QueueRun | JobStream {

@@ -7,7 +7,9 @@ import { rejection, texts, write } from "./driving.ts";
 
 test("topics are created, described, listed and deleted", () =>
   withBroker(async ({ run, varve: { admin } }) => {
-    const made = await run(admin.createTopic({ name: "orders", partitions: 3, config: { "retention.ms": 1_000, durability: "fsync" } }));
+    const made = await run(
+      admin.createTopic({ name: "orders", partitions: 3, config: { "retention.ms": 1_000, durability: "fsync" } }),
+    );
     expect(made).toMatchObject({ name: "orders", partitionCount: 3 });
     expect((await run(admin.describeTopic("orders"))).partitions.length).toBe(3);
     for (const name of ["a", "b", "c", "d"]) await run(admin.createTopic({ name }));
@@ -24,7 +26,10 @@ test("a multi-topic call returns an outcome per topic", () =>
     expect(created[0]).toMatchObject({ failure: { code: "TOPIC_ALREADY_EXISTS" } });
     expect((await run(admin.describeTopics(["a", "nowhere"]))).map(({ kind }) => kind)).toEqual(["ok", "failed"]);
     expect((await run(admin.deleteTopics(["nowhere", "a"]))).map(({ kind }) => kind)).toEqual(["failed", "ok"]);
-    expect(await run(rejection(admin.createTopic({ name: "b" })))).toMatchObject({ code: "TOPIC_ALREADY_EXISTS", retriable: false });
+    expect(await run(rejection(admin.createTopic({ name: "b" })))).toMatchObject({
+      code: "TOPIC_ALREADY_EXISTS",
+      retriable: false,
+    });
   }));
 
 test("validateOnly changes nothing", () =>
@@ -58,7 +63,9 @@ test("offsets are listed by position or timestamp, for all or some partitions", 
     expect(await run(rejection(admin.listOffsets("orders", "latest", { partitions: [9] })))).toMatchObject({
       code: "UNKNOWN_TOPIC_OR_PARTITION",
     });
-    expect(await run(rejection(admin.listOffsets("nowhere", "latest")))).toMatchObject({ code: "UNKNOWN_TOPIC_OR_PARTITION" });
+    expect(await run(rejection(admin.listOffsets("nowhere", "latest")))).toMatchObject({
+      code: "UNKNOWN_TOPIC_OR_PARTITION",
+    });
   }));
 
 test("a new partition is found even if the first metadata refresh fails", () =>
@@ -132,11 +139,16 @@ test("a change is made once, and its error says whether it can have taken effect
       expect(unanswered).toBeInstanceOf(ChangeError);
       expect(unanswered).toMatchObject({ code: "NETWORK_EXCEPTION", outcome: "unknown" });
       // No broker is up to receive the change.
-      expect(await run(rejection(admin.createTopic({ name: "orders" })))).toMatchObject({ code: "NETWORK_EXCEPTION", outcome: "refused" });
+      expect(await run(rejection(admin.createTopic({ name: "orders" })))).toMatchObject({
+        code: "NETWORK_EXCEPTION",
+        outcome: "refused",
+      });
       broker.boot();
       await serveAgain();
       expect(made).toBe(1);
-      expect(await run(rejection(admin.alterConfigs("orders", { set: { nonsense: true } })))).toMatchObject({ outcome: "refused" });
+      expect(await run(rejection(admin.alterConfigs("orders", { set: { nonsense: true } })))).toMatchObject({
+        outcome: "refused",
+      });
     },
     { connect: { requestTimeoutMs: 2_000 } },
   ));
@@ -163,16 +175,23 @@ test("removing a broker twice reports that it is not registered", () =>
   withBroker(async ({ cluster, run, varve: { admin } }) => {
     const registered = new Set([1, 4]);
     cluster.api.removeBroker = async (brokerId) => {
-      if (!registered.delete(brokerId)) throw new ClusterError("BROKER_ID_NOT_REGISTERED", `no broker ${brokerId} is registered`);
+      if (!registered.delete(brokerId))
+        throw new ClusterError("BROKER_ID_NOT_REGISTERED", `no broker ${brokerId} is registered`);
     };
     await run(admin.removeBroker(4));
     expect([...registered]).toEqual([1]);
-    expect(await run(rejection(admin.removeBroker(4)))).toMatchObject({ code: "BROKER_ID_NOT_REGISTERED", outcome: "refused" });
+    expect(await run(rejection(admin.removeBroker(4)))).toMatchObject({
+      code: "BROKER_ID_NOT_REGISTERED",
+      outcome: "refused",
+    });
   }));
 
 test("the cluster is described", () =>
   withBroker(async ({ run, varve: { admin } }) => {
-    expect(await run(admin.describeCluster())).toMatchObject({ clusterId: "test", brokers: [{ id: 1, address: "broker:7070" }] });
+    expect(await run(admin.describeCluster())).toMatchObject({
+      clusterId: "test",
+      brokers: [{ id: 1, address: "broker:7070" }],
+    });
   }));
 
 test("an aborted call rejects at once with the signal's reason", () =>
@@ -181,7 +200,10 @@ test("an aborted call rejects at once with the signal's reason", () =>
     const controller = new AbortController();
     cluster.api.describeTopics = () => new Promise(() => {});
     const { signal } = controller;
-    const pending = [admin.describeTopics(["orders"], { signal }), admin.listOffsets("orders", "latest", { signal })].map(rejection);
+    const pending = [
+      admin.describeTopics(["orders"], { signal }),
+      admin.listOffsets("orders", "latest", { signal }),
+    ].map(rejection);
     await world.runFor(500);
     const before = world.nowMs;
     controller.abort(new Error("enough"));

@@ -30,7 +30,9 @@ const address = "broker:7070";
 /** In simulated time. Anything longer counts as a hang. */
 const runMsMax = 600_000;
 
-export async function fixture(options: { seed?: number; faults?: WorldFaults; connect?: ConnectOptions } = {}): Promise<BrokerFixture> {
+export async function fixture(
+  options: { seed?: number; faults?: WorldFaults; connect?: ConnectOptions } = {},
+): Promise<BrokerFixture> {
   const world = createWorld({
     seed: options.seed ?? 1,
     turn: () => new Promise((done) => setImmediate(done)),
@@ -48,7 +50,15 @@ export async function fixture(options: { seed?: number; faults?: WorldFaults; co
     const { clock, network, logger, metrics } = broker.ports;
     const health = new Health();
     health.set(true);
-    return serveGrpc({ network, gatekeeper: openGatekeeper({ api: cluster.api }), address, health, clock, logger, metrics });
+    return serveGrpc({
+      network,
+      gatekeeper: openGatekeeper({ api: cluster.api }),
+      address,
+      health,
+      clock,
+      logger,
+      metrics,
+    });
   };
   await world.run(serve(), runMsMax);
   const varve = await world.run(connect(address, { ports: client.ports, ...options.connect }), runMsMax);

@@ -100,7 +100,8 @@ async function play(fixture: ClusterFixture, seed: number): Promise<Played> {
     readError = error;
   });
   const hasBadNetwork = random.chance(0.5);
-  if (hasBadNetwork) world.setFaults({ ...noFaults, network: { ...drawFaults(seed).network, breakRate: random.pick([0, 0.003]) } });
+  if (hasBadNetwork)
+    world.setFaults({ ...noFaults, network: { ...drawFaults(seed).network, breakRate: random.pick([0, 0.003]) } });
   const troubleRate = random.pick([0, 0.02]);
   cluster.onProduce = (_entry, store) => {
     if (!random.chance(troubleRate)) return store();
@@ -160,7 +161,8 @@ test.each(Array.from({ length: seeds }, (_, at) => firstSeed + at))(
           if (receipt !== undefined) expect(offsets.has(value), `${value} was acknowledged`).toBe(true);
           if (receipt?.offset !== undefined) expect(offsets.get(value)).toBe(receipt.offset);
           if (error !== undefined) expect(error).toBeInstanceOf(DeliveryError);
-          if (error instanceof DeliveryError && error.outcome === "refused") expect(offsets.has(value), error.message).toBe(false);
+          if (error instanceof DeliveryError && error.outcome === "refused")
+            expect(offsets.has(value), error.message).toBe(false);
         }
         const seen = read.filter((record) => record.partition === partition);
         expect(seen.map((record) => record.text().split(".")[0])).toEqual(values);

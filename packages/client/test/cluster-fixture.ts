@@ -87,7 +87,15 @@ export class ClusterFixture {
     const broker = known ?? this.cluster.register(id, address);
     const health = new Health();
     health.set(true);
-    await serveGrpc({ network, gatekeeper: openGatekeeper({ api: broker.api }), address, health, clock, logger, metrics });
+    await serveGrpc({
+      network,
+      gatekeeper: openGatekeeper({ api: broker.api }),
+      address,
+      health,
+      clock,
+      logger,
+      metrics,
+    });
     this.#away.delete(id);
     if (known !== undefined) this.cluster.register(id, address);
   }
@@ -159,7 +167,10 @@ export class ClusterFixture {
 }
 
 /** Runs `act` with a fresh fixture and a connected client. */
-export async function onCluster(act: (fixture: ClusterFixture) => Promise<void>, options: ClusterFixtureOptions = {}): Promise<void> {
+export async function onCluster(
+  act: (fixture: ClusterFixture) => Promise<void>,
+  options: ClusterFixtureOptions = {},
+): Promise<void> {
   const fixture = new ClusterFixture(options, compression);
   try {
     const ids = Array.from({ length: options.brokers ?? 3 }, (_, at) => at + 1);

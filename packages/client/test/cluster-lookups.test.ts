@@ -27,7 +27,9 @@ test("one responsive bootstrap address is enough", () =>
       const ms = await lastingMs(fixture, async () => (await connect(names, { ports: client.ports })).close());
       expect(ms).toBeLessThan(1_000);
     }
-    expect(await run(rejection(connect(["empty", "b1"], { ports: client.ports, requestTimeoutMs: 3_000 })))).toMatchObject({
+    expect(
+      await run(rejection(connect(["empty", "b1"], { ports: client.ports, requestTimeoutMs: 3_000 }))),
+    ).toMatchObject({
       retriable: true,
     });
   }));
@@ -48,12 +50,15 @@ test("a lookup does not wait for a silent broker, and later lookups try it last"
 test("a throttling broker is skipped like an unavailable one", () =>
   onCluster(async (fixture) => {
     const { client, cluster } = fixture;
-    cluster.broker(1).api.describeCluster = () => Promise.reject(new ClusterError("THROTTLING_QUOTA_EXCEEDED", "too many streams"));
+    cluster.broker(1).api.describeCluster = () =>
+      Promise.reject(new ClusterError("THROTTLING_QUOTA_EXCEEDED", "too many streams"));
     for (const names of [
       ["b1", "b2"],
       ["b2", "b1"],
     ])
-      expect(await lastingMs(fixture, async () => (await connect(names, { ports: client.ports })).close())).toBeLessThan(1_000);
+      expect(
+        await lastingMs(fixture, async () => (await connect(names, { ports: client.ports })).close()),
+      ).toBeLessThan(1_000);
   }));
 
 test("any broker takes administrative calls, and describes the cluster", () =>
@@ -120,7 +125,8 @@ test("stale metadata about a leader, topic or cluster is ignored", () =>
     // An unknown topic makes the client poll every broker in turn.
     const lost = rejection(varve.send("nowhere", { value: "x" }));
     for (let at = 0; at < 30; at += 1) {
-      for (const topic of ["early", "late"]) expect(await lastingMs(fixture, () => varve.send(topic, { value: "c" }))).toBeLessThan(5);
+      for (const topic of ["early", "late"])
+        expect(await lastingMs(fixture, () => varve.send(topic, { value: "c" }))).toBeLessThan(5);
       await world.runFor(100);
     }
     expect(cluster.broker(3).lookUps).toBeGreaterThan(before);
@@ -193,10 +199,17 @@ test("another cluster is accepted only at a bootstrap address, and only if the o
       cluster.create("orders", 3);
       await run(varve.send("orders", { value: "a", partition: 0 }));
       const strangers = [1, 2].map((id) => ({ id, address: "b2:7070", epoch: 99 + id }));
-      cluster.broker(2).api.describeCluster = async () => ({ clusterId: "another", controllerId: 2, brokers: strangers });
+      cluster.broker(2).api.describeCluster = async () => ({
+        clusterId: "another",
+        controllerId: 2,
+        brokers: strangers,
+      });
       // Every broker is asked, again and again.
-      expect(await run(rejection(varve.send("nowhere", { value: "x" })))).toMatchObject({ code: "UNKNOWN_TOPIC_OR_PARTITION" });
-      for (const partition of [0, 2]) expect(await run(varve.send("orders", { value: "b", partition }))).toMatchObject({ partition });
+      expect(await run(rejection(varve.send("nowhere", { value: "x" })))).toMatchObject({
+        code: "UNKNOWN_TOPIC_OR_PARTITION",
+      });
+      for (const partition of [0, 2])
+        expect(await run(varve.send("orders", { value: "b", partition }))).toMatchObject({ partition });
       expect((await run(varve.admin.describeCluster())).clusterId).toBe("test");
       fixture.kill(1);
       fixture.kill(3);
@@ -233,11 +246,17 @@ test("connections and streams scale with brokers, not partitions", () =>
     const varve = await run(connect("b1", { ports: { ...client.ports, network } }));
     const consumer = varve.consume("orders");
     await run(consumer.ready());
-    await run(Promise.all(Array.from({ length: 300 }, (_, partition) => varve.send("orders", { value: "x", partition }))));
+    await run(
+      Promise.all(Array.from({ length: 300 }, (_, partition) => varve.send("orders", { value: "x", partition }))),
+    );
     expect(await run(take(consumer, 300))).toHaveLength(300);
     await world.runFor(100);
     expect([...addresses].sort()).toEqual(
-      ["b1:7070", "b2:7070", "b3:7070"].flatMap((address) => [`${address} control`, `${address} data`, `${address} data`]),
+      ["b1:7070", "b2:7070", "b3:7070"].flatMap((address) => [
+        `${address} control`,
+        `${address} data`,
+        `${address} data`,
+      ]),
     );
     expect(streams).toHaveLength(6);
     expect(new Set(streams).size).toBe(6);

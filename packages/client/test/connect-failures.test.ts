@@ -35,12 +35,18 @@ test("a closed port causes a warning while the client still tries, and then an e
   ]);
   await vi.dynamicImportSettled();
   const cause = `${address}: the connection failed: connect ECONNREFUSED ${address}`;
-  expect(emit.mock.calls).toEqual([[expect.stringMatching(`^connect: no response from ${address} yet; .* ${cause}$`), "VarveWarning"]]);
+  expect(emit.mock.calls).toEqual([
+    [expect.stringMatching(`^connect: no response from ${address} yet; .* ${cause}$`), "VarveWarning"],
+  ]);
   expect(error).toMatchObject({ name: "ConnectError", message: `connecting: gave up after 3300 ms: ${cause}` });
 });
 
 test("a timeout is reported in whole milliseconds", async () => {
-  const clock = { setTimer: (_: number, fire: () => void) => ({ cancel: clearImmediate.bind(null, setImmediate(fire)) }) } as Clock;
-  const hanging = withDeadline(clock, 10_000 / 3, "lookup", undefined, (signal) => abandonable(new Promise(() => {}), signal));
+  const clock = {
+    setTimer: (_: number, fire: () => void) => ({ cancel: clearImmediate.bind(null, setImmediate(fire)) }),
+  } as Clock;
+  const hanging = withDeadline(clock, 10_000 / 3, "lookup", undefined, (signal) =>
+    abandonable(new Promise(() => {}), signal),
+  );
   await expect(hanging).rejects.toThrow("lookup: timed out after 3333 ms");
 });

@@ -24,14 +24,19 @@ test.each<[object, string]>([
   [{ auth: "alice:hunter2" }, "auth must be { username, password } or { token }"],
   [{ auth: { user: "alice", password: "hunter2" } }, "auth needs a username"],
   [{ auth: { username: "alice" } }, "auth.password must be"],
-  [{ auth: { username: "alice", password: "hunter2", mechanism: "scram-sha-256" } }, "one of SCRAM-SHA-256, SCRAM-SHA-512, PLAIN"],
+  [
+    { auth: { username: "alice", password: "hunter2", mechanism: "scram-sha-256" } },
+    "one of SCRAM-SHA-256, SCRAM-SHA-512, PLAIN",
+  ],
   [{ auth: { username: "alice", password: "hunter2", mechanism: "PLAIN" } }, "PLAIN mechanism needs the tls option"],
   [{ auth: { token: "hunter2" }, tls: false }, "auth.token needs the tls option"],
   [{ auth: { token: "Bearer hunter2" }, tls: true }, "auth.token must be a JWT"],
   [{ auth: { token: "hunter2", username: "alice" }, tls: true }, "either username and password, or token"],
 ])("%j is rejected without quoting a secret", (options, expected) =>
   withBroker(async ({ client, run }) => {
-    const error = (await run(rejection(connect("broker:7070", { ...(options as ConnectOptions), ports: client.ports })))) as ClusterError;
+    const error = (await run(
+      rejection(connect("broker:7070", { ...(options as ConnectOptions), ports: client.ports })),
+    )) as ClusterError;
     expect(error).toMatchObject({ code: "INVALID_CONFIG", message: expect.stringContaining(expected) });
     expect(error.message).not.toContain("hunter2");
   }),
@@ -39,8 +44,16 @@ test.each<[object, string]>([
 
 test("the options of kafkajs point to ours", () => {
   const warnings: string[] = [];
-  new UnknownOptions((warning) => warnings.push(warning)).check("connect", { ssl: true, sasl: {}, tls: true, auth: {} });
-  expect(warnings).toEqual([expect.stringMatching(/"ssl".*use tls: true/), expect.stringMatching(/"sasl".*use auth: \{ username/)]);
+  new UnknownOptions((warning) => warnings.push(warning)).check("connect", {
+    ssl: true,
+    sasl: {},
+    tls: true,
+    auth: {},
+  });
+  expect(warnings).toEqual([
+    expect.stringMatching(/"ssl".*use tls: true/),
+    expect.stringMatching(/"sasl".*use auth: \{ username/),
+  ]);
 });
 
 test("a broker with a bad certificate fails only the calls that no other broker can serve", () =>
@@ -67,6 +80,9 @@ test("a broker with a bad certificate fails only the calls that no other broker 
     const startMs = world.nowMs;
     const error = await run(rejection(connect("bad1,broker:1", options)));
     expect(error).toBeInstanceOf(TlsError);
-    expect(error).toMatchObject({ message: "bad1:7070: the certificate has expired", help: expect.stringContaining("TLS") });
+    expect(error).toMatchObject({
+      message: "bad1:7070: the certificate has expired",
+      help: expect.stringContaining("TLS"),
+    });
     expect(world.nowMs - startMs).toBeLessThan(1_000);
   }));

@@ -23,13 +23,18 @@ test.each([
   expect(parseBootstrap(bootstrap)).toEqual(addresses);
 });
 
-test.each(["", "a:", ":1", "a:0", "a:65536", "a:1:2", "http://a", "u@a:1", "a b", "a,,b"])("%j is not an address", (bootstrap) => {
-  expect(() => parseBootstrap(bootstrap)).toThrowError(expect.objectContaining({ code: "INVALID_CONFIG" }));
-});
+test.each(["", "a:", ":1", "a:0", "a:65536", "a:1:2", "http://a", "u@a:1", "a b", "a,,b"])(
+  "%j is not an address",
+  (bootstrap) => {
+    expect(() => parseBootstrap(bootstrap)).toThrowError(expect.objectContaining({ code: "INVALID_CONFIG" }));
+  },
+);
 
 test("an empty or oversized bootstrap list is rejected", async () => {
   expect(await rejection(connect([]))).toMatchObject({ code: "INVALID_CONFIG" });
-  expect(await rejection(connect(Array.from({ length: 101 }, (_, at) => `b${at}`)))).toMatchObject({ code: "INVALID_CONFIG" });
+  expect(await rejection(connect(Array.from({ length: 101 }, (_, at) => `b${at}`)))).toMatchObject({
+    code: "INVALID_CONFIG",
+  });
 });
 
 test("connect skips a dead broker, and times out if all are dead", () =>
@@ -52,7 +57,11 @@ test("a slow connect does not add the general warning about retries to its own",
   withBroker(async ({ client: { ports }, run, world }) => {
     world.node("empty").boot();
     const warnings: string[] = [];
-    const connecting = connect("empty:7070", { ports, requestTimeoutMs: 25_000, onWarning: (message) => warnings.push(message) });
+    const connecting = connect("empty:7070", {
+      ports,
+      requestTimeoutMs: 25_000,
+      onWarning: (message) => warnings.push(message),
+    });
     expect([await run(rejection(connecting)), warnings]).toMatchObject([{ name: "ConnectError" }, []]);
   }));
 
@@ -88,7 +97,9 @@ test("close with an aborted signal does not wait for a broker that is gone", () 
     const sent = rejection(varve.send("orders", { value: "y" }));
     await world.runFor(1_000);
     const before = world.nowMs;
-    expect(await run(rejection(varve.close({ signal: AbortSignal.abort(new Error("now")) })))).toMatchObject({ message: "now" });
+    expect(await run(rejection(varve.close({ signal: AbortSignal.abort(new Error("now")) })))).toMatchObject({
+      message: "now",
+    });
     expect(await run(sent)).toMatchObject({ outcome: "unknown" });
     expect(world.nowMs - before).toBeLessThan(1_000);
   }));
@@ -113,7 +124,9 @@ test("close with a signal aborts a producer that is already closing", () =>
   }));
 
 const tables = { connectBounds, producerBounds, consumerBounds };
-const rows = Object.entries(tables).flatMap(([table, bounds]) => Object.entries(bounds).map(([name, row]) => [table, name, row] as const));
+const rows = Object.entries(tables).flatMap(([table, bounds]) =>
+  Object.entries(bounds).map(([name, row]) => [table, name, row] as const),
+);
 
 test.each(rows)("%s: %s has a default within its bounds, and is rejected beyond them", (table, name, row) =>
   withBroker(async ({ client, run, varve }) => {
@@ -138,7 +151,9 @@ test("unknown option values are rejected", () =>
     expect(() => varve.producer({ acks: "none", idempotent: true })).toThrowError("an idempotent producer needs acks");
     expect(() => varve.producer({ batchBytes: 2_048, batchBytesMax: 1_024 })).toThrowError("above batchBytesMax");
     for (const lingerMs of [1_000, 2_000])
-      expect(() => varve.producer({ lingerMs, deliveryTimeoutMs: 1_000 })).toThrowError("below deliveryTimeoutMs, which is 1000");
+      expect(() => varve.producer({ lingerMs, deliveryTimeoutMs: 1_000 })).toThrowError(
+        "below deliveryTimeoutMs, which is 1000",
+      );
   }));
 
 test("docs/sdk-tuning.md matches the option tables", () => {
@@ -157,13 +172,17 @@ test("importing the SDK loads no native code, no gRPC and no codec", () => {
     const loaded = Object.keys(createRequire(${JSON.stringify(entry)}).cache);
     process.stdout.write(JSON.stringify(loaded.filter((path) => /\\.node$|grpc-js|proto-loader|snappy|lz4|pino|prom-client|classic-level/.test(path))));
   `;
-  expect(JSON.parse(execFileSync(process.execPath, ["--input-type=module", "-e", script], { encoding: "utf8" }))).toEqual([]);
+  expect(
+    JSON.parse(execFileSync(process.execPath, ["--input-type=module", "-e", script], { encoding: "utf8" })),
+  ).toEqual([]);
 });
 
 test("a missing topic fails even with a very short unknownTopicMs", () =>
   withBroker(
     async ({ run, varve }) => {
-      expect(await run(rejection(varve.send("nowhere", { value: "x" })))).toMatchObject({ code: "UNKNOWN_TOPIC_OR_PARTITION" });
+      expect(await run(rejection(varve.send("nowhere", { value: "x" })))).toMatchObject({
+        code: "UNKNOWN_TOPIC_OR_PARTITION",
+      });
     },
     { connect: { unknownTopicMs: 50 } },
   ));

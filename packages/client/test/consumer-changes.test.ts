@@ -15,11 +15,9 @@ test("an out-of-range offset follows onOutOfRange", () =>
     cluster.partition("orders").logStart = 6;
     const error = await run(rejection(texts(varve.consume("orders", { from: { offset: 2 } }))));
     expect(error).toMatchObject({ code: "OFFSET_OUT_OF_RANGE" });
-    expect(await run(texts(varve.consume("orders", { from: { offset: 2 }, until: "end", onOutOfRange: "earliest" })))).toEqual([
-      "v6",
-      "v7",
-      "v8",
-    ]);
+    expect(
+      await run(texts(varve.consume("orders", { from: { offset: 2 }, until: "end", onOutOfRange: "earliest" }))),
+    ).toEqual(["v6", "v7", "v8"]);
     const latest = varve.consume("orders", { from: { offset: 99 }, onOutOfRange: "latest" });
     await run(latest.ready());
     const next = take(latest, 1);

@@ -46,7 +46,9 @@ test("onDamaged is notified of corruption and can skip it", () =>
     cluster.create("orders");
     await write(made, 9, 3);
     cluster.onFetch = (entry, fetch) =>
-      entry.from >= 3 && entry.from < 6 ? { ...failed("CORRUPT_MESSAGE"), resumeAt: 6 as Offset } : cutBelow(fetch(), 3, entry.from);
+      entry.from >= 3 && entry.from < 6
+        ? { ...failed("CORRUPT_MESSAGE"), resumeAt: 6 as Offset }
+        : cutBelow(fetch(), 3, entry.from);
     expect(await run(texts(varve.consume("orders", { from: "earliest", until: "end", onDamaged: "skip" })))).toEqual([
       "v0",
       "v1",
@@ -76,7 +78,9 @@ test("a batch corrupted in transit is refetched; one corrupted in the log is rep
       times += 1;
       return {
         ...result,
-        chunks: result.chunks.map((chunk) => (chunk === cluster.partition("orders").batches[1]!.bytes ? flipped(chunk) : chunk)),
+        chunks: result.chunks.map((chunk) =>
+          chunk === cluster.partition("orders").batches[1]!.bytes ? flipped(chunk) : chunk,
+        ),
       };
     };
     cluster.onFetch = (_entry, fetch) => (times < 1 ? corruptSecond(fetch()) : fetch());
@@ -85,7 +89,9 @@ test("a batch corrupted in transit is refetched; one corrupted in the log is rep
     cluster.onFetch = (_entry, fetch) => corruptSecond(fetch());
     const error = await run(rejection(texts(varve.consume("orders", { from: "earliest", until: "end" }))));
     expect(error).toMatchObject({ code: "CORRUPT_MESSAGE", from: 3, resumeAt: 6 });
-    expect((await run(texts(varve.consume("orders", { from: "earliest", until: "end", onDamaged: "skip" })))).length).toBe(6);
+    expect(
+      (await run(texts(varve.consume("orders", { from: "earliest", until: "end", onDamaged: "skip" })))).length,
+    ).toBe(6);
   }));
 
 test("a malformed batch is reported after its valid records, and can be skipped", () =>
@@ -112,7 +118,9 @@ test("a malformed batch is reported after its valid records, and can be skipped"
     await consumer.seek(0, 6);
     await run(read());
     expect(seen).toEqual(["v0", "v1", "v2", "v3", "v6", "v7", "v8"]);
-    expect((await run(texts(varve.consume("orders", { from: "earliest", until: "end", onDamaged: "skip" })))).length).toBe(7);
+    expect(
+      (await run(texts(varve.consume("orders", { from: "earliest", until: "end", onDamaged: "skip" })))).length,
+    ).toBe(7);
   }));
 
 test("an error from onDamaged ends the loop, and the next loop hits the same corruption", () =>
@@ -138,7 +146,12 @@ test("acknowledged records are readable however compressible they are", () =>
   withBroker(async ({ cluster, run, varve }) => {
     cluster.create("orders");
     cluster.batchBytesMax = 5_242_880;
-    const producer = varve.producer({ compression: "zstd", batchBytes: 4_194_304, batchBytesMax: 5_242_880, bufferBytes: 100_000_000 });
+    const producer = varve.producer({
+      compression: "zstd",
+      batchBytes: 4_194_304,
+      batchBytesMax: 5_242_880,
+      bufferBytes: 100_000_000,
+    });
     await run(producer.send("orders", { value: new Uint8Array(4_000_000) }));
     const consumer = varve.consume("orders", { from: "earliest", until: "end" });
     expect((await run(texts(consumer))).map(({ length }) => length)).toEqual([4_000_000]);
@@ -166,7 +179,10 @@ test("a decompression bomb is rejected, not opened", () =>
     cluster.create("orders");
     const builder = new BatchBuilder({ bytesTarget: 1_000, bytesMax: 1_000 }, compression);
     builder.append(0, null, "x");
-    const bomb = Buffer.concat([builder.finish().subarray(0, 61), compression.compress("zstd", new Uint8Array(4_000_000))]);
+    const bomb = Buffer.concat([
+      builder.finish().subarray(0, 61),
+      compression.compress("zstd", new Uint8Array(4_000_000)),
+    ]);
     bomb.writeInt32BE(bomb.length - 12, 8);
     bomb.writeInt16BE(codecs.indexOf("zstd"), 21);
     stampChecksum(bomb, 0, compression);

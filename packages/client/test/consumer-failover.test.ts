@@ -26,7 +26,8 @@ test.each(["kill", "vanish", "hang"] as const)(
     onCluster(async (fixture) => {
       const { cluster, varve, world } = fixture;
       cluster.create("orders", partitionCount);
-      for (let partition = 0; partition < partitionCount; partition += 1) await write(fixture, [`${partition}-a`], partition);
+      for (let partition = 0; partition < partitionCount; partition += 1)
+        await write(fixture, [`${partition}-a`], partition);
       const consumer = varve.consume("orders", { from: "earliest" });
       const { seen } = reader(consumer);
       await world.runFor(1_000);
@@ -41,7 +42,9 @@ test.each(["kill", "vanish", "hang"] as const)(
       await world.runUntil(() => seen.length === 2 * partitionCount, 10_000);
       expect(world.nowMs - beforeMs).toBeLessThan(kind === "kill" ? 700 : 6_800);
       await world.runFor(2_000);
-      expect([...seen].sort()).toEqual(["a", "b"].flatMap((letter) => [0, 1, 2, 3, 4, 5].map((at) => `${at}-${letter}`)).sort());
+      expect([...seen].sort()).toEqual(
+        ["a", "b"].flatMap((letter) => [0, 1, 2, 3, 4, 5].map((at) => `${at}-${letter}`)).sort(),
+      );
       consumer.close();
     }),
 );
@@ -64,25 +67,27 @@ test("a consumer leaves a leader that is partitioned from the cluster within 30 
     consumer.close();
   }));
 
-test.each([true, false])("a consumer waits for a new leader's high watermark (leader rejects the fetch: %s)", (rejects) =>
-  onCluster(async (fixture) => {
-    const { cluster, varve, world } = fixture;
-    const log = cluster.create("orders").partitions[0]!;
-    cluster.rejectsAboveWatermark = rejects;
-    await write(fixture, ["a", "b", "c"]);
-    const consumer = varve.consume("orders", { from: "earliest" });
-    const { seen } = reader(consumer);
-    await world.runFor(500);
-    cluster.replicationMs = 3_000;
-    fixture.move(log, 2);
-    await world.runFor(2_000);
-    expect(log.highWatermark).toBe(1);
-    expect(seen).toEqual(["a", "b", "c"]);
-    await write(fixture, ["d"]);
-    await world.runFor(500);
-    expect(seen).toEqual(["a", "b", "c", "d"]);
-    consumer.close();
-  }),
+test.each([true, false])(
+  "a consumer waits for a new leader's high watermark (leader rejects the fetch: %s)",
+  (rejects) =>
+    onCluster(async (fixture) => {
+      const { cluster, varve, world } = fixture;
+      const log = cluster.create("orders").partitions[0]!;
+      cluster.rejectsAboveWatermark = rejects;
+      await write(fixture, ["a", "b", "c"]);
+      const consumer = varve.consume("orders", { from: "earliest" });
+      const { seen } = reader(consumer);
+      await world.runFor(500);
+      cluster.replicationMs = 3_000;
+      fixture.move(log, 2);
+      await world.runFor(2_000);
+      expect(log.highWatermark).toBe(1);
+      expect(seen).toEqual(["a", "b", "c"]);
+      await write(fixture, ["d"]);
+      await world.runFor(500);
+      expect(seen).toEqual(["a", "b", "c", "d"]);
+      consumer.close();
+    }),
 );
 
 test("a second election during the end offset lookup does not stop the consumer", () =>
@@ -156,7 +161,11 @@ test("a new leader reports the end offset once its high watermark has caught up"
   }));
 
 /** An unclean election: truncates the log to `offset` and appends other records there. */
-async function loseFrom({ cluster, run, varve }: ClusterFixture, offset: number, values: readonly string[]): Promise<void> {
+async function loseFrom(
+  { cluster, run, varve }: ClusterFixture,
+  offset: number,
+  values: readonly string[],
+): Promise<void> {
   const elsewhere = cluster.create("elsewhere").partitions[0]!;
   const other = varve.producer({ idempotent: false });
   for (const value of values) await run(other.send("elsewhere", { value }));
@@ -178,7 +187,10 @@ test("truncation by an unclean election is detected even after the log has regro
     await loseFrom(fixture, 1, ["x", "y", "z"]);
     await world.runFor(1_000);
     const [stops, restarts] = readers as [(typeof readers)[0], (typeof readers)[0]];
-    expect(await fixture.run(stops.over)).toMatchObject({ code: "OFFSET_OUT_OF_RANGE", message: expect.stringContaining("was truncated") });
+    expect(await fixture.run(stops.over)).toMatchObject({
+      code: "OFFSET_OUT_OF_RANGE",
+      message: expect.stringContaining("was truncated"),
+    });
     expect(stops.seen).toEqual(["a", "b", "c"]);
     expect(restarts.seen).toEqual(["a", "b", "c", "a", "x", "y", "z"]);
   }));
@@ -195,7 +207,10 @@ test("a paused consumer detects truncation when it resumes", () =>
     await loseFrom(fixture, 1, ["x", "y", "z"]);
     await world.runFor(1_000);
     consumer.resume();
-    expect(await fixture.run(over)).toMatchObject({ code: "OFFSET_OUT_OF_RANGE", message: expect.stringContaining("was truncated") });
+    expect(await fixture.run(over)).toMatchObject({
+      code: "OFFSET_OUT_OF_RANGE",
+      message: expect.stringContaining("was truncated"),
+    });
     expect(seen).toEqual(["a", "b", "c"]);
   }));
 

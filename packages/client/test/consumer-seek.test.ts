@@ -48,7 +48,9 @@ test("pause affects only its partition, and resume neither loses nor repeats rec
     expect([seen[0]!.length, seen[1]!.length]).toEqual([3, 10]);
     const fetched = cluster.fetchRequests.length;
     await world.runFor(2_000);
-    expect(cluster.fetchRequests.slice(fetched).every(({ entries }) => entries.every(({ id }) => id.partition === 1))).toBe(true);
+    expect(
+      cluster.fetchRequests.slice(fetched).every(({ entries }) => entries.every(({ id }) => id.partition === 1)),
+    ).toBe(true);
     consumer.resume();
     await world.runFor(2_000);
     expect(seen[0]).toEqual(Array.from({ length: 10 }, (_, at) => `v${2 * at}`));
@@ -93,7 +95,9 @@ test("an aborted signal ends a pending wait at once, with its reason", () =>
     controller.abort(new Error("enough"));
     expect(await run(waiting)).toMatchObject({ message: "enough" });
     expect(world.nowMs - before).toBeLessThan(1);
-    expect(await run(rejection(texts(varve.consume("orders", { signal: controller.signal }))))).toMatchObject({ message: "enough" });
+    expect(await run(rejection(texts(varve.consume("orders", { signal: controller.signal }))))).toMatchObject({
+      message: "enough",
+    });
   }));
 
 test("aborting the wait for a batch or a seek does not affect the consumer", () =>
@@ -104,7 +108,9 @@ test("aborting the wait for a batch or a seek does not affect the consumer", () 
     await run(consumer.ready());
     const controller = new AbortController();
     const { signal } = controller;
-    const waiting = [consumer.take({ signal }), consumer.seek(0, "earliest", { signal })].map((wait) => rejection(wait));
+    const waiting = [consumer.take({ signal }), consumer.seek(0, "earliest", { signal })].map((wait) =>
+      rejection(wait),
+    );
     controller.abort(new Error("enough"));
     expect(await run(Promise.all(waiting))).toMatchObject([{ message: "enough" }, { message: "enough" }]);
     expect(await rejection(consumer.take({ signal }))).toMatchObject({ message: "enough" });
@@ -146,14 +152,20 @@ test("after an error, fetching stops until the next loop, which misses nothing",
 test("an unread consumer buffers no more than its window", () =>
   withBroker(async ({ cluster, run, varve, world }) => {
     cluster.create("orders", 8);
-    for (let at = 0; at < 64; at += 1) await run(varve.send("orders", { value: new Uint8Array(60_000), partition: at % 8 }));
+    for (let at = 0; at < 64; at += 1)
+      await run(varve.send("orders", { value: new Uint8Array(60_000), partition: at % 8 }));
     let responded = 0;
     cluster.onFetch = (_entry, fetch) => {
       const result = fetch();
       if (result.kind === "batches") responded += result.byteLength;
       return result;
     };
-    const consumer = varve.consume("orders", { from: "earliest", prefetchBytes: 500_000, partitionMaxBytes: 100_000, maxBytes: 200_000 });
+    const consumer = varve.consume("orders", {
+      from: "earliest",
+      prefetchBytes: 500_000,
+      partitionMaxBytes: 100_000,
+      maxBytes: 200_000,
+    });
     await run(consumer.ready());
     await world.runFor(10_000);
     expect(consumer.assignment.length).toBe(8);
@@ -161,7 +173,9 @@ test("an unread consumer buffers no more than its window", () =>
     expect(responded).toBeLessThan(1_500_000);
     const records = consumer[Symbol.asyncIterator]();
     for (let at = 0; at < 64; at += 1) await run(records.next());
-    expect(Array.from({ length: 8 }, (_, partition) => consumer.lag(partition))).toEqual(expect.arrayContaining([0, 1]));
+    expect(Array.from({ length: 8 }, (_, partition) => consumer.lag(partition))).toEqual(
+      expect.arrayContaining([0, 1]),
+    );
     consumer.close();
   }));
 
@@ -169,7 +183,9 @@ test("a hundred consumers share a few connections", () =>
   withBroker(async (made) => {
     const { cluster, run, varve } = made;
     cluster.create("orders");
-    const consumers: Consumer[] = Array.from({ length: 150 }, () => varve.consume("orders", { from: "earliest", maxWaitMs: 1_000 }));
+    const consumers: Consumer[] = Array.from({ length: 150 }, () =>
+      varve.consume("orders", { from: "earliest", maxWaitMs: 1_000 }),
+    );
     const reading = Promise.all(consumers.map((consumer) => take(consumer, 1)));
     await run(Promise.all(consumers.map((consumer) => consumer.ready())));
     await write(made, 1);

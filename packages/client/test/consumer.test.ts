@@ -33,7 +33,11 @@ test("records come back as they were sent", () =>
     expect(first).toMatchObject({ topic: "orders", partition: 0, offset: 0, timestamp: 5 });
     expect(first!.keyText()).toBe("a");
     expect(first!.json<{ id: number }>().id).toBe(1);
-    expect([first!.header("tenant"), first!.header("none"), first!.header("other")]).toEqual(["x", undefined, undefined]);
+    expect([first!.header("tenant"), first!.header("none"), first!.header("other")]).toEqual([
+      "x",
+      undefined,
+      undefined,
+    ]);
     expect([second!.key, second!.value, second!.text(), second!.keyText()]).toEqual([null, null, "", undefined]);
     expect([third!.key, third!.value, third!.headers.map(({ key }) => key)]).toEqual([
       new Uint8Array([1]),
@@ -85,7 +89,10 @@ test("reading to the end includes partitions added since the metadata was cached
     partitions.push(...cluster.create("template").partitions);
     const elsewhere = await run(connect("broker:7070", { ports: made.client.ports }));
     await run(elsewhere.send("orders", { value: "added", partition: 1 }));
-    expect((await run(texts(varve.consume("orders", { from: "earliest", until: "end" })))).toSorted()).toEqual(["added", "v0"]);
+    expect((await run(texts(varve.consume("orders", { from: "earliest", until: "end" })))).toSorted()).toEqual([
+      "added",
+      "v0",
+    ]);
     expect(await run(varve.admin.listOffsets("orders", "latest"))).toMatchObject([{ offset: 1 }, { offset: 1 }]);
   }));
 
@@ -100,7 +107,9 @@ test("an invalid position is rejected with the valid choices", () =>
       [{ until: "last" }, `until is the string "last"; expected "never", "end" or "latest", ${others}`],
     ];
     for (const [options, message] of rejections)
-      expect(() => varve.consume("orders", options)).toThrowError(expect.objectContaining({ code: "INVALID_CONFIG", message }));
+      expect(() => varve.consume("orders", options)).toThrowError(
+        expect.objectContaining({ code: "INVALID_CONFIG", message }),
+      );
     expect(() => varve.consume([{ topic: "orders", partition: 0, from: { offset: -1 } }])).toThrowError(RangeError);
     const consumer = varve.consume("orders", { from: "earliest" });
     await run(consumer.ready());
@@ -143,8 +152,17 @@ test("a batch exposes its offsets, and its records in three ways", () =>
     await write(made, 6, 3);
     const batches = varve.consume("orders", { from: { offset: 1 }, until: { offset: 5 } }).batches();
     const { value: batch } = await run(batches.next());
-    expect(batch).toMatchObject({ topic: "orders", partition: 0, from: 1, nextOffset: 5, highWatermark: 6, logStart: 0 });
-    expect(batch!.byteLength).toBe(cluster.partition("orders").batches.reduce((sum, { bytes }) => sum + bytes.length, 0));
+    expect(batch).toMatchObject({
+      topic: "orders",
+      partition: 0,
+      from: 1,
+      nextOffset: 5,
+      highWatermark: 6,
+      logStart: 0,
+    });
+    expect(batch!.byteLength).toBe(
+      cluster.partition("orders").batches.reduce((sum, { bytes }) => sum + bytes.length, 0),
+    );
     expect(batch!.records.map((record) => record.text())).toEqual(["v1", "v2", "v3", "v4"]);
     expect([...batch!].map(({ offset }) => offset)).toEqual([1, 2, 3, 4]);
     const offsets: number[] = [];
@@ -184,7 +202,14 @@ test("calls of next that overlap get one record after the other", () =>
     const records = consumer[Symbol.asyncIterator]();
     const asked = Array.from({ length: 6 }, () => records.next());
     await write(made, 6, 2);
-    expect((await run(Promise.all(asked))).map(({ value }) => value?.text())).toEqual(["v0", "v1", "v2", "v3", "v4", undefined]);
+    expect((await run(Promise.all(asked))).map(({ value }) => value?.text())).toEqual([
+      "v0",
+      "v1",
+      "v2",
+      "v3",
+      "v4",
+      undefined,
+    ]);
   }));
 
 test("overlapping takes get consecutive batches and mark the earlier ones consumed", () =>
@@ -257,8 +282,13 @@ test("several topics, or single partitions, are read by one consumer", () =>
       { from: "earliest", until: "end" },
     );
     expect([...(await run(texts(assigned)))].sort()).toEqual(["a1-1", "b0-0", "b0-1"]);
-    expect(await run(texts(varve.consume("a", { from: "earliest", until: "end", partitions: [1] })))).toEqual(["a1-0", "a1-1"]);
-    expect(await run(rejection(varve.consume("a", { partitions: [7] }).ready()))).toMatchObject({ code: "UNKNOWN_TOPIC_OR_PARTITION" });
+    expect(await run(texts(varve.consume("a", { from: "earliest", until: "end", partitions: [1] })))).toEqual([
+      "a1-0",
+      "a1-1",
+    ]);
+    expect(await run(rejection(varve.consume("a", { partitions: [7] }).ready()))).toMatchObject({
+      code: "UNKNOWN_TOPIC_OR_PARTITION",
+    });
     const unknown = varve.consume([{ topic: "a", partition: 7, from: { offset: 0 } }]);
     expect(await run(rejection(texts(unknown)))).toMatchObject({
       code: "UNKNOWN_TOPIC_OR_PARTITION",

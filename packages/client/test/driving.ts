@@ -24,7 +24,13 @@ export function postUntilFull(producer: Producer, size: number): number {
 }
 
 /** Writes `count` records `v0`, `v1`, … in batches of `perBatch`, at the times 0, 10, 20, … */
-export async function write({ run, varve }: BrokerFixture, count: number, perBatch = 1, topic = "orders", first = 0): Promise<void> {
+export async function write(
+  { run, varve }: BrokerFixture,
+  count: number,
+  perBatch = 1,
+  topic = "orders",
+  first = 0,
+): Promise<void> {
   for (let at = first; at < first + count; at += perBatch) {
     const records = Array.from({ length: perBatch }, (_, index) => ({
       value: `v${at + index}`,

@@ -41,7 +41,10 @@ async function gapsMs(fixture: ClusterFixture, durationMs: number, act: () => vo
 }
 
 /** Splits what was measured by whether broker 1 led the partition. */
-function byLeader(longestMs: readonly number[]): { readonly lost: readonly number[]; readonly others: readonly number[] } {
+function byLeader(longestMs: readonly number[]): {
+  readonly lost: readonly number[];
+  readonly others: readonly number[];
+} {
   const isLost = (partition: number) => partition % 3 === 0;
   return { lost: longestMs.filter((_, at) => isLost(at)), others: longestMs.filter((_, at) => !isLost(at)) };
 }
@@ -108,7 +111,9 @@ test("keyless records avoid unavailable partitions", () =>
     const stuck = Array.from({ length: 60 }, () => producer.send("orders", { value: "x".repeat(100) }));
     await world.runFor(50);
     const beforeMs = world.nowMs;
-    const next = await run(Promise.all(Array.from({ length: 60 }, () => producer.send("orders", { value: "x".repeat(100) }))));
+    const next = await run(
+      Promise.all(Array.from({ length: 60 }, () => producer.send("orders", { value: "x".repeat(100) }))),
+    );
     expect(world.nowMs - beforeMs).toBeLessThan(20);
     expect(next.some(({ partition }) => partition % 3 === 0)).toBe(false);
     await run(Promise.all(stuck));
@@ -149,7 +154,11 @@ test("a leaderless partition is retried, then fails as refused with the cause", 
     cluster.delete("orders");
     cluster.elect(cluster.create("orders").partitions[0]!, undefined);
     for (const error of await lateError(fixture, varve.producer({ deliveryTimeoutMs: 3_000, batchBytes: 1_024 })))
-      expect(error).toMatchObject({ code: "LEADER_NOT_AVAILABLE", outcome: "refused", help: expect.stringContaining("election") });
+      expect(error).toMatchObject({
+        code: "LEADER_NOT_AVAILABLE",
+        outcome: "refused",
+        help: expect.stringContaining("election"),
+      });
     expect(cluster.values("orders")).toEqual([]);
   }));
 

@@ -24,7 +24,11 @@ export interface View {
   readonly topics: readonly TopicDescription[];
 }
 
-export type ProduceHook = (entry: ProduceEntry, store: () => ProduceResult, broker: FakeBroker) => ProduceResult | Promise<ProduceResult>;
+export type ProduceHook = (
+  entry: ProduceEntry,
+  store: () => ProduceResult,
+  broker: FakeBroker,
+) => ProduceResult | Promise<ProduceResult>;
 export type FetchHook = (entry: FetchEntry, read: () => FetchResult, broker: FakeBroker) => FetchResult;
 
 /** The part of `FakeCluster` that its brokers use. */
@@ -95,7 +99,8 @@ export class FakeBroker {
 
   /** Another leader is about to be elected for `log`. */
   keepFork(log: FakePartition): void {
-    if (this.#oldView !== undefined && log.leader === this.id && !this.#forks.has(log)) this.#forks.set(log, log.copy());
+    if (this.#oldView !== undefined && log.leader === this.id && !this.#forks.has(log))
+      this.#forks.set(log, log.copy());
   }
 
   readonly data: Pick<ClusterApi, "produce" | "fetch" | "listOffsets" | "deleteRecords"> = {
@@ -140,7 +145,9 @@ export class FakeBroker {
     const results = request.entries.map((entry) => cluster.onProduce(entry, () => this.#store(entry), this));
     const settled = results.map(async (result, at) => {
       const known = await result;
-      return request.acks === "all" && known.kind === "stored" ? this.#whenPromised(request.entries[at]!, known) : known;
+      return request.acks === "all" && known.kind === "stored"
+        ? this.#whenPromised(request.entries[at]!, known)
+        : known;
     });
     if (cluster.produceDelayMs > 0) await cluster.sleep(cluster.produceDelayMs);
     return request.acks === "none" ? [] : Promise.all(settled);
@@ -163,7 +170,8 @@ export class FakeBroker {
     const end = stored.baseOffset + recordCountOf(batch, 0);
     for (;;) {
       const led = this.#led(id, epoch);
-      if (led.kind === "failed") return failed("NOT_LEADER_OR_FOLLOWER", "the leadership ended before the write was replicated");
+      if (led.kind === "failed")
+        return failed("NOT_LEADER_OR_FOLLOWER", "the leadership ended before the write was replicated");
       if (!led.isFork && led.log.highWatermark >= end) return stored;
       await this.#change([led.log, led.truth], undefined);
     }
@@ -178,7 +186,8 @@ export class FakeBroker {
       const results = request.entries.map((entry) => cluster.onFetch(entry, () => this.#read(entry), this));
       const bytes = results.reduce((sum, result) => sum + (result.kind === "batches" ? result.byteLength : 0), 0);
       const leftMs = deadlineMs - cluster.nowMs();
-      if (bytes >= request.minBytes || results.some(({ kind }) => kind === "failed") || leftMs <= 0 || signal.aborted) return results;
+      if (bytes >= request.minBytes || results.some(({ kind }) => kind === "failed") || leftMs <= 0 || signal.aborted)
+        return results;
       const logs = request.entries.map(({ id }) => cluster.log(id)).filter((log) => log !== undefined);
       await this.#change(logs, leftMs);
     }

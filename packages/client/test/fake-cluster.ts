@@ -67,7 +67,8 @@ export class FakeCluster implements BrokerHost {
     known.address = address;
     known.epoch = epoch;
     known.catchUp();
-    for (const { partitions } of this.topics.values()) for (const log of partitions) if (log.leader === id) this.elect(log, id);
+    for (const { partitions } of this.topics.values())
+      for (const log of partitions) if (log.leader === id) this.elect(log, id);
     return known;
   }
 
@@ -88,7 +89,10 @@ export class FakeCluster implements BrokerHost {
     const bytes = new Uint8Array(16);
     bytes[15] = this.#topicIds;
     const leaders = this.brokers.map(({ id }) => id);
-    const partitions = Array.from({ length: partitionCount }, (_, at) => new FakePartition(leaders[at % leaders.length]));
+    const partitions = Array.from(
+      { length: partitionCount },
+      (_, at) => new FakePartition(leaders[at % leaders.length]),
+    );
     const topic = { name, topicId: uuidToText(bytes) as TopicId, partitions };
     this.topics.set(name, topic);
     return topic;
@@ -150,7 +154,8 @@ export class FakeCluster implements BrokerHost {
     const decoder = new TextDecoder();
     const values: string[] = [];
     for (const { bytes } of this.partition(name, partition).batches) {
-      for (const { value } of readRecords(bytes, 0, this.compression)) values.push(decoder.decode(value ?? new Uint8Array(0)));
+      for (const { value } of readRecords(bytes, 0, this.compression))
+        values.push(decoder.decode(value ?? new Uint8Array(0)));
     }
     return values;
   }
@@ -174,10 +179,17 @@ export class FakeCluster implements BrokerHost {
   /** The admin API of `broker`. Changes take effect immediately. */
   adminOf(broker: FakeBroker): Omit<ClusterApi, keyof FakeBroker["data"]> {
     return {
-      describeCluster: async () => ({ clusterId: this.clusterId, controllerId: broker.id, brokers: broker.view.brokers }),
+      describeCluster: async () => ({
+        clusterId: this.clusterId,
+        controllerId: broker.id,
+        brokers: broker.view.brokers,
+      }),
       listTopics: async (after, limit = 2) => {
         const names = [...this.topics.keys()].sort().filter((name) => name > after);
-        return { topics: names.slice(0, limit).map((name) => summary(this.topics.get(name)!)), more: names.length > limit };
+        return {
+          topics: names.slice(0, limit).map((name) => summary(this.topics.get(name)!)),
+          more: names.length > limit,
+        };
       },
       describeTopics: async (references) => {
         broker.lookUps += 1;
@@ -198,7 +210,9 @@ export class FakeCluster implements BrokerHost {
         const { partitions } = this.topics.get(name)!;
         while (partitions.length < count) partitions.push(new FakePartition());
       },
-      describeConfigs: async (name) => [{ key: "retention.ms", value: name, isSet: false, defaultValue: "604800000", about: "How long." }],
+      describeConfigs: async (name) => [
+        { key: "retention.ms", value: name, isSet: false, defaultValue: "604800000", about: "How long." },
+      ],
       alterConfigs: async ({ set }) => {
         if (set.has("nonsense")) throw new ClusterError("INVALID_CONFIG", "nonsense is no key");
       },
@@ -220,7 +234,10 @@ export class FakeCluster implements BrokerHost {
   #createOne({ name, partitionCount = 1 }: NewTopic, validateOnly: boolean): Outcome<TopicSummary> {
     if (this.topics.has(name)) return failed("TOPIC_ALREADY_EXISTS", `topic ${name} exists`);
     if (!validateOnly) return { kind: "ok", value: summary(this.create(name, partitionCount)) };
-    return { kind: "ok", value: { name, topicId: uuidToText(new Uint8Array(16)) as TopicId, partitionCount, replicationFactor: 1 } };
+    return {
+      kind: "ok",
+      value: { name, topicId: uuidToText(new Uint8Array(16)) as TopicId, partitionCount, replicationFactor: 1 },
+    };
   }
 }
 

@@ -30,7 +30,10 @@ interface ProducerState {
   batches: Remembered[];
 }
 
-export function failed(code: Failure["code"], message: string = code): { readonly kind: "failed"; readonly failure: Failure } {
+export function failed(
+  code: Failure["code"],
+  message: string = code,
+): { readonly kind: "failed"; readonly failure: Failure } {
   return { kind: "failed", failure: { code, message } };
 }
 
@@ -75,7 +78,8 @@ export class FakePartition {
     stampBatch(bytes, 0, baseOffset, leaderEpoch);
     this.batches.push({ baseOffset, lastOffset: baseOffset + lastOffsetDeltaOf(bytes, 0), bytes });
     this.end += count;
-    if (producerId >= 0) this.#remember(producerId, producerEpochOf(batch, 0), baseSequenceOf(batch, 0), count, baseOffset);
+    if (producerId >= 0)
+      this.#remember(producerId, producerEpochOf(batch, 0), baseSequenceOf(batch, 0), count, baseOffset);
     this.wake();
     return this.#stored(baseOffset);
   }
@@ -101,7 +105,12 @@ export class FakePartition {
   }
 
   #stored(baseOffset: number): ProduceResult {
-    return { kind: "stored", baseOffset: baseOffset as Offset, appendTimeMs: undefined, logStart: this.logStart as Offset };
+    return {
+      kind: "stored",
+      baseOffset: baseOffset as Offset,
+      appendTimeMs: undefined,
+      logStart: this.logStart as Offset,
+    };
   }
 
   #check(producerId: number, epoch: number, sequence: number, count: number): ProduceResult | undefined {
@@ -114,7 +123,9 @@ export class FakePartition {
     const same = state.batches.find((known) => known.sequence === sequence && known.lastSequence === lastSequence);
     if (same !== undefined) return this.#stored(same.baseOffset);
     const expected = sequencePlus(state.batches.at(-1)!.lastSequence, 1);
-    return sequence === expected ? undefined : failed("OUT_OF_ORDER_SEQUENCE_NUMBER", `sequence ${sequence}, ${expected} was expected`);
+    return sequence === expected
+      ? undefined
+      : failed("OUT_OF_ORDER_SEQUENCE_NUMBER", `sequence ${sequence}, ${expected} was expected`);
   }
 
   #remember(producerId: number, epoch: number, sequence: number, count: number, baseOffset: number): void {

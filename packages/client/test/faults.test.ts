@@ -44,7 +44,12 @@ async function play(
   const troubleRate = random.pick([0, 0.01, 0.05]);
   cluster.onProduce = (_entry, store) => {
     if (!random.chance(troubleRate)) return store();
-    const code = random.pick(["THROTTLING_QUOTA_EXCEEDED", "NOT_ENOUGH_REPLICAS", "REQUEST_TIMED_OUT", "UNKNOWN_SERVER_ERROR"] as const);
+    const code = random.pick([
+      "THROTTLING_QUOTA_EXCEEDED",
+      "NOT_ENOUGH_REPLICAS",
+      "REQUEST_TIMED_OUT",
+      "UNKNOWN_SERVER_ERROR",
+    ] as const);
     const isStored = (code === "REQUEST_TIMED_OUT" || code === "UNKNOWN_SERVER_ERROR") && random.chance(0.5);
     const result = isStored ? store() : undefined;
     return result?.kind === "failed" ? result : failed(code);
@@ -76,7 +81,8 @@ async function play(
       broker.kill("process");
       await world.runFor(random.integer(0, 2_000));
       broker.boot();
-      for (let partition = 0; partition < partitionCount; partition += 1) cluster.partition("orders", partition).leaderEpoch += 1;
+      for (let partition = 0; partition < partitionCount; partition += 1)
+        cluster.partition("orders", partition).leaderEpoch += 1;
       await made.serveAgain();
     }
     await world.runFor(random.integer(0, 1_000));
@@ -87,7 +93,9 @@ async function play(
   cluster.onFetch = (_entry, fetch) => fetch();
   await run(Promise.all(settled));
   const end = () =>
-    Array.from({ length: partitionCount }, (_, partition) => cluster.partition("orders", partition).end).reduce((sum, one) => sum + one);
+    Array.from({ length: partitionCount }, (_, partition) => cluster.partition("orders", partition).end).reduce(
+      (sum, one) => sum + one,
+    );
   await world.runUntil(() => readError !== undefined || read.length >= end(), 120_000);
   expect(readError).toBeUndefined();
   consumer.close();

@@ -13,7 +13,10 @@ function broker(id: number, isFenced: boolean): BrokerHealth {
 }
 
 function affected(count: number): AffectedPartitions {
-  return { count, first: Array.from({ length: count }, (_, partition) => ({ topicName: "t", id: { topicId, partition } })) };
+  return {
+    count,
+    first: Array.from({ length: count }, (_, partition) => ({ topicName: "t", id: { topicId, partition } })),
+  };
 }
 
 function health(changes: Partial<ClusterHealth>): ClusterHealth {
@@ -34,7 +37,10 @@ test.each([
   [{ brokers: [broker(1, true), broker(2, true)] }, /^- brokers 1, 2 are down\n/],
   [{ leaderless: affected(1) }, /^- 1 partition \(t-0\) has no leader.*\n.*--unclean/],
   [{ belowMinInSync: affected(2) }, /^- 2 partitions \(t-0, t-1\) have too few replicas in sync for writes\n/],
-  [{ underReplicated: affected(7) }, /^- 7 partitions \(t-0, t-1, t-2, t-3, t-4, …\) have replicas that are not in sync\n/],
+  [
+    { underReplicated: affected(7) },
+    /^- 7 partitions \(t-0, t-1, t-2, t-3, t-4, …\) have replicas that are not in sync\n/,
+  ],
 ])("%j is reported with advice", (changes, expected) => {
   expect(
     healthProblems(health(changes))

@@ -27,9 +27,15 @@ const step = fc.oneof(
   { weight: 10, arbitrary: fc.record({ act: fc.constant("read" as const), which: fc.nat(4), mood: moods }) },
   { weight: 8, arbitrary: fc.record({ act: fc.constant("answer" as const), which: fc.nat(4) }) },
   { weight: 2, arbitrary: fc.record({ act: fc.constant("cut" as const), isEmptied: fc.boolean() }) },
-  { weight: 2, arbitrary: fc.record({ act: fc.constant("move" as const), isElsewhere: fc.boolean(), batches: fc.nat(3) }) },
+  {
+    weight: 2,
+    arbitrary: fc.record({ act: fc.constant("move" as const), isElsewhere: fc.boolean(), batches: fc.nat(3) }),
+  },
   { weight: 1, arbitrary: fc.record({ act: fc.constant("lose" as const), batches: fc.integer({ min: 0, max: 4 }) }) },
-  { weight: 3, arbitrary: fc.record({ act: fc.constant("pass" as const), milliseconds: fc.constantFrom(1, 15, 120, 400, 1_100) }) },
+  {
+    weight: 3,
+    arbitrary: fc.record({ act: fc.constant("pass" as const), milliseconds: fc.constantFrom(1, 15, 120, 400, 1_100) }),
+  },
 );
 type Step = typeof step extends fc.Arbitrary<infer S> ? S : never;
 
@@ -261,26 +267,32 @@ test("loss of acked records is reported with acks all, and tolerated with acks l
     driver.heal();
     expect(numbersIn(driver)).toEqual(acks === "all" ? [0, 1, 5] : [0, 1, 3, 4, 5]);
     if (acks === "all")
-      expect(driver.outcomes.get("v3")?.error).toMatchObject({ code: "OUT_OF_ORDER_SEQUENCE_NUMBER", outcome: "refused" });
+      expect(driver.outcomes.get("v3")?.error).toMatchObject({
+        code: "OUT_OF_ORDER_SEQUENCE_NUMBER",
+        outcome: "refused",
+      });
   }
 });
 
-test.each([false, true])("after an eviction a batch is resent only if it cannot have been stored (in doubt: %s)", (isInDoubt) => {
-  const driver = new QueueDriver();
-  inFlight(driver, 1);
-  if (isInDoubt) {
-    driver.leaderReads(0, "store-late");
+test.each([false, true])(
+  "after an eviction a batch is resent only if it cannot have been stored (in doubt: %s)",
+  (isInDoubt) => {
+    const driver = new QueueDriver();
+    inFlight(driver, 1);
+    if (isInDoubt) {
+      driver.leaderReads(0, "store-late");
+      driver.responseArrives(0);
+      driver.pass(400);
+      driver.pump();
+    }
+    driver.leaderReads(0, "evicted");
     driver.responseArrives(0);
-    driver.pass(400);
-    driver.pump();
-  }
-  driver.leaderReads(0, "evicted");
-  driver.responseArrives(0);
-  driver.send();
-  driver.heal();
-  expect(numbersIn(driver)).toEqual([0, 1, 2]);
-  expect(driver.outcomes.get("v1")?.error?.outcome).toBe(isInDoubt ? "unknown" : undefined);
-});
+    driver.send();
+    driver.heal();
+    expect(numbersIn(driver)).toEqual([0, 1, 2]);
+    expect(driver.outcomes.get("v1")?.error?.outcome).toBe(isInDoubt ? "unknown" : undefined);
+  },
+);
 
 test("after an election only one batch is in flight, even to a former leader", () => {
   const driver = new QueueDriver({ acks: "leader" });
@@ -362,22 +374,25 @@ test("a producer outlasts an outage of more batches than it has epochs", () => {
   expect(numbersIn(driver)).toEqual([0, 101]);
 });
 
-test.each([0, 1, 2, 3])("when conserving epochs, %i of three in-doubt batches arrive in time and the rest are fenced", (count) => {
-  const driver = new QueueDriver({ firstEpoch: conservingEpochMin });
-  inFlight(driver, 0);
-  unanswered(driver, 3);
-  driver.cut(false);
-  for (let at = 0; at < count; at += 1) driver.leaderReads(0, "store");
-  driver.send();
-  for (let attempt = 0; attempt < 2; attempt += 1) {
-    driver.pump();
-    driver.leaderReads(1, "store");
-    driver.responseArrives(0);
-  }
-  driver.heal();
-  expect(numbersIn(driver)).toEqual([0, ...[1, 2, 3].slice(0, count), 4]);
-  expect(violation(driver)).toBeUndefined();
-});
+test.each([0, 1, 2, 3])(
+  "when conserving epochs, %i of three in-doubt batches arrive in time and the rest are fenced",
+  (count) => {
+    const driver = new QueueDriver({ firstEpoch: conservingEpochMin });
+    inFlight(driver, 0);
+    unanswered(driver, 3);
+    driver.cut(false);
+    for (let at = 0; at < count; at += 1) driver.leaderReads(0, "store");
+    driver.send();
+    for (let attempt = 0; attempt < 2; attempt += 1) {
+      driver.pump();
+      driver.leaderReads(1, "store");
+      driver.responseArrives(0);
+    }
+    driver.heal();
+    expect(numbersIn(driver)).toEqual([0, ...[1, 2, 3].slice(0, count), 4]);
+    expect(violation(driver)).toBeUndefined();
+  },
+);
 
 test("loss of a batch acked after in-doubt ones is reported", () => {
   const driver = new QueueDriver({ firstEpoch: conservingEpochMin });

@@ -6,7 +6,10 @@ import { connect, type Varve } from "../src/index.ts";
 import { compression, withBroker } from "./broker-fixture.ts";
 
 test.each<[string, (varve: Varve) => unknown]>([
-  ['"numPartitions" is ignored; use partitions', ({ admin }) => admin.createTopics([{ name: "new", numPartitions: 6 } as never])],
+  [
+    '"numPartitions" is ignored; use partitions',
+    ({ admin }) => admin.createTopics([{ name: "new", numPartitions: 6 } as never]),
+  ],
   ['"fromBeginning" is ignored; use from: "earliest"', (varve) => varve.consume("t", { fromBeginning: true } as never)],
   ['"groupId" is ignored; use group', (varve) => varve.consume("t", { groupId: "g" } as never)],
   ['"linger.ms" is ignored; use lingerMs', (varve) => varve.producer({ "linger.ms": 5 } as never)],
@@ -31,13 +34,17 @@ test.each<[string, (varve: Varve) => unknown]>([
   ['partition is the string "0"', (varve) => varve.send("t", { value: "x", partition: "0" as never })],
   ['timestamp is the string "17"', (varve) => varve.send("t", { value: "x", timestamp: "17" as never })],
   ['lingerMs is the string "5"', (varve) => varve.producer({ lingerMs: "5" as never })],
-])("names the type: %s", (text, act) => withBroker(({ varve }) => expect(async () => act(varve)).rejects.toThrow(text)));
+])("names the type: %s", (text, act) =>
+  withBroker(({ varve }) => expect(async () => act(varve)).rejects.toThrow(text)),
+);
 
 test("deleteRecords with offset instead of before deletes nothing", () =>
   withBroker(async ({ cluster, run, varve }) => {
     cluster.create("t");
     await run(varve.send("t", [{ value: "a" }, { value: "b" }]));
-    await run(expect(varve.admin.deleteRecords("t", [{ partition: 0, offset: "1" } as never])).rejects.toThrow("use before"));
+    await run(
+      expect(varve.admin.deleteRecords("t", [{ partition: 0, offset: "1" } as never])).rejects.toThrow("use before"),
+    );
     expect(await run(varve.admin.listOffsets("t", "earliest"))).toMatchObject([{ offset: 0 }]);
   }));
 
@@ -52,7 +59,11 @@ test("a codec that cannot be loaded fails the send, and is not skipped as corrup
     cluster.create("t");
     await expect(send(bare)).rejects.toThrow("no lz4");
     await run(send(varve));
-    await run(expect(Array.fromAsync(bare.consume("t", { from: "earliest", until: "end", onDamaged: "skip" }))).rejects.toThrow("no lz4"));
+    await run(
+      expect(Array.fromAsync(bare.consume("t", { from: "earliest", until: "end", onDamaged: "skip" }))).rejects.toThrow(
+        "no lz4",
+      ),
+    );
   }));
 
 test("onUnreachable names a broker once per outage", () => {

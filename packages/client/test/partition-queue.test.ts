@@ -10,9 +10,15 @@ import { PartitionQueue, type Task } from "../src/run/partition-queue.ts";
 const origin: Checkpoint = { offset: toOffset(0), leaderEpoch: undefined, metadata: "" };
 
 /** @param keys By offset; null is a gap left by compaction. */
-function queueOf(keys: readonly (number | null)[], start = origin, { leaderEpoch = 1, budget = { freeBytes: 1e9 } } = {}): PartitionQueue {
+function queueOf(
+  keys: readonly (number | null)[],
+  start = origin,
+  { leaderEpoch = 1, budget = { freeBytes: 1e9 } } = {},
+): PartitionQueue {
   const records = keys.flatMap((key, at) =>
-    key === null || at < start.offset ? [] : [new ConsumerRecord("orders", 0, toOffset(at), 0, Uint8Array.of(key), null, [], leaderEpoch)],
+    key === null || at < start.offset
+      ? []
+      : [new ConsumerRecord("orders", 0, toOffset(at), 0, Uint8Array.of(key), null, [], leaderEpoch)],
   );
   const queue = new PartitionQueue({ start, isByKey: true, budget, batchEnded: () => {} });
   queue.push(Object.assign(records, { nextOffset: keys.length, leaderEpoch }) as unknown as ConsumedBatch);

@@ -9,14 +9,28 @@ const never = () => new Promise<never>(() => {});
 
 /** The first connection is half-open; later ones respond. */
 function startPool() {
-  const world = createWorld({ seed: 1, turn: () => new Promise((done) => setImmediate(done)), compression, faults: noFaults });
+  const world = createWorld({
+    seed: 1,
+    turn: () => new Promise((done) => setImmediate(done)),
+    compression,
+    faults: noFaults,
+  });
   const dialled: { isData: boolean; isClosed: boolean }[] = [];
   const dial = (address: string, isData: boolean) => {
     const state = { isData, isClosed: false };
     const admin = { describeCluster: dialled.push(state) === 1 ? never : async () => ({}) };
-    return { address, admin, receivedBytes: () => 0, close: async () => Object.assign(state, { isClosed: true }) } as unknown as Connection;
+    return {
+      address,
+      admin,
+      receivedBytes: () => 0,
+      close: async () => Object.assign(state, { isClosed: true }),
+    } as unknown as Connection;
   };
-  return { world, dialled, pool: new Connections(world.node("client").ports.clock, dial, new AbortController().signal) };
+  return {
+    world,
+    dialled,
+    pool: new Connections(world.node("client").ports.clock, dial, new AbortController().signal),
+  };
 }
 
 test("polls share a data connection that other calls do not use", async () => {

@@ -18,7 +18,9 @@ test("post returns false when the buffer fills, and throws until ready resolves"
     await run(producer.ready());
     posted += postUntilFull(producer, 1_000);
     expect(posted).toBeLessThan(110);
-    expect(() => producer.post("orders", { value: "x" })).toThrowError(expect.objectContaining({ code: "THROTTLING_QUOTA_EXCEEDED" }));
+    expect(() => producer.post("orders", { value: "x" })).toThrowError(
+      expect.objectContaining({ code: "THROTTLING_QUOTA_EXCEEDED" }),
+    );
     let isReady = false;
     const ready = producer.ready().then(() => {
       isReady = true;
@@ -97,7 +99,10 @@ test("waiting for space or metadata counts toward the delivery timeout", () =>
     const producer = varve.producer({ bufferBytes: 1_024, deliveryTimeoutMs: 10_000 });
     const failureMs = async (topic: string, value: string) => {
       const sinceMs = world.nowMs;
-      expect(await rejection(producer.send(topic, { value }))).toMatchObject({ code: "NOT_ENOUGH_REPLICAS", outcome: "refused" });
+      expect(await rejection(producer.send(topic, { value }))).toMatchObject({
+        code: "NOT_ENOUGH_REPLICAS",
+        outcome: "refused",
+      });
       return Math.round(world.nowMs - sinceMs);
     };
     const first = failureMs("orders", "x".repeat(3_000));
@@ -130,9 +135,12 @@ test("an aborted send rejects at once with the signal's reason", () =>
     await world.runFor(100);
     const abortedMs = world.nowMs;
     controller.abort(new Error("enough"));
-    for (const pending of [inFlight, waiting, ready, flush]) expect(await run(pending)).toMatchObject({ message: "enough" });
+    for (const pending of [inFlight, waiting, ready, flush])
+      expect(await run(pending)).toMatchObject({ message: "enough" });
     expect(world.nowMs - abortedMs).toBeLessThan(1);
-    expect(await run(rejection(producer.send("orders", { value: "z" }, { signal })))).toMatchObject({ message: "enough" });
+    expect(await run(rejection(producer.send("orders", { value: "z" }, { signal })))).toMatchObject({
+      message: "enough",
+    });
   }));
 
 test("flush waits for all earlier records, including those waiting for metadata or space", () =>
@@ -159,7 +167,10 @@ test("flush reports a failed post once, unless it has a callback", () =>
     expect(told).toEqual([["TOPIC_AUTHORIZATION_FAILED", undefined]]);
     producer.post("orders", { value: "b" });
     producer.post("orders", { value: "c" });
-    expect(await run(rejection(producer.flush()))).toMatchObject({ code: "TOPIC_AUTHORIZATION_FAILED", outcome: "refused" });
+    expect(await run(rejection(producer.flush()))).toMatchObject({
+      code: "TOPIC_AUTHORIZATION_FAILED",
+      outcome: "refused",
+    });
     await run(producer.flush());
     await run(producer.close());
   }));

@@ -12,7 +12,12 @@ test("an unknown topic is rejected after a short wait", () =>
     const error = await run(rejection(varve.send("nowhere", { value: "x" })));
     expect(error).toBeInstanceOf(DeliveryError);
     expect(error).toBeInstanceOf(ClusterError);
-    expect(error).toMatchObject({ code: "UNKNOWN_TOPIC_OR_PARTITION", outcome: "refused", topic: "nowhere", partition: undefined });
+    expect(error).toMatchObject({
+      code: "UNKNOWN_TOPIC_OR_PARTITION",
+      outcome: "refused",
+      topic: "nowhere",
+      partition: undefined,
+    });
     expect(world.nowMs - before).toBeGreaterThan(3_000);
     expect(world.nowMs - before).toBeLessThan(5_000);
   }));
@@ -26,7 +31,10 @@ test("an oversized record is rejected by the client or the leader, and others pr
     const [small, huge, large, last] = await run(Promise.allSettled(sends));
     expect(small).toMatchObject({ status: "fulfilled", value: { offset: 0 } });
     expect(huge).toMatchObject({ status: "rejected", reason: { code: "MESSAGE_TOO_LARGE" } });
-    expect(large).toMatchObject({ status: "rejected", reason: { code: "MESSAGE_TOO_LARGE", outcome: "refused", topic: "orders" } });
+    expect(large).toMatchObject({
+      status: "rejected",
+      reason: { code: "MESSAGE_TOO_LARGE", outcome: "refused", topic: "orders" },
+    });
     expect(last).toMatchObject({ status: "fulfilled", value: { offset: 1 } });
   }));
 
@@ -86,7 +94,11 @@ test.each(["the producer", "the client"])(
       await world.runFor(1_000);
       expect(() => producer.post("orders", { value: "y" })).toThrowError("the producer has failed");
       const closed = what === "the client" ? varve.close() : producer.close();
-      expect(await run(rejection(closed))).toMatchObject({ code: "INVALID_PRODUCER_EPOCH", topic: "orders", partition: 0 });
+      expect(await run(rejection(closed))).toMatchObject({
+        code: "INVALID_PRODUCER_EPOCH",
+        topic: "orders",
+        partition: 0,
+      });
       await run(producer.close());
       if (what === "the producer") await run(varve.close());
     }),
@@ -97,7 +109,11 @@ test("a fenced producer fails permanently", () =>
     cluster.create("orders");
     const producer = varve.producer();
     cluster.onProduce = () => failed("INVALID_PRODUCER_EPOCH");
-    expect(await run(rejection(producer.send("orders", { value: "x" })))).toMatchObject({ code: "INVALID_PRODUCER_EPOCH" });
-    expect(await run(rejection(producer.send("orders", { value: "y" })))).toMatchObject({ code: "INVALID_PRODUCER_EPOCH" });
+    expect(await run(rejection(producer.send("orders", { value: "x" })))).toMatchObject({
+      code: "INVALID_PRODUCER_EPOCH",
+    });
+    expect(await run(rejection(producer.send("orders", { value: "y" })))).toMatchObject({
+      code: "INVALID_PRODUCER_EPOCH",
+    });
     await run(producer.close());
   }));

@@ -30,7 +30,10 @@ test("records that are sent together arrive in one batch, in their order", () =>
 test("with LogAppendTime the receipt carries the broker's timestamp", () =>
   withBroker(async ({ cluster, run, varve }) => {
     cluster.create("orders");
-    cluster.onProduce = (_entry, store) => ({ ...(store() as ProduceResult & { kind: "stored" }), appendTimeMs: 77_000 });
+    cluster.onProduce = (_entry, store) => ({
+      ...(store() as ProduceResult & { kind: "stored" }),
+      appendTimeMs: 77_000,
+    });
     expect(await run(varve.send("orders", { value: "x", timestamp: 1 }))).toMatchObject({ timestamp: 77_000 });
   }));
 
@@ -164,14 +167,20 @@ test("keys are partitioned as in Kafka, and keyless records reach all partitions
     // murmur2 of these keys, as Kafka's UtilsTest has it.
     const hashes = { "21": -973932308, foobar: -790332482, "a-little-bit-long-string": -985981536, abc: 479470107 };
     for (const [key, hash] of Object.entries(hashes)) {
-      expect(await run(varve.send("orders", { key, value: "x" }))).toMatchObject({ partition: (hash & 0x7fff_ffff) % 4 });
+      expect(await run(varve.send("orders", { key, value: "x" }))).toMatchObject({
+        partition: (hash & 0x7fff_ffff) % 4,
+      });
       expect(await run(varve.send("orders", { key: new TextEncoder().encode(key), value: "x" }))).toMatchObject({
         partition: (hash & 0x7fff_ffff) % 4,
       });
     }
     const producer = varve.producer({ batchBytes: 1_024 });
-    const receipts = await run(Promise.all(Array.from({ length: 400 }, () => producer.send("orders", { value: "x".repeat(100) }))));
-    const counts = [0, 1, 2, 3].map((partition) => receipts.filter((receipt) => receipt.partition === partition).length);
+    const receipts = await run(
+      Promise.all(Array.from({ length: 400 }, () => producer.send("orders", { value: "x".repeat(100) }))),
+    );
+    const counts = [0, 1, 2, 3].map(
+      (partition) => receipts.filter((receipt) => receipt.partition === partition).length,
+    );
     for (const count of counts) expect(count).toBeGreaterThan(40);
   }));
 
@@ -180,7 +189,9 @@ test("acks keep their offsets over many more batches than a broker deduplicates"
     cluster.create("orders", 2);
     const producer = varve.producer();
     cluster.produceDelayMs = 1;
-    const sends = Array.from({ length: 40 }, (_, at) => producer.send("orders", { value: `v${at}`, partition: at % 2 }));
+    const sends = Array.from({ length: 40 }, (_, at) =>
+      producer.send("orders", { value: `v${at}`, partition: at % 2 }),
+    );
     await world.runFor(1);
     const receipts = await run(Promise.all(sends));
     receipts.forEach(({ partition, offset }, at) => {

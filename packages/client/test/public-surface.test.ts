@@ -33,7 +33,12 @@ test("one record gives one receipt, a list gives a list", () =>
 test("records are text, bytes or nothing", () => {
   expectTypeOf<{ value: string }>().toExtend<ProducerRecord>();
   expectTypeOf<{ key: null; value: Uint8Array; headers: { a: string } }>().toExtend<ProducerRecord>();
-  expectTypeOf<{ value: null; headers: [["a", "1"], ["a", null]]; partition: 3; timestamp: 5 }>().toExtend<ProducerRecord>();
+  expectTypeOf<{
+    value: null;
+    headers: [["a", "1"], ["a", null]];
+    partition: 3;
+    timestamp: 5;
+  }>().toExtend<ProducerRecord>();
   expectTypeOf<{ value: number }>().not.toExtend<ProducerRecord>();
   expectTypeOf<{ value: { id: number } }>().not.toExtend<ProducerRecord>();
   expectTypeOf<{ key: string }>().not.toExtend<ProducerRecord>();
@@ -68,6 +73,11 @@ test("errors carry a code, help and an outcome", () => {
   expectTypeOf<DeliveryError["outcome"]>().toEqualTypeOf<"refused" | "unknown">();
   expectTypeOf<DamagedRecordsError["resumeAt"]>().toEqualTypeOf<Offset>();
   const error = new DeliveryError("REQUEST_TIMED_OUT", "late", { topic: "orders", partition: 1, outcome: "unknown" });
-  expect(error).toMatchObject({ name: "DeliveryError", code: "REQUEST_TIMED_OUT", retriable: true, outcome: "unknown" });
+  expect(error).toMatchObject({
+    name: "DeliveryError",
+    code: "REQUEST_TIMED_OUT",
+    retriable: true,
+    outcome: "unknown",
+  });
   expect(error.help).toContain("timed out");
 });

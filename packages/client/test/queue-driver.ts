@@ -13,7 +13,14 @@ import { compression } from "./broker-fixture.ts";
 import { FakePartition, failed } from "./fake-partition.ts";
 
 /** What the leader does with a message. */
-export type LeaderMood = "store" | "throttle" | "evicted" | "too-large" | "store-late" | "fail-stored" | "fail-unstored";
+export type LeaderMood =
+  | "store"
+  | "throttle"
+  | "evicted"
+  | "too-large"
+  | "store-late"
+  | "fail-stored"
+  | "fail-unstored";
 
 interface Message {
   readonly batch: PendingBatch;
@@ -183,7 +190,8 @@ export class QueueDriver {
     if (isEmptied) stream.toLeader.length = 0;
     this.#stream = { isOpen: true, toLeader: [], unanswered: new Set(), toProducer: [] };
     this.#streams.push(this.#stream);
-    for (const { batch, attempt } of unanswered) this.queue.lost(this.nowMs, batch, { code: "NETWORK_EXCEPTION", message: "cut" }, attempt);
+    for (const { batch, attempt } of unanswered)
+      this.queue.lost(this.nowMs, batch, { code: "NETWORK_EXCEPTION", message: "cut" }, attempt);
   }
 
   /**
@@ -218,11 +226,14 @@ export class QueueDriver {
   /** Runs without faults until every record is settled and every late message has arrived. */
   heal(): void {
     for (let round = 0; this.outcomes.size < this.#sent; round += 1) {
-      if (round > 10_000) throw new Error(`after ${round} rounds ${this.#sent - this.outcomes.size} records have no outcome`);
+      if (round > 10_000)
+        throw new Error(`after ${round} rounds ${this.#sent - this.outcomes.size} records have no outcome`);
       this.pump();
       this.leaderReads(round, "store");
       this.responseArrives(0);
-      const isQuiet = this.#streams.every(({ isOpen, toLeader, toProducer }) => !isOpen || toLeader.length + toProducer.length === 0);
+      const isQuiet = this.#streams.every(
+        ({ isOpen, toLeader, toProducer }) => !isOpen || toLeader.length + toProducer.length === 0,
+      );
       if (isQuiet) this.pass(5);
     }
     while (this.#streams.some(({ toLeader }) => toLeader.length > 0)) this.leaderReads(0, "store");
@@ -265,7 +276,8 @@ export function numbersIn(driver: QueueDriver): readonly number[] {
 export function disorder(driver: QueueDriver): string | undefined {
   const numbers = numbersIn(driver);
   for (let at = 1; at < numbers.length; at += 1) {
-    if (numbers[at]! <= numbers[at - 1]!) return `v${numbers[at]} stands behind v${numbers[at - 1]}: ${numbers.join(" ")}`;
+    if (numbers[at]! <= numbers[at - 1]!)
+      return `v${numbers[at]} stands behind v${numbers[at - 1]}: ${numbers.join(" ")}`;
   }
   return undefined;
 }
@@ -281,7 +293,8 @@ export function violation(driver: QueueDriver): string | undefined {
     if (receipt !== undefined && found === undefined) return `${value} was acknowledged and is not in the log`;
     if (receipt?.offset !== undefined && receipt.offset !== found)
       return `${value} was acknowledged at ${receipt.offset} and stands at ${found}`;
-    if (error?.outcome === "refused" && found !== undefined) return `${value} was rejected (${error.message}) but is stored at ${found}`;
+    if (error?.outcome === "refused" && found !== undefined)
+      return `${value} was rejected (${error.message}) but is stored at ${found}`;
   }
   return undefined;
 }

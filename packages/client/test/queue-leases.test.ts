@@ -4,31 +4,34 @@ import { expect, test } from "vitest";
 import { Lease } from "../src/queue/lease.ts";
 import { Leases } from "../src/queue/leases.ts";
 
-test.each(["on its way", "confirmed"])("a job is not run again if its lock expired before its accept, which is %s, arrived", (state) => {
-  let nowMs = 0;
-  let fire = () => {};
-  const setTimer = (_ms, callback) => {
-    fire = callback;
-    return { cancel() {} };
-  };
-  const acks = [];
-  const leases = new Leases({
-    clock: { monotonicMs: () => nowMs, setTimer },
-    acks: { add: (_lease, action, done) => acks.push({ action, done }) },
-    processingTimeoutMs: 60_000,
-  });
-  const deliver = (deliveryCount) => {
-    const grant = { partition: { id: { topicId: "t", partition: 0 } }, lockMs: 1_000, lockedAtMs: nowMs };
-    const lease = new Lease(leases, grant, { topic: "jobs", partition: 0, offset: 7, headers: [] }, deliveryCount);
-    leases.add(lease);
-    return lease;
-  };
-  const first = deliver(1);
-  leases.start(first, nowMs);
-  void first.job.accept();
-  nowMs = 1_500;
-  if (state === "confirmed") acks[0].done(undefined);
-  else fire();
-  expect(leases.start(deliver(2), nowMs)).toBe(false);
-  expect(acks.map(({ action }) => action.kind)).toEqual(["accept", "accept"]);
-});
+test.each(["on its way", "confirmed"])(
+  "a job is not run again if its lock expired before its accept, which is %s, arrived",
+  (state) => {
+    let nowMs = 0;
+    let fire = () => {};
+    const setTimer = (_ms, callback) => {
+      fire = callback;
+      return { cancel() {} };
+    };
+    const acks = [];
+    const leases = new Leases({
+      clock: { monotonicMs: () => nowMs, setTimer },
+      acks: { add: (_lease, action, done) => acks.push({ action, done }) },
+      processingTimeoutMs: 60_000,
+    });
+    const deliver = (deliveryCount) => {
+      const grant = { partition: { id: { topicId: "t", partition: 0 } }, lockMs: 1_000, lockedAtMs: nowMs };
+      const lease = new Lease(leases, grant, { topic: "jobs", partition: 0, offset: 7, headers: [] }, deliveryCount);
+      leases.add(lease);
+      return lease;
+    };
+    const first = deliver(1);
+    leases.start(first, nowMs);
+    void first.job.accept();
+    nowMs = 1_500;
+    if (state === "confirmed") acks[0].done(undefined);
+    else fire();
+    expect(leases.start(deliver(2), nowMs)).toBe(false);
+    expect(acks.map(({ action }) => action.kind)).toEqual(["accept", "accept"]);
+  },
+);

@@ -9,7 +9,15 @@ const headers = [
   { key: "trace", value: bytes("t1") },
   { key: "empty", value: null },
 ];
-const record = new ConsumerRecord("orders", 2, toOffset(7), 1_000, Uint8Array.of(0xff, 0), bytes('{"tea":"緑"}'), headers);
+const record = new ConsumerRecord(
+  "orders",
+  2,
+  toOffset(7),
+  1_000,
+  Uint8Array.of(0xff, 0),
+  bytes('{"tea":"緑"}'),
+  headers,
+);
 const job = new Job(record, { deliveryCount: 3 } as never);
 
 test("JSON has text for UTF-8 and base64 for other bytes", () => {

@@ -17,7 +17,11 @@ import { compression } from "./broker-fixture.ts";
 
 const ok = { kind: "ok", value: undefined } as const;
 const spec: AclSpec = { principal: "User:alice", operation: "read", resourceType: "topic", resourceName: "orders" };
-const cluster = { clusterId: "c", controllerId: 1, brokers: [1, 2, 3].map((id) => ({ id, address: `b${id}:7070`, epoch: id })) };
+const cluster = {
+  clusterId: "c",
+  controllerId: 1,
+  brokers: [1, 2, 3].map((id) => ({ id, address: `b${id}:7070`, epoch: id })),
+};
 
 /** Three brokers that share one scripted API, except for `syncAccess`. */
 function fixture(hashing: Hashing | null = blockingHashing) {
@@ -44,7 +48,13 @@ function fixture(hashing: Hashing | null = blockingHashing) {
     return { address, admin, security, receivedBytes: () => 0, close: async () => {} } as unknown as Connection;
   };
   const timing = { requestTimeoutMs: 30_000, retryBackoffMs: 10, retryBackoffMsMax: 100 };
-  const brokers = new Brokers({ ...ports, ...timing, dial, waits: new WaitWarnings(ports.clock, () => {}), bootstrap: ["b1:7070"] });
+  const brokers = new Brokers({
+    ...ports,
+    ...timing,
+    dial,
+    waits: new WaitWarnings(ports.clock, () => {}),
+    bootstrap: ["b1:7070"],
+  });
   const security = new SecurityAdmin({
     ports: { ...ports, hashing: hashing ?? undefined },
     brokers,
@@ -52,7 +62,16 @@ function fixture(hashing: Hashing | null = blockingHashing) {
   } as unknown as ClientContext);
   const run = <T>(promise: Promise<T>) => world.run(promise, 60_000);
   const failure = (promise: Promise<unknown>) => run(promise.catch((error: unknown) => error));
-  return { world, clock: ports.clock, api, sync, security, run, failure, [Symbol.dispose]: () => world[Symbol.dispose]() };
+  return {
+    world,
+    clock: ports.clock,
+    api,
+    sync,
+    security,
+    run,
+    failure,
+    [Symbol.dispose]: () => world[Symbol.dispose](),
+  };
 }
 
 test("a password is sent as two salted credentials, and every broker is then synced", async () => {
@@ -102,8 +121,12 @@ test("defaults are filled in, and null unsets a quota", async () => {
   await rig.run(rig.security.createAcls([{ principal: "User:*", operation: "describe", resourceType: "cluster" }]));
   const defaults = { host: "*", patternType: "literal", permission: "allow", resourceName: "kafka-cluster" };
   expect(rig.api.createAcls.mock.calls[0]![0]).toMatchObject([defaults]);
-  await rig.run(rig.security.setQuota("*", { connections: 5, producer_byte_rate: null, consumer_byte_rate: undefined }));
-  expect(rig.api.alterQuotas.mock.calls[0]![0]).toEqual([{ user: "*", set: { connections: 5 }, unset: ["producer_byte_rate"] }]);
+  await rig.run(
+    rig.security.setQuota("*", { connections: 5, producer_byte_rate: null, consumer_byte_rate: undefined }),
+  );
+  expect(rig.api.alterQuotas.mock.calls[0]![0]).toEqual([
+    { user: "*", set: { connections: 5 }, unset: ["producer_byte_rate"] },
+  ]);
 });
 
 const many: readonly AclSpec[] = [

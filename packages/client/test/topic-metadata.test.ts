@@ -8,7 +8,10 @@ import { type MissingTopic, mergeTopic, type TopicMetadata } from "../src/metada
 
 const oldId = "AAAAAAAAAAAAAAAAAAAAAQ" as TopicId;
 const newId = "AAAAAAAAAAAAAAAAAAAAAg" as TopicId;
-const missing: Outcome<TopicDescription> = { kind: "failed", failure: { code: "UNKNOWN_TOPIC_OR_PARTITION", message: "no such topic" } };
+const missing: Outcome<TopicDescription> = {
+  kind: "failed",
+  failure: { code: "UNKNOWN_TOPIC_OR_PARTITION", message: "no such topic" },
+};
 
 function response(
   topicId: TopicId,
@@ -36,7 +39,10 @@ function after(...responses: readonly Outcome<TopicDescription>[]): TopicMetadat
 
 test("each partition keeps its newest leader in any order of responses", () => {
   // A history of one topic: each step changes one partition, or adds one.
-  const step = fc.record({ partition: fc.nat(3), leader: fc.option(fc.integer({ min: 1, max: 3 }), { nil: undefined }) });
+  const step = fc.record({
+    partition: fc.nat(3),
+    leader: fc.option(fc.integer({ min: 1, max: 3 }), { nil: undefined }),
+  });
   fc.assert(
     fc.property(fc.array(step, { minLength: 1, maxLength: 12 }), fc.infiniteStream(fc.nat()), (steps, draws) => {
       let state: (readonly [number | undefined, number])[] = [[1, 1]];
@@ -50,7 +56,10 @@ test("each partition keeps its newest leader in any order of responses", () => {
       }
       const shuffled = history.map((one) => ({ one, at: draws.next().value! })).sort((one, other) => one.at - other.at);
       const known = after(...shuffled.map(({ one }) => one));
-      expect(known).toMatchObject({ kind: "known", partitions: state.map(([leader, leaderEpoch]) => ({ leader, leaderEpoch })) });
+      expect(known).toMatchObject({
+        kind: "known",
+        partitions: state.map(([leader, leaderEpoch]) => ({ leader, leaderEpoch })),
+      });
     }),
   );
 });
@@ -71,10 +80,19 @@ test("a missing topic or changed id is accepted only after a second response agr
   expect(after(known, missing, missing)).toMatchObject({ kind: "missing", sinceMs: 2_000 });
   expect(after(known, recreated)).toMatchObject({ topicId: oldId });
   expect(after(known, recreated, missing)).toMatchObject({ topicId: oldId });
-  expect(after(known, recreated, recreated)).toMatchObject({ topicId: newId, partitions: [{ leader: 2, leaderEpoch: 1 }] });
+  expect(after(known, recreated, recreated)).toMatchObject({
+    topicId: newId,
+    partitions: [{ leader: 2, leaderEpoch: 1 }],
+  });
 });
 
 test("an authorization failure is accepted at once", () => {
-  const denied: Outcome<TopicDescription> = { kind: "failed", failure: { code: "TOPIC_AUTHORIZATION_FAILED", message: "no" } };
-  expect(after(response(oldId, [[1, 5]]), denied)).toMatchObject({ kind: "missing", failure: { code: "TOPIC_AUTHORIZATION_FAILED" } });
+  const denied: Outcome<TopicDescription> = {
+    kind: "failed",
+    failure: { code: "TOPIC_AUTHORIZATION_FAILED", message: "no" },
+  };
+  expect(after(response(oldId, [[1, 5]]), denied)).toMatchObject({
+    kind: "missing",
+    failure: { code: "TOPIC_AUTHORIZATION_FAILED" },
+  });
 });

@@ -9,7 +9,10 @@ const { signal } = new AbortController();
 test("all inits of a producer carry its key, and a lost first one cannot leave its timeout behind", async () => {
   let draws = 0;
   const producer = { producerId: 7, producerEpoch: 0 };
-  const initTransactions = vi.fn().mockRejectedValueOnce(new ClusterError("REQUEST_TIMED_OUT", "lost")).mockResolvedValue(producer);
+  const initTransactions = vi
+    .fn()
+    .mockRejectedValueOnce(new ClusterError("REQUEST_TIMED_OUT", "lost"))
+    .mockResolvedValue(producer);
   const context = {
     ports: { clock: { monotonicMs: () => 0 }, entropy: { bytes: (length) => new Uint8Array(length).fill(++draws) } },
     transactionCoordinators: { callBroker: (_id, _what, work) => work({ transactions: { initTransactions } }, signal) },

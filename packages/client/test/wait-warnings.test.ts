@@ -12,7 +12,8 @@ function start() {
   const waits = new WaitWarnings({ monotonicMs: () => nowMs } as Clock, (message) => warnings.push(message));
   /** Fails each wait once a second. */
   const retry = (failing: readonly Wait[], cause: typeof diskFull, seconds: number) => {
-    for (let second = 0; second < seconds; second += 1, nowMs += 1_000) for (const wait of failing) wait.retrying(cause);
+    for (let second = 0; second < seconds; second += 1, nowMs += 1_000)
+      for (const wait of failing) wait.retrying(cause);
   };
   return { waits, warnings, retry };
 }
@@ -22,7 +23,10 @@ test("warns once per cause, and again in the next outage", () => {
   const wait = waits.track("a is waiting");
   retry([wait], diskFull, 100);
   retry([wait], { code: "NOT_ENOUGH_REPLICAS", message: "too few replicas" }, 100);
-  expect(warnings).toEqual(["a is waiting (5 s so far): the disk is full", "a is waiting (5 s so far): too few replicas"]);
+  expect(warnings).toEqual([
+    "a is waiting (5 s so far): the disk is full",
+    "a is waiting (5 s so far): too few replicas",
+  ]);
   wait.end();
   retry([], diskFull, outageGapMs / 1_000);
   retry([wait], diskFull, 6);

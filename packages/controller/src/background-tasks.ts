@@ -103,8 +103,12 @@ export class BackgroundTasks {
     try {
       let total = 0;
       for (let moved = balancedLeadersMax; moved === balancedLeadersMax; total += moved) {
-        moved = (await this.loop.submit((image) => electLeaders(image, [], "preferred", balancedLeadersMax), this.leadership.signal))
-          .length;
+        moved = (
+          await this.loop.submit(
+            (image) => electLeaders(image, [], "preferred", balancedLeadersMax),
+            this.leadership.signal,
+          )
+        ).length;
       }
       if (total > 0) this.logger.info("preferred leaders elected", { partitions: total });
     } catch (error) {

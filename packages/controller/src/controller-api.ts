@@ -45,17 +45,21 @@ export function controllerApi(
       // A broker serves clients once registered, and by then a new cluster must have its level.
       if (upgrade.isBootstrapping) await upgrade.poll();
       const isSelf = ({ id }: BrokerImage) => id === registration.brokerId;
-      const isAlive = (broker: BrokerImage) => sessions.isAlive(broker) && (isSelf(broker) || !sessions.isSuspect(broker));
+      const isAlive = (broker: BrokerImage) =>
+        sessions.isAlive(broker) && (isSelf(broker) || !sessions.isSuspect(broker));
       let surveyed: readonly Contest[] = [];
       let successors: ReadonlyMap<string, NodeId> = new Map();
       // Repeats while brokers that share these partitions register or are fenced during the survey.
       for (;;) {
-        const result = await loop.submit<{ readonly epoch: number } | { readonly contests: readonly Contest[] }>((image) => {
-          const contests = contestsOf(image, registration);
-          if (contests.length === 0) return registerBroker(image, registration, isAlive);
-          if (fingerprint(contests) !== fingerprint(surveyed)) return { records: [], response: { contests } };
-          return registerBroker(image, registration, isAlive, successors);
-        }, signal);
+        const result = await loop.submit<{ readonly epoch: number } | { readonly contests: readonly Contest[] }>(
+          (image) => {
+            const contests = contestsOf(image, registration);
+            if (contests.length === 0) return registerBroker(image, registration, isAlive);
+            if (fingerprint(contests) !== fingerprint(surveyed)) return { records: [], response: { contests } };
+            return registerBroker(image, registration, isAlive, successors);
+          },
+          signal,
+        );
         if ("epoch" in result) return result;
         surveyed = result.contests;
         successors = await surveyLogs(surveyPorts, registration, surveyed, signal);
@@ -91,14 +95,19 @@ export function controllerApi(
     createPartitions: (topicName, target, validateOnly, signal) =>
       loop.submit(
         (image) =>
-          createPartitions(image, { topicName, validateOnly, ...(typeof target === "number" ? { partitionCount: target } : target) }),
+          createPartitions(image, {
+            topicName,
+            validateOnly,
+            ...(typeof target === "number" ? { partitionCount: target } : target),
+          }),
         signal,
       ),
     async alterConfigs(change, signal) {
       if (upgrade.isGated(change.set)) await upgrade.poll();
       return loop.submit((image) => alterConfigs(image, change, upgrade.blockers), signal);
     },
-    confirmRemoval: (brokerId, topicIds, signal) => loop.submit((image) => confirmRemoval(image, brokerId, topicIds), signal),
+    confirmRemoval: (brokerId, topicIds, signal) =>
+      loop.submit((image) => confirmRemoval(image, brokerId, topicIds), signal),
     allocateProducerIds: (signal) => loop.submit(allocateProducerIds, signal),
     alterInSync: (brokerId, brokerEpoch, changes, signal) =>
       loop.submit((image) => alterInSync(image, brokerId, brokerEpoch, changes), signal),

@@ -17,21 +17,30 @@ export function controllerMetrics(metrics: Metrics, loop: DecisionLoop, state: S
     help: "Time from appending a metadata batch to its commit.",
     buckets: [0.001, 0.005, 0.02, 0.1, 0.5, 2],
   });
-  metrics.gauge({ name: "varve_controller_waiting_requests", help: "Requests queued at the controller." }, () => loop.waitingCount);
+  metrics.gauge(
+    { name: "varve_controller_waiting_requests", help: "Requests queued at the controller." },
+    () => loop.waitingCount,
+  );
   metrics.gauge({ name: "varve_cluster_brokers_fenced", help: "Registered brokers that are fenced." }, () => {
     let count = 0;
     for (const { isFenced } of state.committed.brokers.values()) if (isFenced) count += 1;
     return count;
   });
   metrics.gauge({ name: "varve_cluster_topics", help: "Topics in the cluster." }, () => state.committed.topics.size);
-  metrics.gauge({ name: "varve_cluster_partitions", help: "Partitions in the cluster." }, () => state.committed.partitionCount);
+  metrics.gauge(
+    { name: "varve_cluster_partitions", help: "Partitions in the cluster." },
+    () => state.committed.partitionCount,
+  );
   metrics.gauge({ name: "varve_cluster_partitions_leaderless", help: "Partitions without a leader." }, () =>
     leaderCount(state.committed, undefined),
   );
-  metrics.gauge({ name: "varve_cluster_partitions_below_min_isr", help: "Partitions whose ISR is too small for acks=all writes." }, () =>
-    countBelowMinInSync(state.committed),
+  metrics.gauge(
+    { name: "varve_cluster_partitions_below_min_isr", help: "Partitions whose ISR is too small for acks=all writes." },
+    () => countBelowMinInSync(state.committed),
   );
-  metrics.gauge({ name: "varve_controller_active", help: "1 on the active controller." }, () => (loop.leader.kind === "leader" ? 1 : 0));
+  metrics.gauge({ name: "varve_controller_active", help: "1 on the active controller." }, () =>
+    loop.leader.kind === "leader" ? 1 : 0,
+  );
   return { batchCommitted: (durationMs) => commitSeconds.observe(durationMs / 1000) };
 }
 

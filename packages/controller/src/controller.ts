@@ -1,6 +1,13 @@
 // Assembles a controller and manages its lifecycle. The logic of each operation is in decide/.
 
-import type { ConnectPeer, ControllerApi, MetadataUpdate, PeerIdentity, PeerStream, PeerStreamEvents } from "@varve/api";
+import type {
+  ConnectPeer,
+  ControllerApi,
+  MetadataUpdate,
+  PeerIdentity,
+  PeerStream,
+  PeerStreamEvents,
+} from "@varve/api";
 import type { MetadataImage } from "@varve/metadata";
 import { ClusterError, InvariantError, type NodeId, supportedFeatureLevels } from "@varve/model";
 import type { Ports } from "@varve/runtime";
@@ -148,8 +155,11 @@ export function startController(log: ControllerLog, ports: ControllerPorts, opti
   /** Brokers cannot see Raft configurations, so the committed voter set is copied into the metadata. */
   const publishVoters = (): void => {
     const { committed } = state;
-    if (loop.leader.kind !== "leader" || committed.clusterId === undefined || isPublished(committed, log.voters)) return;
-    loop.submit((image) => setControllers(image, log.voters), new AbortController().signal).catch(rethrowInvariantError);
+    if (loop.leader.kind !== "leader" || committed.clusterId === undefined || isPublished(committed, log.voters))
+      return;
+    loop
+      .submit((image) => setControllers(image, log.voters), new AbortController().signal)
+      .catch(rethrowInvariantError);
   };
   // No snapshot may be taken until the initial replay completes.
   let hasStarted = false;
@@ -159,7 +169,12 @@ export function startController(log: ControllerLog, ports: ControllerPorts, opti
   });
   const ready = Promise.all([started, identified.promise]).then(() => {
     const { clusterId, topics, partitionCount } = state.committed;
-    logger.info("metadata loaded", { clusterId, index: state.committedIndex, topics: topics.size, partitions: partitionCount });
+    logger.info("metadata loaded", {
+      clusterId,
+      index: state.committedIndex,
+      topics: topics.size,
+      partitions: partitionCount,
+    });
   });
   // `whenReady` reports the failure, but may never be called.
   ready.catch(rethrowInvariantError);

@@ -8,7 +8,14 @@ import { type Clock, stepBudgetMs, turn } from "@varve/runtime";
 import type { Decision } from "./decide/decision.ts";
 import { encodeInSteps } from "./encode-in-steps.ts";
 import { batchRecordsMax, waitingRequestsMax } from "./limits.ts";
-import type { Leadership, LogEntry, LogSnapshot, MetadataLog, MetadataLogListener, ProposalOutcome } from "./metadata-log.ts";
+import type {
+  Leadership,
+  LogEntry,
+  LogSnapshot,
+  MetadataLog,
+  MetadataLogListener,
+  ProposalOutcome,
+} from "./metadata-log.ts";
 import type { Quorum } from "./quorum/quorum.ts";
 import type { StateMachine } from "./state-machine.ts";
 import { type Submission, submission } from "./submission.ts";
@@ -86,7 +93,10 @@ export class DecisionLoop implements MetadataLogListener {
   }
 
   /** Like `submit`, but responds at once from the committed state if there is nothing to write. */
-  async readOrSubmit<Response>(decide: (image: MetadataImage) => Decision<Response>, signal: AbortSignal): Promise<Response> {
+  async readOrSubmit<Response>(
+    decide: (image: MetadataImage) => Decision<Response>,
+    signal: AbortSignal,
+  ): Promise<Response> {
     signal.throwIfAborted();
     this.requireActive();
     const { records, response } = decide(this.state.committed);
@@ -175,7 +185,8 @@ export class DecisionLoop implements MetadataLogListener {
 
   private async write(batch: Batch, term: number): Promise<ProposalOutcome> {
     const payloads: Uint8Array[] = [];
-    for (const records of batch.entries) payloads.push(...(await encodeInSteps(records, Number.POSITIVE_INFINITY, this.clock)));
+    for (const records of batch.entries)
+      payloads.push(...(await encodeInSteps(records, Number.POSITIVE_INFINITY, this.clock)));
     // The batch was aborted during encoding, and its requests have already failed.
     if (this.inFlight !== batch) return "refused";
     const startMs = this.clock.monotonicMs();
@@ -199,7 +210,9 @@ export class DecisionLoop implements MetadataLogListener {
     this.inFlight = undefined;
     this.state.revertToCommitted();
     for (const { request, isWriting } of batch?.requests ?? []) {
-      request.fail(isWriting && batch?.isProposed ? outcomeUnknown() : notController("it lost leadership or is transferring it"));
+      request.fail(
+        isWriting && batch?.isProposed ? outcomeUnknown() : notController("it lost leadership or is transferring it"),
+      );
     }
   }
 

@@ -11,7 +11,11 @@ const recordsPerClockCheck = 64;
  * Lazily yields one or more record lists. All but the last, which may be empty, have at least
  * `partBytesMin` bytes.
  */
-export async function* partsInSteps(records: Iterable<MetadataRecord>, partBytesMin: number, clock: Clock): AsyncGenerator<Uint8Array> {
+export async function* partsInSteps(
+  records: Iterable<MetadataRecord>,
+  partBytesMin: number,
+  clock: Clock,
+): AsyncGenerator<Uint8Array> {
   const writer = new RecordListWriter();
   let stepEndMs = clock.monotonicMs() + stepBudgetMs;
   let count = 0;
@@ -31,7 +35,11 @@ export async function* partsInSteps(records: Iterable<MetadataRecord>, partBytes
 }
 
 /** All parts of `partsInSteps`. */
-export async function encodeInSteps(records: Iterable<MetadataRecord>, partBytesMin: number, clock: Clock): Promise<readonly Uint8Array[]> {
+export async function encodeInSteps(
+  records: Iterable<MetadataRecord>,
+  partBytesMin: number,
+  clock: Clock,
+): Promise<readonly Uint8Array[]> {
   const parts: Uint8Array[] = [];
   for await (const part of partsInSteps(records, partBytesMin, clock)) parts.push(part);
   return parts;

@@ -101,7 +101,8 @@ export class FeatureUpgrade {
    */
   async admit(node: Voter, signal: AbortSignal): Promise<void> {
     const found = await this.#probe(node, signal);
-    if (found !== undefined) requireFeatureLevel(`node ${node.nodeId}`, found.featureLevels, this.#options.image().featureLevel);
+    if (found !== undefined)
+      requireFeatureLevel(`node ${node.nodeId}`, found.featureLevels, this.#options.image().featureLevel);
   }
 
   get #isBehind(): boolean {
@@ -123,8 +124,12 @@ export class FeatureUpgrade {
       if (probes.length > 0) await Promise.all(probes);
       const members = () => [nodeId, ...quorum.members.map((member) => member.nodeId)];
       const quorumId = freshUuid(entropy);
-      const blockers = await loop.readOrSubmit((current) => raiseFeatureLevel(current, members(), reports, quorumId), signal);
-      if (blockers !== "" && blockers !== this.#blockers) logger.info("feature level cannot be raised yet", { reason: blockers });
+      const blockers = await loop.readOrSubmit(
+        (current) => raiseFeatureLevel(current, members(), reports, quorumId),
+        signal,
+      );
+      if (blockers !== "" && blockers !== this.#blockers)
+        logger.info("feature level cannot be raised yet", { reason: blockers });
       this.#blockers = blockers;
     } catch (error) {
       // The next poll, or the next active controller, tries again.

@@ -36,7 +36,10 @@ export class LivenessStream {
 
   /** Whether the stream is open and, after a reconnect, has outlasted the grace period. */
   get isOpen(): boolean {
-    return this.stream !== undefined && (this.lostMs === undefined || this.clock.monotonicMs() - this.openedMs >= reconnectGraceMs);
+    return (
+      this.stream !== undefined &&
+      (this.lostMs === undefined || this.clock.monotonicMs() - this.openedMs >= reconnectGraceMs)
+    );
   }
 
   /** Whether the broker shut down. Only then does the stream end without an error. */

@@ -33,7 +33,9 @@ export async function surveyLogs(
   const responses = await Promise.all(asked);
   const successors = new Map<string, NodeId>();
   for (const [key, position] of own) {
-    const rivals = responses.filter(([, found]) => found.has(key)).map(([node, found]) => [node, found.get(key)!] as const);
+    const rivals = responses
+      .filter(([, found]) => found.has(key))
+      .map(([node, found]) => [node, found.get(key)!] as const);
     const successor = mostComplete(position, new Map(rivals));
     if (successor !== undefined) successors.set(key, successor);
   }
@@ -60,7 +62,9 @@ async function query(
     for (;;) {
       try {
         const positions = await connection.node.logPositions(queries, signal);
-        return new Map(positions.filter((one) => one.incarnation === incarnation).map((one) => [partitionKey(one.id), one]));
+        return new Map(
+          positions.filter((one) => one.incarnation === incarnation).map((one) => [partitionKey(one.id), one]),
+        );
       } catch (error) {
         if (failureOf(error).code !== "NETWORK_EXCEPTION" || clock.monotonicMs() >= lastRetryMs) throw error;
         await sleep(clock, retryBackoffMs, signal);
@@ -68,7 +72,10 @@ async function query(
     }
   } catch (error) {
     signal.throwIfAborted();
-    logger.warn("electing leaders without this broker's log positions", { broker: nodeId, reason: failureOf(error).message });
+    logger.warn("electing leaders without this broker's log positions", {
+      broker: nodeId,
+      reason: failureOf(error).message,
+    });
     return new Map();
   } finally {
     timer.cancel();

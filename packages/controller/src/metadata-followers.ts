@@ -31,10 +31,16 @@ export class MetadataFollowers {
     if (this.isClosed) throw new ClusterError("NOT_CONTROLLER", "this controller is shutting down");
     const { clusterId } = this.state.committed;
     if (clusterId !== undefined && clusterId !== from.clusterId) {
-      throw new ClusterError("INCONSISTENT_CLUSTER_ID", `node ${from.nodeId} belongs to cluster ${from.clusterId}, this is ${clusterId}`);
+      throw new ClusterError(
+        "INCONSISTENT_CLUSTER_ID",
+        `node ${from.nodeId} belongs to cluster ${from.clusterId}, this is ${clusterId}`,
+      );
     }
     if (this.followers.size >= metadataFollowersMax) {
-      throw new ClusterError("THROTTLING_QUOTA_EXCEEDED", `${metadataFollowersMax} nodes follow the metadata here, which is the limit`);
+      throw new ClusterError(
+        "THROTTLING_QUOTA_EXCEEDED",
+        `${metadataFollowersMax} nodes follow the metadata here, which is the limit`,
+      );
     }
     const follower = new Follower(stream);
     this.followers.add(follower);
@@ -56,7 +62,12 @@ export class MetadataFollowers {
   /** A snapshot replaced the state, so every follower must restart its stream. */
   replaced(): void {
     for (const follower of this.followers) {
-      follower.end(new ClusterError("FETCH_SESSION_ID_NOT_FOUND", "this controller installed a snapshot; reopen the metadata stream"));
+      follower.end(
+        new ClusterError(
+          "FETCH_SESSION_ID_NOT_FOUND",
+          "this controller installed a snapshot; reopen the metadata stream",
+        ),
+      );
     }
   }
 

@@ -100,7 +100,9 @@ export class Sessions {
     if (liveness?.isGone === true) return "its process has ended, or cannot be reached";
     const { sessionTimeoutMs, nodeId } = this.options;
     const isLocal = id === nodeId && isConfirmed;
-    return isLocal || this.awakeNowMs() - lastHeartbeatMs < sessionTimeoutMs ? undefined : `it was silent for ${sessionTimeoutMs} ms`;
+    return isLocal || this.awakeNowMs() - lastHeartbeatMs < sessionTimeoutMs
+      ? undefined
+      : `it was silent for ${sessionTimeoutMs} ms`;
   }
 
   /** Whether the broker's liveness stream is healthy, or it needs none. */
@@ -120,7 +122,10 @@ export class Sessions {
     const session = this.sessions.get(id);
     if (session?.broker.epoch !== epoch) return false;
     const { liveness, lastHeartbeatMs } = session;
-    return liveness?.hasStream === false || this.awakeNowMs() - lastHeartbeatMs >= suspectFraction * this.options.sessionTimeoutMs;
+    return (
+      liveness?.hasStream === false ||
+      this.awakeNowMs() - lastHeartbeatMs >= suspectFraction * this.options.sessionTimeoutMs
+    );
   }
 
   /**
@@ -129,7 +134,9 @@ export class Sessions {
    * probably missed the suspects too.
    */
   get mayBeIsolated(): boolean {
-    const up = [...this.sessions.values()].filter(({ broker, liveness }) => !broker.isFenced && liveness?.hasStopped !== true);
+    const up = [...this.sessions.values()].filter(
+      ({ broker, liveness }) => !broker.isFenced && liveness?.hasStopped !== true,
+    );
     const suspects = up.filter(({ broker }) => this.isSuspect(broker));
     if (suspects.length < 2 || 2 * suspects.length <= up.length) return false;
     return suspects.some(({ hasHeartbeat }) => hasHeartbeat) || !up.some(({ hasHeartbeat }) => hasHeartbeat);

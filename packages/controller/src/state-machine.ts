@@ -98,12 +98,16 @@ export class StateMachine {
     if (this.acceptedTerm === entry.term) {
       // A term has one leader, so this is our oldest pending entry. Reuse its precomputed image.
       const step = this.steps.shift();
-      if (step === undefined) throw new InvariantError(`entry ${entry.index} of our own term ${entry.term} was not proposed here`);
+      if (step === undefined)
+        throw new InvariantError(`entry ${entry.index} of our own term ${entry.term} was not proposed here`);
       this.committedImage = step.after;
       this.records += step.recordCount;
       return;
     }
-    invariant(this.steps.length === 0, `entry ${entry.index} of term ${entry.term} comes before our own of term ${this.acceptedTerm}`);
+    invariant(
+      this.steps.length === 0,
+      `entry ${entry.index} of term ${entry.term} comes before our own of term ${this.acceptedTerm}`,
+    );
     for (const record of decodeRecords(entry.payload)) {
       this.committedImage = replay(this.committedImage, record);
       this.records += 1;

@@ -64,6 +64,9 @@ function validateRecords(records: readonly MetadataRecord[]): void {
   for (const record of records) {
     const problem = recordProblem(record);
     if (problem === undefined) continue;
-    throw new ClusterError("UNKNOWN_SERVER_ERROR", `the controller produced an invalid ${record.kind} record: ${problem}`);
+    throw new ClusterError(
+      "UNKNOWN_SERVER_ERROR",
+      `the controller produced an invalid ${record.kind} record: ${problem}`,
+    );
   }
 }

@@ -5,15 +5,30 @@ import { replayAll } from "@varve/metadata";
 import { expect, test } from "vitest";
 import { alterInSync } from "../src/decide/alter-in-sync.ts";
 import { requestPartitionsMax } from "../src/limits.ts";
-import { clusterOf, incarnationOf, newTopic, partitionStates, topicIdOf, uuidOf, withBroker, withPartition, withTopics } from "./images.ts";
+import {
+  clusterOf,
+  incarnationOf,
+  newTopic,
+  partitionStates,
+  topicIdOf,
+  uuidOf,
+  withBroker,
+  withPartition,
+  withTopics,
+} from "./images.ts";
 import { rejection, values } from "./refusal.ts";
 
 /** orders-0 has leader 1 and ISR [1, 2]. Its leader epoch, its partition epoch and broker 1's epoch are all 1. */
-const cluster = withPartition(withTopics(clusterOf(1, 2, 3, 4), 1, newTopic("orders", { partitionCount: 2, replicationFactor: 3 })), 0, {
-  inSyncReplicas: [1, 2],
-});
+const cluster = withPartition(
+  withTopics(clusterOf(1, 2, 3, 4), 1, newTopic("orders", { partitionCount: 2, replicationFactor: 3 })),
+  0,
+  {
+    inSyncReplicas: [1, 2],
+  },
+);
 const id = { topicId: topicIdOf(1), partition: 0 };
-const members = (...nodes: readonly number[]) => nodes.map((nodeId) => ({ nodeId, incarnation: incarnationOf(nodeId) }));
+const members = (...nodes: readonly number[]) =>
+  nodes.map((nodeId) => ({ nodeId, incarnation: incarnationOf(nodeId) }));
 const change = (rest: Partial<InSyncChange> = {}): InSyncChange => ({
   id,
   leaderEpoch: 1,
@@ -26,7 +41,12 @@ const ask = (...changes: readonly InSyncChange[]) => alterInSync(cluster, 1, 1, 
 test("a caught-up follower joins the ISR, and the response has the new partition epoch", () => {
   const { records, response } = ask(change());
   expect(values(response)).toEqual([{ partitionEpoch: 2 }]);
-  expect(partitionStates(replayAll(cluster, records))[0]).toEqual({ replicas: [1, 2, 3], leader: 1, leaderEpoch: 1, isr: [1, 2, 3] });
+  expect(partitionStates(replayAll(cluster, records))[0]).toEqual({
+    replicas: [1, 2, 3],
+    leader: 1,
+    leaderEpoch: 1,
+    isr: [1, 2, 3],
+  });
 });
 
 test("a lagging follower leaves the ISR", () => {
@@ -82,13 +102,18 @@ test.each([
 
 test("a non-leader is rejected before its partition epoch is checked", () => {
   const { response } = alterInSync(cluster, 2, 2, [change({ partitionEpoch: 0 })]);
-  expect(response).toMatchObject([{ failure: { code: "INVALID_REQUEST", message: "orders-0: the leader is 1, not 2" } }]);
+  expect(response).toMatchObject([
+    { failure: { code: "INVALID_REQUEST", message: "orders-0: the leader is 1, not 2" } },
+  ]);
 });
 
 test("a fenced follower may not join, a draining one may", () => {
   const join = (flags: { isFenced?: boolean; isDraining?: boolean }) =>
     values(alterInSync(withBroker(cluster, 3, flags), 1, 1, [change()]).response);
-  expect([join({ isFenced: true }), join({ isDraining: true })]).toEqual([["INELIGIBLE_REPLICA"], [{ partitionEpoch: 2 }]]);
+  expect([join({ isFenced: true }), join({ isDraining: true })]).toEqual([
+    ["INELIGIBLE_REPLICA"],
+    [{ partitionEpoch: 2 }],
+  ]);
 });
 
 test("each partition has its own outcome, and one that is named twice is changed once", () => {
@@ -101,7 +126,10 @@ test("each partition has its own outcome, and one that is named twice is changed
 
 test("a request about too many partitions fails as a whole", () => {
   const changes = Array.from({ length: requestPartitionsMax + 1 }, () => change());
-  expect(rejection(() => ask(...changes))).toEqual(["INVALID_REQUEST", "10001 partitions in one request, the limit is 10000"]);
+  expect(rejection(() => ask(...changes))).toEqual([
+    "INVALID_REQUEST",
+    "10001 partitions in one request, the limit is 10000",
+  ]);
 });
 
 test("the last target replica to join completes a reassignment and replaces a departing leader", () => {

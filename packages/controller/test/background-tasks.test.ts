@@ -31,7 +31,13 @@ function onStage(script: (stage: Stage) => Promise<void>): Promise<void> {
     const log = new ScriptedLog();
     const peers = new PeerProcesses(ports.clock);
     const rest = { defaults: onePartition, snapshotRecordsMin: 1000, onStorageFailure: () => {} };
-    const controller = startController(log, ports, { nodeId: 1, connect: peers.connect, sessionTimeoutMs, clusterId, ...rest });
+    const controller = startController(log, ports, {
+      nodeId: 1,
+      connect: peers.connect,
+      sessionTimeoutMs,
+      clusterId,
+      ...rest,
+    });
     await controller.whenReady(patient);
     const { api } = controller;
     const wait = (ms: number) => sleep(ports.clock, ms);
@@ -96,10 +102,20 @@ test("a silent broker is fenced, and its next heartbeat unfences it outside the 
 test("a stopping broker is drained by its heartbeat and fenced on exit", () =>
   onStage(async ({ controller, peers, beat, wait }) => {
     expect(await beat(2, true)).toEqual({ isFenced: false, leaderCount: 0 });
-    expect(partitionStates(controller.image)[1]).toEqual({ replicas: [2, 3, 1], leader: 3, leaderEpoch: 1, isr: [1, 2, 3] });
+    expect(partitionStates(controller.image)[1]).toEqual({
+      replicas: [2, 3, 1],
+      leader: 3,
+      leaderEpoch: 1,
+      isr: [1, 2, 3],
+    });
     peers.endPresence(addressOf(2));
     await wait(20);
-    expect(partitionStates(controller.image)[1]).toEqual({ replicas: [2, 3, 1], leader: 3, leaderEpoch: 1, isr: [1, 3] });
+    expect(partitionStates(controller.image)[1]).toEqual({
+      replicas: [2, 3, 1],
+      leader: 3,
+      leaderEpoch: 1,
+      isr: [1, 3],
+    });
   }));
 
 test("a restarted broker registers at once, but a duplicate of a live broker is rejected", () =>
@@ -115,8 +131,13 @@ test("a restarted broker registers at once, but a duplicate of a live broker is 
 test("a quickly restarted broker does not yield to a suspect one", () =>
   onStage(async ({ controller, peers, join, wait, live }) => {
     const config = new Map([["min.insync.replicas", "1"]]);
-    await controller.api.createTopics([newTopic("pairs", { partitionCount: 3, replicationFactor: 2, config })], false, patient);
-    const shared = () => partitionStates(controller.image, "pairs").filter(({ replicas }) => replicas.includes(2) && replicas.includes(3));
+    await controller.api.createTopics(
+      [newTopic("pairs", { partitionCount: 3, replicationFactor: 2, config })],
+      false,
+      patient,
+    );
+    const shared = () =>
+      partitionStates(controller.image, "pairs").filter(({ replicas }) => replicas.includes(2) && replicas.includes(3));
     expect(shared()).toEqual([{ replicas: [2, 3], leader: 2, leaderEpoch: 0, isr: [2, 3] }]);
     for (const broker of [2, 3]) peers.end(addressOf(broker));
     await wait(50);
@@ -185,7 +206,8 @@ test("a deposed controller fences no broker, and re-election resets the sessions
     expect([...controller.image.brokers.values()].map(({ isFenced }) => isFenced)).toEqual([false, false, true]);
   }));
 
-const fencedOf = ({ image }: Controller) => [...image.brokers.values()].filter(({ isFenced }) => isFenced).map(({ id }) => id);
+const fencedOf = ({ image }: Controller) =>
+  [...image.brokers.values()].filter(({ isFenced }) => isFenced).map(({ id }) => id);
 
 test.each<[string, (stage: Stage) => Promise<void>]>([
   [

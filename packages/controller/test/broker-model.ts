@@ -74,7 +74,9 @@ export class ModelPartition {
   commit(state: PartitionState, topic: TopicImage): void {
     const { inSyncReplicas, leader } = state;
     if (inSyncReplicas.length < effectiveMinInSync(topic.config["min.insync.replicas"], state)) return;
-    const ends = inSyncReplicas.map((node) => (node === leader ? this.securedEnd(node, topic) : (this.progress.get(node)?.end ?? 0)));
+    const ends = inSyncReplicas.map((node) =>
+      node === leader ? this.securedEnd(node, topic) : (this.progress.get(node)?.end ?? 0),
+    );
     const end = Math.min(...ends);
     if (end > this.acked.length) this.acked = this.log(leader!).records.slice(0, end);
   }
@@ -85,7 +87,9 @@ export class ModelPartition {
     const members = others.flatMap((nodeId) => {
       const heard = this.progress.get(nodeId);
       if (state.inSyncReplicas.includes(nodeId)) {
-        return random.chance(0.25) ? [] : [{ nodeId, incarnation: heard?.incarnation ?? image.brokers.get(nodeId)!.incarnation }];
+        return random.chance(0.25)
+          ? []
+          : [{ nodeId, incarnation: heard?.incarnation ?? image.brokers.get(nodeId)!.incarnation }];
       }
       const hasCaughtUp = heard !== undefined && heard.end >= Math.max(this.acked.length, this.epochStart);
       return hasCaughtUp ? [{ nodeId, incarnation: heard.incarnation }] : [];

@@ -78,7 +78,9 @@ test("a sole broker keeps leading, in a new epoch per registration", () => {
 test("after a full outage, the first eligible replica to return leads", () => {
   const down = [1, 2, 3].reduce(fence, cluster);
   const back = (...ids: readonly number[]) =>
-    partitionStates(ids.reduce((image, id) => register(image, registration(id, uuidOf(10 + id), { startedClean: false })), down));
+    partitionStates(
+      ids.reduce((image, id) => register(image, registration(id, uuidOf(10 + id), { startedClean: false })), down),
+    );
   expect([partitionStates(down), back(1), back(1, 3)]).toEqual([
     [
       { replicas: [1, 2, 3], leader: undefined, leaderEpoch: 3, isr: [], elr: [2, 3] },
@@ -128,11 +130,19 @@ test.each(["1", "2"])(
   },
 );
 
-const replicated = withTopics(clusterOf(1, 2), 1, newTopic("orders", { config: new Map([["durability", "replicated"]]) }));
+const replicated = withTopics(
+  clusterOf(1, 2),
+  1,
+  newTopic("orders", { config: new Map([["durability", "replicated"]]) }),
+);
 
 test.each([
   ["after a clean stop", { startedClean: true }, { replicas: [1, 2], leader: 2, leaderEpoch: 1, isr: [2], elr: [1] }],
-  ["after an unclean stop with durability=replicated", { startedClean: false }, { replicas: [1, 2], leader: 2, leaderEpoch: 1, isr: [2] }],
+  [
+    "after an unclean stop with durability=replicated",
+    { startedClean: false },
+    { replicas: [1, 2], leader: 2, leaderEpoch: 1, isr: [2] },
+  ],
   ["on another data directory", { directoryId: uuidOf(77) }, { replicas: [1, 2], leader: 2, leaderEpoch: 1, isr: [2] }],
 ] as const)("registration %s decides whether the broker stays in the ELR", (_, rest, expected) => {
   expect(partitionStates(register(replicated, registration(1, uuidOf(7), rest)))).toEqual([expected]);
@@ -159,7 +169,9 @@ test("a replica with a lost log leaves the ISR and ELR and cannot lead, even if 
       { replicas: [3, 1, 2], leader: 2, leaderEpoch: 2, isr: [2], elr: [3] },
     ],
   ]);
-  const tooMany = { lostPartitions: Array.from({ length: 1001 }, (_, partition) => ({ topicId: topicIdOf(1), partition })) };
+  const tooMany = {
+    lostPartitions: Array.from({ length: 1001 }, (_, partition) => ({ topicId: topicIdOf(1), partition })),
+  };
   expect(rejection(() => registerBroker(cluster, registration(2, uuidOf(7), tooMany), noBroker))).toEqual([
     "INVALID_REQUEST",
     expect.stringContaining("1001"),
@@ -167,12 +179,19 @@ test("a replica with a lost log leaves the ISR and ELR and cannot lead, even if 
 });
 
 test("an unclean restart is judged by the durability during the previous incarnation", () => {
-  const tightened = replay(replicated, { kind: "topic-config", topicId: topicIdOf(1), key: "durability", value: "fsync" });
+  const tightened = replay(replicated, {
+    kind: "topic-config",
+    topicId: topicIdOf(1),
+    key: "durability",
+    value: "fsync",
+  });
   const unclean = (incarnation: number) => registration(1, uuidOf(incarnation), { startedClean: false });
   const once = register(tightened, unclean(7));
   expect(partitionStates(once)).toEqual([{ replicas: [1, 2], leader: 2, leaderEpoch: 1, isr: [2] }]);
   const inSync = withPartition(once, 0, { inSyncReplicas: [1, 2] });
-  expect(partitionStates(register(inSync, unclean(8)))).toEqual([{ replicas: [1, 2], leader: 2, leaderEpoch: 2, isr: [2], elr: [1] }]);
+  expect(partitionStates(register(inSync, unclean(8)))).toEqual([
+    { replicas: [1, 2], leader: 2, leaderEpoch: 2, isr: [2], elr: [1] },
+  ]);
 });
 
 test("with fsync durability an unclean shutdown loses nothing", () => {
@@ -203,7 +222,13 @@ test("a partition whose only log is lost waits for an unclean election", () => {
 test("an identical registration is idempotent, and a different one gets a new epoch", () => {
   const once = register(cluster, registration(1, uuidOf(7)));
   expect(registerBroker(once, registration(1, uuidOf(7)), everybody)).toEqual({ records: [], response: { epoch: 4 } });
-  for (const rest of [{ addresses: ["a:1"] }, { clusterAddress: "a:2" }, { rack: "b" }, { host: "m" }, { directoryId: uuidOf(5) }]) {
+  for (const rest of [
+    { addresses: ["a:1"] },
+    { clusterAddress: "a:2" },
+    { rack: "b" },
+    { host: "m" },
+    { directoryId: uuidOf(5) },
+  ]) {
     expect(registerBroker(once, registration(1, uuidOf(7), rest), everybody).response).toEqual({ epoch: 5 });
   }
 });
@@ -234,14 +259,21 @@ test.each([
   ["an incarnation that is no UUID", { ...good, incarnation: "seven" }, "its incarnation: a UUID has 22 characters"],
   ["a directory that is no UUID", { ...good, directoryId: "" }, "its directory: a UUID has 22 characters"],
 ] as const)("rejects a registration with %s", (_, request, words) => {
-  expect(rejection(() => registerBroker(cluster, request, noBroker))).toEqual(["INVALID_REQUEST", expect.stringContaining(words)]);
+  expect(rejection(() => registerBroker(cluster, request, noBroker))).toEqual([
+    "INVALID_REQUEST",
+    expect.stringContaining(words),
+  ]);
 });
 
 test("rejects a broker of another cluster, and one more than a cluster may have", () => {
-  const [code, message] = rejection(() => registerBroker(cluster, registration(1, uuidOf(7), { clusterId: uuidOf(9) }), noBroker));
+  const [code, message] = rejection(() =>
+    registerBroker(cluster, registration(1, uuidOf(7), { clusterId: uuidOf(9) }), noBroker),
+  );
   expect([code, message]).toEqual(["INCONSISTENT_CLUSTER_ID", expect.stringContaining(uuidOf(9))]);
   const full = clusterOf(...Array(brokersMax).keys());
-  expect(rejection(() => registerBroker(full, registration(brokersMax, uuidOf(7)), noBroker))[0]).toBe("POLICY_VIOLATION");
+  expect(rejection(() => registerBroker(full, registration(brokersMax, uuidOf(7)), noBroker))[0]).toBe(
+    "POLICY_VIOLATION",
+  );
   expect(registerBroker(full, registration(1, uuidOf(7)), noBroker).response).toEqual({ epoch: brokersMax + 1 });
 });
 
@@ -258,7 +290,11 @@ test("fencing removes a broker from all ISRs and does not affect a later registr
     true,
   ]);
   const none = { records: [], response: undefined };
-  expect([fenceBroker(after, 1, 1), fenceBroker(cluster, 1, 9), fenceBroker(cluster, 4, 1)]).toEqual([none, none, none]);
+  expect([fenceBroker(after, 1, 1), fenceBroker(cluster, 1, 9), fenceBroker(cluster, 4, 1)]).toEqual([
+    none,
+    none,
+    none,
+  ]);
 });
 
 const beat = { brokerId: 1, brokerEpoch: 1, isDraining: false, problem: undefined };
@@ -305,7 +341,10 @@ test.each([
 
 test("a heartbeat of an earlier registration, or of none, is rejected", () => {
   const next = register(cluster, registration(1, uuidOf(7)));
-  expect(rejection(() => heartbeat(next, beat, true))).toEqual(["STALE_BROKER_EPOCH", "broker 1 is registered with epoch 4, not 1"]);
+  expect(rejection(() => heartbeat(next, beat, true))).toEqual([
+    "STALE_BROKER_EPOCH",
+    "broker 1 is registered with epoch 4, not 1",
+  ]);
   expect(rejection(() => heartbeat(cluster, { ...beat, brokerId: 9 }, true))[0]).toBe("BROKER_ID_NOT_REGISTERED");
 });
 

@@ -65,8 +65,12 @@ function drawStep(random: Random, incarnation: number): Step {
   }
   if (kind === 1) {
     const count = 1 + random.below(6);
-    const ask = (controller: Controller) => controller.api.createPartitions(name, count, false, patient).then(...unlessRejected);
-    const more = (epochs: readonly number[]) => [...epochs, ...Array.from({ length: Math.max(count - epochs.length, 0) }, () => 0)];
+    const ask = (controller: Controller) =>
+      controller.api.createPartitions(name, count, false, patient).then(...unlessRejected);
+    const more = (epochs: readonly number[]) => [
+      ...epochs,
+      ...Array.from({ length: Math.max(count - epochs.length, 0) }, () => 0),
+    ];
     return { ask, effect: (model) => change(model, (topic) => ({ ...topic, leaderEpochs: more(topic.leaderEpochs) })) };
   }
   if (kind === 2) {
@@ -74,7 +78,9 @@ function drawStep(random: Random, incarnation: number): Step {
     const set = new Map(retentionMs === undefined ? [] : [["retention.ms", String(retentionMs)]]);
     const unset = retentionMs === undefined ? ["retention.ms"] : [];
     const ask = (controller: Controller) =>
-      controller.api.alterConfigs({ topicName: name, set, unset, validateOnly: false }, patient).then(...unlessRejected);
+      controller.api
+        .alterConfigs({ topicName: name, set, unset, validateOnly: false }, patient)
+        .then(...unlessRejected);
     return { ask, effect: (model) => change(model, (topic) => ({ ...topic, retentionMs })) };
   }
   if (kind === 3) {
@@ -90,7 +96,11 @@ function drawStep(random: Random, incarnation: number): Step {
     },
     effect(model, ids) {
       if (model.topics.has(name)) return model;
-      const topic: ModelTopic = { leaderEpochs: Array(partitionCount).fill(0), retentionMs: undefined, topicId: ids.get(name) };
+      const topic: ModelTopic = {
+        leaderEpochs: Array(partitionCount).fill(0),
+        retentionMs: undefined,
+        topicId: ids.get(name),
+      };
       return { ...model, topics: new Map([...model.topics, [name, topic]]) };
     },
   };
@@ -103,7 +113,10 @@ function register(incarnation: number): Step {
       ...model,
       registrations: model.registrations + 1,
       topics: new Map(
-        [...model.topics].map(([name, topic]) => [name, { ...topic, leaderEpochs: topic.leaderEpochs.map((epoch) => epoch + 1) }]),
+        [...model.topics].map(([name, topic]) => [
+          name,
+          { ...topic, leaderEpochs: topic.leaderEpochs.map((epoch) => epoch + 1) },
+        ]),
       ),
     }),
   };
@@ -136,7 +149,10 @@ function seen(image: MetadataImage, told: Model): Model {
   return { topics: new Map(topics), nextProducerId: image.nextProducerId, registrations: image.lastBrokerEpoch };
 }
 
-const sorted = (model: Model): Model => ({ ...model, topics: new Map([...model.topics].sort(([one], [other]) => (one < other ? -1 : 1))) });
+const sorted = (model: Model): Model => ({
+  ...model,
+  topics: new Map([...model.topics].sort(([one], [other]) => (one < other ? -1 : 1))),
+});
 
 test("acknowledged operations survive a crash at any point", async () => {
   let deaths = 0;
@@ -153,7 +169,11 @@ test("acknowledged operations survive a crash at any point", async () => {
     };
     for (let lifetime = 0; lifetime < 8; lifetime += 1) {
       const moment = random.pick(["before", "torn", "after"] as const);
-      machine.disk.dieAt(machine.disk.effects + 1 + random.below(60), moment, random.pick(["process", "power"] as const));
+      machine.disk.dieAt(
+        machine.disk.effects + 1 + random.below(60),
+        moment,
+        random.pick(["process", "power"] as const),
+      );
       const outcome = await machine.run(async (bare) => {
         const ports = portsOf(bare);
         const controller = startController(await openQuorum(ports, { folder: "controller", ...alone }), ports, options);
@@ -199,7 +219,9 @@ test("the leader's image equals a replay of the committed log", () =>
       const controller = startController(log, ports, options);
       await controller.whenReady(patient);
       for (let round = 0; round < 20; round += 1) {
-        const steps = Array.from({ length: 1 + random.below(4) }, (_, at) => drawStep(random, seed * 1000 + round * 10 + at));
+        const steps = Array.from({ length: 1 + random.below(4) }, (_, at) =>
+          drawStep(random, seed * 1000 + round * 10 + at),
+        );
         log.isPrompt = random.chance(0.7);
         const asked = Promise.allSettled((round === 0 ? [register(seed)] : steps).map((step) => step.ask(controller)));
         if (!log.isPrompt) {

@@ -26,14 +26,21 @@ export interface Stage {
   readonly rest: () => Promise<void>;
 }
 
-export async function started(log: ScriptedLog, ports: TestPorts, changed: Partial<ControllerOptions> = {}): Promise<Controller> {
+export async function started(
+  log: ScriptedLog,
+  ports: TestPorts,
+  changed: Partial<ControllerOptions> = {},
+): Promise<Controller> {
   const controller = startController(log, ports, { ...options, ...changed });
   await controller.whenReady(patient);
   return controller;
 }
 
 /** A started cluster with one broker; from then on the test commits. */
-export function onStage(script: (stage: Stage) => Promise<void>, changed: Partial<ControllerOptions> = {}): Promise<void> {
+export function onStage(
+  script: (stage: Stage) => Promise<void>,
+  changed: Partial<ControllerOptions> = {},
+): Promise<void> {
   return inProcess(async (ports) => {
     const log = new ScriptedLog();
     const controller = await started(log, ports, changed);

@@ -27,7 +27,9 @@ test("a cluster takes the configured id, and a node with another id never become
     const stranger = startController(followerOf(log), ports, { ...options, clusterId: uuidOf(6) });
     await expect(stranger.whenReady(patient)).rejects.toMatchObject({
       code: "INCONSISTENT_CLUSTER_ID",
-      message: expect.stringContaining(`configured for cluster ${uuidOf(6)}, but its metadata belongs to cluster ${clusterId}`),
+      message: expect.stringContaining(
+        `configured for cluster ${uuidOf(6)}, but its metadata belongs to cluster ${clusterId}`,
+      ),
     });
   }));
 
@@ -45,7 +47,10 @@ test("a standby becomes ready once it has the cluster id, and rejects requests",
     await new Promise<void>((resolve) => ports.clock.setTimer(50, resolve));
     expect(ready.outcome).toBe("answered");
     for (const asked of [controller.api.allocateProducerIds(patient), controller.api.committedIndex(patient)]) {
-      await expect(asked).rejects.toMatchObject({ code: "NOT_CONTROLLER", message: expect.stringContaining("no leader is elected") });
+      await expect(asked).rejects.toMatchObject({
+        code: "NOT_CONTROLLER",
+        message: expect.stringContaining("no leader is elected"),
+      });
     }
   }));
 
@@ -76,7 +81,11 @@ test("a snapshot is taken at the record threshold, with the right index", () =>
 test("a standby also takes snapshots, after its initial replay", () =>
   inProcess(async (ports) => {
     const log = followerOf(new ScriptedLog());
-    const next = (nextProducerId: number) => ({ index: 0, term: 1, payload: encodeRecords([{ kind: "producer-ids", nextProducerId }]) });
+    const next = (nextProducerId: number) => ({
+      index: 0,
+      term: 1,
+      payload: encodeRecords([{ kind: "producer-ids", nextProducerId }]),
+    });
     log.start = async (listener) => {
       log.listener = listener;
       log.deliver([1, 2, 3, 4, 5, 6, 7].map(next));

@@ -15,7 +15,10 @@ test("queued requests are decided in order and appended as one batch", () =>
       create(controller, "a"),
       create(controller, "a"),
       controller.api.createPartitions("a", 3, false, patient),
-      controller.api.alterConfigs({ topicName: "a", set: new Map([["retention.ms", "1"]]), unset: [], validateOnly: false }, patient),
+      controller.api.alterConfigs(
+        { topicName: "a", set: new Map([["retention.ms", "1"]]), unset: [], validateOnly: false },
+        patient,
+      ),
       controller.api.allocateProducerIds(patient),
     ]);
     await rest();
@@ -26,7 +29,9 @@ test("queued requests are decided in order and appended as one batch", () =>
     expect(again).toMatchObject([{ kind: "failed", failure: { code: "TOPIC_ALREADY_EXISTS" } }]);
     expect(block).toEqual({ first: 0, count: 1000 });
     expect(log.entries.length - before).toBe(4);
-    expect(controller.image.topics.get(controller.image.topicIds.get("a")!)).toMatchObject({ config: { "retention.ms": 1 } });
+    expect(controller.image.topics.get(controller.image.topicIds.get("a")!)).toMatchObject({
+      config: { "retention.ms": 1 },
+    });
   }));
 
 test("responses wait for the commit, including errors based on uncommitted state", () =>
@@ -75,35 +80,39 @@ test("a request that changes nothing appends no entry", () =>
   onStage(async ({ log, controller }) => {
     const before = log.entries.length;
     expect(await controller.api.createTopics([newTopic("a")], true, patient)).toMatchObject([{ kind: "ok" }]);
-    await expect(controller.api.createPartitions("none", 2, false, patient)).rejects.toMatchObject({ code: "UNKNOWN_TOPIC_OR_PARTITION" });
+    await expect(controller.api.createPartitions("none", 2, false, patient)).rejects.toMatchObject({
+      code: "UNKNOWN_TOPIC_OR_PARTITION",
+    });
     expect([log.entries.length - before, log.waiting]).toEqual([0, 0]);
   }));
 
 test.each([
   ["is committed by the next leader", true],
   ["is not committed", false],
-])("on losing leadership only the in-flight batch has an unknown outcome; the image reflects that it %s", (_, isCommitted) =>
-  onStage(async ({ log, controller, rest }) => {
-    const onItsWay = watch(create(controller, "a"));
-    const rejected = watch(controller.api.createPartitions("a", 1, false, patient));
-    await rest();
-    const behind = watch(create(controller, "b"));
-    await rest();
-    log.lose(2, isCommitted);
-    await rest();
-    const outcomes = [onItsWay, rejected, behind].map(({ outcome }) => outcome);
-    expect(outcomes).toEqual([{ code: "REQUEST_TIMED_OUT" }, { code: "NOT_CONTROLLER" }, { code: "NOT_CONTROLLER" }]);
-    await expect(create(controller, "c")).rejects.toMatchObject({
-      code: "NOT_CONTROLLER",
-      message: expect.stringContaining("node 2 is the leader"),
-    });
-    expect(names(controller)).toEqual(isCommitted ? ["a"] : []);
+])(
+  "on losing leadership only the in-flight batch has an unknown outcome; the image reflects that it %s",
+  (_, isCommitted) =>
+    onStage(async ({ log, controller, rest }) => {
+      const onItsWay = watch(create(controller, "a"));
+      const rejected = watch(controller.api.createPartitions("a", 1, false, patient));
+      await rest();
+      const behind = watch(create(controller, "b"));
+      await rest();
+      log.lose(2, isCommitted);
+      await rest();
+      const outcomes = [onItsWay, rejected, behind].map(({ outcome }) => outcome);
+      expect(outcomes).toEqual([{ code: "REQUEST_TIMED_OUT" }, { code: "NOT_CONTROLLER" }, { code: "NOT_CONTROLLER" }]);
+      await expect(create(controller, "c")).rejects.toMatchObject({
+        code: "NOT_CONTROLLER",
+        message: expect.stringContaining("node 2 is the leader"),
+      });
+      expect(names(controller)).toEqual(isCommitted ? ["a"] : []);
 
-    log.isPrompt = true;
-    log.lead(3);
-    expect(await create(controller, "a")).toMatchObject([{ kind: isCommitted ? "failed" : "ok" }]);
-    expect(names(controller)).toEqual(["a"]);
-  }),
+      log.isPrompt = true;
+      log.lead(3);
+      expect(await create(controller, "a")).toMatchObject([{ kind: isCommitted ? "failed" : "ok" }]);
+      expect(names(controller)).toEqual(["a"]);
+    }),
 );
 
 test("a request during a leadership transfer fails as not written", () =>
@@ -152,7 +161,9 @@ test("only requests beyond the queue limit are rejected", () =>
     const onItsWay = create(controller, "a");
     await rest();
     const waiting = Array.from({ length: waitingRequestsMax }, () => controller.api.allocateProducerIds(patient));
-    await expect(controller.api.allocateProducerIds(patient)).rejects.toMatchObject({ code: "THROTTLING_QUOTA_EXCEEDED" });
+    await expect(controller.api.allocateProducerIds(patient)).rejects.toMatchObject({
+      code: "THROTTLING_QUOTA_EXCEEDED",
+    });
     log.isPrompt = true;
     log.commit();
     await onItsWay;
@@ -239,7 +250,12 @@ test("closing rejects queued requests, finishes pending writes and closes the lo
     await rest();
     const closed = watch(controller.close());
     await rest();
-    expect([onItsWay.outcome, behind.outcome, closed.outcome, log.isClosed]).toEqual(["waits", { code: "NOT_CONTROLLER" }, "waits", false]);
+    expect([onItsWay.outcome, behind.outcome, closed.outcome, log.isClosed]).toEqual([
+      "waits",
+      { code: "NOT_CONTROLLER" },
+      "waits",
+      false,
+    ]);
     log.commit();
     await rest();
     expect([onItsWay.outcome, closed.outcome, log.isClosed]).toEqual(["answered", "answered", true]);

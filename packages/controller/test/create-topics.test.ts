@@ -17,7 +17,16 @@ import {
   topicPartitionsMax,
   topicsMax,
 } from "../src/limits.ts";
-import { clusterOf, newTopic, onePartition, partitionStates, topicIdOf, topicIds, withBroker, withTopics } from "./images.ts";
+import {
+  clusterOf,
+  newTopic,
+  onePartition,
+  partitionStates,
+  topicIdOf,
+  topicIds,
+  withBroker,
+  withTopics,
+} from "./images.ts";
 
 const alone = clusterOf(0);
 
@@ -50,15 +59,24 @@ test("a topic is written with its configuration and its partitions, led by their
         partitionEpoch: 0,
       })),
     ],
-    response: [{ kind: "ok", value: { name: "orders", topicId: topicIdOf(100), partitionCount: 2, replicationFactor: 1 } }],
+    response: [
+      { kind: "ok", value: { name: "orders", topicId: topicIdOf(100), partitionCount: 2, replicationFactor: 1 } },
+    ],
   });
 });
 
 test("omitted values use the defaults, with the replication factor capped at the broker count", () => {
   const defaults = { partitionCount: 6, replicationFactor: 3 };
   const factor = (image: typeof alone) => {
-    const { response } = createTopics(image, { topics: [newTopic("a")], validateOnly: false, topicIds: [topicIdOf(1)], defaults });
-    return response[0]?.kind === "ok" ? [response[0].value.partitionCount, response[0].value.replicationFactor] : response[0];
+    const { response } = createTopics(image, {
+      topics: [newTopic("a")],
+      validateOnly: false,
+      topicIds: [topicIdOf(1)],
+      defaults,
+    });
+    return response[0]?.kind === "ok"
+      ? [response[0].value.partitionCount, response[0].value.replicationFactor]
+      : response[0];
   };
   expect([factor(alone), factor(clusterOf(1, 2)), factor(clusterOf(1, 2, 3, 4))]).toEqual([
     [6, 1],
@@ -92,7 +110,10 @@ test("every occurrence of a duplicate name is rejected", () => {
 test("validateOnly assigns no id and writes no record", () => {
   const { records, response } = create(alone, [newTopic("orders", { partitionCount: 3 }), newTopic("a/b")], true);
   expect(records).toEqual([]);
-  expect(response[0]).toEqual({ kind: "ok", value: { name: "orders", topicId: noTopicId, partitionCount: 3, replicationFactor: 1 } });
+  expect(response[0]).toEqual({
+    kind: "ok",
+    value: { name: "orders", topicId: noTopicId, partitionCount: 3, replicationFactor: 1 },
+  });
   expect(response[1]).toMatchObject({ kind: "failed", failure: { code: "INVALID_TOPIC_EXCEPTION" } });
 });
 
@@ -101,7 +122,12 @@ test.each([
   ["no partition", newTopic("a", { partitionCount: 0 }), "INVALID_PARTITIONS", "not 0"],
   ["fewer than no partitions", newTopic("a", { partitionCount: -1 }), "INVALID_PARTITIONS", "not -1"],
   ["half a partition", newTopic("a", { partitionCount: 1.5 }), "INVALID_PARTITIONS", "not 1.5"],
-  ["too many partitions", newTopic("a", { partitionCount: topicPartitionsMax + 1 }), "INVALID_PARTITIONS", "1 to 10000"],
+  [
+    "too many partitions",
+    newTopic("a", { partitionCount: topicPartitionsMax + 1 }),
+    "INVALID_PARTITIONS",
+    "1 to 10000",
+  ],
   ["no replica", newTopic("a", { replicationFactor: 0 }), "INVALID_REPLICATION_FACTOR", "0 replicas"],
   ["more replicas than brokers", newTopic("a", { replicationFactor: 2 }), "INVALID_REPLICATION_FACTOR", "1 brokers"],
   [
@@ -123,7 +149,9 @@ test("config problems are reported in one error of bounded size", () => {
   ]);
   const [, message] = rejection(alone, newTopic("a", { config: two })) as [string, string];
   expect(message).toContain('"retention" is not a topic configuration');
-  expect(message).toContain('segment.ms must be a whole number of milliseconds or a duration such as 30s, 1h30m or 7d, not "soon"');
+  expect(message).toContain(
+    'segment.ms must be a whole number of milliseconds or a duration such as 30s, 1h30m or 7d, not "soon"',
+  );
 
   const hundred = new Map(Array.from({ length: 100 }, (_, at) => [`segment.ms.${at}`, "1"]));
   const [, long] = rejection(alone, newTopic("a", { config: hundred })) as [string, string];
@@ -138,7 +166,9 @@ test("the default replication factor is capped at the number of live brokers", (
     { replicas: [4, 1, 3], leader: 4, leaderEpoch: 0, isr: [1, 3, 4] },
   ]);
   const two = withBroker(image, 4, { isFenced: true });
-  expect(partitionStates(withTopics(two, 1, newTopic("a")))).toEqual([{ replicas: [1, 3], leader: 1, leaderEpoch: 0, isr: [1, 3] }]);
+  expect(partitionStates(withTopics(two, 1, newTopic("a")))).toEqual([
+    { replicas: [1, 3], leader: 1, leaderEpoch: 0, isr: [1, 3] },
+  ]);
 });
 
 test("brokers that are draining or down get replicas only where there are too few others, and lead none of them", () => {
@@ -182,7 +212,9 @@ interface NameRow {
   readonly valid: boolean;
   readonly hasCollisionChars: boolean;
 }
-const names: readonly NameRow[] = JSON.parse(readFileSync(new URL("fixtures/topic-name.json", import.meta.url), "utf8"));
+const names: readonly NameRow[] = JSON.parse(
+  readFileSync(new URL("fixtures/topic-name.json", import.meta.url), "utf8"),
+);
 
 test.each(names)("the name $name is accepted or rejected as in Kafka", ({ name, valid }) => {
   const [outcome] = create(alone, [newTopic(name)]).response;
@@ -190,18 +222,29 @@ test.each(names)("the name $name is accepted or rejected as in Kafka", ({ name, 
   else expect(outcome).toMatchObject({ kind: "failed", failure: { code: "INVALID_TOPIC_EXCEPTION" } });
 });
 
-test.each(names.filter(({ valid, hasCollisionChars }) => valid && hasCollisionChars))("$name collides with its twin", ({ name }) => {
-  const twin = /\./.test(name) ? name.replace(".", "_") : name.replace("_", ".");
-  const image = withTopics(alone, 1, newTopic(name));
-  expect(rejection(image, newTopic(twin))).toEqual(["INVALID_TOPIC_EXCEPTION", expect.stringContaining(`collides with topic ${name}`)]);
-});
+test.each(names.filter(({ valid, hasCollisionChars }) => valid && hasCollisionChars))(
+  "$name collides with its twin",
+  ({ name }) => {
+    const twin = /\./.test(name) ? name.replace(".", "_") : name.replace("_", ".");
+    const image = withTopics(alone, 1, newTopic(name));
+    expect(rejection(image, newTopic(twin))).toEqual([
+      "INVALID_TOPIC_EXCEPTION",
+      expect.stringContaining(`collides with topic ${name}`),
+    ]);
+  },
+);
 
 test("two names of one request collide as well, until the first of them is deleted", () => {
   const { response, records } = create(alone, [newTopic("a.b_c"), newTopic("a_b.c"), newTopic("a-b-c")]);
   expect(response.map(({ kind }) => kind)).toEqual(["ok", "failed", "ok"]);
   const image = replayAll(alone, [...records, { kind: "remove-topic", topicId: topicIdOf(100) }]);
   expect(
-    createTopics(image, { topics: [newTopic("a_b.c")], validateOnly: false, topicIds: [topicIdOf(200)], defaults: onePartition }).response,
+    createTopics(image, {
+      topics: [newTopic("a_b.c")],
+      validateOnly: false,
+      topicIds: [topicIdOf(200)],
+      defaults: onePartition,
+    }).response,
   ).toMatchObject([{ kind: "ok" }]);
 });
 
@@ -229,7 +272,9 @@ test("a request creates replicas up to its limit, and so does the cluster", () =
   const wide = clusterOf(...Array(100).keys());
   const topic = (name: string, partitionCount: number) => newTopic(name, { partitionCount, replicationFactor: 100 });
   const all = requestReplicasMax / 100;
-  const codes = create(wide, [topic("a", all), topic("b", 1)]).response.map((outcome) => outcome.kind === "ok" || outcome.failure.message);
+  const codes = create(wide, [topic("a", all), topic("b", 1)]).response.map(
+    (outcome) => outcome.kind === "ok" || outcome.failure.message,
+  );
   expect(codes).toEqual([true, "b: 100100 new replicas in one request, the limit is 100000"]);
   const full = { ...wide, replicaCount: replicasMax - 100 };
   expect([rejection(full, topic("a", 1)), rejection(full, topic("a", 2))]).toEqual([
@@ -240,9 +285,22 @@ test("a request creates replicas up to its limit, and so does the cluster", () =
 
 test("the largest possible metadata change fits in one inter-node message", () => {
   const ids = Array.from({ length: replicasMax / partitionsMax }, (_, at) => 2 ** 31 - 1 - at);
-  const sets = { replicas: ids, inSyncReplicas: ids, eligibleReplicas: [], targetReplicas: ids, addingReplicas: ids, leader: ids[0] };
+  const sets = {
+    replicas: ids,
+    inSyncReplicas: ids,
+    eligibleReplicas: [],
+    targetReplicas: ids,
+    addingReplicas: ids,
+    leader: ids[0],
+  };
   const epochs = { leaderEpoch: 2 ** 31 - 1, partitionEpoch: 2 ** 31 - 1 };
-  const change = { kind: "partition-change", topicId: topicIdOf(1), partition: topicPartitionsMax - 1, ...sets, ...epochs } as const;
+  const change = {
+    kind: "partition-change",
+    topicId: topicIdOf(1),
+    partition: topicPartitionsMax - 1,
+    ...sets,
+    ...epochs,
+  } as const;
   // peerContentBytesMax of the transport.
   expect(encodeRecords([change]).length * partitionsMax).toBeLessThan(16_711_680);
 });
@@ -250,12 +308,17 @@ test("the largest possible metadata change fits in one inter-node message", () =
 test("the cluster's topic and partition limits are exact", () => {
   let image = alone;
   for (let round = 0; round < topicsMax / requestTopicsMax; round += 1) {
-    const topics = Array.from({ length: requestTopicsMax }, (_, at) => newTopic(`t${round}-${at}`, { partitionCount: 10 }));
+    const topics = Array.from({ length: requestTopicsMax }, (_, at) =>
+      newTopic(`t${round}-${at}`, { partitionCount: 10 }),
+    );
     if (round === 9) topics[0] = newTopic("t9-0", { partitionCount: 9 });
     image = withTopics(image, 10_000 + round * requestTopicsMax, ...topics);
   }
   expect([image.topics.size, image.partitionCount]).toEqual([topicsMax, partitionsMax - 1]);
-  expect(rejection(image, newTopic("more"))).toEqual(["POLICY_VIOLATION", "more: the cluster has 10000 topics, which is the limit"]);
+  expect(rejection(image, newTopic("more"))).toEqual([
+    "POLICY_VIOLATION",
+    "more: the cluster has 10000 topics, which is the limit",
+  ]);
 
   const fewer = replayAll(image, [{ kind: "remove-topic", topicId: image.topicIds.get("t9-0")! }]);
   expect(rejection(fewer, newTopic("more", { partitionCount: 10 }))).toBe("ok");
@@ -285,6 +348,10 @@ test("placement rotates leaders across topics and varies their followers", () =>
   image = withTopics(image, 1, newTopic("a"), newTopic("b"), newTopic("c", { partitionCount: 6 }));
   const replicas = (topic: number) =>
     [...image.topics.get(topicIdOf(topic))!.partitions.values()].map((partition) => partition.replicas.join());
-  expect([replicas(1), replicas(2), replicas(3)]).toEqual([["3,5,9"], ["5,9,3"], ["9,3,5", "3,5,9", "5,9,3", "9,5,3", "3,9,5", "5,3,9"]]);
+  expect([replicas(1), replicas(2), replicas(3)]).toEqual([
+    ["3,5,9"],
+    ["5,9,3"],
+    ["9,3,5", "3,5,9", "5,9,3", "9,5,3", "3,9,5", "5,3,9"],
+  ]);
   expect([...snapshotRecords(image)].filter(({ kind }) => kind === "partition")).toHaveLength(8);
 });

@@ -128,7 +128,9 @@ class History {
     const { state } = this.stateOf(partition);
     partition.lead(state);
     const change = partition.wish(state, leader, this.image, this.random);
-    const [outcome] = this.decide((image) => alterInSync(image, leader.id, image.brokers.get(leader.id)!.epoch, [change]))!;
+    const [outcome] = this.decide((image) =>
+      alterInSync(image, leader.id, image.brokers.get(leader.id)!.epoch, [change]),
+    )!;
     if (outcome?.kind === "failed") {
       expect(outcome.failure.code).toBe("INELIGIBLE_REPLICA");
       this.counts.ineligible += 1;
@@ -167,7 +169,8 @@ class History {
     });
     const hasLogs = this.image.brokers.get(id)?.directoryId === directoryId;
     // The controller may be wrong about it, and in both ways.
-    const isAlive = (other: BrokerImage) => other.id !== id && this.random.chance(this.isKnown(this.brokers[other.id]!) ? 0.8 : 0.2);
+    const isAlive = (other: BrokerImage) =>
+      other.id !== id && this.random.chance(this.isKnown(this.brokers[other.id]!) ? 0.8 : 0.2);
     this.decide(
       (image) => registerBroker(image, registration(id, incarnation, { directoryId, startedClean: isClean }), isAlive),
       () => {
@@ -175,7 +178,8 @@ class History {
         for (const [at, partition] of this.partitions.entries()) {
           const isLast = held[at]!.length === 1 && held[at]![0] === id;
           const { topic, state } = this.stateOf(partition);
-          if (!isLast || isClean || !hasLogs || topic.config.durability !== "replicated" || state.leader !== id) continue;
+          if (!isLast || isClean || !hasLogs || topic.config.durability !== "replicated" || state.leader !== id)
+            continue;
           this.counts.uncleanLast += 1;
           partition.giveUpBehind(id);
         }
@@ -245,7 +249,10 @@ class History {
   }
 
   /** @param settle what is known to be lost by it. */
-  private decide<Response>(operation: (image: MetadataImage) => Decision<Response>, settle: () => void = () => {}): Response | undefined {
+  private decide<Response>(
+    operation: (image: MetadataImage) => Decision<Response>,
+    settle: () => void = () => {},
+  ): Response | undefined {
     let decision: Decision<Response>;
     try {
       decision = operation(this.image);
@@ -256,7 +263,8 @@ class History {
     for (const record of decision.records) {
       this.checkRecord(record);
       const read = decodeRecord(encodeRecord(record));
-      if (!isDeepStrictEqual(read, record)) throw new Error(`${JSON.stringify(record)} is read as ${JSON.stringify(read)}`);
+      if (!isDeepStrictEqual(read, record))
+        throw new Error(`${JSON.stringify(record)} is read as ${JSON.stringify(read)}`);
       this.image = replay(this.image, read);
       this.checkSets();
     }
@@ -268,7 +276,8 @@ class History {
   private checkRecord(record: MetadataRecord): void {
     if (record.kind !== "partition-change") return;
     const before = this.image.topics.get(record.topicId)!.partitions.get(record.partition)!;
-    if (before.leader === undefined && before.eligibleReplicas.includes(record.leader ?? -1)) this.counts.eligibleLed += 1;
+    if (before.leader === undefined && before.eligibleReplicas.includes(record.leader ?? -1))
+      this.counts.eligibleLed += 1;
   }
 
   /** P1 and P10, which hold after each record. */
@@ -292,15 +301,18 @@ class History {
       const where = `${topic.name}-${partition.id.partition}: ${line(state)}`;
       const isEnough = inSyncReplicas.length >= effectiveMinInSync(topic.config["min.insync.replicas"], state);
       if (isEnough && eligibleReplicas.length > 0) throw new Error(`${where}: enough are in sync, and others eligible`);
-      const isWaiting = leader === undefined && eligibleReplicas.some((node) => brokerStateIn(this.image)(node) !== "down");
+      const isWaiting =
+        leader === undefined && eligibleReplicas.some((node) => brokerStateIn(this.image)(node) !== "down");
       if (isWaiting) throw new Error(`${where}: an electable replica exists`);
       if (leader === undefined) this.counts.waited += 1;
-      if (changedPartition(state, {}, rulesFor(this.image, topic)) !== undefined) throw new Error(`${where}: the rules are not through`);
+      if (changedPartition(state, {}, rulesFor(this.image, topic)) !== undefined)
+        throw new Error(`${where}: the rules are not through`);
 
       // P2: one incarnation of one broker in each leader epoch.
       const key = `${where.slice(0, where.indexOf(":"))}@${leaderEpoch}`;
       const owner = leader === undefined ? "nobody" : `${leader}/${this.image.brokers.get(leader)!.incarnation}`;
-      if ((this.owners.get(key) ?? owner) !== owner) throw new Error(`${where}: led by ${owner}, and by ${this.owners.get(key)} before`);
+      if ((this.owners.get(key) ?? owner) !== owner)
+        throw new Error(`${where}: led by ${owner}, and by ${this.owners.get(key)} before`);
       this.owners.set(key, owner);
 
       // P6 and P9, LeaderCandidateCompleteness: every electable replica holds all acknowledged records.

@@ -18,7 +18,11 @@ test("read-only requests are decided in time slices, yielding in between", () =>
       defer: (act) => clock.defer(act),
     };
     const log = new ScriptedLog();
-    const loop = new DecisionLoop(log, new StateMachine(), busyClock, { committed() {}, leadership() {}, batchCommitted() {} });
+    const loop = new DecisionLoop(log, new StateMachine(), busyClock, {
+      committed() {},
+      leadership() {},
+      batchCommitted() {},
+    });
     await log.start(loop);
     /** Decisions between two turns of other work. */
     const runs: number[] = [0];

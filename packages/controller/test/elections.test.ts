@@ -10,7 +10,10 @@ import { values } from "./refusal.ts";
 
 const id = (partition: number, topic = 1) => ({ topicId: topicIdOf(topic), partition });
 
-/** `1+ 2* 3+`, `2* 3+ 1+`, `3 1* 2+`: the first replica of the first partition could lead, that of the last one could not. */
+/**
+ * `1+ 2* 3+`, `2* 3+ 1+`, `3 1* 2+`: the first replica of the first partition could lead, that of
+ * the last one could not.
+ */
 const cluster = withPartition(
   withPartition(withTopics(clusterOf(1, 2, 3), 1, newTopic("orders", { partitionCount: 3 })), 0, { leader: 2 }),
   2,
@@ -56,7 +59,13 @@ test("an unclean election affects only leaderless partitions", () => {
   const down = withBroker(offline, 1, { isFenced: true });
   const { records, response } = electLeaders(down, [id(0), id(1)], "unclean");
   expect(values(response)).toEqual([{ id: id(0), leader: 2 }, "ELECTION_NOT_NEEDED"]);
-  expect(partitionStates(replayAll(down, records))[0]).toEqual({ replicas: [1, 2, 3], leader: 2, leaderEpoch: 3, isr: [2], elr: [1] });
+  expect(partitionStates(replayAll(down, records))[0]).toEqual({
+    replicas: [1, 2, 3],
+    leader: 2,
+    leaderEpoch: 3,
+    isr: [2],
+    elr: [1],
+  });
   expect(electLeaders(down, [], "unclean").records).toEqual(records);
   const alone = [2, 3].reduce((image, broker) => withBroker(image, broker, { isFenced: true }), down);
   expect(values(electLeaders(alone, [id(0)], "unclean").response)).toEqual(["ELIGIBLE_LEADERS_NOT_AVAILABLE"]);
@@ -73,9 +82,13 @@ function reassign(image: MetadataImage, ...replicas: readonly number[]): Metadat
 
 test("a reassignment adds the target replicas, and cancelling removes them", () => {
   const moving = reassign(wide, 4, 3, 5);
-  expect(partitionStates(moving)).toEqual([{ replicas: [1, 2, 3, 4, 5], leader: 1, leaderEpoch: 1, isr: [1, 2, 3], target: [4, 3, 5] }]);
+  expect(partitionStates(moving)).toEqual([
+    { replicas: [1, 2, 3, 4, 5], leader: 1, leaderEpoch: 1, isr: [1, 2, 3], target: [4, 3, 5] },
+  ]);
   const joined = withPartition(moving, 0, { inSyncReplicas: [1, 2, 3, 4], leader: 4 });
-  expect(partitionStates(reassign(joined))).toEqual([{ replicas: [1, 2, 3], leader: 1, leaderEpoch: 3, isr: [1, 2, 3] }]);
+  expect(partitionStates(reassign(joined))).toEqual([
+    { replicas: [1, 2, 3], leader: 1, leaderEpoch: 3, isr: [1, 2, 3] },
+  ]);
 });
 
 test("re-adding a replica bumps the leader epoch", () => {
@@ -95,12 +108,16 @@ test("a new reassignment replaces the current one, and targeting the original re
   expect(partitionStates(reassign(moving, 2, 5))).toEqual([
     { replicas: [1, 2, 3, 5], leader: 1, leaderEpoch: 1, isr: [1, 2, 3], target: [2, 5] },
   ]);
-  expect(partitionStates(reassign(moving, 1, 2, 3))).toEqual([{ replicas: [1, 2, 3], leader: 1, leaderEpoch: 1, isr: [1, 2, 3] }]);
+  expect(partitionStates(reassign(moving, 1, 2, 3))).toEqual([
+    { replicas: [1, 2, 3], leader: 1, leaderEpoch: 1, isr: [1, 2, 3] },
+  ]);
 });
 
 test("shrinking or reordering replicas completes at once", () => {
   expect(partitionStates(reassign(wide, 2, 3))).toEqual([{ replicas: [2, 3], leader: 2, leaderEpoch: 1, isr: [2, 3] }]);
-  expect(partitionStates(reassign(wide, 3, 2, 1))).toEqual([{ replicas: [3, 2, 1], leader: 1, leaderEpoch: 0, isr: [1, 2, 3] }]);
+  expect(partitionStates(reassign(wide, 3, 2, 1))).toEqual([
+    { replicas: [3, 2, 1], leader: 1, leaderEpoch: 0, isr: [1, 2, 3] },
+  ]);
   expect(reassignPartitions(wide, [{ id: id(0), replicas: [1, 2, 3] }]).records).toEqual([]);
 });
 
@@ -115,7 +132,8 @@ test("rejects invalid replica lists, and cancelling when nothing is moving", () 
 
 test("the replica limit also holds during a reassignment", () => {
   const full = { ...wide, replicaCount: replicasMax - 1 };
-  const outcome = (...replicas: readonly number[]) => values(reassignPartitions(full, [{ id: id(0), replicas }]).response)[0];
+  const outcome = (...replicas: readonly number[]) =>
+    values(reassignPartitions(full, [{ id: id(0), replicas }]).response)[0];
   expect([outcome(4, 5), outcome(2, 4), outcome(3, 2, 1)]).toEqual(["POLICY_VIOLATION", undefined, undefined]);
 });
 
@@ -123,7 +141,12 @@ test("a cancellation may not drop the only complete replicas", () => {
   const moving = reassign(wide, 4, 5);
   const copied = withPartition(moving, 0, { inSyncReplicas: [4], leader: 4 });
   expect(reassignPartitions(copied, [{ id: id(0), replicas: [] }]).response).toMatchObject([
-    { failure: { code: "INVALID_REPLICA_ASSIGNMENT", message: expect.stringContaining("only 4 hold all committed records") } },
+    {
+      failure: {
+        code: "INVALID_REPLICA_ASSIGNMENT",
+        message: expect.stringContaining("only 4 hold all committed records"),
+      },
+    },
   ]);
   const eligible = withPartition(copied, 0, { inSyncReplicas: [4], leader: 4, eligibleReplicas: [2] });
   expect(partitionStates(reassign(eligible))).toEqual([{ replicas: [1, 2, 3], leader: 2, leaderEpoch: 4, isr: [2] }]);

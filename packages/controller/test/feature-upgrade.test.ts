@@ -17,7 +17,10 @@ type Versions = Record<number, "old" | "level 2" | "new" | "down">;
 const top = supportedFeatureLevels.max;
 
 /** Nodes 1 and 2 are quorum members. The script may change `versions`. */
-function withPeers(versions: Versions, script: (controller: Controller, nextPoll: () => Promise<void>) => Promise<void>): Promise<void> {
+function withPeers(
+  versions: Versions,
+  script: (controller: Controller, nextPoll: () => Promise<void>) => Promise<void>,
+): Promise<void> {
   return inProcess(async (ports) => {
     const log = new ScriptedLog();
     log.members = [1, 2].map((nodeId) => ({ nodeId, address: `n${nodeId}:7071` }));
@@ -76,7 +79,10 @@ test.each([
   const versions: Versions = { 1: "old", 2: "down" };
   return withPeers(versions, async ({ api }) => {
     const config = new Map([[key, value]]);
-    const failure = { code: "UNSUPPORTED_VERSION", message: expect.stringMatching(/node 1 supports only level 1.*node 2 is unreachable/) };
+    const failure = {
+      code: "UNSUPPORTED_VERSION",
+      message: expect.stringMatching(/node 1 supports only level 1.*node 2 is unreachable/),
+    };
     const topics = [
       { ...newTopic("gated"), config },
       { ...newTopic("plain"), config: new Map([["cleanup.policy", "delete"]]) },
@@ -92,27 +98,31 @@ test.each([
 test.each([
   ["old", 1],
   ["level 2", 2],
-] as const)("with a node that is %s, security changes name it, and work as soon as it is upgraded", (version, level) => {
-  const versions: Versions = { 1: "new", 2: version };
-  return withPeers(versions, async (controller) => {
-    const { api } = controller;
-    const quota = { user: "*", set: { connections: 1 }, unset: [] };
-    const changes = [
-      () => api.alterUsers([], patient),
-      () => api.createAcls([], patient),
-      () => api.deleteAcls([{}], patient),
-      () => api.alterQuotas([quota], false, patient),
-    ];
-    const message = expect.stringContaining(
-      `need feature level 3, but the cluster is at level ${level}: node 2 supports only level ${level}`,
-    );
-    for (const change of changes) await expect(change()).rejects.toMatchObject({ code: "UNSUPPORTED_VERSION", message });
-    versions[2] = "new";
-    await api.alterQuotas([quota], false, patient);
-    expect(controller.image.featureLevel).toBe(supportedFeatureLevels.max);
-    expect(controller.image.quotas.size).toBe(1);
-  });
-});
+] as const)(
+  "with a node that is %s, security changes name it, and work as soon as it is upgraded",
+  (version, level) => {
+    const versions: Versions = { 1: "new", 2: version };
+    return withPeers(versions, async (controller) => {
+      const { api } = controller;
+      const quota = { user: "*", set: { connections: 1 }, unset: [] };
+      const changes = [
+        () => api.alterUsers([], patient),
+        () => api.createAcls([], patient),
+        () => api.deleteAcls([{}], patient),
+        () => api.alterQuotas([quota], false, patient),
+      ];
+      const message = expect.stringContaining(
+        `need feature level 3, but the cluster is at level ${level}: node 2 supports only level ${level}`,
+      );
+      for (const change of changes)
+        await expect(change()).rejects.toMatchObject({ code: "UNSUPPORTED_VERSION", message });
+      versions[2] = "new";
+      await api.alterQuotas([quota], false, patient);
+      expect(controller.image.featureLevel).toBe(supportedFeatureLevels.max);
+      expect(controller.image.quotas.size).toBe(1);
+    });
+  },
+);
 
 test("a node that was rolled back or went down holds the level back, whatever it reported before", () => {
   const versions: Versions = { 1: "new", 2: "old" };
@@ -132,7 +142,10 @@ test("a report does not count for a broker that has registered again since", () 
       [0, { levelMax: top }],
       [3, { levelMax: top, incarnation: uuidOf(3) }],
     ]);
-    expect(raiseFeatureLevel(controller.image, [0], reports, "unused")).toEqual({ records: [], response: "node 3 is restarting" });
+    expect(raiseFeatureLevel(controller.image, [0], reports, "unused")).toEqual({
+      records: [],
+      response: "node 3 is restarting",
+    });
   }));
 
 test("a level above this version's range is not replayed", () => {

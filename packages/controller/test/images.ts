@@ -21,7 +21,8 @@ export function uuidOf(number: number): string {
 
 export const topicIdOf = (number: number): TopicId => toTopicId(uuidOf(number));
 
-export const topicIds = (from: number, count: number): readonly TopicId[] => Array.from({ length: count }, (_, at) => topicIdOf(from + at));
+export const topicIds = (from: number, count: number): readonly TopicId[] =>
+  Array.from({ length: count }, (_, at) => topicIdOf(from + at));
 
 export const onePartition = { partitionCount: 1, replicationFactor: 3 };
 
@@ -38,7 +39,11 @@ export const clusterId = uuidOf(1);
 /** The incarnation that `clusterOf` gives a broker. */
 export const incarnationOf = (brokerId: number): string => uuidOf(1000 + brokerId);
 
-export function registration(brokerId: number, incarnation: string, rest: Partial<BrokerRegistration> = {}): BrokerRegistration {
+export function registration(
+  brokerId: number,
+  incarnation: string,
+  rest: Partial<BrokerRegistration> = {},
+): BrokerRegistration {
   return {
     clusterId,
     brokerId,
@@ -58,7 +63,12 @@ export function registration(brokerId: number, incarnation: string, rest: Partia
 /** A cluster with brokers of these ids, all of them up, and no topic. */
 export function clusterOf(...brokerIds: readonly number[]): MetadataImage {
   const brokers = brokerIds.map((brokerId, at): MetadataRecord => {
-    const { clusterId: _, startedClean: __, lostPartitions: ___, ...broker } = registration(brokerId, incarnationOf(brokerId));
+    const {
+      clusterId: _,
+      startedClean: __,
+      lostPartitions: ___,
+      ...broker
+    } = registration(brokerId, incarnationOf(brokerId));
     return { kind: "broker", ...broker, epoch: at + 1, isFenced: false, isDraining: false };
   });
   return replayAll(emptyImage, [{ kind: "cluster", clusterId }, ...brokers]);
@@ -71,7 +81,11 @@ export function withBroker(image: MetadataImage, brokerId: number, changed: Part
 }
 
 /** `image` with its first topic's partition in another state. */
-export function withPartition(image: MetadataImage, partition: number, changed: Partial<PartitionState>): MetadataImage {
+export function withPartition(
+  image: MetadataImage,
+  partition: number,
+  changed: Partial<PartitionState>,
+): MetadataImage {
   const [topicId, { partitions }] = [...image.topics][0]!;
   const state = partitions.get(partition)!;
   const epochs = { leaderEpoch: state.leaderEpoch + 1, partitionEpoch: state.partitionEpoch + 1 };
@@ -79,10 +93,18 @@ export function withPartition(image: MetadataImage, partition: number, changed: 
 }
 
 /**
- * A partition in one line: replicas, with `*` behind the leader, `+` behind others in sync and `~` behind eligible ones; then `@` and the leader
- * epoch; then, in a reassignment, what the replicas are to become.
+ * A partition in one line: replicas, with `*` behind the leader, `+` behind others in sync and `~`
+ * behind eligible ones; then `@` and the leader epoch; then, in a reassignment, what the replicas
+ * are to become.
  */
-export function line({ replicas, inSyncReplicas, eligibleReplicas, targetReplicas, leader, leaderEpoch }: PartitionState): string {
+export function line({
+  replicas,
+  inSyncReplicas,
+  eligibleReplicas,
+  targetReplicas,
+  leader,
+  leaderEpoch,
+}: PartitionState): string {
   const marks = replicas.map((node) => {
     if (node === leader) return `${node}*`;
     if (inSyncReplicas.includes(node)) return `${node}+`;
@@ -91,7 +113,10 @@ export function line({ replicas, inSyncReplicas, eligibleReplicas, targetReplica
   return `${marks.join(" ")} @${leaderEpoch}${targetReplicas.length === 0 ? "" : ` > ${targetReplicas.join(" ")}`}`;
 }
 
-/** A topic's partitions (by default the first topic's), with ISR and ELR sorted. An empty ELR or reassignment target is omitted. */
+/**
+ * A topic's partitions (by default the first topic's), with ISR and ELR sorted. An empty ELR or
+ * reassignment target is omitted.
+ */
 export function partitionStates(image: MetadataImage, topicName?: string) {
   const topic = [...image.topics.values()].find(({ name }) => topicName === undefined || name === topicName);
   return [...topic!.partitions.values()].map((state) => ({

@@ -19,12 +19,25 @@ afterEach(() => rm(directory, { recursive: true }));
 /** The ports of Node where the disk is concerned; log and metrics go nowhere. */
 async function open(snapshotRecordsMin: number): Promise<Controller> {
   const { logger, metrics } = machineOf(1).machine.boot();
-  const disk = { clock: nodeClock, entropy: nodeEntropy(), disk: nodeDisk(directory), openStore: nodeStores(directory), compression };
+  const disk = {
+    clock: nodeClock,
+    entropy: nodeEntropy(),
+    disk: nodeDisk(directory),
+    openStore: nodeStores(directory),
+    compression,
+  };
   const onStorageFailure = (error: Error) => {
     throw error;
   };
   const log = await openQuorum({ ...disk, logger }, { folder: "controller", ...alone });
-  const rest = { connect: undefined, sessionTimeoutMs: 6000, clusterId, defaults: onePartition, snapshotRecordsMin, onStorageFailure };
+  const rest = {
+    connect: undefined,
+    sessionTimeoutMs: 6000,
+    clusterId,
+    defaults: onePartition,
+    snapshotRecordsMin,
+    onStorageFailure,
+  };
   const controller = startController(log, { ...disk, logger, metrics }, { nodeId: 0, ...rest });
   await controller.whenReady(patient);
   return controller;
@@ -42,7 +55,9 @@ test.each([1_000_000, 20])(
       await api.registerBroker(registration(0, uuidOf(lifetime)), patient);
       for (let at = 0; at < 10; at += 1) {
         const name = `orders-${lifetime}-${at}`;
-        expect(await api.createTopics([newTopic(name, { partitionCount: 2 })], false, patient)).toMatchObject([{ kind: "ok" }]);
+        expect(await api.createTopics([newTopic(name, { partitionCount: 2 })], false, patient)).toMatchObject([
+          { kind: "ok" },
+        ]);
         if (at % 2 === 0) expect(await api.deleteTopics([{ name }], patient)).toMatchObject([{ kind: "ok" }]);
         blocks.add((await api.allocateProducerIds(patient)).first);
       }

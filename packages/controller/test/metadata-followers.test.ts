@@ -86,7 +86,13 @@ function onStage(script: (stage: Stage) => Promise<void>): Promise<void> {
   return inProcess(async (ports) => {
     const log = new ScriptedLog();
     const rest = { defaults: onePartition, snapshotRecordsMin: 100_000, onStorageFailure: () => {} };
-    const controller = startController(log, ports, { nodeId: 0, connect: undefined, sessionTimeoutMs: 600_000, clusterId, ...rest });
+    const controller = startController(log, ports, {
+      nodeId: 0,
+      connect: undefined,
+      sessionTimeoutMs: 600_000,
+      clusterId,
+      ...rest,
+    });
     await controller.whenReady(patient);
     await controller.api.registerBroker(registration(0, uuidOf(7)), patient);
     await script({ log, controller, clock: ports.clock, rest: () => sleep(ports.clock, 20) });
@@ -94,7 +100,12 @@ function onStage(script: (stage: Stage) => Promise<void>): Promise<void> {
 }
 
 function brokerRecord(epoch: number, addresses: readonly string[]): MetadataRecord {
-  const { clusterId: _, startedClean: __, lostPartitions: ___, ...broker } = registration(1, uuidOf(epoch), { addresses });
+  const {
+    clusterId: _,
+    startedClean: __,
+    lostPartitions: ___,
+    ...broker
+  } = registration(1, uuidOf(epoch), { addresses });
   return { kind: "broker", ...broker, epoch, isFenced: false, isDraining: false };
 }
 
@@ -107,7 +118,10 @@ test("a node that follows has the same image as the controller, from the last pa
     await controller.api.createTopics([newTopic("meanwhile")], false, patient);
     await rest();
     expect(node.snapshotParts).toBeGreaterThan(2);
-    expect([node.index, records(node.image)]).toEqual([await controller.api.committedIndex(patient), records(controller.image)]);
+    expect([node.index, records(node.image)]).toEqual([
+      await controller.api.committedIndex(patient),
+      records(controller.image),
+    ]);
     await controller.api.deleteTopics([{ name: "big" }], patient);
     await rest();
     expect(records(node.image)).toEqual(records(controller.image));
@@ -137,7 +151,11 @@ test("followers see only committed images and converge on the last", () =>
     let nodes: Node[] = [];
     for (let round = 0; round < 150; round += 1) {
       if (nodes.length < 5 && random.chance(0.2)) nodes.push(new Node(controller, clock));
-      const asked = controller.api.createTopics([newTopic(`t${round}`, { partitionCount: 1 + random.below(30) })], false, patient);
+      const asked = controller.api.createTopics(
+        [newTopic(`t${round}`, { partitionCount: 1 + random.below(30) })],
+        false,
+        patient,
+      );
       for (const node of nodes) {
         node.isSlow = random.chance(0.5);
         if (random.chance(0.5)) node.take();
@@ -194,7 +212,9 @@ test("installing a snapshot closes the metadata streams", () =>
 
 test("rejects nodes of another cluster and followers beyond the limit", () =>
   onStage(async ({ controller, clock, rest }) => {
-    expect(() => new Node(controller, clock, uuidOf(6))).toThrow(expect.objectContaining({ code: "INCONSISTENT_CLUSTER_ID" }));
+    expect(() => new Node(controller, clock, uuidOf(6))).toThrow(
+      expect.objectContaining({ code: "INCONSISTENT_CLUSTER_ID" }),
+    );
     const nodes = Array.from({ length: metadataFollowersMax }, () => new Node(controller, clock));
     expect(() => new Node(controller, clock)).toThrow(expect.objectContaining({ code: "THROTTLING_QUOTA_EXCEEDED" }));
     await controller.close();

@@ -1,6 +1,14 @@
 // When the controller stores a broker's named listeners, and which ones it rejects.
 
-import { brokerAddress, decodeRecord, emptyImage, encodeRecord, replay, replayAll, snapshotRecords } from "@varve/metadata";
+import {
+  brokerAddress,
+  decodeRecord,
+  emptyImage,
+  encodeRecord,
+  replay,
+  replayAll,
+  snapshotRecords,
+} from "@varve/metadata";
 import { expect, test } from "vitest";
 import { heartbeat } from "../src/decide/heartbeat.ts";
 import { registerBroker } from "../src/decide/register-broker.ts";

@@ -9,8 +9,24 @@ import { createPartitions } from "../src/decide/create-partitions.ts";
 import { deleteTopics } from "../src/decide/delete-topics.ts";
 import { heartbeat } from "../src/decide/heartbeat.ts";
 import { initCluster } from "../src/decide/init-cluster.ts";
-import { partitionsMax, producerIdBlockLength, requestPartitionsMax, requestTopicsMax, topicPartitionsMax } from "../src/limits.ts";
-import { clusterOf, configChange, newTopic, partitionStates, topicIdOf, uuidOf, withBroker, withPartition, withTopics } from "./images.ts";
+import {
+  partitionsMax,
+  producerIdBlockLength,
+  requestPartitionsMax,
+  requestTopicsMax,
+  topicPartitionsMax,
+} from "../src/limits.ts";
+import {
+  clusterOf,
+  configChange,
+  newTopic,
+  partitionStates,
+  topicIdOf,
+  uuidOf,
+  withBroker,
+  withPartition,
+  withTopics,
+} from "./images.ts";
 import { rejection } from "./refusal.ts";
 
 const cluster = withTopics(clusterOf(0), 1, newTopic("orders", { partitionCount: 3 }), newTopic("payments"));
@@ -38,7 +54,10 @@ test("topics are deleted by name and by id, each with its outcome", () => {
 
 test("a topic named twice, once by name and once by id, is deleted once", () => {
   const { records, response } = deleteTopics(cluster, [{ name: "orders" }, { topicId: orders }]);
-  expect(response.map((outcome) => (outcome.kind === "ok" ? "ok" : outcome.failure.code))).toEqual(["ok", "INVALID_REQUEST"]);
+  expect(response.map((outcome) => (outcome.kind === "ok" ? "ok" : outcome.failure.code))).toEqual([
+    "ok",
+    "INVALID_REQUEST",
+  ]);
   expect(records).toHaveLength(1);
 });
 
@@ -111,7 +130,8 @@ test("partitions are added up to the limits of a topic, a request and the cluste
   const small = withTopics(clusterOf(0), 1, newTopic("orders"));
   expect(createPartitions(small, more(requestPartitionsMax)).records).toHaveLength(requestPartitionsMax - 1);
   let full = small;
-  for (let at = 0; at < 9; at += 1) full = withTopics(full, 10 + at, newTopic(`big${at}`, { partitionCount: topicPartitionsMax }));
+  for (let at = 0; at < 9; at += 1)
+    full = withTopics(full, 10 + at, newTopic(`big${at}`, { partitionCount: topicPartitionsMax }));
   full = withTopics(full, 30, newTopic("rest", { partitionCount: 9_000 }));
   const left = partitionsMax - full.partitionCount;
   expect(createPartitions(full, more(1 + left)).records).toHaveLength(left);
@@ -124,18 +144,31 @@ test("partitions are added up to the limits of a topic, a request and the cluste
 const entries = (list: Record<string, string>) => new Map(Object.entries(list));
 
 test("a configuration changes key by key, and the rest of it stays", () => {
-  const image = withTopics(clusterOf(0), 1, newTopic("orders", { config: entries({ "retention.ms": "5s", "segment.ms": "1m" }) }));
-  const { records } = alterConfigs(image, configChange("orders", { set: entries({ "retention.ms": "7s" }), unset: ["segment.ms"] }));
+  const image = withTopics(
+    clusterOf(0),
+    1,
+    newTopic("orders", { config: entries({ "retention.ms": "5s", "segment.ms": "1m" }) }),
+  );
+  const { records } = alterConfigs(
+    image,
+    configChange("orders", { set: entries({ "retention.ms": "7s" }), unset: ["segment.ms"] }),
+  );
   expect(records).toEqual([
     { kind: "topic-config", topicId: orders, key: "retention.ms", value: "7000" },
     { kind: "topic-config", topicId: orders, key: "segment.ms", value: undefined },
   ]);
-  expect(topicConfigOf(replayAll(image, records), orders)).toMatchObject({ "retention.ms": 7000, "segment.ms": 604_800_000 });
+  expect(topicConfigOf(replayAll(image, records), orders)).toMatchObject({
+    "retention.ms": 7000,
+    "segment.ms": 604_800_000,
+  });
 });
 
 test("an unchanged config writes no record", () => {
   const image = withTopics(clusterOf(0), 1, newTopic("orders", { config: entries({ "retention.ms": "5000" }) }));
-  const change = configChange("orders", { set: entries({ "retention.ms": "5s" }), unset: ["segment.ms", "segment.ms"] });
+  const change = configChange("orders", {
+    set: entries({ "retention.ms": "5s" }),
+    unset: ["segment.ms", "segment.ms"],
+  });
   expect(alterConfigs(image, change).records).toEqual([]);
 });
 
@@ -150,8 +183,13 @@ test("lowering min ISR clears the ELR in the same entry", () => {
 test("enabling unclean election elects a leader for an offline partition", () => {
   const two = withBroker(withTopics(clusterOf(1, 2), 1, newTopic("orders")), 1, { isFenced: true });
   const offline = withPartition(two, 0, { inSyncReplicas: [], eligibleReplicas: [1], leader: undefined });
-  const { records } = alterConfigs(offline, configChange("orders", { set: entries({ "unclean.leader.election.enable": "true" }) }));
-  expect(partitionStates(replayAll(offline, records))).toEqual([{ replicas: [1, 2], leader: 2, leaderEpoch: 2, isr: [2], elr: [1] }]);
+  const { records } = alterConfigs(
+    offline,
+    configChange("orders", { set: entries({ "unclean.leader.election.enable": "true" }) }),
+  );
+  expect(partitionStates(replayAll(offline, records))).toEqual([
+    { replicas: [1, 2], leader: 2, leaderEpoch: 2, isr: [2], elr: [1] },
+  ]);
 });
 
 test("an invalid change reports all problems and changes nothing", () => {
@@ -161,7 +199,9 @@ test("an invalid change reports all problems and changes nothing", () => {
   });
   const [code, message] = rejection(() => alterConfigs(cluster, change));
   expect(code).toBe("INVALID_CONFIG");
-  expect(message).toContain('"retention.ms" is both set and unset; "seconds" is not a topic configuration; "__proto__" is not');
+  expect(message).toContain(
+    '"retention.ms" is both set and unset; "seconds" is not a topic configuration; "__proto__" is not',
+  );
   expect(message).toContain("segment.ms must be between 1 and 9007199254740991, not 0");
   expect(message).toContain('"retention" is not a topic configuration; valid keys are');
 });
@@ -170,7 +210,9 @@ test("altering an unknown topic fails, and validateOnly writes nothing", () => {
   expect(rejection(() => alterConfigs(cluster, configChange("none")))[0]).toBe("UNKNOWN_TOPIC_OR_PARTITION");
   const change = configChange("orders", { set: entries({ "retention.ms": "1" }), validateOnly: true });
   expect(alterConfigs(cluster, change).records).toEqual([]);
-  expect(rejection(() => alterConfigs(cluster, { ...change, set: entries({ "retention.ms": "x" }) }))[0]).toBe("INVALID_CONFIG");
+  expect(rejection(() => alterConfigs(cluster, { ...change, set: entries({ "retention.ms": "x" }) }))[0]).toBe(
+    "INVALID_CONFIG",
+  );
 });
 
 test("blocks of producer ids follow one another without a gap or an overlap", () => {
@@ -180,7 +222,9 @@ test("blocks of producer ids follow one another without a gap or an overlap", ()
     image = replayAll(image, records);
     return response;
   });
-  expect(blocks).toEqual([0, 1, 2].map((block) => ({ first: block * producerIdBlockLength, count: producerIdBlockLength })));
+  expect(blocks).toEqual(
+    [0, 1, 2].map((block) => ({ first: block * producerIdBlockLength, count: producerIdBlockLength })),
+  );
 });
 
 test("producer ids do not wrap around", () => {
@@ -190,7 +234,9 @@ test("producer ids do not wrap around", () => {
 
 test("a cluster is given its id once", () => {
   expect(initCluster(cluster, uuidOf(5)).records).toEqual([]);
-  expect(initCluster({ ...cluster, clusterId: undefined }, uuidOf(5)).records).toEqual([{ kind: "cluster", clusterId: uuidOf(5) }]);
+  expect(initCluster({ ...cluster, clusterId: undefined }, uuidOf(5)).records).toEqual([
+    { kind: "cluster", clusterId: uuidOf(5) },
+  ]);
 });
 
 test("a broker that confirms a topic's deletion is removed from its holders, once", () => {

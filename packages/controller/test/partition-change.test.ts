@@ -10,8 +10,11 @@ import { line } from "./images.ts";
 function parsed(text: string): PartitionState {
   const [state, target = ""] = text.split(" > ");
   const [marks, epoch] = state!.split(" @");
-  const replicas = marks!.split(" ").map((mark) => ({ node: Number.parseInt(mark, 10), mark: mark.replace(/\d+/, "") }));
-  const marked = (...wanted: readonly string[]) => replicas.filter(({ mark }) => wanted.includes(mark)).map(({ node }) => node);
+  const replicas = marks!
+    .split(" ")
+    .map((mark) => ({ node: Number.parseInt(mark, 10), mark: mark.replace(/\d+/, "") }));
+  const marked = (...wanted: readonly string[]) =>
+    replicas.filter(({ mark }) => wanted.includes(mark)).map(({ node }) => node);
   return {
     replicas: replicas.map(({ node }) => node),
     inSyncReplicas: marked("*", "+"),
@@ -32,7 +35,10 @@ interface Situation {
   readonly change?: PartitionChange;
 }
 
-function after(before: PartitionState, { down = [], draining = [], min = 2, allowsUnclean = false, change = {} }: Situation) {
+function after(
+  before: PartitionState,
+  { down = [], draining = [], min = 2, allowsUnclean = false, change = {} }: Situation,
+) {
   const brokerState = (node: number) => (down.includes(node) ? "down" : draining.includes(node) ? "draining" : "up");
   const rules: PartitionRules = { brokerState, minInSyncReplicas: min, allowsUnclean };
   return changedPartition(before, change, rules);
@@ -43,10 +49,20 @@ const situations: readonly (readonly [what: string, before: string, situation: S
   ["the first ISR member replaces a leader that is down", "1* 2+ 3+ @7", { down: [1] }, "1 2* 3+ @8"],
   ["the election skips a replica outside the ISR", "3* 1 2+ @7", { down: [3] }, "3~ 1 2* @8"],
   ["a replica whose exit takes the ISR below the minimum joins the ELR", "1* 2+ 3 @7", { down: [2] }, "1* 2~ 3 @7"],
-  ["two replicas that leave the ISR together both join the ELR", "1* 2+ 3+ @7", { change: { inSyncReplicas: [1] } }, "1* 2~ 3~ @7"],
+  [
+    "two replicas that leave the ISR together both join the ELR",
+    "1* 2+ 3+ @7",
+    { change: { inSyncReplicas: [1] } },
+    "1* 2~ 3~ @7",
+  ],
   ["the partition is leaderless when its last ISR member is down", "1* 2~ 3 @7", { down: [1, 2] }, "1~ 2~ 3 @8"],
   ["the first live ELR member leads when the ISR is empty", "1~ 2~ 3 @7", { down: [1] }, "1~ 2* 3 @8"],
-  ["the ELR is cleared when the ISR reaches the minimum", "1* 2~ 3~ @7", { change: { inSyncReplicas: [1, 2] } }, "1* 2+ 3 @7"],
+  [
+    "the ELR is cleared when the ISR reaches the minimum",
+    "1* 2~ 3~ @7",
+    { change: { inSyncReplicas: [1, 2] } },
+    "1* 2+ 3 @7",
+  ],
   ["the ELR stays empty with a minimum ISR of one", "1* 2+ @7", { min: 1, down: [2] }, "1* 2 @7"],
   ["a sole ISR member that is down joins the ELR", "1* 2 @7", { min: 1, down: [1] }, "1~ 2 @8"],
   ["an ELR member that returns leads in a new epoch", "1~ 2 @8", { min: 1 }, "1* 2 @9"],
@@ -54,20 +70,45 @@ const situations: readonly (readonly [what: string, before: string, situation: S
   ["the minimum ISR is capped at the replica count", "1* 2+ @7", { min: 3, down: [2] }, "1* 2~ @7"],
 
   ["a replica outside the ISR and ELR does not lead", "1~ 2 @8", { down: [1] }, "="],
-  ["unclean election makes such a replica the sole ISR member", "1~ 2 3 @8", { down: [1], allowsUnclean: true }, "1~ 2* 3 @9"],
-  ["an operator can request an unclean election", "1~ 2 3 @8", { down: [1], change: { election: "unclean" } }, "1~ 2* 3 @9"],
+  [
+    "unclean election makes such a replica the sole ISR member",
+    "1~ 2 3 @8",
+    { down: [1], allowsUnclean: true },
+    "1~ 2* 3 @9",
+  ],
+  [
+    "an operator can request an unclean election",
+    "1~ 2 3 @8",
+    { down: [1], change: { election: "unclean" } },
+    "1~ 2* 3 @9",
+  ],
   ["an ELR member is preferred to an unclean election", "1 2 3~ @8", { allowsUnclean: true }, "1 2 3* @9"],
 
-  ["a draining leader hands over to an ISR member and stays in the ISR", "1* 2+ 3+ @7", { draining: [1] }, "1+ 2* 3+ @8"],
+  [
+    "a draining leader hands over to an ISR member and stays in the ISR",
+    "1* 2+ 3+ @7",
+    { draining: [1] },
+    "1+ 2* 3+ @8",
+  ],
   ["a draining leader does not hand over to a draining replica", "1* 2+ @7", { draining: [1, 2] }, "="],
   ["a draining leader does not hand over to an ELR member", "1* 2~ @7", { draining: [1] }, "="],
   ["a draining replica leads where no other can", "1 2~ 3~ @7", { draining: [2], down: [3] }, "1 2* 3~ @8"],
   ["a draining replica is elected last", "1 2~ 3~ @7", { draining: [2] }, "1 2~ 3* @8"],
 
   ["a healthy leader stays even if it is not the preferred replica", "1+ 2* 3+ @7", {}, "="],
-  ["the preferred replica leads when it is asked to", "1+ 2* 3+ @7", { change: { election: "preferred" } }, "1* 2+ 3+ @8"],
+  [
+    "the preferred replica leads when it is asked to",
+    "1+ 2* 3+ @7",
+    { change: { election: "preferred" } },
+    "1* 2+ 3+ @8",
+  ],
   ["a preferred replica outside the ISR is not elected", "1 2* 3+ @7", { change: { election: "preferred" } }, "="],
-  ["a draining preferred replica is not elected", "1+ 2* 3+ @7", { draining: [1], change: { election: "preferred" } }, "="],
+  [
+    "a draining preferred replica is not elected",
+    "1+ 2* 3+ @7",
+    { draining: [1], change: { election: "preferred" } },
+    "=",
+  ],
 
   ["a follower that has restarted catches up first", "1* 2+ 3+ @7", { change: { restarted: 3 } }, "1* 2+ 3 @7"],
   ["a restarted leader leaves the ISR", "1* 2+ 3+ @7", { change: { restarted: 1 } }, "1 2* 3+ @8"],
@@ -89,14 +130,39 @@ const situations: readonly (readonly [what: string, before: string, situation: S
     { change: { restarted: 1, staysInSync: true, lossy: 1 } },
     "1 2* 3+ @8",
   ],
-  ["a restarted leader joins the ELR if the ISR falls below the minimum", "1* 2+ 3 @7", { change: { restarted: 1 } }, "1~ 2* 3 @8"],
-  ["the last ISR member leads in a new epoch after a restart", "1* 2~ 3 @7", { change: { restarted: 1 } }, "1* 2~ 3 @8"],
+  [
+    "a restarted leader joins the ELR if the ISR falls below the minimum",
+    "1* 2+ 3 @7",
+    { change: { restarted: 1 } },
+    "1~ 2* 3 @8",
+  ],
+  [
+    "the last ISR member leads in a new epoch after a restart",
+    "1* 2~ 3 @7",
+    { change: { restarted: 1 } },
+    "1* 2~ 3 @8",
+  ],
   ["the only replica leads in a new epoch after a restart", "1* @7", { change: { restarted: 1 } }, "1* @8"],
   ["a restarted ELR member leads a leaderless partition", "1~ 2 @8", { min: 1, change: { restarted: 1 } }, "1* 2 @9"],
   ["another replica that has restarted changes nothing", "1* 2+ 3 @7", { change: { restarted: 3 } }, "="],
-  ["a replica that lost records does not join the ELR", "1* 2+ 3 @7", { change: { restarted: 2, lossy: 2 } }, "1* 2 3 @7"],
-  ["a replica that lost records leaves the ELR", "1~ 2~ 3 @7", { down: [1], change: { restarted: 2, lossy: 2 } }, "1~ 2 3 @7"],
-  ["an ELR member replaces a last ISR member that lost records", "1* 2~ 3 @7", { change: { restarted: 1, lossy: 1 } }, "1 2* 3 @8"],
+  [
+    "a replica that lost records does not join the ELR",
+    "1* 2+ 3 @7",
+    { change: { restarted: 2, lossy: 2 } },
+    "1* 2 3 @7",
+  ],
+  [
+    "a replica that lost records leaves the ELR",
+    "1~ 2~ 3 @7",
+    { down: [1], change: { restarted: 2, lossy: 2 } },
+    "1~ 2 3 @7",
+  ],
+  [
+    "an ELR member replaces a last ISR member that lost records",
+    "1* 2~ 3 @7",
+    { change: { restarted: 1, lossy: 1 } },
+    "1 2* 3 @8",
+  ],
   [
     "the partition is leaderless if its last ISR member lost records and the ELR is empty",
     "1* 2 @7",

@@ -77,7 +77,8 @@ export class PeerProcesses {
 
   private closeLater(streams: readonly PeerStreamEvents<never>[], isOrderly = false): void {
     this.clock.defer(() => {
-      for (const events of streams) events.closed(isOrderly ? undefined : new ClusterError("NETWORK_EXCEPTION", "connection refused"));
+      for (const events of streams)
+        events.closed(isOrderly ? undefined : new ClusterError("NETWORK_EXCEPTION", "connection refused"));
     });
   }
 }

@@ -26,7 +26,9 @@ test("replicas of a partition are different brokers, and leaders and replicas ar
           leaders.set(replicas[0]!, (leaders.get(replicas[0]!) ?? 0) + 1);
         }
         expect(Math.max(...leaders.values()) - Math.floor(partitions / count)).toBeLessThanOrEqual(1);
-        expect(place(brokers, first % count, 5, partitions + 5, replicationFactor).slice(0, -5)).toEqual(placed.slice(5));
+        expect(place(brokers, first % count, 5, partitions + 5, replicationFactor).slice(0, -5)).toEqual(
+          placed.slice(5),
+        );
       },
     ),
   );
@@ -35,7 +37,10 @@ test("replicas of a partition are different brokers, and leaders and replicas ar
 /** Brokers 1 to n with a domain each. */
 function brokersWith(key: "rack" | "host", domains: readonly string[]) {
   const ids = domains.map((_, at) => at + 1);
-  return domains.reduce((image, domain, at) => withBroker(image, at + 1, { [key]: domain } as Partial<BrokerImage>), clusterOf(...ids));
+  return domains.reduce(
+    (image, domain, at) => withBroker(image, at + 1, { [key]: domain } as Partial<BrokerImage>),
+    clusterOf(...ids),
+  );
 }
 
 test("placement is round-robin over racks, or over broker ids without racks", () => {

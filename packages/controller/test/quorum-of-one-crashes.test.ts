@@ -126,7 +126,11 @@ test("twenty consecutive crashes lose no acknowledged entry", async () => {
     const promises = new Promises();
     for (let number = 0; number < 20; number += 1) {
       const random = machine.machine.random;
-      machine.disk.dieAt(machine.disk.effects + 1 + random.below(25), random.pick(moments), random.pick(["process", "power"] as const));
+      machine.disk.dieAt(
+        machine.disk.effects + 1 + random.below(25),
+        random.pick(moments),
+        random.pick(["process", "power"] as const),
+      );
       await live(machine, promises, 6);
       if (random.chance(0.3)) machine.machine.kill("power");
     }

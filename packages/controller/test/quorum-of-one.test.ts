@@ -132,7 +132,10 @@ test("a snapshot takes the place of the entries up to its index, which the batch
     for await (const [key] of (await openStore("controller/store")).entries("", "~")) found.push(key);
     return found;
   });
-  expect(keys).toEqual({ kind: "finished", value: ["entry/0000000000000008", "snapshot/0000000000000007/000000", "state"] });
+  expect(keys).toEqual({
+    kind: "finished",
+    value: ["entry/0000000000000008", "snapshot/0000000000000007/000000", "state"],
+  });
 });
 
 test("a snapshot may be saved while a proposal is on its way", async () => {
@@ -154,7 +157,8 @@ test("a snapshot of what was delivered a moment ago is saved while proposals go 
     override committed(entries: readonly LogEntry[]): void {
       super.committed(entries);
       const { index, term } = entries.at(-1)!;
-      if (index % 10 === 0) void this.log?.saveSnapshot({ index, term, parts: this.texts.map(bytesOf) }).then(() => saved.push(count));
+      if (index % 10 === 0)
+        void this.log?.saveSnapshot({ index, term, parts: this.texts.map(bytesOf) }).then(() => saved.push(count));
     }
   }
   await machineOf(1).run(async (ports) => {
@@ -205,7 +209,10 @@ test("a lost snapshot is detected, even after the entries before it are deleted"
     });
     machine.machine.kill("process");
     machine.machine.stores.loseBatch("controller/store", isFollowed ? 1 : 0);
-    await openingFails(machine, isFollowed ? "the snapshot at 3 has 0 parts and should have 1" : "the store ends at batch 2");
+    await openingFails(
+      machine,
+      isFollowed ? "the snapshot at 3 has 0 parts and should have 1" : "the store ends at batch 2",
+    );
   }
 });
 
@@ -248,7 +255,11 @@ test("one corrupt slot is repaired, and two prevent opening", async () => {
 });
 
 /** Changes one value of the store in `machine` behind the log's back. */
-async function change(machine: DiskOnly, key: string, alter: (value: Uint8Array) => Uint8Array | undefined): Promise<void> {
+async function change(
+  machine: DiskOnly,
+  key: string,
+  alter: (value: Uint8Array) => Uint8Array | undefined,
+): Promise<void> {
   await machine.run(async ({ openStore }) => {
     const store = await openStore("controller/store");
     const value = alter((await store.get(key)) ?? new Uint8Array());
@@ -288,7 +299,10 @@ test("a store that a newer version wrote is left alone", async () => {
   const machine = await fourBatches();
   await change(machine, stateKey, () => encodeValue(stateKey, 4, Uint8Array.of(0, 0, 0, 9), compression));
   const opening = machine.run((ports) => openQuorum(portsOf(ports), options));
-  await expect(opening).rejects.toMatchObject({ code: "UNSUPPORTED_VERSION", message: expect.stringContaining("has format 9") });
+  await expect(opening).rejects.toMatchObject({
+    code: "UNSUPPORTED_VERSION",
+    message: expect.stringContaining("has format 9"),
+  });
 });
 
 test.each(["controller/store", "controller/slot-1"])(

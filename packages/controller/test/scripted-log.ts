@@ -101,7 +101,8 @@ export class ScriptedLog implements ControllerLog {
     this.unconfirmed = undefined;
     if (proposal === undefined) return;
     this.take().settle.resolve("lost");
-    if (isCommittedLater) this.deliver(proposal.payloads.map((payload) => ({ index: 0, term: proposal.term, payload })));
+    if (isCommittedLater)
+      this.deliver(proposal.payloads.map((payload) => ({ index: 0, term: proposal.term, payload })));
   }
 
   lead(term: number): void {

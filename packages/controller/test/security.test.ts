@@ -41,7 +41,13 @@ function credential(mechanism: ScramMechanism, fill = 1): ScramCredential {
   return { mechanism, salt: key, iterations: 4_096, storedKey: key, serverKey: key };
 }
 
-const user = (rest: Partial<UserChange>): UserChange => ({ name: "alice", set: [], remove: [], requires: undefined, ...rest });
+const user = (rest: Partial<UserChange>): UserChange => ({
+  name: "alice",
+  set: [],
+  remove: [],
+  requires: undefined,
+  ...rest,
+});
 const quota = (rest: Partial<QuotaChange>): QuotaChange => ({ user: "alice", set: {}, unset: [], ...rest });
 
 let lastId = 0;
@@ -62,11 +68,23 @@ const withAlice = withUsers(empty, user({ set: [credential(sha256)] })).image;
 
 test("a user keeps its id and other credentials across changes, and gets a new id when recreated", () => {
   const { userId } = withAlice.users.get("alice")!;
-  const changed = withUsers(withAlice, user({ set: [credential(sha512)] }), user({ set: [credential(sha256, 2)] })).image;
-  expect(changed.users.get("alice")).toEqual({ name: "alice", userId, credentials: [credential(sha256, 2), credential(sha512)] });
+  const changed = withUsers(
+    withAlice,
+    user({ set: [credential(sha512)] }),
+    user({ set: [credential(sha256, 2)] }),
+  ).image;
+  expect(changed.users.get("alice")).toEqual({
+    name: "alice",
+    userId,
+    credentials: [credential(sha256, 2), credential(sha512)],
+  });
   const replaced = withUsers(changed, user({ remove: "all", set: [credential(sha512, 3)] })).image;
   expect(replaced.users.get("alice")).toEqual({ name: "alice", userId, credentials: [credential(sha512, 3)] });
-  const recreated = withUsers(changed, user({ remove: "all" }), user({ set: [credential(sha256)], requires: "absent" }));
+  const recreated = withUsers(
+    changed,
+    user({ remove: "all" }),
+    user({ set: [credential(sha256)], requires: "absent" }),
+  );
   expect(recreated.results).toEqual([undefined, undefined]);
   expect(recreated.image.users.get("alice")!.userId).not.toBe(userId);
 });
@@ -104,7 +122,12 @@ test("a deleted ACL is listed under its first filter, and an invalid filter dele
   ] as const;
   const image = withAcls([acl, write, kept]);
   const invalid = { patternType: "any" } as unknown as AclFilter;
-  const { records, response } = deleteAcls(image, [invalid, { operation: "write" }, { resourceName: "orders" }, { principal: "" }]);
+  const { records, response } = deleteAcls(image, [
+    invalid,
+    { operation: "write" },
+    { resourceName: "orders" },
+    { principal: "" },
+  ]);
   expect(values(response)).toEqual(["INVALID_REQUEST", [write], [acl], []]);
   expect([...replayAll(image, records).acls.values()]).toEqual([kept]);
 });
@@ -118,7 +141,11 @@ test("the filter index agrees with aclMatchesFilter", () => {
     resourceType: fc.constantFrom("topic", "group"),
   };
   const names = ["a", "ab", "abc", "b", "*", "a".repeat(255)];
-  const acls = fc.record({ ...fields, resourceName: fc.constantFrom(...names), patternType: fc.constantFrom("literal", "prefixed") });
+  const acls = fc.record({
+    ...fields,
+    resourceName: fc.constantFrom(...names),
+    patternType: fc.constantFrom("literal", "prefixed"),
+  });
   const pattern = {
     resourceName: fc.constantFrom(...names, "", "a".repeat(300)),
     patternType: fc.constantFrom("literal", "prefixed", "match"),
@@ -147,7 +174,10 @@ test("a cluster full of the largest ACLs takes no more, and the last of 1,000 fi
   });
   const image = withAcls(Array.from({ length: aclsMax }, (_, at) => largest(at)));
   expect(values(createAcls(image, [acl, largest(0)]).response)).toEqual(["POLICY_VIOLATION", undefined]);
-  const misses = Array.from({ length: 999 }, (_, at): AclFilter => ({ patternType: "match", resourceName: `${at}`.padEnd(255, "x") }));
+  const misses = Array.from(
+    { length: 999 },
+    (_, at): AclFilter => ({ patternType: "match", resourceName: `${at}`.padEnd(255, "x") }),
+  );
   const { records, response } = deleteAcls(image, [...misses, {}]);
   expect(values(response).map(({ length }) => length)).toEqual([...misses.map(() => 0), aclsMax]);
   expect(encodeRecords(records).length).toBeLessThan(13_000_000);
@@ -161,7 +191,11 @@ test("a quota change keeps the other keys, and unsetting the last key removes th
   const image = replayAll(empty, alterQuotas(empty, changes, false).records);
   expect([...image.quotas]).toStrictEqual([["alice", { producer_byte_rate: 9, consumer_byte_rate: 5 }]]);
   expect(
-    alterQuotas(image, [quota({ set: { producer_byte_rate: 9 } }), quota({ user: "bob", unset: ["connections"] })], false).records,
+    alterQuotas(
+      image,
+      [quota({ set: { producer_byte_rate: 9 } }), quota({ user: "bob", unset: ["connections"] })],
+      false,
+    ).records,
   ).toEqual([]);
   const unset = [quota({ unset: ["producer_byte_rate", "consumer_byte_rate"] })];
   expect(alterQuotas(image, unset, true)).toEqual({ records: [], response: [{ kind: "ok", value: undefined }] });
@@ -175,12 +209,20 @@ test.each<object>([
   { set: { connections: 1 }, unset: ["connections"] },
   { user: "" },
 ])("the quota change %j is invalid", (change) => {
-  expect(alterQuotas(empty, [quota(change)], false)).toMatchObject({ records: [], response: [{ failure: { code: "INVALID_REQUEST" } }] });
+  expect(alterQuotas(empty, [quota(change)], false)).toMatchObject({
+    records: [],
+    response: [{ failure: { code: "INVALID_REQUEST" } }],
+  });
 });
 
 test("the caps on users and quotas count earlier items of the request, and still allow changes", () => {
-  const named = <Value>(count: number, value: Value) => SortedMap.of(Array.from({ length: count }, (_, at) => [`u${at}`, value] as const));
-  const image = { ...empty, users: named(usersMax - 1, withAlice.users.get("alice")!), quotas: named(quotasMax - 1, { connections: 1 }) };
+  const named = <Value>(count: number, value: Value) =>
+    SortedMap.of(Array.from({ length: count }, (_, at) => [`u${at}`, value] as const));
+  const image = {
+    ...empty,
+    users: named(usersMax - 1, withAlice.users.get("alice")!),
+    quotas: named(quotasMax - 1, { connections: 1 }),
+  };
   const names = ["last", "excess", "last"];
   const expected = [undefined, "POLICY_VIOLATION", undefined];
   expect(withUsers(image, ...names.map((name) => user({ name, set: [credential(sha256)] }))).results).toEqual(expected);
@@ -189,5 +231,7 @@ test("the caps on users and quotas count earlier items of the request, and still
 });
 
 test("a request with too many items is rejected as a whole", () => {
-  expect(rejection(() => createAcls(empty, new Array(requestSecurityChangesMax + 1).fill(acl)))[0]).toBe("INVALID_REQUEST");
+  expect(rejection(() => createAcls(empty, new Array(requestSecurityChangesMax + 1).fill(acl)))[0]).toBe(
+    "INVALID_REQUEST",
+  );
 });

@@ -35,7 +35,8 @@ async function onStage(script: (stage: Stage) => Promise<void>, image = clusterO
     const gone: Stage["gone"] = [];
     const beganMs = clock.monotonicMs();
     const reported = (broker: BrokerImage) => {
-      if (gone.at(-1)?.[0] !== broker.id) gone.push([broker.id, Math.round(clock.monotonicMs() - beganMs), sessions.expiryReason(broker)!]);
+      if (gone.at(-1)?.[0] !== broker.id)
+        gone.push([broker.id, Math.round(clock.monotonicMs() - beganMs), sessions.expiryReason(broker)!]);
     };
     const sessions: Sessions = new Sessions(clock, { nodeId: 1, connect: peers.connect, sessionTimeoutMs }, reported);
     sessions.start(image.brokers);
@@ -189,7 +190,8 @@ test("a heartbeat confirms liveness only while the stream stays open", () =>
 
 test("a broker is suspect after a missed heartbeat or a disconnect", () =>
   onStage(async ({ sessions, image, peers, beat, wait }) => {
-    const doubtful = () => [...image.brokers.values()].filter((broker) => sessions.isSuspect(broker)).map(({ id }) => id);
+    const doubtful = () =>
+      [...image.brokers.values()].filter((broker) => sessions.isSuspect(broker)).map(({ id }) => id);
     await beat(2000, 1, 2, 3);
     expect(doubtful()).toEqual([]);
     await beat(2500, 1, 2);
@@ -205,7 +207,9 @@ test("a registration confirms liveness and replaces the previous session", () =>
     const next = replay(image, { kind: "broker", brokerId: 2, ...before, epoch: 4, incarnation: uuidOf(7) });
     sessions.follow(next.brokers);
     await wait(10);
-    expect([sessions.isAlive(before), sessions.isAlive(next.brokers.get(2)!), peers.streamCount(addressOf(2))]).toEqual([false, true, 1]);
+    expect([sessions.isAlive(before), sessions.isAlive(next.brokers.get(2)!), peers.streamCount(addressOf(2))]).toEqual(
+      [false, true, 1],
+    );
     // Heartbeats from the old epoch are ignored.
     await beat(8000, 1, 2, 3);
     expect(gone.map(([broker]) => broker)).toEqual([2]);

@@ -22,7 +22,9 @@ const slot = { batch: 258, term: 3, vote: 4, commitIndex: 70_000, end: { index: 
 /** Bytes as numbers of `size` bytes, big-endian. */
 const fields = (...list: readonly (readonly [value: number, size: number])[]) =>
   Uint8Array.from(
-    list.flatMap(([value, size]) => Array.from({ length: size }, (_, at) => Math.floor(value / 256 ** (size - 1 - at)) % 256)),
+    list.flatMap(([value, size]) =>
+      Array.from({ length: size }, (_, at) => Math.floor(value / 256 ** (size - 1 - at)) % 256),
+    ),
   );
 
 test("a slot has the documented 64-byte layout", () => {
@@ -134,7 +136,8 @@ test("a misplaced, corrupt or truncated value is rejected", () => {
     turned[bit >> 3]! ^= 1 << (bit & 7);
     expect(decodeValue(key, turned, compression)).toBeUndefined();
   }
-  for (let length = 0; length < value.length; length += 1) expect(decodeValue(key, value.subarray(0, length), compression)).toBeUndefined();
+  for (let length = 0; length < value.length; length += 1)
+    expect(decodeValue(key, value.subarray(0, length), compression)).toBeUndefined();
 });
 
 const voters = { voters: [4, 258], learners: [] };
@@ -146,7 +149,19 @@ test("the state has the documented layout, with and without a snapshot, and an u
     lastIndex: 70_001,
     snapshot: { index: 60_000, term: 2, configuration: voters, partCount: 7 },
   };
-  const numbers = fields([2, 4], [0, 4], [3, 8], [70_000, 8], [70_001, 8], [60_000, 8], [2, 8], [7, 4], [0, 4], [80_000, 8], [1, 8]);
+  const numbers = fields(
+    [2, 4],
+    [0, 4],
+    [3, 8],
+    [70_000, 8],
+    [70_001, 8],
+    [60_000, 8],
+    [2, 8],
+    [7, 4],
+    [0, 4],
+    [80_000, 8],
+    [1, 8],
+  );
   const bytes = Uint8Array.from([...numbers, ...votersBytes]);
   expect(encodeState(state)).toEqual(bytes);
   expect(decodeState(bytes)).toEqual(state);

@@ -1,7 +1,15 @@
 // Which registrations reveal an older copy of a data directory, and what happens to its replicas.
 
 import type { BrokerRegistration } from "@varve/api";
-import { decodeRecord, emptyImage, encodeRecord, type MetadataImage, replay, replayAll, snapshotRecords } from "@varve/metadata";
+import {
+  decodeRecord,
+  emptyImage,
+  encodeRecord,
+  type MetadataImage,
+  replay,
+  replayAll,
+  snapshotRecords,
+} from "@varve/metadata";
 import { expect, test } from "vitest";
 import { heartbeat } from "../src/decide/heartbeat.ts";
 import { registerBroker } from "../src/decide/register-broker.ts";
@@ -33,7 +41,9 @@ test.each([
   ["a crash loop that outlasted the history", [at(2_000), at(2_001)]],
   ["an older release", []],
 ])("%s keeps the broker in the ISR", (_, generations) => {
-  expect(partitionStates(register(image, { generations }))).toEqual([{ replicas: [1, 2, 3], leader: 1, leaderEpoch: 2, isr: [1, 2, 3] }]);
+  expect(partitionStates(register(image, { generations }))).toEqual([
+    { replicas: [1, 2, 3], leader: 1, leaderEpoch: 2, isr: [1, 2, 3] },
+  ]);
 });
 
 test.each([

@@ -18,5 +18,8 @@ test("an invalid record is not written and fails only its own request", async ()
   const { submission: request, response } = submission(() => ({ records: [record], response: "done" }), patient);
   expect(request.decide(clusterOf(1))).toEqual([]);
   request.respond();
-  await expect(response).rejects.toMatchObject({ code: "UNKNOWN_SERVER_ERROR", message: expect.stringContaining("leader_epoch") });
+  await expect(response).rejects.toMatchObject({
+    code: "UNKNOWN_SERVER_ERROR",
+    message: expect.stringContaining("leader_epoch"),
+  });
 });

@@ -15,5 +15,7 @@ test.each([
   ["a log that missed a deletion does not win", [{ logStart: 0, logEnd: 90 }], undefined],
   ["a log with less on disk does not win", [{ logEnd: 90, durableEnd: 49 }], undefined],
 ])("%s", (_, rivals, winner) => {
-  expect(mostComplete(own, new Map(rivals.map((rival, node) => [node, { ...own, ...rival } as LogPosition])))).toBe(winner);
+  expect(mostComplete(own, new Map(rivals.map((rival, node) => [node, { ...own, ...rival } as LogPosition])))).toBe(
+    winner,
+  );
 });

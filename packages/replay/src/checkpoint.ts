@@ -42,7 +42,11 @@ const formatVersion = 1;
 const newline = 10;
 
 /** Writes the next checkpoint beside the current one, which stays in force. */
-export async function stageCheckpoint(varve: Varve, directory: Directory, { step, ...rest }: Checkpoint): Promise<void> {
+export async function stageCheckpoint(
+  varve: Varve,
+  directory: Directory,
+  { step, ...rest }: Checkpoint,
+): Promise<void> {
   const chunks = step.chunks.map((chunk) => ({ length: chunk.length, crc: varve.raw.ports.compression.crc32c(chunk) }));
   const header = JSON.stringify({ version: formatVersion, ...rest, target: step.state, chunks } satisfies Header);
   const file = await openOrCreate(directory, temporaryName);
@@ -66,7 +70,11 @@ export async function commitCheckpoint(directory: Directory): Promise<void> {
 }
 
 /** @param path names the directory in errors. @throws {ReplayError} "stale" if it is unusable. */
-export async function loadCheckpoint(varve: Varve, directory: Directory, path: string): Promise<Checkpoint | undefined> {
+export async function loadCheckpoint(
+  varve: Varve,
+  directory: Directory,
+  path: string,
+): Promise<Checkpoint | undefined> {
   const file = await openExisting(directory, fileName, "read");
   if (file === undefined) return undefined;
   const bytes = new Uint8Array(file.size);

@@ -34,7 +34,11 @@ export function createContext(varve: Varve, { signal }: ReplayOptions): Context 
 }
 
 /** @returns undefined if the file does not exist. */
-export async function openExisting(directory: Directory, name: string, mode: "read" | "write"): Promise<DiskFile | undefined> {
+export async function openExisting(
+  directory: Directory,
+  name: string,
+  mode: "read" | "write",
+): Promise<DiskFile | undefined> {
   try {
     return await directory.open(name, mode);
   } catch (error) {
@@ -49,7 +53,8 @@ export async function openOrCreate(directory: Directory, name: string): Promise<
 
 /** Writes to the page cache directly; `file.write` would visit the thread pool for every piece. */
 export function writeAt(file: DiskFile, bytes: Uint8Array, position: number): void {
-  for (let at = 0; at < bytes.length; at += syncWriteBytesMax) file.writeSync(bytes.subarray(at, at + syncWriteBytesMax), position + at);
+  for (let at = 0; at < bytes.length; at += syncWriteBytesMax)
+    file.writeSync(bytes.subarray(at, at + syncWriteBytesMax), position + at);
 }
 
 /** Runs `work` with a signal that also aborts, with `timeoutError()`, after `timeoutMs`. */

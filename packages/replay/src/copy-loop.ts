@@ -112,7 +112,8 @@ export class CopyLoop {
         this.#next[partition] = record.offset + 1;
         continue;
       }
-      if (this.#pacer !== undefined) await this.#waitUntil(this.#pacer.schedule(record.timestamp, this.#clock.monotonicMs()));
+      if (this.#pacer !== undefined)
+        await this.#waitUntil(this.#pacer.schedule(record.timestamp, this.#clock.monotonicMs()));
       const delivery = sink.add(record);
       if (delivery !== undefined) await delivery;
       counts.written += 1;
@@ -131,7 +132,8 @@ export class CopyLoop {
   async #waitUntil(dueMs: number): Promise<void> {
     const leftMs = () => dueMs - this.#clock.monotonicMs();
     if (leftMs() > 0) await this.#seal();
-    while (leftMs() > 0) await sleep(this.#clock, Math.min(Math.max(leftMs(), waitMsMin), waitMsMax), this.#replay.signal);
+    while (leftMs() > 0)
+      await sleep(this.#clock, Math.min(Math.max(leftMs(), waitMsMin), waitMsMax), this.#replay.signal);
   }
 
   async #sealIfDue(): Promise<void> {
@@ -145,7 +147,13 @@ export class CopyLoop {
   async #seal(isFinished = false): Promise<void> {
     await this.#saving;
     const { range, counts, sink, failure } = this.#options;
-    const checkpoint = { range, remaining: this.#remaining.partitions, counts: { ...counts }, isFinished, step: sink.seal() };
+    const checkpoint = {
+      range,
+      remaining: this.#remaining.partitions,
+      counts: { ...counts },
+      isFinished,
+      step: sink.seal(),
+    };
     this.#saving = this.#save(checkpoint, this.#writing);
     this.#writing = this.#saving.then(() => this.#write(checkpoint));
     this.#writing.catch((error: unknown) => failure.abort(error));
@@ -175,7 +183,8 @@ export class CopyLoop {
     await sink.write?.(checkpoint.step);
     const remaining = offsetCount(checkpoint.remaining);
     const done = offsetCount(this.#options.remaining) - remaining;
-    const timeLeftMs = done === 0 ? undefined : Math.round(((this.#clock.monotonicMs() - this.#startedMs) * remaining) / done);
+    const timeLeftMs =
+      done === 0 ? undefined : Math.round(((this.#clock.monotonicMs() - this.#startedMs) * remaining) / done);
     onProgress?.({ ...checkpoint.counts, total: offsetCount(range.partitions), remaining, timeLeftMs });
   }
 }

@@ -44,16 +44,21 @@ export async function compileFilter(expression: string, recordBytesMax?: number)
   const environment = await sharedEnvironment;
   const { error, type } = environment.check(expression);
   if (error !== undefined) {
-    const hint = error.code === "unknown_variable" ? `\nA filter can use ${Object.keys(variableTypes).join(", ")}.` : "";
+    const hint =
+      error.code === "unknown_variable" ? `\nA filter can use ${Object.keys(variableTypes).join(", ")}.` : "";
     throw new ClusterError("INVALID_CONFIG", `invalid filter: ${error.message.replace("\n\n", "\n")}${hint}`);
   }
   if (type !== "bool" && type !== "dyn") {
-    throw new ClusterError("INVALID_CONFIG", `invalid filter: ${expression} has type ${type}; a filter must be true or false`);
+    throw new ClusterError(
+      "INVALID_CONFIG",
+      `invalid filter: ${expression} has type ${type}; a filter must be true or false`,
+    );
   }
   let evaluate = environment.parse(expression);
   if (methodCalls(evaluate.ast, "matches").length > 0) evaluate = await parseWithRe2(environment, expression);
   // The library's own functions change all of Unicode, and cannot be replaced.
-  for (const name of asciiFunctions.keys()) for (const call of methodCalls(evaluate.ast, name)) call.args[0] = `${name}Only`;
+  for (const name of asciiFunctions.keys())
+    for (const call of methodCalls(evaluate.ast, name)) call.args[0] = `${name}Only`;
   const failures: FilterFailures = { notJson: 0, missingField: 0, otherError: 0 };
   let first: string | undefined;
   return {
@@ -75,7 +80,11 @@ export async function compileFilter(expression: string, recordBytesMax?: number)
     },
     warning() {
       if (first === undefined) return undefined;
-      const counts = { "not JSON": failures.notJson, "missing a field": failures.missingField, "with another error": failures.otherError };
+      const counts = {
+        "not JSON": failures.notJson,
+        "missing a field": failures.missingField,
+        "with another error": failures.otherError,
+      };
       const parts = Object.entries(counts).flatMap(([cause, count]) => (count === 0 ? [] : `${count} ${cause}`));
       return `the filter skipped records that it could not evaluate: ${parts.join(", ")} (first at ${first})`;
     },
@@ -98,7 +107,8 @@ async function loadEnvironment(): Promise<Environment> {
     }
   }
   // The library orders numbers of different types, but tests their equality only if one is `dyn`.
-  for (const operands of ["double == int", "double == uint", "int == uint"]) environment.registerOperator(operands, isSameNumber);
+  for (const operands of ["double == int", "double == uint", "int == uint"])
+    environment.registerOperator(operands, isSameNumber);
   for (const [name, convert] of asciiFunctions) environment.registerFunction(`string.${name}Only(): string`, convert);
   return environment;
 }
@@ -110,8 +120,14 @@ function isSameNumber(left: number | bigint, right: number | bigint): boolean {
 
 const nonAscii = /[^\0-\x7f]/;
 const asciiFunctions: ReadonlyMap<string, (text: string) => string> = new Map([
-  ["lowerAscii", (text: string) => (nonAscii.test(text) ? text.replace(/[A-Z]+/g, (run) => run.toLowerCase()) : text.toLowerCase())],
-  ["upperAscii", (text: string) => (nonAscii.test(text) ? text.replace(/[a-z]+/g, (run) => run.toUpperCase()) : text.toUpperCase())],
+  [
+    "lowerAscii",
+    (text: string) => (nonAscii.test(text) ? text.replace(/[A-Z]+/g, (run) => run.toLowerCase()) : text.toLowerCase()),
+  ],
+  [
+    "upperAscii",
+    (text: string) => (nonAscii.test(text) ? text.replace(/[a-z]+/g, (run) => run.toUpperCase()) : text.toUpperCase()),
+  ],
 ]);
 
 const arithmetic: Readonly<Record<string, (left: number, right: number) => number>> = {
@@ -194,6 +210,8 @@ function parseExactly(text: string): unknown {
   });
   return JSON.parse(replaced, (_key, value: unknown) => {
     if (typeof value === "number") return largeNumbers.get(value) ?? value;
-    return typeof value === "object" && value !== null && Object.hasOwn(value, "constructor") ? new Map(Object.entries(value)) : value;
+    return typeof value === "object" && value !== null && Object.hasOwn(value, "constructor")
+      ? new Map(Object.entries(value))
+      : value;
   });
 }

@@ -37,7 +37,8 @@ export async function planReplay(varve: Varve, spec: ReplaySpec, options: Replay
 export async function prepare(replay: Replay): Promise<Prepared> {
   const { spec, target, statePath } = replay;
   const saved = spec.restart ? undefined : await findCheckpoint(replay);
-  const range = saved?.range ?? (await resolveRange(replay, spec, replay.source, replay.varve.raw.ports.clock.wallMs()));
+  const range =
+    saved?.range ?? (await resolveRange(replay, spec, replay.source, replay.varve.raw.ports.clock.wallMs()));
   const remaining = saved?.remaining ?? range.partitions;
   const readable = await withoutExpired(replay, { ...range, partitions: remaining }, spec.skipExpired);
   const expired = offsetCount(remaining) - offsetCount(readable.partitions);

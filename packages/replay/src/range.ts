@@ -46,7 +46,10 @@ export async function resolveRange(
 ): Promise<TopicRange> {
   const { topic, isolation = "read-committed" } = selection;
   if (isolation !== "read-committed" && isolation !== "read-uncommitted") {
-    throw new ReplayError("invalid", `isolation must be "read-committed" or "read-uncommitted", not ${JSON.stringify(isolation)}`);
+    throw new ReplayError(
+      "invalid",
+      `isolation must be "read-committed" or "read-uncommitted", not ${JSON.stringify(isolation)}`,
+    );
   }
   const partitions = selectPartitions(selection, description);
   const from = absolute("from", selection.from ?? "earliest", nowMs);
@@ -56,7 +59,10 @@ export async function resolveRange(
   const log = { topic, partitions, starts, ends };
   const [froms, untils] = [await locate(context, log, from), await locate(context, log, until)];
   if (froms.every((offset, at) => offset > ends[at]!)) {
-    throw new ReplayError("invalid", `the range starts at offset ${Math.min(...froms)}, but ${topic} ends at offset ${Math.max(...ends)}`);
+    throw new ReplayError(
+      "invalid",
+      `the range starts at offset ${Math.min(...froms)}, but ${topic} ends at offset ${Math.max(...ends)}`,
+    );
   }
   const ranges = partitions.map((partition, at) => {
     const end = Math.min(untils[at]!, ends[at]!);
@@ -68,14 +74,24 @@ export async function resolveRange(
     throw new ReplayError("invalid", "the range ends before it starts; are from and until swapped?");
   }
   if (isEmpty && timeOf(from) > nowMs) throw new ReplayError("invalid", "the range starts in the future");
-  return { topic, topicId: description.topicId, partitionCount: description.partitions.length, partitions: ranges, isolation };
+  return {
+    topic,
+    topicId: description.topicId,
+    partitionCount: description.partitions.length,
+    partitions: ranges,
+    isolation,
+  };
 }
 
 /**
  * Moves each partition's start past what retention has deleted.
  * @throws {ReplayError} "expired" if that skips anything and `maySkip` is not set.
  */
-export async function withoutExpired(context: Context, range: TopicRange, maySkip: boolean | undefined): Promise<TopicRange> {
+export async function withoutExpired(
+  context: Context,
+  range: TopicRange,
+  maySkip: boolean | undefined,
+): Promise<TopicRange> {
   const starts = await logBounds(
     context,
     range.topic,
@@ -98,7 +114,8 @@ function selectPartitions({ topic, partitions }: Selection, description: TopicDe
   if (partitions === undefined) return all;
   if (partitions.length === 0) throw new ReplayError("invalid", "the list of partitions is empty");
   const unknown = partitions.find((partition) => !all.includes(partition));
-  if (unknown !== undefined) throw new ReplayError("invalid", `${topic} has partitions 0 to ${all.length - 1}, not ${unknown}`);
+  if (unknown !== undefined)
+    throw new ReplayError("invalid", `${topic} has partitions 0 to ${all.length - 1}, not ${unknown}`);
   return all.filter((partition) => partitions.includes(partition));
 }
 
@@ -141,7 +158,8 @@ async function locate(
     return ends.map((end, at) => Math.min(found[at]!.offset ?? end, end));
   }
   const commits = await varve.admin.groups.offsets(bound.group, { topics: [topic], signal });
-  if (commits.length === 0) throw new ReplayError("not-found", `group ${bound.group} has no committed offsets for ${topic}`);
+  if (commits.length === 0)
+    throw new ReplayError("not-found", `group ${bound.group} has no committed offsets for ${topic}`);
   const committed = new Map(commits.map(({ partition, offset }) => [partition, offset]));
   // A live group may have moved past the ends that were read a moment ago.
   return partitions.map((partition, at) => Math.min(committed.get(partition) ?? starts[at]!, ends[at]!));

@@ -22,7 +22,11 @@ interface FetchedSlice extends Slice {
 /** The merge holds one fetch per partition; together they stay near this size. */
 const mergeBytes = 16 * 1024 * 1024;
 
-export async function* readRange(context: Context, range: TopicRange, partitionMaxBytes?: number): AsyncGenerator<FetchedSlice> {
+export async function* readRange(
+  context: Context,
+  range: TopicRange,
+  partitionMaxBytes?: number,
+): AsyncGenerator<FetchedSlice> {
   const ends = endsOf(range);
   if (ends.size === 0) return;
   await using consumer = consume(context, range, partitionMaxBytes);
@@ -43,7 +47,11 @@ export async function* readByTimestamp(context: Context, range: TopicRange): Asy
   function* advance(slice: Slice, rest: Iterator<ConsumerRecord>): Generator<Slice> {
     const { done, value: record } = rest.next();
     if (!done && record.offset < slice.nextOffset) {
-      heads.splice(heads.findLastIndex((head) => head.record.timestamp >= record.timestamp) + 1, 0, { record, rest, slice });
+      heads.splice(heads.findLastIndex((head) => head.record.timestamp >= record.timestamp) + 1, 0, {
+        record,
+        rest,
+        slice,
+      });
       return;
     }
     if (ends.has(slice.partition)) {
@@ -74,10 +82,16 @@ export function* batchesOfProducer(bytes: Uint8Array, producerId: number): Gener
 
 /** End offsets of the partitions that have something to read. */
 function endsOf({ partitions }: TopicRange): Map<number, number> {
-  return new Map(partitions.filter(({ from, until }) => from < until).map(({ partition, until }) => [partition, until]));
+  return new Map(
+    partitions.filter(({ from, until }) => from < until).map(({ partition, until }) => [partition, until]),
+  );
 }
 
-function consume({ varve }: Context, { topic, partitions, isolation }: TopicRange, partitionMaxBytes?: number): Consumer {
+function consume(
+  { varve }: Context,
+  { topic, partitions, isolation }: TopicRange,
+  partitionMaxBytes?: number,
+): Consumer {
   const assignments = partitions.flatMap(({ partition, from, until }) =>
     from < until ? { topic, partition, from: { offset: from } } : [],
   );
@@ -93,10 +107,16 @@ async function checkTopicId(context: Context, range: TopicRange, consumer: Consu
 }
 
 /** Takes the next fetch, and removes its partition from `ends` if that completes it. */
-async function take(context: Context, range: TopicRange, consumer: Consumer, ends: Map<number, number>): Promise<FetchedSlice> {
+async function take(
+  context: Context,
+  range: TopicRange,
+  consumer: Consumer,
+  ends: Map<number, number>,
+): Promise<FetchedSlice> {
   for (;;) {
     const records = await unlessStalled(context, range, (signal) => consumer.take({ signal }));
-    if (records === undefined) throw new ClusterError("INVALID_REQUEST", `the client was closed while reading ${range.topic}`);
+    if (records === undefined)
+      throw new ClusterError("INVALID_REQUEST", `the client was closed while reading ${range.topic}`);
     const { partition } = records;
     const end = ends.get(partition);
     if (end === undefined) continue;
@@ -108,8 +128,13 @@ async function take(context: Context, range: TopicRange, consumer: Consumer, end
   }
 }
 
-function unlessStalled<T>(context: Context, { topic }: TopicRange, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+function unlessStalled<T>(
+  context: Context,
+  { topic }: TopicRange,
+  work: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
   const { requestTimeoutMs } = context.varve.raw;
-  const stalled = () => new ClusterError("REQUEST_TIMED_OUT", `no records of ${topic} arrived for ${requestTimeoutMs} ms`);
+  const stalled = () =>
+    new ClusterError("REQUEST_TIMED_OUT", `no records of ${topic} arrived for ${requestTimeoutMs} ms`);
   return withTimeout(context, requestTimeoutMs, stalled, work);
 }

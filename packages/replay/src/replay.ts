@@ -41,7 +41,8 @@ export async function identifyReplay(context: Context, spec: ReplaySpec, options
   // The default adds nothing, so that checkpoints written without this option are still found.
   if (spec.isolation !== undefined && spec.isolation !== "read-committed") identity.push(spec.isolation);
   const id = new Hash().text(JSON.stringify(identity)).value.toString(16);
-  const statePath = stateDirectory === undefined || "output" in spec.to ? undefined : `${stateDirectory}/${topic.slice(0, 100)}-${id}`;
+  const statePath =
+    stateDirectory === undefined || "output" in spec.to ? undefined : `${stateDirectory}/${topic.slice(0, 100)}-${id}`;
   return { ...context, spec, ports, source, filter, target, statePath };
 }
 
@@ -49,7 +50,13 @@ export async function identifyReplay(context: Context, spec: ReplaySpec, options
  * A finished replay whose source or target has been deleted counts as never run.
  * @throws {ReplayError} "stale" for an unfinished one.
  */
-export async function findCheckpoint({ varve, ports, statePath, source, target }: Replay): Promise<Checkpoint | undefined> {
+export async function findCheckpoint({
+  varve,
+  ports,
+  statePath,
+  source,
+  target,
+}: Replay): Promise<Checkpoint | undefined> {
   if (statePath === undefined) return undefined;
   const directory = ports.findDirectory(statePath);
   const saved = directory && (await loadCheckpoint(varve, directory, statePath));
@@ -57,10 +64,18 @@ export async function findCheckpoint({ varve, ports, statePath, source, target }
   const isSourceGone = saved.range.topicId !== source.topicId;
   if (!isSourceGone && !(await target.isGone?.(saved.step))) return saved;
   if (saved.isFinished) return undefined;
-  throw new ReplayError("stale", `${isSourceGone ? `topic ${source.name}` : target.label} was deleted after this replay started`);
+  throw new ReplayError(
+    "stale",
+    `${isSourceGone ? `topic ${source.name}` : target.label} was deleted after this replay started`,
+  );
 }
 
-function createTarget(context: Context, ports: ReplayPorts, { to, stateDirectory }: ReplaySpec, source: TopicDescription): Target {
+function createTarget(
+  context: Context,
+  ports: ReplayPorts,
+  { to, stateDirectory }: ReplaySpec,
+  source: TopicDescription,
+): Target {
   if (["topic", "file", "output", "url", "handler"].filter((kind) => kind in Object(to)).length !== 1) {
     throw new ReplayError("invalid", "to must be one of { topic }, { file }, { output }, { url } or { handler }");
   }

@@ -54,7 +54,15 @@ export async function runReplay(varve: Varve, spec: ReplaySpec, options: RunOpti
     const sink = await target.open(range, saved?.step);
     await using _close = { [Symbol.asyncDispose]: async () => sink.close?.() };
     const remaining = saved?.remaining ?? range.partitions;
-    await new CopyLoop(replay, { range, remaining, counts, sink, directory, failure, onProgress: options.onProgress }).run();
+    await new CopyLoop(replay, {
+      range,
+      remaining,
+      counts,
+      sink,
+      directory,
+      failure,
+      onProgress: options.onProgress,
+    }).run();
   }
   return { ...counts, plan, filterFailures: filter?.failures, filterWarning: filter?.warning() };
 }

@@ -36,7 +36,8 @@ export async function verifyReplay(
     const kept = await withoutExpired(replay, range, true);
     const expired = offsetCount(range.partitions) - offsetCount(kept.partitions);
     if (expired > 0) notes.push(`${expired} offsets of ${range.topic} have been deleted and could not be compared.`);
-    if (isCompacted(await readConfig(replay, range.topic))) notes.push(`${range.topic} is compacted and may have dropped records since.`);
+    if (isCompacted(await readConfig(replay, range.topic)))
+      notes.push(`${range.topic} is compacted and may have dropped records since.`);
     return kept;
   };
   const { topicId, producerId, partitions: states } = saved.step.state as TopicState;
@@ -44,8 +45,17 @@ export async function verifyReplay(
   const partitions = states.map(({ start }, partition) => ({ partition, from: start, until: ends[partition]! }));
   const source = { range: await readable(saved.range), filter: replay.filter };
   // The replay's records are in no transaction, but may lie behind another writer's open one.
-  const written: TopicRange = { topic, topicId, partitionCount: states.length, partitions, isolation: "read-uncommitted" };
+  const written: TopicRange = {
+    topic,
+    topicId,
+    partitionCount: states.length,
+    partitions,
+    isolation: "read-uncommitted",
+  };
   const target = { range: await readable(written), producerId };
-  const report = await compare(replay, source, target, { ...options, timestamps: config["message.timestamp.type"] === "CreateTime" });
+  const report = await compare(replay, source, target, {
+    ...options,
+    timestamps: config["message.timestamp.type"] === "CreateTime",
+  });
   return { ...report, notes: [...notes, ...report.notes] };
 }

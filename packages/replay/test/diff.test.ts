@@ -42,17 +42,25 @@ test("headers and null values always count, timestamps on request", () =>
   onStage(async ({ varve, cluster, create }) => {
     await create("one", [{ key: "a", value: null }, { value: "1" }, { value: "2" }], { partitions: 1 });
     await cluster.pass(10);
-    await create("other", [{ key: "a", value: "" }, { value: "1", headers: { h: "" } }, { value: "2" }], { partitions: 1 });
-    const diff = (timestamps: boolean) => diffTopics(varve, { topic: "one" }, { topic: "other" }, { timestamps, limit: 1 });
+    await create("other", [{ key: "a", value: "" }, { value: "1", headers: { h: "" } }, { value: "2" }], {
+      partitions: 1,
+    });
+    const diff = (timestamps: boolean) =>
+      diffTopics(varve, { topic: "one" }, { topic: "other" }, { timestamps, limit: 1 });
     const first = { partition: 0, offset: 0 };
-    expect(await diff(false)).toMatchObject({ changed: 2, differences: [{ kind: "changed", key: "a", source: first, target: first }] });
+    expect(await diff(false)).toMatchObject({
+      changed: 2,
+      differences: [{ kind: "changed", key: "a", source: first, target: first }],
+    });
     expect(await diff(true)).toMatchObject({ changed: 3 });
   }));
 
 test("topics with different partition counts are compared without order", () =>
   onStage(async ({ varve, create }) => {
     await create("one", orders(140));
-    await create("other", [...orders(140).with(9, { key: "c2", value: "new" }).slice(1), { value: "extra" }], { partitions: 5 });
+    await create("other", [...orders(140).with(9, { key: "c2", value: "new" }).slice(1), { value: "extra" }], {
+      partitions: 5,
+    });
     for (const window of [5, 45, 1_000]) {
       const report = await diffTopics(varve, { topic: "one" }, { topic: "other" }, { window });
       expect(report).toMatchObject({ missing: 1, extra: 1, changed: 1, reordered: 0, orderChecked: false });

@@ -8,7 +8,13 @@ const bytes = (text: string) => new TextEncoder().encode(text);
 
 function record(value: string | null): RecordView {
   const headers = ["a", "b"].map((tenant) => ({ key: "tenant", value: bytes(tenant) }));
-  return { offset: 7, timestamp: 1_000, key: bytes("c42"), value: value === null ? null : bytes(value), headers: () => headers };
+  return {
+    offset: 7,
+    timestamp: 1_000,
+    key: bytes("c42"),
+    value: value === null ? null : bytes(value),
+    headers: () => headers,
+  };
 }
 
 test.each([
@@ -19,7 +25,11 @@ test.each([
   ["double(value.n) == 7 && 7 == double(value.n) && double(value.n) != 8 && uint(value.n) == 7", '{"n":"7"}', true],
   ["double(value.n) == 7 || int(value.n) == 7.5", '{"n":7.5}', false],
   ["!(value.n in value.list) && 2 in value.list && value.m in value.list", '{"n":1,"m":2,"list":[0,"1",true,2]}', true],
-  ['text.upperAscii() == "MüLLER ß" && "MÜLLER".lowerAscii() == "mÜller" && key.upperAscii() == "C42"', "Müller ß", true],
+  [
+    'text.upperAscii() == "MüLLER ß" && "MÜLLER".lowerAscii() == "mÜller" && key.upperAscii() == "C42"',
+    "Müller ß",
+    true,
+  ],
   ['value.exists(name, name.upperAscii().matches("^Mü"))', '["mü"]', true],
   ["value.id == 9007199254740993", '{"id":9007199254740993}', true],
   ["value.id == 9007199254740992", '{"id":9007199254740993}', false],
@@ -44,7 +54,8 @@ test.each([
 
 test("records that cannot be evaluated do not match and are counted by cause", async () => {
   const filter = await compileFilter("value.total > 100");
-  for (const value of ["{}", null, "plain", "", '{"total":"many"}']) expect(filter.matches(0, record(value))).toBe(false);
+  for (const value of ["{}", null, "plain", "", '{"total":"many"}'])
+    expect(filter.matches(0, record(value))).toBe(false);
   expect(filter.failures).toEqual({ notJson: 2, missingField: 2, otherError: 1 });
   expect(filter.warning()).toMatch(/2 not JSON, 2 missing a field.*partition 0 offset 7: No such key: total/);
 });

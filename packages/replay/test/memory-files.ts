@@ -35,11 +35,14 @@ export class MemoryFiles implements ReplayPorts {
     return {
       open: async (name, mode) => {
         const path = `${root}/${name}`;
-        if (mode === "create") await this.#change(() => this.files.set(path, { bytes: Buffer.alloc(0), synced: Buffer.alloc(0) }));
+        if (mode === "create")
+          await this.#change(() => this.files.set(path, { bytes: Buffer.alloc(0), synced: Buffer.alloc(0) }));
         return this.#open(path);
       },
       rename: (from, to) =>
-        this.#change(() => this.files.set(`${root}/${to}`, this.files.get(`${root}/${from}`)!).delete(`${root}/${from}`)),
+        this.#change(() =>
+          this.files.set(`${root}/${to}`, this.files.get(`${root}/${from}`)!).delete(`${root}/${from}`),
+        ),
       syncDirectory: () =>
         this.#change(() => {
           for (const path of this.#syncedNames.keys()) if (path.startsWith(root)) this.#syncedNames.delete(path);

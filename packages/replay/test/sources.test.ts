@@ -14,7 +14,9 @@ test("a replay from or until a live group's position leaves the group as it was"
     expect(await replay({ from: { group: "billing" } })).toMatchObject({ written: 9 });
     expect(await replay({ until: { group: "billing" } })).toMatchObject({ written: 1 });
     expect(await group()).toEqual(before);
-    await expect(replay({ from: { group: "biling" } })).rejects.toThrow("group biling has no committed offsets for orders");
+    await expect(replay({ from: { group: "biling" } })).rejects.toThrow(
+      "group biling has no committed offsets for orders",
+    );
   }));
 
 test.each([undefined, 1_000])("a compacted source is replayed across its gaps at speed %s", (speed) =>
@@ -50,9 +52,13 @@ test("a replay copies committed records as plain ones, and verifies behind the t
       await tx.send("copy", orders(1));
       expect(await replay()).toMatchObject({ written: 3, plan: { total: 7 } });
       expect(await verifyReplay(varve, defaultSpec, { ports })).toMatchObject({ equal: true });
-      expect(await replay({ isolation: "read-uncommitted", to: { topic: "everything" } })).toMatchObject({ written: 6 });
+      expect(await replay({ isolation: "read-uncommitted", to: { topic: "everything" } })).toMatchObject({
+        written: 6,
+      });
       expect(await read("everything")).toHaveLength(6);
-      expect(await diffTopics(varve, { topic: "orders", isolation: "read-uncommitted" }, { topic: "everything" })).toMatchObject({
+      expect(
+        await diffTopics(varve, { topic: "orders", isolation: "read-uncommitted" }, { topic: "everything" }),
+      ).toMatchObject({
         equal: true,
       });
       expect(await diffTopics(varve, { topic: "orders" }, { topic: "everything" })).toMatchObject({ equal: false });

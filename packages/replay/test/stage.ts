@@ -50,7 +50,9 @@ export async function onStage(body: (stage: Stage) => Promise<void>, options: Cl
     async interrupt(spec) {
       const stop = new AbortController();
       const onProgress = ({ written }: { written: number }) => written >= 3 && stop.abort(new Error("interrupted"));
-      await expect(stage.replay({ rate: 10, ...spec }, { signal: stop.signal, onProgress })).rejects.toThrow("interrupted");
+      await expect(stage.replay({ rate: 10, ...spec }, { signal: stop.signal, onProgress })).rejects.toThrow(
+        "interrupted",
+      );
     },
   };
   await cluster.run(body(stage));
@@ -58,5 +60,11 @@ export async function onStage(body: (stage: Stage) => Promise<void>, options: Cl
 
 function describeRecord({ partition, timestamp, key, value, headers }: ConsumerRecord): string {
   const text = (bytes: Uint8Array | null) => bytes && Buffer.from(bytes).toString("latin1");
-  return JSON.stringify([partition, timestamp, text(key), text(value), headers.map((header) => [header.key, text(header.value)])]);
+  return JSON.stringify([
+    partition,
+    timestamp,
+    text(key),
+    text(value),
+    headers.map((header) => [header.key, text(header.value)]),
+  ]);
 }

@@ -41,7 +41,11 @@ test("original timing merges partitions by timestamp, across fetches", () =>
     const seconds = [0, 1, 2, 10, 11, 30, 31, 50];
     await create(
       "orders",
-      seconds.map((second) => ({ partition: second % 2, timestamp: startMs + second * 1000, value: "x".repeat(600_000) })),
+      seconds.map((second) => ({
+        partition: second % 2,
+        timestamp: startMs + second * 1000,
+        value: "x".repeat(600_000),
+      })),
     );
     const times: number[] = [];
     await replay({ speed: 10, to: { name: "timer", handler: () => times.push(clock.monotonicMs()) } });
@@ -74,7 +78,9 @@ test("HTTP retries timeouts, 429 and 5xx, and stops at other statuses or the las
     };
     const spec = { to: { url, attempts: 3, timeoutMs: 500 } };
     for (const failure of ["400 (attempt 1)", "302 (attempt 1)", "503 (attempt 3)"]) {
-      await expect(replay(spec)).rejects.toThrow(`offset 1 of orders-0: POST http://127.0.0.1/orders failed: status ${failure}`);
+      await expect(replay(spec)).rejects.toThrow(
+        `offset 1 of orders-0: POST http://127.0.0.1/orders failed: status ${failure}`,
+      );
     }
     await replay(spec);
     expect(requests.map(({ offset }) => offset).join("")).toBe("000111111");
@@ -103,19 +109,21 @@ test("record keys and headers cannot set HTTP headers, and credentials are not c
 test.for([
   { readsSignal: true, expected: [0, 1, 1, 2] },
   { readsSignal: false, expected: [0, 1, 2] },
-])("a handler that returns after an abort repeats its record only if it read the signal: %o", ({ readsSignal, expected }) =>
-  onStage(async ({ create, replay }) => {
-    await create("orders", orders(3), { partitions: 1 });
-    const stop = new AbortController();
-    const seen: number[] = [];
-    const handler: Handler = ({ offset }, context) => {
-      if (seen.push(offset) !== 2) return;
-      stop.abort(new Error("deploy"));
-      if (readsSignal) expect(context.signal.aborted).toBe(true);
-    };
-    const spec = { to: { handler, name: "billing" } };
-    await expect(replay(spec, { signal: stop.signal })).rejects.toThrow("deploy");
-    await replay(spec);
-    expect(seen).toEqual(expected);
-  }),
+])(
+  "a handler that returns after an abort repeats its record only if it read the signal: %o",
+  ({ readsSignal, expected }) =>
+    onStage(async ({ create, replay }) => {
+      await create("orders", orders(3), { partitions: 1 });
+      const stop = new AbortController();
+      const seen: number[] = [];
+      const handler: Handler = ({ offset }, context) => {
+        if (seen.push(offset) !== 2) return;
+        stop.abort(new Error("deploy"));
+        if (readsSignal) expect(context.signal.aborted).toBe(true);
+      };
+      const spec = { to: { handler, name: "billing" } };
+      await expect(replay(spec, { signal: stop.signal })).rejects.toThrow("deploy");
+      await replay(spec);
+      expect(seen).toEqual(expected);
+    }),
 );

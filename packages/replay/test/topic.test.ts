@@ -20,11 +20,15 @@ test("a missing target is created like the source and gets identical records", (
       },
       { value: Uint8Array.of(0xff, 0) },
     ];
-    await create("orders", [...orders(30), ...unusual], { config: { "retention.ms": -1, "message.timestamp.type": "LogAppendTime" } });
+    await create("orders", [...orders(30), ...unusual], {
+      config: { "retention.ms": -1, "message.timestamp.type": "LogAppendTime" },
+    });
     await cluster.pass(1_000);
     expect(await replay()).toMatchObject({ written: 33, plan: { status: "new", guarantee: "exactly once" } });
     expect(await read("copy")).toEqual(await read("orders"));
-    expect(await varve.admin.describeConfigs("copy")).toContainEqual(expect.objectContaining({ key: "retention.ms", value: "-1" }));
+    expect(await varve.admin.describeConfigs("copy")).toContainEqual(
+      expect.objectContaining({ key: "retention.ms", value: "-1" }),
+    );
   }));
 
 test("a rerun resumes the frozen range, then does nothing until it is restarted", () =>
@@ -63,14 +67,19 @@ test("a target with another partition count is partitioned by key, in order per 
     const records = await recordsOf(varve, "copy");
     for (const { partition, key } of records) expect(partition).toBe(partitionOfKey(key!, 5));
     for (const [key, same] of Map.groupBy(records, (record) => record.keyText())) {
-      expect(same.map((record) => ({ key, value: record.text() }))).toEqual(orders(70).filter((order) => order.key === key));
+      expect(same.map((record) => ({ key, value: record.text() }))).toEqual(
+        orders(70).filter((order) => order.key === key),
+      );
     }
     expect(await verifyReplay(varve, defaultSpec, { ports })).toMatchObject({ equal: true, targetRecords: 70 });
   }));
 
 test("an oversized record is compressed, or stops the replay without leaving a hole", () =>
   onStage(async ({ varve, create, read, replay }) => {
-    await create("orders", [...orders(500), { value: "a".repeat(9_000) }], { partitions: 1, config: { "max.message.bytes": 5_242_880 } });
+    await create("orders", [...orders(500), { value: "a".repeat(9_000) }], {
+      partitions: 1,
+      config: { "max.message.bytes": 5_242_880 },
+    });
     await varve.producer({ batchBytesMax: 5_242_880 }).send("orders", { value: randomBytes(4_500_000) });
     await varve.send("orders", orders(5));
     await create("copy", [], { partitions: 1, config: { "max.message.bytes": 1_000 } });
@@ -137,7 +146,9 @@ test("a plan, a bad range and a bad filter change nothing", () =>
     for (const [spec, message] of cases) await expect(replay(spec)).rejects.toThrow(message);
     const spec = { ...defaultSpec, from: { offset: 5 }, until: { offset: 99 } };
     expect(await planReplay(varve, spec, { ports })).toMatchObject({ total: 15, partitions: [{ from: 5, until: 20 }] });
-    expect(await planReplay(varve, { ...spec, stateDirectory: undefined })).toMatchObject({ guarantee: "at least once" });
+    expect(await planReplay(varve, { ...spec, stateDirectory: undefined })).toMatchObject({
+      guarantee: "at least once",
+    });
     expect(await varve.admin.listTopics()).toMatchObject([{ name: "orders" }]);
     expect([...ports.directories]).toEqual([]);
   }));

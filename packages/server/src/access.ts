@@ -22,7 +22,13 @@ export function createAccessControl(config: ServerConfig, ports: ServerPorts): A
   if (security?.tls !== undefined && !config["tls.required"])
     logger.warn("tls.required is false: plaintext clients and nodes are accepted");
   const auditLogger = security?.auditLogger ?? logger;
-  return new AccessControl({ ...ports, config, hashing: hashingOf(ports), auditLogger, verifyToken: security?.verifyToken });
+  return new AccessControl({
+    ...ports,
+    config,
+    hashing: hashingOf(ports),
+    auditLogger,
+    verifyToken: security?.verifyToken,
+  });
 }
 
 /** Returns a listener for committed images. */

@@ -24,7 +24,9 @@ export function advertisedAddresses(
   const resolve = (key: "advertised.listener" | "advertised.kafka.listener", fallback: readonly string[]) =>
     (config[key].length === 0 ? fallback : config[key]).map((address) => {
       if (!isWildcard(hostOf(address) ?? "")) return address;
-      const advertised = isLoopback(hostOf(clusterAddress) ?? "localhost") ? address : replaceWildcard(address, clusterAddress);
+      const advertised = isLoopback(hostOf(clusterAddress) ?? "localhost")
+        ? address
+        : replaceWildcard(address, clusterAddress);
       logger.warn(`remote clients cannot dial a wildcard address; set ${key}`, { address, advertised });
       return advertised;
     });

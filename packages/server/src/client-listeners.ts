@@ -29,15 +29,32 @@ interface Served {
 }
 
 /** @throws if an address cannot be bound; nothing is left open then. */
-export async function listenForClients(config: ServerConfig, ports: ServerPorts, served: Served): Promise<ClientListeners> {
+export async function listenForClients(
+  config: ServerConfig,
+  ports: ServerPorts,
+  served: Served,
+): Promise<ClientListeners> {
   const { health, loadGateway } = served;
   const { clock, logger, metrics } = ports;
   const pool = requestPool(config["memory.pool.bytes"]);
-  const [endpoint, ...additionalEndpoints] = config.listener.map((address, at) => endpointOf(address, at, ports, served));
+  const [endpoint, ...additionalEndpoints] = config.listener.map((address, at) =>
+    endpointOf(address, at, ports, served),
+  );
   additionalEndpoints.push(relayEndpointOf(served));
   const network = served.relay.clientNetwork(await ports.loadNetwork());
   const limits = transportLimits(config);
-  const grpc = await serveGrpc({ ...endpoint!, additionalEndpoints, network, pool, limits, health, loadGateway, clock, logger, metrics });
+  const grpc = await serveGrpc({
+    ...endpoint!,
+    additionalEndpoints,
+    network,
+    pool,
+    limits,
+    health,
+    loadGateway,
+    clock,
+    logger,
+    metrics,
+  });
   try {
     const kafka = config["kafka.listener"].length === 0 ? undefined : await listenForKafka(config, ports, served, pool);
     return {
@@ -53,7 +70,12 @@ export async function listenForClients(config: ServerConfig, ports: ServerPorts,
   }
 }
 
-async function listenForKafka(config: ServerConfig, ports: ServerPorts, served: Served, pool: MemoryPool): Promise<KafkaListener> {
+async function listenForKafka(
+  config: ServerConfig,
+  ports: ServerPorts,
+  served: Served,
+  pool: MemoryPool,
+): Promise<KafkaListener> {
   const { broker, health } = served;
   const { serveKafka } = ports.kafkaTransport ?? (await import("@varve/transport-kafka"));
   return serveKafka({
@@ -76,7 +98,11 @@ function relayEndpointOf({ broker, access }: Served) {
   const services = servicesOf(broker, relayListener);
   // The health report is for people, so it has the brokers' real addresses.
   const api = { ...services.api, describeHealth: broker.api(0).describeHealth };
-  return { address: relayListener, gatekeeper: relayGatekeeper(access.gatekeeper({ ...services, api })), tls: undefined };
+  return {
+    address: relayListener,
+    gatekeeper: relayGatekeeper(access.gatekeeper({ ...services, api })),
+    tls: undefined,
+  };
 }
 
 function servicesOf(broker: Broker, listener: ListenerId) {

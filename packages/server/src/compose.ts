@@ -120,13 +120,23 @@ async function start(
     voters.length === 0
       ? undefined
       : components.add(
-          connectPeers({ network: await ports.loadNetwork(), clock, logger, identity, tls: ports.security?.tls?.cluster }),
+          connectPeers({
+            network: await ports.loadNetwork(),
+            clock,
+            logger,
+            identity,
+            tls: ports.security?.tls?.cluster,
+          }),
           closeComponent,
         );
   let broker: Broker | undefined;
   const replicas = () => broker?.partitions() ?? [];
   const checkpoint =
-    peers && components.add(await HighWatermarkCheckpoint.open(ports, { logs, replicas, onDiskFailure: onStorageFailure }), closeComponent);
+    peers &&
+    components.add(
+      await HighWatermarkCheckpoint.open(ports, { logs, replicas, onDiskFailure: onStorageFailure }),
+      closeComponent,
+    );
   const quorum = config.roles.includes("controller")
     ? components.add(await openQuorum(ports, quorumOptions(config, voters, peers?.connect)), closeComponent)
     : undefined;
@@ -134,7 +144,12 @@ async function start(
   const controller =
     quorum &&
     components.add(
-      startController(quorum, ports, { ...controllerOptions(config, peers?.connect), clusterId, featureLevelMax, onStorageFailure }),
+      startController(quorum, ports, {
+        ...controllerOptions(config, peers?.connect),
+        clusterId,
+        featureLevelMax,
+        onStorageFailure,
+      }),
       closeComponent,
     );
   const imageListeners = [watchFeatureLevel(ports, logs), followAccess(access)];
@@ -155,7 +170,9 @@ async function start(
   const relay = new RelayEndpoint(identity);
   const clusterListener =
     peers &&
-    components.add(await listenForPeers(config, ports, identity, relay, { quorum, controller, broker }), (listener) => listener.close(0));
+    components.add(await listenForPeers(config, ports, identity, relay, { quorum, controller, broker }), (listener) =>
+      listener.close(0),
+    );
   await controller?.whenReady(signal);
   const known = controller?.image.clusterId;
   if (known !== undefined && known !== clusterId) throw foreignMetadata(clusterId, known);
@@ -164,7 +181,9 @@ async function start(
   const loadGateway = async () => (await gateways!.loadGrpc()).route;
   const listener =
     broker &&
-    components.add(await listenForClients(config, ports, { broker, access, health, relay, loadGateway }), (open) => open.drain(0));
+    components.add(await listenForClients(config, ports, { broker, access, health, relay, loadGateway }), (open) =>
+      open.drain(0),
+    );
   const gateways = broker && components.add(new Gateways(config, ports, { broker, access, relay }), closeComponent);
   const addresses = listener?.grpcAddresses ?? [];
   const kafkaAddresses = listener?.kafkaAddresses ?? [];
@@ -179,13 +198,25 @@ async function start(
   if (http !== undefined) components.add(http, closeComponent);
   for (const result of [brokerStart, httpStart]) if (result.status === "rejected") throw result.reason;
   if (broker !== undefined)
-    await createSuperUser(config, ports, broker, components.add(new AbortController(), (closing) => closing.abort()).signal);
+    await createSuperUser(
+      config,
+      ports,
+      broker,
+      components.add(new AbortController(), (closing) => closing.abort()).signal,
+    );
   health.set(true);
   if (hooks.serveGateway !== undefined) await gateways?.listen(hooks.serveGateway);
   if (broker !== undefined && kafkaAddresses.length > 0 && broker.image.featureLevel < featureLevels.namedListeners) {
-    logger.info(`Kafka clients are served once all nodes are up and the cluster reaches feature level ${featureLevels.namedListeners}`);
+    logger.info(
+      `Kafka clients are served once all nodes are up and the cluster reaches feature level ${featureLevels.namedListeners}`,
+    );
   }
-  const summary = { node: nodeId, cluster: clusterId, partitions: broker?.partitionCount ?? 0, clean: logs.startedClean };
+  const summary = {
+    node: nodeId,
+    cluster: clusterId,
+    partitions: broker?.partitionCount ?? 0,
+    clean: logs.startedClean,
+  };
   logger.info("serving", { address: addresses[0] ?? clusterAddress, ...summary });
 
   let stopping: Promise<void> | undefined;
@@ -284,7 +315,11 @@ async function listenForPeers(
   { clock, logger, metrics, loadNetwork, security }: ServerPorts,
   identity: PeerIdentity,
   relay: RelayEndpoint,
-  roles: { readonly quorum: Quorum | undefined; readonly controller: Controller | undefined; readonly broker: Broker | undefined },
+  roles: {
+    readonly quorum: Quorum | undefined;
+    readonly controller: Controller | undefined;
+    readonly broker: Broker | undefined;
+  },
 ): Promise<PeerListener> {
   const address = config["cluster.listener"];
   const api = peerApi(roles, { incarnation: identity.incarnation, featureLevels: reportedFeatureLevels(config) });
@@ -301,7 +336,12 @@ async function serveHttp(
     health,
     broker,
     access,
-  }: { readonly logs: LogStore; readonly broker: Broker | undefined; readonly health: Health; readonly access: AccessControl },
+  }: {
+    readonly logs: LogStore;
+    readonly broker: Broker | undefined;
+    readonly health: Health;
+    readonly access: AccessControl;
+  },
 ): Promise<HttpListener | undefined> {
   const address = config["http.listener"];
   if (address === "" || hooks.serveHttp === undefined) return undefined;

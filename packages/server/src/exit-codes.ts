@@ -6,7 +6,8 @@ export const exitCodes = {
   unreachable: { code: 69, about: "The listener's address is taken or cannot be bound." },
   dataDirectory: {
     code: 73,
-    about: "The data directory cannot be created or used, or belongs to another process, node, cluster or a newer version.",
+    about:
+      "The data directory cannot be created or used, or belongs to another process, node, cluster or a newer version.",
   },
   diskFailed: {
     code: 74,

@@ -14,7 +14,10 @@ export function watchFeatureLevel(
   logs: Pick<LogStore, "raiseFormat">,
 ): (image: { readonly featureLevel: number }) => void {
   let level: number = featureLevels.base;
-  metrics.gauge({ name: "varve_feature_level", help: "The cluster's feature level as this node knows it." }, () => level);
+  metrics.gauge(
+    { name: "varve_feature_level", help: "The cluster's feature level as this node knows it." },
+    () => level,
+  );
   return ({ featureLevel }) => {
     if (featureLevel <= level) return;
     level = featureLevel;

@@ -3,7 +3,10 @@
 import type { Ports } from "@varve/runtime";
 import type { Observed } from "./observed.ts";
 
-export function exportHealth({ disk, metrics }: Pick<Ports, "disk" | "metrics">, readiness: Observed["readiness"]): void {
+export function exportHealth(
+  { disk, metrics }: Pick<Ports, "disk" | "metrics">,
+  readiness: Observed["readiness"],
+): void {
   metrics.gauge({ name: "varve_ready", help: "1 while /readyz reports the node as ready." }, () =>
     readiness().every(({ problem }) => problem === undefined) ? 1 : 0,
   );
@@ -22,7 +25,10 @@ export function exportHealth({ disk, metrics }: Pick<Ports, "disk" | "metrics">,
   void measure();
   // A scrape must not wait for a stalled disk.
   metrics.gauge(
-    { name: "varve_disk_free_ratio", help: "Free share of the data directory's file system, as of the previous scrape." },
+    {
+      name: "varve_disk_free_ratio",
+      help: "Free share of the data directory's file system, as of the previous scrape.",
+    },
     () => {
       void measure();
       return freeRatio;

@@ -37,7 +37,10 @@ const readinessWindowMs = 5_000;
  * the process with the matching exit code.
  * @throws {ConfigError} if a file that a setting names is unusable; otherwise as `startServer`.
  */
-export async function startNodeServer({ config, pretty }: NodeServerOptions, signal: AbortSignal): Promise<RunningServer> {
+export async function startNodeServer(
+  { config, pretty }: NodeServerOptions,
+  signal: AbortSignal,
+): Promise<RunningServer> {
   const level = config["log.level"];
   const logger = nodeLogger({ level, descriptor: 2, pretty });
   const metrics = nodeMetrics();
@@ -51,11 +54,14 @@ export async function startNodeServer({ config, pretty }: NodeServerOptions, sig
   loopDelay.enable();
   // Samples measure the time between timers, so subtract the sampling interval.
   const percentileMs = () => Math.max(0, loopDelay.percentile(99) / 1e6 - loopDelaySampleMs);
-  metrics.gauge({ name: "varve_loop_delay_seconds", help: "Event loop delay, 99th percentile since the last scrape." }, () => {
-    const seconds = percentileMs() / 1000;
-    loopDelay.reset();
-    return seconds;
-  });
+  metrics.gauge(
+    { name: "varve_loop_delay_seconds", help: "Event loop delay, 99th percentile since the last scrape." },
+    () => {
+      const seconds = percentileMs() / 1000;
+      loopDelay.reset();
+      return seconds;
+    },
+  );
   const stalls = new LoopDelay(loopDelaySampleMs, performance.now());
   setInterval(() => stalls.sample(performance.now()), loopDelaySampleMs).unref();
   const loopDelayMs = (windowMs = readinessWindowMs) => stalls.maxMs(performance.now(), windowMs);
@@ -79,7 +85,13 @@ export async function startNodeServer({ config, pretty }: NodeServerOptions, sig
   const security = isSecured
     ? await (await import("./node/security-ports.ts")).loadSecurityPorts(config, { logger, metrics }, stopped.signal)
     : undefined;
-  const ports = nodePorts({ dataFolder: config["data.dir"], compression: nodeCompression, logger, metrics, whileStoreOpens });
+  const ports = nodePorts({
+    dataFolder: config["data.dir"],
+    compression: nodeCompression,
+    logger,
+    metrics,
+    whileStoreOpens,
+  });
   const serveGateway: ServeGateway = async (options) => (await import("@varve/gateway-http")).serveGateway(options);
   const hooks = { fatal, serveHttp, serveGateway, exposeMetrics: () => metrics.expose(), loopDelayMs };
   const server = await startServer(config, { ...ports, loadNetwork, security }, hooks, signal);

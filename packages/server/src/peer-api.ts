@@ -34,7 +34,8 @@ export function peerApi({ quorum, controller, broker }: NodeRoles, description: 
 }
 
 function requireRole<Part>(part: Part | undefined, role: "controller" | "broker"): Part {
-  if (part === undefined) throw new ClusterError("INVALID_REQUEST", `this node is not a ${role}; check its roles setting`);
+  if (part === undefined)
+    throw new ClusterError("INVALID_REQUEST", `this node is not a ${role}; check its roles setting`);
   return part;
 }
 

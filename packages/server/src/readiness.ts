@@ -22,7 +22,10 @@ export function readinessChecks({ isServing, logs, loopDelayMs }: ReadinessOptio
     { name: "disk", problem: logs.syncStall?.message ?? logs.descriptorShortage },
     {
       name: "logs",
-      problem: offline.length === 0 ? undefined : `${offline.length} partitions are offline; the first: ${offline[0]!.offline!.message}`,
+      problem:
+        offline.length === 0
+          ? undefined
+          : `${offline.length} partitions are offline; the first: ${offline[0]!.offline!.message}`,
     },
     { name: "event loop", problem: slow ? `stalled for ${Math.round(loopDelayMs)} ms` : undefined },
   ];

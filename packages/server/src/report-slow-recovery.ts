@@ -13,7 +13,9 @@ export async function reportSlowRecovery<Value>(
   const startedMs = clock.monotonicMs();
   const report = () => {
     const milliseconds = Math.round(clock.monotonicMs() - startedMs);
-    logger.warn("still opening the logs; there is much to recover, or I/O in the data directory is stalled", { milliseconds });
+    logger.warn("still opening the logs; there is much to recover, or I/O in the data directory is stalled", {
+      milliseconds,
+    });
     timer = clock.setTimer(reportIntervalMs, report);
   };
   let timer: Timer = clock.setTimer(reportIntervalMs, report);

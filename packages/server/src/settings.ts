@@ -31,7 +31,11 @@ export function logStoreOptions(config: ServerConfig, onDiskFailure: (error: Err
   };
 }
 
-export function quorumOptions(config: ServerConfig, voters: readonly Voter[], connect: ConnectPeer | undefined): QuorumOptions {
+export function quorumOptions(
+  config: ServerConfig,
+  voters: readonly Voter[],
+  connect: ConnectPeer | undefined,
+): QuorumOptions {
   return {
     nodeId: config["node.id"],
     folder: "controller",

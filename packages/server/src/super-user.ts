@@ -14,19 +14,34 @@ const startupWaitMsMax = 5_000;
  * Resolves after the first attempt. If that fails, as it does until every node has started or been
  * upgraded, more follow in the background until `closing` aborts.
  */
-export async function createSuperUser(config: ServerConfig, ports: ServerPorts, broker: Broker, closing: AbortSignal): Promise<void> {
+export async function createSuperUser(
+  config: ServerConfig,
+  ports: ServerPorts,
+  broker: Broker,
+  closing: AbortSignal,
+): Promise<void> {
   const { clock, entropy, logger, security } = ports;
   const [name] = superUsersOf(config);
   const hasUsers = () => broker.image.users.size > 0;
   if (security?.superUserPassword === undefined || name === undefined || hasUsers()) return;
   const { hashing, superUserPassword } = security;
-  const set = await Promise.all(scramMechanisms.map((mechanism) => deriveCredential({ hashing, entropy }, mechanism, superUserPassword)));
+  const set = await Promise.all(
+    scramMechanisms.map((mechanism) => deriveCredential({ hashing, entropy }, mechanism, superUserPassword)),
+  );
 
   async function attempt(): Promise<boolean> {
     try {
-      const [outcome] = await broker.security.alterUsers([{ name: name!, set, remove: [], requires: "absent" }], closing);
+      const [outcome] = await broker.security.alterUsers(
+        [{ name: name!, set, remove: [], requires: "absent" }],
+        closing,
+      );
       if (outcome?.kind === "ok")
-        (security?.auditLogger ?? logger).info("audit", { event: "change", action: "create-super-user", target: name, result: "ok" });
+        (security?.auditLogger ?? logger).info("audit", {
+          event: "change",
+          action: "create-super-user",
+          target: name,
+          result: "ok",
+        });
       // Otherwise another node was first.
       await broker.security.syncAccess(closing);
       return true;
@@ -42,10 +57,13 @@ export async function createSuperUser(config: ServerConfig, ports: ServerPorts, 
     let isDone = await attempt();
     attempted.resolve();
     if (!isDone && !closing.aborted)
-      logger.info(`the super user is created once all nodes are up and the cluster reaches feature level ${featureLevels.security}`);
+      logger.info(
+        `the super user is created once all nodes are up and the cluster reaches feature level ${featureLevels.security}`,
+      );
     while (!isDone) {
       await sleep(clock, retryMs, closing).catch(() => {});
-      isDone = closing.aborted || hasUsers() || (broker.image.featureLevel >= featureLevels.security && (await attempt()));
+      isDone =
+        closing.aborted || hasUsers() || (broker.image.featureLevel >= featureLevels.security && (await attempt()));
     }
   })();
   await attempted.promise;

@@ -5,11 +5,18 @@ import type { Broker } from "@varve/broker";
 import type { Controller } from "@varve/controller";
 import type { ServerView } from "./server-view.ts";
 
-export function viewOf({ nodeId, incarnation }: PeerIdentity, broker: Broker | undefined, controller: Controller | undefined): ServerView {
+export function viewOf(
+  { nodeId, incarnation }: PeerIdentity,
+  broker: Broker | undefined,
+  controller: Controller | undefined,
+): ServerView {
   return {
     nodeId,
     incarnation,
-    broker: broker && { metadata: { image: broker.image, index: broker.imageIndex }, partitions: () => broker.partitions() },
+    broker: broker && {
+      metadata: { image: broker.image, index: broker.imageIndex },
+      partitions: () => broker.partitions(),
+    },
     controller: controller && { ...controller.committed, ...quorumStatusOf(controller) },
   };
 }

@@ -4,9 +4,15 @@ import { printValue, serverConfigTable } from "@varve/model";
 import { type ConfigSources, environmentName, flagName, loadServerConfig } from "@varve/server";
 import { expect, test } from "vitest";
 
-function load(sources: { file?: Record<string, unknown>; environment?: Record<string, string>; flags?: Record<string, string> }) {
+function load(sources: {
+  file?: Record<string, unknown>;
+  environment?: Record<string, string>;
+  flags?: Record<string, string>;
+}) {
   const all: ConfigSources = {
-    ...(sources.file === undefined ? {} : { file: { name: "varve.yaml", values: new Map(Object.entries(sources.file)) } }),
+    ...(sources.file === undefined
+      ? {}
+      : { file: { name: "varve.yaml", values: new Map(Object.entries(sources.file)) } }),
     environment: new Map(Object.entries(sources.environment ?? {})),
     flags: new Map(Object.entries(sources.flags ?? {})),
   };
@@ -25,7 +31,9 @@ function problems(sources: Parameters<typeof load>[0]): readonly string[] {
 }
 
 test("without any source every setting has its default", () => {
-  expect(config({})).toEqual(Object.fromEntries(Object.entries(serverConfigTable).map(([key, row]) => [key, row.default])));
+  expect(config({})).toEqual(
+    Object.fromEntries(Object.entries(serverConfigTable).map(([key, row]) => [key, row.default])),
+  );
 });
 
 test("a flag wins over the environment, the environment over the file", () => {
@@ -83,7 +91,9 @@ test("ignores the variables of deploy/compose.yaml, but reports a numeric VARVE_
       },
     }),
   ).toEqual([]);
-  expect(problems({ environment: { VARVE_PORT: "8070" } })).toEqual([expect.stringContaining("VARVE_PORT names no setting")]);
+  expect(problems({ environment: { VARVE_PORT: "8070" } })).toEqual([
+    expect.stringContaining("VARVE_PORT names no setting"),
+  ]);
 });
 
 test("every number is taken at both ends of its range, and one past them is a problem that names the range", () => {
@@ -91,7 +101,8 @@ test("every number is taken at both ends of its range, and one past them is a pr
   for (const [key, row] of Object.entries(serverConfigTable)) {
     if (!("min" in row)) continue;
     ranges += 1;
-    for (const value of [row.min, row.max]) expect(config({ flags: { [key]: String(value) } })).toMatchObject({ [key]: value });
+    for (const value of [row.min, row.max])
+      expect(config({ flags: { [key]: String(value) } })).toMatchObject({ [key]: value });
     // Up to Long.MAX_VALUE, an unbounded setting reads as unlimited.
     for (const value of [row.min - 1, row.max === Number.MAX_SAFE_INTEGER ? 2 ** 64 : row.max + 1]) {
       const named = expect.stringContaining(`${key} must be between ${row.min} and ${row.max}`);
@@ -127,7 +138,10 @@ test("a node that is alone is broker and controller", () => {
 });
 
 const everywhere = { "cluster.listener": "0.0.0.0:7071", insecure: "true" };
-const voters = { "controller.quorum.voters": "1@127.0.0.1:7071,2@127.0.0.1:7171,3@127.0.0.1:7271", "cluster.id": "AAAAAAAAAAAAAAAAAAAAAQ" };
+const voters = {
+  "controller.quorum.voters": "1@127.0.0.1:7071,2@127.0.0.1:7171,3@127.0.0.1:7271",
+  "cluster.id": "AAAAAAAAAAAAAAAAAAAAAQ",
+};
 
 test.each([
   ["a controller among several", { ...voters, "node.id": "2" }, []],
@@ -144,17 +158,33 @@ test.each([
   ["a voter without an address", { ...voters, "controller.quorum.voters": "1@a:1,2" }, ['id@host:port, not "2"']],
   ["a cluster listener that everybody reaches", { ...voters, "cluster.listener": "10.0.0.1:7071" }, ["--insecure"]],
   ["a cluster listener on all addresses", { ...voters, ...everywhere }, ["advertised.cluster.listener is needed"]],
-  ["the same in IPv6", { ...voters, ...everywhere, "cluster.listener": "[::]:7071" }, ["advertised.cluster.listener is needed"]],
+  [
+    "the same in IPv6",
+    { ...voters, ...everywhere, "cluster.listener": "[::]:7071" },
+    ["advertised.cluster.listener is needed"],
+  ],
   ["one that says where it is reached", { ...voters, ...everywhere, "advertised.cluster.listener": "n1:7071" }, []],
   ["heartbeats that are just in time", { ...voters, "broker.heartbeat.interval.ms": "2999" }, []],
   ["heartbeats that count as missed", { ...voters, "broker.heartbeat.interval.ms": "3000" }, ["less than half"]],
-  ["fewer addresses than listeners", { listener: "127.0.0.1:1,127.0.0.1:2", "advertised.listener": "a:1" }, ["one per listener"]],
+  [
+    "fewer addresses than listeners",
+    { listener: "127.0.0.1:1,127.0.0.1:2", "advertised.listener": "a:1" },
+    ["one per listener"],
+  ],
   ["Kafka listeners on free ports", { listener: "127.0.0.1:0", "kafka.listener": "127.0.0.1:0,127.0.0.1:0" }, []],
   ["a non-loopback Kafka listener", { "kafka.listener": "0.0.0.0:9092" }, ["--insecure"]],
   ["Kafka's listener syntax", { "kafka.listener": "PLAINTEXT://localhost:9092" }, ["leave out PLAINTEXT://"]],
   ["Kafka on the gRPC port", { "kafka.listener": "127.0.0.1:7070" }, ["already used by listener"]],
-  ["nine Kafka listeners", { "kafka.listener": [..."123456789"].map((port) => `localhost:${port}`).join() }, ["the limit is 8"]],
-  ["an advertised Kafka address without a listener or port", { "advertised.kafka.listener": "a:0" }, ["port 0", "one per listener"]],
+  [
+    "nine Kafka listeners",
+    { "kafka.listener": [..."123456789"].map((port) => `localhost:${port}`).join() },
+    ["the limit is 8"],
+  ],
+  [
+    "an advertised Kafka address without a listener or port",
+    { "advertised.kafka.listener": "a:0" },
+    ["port 0", "one per listener"],
+  ],
   ["a process without a role", { roles: "" }, ["must include broker, controller or both"]],
 ])("cluster settings: %s", (_what, flags, expected) => {
   expect(problems({ flags })).toEqual(expected.map((text) => expect.stringContaining(text)));
@@ -175,16 +205,32 @@ const claims = { "sasl.oauthbearer.expected.issuer": "idp", "sasl.oauthbearer.ex
 test.each([
   ["a public listener with TLS and access control", { ...secure, listener: "10.0.0.1:7070" }, []],
   ["one with TLS alone", { ...tls, listener: "10.0.0.1:7070" }, ["needs access.control=enforce"]],
-  ["one in permissive mode", { ...secure, "access.control": "permissive", listener: "10.0.0.1:7070" }, ["needs access.control=enforce"]],
-  ["one that accepts plaintext", { ...secure, "tls.required": "false", "http.listener": "10.0.0.1:9644" }, ["needs tls.required=true"]],
+  [
+    "one in permissive mode",
+    { ...secure, "access.control": "permissive", listener: "10.0.0.1:7070" },
+    ["needs access.control=enforce"],
+  ],
+  [
+    "one that accepts plaintext",
+    { ...secure, "tls.required": "false", "http.listener": "10.0.0.1:9644" },
+    ["needs tls.required=true"],
+  ],
   ["a certificate without a key", { "tls.cert.file": "node.crt" }, ["needs tls.key.file"]],
   ["a cluster without a CA", { ...secure, ...voters }, ["tls.ca.file is needed"]],
   ["access control without a super user", { "access.control": "enforce" }, ["needs super.users"]],
   ["a wildcard super user", { ...secure, "super.users": "User:*" }, ["reserved"]],
   ["super users without access control", { "super.users": "admin" }, ["has no effect"]],
-  ["keys without expected claims", { ...secure, [jwks]: "https://idp.test/keys" }, ["expected.issuer", "expected.audience"]],
+  [
+    "keys without expected claims",
+    { ...secure, [jwks]: "https://idp.test/keys" },
+    ["expected.issuer", "expected.audience"],
+  ],
   ["keys over plain HTTP", { ...secure, ...claims, [jwks]: "http://idp.test/keys" }, ["must be an https:"]],
-  ["a CA for keys in a file", { ...secure, ...claims, [jwks]: "file:///jwks.json", [jwksCa]: "ca.crt" }, ["only to an https: URL"]],
+  [
+    "a CA for keys in a file",
+    { ...secure, ...claims, [jwks]: "file:///jwks.json", [jwksCa]: "ca.crt" },
+    ["only to an https: URL"],
+  ],
   ["a CA without keys", { ...secure, [jwksCa]: "ca.crt" }, [`needs ${jwks}`]],
   ["keys in a file", { ...secure, ...claims, [jwks]: "file:///etc/varve/jwks.json" }, []],
 ])("security settings: %s", (_, flags, expected) => {
@@ -192,5 +238,7 @@ test.each([
 });
 
 test("a client's credentials in the environment are not taken for settings", () => {
-  expect(problems({ environment: { VARVE_USER: "a", VARVE_PASSWORD_FILE: "b", VARVE_TLS_CA: "c", VARVE_PROFILE: "d" } })).toEqual([]);
+  expect(
+    problems({ environment: { VARVE_USER: "a", VARVE_PASSWORD_FILE: "b", VARVE_TLS_CA: "c", VARVE_PROFILE: "d" } }),
+  ).toEqual([]);
 });

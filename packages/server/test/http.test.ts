@@ -39,14 +39,21 @@ test("a server whose checks all hold is ready, and says which they are when aske
 
 test("a server with a failing check is not ready and says why, but is still live", async () => {
   const get = await serve([good, full]);
-  expect(await get("/readyz")).toMatchObject({ status: 503, body: "ok  listener\nnot ok  disk space: 3 MiB are free\n" });
+  expect(await get("/readyz")).toMatchObject({
+    status: 503,
+    body: "ok  listener\nnot ok  disk space: 3 MiB are free\n",
+  });
   expect((await get("/healthz")).status).toBe(503);
   expect(await get("/livez")).toMatchObject({ status: 200, body: "live\n" });
 });
 
 test("metrics have their own content type", async () => {
   const get = await serve([good]);
-  expect(await get("/metrics")).toEqual({ status: 200, type: "text/plain; version=0.0.4", body: "varve_partitions 3\n" });
+  expect(await get("/metrics")).toEqual({
+    status: 200,
+    type: "text/plain; version=0.0.4",
+    body: "varve_partitions 3\n",
+  });
 });
 
 test("an unknown route or method gets a list of the valid ones", async () => {

@@ -15,8 +15,12 @@ const days = (from: number, to: number) => ({
 });
 const authority = await createAuthority("CA", days(-9, 100));
 const foreign = await createAuthority("CA", days(-9, 100));
-const issue = ({ ca = authority, nodeId = 1, validity = days(-1, 30), clusterId = undefined as string | undefined } = {}) =>
-  issueCertificate(ca, { kind: "node", nodeId, hosts: ["localhost"], clusterId }, validity);
+const issue = ({
+  ca = authority,
+  nodeId = 1,
+  validity = days(-1, 30),
+  clusterId = undefined as string | undefined,
+} = {}) => issueCertificate(ca, { kind: "node", nodeId, hosts: ["localhost"], clusterId }, validity);
 const first = await issue();
 
 function setUp(pair: CertificatePair) {
@@ -26,12 +30,26 @@ function setUp(pair: CertificatePair) {
     for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text);
   };
   write({ ...pair, ca: authority.cert });
-  const paths = { "tls.cert.file": join(directory, "cert"), "tls.key.file": join(directory, "key"), "tls.ca.file": join(directory, "ca") };
-  const config = { ...defaults(serverConfigTable), ...paths, "cluster.id": "ours", "controller.quorum.voters": ["1@localhost:7071"] };
+  const paths = {
+    "tls.cert.file": join(directory, "cert"),
+    "tls.key.file": join(directory, "key"),
+    "tls.ca.file": join(directory, "ca"),
+  };
+  const config = {
+    ...defaults(serverConfigTable),
+    ...paths,
+    "cluster.id": "ours",
+    "controller.quorum.voters": ["1@localhost:7071"],
+  };
   const errors: string[] = [];
   const logger = { info() {}, error: (line: string) => errors.push(line) } as never;
   const metrics = nodeMetrics();
-  return { write, errors, scrape: async () => (await metrics.expose()).text, open: () => TlsFiles.open(config, { logger, metrics }) };
+  return {
+    write,
+    errors,
+    scrape: async () => (await metrics.expose()).text,
+    open: () => TlsFiles.open(config, { logger, metrics }),
+  };
 }
 
 const unusable: [string, () => Promise<CertificatePair>, string][] = [
@@ -52,7 +70,10 @@ const unusable: [string, () => Promise<CertificatePair>, string][] = [
 ];
 
 test.each(unusable)("%s stops the start", async (_, pair, message) => {
-  await expect(setUp(await pair()).open()).rejects.toMatchObject({ name: "ConfigError", message: expect.stringContaining(message) });
+  await expect(setUp(await pair()).open()).rejects.toMatchObject({
+    name: "ConfigError",
+    message: expect.stringContaining(message),
+  });
 });
 
 test.each(unusable)("%s is reported once and leaves the old files in use", async (_, pair, message) => {
@@ -79,7 +100,9 @@ test("a renewal is adopted once it is complete, and moves the expiry metric", as
   expect(files.clients.cert).toBe(first.cert);
   await files.poll();
   expect([files.clients.cert, errors]).toEqual([renewed.cert, []]);
-  expect(await scrape()).toContain(`expiry_timestamp_seconds{file="tls.cert.file"} ${Math.floor(validity.notAfter.getTime() / 1000)}`);
+  expect(await scrape()).toContain(
+    `expiry_timestamp_seconds{file="tls.cert.file"} ${Math.floor(validity.notAfter.getTime() / 1000)}`,
+  );
 });
 
 test("files saved on Windows load", async () => {

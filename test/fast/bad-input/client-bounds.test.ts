@@ -70,7 +70,9 @@ test("a record of one byte more than a batch may hold is MESSAGE_TOO_LARGE, and 
     await using producer = varve.producer({ batchBytes: 10_000, batchBytesMax: 10_000 });
     let bytes = 10_000;
     for (; ; bytes -= 1) {
-      const outcome = await producer.send("orders", { value: "x".repeat(bytes), partition: 0 }).catch((error: unknown) => error);
+      const outcome = await producer
+        .send("orders", { value: "x".repeat(bytes), partition: 0 })
+        .catch((error: unknown) => error);
       if (!(outcome instanceof Error)) break;
       expect(outcome).toMatchObject({ code: "MESSAGE_TOO_LARGE" });
     }

@@ -73,7 +73,8 @@ test("unknown topics, partitions, epochs and offsets fail without affecting a va
       [{ leaderEpoch: 2_147_483_647 }, "UNKNOWN_LEADER_EPOCH"],
       [{ leaderEpoch: -1 }, "FENCED_LEADER_EPOCH"],
     ];
-    for (const [change, code] of wrong) expect(codesOf(await fetch([{ ...entry, ...change }])), JSON.stringify(change)).toEqual([code]);
+    for (const [change, code] of wrong)
+      expect(codesOf(await fetch([{ ...entry, ...change }])), JSON.stringify(change)).toEqual([code]);
     const other = { ...entry, topicId: Buffer.alloc(16, 9) };
     expect(codesOf(await fetch([other, entry]))).toEqual(["UNKNOWN_TOPIC_ID", bytes]);
     expect(codesOf(await fetch([{ ...entry, fromOffset: 3 }]))).toEqual([0]);
@@ -94,11 +95,18 @@ test("excessive waits, sizes and credit are clamped, and 0 stays 0", () =>
   withRecords(async ({ topicId, fetch }) => {
     const entry = { topicId, partition: 0, fromOffset: 0 };
     const bytes = batchOf(["a", "b", "c"]).length;
-    const most = { maxWaitMs: 4_294_967_295, minBytes: 1, maxBytes: 4_294_967_295, creditBytes: "18446744073709551615" };
+    const most = {
+      maxWaitMs: 4_294_967_295,
+      minBytes: 1,
+      maxBytes: 4_294_967_295,
+      creditBytes: "18446744073709551615",
+    };
     expect(codesOf(await fetch([{ ...entry, maxBytes: 4_294_967_295 }], most))).toEqual([bytes]);
     // The first batch is returned whole, even if it exceeds the size limit.
     expect(codesOf(await fetch([{ ...entry, maxBytes: 0 }], { maxBytes: 0, maxWaitMs: 0 }))).toEqual([bytes]);
-    expect(codesOf(await fetch([{ ...entry, maxBytes: 1 }], { minBytes: 4_294_967_295, maxWaitMs: 10, maxBytes: 1 }))).toEqual([bytes]);
+    expect(
+      codesOf(await fetch([{ ...entry, maxBytes: 1 }], { minBytes: 4_294_967_295, maxWaitMs: 10, maxBytes: 1 })),
+    ).toEqual([bytes]);
   }));
 
 test("a waiting fetch ends when its stream is cancelled or its topic is deleted", () =>
@@ -111,7 +119,10 @@ test("a waiting fetch ends when its stream is cancelled or its topic is deleted"
       return { stream, recording };
     });
     // A connection may have 16 such streams open; the server rejects the rest.
-    await eventually(() => waiting.filter(({ recording }) => recording.status !== undefined).length === 4, "four rejections");
+    await eventually(
+      () => waiting.filter(({ recording }) => recording.status !== undefined).length === 4,
+      "four rejections",
+    );
     await eventually(() => server.gauge("varve_grpc_streams") === 16, "sixteen waits");
     for (const { stream } of waiting.slice(0, 8)) stream.cancel();
     await eventually(() => server.gauge("varve_grpc_streams") === 8, "eight waits");
@@ -134,7 +145,12 @@ test("list-offsets reports unknown targets, and a bad position or timestamp is I
     expect(await list({ timestampMs: 0 })).toBe(0);
     expect(await list({ timestampMs: -1 })).toBe(0);
     expect(await list({ timestampMs: Number.MAX_SAFE_INTEGER })).toBeUndefined();
-    for (const wrong of [{}, { timestampMs: wireMax }, { timestampMs: wireMin }, { earliest: {}, topicId: Buffer.alloc(3) }]) {
+    for (const wrong of [
+      {},
+      { timestampMs: wireMax },
+      { timestampMs: wireMin },
+      { earliest: {}, topicId: Buffer.alloc(3) },
+    ]) {
       expect(await failureOf(list(wrong)), JSON.stringify(wrong)).toBe("INVALID_REQUEST");
     }
     expect(await list({ latest: {} })).toBe(3);
@@ -149,10 +165,13 @@ test("records are deleted up to the high watermark: beyond it OFFSET_OUT_OF_RANG
     expect(await remove({ beforeOffset: 4 })).toBe("OFFSET_OUT_OF_RANGE");
     expect(await remove({ beforeOffset: Number.MAX_SAFE_INTEGER })).toBe("OFFSET_OUT_OF_RANGE");
     expect(await remove({ beforeOffset: 1, partition: 9 })).toBe("UNKNOWN_TOPIC_OR_PARTITION");
-    for (const beforeOffset of [-1, wireMin, wireMax]) expect(await failureOf(remove({ beforeOffset }))).toBe("INVALID_REQUEST");
+    for (const beforeOffset of [-1, wireMin, wireMax])
+      expect(await failureOf(remove({ beforeOffset }))).toBe("INVALID_REQUEST");
     expect(await remove({ beforeOffset: 0 })).toBe(0);
     expect(await remove({ beforeOffset: 3 })).toBe(3);
     expect(await remove({ beforeOffset: 2 })).toBe(3);
-    expect(codesOf(await fetch([{ topicId, partition: 0, fromOffset: 0, maxBytes: 10 }]))).toEqual(["OFFSET_OUT_OF_RANGE"]);
+    expect(codesOf(await fetch([{ topicId, partition: 0, fromOffset: 0, maxBytes: 10 }]))).toEqual([
+      "OFFSET_OUT_OF_RANGE",
+    ]);
     expect(codesOf(await fetch([{ topicId, partition: 0, fromOffset: 3, maxBytes: 10 }]))).toEqual([0]);
   }));

@@ -5,7 +5,14 @@ import { type ClientHttp2Session, type ClientHttp2Stream, connect as connectHttp
 import { connect as connectTcp } from "node:net";
 import { gzipSync } from "node:zlib";
 import * as grpc from "@grpc/grpc-js";
-import { fetchMethod, gatewayMethods, healthMethods, loadPackageDefinition, produceMethod, securityMethods } from "@varve/proto";
+import {
+  fetchMethod,
+  gatewayMethods,
+  healthMethods,
+  loadPackageDefinition,
+  produceMethod,
+  securityMethods,
+} from "@varve/proto";
 import { expect, test } from "vitest";
 import { batchOf } from "../../support/clients/batches.ts";
 import { callNaively, encodeNaively, onNaiveClients, recordNaively } from "../../support/clients/naive-client.ts";
@@ -77,7 +84,10 @@ function besideAGoodClient(body: (address: string, topicId: Buffer) => Promise<v
       const write = async () => {
         while (!isOver || written === 0) {
           written += 1;
-          writing.write({ correlation: written, entries: [{ topicId, partition: 1, batch: batchOf([`value ${written}`]) }] });
+          writing.write({
+            correlation: written,
+            entries: [{ topicId, partition: 1, batch: batchOf([`value ${written}`]) }],
+          });
           await eventually(() => acks().length === written, "the good client's ack");
         }
       };
@@ -98,7 +108,9 @@ function besideAGoodClient(body: (address: string, topicId: Buffer) => Promise<v
         await eventually(() => read.messages.length === 1, "the records");
         reading.end();
         const records = await platformatic.decode(read.messages[0]!.results[0].batches);
-        expect(records.map(({ value }) => value)).toEqual(Array.from({ length: count }, (_, index) => `value ${index + 1}`));
+        expect(records.map(({ value }) => value)).toEqual(
+          Array.from({ length: count }, (_, index) => `value ${index + 1}`),
+        );
       }
       await eventually(() => server.gauge("varve_grpc_streams") === 0, "the end of all streams");
       expect(server.gauge("varve_grpc_produce_held_bytes")).toBe(0);
@@ -117,7 +129,12 @@ test("a write truncated at any byte by a reset or half-close is not stored", () 
     withHttp2(address, async (session) => {
       const whole = frame(goodRequest(topicId));
       for (let length = 0; length < whole.length; length += 1) {
-        const status = await send(session, produceMethod, whole.subarray(0, length), length % 2 === 0 ? "reset" : "half-close");
+        const status = await send(
+          session,
+          produceMethod,
+          whole.subarray(0, length),
+          length % 2 === 0 ? "reset" : "half-close",
+        );
         expect(["none", "OK", "INTERNAL", "CANCELLED", "UNKNOWN"]).toContain(status);
       }
     }),
@@ -147,11 +164,15 @@ test("garbage, wrong lengths and unknown encodings fail only their own stream", 
     }),
   ));
 
-const clientServices = ["Data", "Records", "Admin", "Groups", "Transactions", "Queues", "Security"].map((name) => `varve.v1.${name}`);
+const clientServices = ["Data", "Records", "Admin", "Groups", "Transactions", "Queues", "Security"].map(
+  (name) => `varve.v1.${name}`,
+);
 const definitions = await loadPackageDefinition();
 /** Every method of the client listener, as the .proto files declare them. */
 const allMethods: readonly string[] = [
-  ...clientServices.flatMap((name) => Object.values(definitions[name] as grpc.ServiceDefinition).map(({ path }) => path)),
+  ...clientServices.flatMap((name) =>
+    Object.values(definitions[name] as grpc.ServiceDefinition).map(({ path }) => path),
+  ),
   healthMethods.Check.path,
   healthMethods.Watch.path,
   gatewayMethods.reflection,
@@ -165,7 +186,9 @@ test("all methods reject an undecodable message as INVALID_ARGUMENT", () =>
       const statuses: Record<string, readonly string[]> = {};
       for (const path of allMethods)
         statuses[path] = await Promise.all(undecodable.map((bytes) => send(session, path, frame(bytes), "half-close")));
-      expect(statuses).toEqual(Object.fromEntries(allMethods.map((path) => [path, undecodable.map(() => "INVALID_ARGUMENT")])));
+      expect(statuses).toEqual(
+        Object.fromEntries(allMethods.map((path) => [path, undecodable.map(() => "INVALID_ARGUMENT")])),
+      );
     }),
   ));
 
@@ -197,7 +220,8 @@ test("random messages to all methods get a fitting status, and have no effect", 
           at % 2 === 0 ? drawBytes(60) : Array.from({ length: draw(4) }, drawField).flat(),
         );
         const statuses = [];
-        for (const bytes of messages) statuses.push(await send(session, path, frame(Uint8Array.from(bytes)), "half-close"));
+        for (const bytes of messages)
+          statuses.push(await send(session, path, frame(Uint8Array.from(bytes)), "half-close"));
         expect(statuses, path).toContain("INVALID_ARGUMENT");
         expect(
           statuses.filter((status) => !expectedStatuses(path).includes(status)),

@@ -62,7 +62,8 @@ const produced = (id: number, baseSequence: number) =>
 
 /** Appends when there is capacity, as the broker does. */
 async function append(log: PartitionLog, batch: Uint8Array, leaderEpoch = 0) {
-  for (let capacity = log.checkCapacity(batch.length); capacity !== true; capacity = log.checkCapacity(batch.length)) await capacity;
+  for (let capacity = log.checkCapacity(batch.length); capacity !== true; capacity = log.checkCapacity(batch.length))
+    await capacity;
   return log.appendAsLeader(batch, leaderEpoch, nowMs);
 }
 
@@ -92,7 +93,10 @@ test("a producer's last five batches are deduplicated, and the sixth is out of o
     const log = await make(logs);
     for (let sequence = 0; sequence < 6; sequence += 1) await append(log, produced(7, sequence));
     expect(await append(log, produced(7, 1))).toMatchObject({ kind: "duplicate", baseOffset: 1 });
-    expect(await append(log, produced(7, 0))).toMatchObject({ kind: "refused", failure: { code: "OUT_OF_ORDER_SEQUENCE_NUMBER" } });
+    expect(await append(log, produced(7, 0))).toMatchObject({
+      kind: "refused",
+      failure: { code: "OUT_OF_ORDER_SEQUENCE_NUMBER" },
+    });
     expect(await append(log, produced(7, 6))).toMatchObject({ kind: "appended", baseOffset: 6 });
   }));
 
@@ -102,7 +106,8 @@ test("an idle producer expires and an active one does not", () =>
     async (logs, { clock }) => {
       const log = await make(logs);
       const again = async () => {
-        for (let capacity = log.checkCapacity(100); capacity !== true; capacity = log.checkCapacity(100)) await capacity;
+        for (let capacity = log.checkCapacity(100); capacity !== true; capacity = log.checkCapacity(100))
+          await capacity;
         return log.appendAsLeader(produced(7, 0), 0, nowMs).kind;
       };
       await append(log, produced(7, 0));
@@ -318,7 +323,9 @@ test("a batch that would overflow a segment or its index rolls the segment", asy
 
 async function segmentNames(ports: MachinePorts): Promise<readonly string[]> {
   const directory = `${topicId}-0`;
-  return (await ports.disk.list(directory)).filter((name) => name.endsWith(".log")).map((name) => `${directory}/${name}`);
+  return (await ports.disk.list(directory))
+    .filter((name) => name.endsWith(".log"))
+    .map((name) => `${directory}/${name}`);
 }
 
 async function segmentPath(host: DiskOnly): Promise<string> {

@@ -24,23 +24,43 @@ const broken: readonly { readonly what: string; readonly batch: Buffer; readonly
     batch: batchOfBytes(Buffer.concat([record, Buffer.alloc(20)]), 3, "gzip"),
     code: "INVALID_RECORD",
   },
-  { what: "bytes after the last record", batch: batchOfBytes(Buffer.concat([record, record]), 1), code: "INVALID_RECORD" },
+  {
+    what: "bytes after the last record",
+    batch: batchOfBytes(Buffer.concat([record, record]), 1),
+    code: "INVALID_RECORD",
+  },
   {
     what: "a record whose length overruns the batch",
     batch: batchOfBytes(Buffer.of(200, ...record.subarray(1)), 1),
     code: "INVALID_RECORD",
   },
-  { what: "a record with a negative length", batch: batchOfBytes(Buffer.of(13, ...record.subarray(1)), 1), code: "INVALID_RECORD" },
+  {
+    what: "a record with a negative length",
+    batch: batchOfBytes(Buffer.of(13, ...record.subarray(1)), 1),
+    code: "INVALID_RECORD",
+  },
   { what: "a key of length -2", batch: batchOfBytes(recordOf([0, 0, 0, 3, 2, 0x78, 0]), 1), code: "INVALID_RECORD" },
   {
     what: "2^31 - 1 headers in zero bytes",
     batch: batchOfBytes(recordOf([0, 0, 0, 1, 2, 0x78, 0xfe, 0xff, 0xff, 0xff, 0x0f]), 1),
     code: "INVALID_RECORD",
   },
-  { what: "an offset beyond the batch's last", batch: batchOfBytes(recordOf([0, 0, 200, 1, 1, 2, 0x78, 0]), 1), code: "INVALID_RECORD" },
+  {
+    what: "an offset beyond the batch's last",
+    batch: batchOfBytes(recordOf([0, 0, 200, 1, 1, 2, 0x78, 0]), 1),
+    code: "INVALID_RECORD",
+  },
   { what: "an unterminated varint", batch: batchOfBytes(Buffer.alloc(20, 0xff), 1), code: "INVALID_RECORD" },
-  { what: "64 MiB of zeros in 64 KiB of gzip", batch: bomb(1, gzipSync(Buffer.alloc(67_108_864))), code: "INVALID_RECORD" },
-  { what: "64 MiB of zeros in 2 KiB of zstd", batch: bomb(4, zstdCompressSync(Buffer.alloc(67_108_864))), code: "INVALID_RECORD" },
+  {
+    what: "64 MiB of zeros in 64 KiB of gzip",
+    batch: bomb(1, gzipSync(Buffer.alloc(67_108_864))),
+    code: "INVALID_RECORD",
+  },
+  {
+    what: "64 MiB of zeros in 2 KiB of zstd",
+    batch: bomb(4, zstdCompressSync(Buffer.alloc(67_108_864))),
+    code: "INVALID_RECORD",
+  },
 ];
 
 const rejected: readonly { readonly what: string; readonly batch: Buffer }[] = [
@@ -79,7 +99,10 @@ function withTime(batch: Buffer): Buffer {
 }
 
 /** Stores the malformed batch between two valid ones in `orders`. @returns the offset after it. */
-async function store({ admin, data }: NaiveClients, batch: Buffer): Promise<{ readonly topicId: Buffer; readonly resumeAt: number }> {
+async function store(
+  { admin, data }: NaiveClients,
+  batch: Buffer,
+): Promise<{ readonly topicId: Buffer; readonly resumeAt: number }> {
   const created = await callNaively(admin, "CreateTopics", { topics: [{ name: "orders" }] });
   const topicId: Buffer = created.topics[0].topicId;
   const stream = data.Produce!();
@@ -116,14 +139,16 @@ test.for(broken)("$what: stored, reported when decoded, and skipped", ({ batch, 
         reported.push(error);
         return "skip" as const;
       };
-      for await (const one of varve.consume("orders", { from: "earliest", until: "end", onDamaged })) read.push(one.text());
+      for await (const one of varve.consume("orders", { from: "earliest", until: "end", onDamaged }))
+        read.push(one.text());
       expect(read.filter((value) => value !== "x")).toEqual(["before", "after"]);
       expect(reported).toHaveLength(1);
       expect(reported[0]).toMatchObject({ code, topic: "orders", partition: 0, resumeAt });
       expect(reported[0]!.from).toBeLessThan(resumeAt);
 
       const throwing = async () => {
-        for await (const one of varve.consume("orders", { from: "earliest", until: "end" })) expect(one.text()).not.toBe("after");
+        for await (const one of varve.consume("orders", { from: "earliest", until: "end" }))
+          expect(one.text()).not.toBe("after");
       };
       await expect(throwing()).rejects.toThrow(DamagedRecordsError);
       // A bomb decompresses to 64 MiB; memory use must stay far below that.
@@ -135,7 +160,10 @@ test.for(broken)("$what: stored, reported when decoded, and skipped", ({ batch, 
 /** A zstd frame with a window of 2^`log` bytes, which holds `content` uncompressed. Source: RFC 8878, 3.1.1. */
 function zstdFrame(log: number, content: Uint8Array): Buffer {
   const block = (content.length << 3) | 1;
-  return Buffer.concat([Buffer.of(0x28, 0xb5, 0x2f, 0xfd, 0, (log - 10) << 3, block & 255, block >> 8, block >> 16), content]);
+  return Buffer.concat([
+    Buffer.of(0x28, 0xb5, 0x2f, 0xfd, 0, (log - 10) << 3, block & 255, block >> 8, block >> 16),
+    content,
+  ]);
 }
 
 test("a 128 MiB zstd window, which Kafka clients may write, is accepted, and a larger one is rejected", () => {

@@ -34,7 +34,9 @@ class Writer {
     await eventually(() => received().length === correlation || this.#recording.status !== undefined, "the ack");
     const ack = received().find((one) => one.correlation === correlation);
     if (ack === undefined) throw new Error(`the stream ended: ${this.#recording.status?.details}`);
-    return ack.results.map(({ errorCode, baseOffset }: NaiveMessage) => (errorCode === 0 ? baseOffset : errorName(errorCode)));
+    return ack.results.map(({ errorCode, baseOffset }: NaiveMessage) =>
+      errorCode === 0 ? baseOffset : errorName(errorCode),
+    );
   }
 
   end(): void {
@@ -50,10 +52,15 @@ interface Fixture {
 }
 
 /** Creates the topic `orders` with two partitions. */
-function withWriter(body: (fixture: Fixture) => Promise<void>, config: Readonly<Record<string, string>> = {}): Promise<void> {
+function withWriter(
+  body: (fixture: Fixture) => Promise<void>,
+  config: Readonly<Record<string, string>> = {},
+): Promise<void> {
   return onRealServer((server) =>
     onNaiveClients(server.address, async (clients) => {
-      const created = await callNaively(clients.admin, "CreateTopics", { topics: [{ name: "orders", partitionCount: 2, config }] });
+      const created = await callNaively(clients.admin, "CreateTopics", {
+        topics: [{ name: "orders", partitionCount: 2, config }],
+      });
       const writer = new Writer(clients);
       await body({ server, clients, topicId: created.topics[0].topicId, writer });
       writer.end();
@@ -70,7 +77,9 @@ test("each invalid batch gets its error code and is not stored, and the next val
     for (const { what, batch } of badBatches) {
       const [code] = await writer.write([{ topicId, partition: 0, batch }]);
       codeByCase[what] = code;
-      expect(await writer.write([{ topicId, partition: 0, batch: batchOf(["good"]) }]), `after ${what}`).toEqual([stored]);
+      expect(await writer.write([{ topicId, partition: 0, batch: batchOf(["good"]) }]), `after ${what}`).toEqual([
+        stored,
+      ]);
       stored += 1;
     }
     expect(codeByCase).toEqual(Object.fromEntries(badBatches.map(({ what, code }) => [what, code])));
@@ -93,7 +102,9 @@ test("a batch of one byte over max.message.bytes is MESSAGE_TOO_LARGE, one of ex
 test("a batch that is larger than a whole segment is RECORD_LIST_TOO_LARGE", () =>
   withWriter(
     async ({ topicId, writer }) => {
-      expect(await writer.write([{ topicId, partition: 0, batch: batchOf(["x".repeat(4_096)]) }])).toEqual(["RECORD_LIST_TOO_LARGE"]);
+      expect(await writer.write([{ topicId, partition: 0, batch: batchOf(["x".repeat(4_096)]) }])).toEqual([
+        "RECORD_LIST_TOO_LARGE",
+      ]);
       expect(await writer.write([{ topicId, partition: 0, batch: batchOf(["x".repeat(3_000)]) }])).toEqual([0]);
     },
     { "segment.bytes": "4096" },
@@ -138,7 +149,9 @@ test("unknown topics, partitions and epochs fail without affecting a valid entry
       "UNKNOWN_TOPIC_OR_PARTITION",
       "UNKNOWN_LEADER_EPOCH",
     ]);
-    expect(await writer.write([{ topicId, partition: 1, leaderEpoch: -1, batch: batch() }])).toEqual(["FENCED_LEADER_EPOCH"]);
+    expect(await writer.write([{ topicId, partition: 1, leaderEpoch: -1, batch: batch() }])).toEqual([
+      "FENCED_LEADER_EPOCH",
+    ]);
     expect(await writer.write([{ topicId, partition: 1, leaderEpoch: 0, batch: batch() }])).toEqual([0]);
   }));
 
@@ -146,7 +159,10 @@ test("wrong-length ids, duplicate partitions and unknown acks are INVALID_REQUES
   withWriter(async ({ topicId, writer }) => {
     const good = { topicId, partition: 0, batch: batchOf(["x"]) };
     for (const length of [0, 15, 17, 300]) {
-      expect(await writer.write([good, { ...good, topicId: Buffer.alloc(length, 1) }])).toEqual(["INVALID_REQUEST", "INVALID_REQUEST"]);
+      expect(await writer.write([good, { ...good, topicId: Buffer.alloc(length, 1) }])).toEqual([
+        "INVALID_REQUEST",
+        "INVALID_REQUEST",
+      ]);
     }
     expect(await writer.write([good, good])).toEqual(["INVALID_REQUEST", "INVALID_REQUEST"]);
     expect(await writer.write([good], { acks: 7 })).toEqual(["INVALID_REQUIRED_ACKS"]);

@@ -3,7 +3,13 @@
 import { readdir } from "node:fs/promises";
 import { errorName } from "@varve/model";
 import { expect, test } from "vitest";
-import { callNaively, failureOf, type NaiveClient, type NaiveMessage, onNaiveClients } from "../../support/clients/naive-client.ts";
+import {
+  callNaively,
+  failureOf,
+  type NaiveClient,
+  type NaiveMessage,
+  onNaiveClients,
+} from "../../support/clients/naive-client.ts";
 import { onRealServer, type RealServer } from "../../support/processes/real-server.ts";
 
 /** Runs `body`, then checks that a valid topic can still be created. */
@@ -57,9 +63,15 @@ test.for([
     expect(errorName(described.topics[0].error.code)).toBe("UNKNOWN_TOPIC_OR_PARTITION");
     const deleted = await callNaively(admin, "DeleteTopics", { names: [name] });
     expect(errorName(deleted.topics[0].error.code)).toBe("UNKNOWN_TOPIC_OR_PARTITION");
-    expect(await failureOf(callNaively(admin, "DescribeConfigs", { topicName: name }))).toBe("UNKNOWN_TOPIC_OR_PARTITION");
-    expect(await failureOf(callNaively(admin, "AlterConfigs", { topicName: name, set: {} }))).toBe("UNKNOWN_TOPIC_OR_PARTITION");
-    expect(await failureOf(callNaively(admin, "CreatePartitions", { name, partitionCount: 2 }))).toBe("UNKNOWN_TOPIC_OR_PARTITION");
+    expect(await failureOf(callNaively(admin, "DescribeConfigs", { topicName: name }))).toBe(
+      "UNKNOWN_TOPIC_OR_PARTITION",
+    );
+    expect(await failureOf(callNaively(admin, "AlterConfigs", { topicName: name, set: {} }))).toBe(
+      "UNKNOWN_TOPIC_OR_PARTITION",
+    );
+    expect(await failureOf(callNaively(admin, "CreatePartitions", { name, partitionCount: 2 }))).toBe(
+      "UNKNOWN_TOPIC_OR_PARTITION",
+    );
   }),
 );
 
@@ -67,7 +79,9 @@ test.for(["__proto__", "constructor", "toString", "hasOwnProperty", "CON", "NUL"
   "the odd name %s can be created, found, configured and deleted",
   (name) =>
     withAdmin(async (admin) => {
-      expect(await failureOf(callNaively(admin, "DescribeConfigs", { topicName: name }))).toBe("UNKNOWN_TOPIC_OR_PARTITION");
+      expect(await failureOf(callNaively(admin, "DescribeConfigs", { topicName: name }))).toBe(
+        "UNKNOWN_TOPIC_OR_PARTITION",
+      );
       expect(await create(admin, { name })).toBe("created");
       expect(await create(admin, { name })).toBe("TOPIC_ALREADY_EXISTS");
       expect(await names(admin)).toEqual([name]);
@@ -97,11 +111,14 @@ test("a partition or replica count of 0 means the default, and one out of range 
       [{ replicationFactor: 2 }, "INVALID_REPLICATION_FACTOR"],
       [{ replicationFactor: 2_147_483_647 }, "INVALID_REPLICATION_FACTOR"],
     ];
-    for (const [change, code] of wrong) expect(await create(admin, { name: "t", ...change }), JSON.stringify(change)).toBe(code);
+    for (const [change, code] of wrong)
+      expect(await create(admin, { name: "t", ...change }), JSON.stringify(change)).toBe(code);
     expect(await names(admin)).toEqual([]);
     expect(await create(admin, { name: "t", partitionCount: 0, replicationFactor: 0 })).toBe("created");
-    const grow = (partitionCount: number) => failureOf(callNaively(admin, "CreatePartitions", { name: "t", partitionCount }));
-    for (const count of [0, -1, 1, 10_001, 2_147_483_648]) expect(await grow(count), String(count)).toBe("INVALID_PARTITIONS");
+    const grow = (partitionCount: number) =>
+      failureOf(callNaively(admin, "CreatePartitions", { name: "t", partitionCount }));
+    for (const count of [0, -1, 1, 10_001, 2_147_483_648])
+      expect(await grow(count), String(count)).toBe("INVALID_PARTITIONS");
     expect(await grow(2)).toBeUndefined();
     expect((await callNaively(admin, "DescribeTopics", { names: ["t"] })).topics[0].partitions).toHaveLength(2);
   }));
@@ -132,10 +149,14 @@ test("unknown keys, Object.prototype keys and out-of-range values are INVALID_CO
     ];
     for (const set of wrong) {
       const shown = JSON.stringify(set).slice(0, 100);
-      expect(await failureOf(callNaively(admin, "AlterConfigs", { topicName: "t", set })), shown).toBe("INVALID_CONFIG");
+      expect(await failureOf(callNaively(admin, "AlterConfigs", { topicName: "t", set })), shown).toBe(
+        "INVALID_CONFIG",
+      );
       expect(await create(admin, { name: "other", config: set }), shown).toBe("INVALID_CONFIG");
     }
-    expect(await failureOf(callNaively(admin, "AlterConfigs", { topicName: "t", unset: ["no.such.key"] }))).toBe("INVALID_CONFIG");
+    expect(await failureOf(callNaively(admin, "AlterConfigs", { topicName: "t", unset: ["no.such.key"] }))).toBe(
+      "INVALID_CONFIG",
+    );
     expect(await config()).toEqual(before);
     expect(await names(admin)).toEqual(["t"]);
     expect(Object.hasOwn(Object.prototype, "no.such.key")).toBe(false);
@@ -145,8 +166,12 @@ test("errors about long inputs stay short enough for a response header", () =>
   withAdmin(async (admin) => {
     expect(await create(admin, { name: "t" })).toBe("created");
     const unset = Array.from({ length: 50 }, (_, number) => `${"x".repeat(10_000)}${number}`);
-    const error = await callNaively(admin, "AlterConfigs", { topicName: "t", unset }).catch((thrown: unknown) => thrown);
-    expect((error as { readonly metadata: { get(name: string): unknown } }).metadata.get("varve-error")).toEqual(["INVALID_CONFIG"]);
+    const error = await callNaively(admin, "AlterConfigs", { topicName: "t", unset }).catch(
+      (thrown: unknown) => thrown,
+    );
+    expect((error as { readonly metadata: { get(name: string): unknown } }).metadata.get("varve-error")).toEqual([
+      "INVALID_CONFIG",
+    ]);
     expect((error as { readonly details: string }).details.length).toBeLessThanOrEqual(4_096);
   }));
 
@@ -160,7 +185,10 @@ test("repeated or out-of-order requests fail without changing state", () =>
     expect(await create(admin, { name: "t" })).toBe("created");
     expect(await create(admin, { name: "t", partitionCount: 5 })).toBe("TOPIC_ALREADY_EXISTS");
     const twice = await callNaively(admin, "CreateTopics", { topics: [{ name: "u" }, { name: "u" }] });
-    expect(twice.topics.map(({ error }: NaiveMessage) => errorName(error.code))).toEqual(["INVALID_REQUEST", "INVALID_REQUEST"]);
+    expect(twice.topics.map(({ error }: NaiveMessage) => errorName(error.code))).toEqual([
+      "INVALID_REQUEST",
+      "INVALID_REQUEST",
+    ]);
     const at = await Promise.all(Array.from({ length: 8 }, () => create(admin, { name: "v" })));
     expect(at.filter((outcome) => outcome === "created")).toHaveLength(1);
     expect(at.filter((outcome) => outcome === "TOPIC_ALREADY_EXISTS")).toHaveLength(7);
@@ -184,6 +212,8 @@ test("requests without a topic, with ids of a wrong length, or with more element
     // Nine of them fit within the limit of one request.
     const wide = many(11).map((name) => ({ name, partitionCount: 1_000 }));
     const made = (await callNaively(admin, "CreateTopics", { topics: wide, validateOnly: true })).topics;
-    expect(made.map(({ error }: NaiveMessage) => error?.code ?? 0).filter((code: number) => code !== 0)).toHaveLength(1);
+    expect(made.map(({ error }: NaiveMessage) => error?.code ?? 0).filter((code: number) => code !== 0)).toHaveLength(
+      1,
+    );
     expect(await names(admin)).toEqual([]);
   }));

@@ -13,7 +13,17 @@ const { directory, server, run } = stage();
 
 describe("topic", () => {
   test("is created, listed, described and removed, in text and in JSON", async () => {
-    const made = await run(["topic", "create", "one", "--partitions", "2", "-c", "retention.ms=1h", "--format", "json"]);
+    const made = await run([
+      "topic",
+      "create",
+      "one",
+      "--partitions",
+      "2",
+      "-c",
+      "retention.ms=1h",
+      "--format",
+      "json",
+    ]);
     expect(made).toMatchObject({ code: 0, err: "" });
     const { topicId } = json(made.out) as { topicId: string };
     expect(json(made.out)).toEqual({ name: "one", created: true, topicId, partitions: 2, replicationFactor: 1 });
@@ -39,7 +49,9 @@ describe("topic", () => {
       start: 0,
       end: 0,
     });
-    expect(topic.settings).toContainEqual(expect.objectContaining({ key: "retention.ms", value: "3600000", isSet: true }));
+    expect(topic.settings).toContainEqual(
+      expect.objectContaining({ key: "retention.ms", value: "3600000", isSet: true }),
+    );
     // The JSON includes everything in the text.
     expect(text.out).toContain(topicId);
     for (const { key, value } of topic.settings) expect(text.out).toMatch(new RegExp(`${key} +${value} `));
@@ -102,7 +114,9 @@ describe("produce and consume", () => {
     });
     const consumed = await run(["consume", "json", "--format", "json"]);
     expect(consumed.code).toBe(0);
-    expect(jsonLines(consumed.out)).toEqual(records.map((record, offset) => ({ topic: "json", partition: 0, offset, ...record })));
+    expect(jsonLines(consumed.out)).toEqual(
+      records.map((record, offset) => ({ topic: "json", partition: 0, offset, ...record })),
+    );
     expect(consumed.err).toMatch(/^3 records, /);
   });
 
@@ -130,7 +144,9 @@ describe("produce and consume", () => {
   test("positions, counts and partitions select what is read", async () => {
     await run(["topic", "create", "places", "--partitions", "2"]);
     const at = (minute: number) => Date.UTC(2026, 4, 1, 12, minute);
-    const input = [0, 1, 2, 3, 4].map((minute) => JSON.stringify({ value: `v${minute}`, timestamp: at(minute) })).join("\n");
+    const input = [0, 1, 2, 3, 4]
+      .map((minute) => JSON.stringify({ value: `v${minute}`, timestamp: at(minute) }))
+      .join("\n");
     await run(["produce", "places", "-i", "json", "-p", "1"], { input });
     const read = async (...flags: string[]) => (await run(["consume", "places", "-q", ...flags])).out;
     const [from, until, count, empty, other, time] = await Promise.all([
@@ -241,7 +257,10 @@ describe("produce and consume", () => {
     expect(json(out)).toMatchObject({ records: 1, failed: 1, error: { line: 2 } });
     expect(err).toMatch(/^varve: line 2: .*JSON/);
     const long = await run(["produce", "broken", "--line-bytes-max", "10", "-q"], { input: "12345678901\n" });
-    expect(long).toMatchObject({ code: 1, err: expect.stringContaining("line 1 is longer than 10 bytes; --line-bytes-max allows more") });
+    expect(long).toMatchObject({
+      code: 1,
+      err: expect.stringContaining("line 1 is longer than 10 bytes; --line-bytes-max allows more"),
+    });
   });
 
   test("an oversized record is rejected with its error code", async () => {
@@ -254,7 +273,10 @@ describe("produce and consume", () => {
   test("a rejected record stops produce even while its input is idle", async () => {
     await run(["topic", "create", "quiet", "-c", "max.message.bytes=1000"]);
     const env = { ...bareEnvironment(), VARVE_BOOTSTRAP: server.address };
-    const child = spawn(process.execPath, [varve, "produce", "quiet", "-q"], { stdio: ["pipe", "ignore", "pipe"], env });
+    const child = spawn(process.execPath, [varve, "produce", "quiet", "-q"], {
+      stdio: ["pipe", "ignore", "pipe"],
+      env,
+    });
     let err = "";
     child.stderr.on("data", (piece: Buffer) => {
       err += piece.toString();
@@ -284,7 +306,9 @@ describe("produce and consume", () => {
   });
 
   test("an unreachable broker is reported with advice", async () => {
-    const { code, err } = await run(["topic", "ls", "--timeout", "3s"], { environment: { VARVE_BOOTSTRAP: "127.0.0.1:1" } });
+    const { code, err } = await run(["topic", "ls", "--timeout", "3s"], {
+      environment: { VARVE_BOOTSTRAP: "127.0.0.1:1" },
+    });
     expect(code).toBe(5);
     expect(err).toContain("`varve up` starts a cluster");
   });
@@ -293,7 +317,10 @@ describe("produce and consume", () => {
 describe("environment", () => {
   test("an environment variable sets a flag, and the command line overrides it", async () => {
     const environment = { VARVE_FORMAT: "json" };
-    expect(json((await run(["version"], { environment })).out)).toMatchObject({ varve: expect.any(String), node: process.versions.node });
+    expect(json((await run(["version"], { environment })).out)).toMatchObject({
+      varve: expect.any(String),
+      node: process.versions.node,
+    });
     expect((await run(["version", "--format", "text"], { environment })).out).toMatch(/^varve \S+ on Node /);
     const bad = await run(["version"], { environment: { VARVE_FORMAT: "xml" } });
     expect(bad).toMatchObject({ code: 2, err: expect.stringContaining("VARVE_FORMAT must be one of text, json") });
@@ -314,10 +341,13 @@ describe("errors", () => {
 });
 
 test("every command shows help with its flags, their variables and an example", async () => {
-  const helps = await Promise.all(tree.map(async (command) => [command, await run([...command.path, "--help"])] as const));
+  const helps = await Promise.all(
+    tree.map(async (command) => [command, await run([...command.path, "--help"])] as const),
+  );
   for (const [command, { code, out }] of helps) {
     expect(code).toBe(0);
     expect(out).toContain(`Example:\n  varve ${command.example}`);
-    for (const name of Object.keys(command.flags)) expect(out).toMatch(new RegExp(`--${name}\\b[\\s\\S]*${flagVariable(command, name)}`));
+    for (const name of Object.keys(command.flags))
+      expect(out).toMatch(new RegExp(`--${name}\\b[\\s\\S]*${flagVariable(command, name)}`));
   }
 });

@@ -21,15 +21,22 @@ function newNode(): VersionedNode {
   return node;
 }
 
-test("each Kafka listener advertises its own address, holds its port, and closes on shutdown", { timeout: 120_000 }, async () => {
+test("each Kafka listener advertises its own address, holds its port, and closes on shutdown", {
+  timeout: 120_000,
+}, async () => {
   const [first, second] = (await freeAddresses(2)) as [string, string];
   const port = Number(second.split(":")[1]);
   const node = newNode();
-  await node.start(varve, { "kafka-listener": `${first},${second}`, "advertised-kafka-listener": `${first},localhost:${port}` });
+  await node.start(varve, {
+    "kafka-listener": `${first},${second}`,
+    "advertised-kafka-listener": `${first},localhost:${port}`,
+  });
   const idleClosed = once(connectTcp(port, "127.0.0.1").resume(), "close");
   expect([await kafkaBrokers(first), await kafkaBrokers(second)]).toEqual([first, `localhost:${port}`]);
 
-  await expect(newNode().start(varve, { "kafka-listener": first })).rejects.toThrow(/exit code 69: .*cannot listen on .*EADDRINUSE/s);
+  await expect(newNode().start(varve, { "kafka-listener": first })).rejects.toThrow(
+    /exit code 69: .*cannot listen on .*EADDRINUSE/s,
+  );
   const sdkError = () => connect(first, { requestTimeoutMs: 500 }).catch(String);
   await expect.poll(sdkError, { timeout: 30_000 }).toContain("Is this a Kafka port?");
 

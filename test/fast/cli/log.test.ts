@@ -36,7 +36,9 @@ describe("log", () => {
     const batches = jsonLines(dumped.out) as { lastOffset: number; records: Record<string, unknown>[] }[];
     expect(batches).toHaveLength(segments.reduce((sum, segment) => sum + segment.batches, 0));
     expect(batches.at(-1)!.lastOffset).toBe(202);
-    expect(batches.flatMap(({ records }) => records).filter(({ control }) => control === "COMMIT").length).toBeGreaterThan(0);
+    expect(
+      batches.flatMap(({ records }) => records).filter(({ control }) => control === "COMMIT").length,
+    ).toBeGreaterThan(0);
     // The text has one line per batch and per record of the JSON.
     expect(text.out.trim().split("\n")).toHaveLength(batches.reduce((sum, { records }) => sum + 1 + records.length, 0));
   });
@@ -62,7 +64,10 @@ describe("log", () => {
     change("00000000000000000192.log", (whole) => whole.subarray(0, whole.length - 5));
     const { code, out } = await run(["log", "verify", corrupt, "--format", "json"]);
     expect(code).toBe(1);
-    const { problems, tornTail } = json(out) as { problems: { file: string; position: number; message: string }[]; tornTail: object };
+    const { problems, tornTail } = json(out) as {
+      problems: { file: string; position: number; message: string }[];
+      tornTail: object;
+    };
     expect(problems).toContainEqual({
       file: "00000000000000000000.log",
       position: 73,
@@ -73,7 +78,10 @@ describe("log", () => {
       position: 8,
       message: expect.stringContaining("where no batch begins"),
     });
-    expect(tornTail).toMatchObject({ file: "00000000000000000192.log", message: expect.stringContaining("is incomplete") });
+    expect(tornTail).toMatchObject({
+      file: "00000000000000000192.log",
+      message: expect.stringContaining("is incomplete"),
+    });
     const dumped = await run(["log", "dump", corrupt, "--count", "2", "--format", "json"]);
     expect(dumped.code).toBe(1);
     expect(jsonLines(dumped.out)).toMatchObject([

@@ -19,7 +19,10 @@ const replay = (words: string, ...more: string[]) => run(["replay", ...words.spl
 
 function shell(script: string): Promise<{ stdout: string; stderr: string }> {
   const env = { ...bareEnvironment(), ...environment, VARVE_BOOTSTRAP: server.address };
-  return promisify(exec)(`set -e; varve() { "${process.execPath}" "${program}" "$@"; }\n${script}`, { cwd: directory, env });
+  return promisify(exec)(`set -e; varve() { "${process.execPath}" "${program}" "$@"; }\n${script}`, {
+    cwd: directory,
+    env,
+  });
 }
 
 beforeAll(async () => {
@@ -35,10 +38,16 @@ beforeAll(async () => {
 
 test("the commands of the guide work, and its file holds what consume prints", async () => {
   const guide = readFileSync(new URL("../../../docs/replay.md", import.meta.url), "utf8");
-  const { stdout, stderr } = await shell([...guide.matchAll(/^```sh\n(.*?)^```$/gms)].map((match) => match[1]).join(""));
-  expect(stdout).toMatch(/exactly once.*Replayed 5 records.*(No differences in 5 records.\n){2}\{[^\n]*150[^\n]*\nReplayed/s);
+  const { stdout, stderr } = await shell(
+    [...guide.matchAll(/^```sh\n(.*?)^```$/gms)].map((match) => match[1]).join(""),
+  );
+  expect(stdout).toMatch(
+    /exactly once.*Replayed 5 records.*(No differences in 5 records.\n){2}\{[^\n]*150[^\n]*\nReplayed/s,
+  );
   expect(stderr).toContain("2 not JSON, 1 missing a field");
-  expect(readFileSync(join(directory, "orders.jsonl"), "latin1")).toBe((await run(["consume", "orders", "--format", "json"])).out);
+  expect(readFileSync(join(directory, "orders.jsonl"), "latin1")).toBe(
+    (await run(["consume", "orders", "--format", "json"])).out,
+  );
   expect((await replay("run orders --from -2h --to-topic orders.retry --yes")).out).toContain("already finished");
 });
 
@@ -62,7 +71,9 @@ test("an HTTP endpoint gets each value, again after a dropped connection", async
   }).listen(0, "127.0.0.1");
   await once(endpoint, "listening");
   const url = `http://127.0.0.1:${(endpoint.address() as AddressInfo).port}/`;
-  expect(await replay(`run orders --until @2 --yes --to-url ${url} --http-header Authorization:t`)).toMatchObject({ code: 0 });
+  expect(await replay(`run orders --until @2 --yes --to-url ${url} --http-header Authorization:t`)).toMatchObject({
+    code: 0,
+  });
   expect(received).toEqual(['t {"total":40}', 't {"total":40}', 't {"total":150}']);
 });
 
@@ -77,6 +88,8 @@ test("a handler module gets records until it throws", async () => {
 });
 
 test("a closed standard output ends the replay quietly", async () => {
-  const { stderr } = await shell('{ varve replay run orders --to-stdout --rate 5 --quiet; echo "exit $?" >&2; } | head -n 1');
+  const { stderr } = await shell(
+    '{ varve replay run orders --to-stdout --rate 5 --quiet; echo "exit $?" >&2; } | head -n 1',
+  );
   expect(stderr).toBe("exit 0\n");
 });

@@ -34,10 +34,26 @@ describe("server", () => {
 
   test("exits with 73 for a locked or unusable directory, and 69 for an address in use", async () => {
     const used = await run(["server", ...flags, "--data-dir", server.directory]);
-    expect(used).toMatchObject({ code: 73, out: "", err: expect.stringContaining("another process uses this data directory") });
+    expect(used).toMatchObject({
+      code: 73,
+      out: "",
+      err: expect.stringContaining("another process uses this data directory"),
+    });
     const impossible = await run(["server", ...flags, "--data-dir", "/dev/null/data"]);
-    expect(impossible).toMatchObject({ code: 73, out: "", err: expect.stringContaining("cannot make the data directory") });
-    const taken = await run(["server", "--http-listener", "", "--listener", server.address, "--data-dir", join(directory, "taken")]);
+    expect(impossible).toMatchObject({
+      code: 73,
+      out: "",
+      err: expect.stringContaining("cannot make the data directory"),
+    });
+    const taken = await run([
+      "server",
+      "--http-listener",
+      "",
+      "--listener",
+      server.address,
+      "--data-dir",
+      join(directory, "taken"),
+    ]);
     expect(taken).toMatchObject({ code: 69, out: "", err: expect.stringContaining("address already in use") });
   });
 
@@ -76,7 +92,11 @@ describe("server", () => {
       interrupt: (written) => (written.includes("\n") ? "SIGTERM" : undefined),
     });
     expect(code).toBe(0);
-    expect(json(out)).toMatchObject({ address: expect.stringMatching(/^127\.0\.0\.1:\d+$/), clusterId: expect.any(String), nodeId: 1 });
+    expect(json(out)).toMatchObject({
+      address: expect.stringMatching(/^127\.0\.0\.1:\d+$/),
+      clusterId: expect.any(String),
+      nodeId: 1,
+    });
   });
 
   test("serves probes and only the documented metrics", async () => {
@@ -102,7 +122,9 @@ describe("server", () => {
     });
     const page = readFileSync(join(import.meta.dirname, "../../../docs/metrics.md"), "utf8");
     const documented = [...page.matchAll(/^\| `(varve_\w+)` \| (.+) \|$/gm)].map(([, name, help]) => `${name} ${help}`);
-    const scraped = [...(await get("/metrics")).text.matchAll(/^# HELP (varve_\w+ .+)$/gm)].map(([, metric]) => metric!);
+    const scraped = [...(await get("/metrics")).text.matchAll(/^# HELP (varve_\w+ .+)$/gm)].map(
+      ([, metric]) => metric!,
+    );
     expect(documented).toEqual(expect.arrayContaining(scraped));
     expect(scraped).toContain("varve_partitions Partitions on this broker.");
     child.kill("SIGTERM");

@@ -6,7 +6,12 @@ import { expect, test } from "vitest";
 
 const topic = "users";
 const partition = { topic, partition: 0 };
-const config = { "cleanup.policy": "compact", "segment.bytes": 4096, "max.compaction.lag.ms": "1s", "delete.retention.ms": "2s" };
+const config = {
+  "cleanup.policy": "compact",
+  "segment.bytes": 4096,
+  "max.compaction.lag.ms": "1s",
+  "delete.retention.ms": "2s",
+};
 
 async function withTopic(
   replicationFactor: number,

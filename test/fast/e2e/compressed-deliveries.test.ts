@@ -23,7 +23,11 @@ test("one fetch is delivered in parts of bounded size, without the aborted recor
     await write("committed", 18, false);
     await cluster.pass(100);
     const consumer = varve.consume("t", { from: "earliest", until: "end", isolation: "read-committed" });
-    return Array.fromAsync(consumer.batches(), ({ from, nextOffset, records }) => ({ from, nextOffset, records: records.length }));
+    return Array.fromAsync(consumer.batches(), ({ from, nextOffset, records }) => ({
+      from,
+      nextOffset,
+      records: records.length,
+    }));
   };
   expect(await cluster.run(scenario())).toEqual([
     { from: 0, nextOffset: 8, records: 0 },
@@ -37,5 +41,7 @@ test("below feature level 5, the producer writes no batch that an older broker c
   await using cluster = await startCluster({ brokers: 1, clock: "virtual", config: { "feature.level.max": 4 } });
   const varve = await cluster.connect();
   await cluster.run(varve.admin.createTopic({ name: "t" }));
-  await expect(cluster.run(varve.send("t", { value }, options))).rejects.toThrow(/max.message.bytes is 1048588.*older readers/);
+  await expect(cluster.run(varve.send("t", { value }, options))).rejects.toThrow(
+    /max.message.bytes is 1048588.*older readers/,
+  );
 });

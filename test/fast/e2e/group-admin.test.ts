@@ -8,7 +8,11 @@ const topics = ["orders"];
 
 /** Group "billing" is at offset 4 of 10. One broker coordinates all groups. */
 async function withGroup(body: (varve: Varve, cluster: TestCluster) => Promise<void>): Promise<void> {
-  await using cluster = await startCluster({ clock: "virtual", seed: 1, config: { "offsets.topic.num.partitions": 1 } });
+  await using cluster = await startCluster({
+    clock: "virtual",
+    seed: 1,
+    config: { "offsets.topic.num.partitions": 1 },
+  });
   const run = async () => {
     const varve = await cluster.connect();
     await varve.admin.createTopic({ name: "orders", partitions: 1 });
@@ -67,7 +71,16 @@ test("a recreated topic inherits no offsets and rejects an older plan", () =>
 
 test("a malformed target is rejected", () =>
   withGroup(async ({ admin: { groups } }) => {
-    for (const to of ["begin", null, 4, { offset: "4" }, { offset: -1 }, { shift: 0.5 }, { timestamp: new Date() }, { offsets: [] }]) {
+    for (const to of [
+      "begin",
+      null,
+      4,
+      { offset: "4" },
+      { offset: -1 },
+      { shift: 0.5 },
+      { timestamp: new Date() },
+      { offsets: [] },
+    ]) {
       await expect(groups.seek("billing", to as never)).rejects.toMatchObject({ code: "INVALID_CONFIG" });
     }
   }));

@@ -52,7 +52,12 @@ test("a consumer skips aborted records, and ends before an open transaction", ()
     const consumer = varve.consume("orders", { ...all, partitionMaxBytes: 1 });
     expect(await texts(consumer)).toEqual(["kept"]);
     expect([consumer.position(0), consumer.lag(0)]).toEqual([4, 0]);
-    expect(await texts(varve.consume("orders", { ...all, isolation: "read-uncommitted" }))).toEqual(["kept", "dropped", "open", "plain"]);
+    expect(await texts(varve.consume("orders", { ...all, isolation: "read-uncommitted" }))).toEqual([
+      "kept",
+      "dropped",
+      "open",
+      "plain",
+    ]);
     const latest = varve.consume("orders", { until: { offset: 7 } });
     await latest.ready();
     await end("commit");
@@ -75,7 +80,12 @@ test("a group commits past an aborted tail, and trailing markers are no lag", ()
     const { groups } = varve.admin;
     expect(await texts(varve.consume("orders", { ...all, group: "auto", partitionMaxBytes: 1 }))).toEqual(["kept"]);
     expect(await groups.lag("auto")).toMatchObject({ lag: 0, partitions: [{ committed: 4 }] });
-    const manual = varve.consume("orders", { ...all, group: "manual", commit: "manual", isolation: "read-uncommitted" });
+    const manual = varve.consume("orders", {
+      ...all,
+      group: "manual",
+      commit: "manual",
+      isolation: "read-uncommitted",
+    });
     for await (const record of manual) await manual.commit(record);
     expect(await groups.lag("manual")).toMatchObject({ lag: 0, partitions: [{ committed: 2, end: 4 }] });
   }));

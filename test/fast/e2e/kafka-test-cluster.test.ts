@@ -8,7 +8,12 @@ const patiently = { timeout: 60_000 };
 
 async function kafkaClients({ kafkaBootstrap }: TestCluster) {
   const retry = { retries: 100, maxRetryTime: 200 };
-  const kafka = new kafkajs.Kafka({ brokers: kafkaBootstrap, logLevel: kafkajs.logLevel.NOTHING, requestTimeout: 3_000, retry });
+  const kafka = new kafkajs.Kafka({
+    brokers: kafkaBootstrap,
+    logLevel: kafkajs.logLevel.NOTHING,
+    requestTimeout: 3_000,
+    retry,
+  });
   const producer = kafka.producer();
   const admin = kafka.admin();
   await Promise.all([producer.connect(), admin.connect()]);
@@ -23,7 +28,11 @@ async function kafkaClients({ kafkaBootstrap }: TestCluster) {
 /** Without duplicates, since the producer is not idempotent. */
 async function storedValues(cluster: TestCluster) {
   const varve = await cluster.connect();
-  return [...new Set(await Array.fromAsync(varve.consume("orders", { from: "earliest", until: "end" }), (record) => record.text()))];
+  return [
+    ...new Set(
+      await Array.fromAsync(varve.consume("orders", { from: "earliest", until: "end" }), (record) => record.text()),
+    ),
+  ];
 }
 
 test.each<ClusterOptions>([{ brokers: 1 }, { ports: true }, { disk: "folder" }])(
@@ -74,11 +83,15 @@ test("auto-creation can be turned off", patiently, async () => {
     retry: { retries: 0 },
   }).producer();
   await producer.connect();
-  await expect(producer.send({ topic: "orders", messages: [{ value: "a" }] })).rejects.toThrow("does not host this topic-partition");
+  await expect(producer.send({ topic: "orders", messages: [{ value: "a" }] })).rejects.toThrow(
+    "does not host this topic-partition",
+  );
   await producer.disconnect();
 });
 
 test("options that Kafka clients cannot work with are rejected", async () => {
   await expect(startCluster({ kafka: true, clock: "virtual" })).rejects.toThrow("needs the real clock");
-  await expect(startCluster({ kafka: true, config: { "feature.level.max": 1 } })).rejects.toThrow("feature.level.max of at least 2");
+  await expect(startCluster({ kafka: true, config: { "feature.level.max": 1 } })).rejects.toThrow(
+    "feature.level.max of at least 2",
+  );
 });

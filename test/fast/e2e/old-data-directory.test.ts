@@ -16,13 +16,19 @@ test("a level 1 directory opens whole, and keeps its format until the level is r
     await node.stop("SIGKILL");
     rmSync(directory, { recursive: true, force: true });
   });
-  const written = Array.from({ length: 55 }, (_, at) => at + 5).map((at) => [at, `k${at % 7}`, `value ${at}`.padEnd(100, ".")]);
+  const written = Array.from({ length: 55 }, (_, at) => at + 5).map((at) => [
+    at,
+    `k${at % 7}`,
+    `value ${at}`.padEnd(100, "."),
+  ]);
 
   for (const level of [1, 2]) {
     {
       await using varve = await connect(await node.start(cli, { "feature-level-max": level }));
       const records = varve.consume("orders", { from: "earliest", until: { offset: 60 } });
-      expect(await Array.fromAsync(records, (record) => [record.offset, record.keyText(), record.text()])).toEqual(written);
+      expect(await Array.fromAsync(records, (record) => [record.offset, record.keyText(), record.text()])).toEqual(
+        written,
+      );
       expect(await varve.send("orders", { key: "new", value: "new" })).toMatchObject({ offset: 59 + level });
       const altered = varve.admin.alterConfigs("orders", { set: { "cleanup.policy": "compact" } });
       if (level === 1) await expect(altered).rejects.toThrow("feature.level.max");

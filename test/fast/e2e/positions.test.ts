@@ -31,9 +31,11 @@ test.each<[LogPlaceInput, number]>([
     const until = "end";
     expect(await read("orders", { from })).toEqual(rest);
     expect(await fixture.readRest({ from })).toEqual(rest);
-    expect(await Array.fromAsync(varve.consume([{ topic: "orders", partition: 0, from }], { until }), (record) => record.text())).toEqual(
-      rest,
-    );
+    expect(
+      await Array.fromAsync(varve.consume([{ topic: "orders", partition: 0, from }], { until }), (record) =>
+        record.text(),
+      ),
+    ).toEqual(rest);
 
     await varve.pipeline({ id: "copy", topics: "orders", from, until }, ({ value }, tx) => tx.send("out", { value }));
     expect(await read("out")).toEqual(rest);
@@ -43,8 +45,12 @@ test.each<[LogPlaceInput, number]>([
       await consumer.seek(0, from);
       expect(consumer.position(0)).toBe(offset);
     }
-    expect((await varve.admin.groups.planSeek("g", from, { topics: ["orders"] })).partitions).toMatchObject([{ offset }]);
-    expect((await planReplay(varve, { topic: "orders", from, to: { topic: "copy" } })).partitions).toMatchObject([{ from: offset }]);
+    expect((await varve.admin.groups.planSeek("g", from, { topics: ["orders"] })).partitions).toMatchObject([
+      { offset },
+    ]);
+    expect((await planReplay(varve, { topic: "orders", from, to: { topic: "copy" } })).partitions).toMatchObject([
+      { from: offset },
+    ]);
   }),
 );
 
@@ -52,7 +58,8 @@ test("until and listOffsets take the same forms", () =>
   scenario({}, async (fixture) => {
     const { varve, read } = fixture;
     await writeHistory(fixture);
-    for (const until of ["-2h", "@2", { agoMs: 2 * hourMs }] as const) expect(await read("orders", { until })).toEqual(["0", "1"]);
+    for (const until of ["-2h", "@2", { agoMs: 2 * hourMs }] as const)
+      expect(await read("orders", { until })).toEqual(["0", "1"]);
     expect(await read("orders", { until: "latest" })).toEqual(["0", "1", "2"]);
     expect(await varve.admin.listOffsets("orders", "-2h")).toMatchObject([{ offset: 2 }]);
   }));
@@ -71,7 +78,9 @@ test('a queue takes "start" and "end"', () =>
 test("malformed positions are rejected with the valid forms", () =>
   scenario({}, async ({ varve }) => {
     const consume = (options: ConsumerOptions) => () => varve.consume("orders", options);
-    expect(consume({ from: "2h" as never })).toThrow(/from is the string "2h"; expected "earliest" or "start".*\{ agoMs \} or "-2h"/);
+    expect(consume({ from: "2h" as never })).toThrow(
+      /from is the string "2h"; expected "earliest" or "start".*\{ agoMs \} or "-2h"/,
+    );
     expect(consume({ from: { agoMs: -1 } })).toThrow("from is { agoMs: -1 }");
     expect(consume({ until: "start" })).toThrow("nothing to read");
   }));
@@ -80,7 +89,9 @@ test("a pipeline explains a position that was given in place of its topic", () =
   scenario({}, async ({ varve }) => {
     const advice = { message: expect.stringContaining('write { topics: "orders", from: "earliest" }') };
     expect(await errorOf(varve.pipeline({ id: "g", from: "earliest" }, () => {}))).toMatchObject(advice);
-    expect(() => varve.pipeline({ id: "g", from: { agoMs: 5 } }, () => {})).toThrow('topics: "orders", from: "earliest"');
+    expect(() => varve.pipeline({ id: "g", from: { agoMs: 5 } }, () => {})).toThrow(
+      'topics: "orders", from: "earliest"',
+    );
   }));
 
 test("reading from the end to the end warns once", () =>

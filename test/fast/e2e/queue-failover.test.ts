@@ -7,10 +7,17 @@ const jobCount = 900;
 const isPoison = (number: number) => number % 100 === 99;
 
 test("through a crash, a pause and a network partition, each key's jobs run in order and none is lost", async () => {
-  await using cluster = await startCluster({ brokers: 3, clock: "virtual", config: { "share.coordinator.state.topic.num.partitions": 1 } });
+  await using cluster = await startCluster({
+    brokers: 3,
+    clock: "virtual",
+    config: { "share.coordinator.state.topic.num.partitions": 1 },
+  });
   const varve = await cluster.connect();
   await cluster.run(varve.admin.createTopic({ name: "jobs", partitions: 3 }));
-  const records = Array.from({ length: jobCount }, (_, number) => ({ key: `key-${number % 7}`, value: String(number) }));
+  const records = Array.from({ length: jobCount }, (_, number) => ({
+    key: `key-${number % 7}`,
+    value: String(number),
+  }));
   await cluster.run(varve.send("jobs", records));
 
   const started = new Set<number>();
@@ -27,7 +34,8 @@ test("through a crash, a pause and a network partition, each key's jobs run in o
     }),
   );
   const reach = async (count: number) => {
-    for (let waitedMs = 0; started.size < count && waitedMs < 120_000; waitedMs += 2) await cluster.run(cluster.pass(2));
+    for (let waitedMs = 0; started.size < count && waitedMs < 120_000; waitedMs += 2)
+      await cluster.run(cluster.pass(2));
     expect(started.size).toBeGreaterThanOrEqual(count);
   };
 

@@ -13,11 +13,9 @@ test("ifNotExists returns the existing topic unchanged, also to concurrent calle
     expect(first).toMatchObject({ name: "t", partitionCount: 2, replicationFactor: 3 });
     expect(others).toEqual([first, first]);
     expect(await admin.createTopic({ name: "t", partitions: 5 }, { ifNotExists: true })).toEqual(first);
-    expect(await admin.createTopics([{ name: "t" }, { name: "no good" }, { name: "u" }], { ifNotExists: true })).toMatchObject([
-      { value: first },
-      { failure: { code: "INVALID_TOPIC_EXCEPTION" } },
-      { value: { name: "u" } },
-    ]);
+    expect(
+      await admin.createTopics([{ name: "t" }, { name: "no good" }, { name: "u" }], { ifNotExists: true }),
+    ).toMatchObject([{ value: first }, { failure: { code: "INVALID_TOPIC_EXCEPTION" } }, { value: { name: "u" } }]);
     await expect(admin.createTopic({ name: "t" })).rejects.toMatchObject({ code: "TOPIC_ALREADY_EXISTS" });
   }));
 
@@ -28,7 +26,11 @@ test.each<[string, (varve: Varve) => unknown, string]>([
   ["bare bytes", (varve) => varve.send("orders", new Uint8Array(9) as never), sendAdvice],
   ["a list of strings", (varve) => varve.send("orders", ["text"] as never), sendAdvice],
   ["a delayed string", (varve) => varve.send("orders", "text" as never, { delayMs: 1 }), sendAdvice],
-  ["kafkajs's argument", (varve) => varve.send({ topic: "orders", messages: [] } as never, undefined as never), sendAdvice],
+  [
+    "kafkajs's argument",
+    (varve) => varve.send({ topic: "orders", messages: [] } as never, undefined as never),
+    sendAdvice,
+  ],
   ["null in a transaction", (varve) => varve.transaction((tx) => tx.send("orders", null as never)), sendAdvice],
   ["a string as a request", (varve) => varve.request("orders", "text" as never), "pass the topic and then one object"],
   ["a group name as options", (varve) => varve.consume("orders", "billing" as never), '{ group: "billing" }'],

@@ -3,19 +3,24 @@
 import { startCluster } from "@varve/testing";
 import { expect, test } from "vitest";
 
-test.each(["none", "gzip"] as const)("a record from 1970 between fresh ones is rejected alone (%s)", async (compression) => {
-  await using cluster = await startCluster({ brokers: 1, clock: "virtual" });
-  const varve = await cluster.connect();
-  await cluster.run(varve.admin.createTopic({ name: "t", partitions: 1, config: { "message.timestamp.before.max.ms": "1d" } }));
-  const producer = varve.producer({ compression, lingerMs: 10 });
-  const value = "x".repeat(500);
-  const sends = [{ value }, { value, timestamp: 1_000 }, { value }].map((record) => producer.send("t", record));
-  expect(await cluster.run(Promise.allSettled(sends))).toMatchObject([
-    { value: { offset: 0 } },
-    { reason: { code: "INVALID_TIMESTAMP" } },
-    { value: { offset: 1 } },
-  ]);
-});
+test.each(["none", "gzip"] as const)(
+  "a record from 1970 between fresh ones is rejected alone (%s)",
+  async (compression) => {
+    await using cluster = await startCluster({ brokers: 1, clock: "virtual" });
+    const varve = await cluster.connect();
+    await cluster.run(
+      varve.admin.createTopic({ name: "t", partitions: 1, config: { "message.timestamp.before.max.ms": "1d" } }),
+    );
+    const producer = varve.producer({ compression, lingerMs: 10 });
+    const value = "x".repeat(500);
+    const sends = [{ value }, { value, timestamp: 1_000 }, { value }].map((record) => producer.send("t", record));
+    expect(await cluster.run(Promise.allSettled(sends))).toMatchObject([
+      { value: { offset: 0 } },
+      { reason: { code: "INVALID_TIMESTAMP" } },
+      { value: { offset: 1 } },
+    ]);
+  },
+);
 
 test("a Kafka topic config is accepted, and a 10 MB record is replicated and consumed", async () => {
   await using cluster = await startCluster({ brokers: 3, clock: "virtual" });

@@ -12,14 +12,24 @@ const { call, create, brokerId, otherId } = admin;
 const longMax = "9223372036854775807";
 const operations = { set: 0, delete: 1, append: 2, subtract: 3, unknown: 4 };
 /** A topic by name or a broker by id. */
-const resource = (name: string | number) => ({ resourceType: typeof name === "string" ? 2 : 4, resourceName: String(name) });
+const resource = (name: string | number) => ({
+  resourceType: typeof name === "string" ? 2 : 4,
+  resourceName: String(name),
+});
 
 async function overrides(name: string): Promise<Record<string, string | null>> {
   const { configs } = (await call(DescribeConfigs, 1, { resources: [resource(name)] })).results[0]!;
-  return Object.fromEntries(configs.filter(({ configSource }) => configSource === 1).map((entry) => [entry.name, entry.value]));
+  return Object.fromEntries(
+    configs.filter(({ configSource }) => configSource === 1).map((entry) => [entry.name, entry.value]),
+  );
 }
 
-async function alter(target: string | number, operation: keyof typeof operations, name: string, value: string | null = null) {
+async function alter(
+  target: string | number,
+  operation: keyof typeof operations,
+  name: string,
+  value: string | null = null,
+) {
   const resources = [{ ...resource(target), configs: [{ name, value, configOperation: operations[operation] }] }];
   return codes((await call(IncrementalAlterConfigs, 1, { resources })).responses)[0];
 }
@@ -106,6 +116,8 @@ test("a broker describes its own settings, which are read-only", async () => {
 test("ListConfigResources filters by type", async () => {
   await create(topic("listed"));
   expect((await call(ListConfigResources, 1, {})).configResources).toContainEqual(resource("listed"));
-  expect((await call(ListConfigResources, 1, { resourceTypes: [4, 4] })).configResources).toEqual([1, 2, 3].map(resource));
+  expect((await call(ListConfigResources, 1, { resourceTypes: [4, 4] })).configResources).toEqual(
+    [1, 2, 3].map(resource),
+  );
   expect(codes([await call(ListConfigResources, 1, { resourceTypes: [3] })])).toEqual(["UNSUPPORTED_VERSION"]);
 });

@@ -4,7 +4,14 @@ import { schemas } from "@varve/transport-kafka";
 import { expect, test } from "vitest";
 import { type AdminCluster, codes, startAdminCluster, topic } from "./admin-cluster.ts";
 
-const { AlterPartitionReassignments, CreateTopics, DescribeCluster, DescribeQuorum, ElectLeaders, ListPartitionReassignments } = schemas;
+const {
+  AlterPartitionReassignments,
+  CreateTopics,
+  DescribeCluster,
+  DescribeQuorum,
+  ElectLeaders,
+  ListPartitionReassignments,
+} = schemas;
 const patience = { timeout: 60_000 };
 
 async function reassign({ call }: AdminCluster, replicas: number[] | null, allowReplicationFactorChange = true) {
@@ -34,7 +41,10 @@ test("a preferred election moves the leader after the replicas are reordered", a
   await using admin = await startAdminCluster();
   await admin.create(topic("t", [[1, 2]]));
   const named = await admin.call(ElectLeaders, 0, { topicPartitions: [{ topic: "t", partitions: [0, 0, 1] }] });
-  expect(codes(named.replicaElectionResults[0]!.partitionResult)).toEqual(["ELECTION_NOT_NEEDED", "UNKNOWN_TOPIC_OR_PARTITION"]);
+  expect(codes(named.replicaElectionResults[0]!.partitionResult)).toEqual([
+    "ELECTION_NOT_NEEDED",
+    "UNKNOWN_TOPIC_OR_PARTITION",
+  ]);
   expect(await reassign(admin, [2, 1])).toBe("NONE");
   expect(await admin.call(ElectLeaders, 2, { topicPartitions: null })).toMatchObject({ errorCode: 0 });
   const { topics } = await admin.call(schemas.DescribeTopicPartitions, 0, {});
@@ -50,16 +60,26 @@ test("a reassignment to a fenced broker is listed until it is cancelled", async 
   const { brokers } = await call(DescribeCluster, 2, { includeFencedBrokers: true });
   expect(brokers.filter(({ isFenced }) => isFenced)).toMatchObject([{ brokerId: otherId }]);
   const { replicaElectionResults } = await call(ElectLeaders, 2, { electionType: 1, topicPartitions: null });
-  expect(replicaElectionResults.flatMap(({ partitionResult }) => codes(partitionResult))).toEqual(["ELIGIBLE_LEADERS_NOT_AVAILABLE"]);
+  expect(replicaElectionResults.flatMap(({ partitionResult }) => codes(partitionResult))).toEqual([
+    "ELIGIBLE_LEADERS_NOT_AVAILABLE",
+  ]);
 
   expect(await reassign(admin, null)).toBe("NO_REASSIGNMENT_IN_PROGRESS");
   expect(await reassign(admin, [1, 2], false)).toBe("INVALID_REPLICATION_FACTOR");
   expect(await reassign(admin, [otherId])).toBe("NONE");
-  for (const replicas of [[], [9], [-1], [1, 1]]) expect(await reassign(admin, replicas)).toBe("INVALID_REPLICA_ASSIGNMENT");
-  const moving = { partitionIndex: 0, replicas: [otherId, brokerId], addingReplicas: [otherId], removingReplicas: [brokerId] };
+  for (const replicas of [[], [9], [-1], [1, 1]])
+    expect(await reassign(admin, replicas)).toBe("INVALID_REPLICA_ASSIGNMENT");
+  const moving = {
+    partitionIndex: 0,
+    replicas: [otherId, brokerId],
+    addingReplicas: [otherId],
+    removingReplicas: [brokerId],
+  };
   expect((await call(ListPartitionReassignments, 0, {})).topics).toEqual([{ name: "t", partitions: [moving] }]);
   expect(await reassign(admin, null)).toBe("NONE");
-  expect((await call(ListPartitionReassignments, 0, { topics: [{ name: "t", partitionIndexes: [0] }] })).topics).toEqual([]);
+  expect(
+    (await call(ListPartitionReassignments, 0, { topics: [{ name: "t", partitionIndexes: [0] }] })).topics,
+  ).toEqual([]);
 });
 
 test("without a quorum, requests end with their timeout", async () => {

@@ -22,15 +22,30 @@ const filterOf = (user: string, fields = {}) => ({
   ...fields,
 });
 const create = async (...creations: object[]) => codes((await call(CreateAcls, 3, { creations })).results);
-const patternsOf = async (filter: object) => (await call(DescribeAcls, 3, filter)).resources.map(({ resourceName }) => resourceName);
+const patternsOf = async (filter: object) =>
+  (await call(DescribeAcls, 3, filter)).resources.map(({ resourceName }) => resourceName);
 
 test("ACLs are created, described by pattern and deleted", async () => {
-  const prefixed = { ...aclOf("ann", "write", "topic", "ord"), resourcePatternType: 4, permissionType: 2, host: "10.0.0.1" };
-  const literal = [aclOf("ann", "read", "topic", "orders"), aclOf("ann", "write", "topic", "orders"), aclOf("ann", "read", "group", "g")];
+  const prefixed = {
+    ...aclOf("ann", "write", "topic", "ord"),
+    resourcePatternType: 4,
+    permissionType: 2,
+    host: "10.0.0.1",
+  };
+  const literal = [
+    aclOf("ann", "read", "topic", "orders"),
+    aclOf("ann", "write", "topic", "orders"),
+    aclOf("ann", "read", "group", "g"),
+  ];
   expect(await create(prefixed, ...literal, prefixed)).toEqual(Array(5).fill("NONE"));
   const matching = filterOf("ann", { resourceTypeFilter: 2, resourceNameFilter: "orders", patternTypeFilter: 2 });
   expect((await call(DescribeAcls, 1, matching)).resources).toMatchObject([
-    { resourceType: 2, resourceName: "ord", patternType: 4, acls: [{ host: "10.0.0.1", operation: 4, permissionType: 2 }] },
+    {
+      resourceType: 2,
+      resourceName: "ord",
+      patternType: 4,
+      acls: [{ host: "10.0.0.1", operation: 4, permissionType: 2 }],
+    },
     { resourceType: 2, resourceName: "orders", patternType: 3, acls: [{ operation: 3 }, { operation: 4 }] },
   ]);
   const filters = [filterOf("ann", { resourceTypeFilter: 6 }), matching, matching];
@@ -60,21 +75,32 @@ test.each([
   ...["resourceTypeFilter", "patternTypeFilter", "operation", "permissionType"].flatMap((field) =>
     [0, -1, 99].map((code) => [{ [field]: code }, "INVALID_REQUEST"] as const),
   ),
-  ...[{ resourceTypeFilter: 7 }, { operation: 14 }, { principalFilter: "" }, { hostFilter: "" }, { resourceNameFilter: "" }].map(
-    (fields) => [fields, "NONE"] as const,
-  ),
+  ...[
+    { resourceTypeFilter: 7 },
+    { operation: 14 },
+    { principalFilter: "" },
+    { hostFilter: "" },
+    { resourceNameFilter: "" },
+  ].map((fields) => [fields, "NONE"] as const),
 ])("a filter with %o matches nothing: %s", async (fields, code) => {
   await create(aclOf("cid", "read", "topic", "orders"));
   const described = await call(DescribeAcls, 3, filterOf("cid", fields));
   const [deleted] = (await call(DeleteAcls, 3, { filters: [filterOf("cid", fields)] })).filterResults;
-  expect([codeOf(described), described.resources, codeOf(deleted!), deleted!.matchingAcls]).toEqual([code, [], code, []]);
+  expect([codeOf(described), described.resources, codeOf(deleted!), deleted!.matchingAcls]).toEqual([
+    code,
+    [],
+    code,
+    [],
+  ]);
   expect(await patternsOf(filterOf("cid"))).toEqual(["orders"]);
 });
 
 test("a large request is split, and one with too many filters deletes nothing", async () => {
   const creations = Array.from({ length: 1500 }, (_, at) => aclOf("dan", "read", "topic", `topic-${at}`));
   expect(new Set(await create(...creations))).toEqual(new Set(["NONE"]));
-  const { filterResults } = await call(DeleteAcls, 3, { filters: Array(kafkaLimits.aclFiltersMax + 1).fill(filterOf("dan")) });
+  const { filterResults } = await call(DeleteAcls, 3, {
+    filters: Array(kafkaLimits.aclFiltersMax + 1).fill(filterOf("dan")),
+  });
   expect(new Set(codes(filterResults))).toEqual(new Set(["POLICY_VIOLATION"]));
   expect(await patternsOf(filterOf("dan"))).toHaveLength(1500);
 });
@@ -92,7 +118,11 @@ test("a user is created with both mechanisms, logs in, and goes with the last cr
   for (const expected of ["NONE", "RESOURCE_NOT_FOUND"]) {
     expect(await alter({ deletions: [1, 2].map((mechanism) => ({ name: "eve", mechanism })) })).toEqual([expected]);
   }
-  expect(codes(await describe("eve", "admin", "twice", "twice"))).toEqual(["RESOURCE_NOT_FOUND", "NONE", "DUPLICATE_RESOURCE"]);
+  expect(codes(await describe("eve", "admin", "twice", "twice"))).toEqual([
+    "RESOURCE_NOT_FOUND",
+    "NONE",
+    "DUPLICATE_RESOURCE",
+  ]);
 });
 
 test.each([
@@ -103,8 +133,13 @@ test.each([
   [upsertionOf("fay", 2), "DUPLICATE_RESOURCE"],
 ])("bad credential %# fails all changes to its user", async (change, code) => {
   const upsertions = [upsertionOf("fay", 2), { ...upsertionOf("fay"), ...change }, upsertionOf("")];
-  expect(codes((await call(AlterUserScramCredentials, 0, { upsertions })).results)).toEqual([code, "UNACCEPTABLE_CREDENTIAL"]);
-  expect(codes((await call(DescribeUserScramCredentials, 0, { users: [{ name: "fay" }] })).results)).toEqual(["RESOURCE_NOT_FOUND"]);
+  expect(codes((await call(AlterUserScramCredentials, 0, { upsertions })).results)).toEqual([
+    code,
+    "UNACCEPTABLE_CREDENTIAL",
+  ]);
+  expect(codes((await call(DescribeUserScramCredentials, 0, { users: [{ name: "fay" }] })).results)).toEqual([
+    "RESOURCE_NOT_FOUND",
+  ]);
 });
 
 const user = (entityName: string | null) => ({ entityType: "user", entityName });
@@ -121,7 +156,11 @@ test("quotas of users and of the default user are set, filtered and removed", as
   expect(await quotaUsers([])).toEqual([]);
   expect(codes((await call(AlterClientQuotas, 0, { entries })).entries)).toEqual(["NONE", "NONE"]);
   expect((await call(DescribeClientQuotas, 0, {})).entries![1]).toEqual({ entity: [user("gil")], values: [rate] });
-  const match = (matchType: number, name: string | null = null, entityType = "user") => ({ entityType, matchType, match: name });
+  const match = (matchType: number, name: string | null = null, entityType = "user") => ({
+    entityType,
+    matchType,
+    match: name,
+  });
   for (const [components, expected] of [
     [[match(0, "gil")], ["gil"]],
     [[match(0, "*")], []],
@@ -136,7 +175,9 @@ test("quotas of users and of the default user are set, filtered and removed", as
   ] as const) {
     expect(await quotaUsers([...components], true), JSON.stringify(components)).toEqual(expected);
   }
-  await call(AlterClientQuotas, 1, { entries: entries.map(({ entity }) => ({ entity, ops: [{ ...rate, remove: true }] })) });
+  await call(AlterClientQuotas, 1, {
+    entries: entries.map(({ entity }) => ({ entity, ops: [{ ...rate, remove: true }] })),
+  });
   expect(await quotaUsers([])).toEqual([]);
 });
 
@@ -148,8 +189,14 @@ test.each([
   [[user("")], [rate], "empty"],
   [[user("hal")], [rate, { key: "request_percentage", value: 50 }], '"request_percentage" is not supported'],
   [[user("hal")], [rate, rate], "twice"],
-  ...[0, -1, 1.5, Number.NaN, Number.POSITIVE_INFINITY].map((value) => [[user("hal")], [{ ...rate, value }], "whole number"] as const),
+  ...[0, -1, 1.5, Number.NaN, Number.POSITIVE_INFINITY].map(
+    (value) => [[user("hal")], [{ ...rate, value }], "whole number"] as const,
+  ),
 ])("invalid quota %# is rejected", async (entity, ops, message) => {
   const [result] = (await call(AlterClientQuotas, 1, { entries: [{ entity, ops }] })).entries;
-  expect([codeOf(result!), result!.errorMessage, await quotaUsers([])]).toEqual(["INVALID_REQUEST", expect.stringContaining(message), []]);
+  expect([codeOf(result!), result!.errorMessage, await quotaUsers([])]).toEqual([
+    "INVALID_REQUEST",
+    expect.stringContaining(message),
+    [],
+  ]);
 });

@@ -10,12 +10,21 @@ import { codeOf } from "./sasl-login.ts";
 import { batchOf } from "./simulated-listener.ts";
 
 const { admin, userWith } = await startGuardedCluster();
-const created = await admin.call(schemas.CreateTopics, 7, { topics: [topic("orders", [], { "cleanup.policy": "compact" })] });
+const created = await admin.call(schemas.CreateTopics, 7, {
+  topics: [topic("orders", [], { "cleanup.policy": "compact" })],
+});
 const { topicId } = created.topics[0]!;
 await admin.call(schemas.FindCoordinator, 3, { key: "g" });
-await vi.waitFor(async () => expect(errorsOf(await admin.call(schemas.OffsetFetch, 7, { groupId: "g" }))).toEqual([]), 60_000);
+await vi.waitFor(
+  async () => expect(errorsOf(await admin.call(schemas.OffsetFetch, 7, { groupId: "g" }))).toEqual([]),
+  60_000,
+);
 const unprivileged = await userWith("nobody");
-const member = await userWith("member", aclOf("member", "all", "group", "g"), aclOf("member", "all", "transactionalId", "t"));
+const member = await userWith(
+  "member",
+  aclOf("member", "all", "group", "g"),
+  aclOf("member", "all", "transactionalId", "t"),
+);
 const operator = await userWith("operator", aclOf("operator", "all", "cluster"));
 
 /** The distinct errors anywhere in a response. */
@@ -27,9 +36,13 @@ function errorsOf(response: object): string[] {
 /** One request that fits every API. The codec ignores the fields that a schema lacks. */
 function requestOf(name: string) {
   const partitions = [{ offset: -1, timestamp: -1, replicas: [1] }];
-  const topics = [{ name, topic: name, topicName: name, topicId, partitions, partitionIndexes: [0], count: 9, numPartitions: 0 }];
+  const topics = [
+    { name, topic: name, topicName: name, topicId, partitions, partitionIndexes: [0], count: 9, numPartitions: 0 },
+  ];
   const topicData = [{ name, topicId, partitionData: [{ records: [batchOf(10)] }] }];
-  const resources = [{ resourceType: 2, resourceName: name, configs: [{ name: "cleanup.policy", value: "delete", configOperation: 2 }] }];
+  const resources = [
+    { resourceType: 2, resourceName: name, configs: [{ name: "cleanup.policy", value: "delete", configOperation: 2 }] },
+  ];
   const group = { groupId: "g", key: "g", memberId: "m", coordinatorKeys: ["g"], groupIds: ["g"], groupsNames: ["g"] };
   return { ...group, topics, topicData, resources, acks: -1, responsePartitionLimit: 10 };
 }
@@ -54,7 +67,9 @@ const overrides = (name: string) => ({
 });
 
 async function errorsFor(client, api: string, name: string, version = versionsOf(api).at(-1)!): Promise<string[]> {
-  return errorsOf(await client.call(schemas[api], version, { ...requestOf(name), ...overrides(name)[api], topicNames: [name] }));
+  return errorsOf(
+    await client.call(schemas[api], version, { ...requestOf(name), ...overrides(name)[api], topicNames: [name] }),
+  );
 }
 
 function versionsOf(api: string): number[] {
@@ -64,20 +79,24 @@ function versionsOf(api: string): number[] {
 
 const words = (text: string) => text.split(/\s+/);
 const deniedBy = {
-  TOPIC: words(`Produce Fetch ListOffsets OffsetForLeaderEpoch Metadata CreateTopics DeleteTopics CreatePartitions DeleteRecords
+  TOPIC:
+    words(`Produce Fetch ListOffsets OffsetForLeaderEpoch Metadata CreateTopics DeleteTopics CreatePartitions DeleteRecords
     DescribeConfigs AlterConfigs IncrementalAlterConfigs DescribeProducers DescribeTopicPartitions`),
   GROUP: words(`FindCoordinator JoinGroup SyncGroup Heartbeat LeaveGroup ConsumerGroupHeartbeat ConsumerGroupDescribe
     OffsetCommit OffsetFetch OffsetDelete DescribeGroups DeleteGroups ShareGroupHeartbeat ShareFetch ShareAcknowledge
     ShareGroupDescribe DescribeShareGroupOffsets AlterShareGroupOffsets DeleteShareGroupOffsets`),
   TRANSACTIONAL_ID: words("AddPartitionsToTxn AddOffsetsToTxn TxnOffsetCommit EndTxn DescribeTransactions"),
-  CLUSTER: words(`InitProducerId ElectLeaders AlterPartitionReassignments ListPartitionReassignments AlterReplicaLogDirs DescribeLogDirs
+  CLUSTER:
+    words(`InitProducerId ElectLeaders AlterPartitionReassignments ListPartitionReassignments AlterReplicaLogDirs DescribeLogDirs
     DescribeQuorum ListConfigResources DescribeAcls CreateAcls DeleteAcls DescribeUserScramCredentials AlterUserScramCredentials
     DescribeClientQuotas AlterClientQuotas`),
 };
 const open = words("ApiVersions SaslHandshake SaslAuthenticate DescribeCluster ListGroups ListTransactions");
 
 test("every API is listed here", () => {
-  expect([...Object.values(deniedBy).flat(), ...open].sort()).toEqual([...handlers.values()].map(({ schema }) => schema.name).sort());
+  expect([...Object.values(deniedBy).flat(), ...open].sort()).toEqual(
+    [...handlers.values()].map(({ schema }) => schema.name).sort(),
+  );
 });
 
 test.each(Object.entries(deniedBy).flatMap(([type, apis]) => apis.map((api) => [api, `${type}_AUTHORIZATION_FAILED`])))(
@@ -93,14 +112,18 @@ test.each(Object.entries(deniedBy).flatMap(([type, apis]) => apis.map((api) => [
 
 test.each([
   ...words("OffsetCommit OffsetFetch OffsetDelete ConsumerGroupHeartbeat").map((api) => [api, member] as const),
-  ...words("AddPartitionsToTxn ShareGroupHeartbeat DescribeShareGroupOffsets AlterShareGroupOffsets").map((api) => [api, member] as const),
+  ...words("AddPartitionsToTxn ShareGroupHeartbeat DescribeShareGroupOffsets AlterShareGroupOffsets").map(
+    (api) => [api, member] as const,
+  ),
   ...words("ElectLeaders AlterPartitionReassignments ListPartitionReassignments AlterReplicaLogDirs").map(
     (api) => [api, operator] as const,
   ),
 ])("%s reports a hidden topic instead of leaving it out", async (api, client) => {
   for (const version of versionsOf(api)) {
     for (const name of ["orders", "missing"]) {
-      expect(await errorsFor(client, api, name, version), `v${version} ${name}`).toEqual(["TOPIC_AUTHORIZATION_FAILED"]);
+      expect(await errorsFor(client, api, name, version), `v${version} ${name}`).toEqual([
+        "TOPIC_AUTHORIZATION_FAILED",
+      ]);
     }
   }
 });
@@ -130,7 +153,8 @@ test("auto-creation needs both describe and create", async () => {
     ...Array(3).fill("TOPIC_AUTHORIZATION_FAILED"),
     "NONE",
   ]);
-  const names = async (client) => (await client.call(schemas.Metadata, 12, { topics: null })).topics.map(({ name }) => name);
+  const names = async (client) =>
+    (await client.call(schemas.Metadata, 12, { topics: null })).topics.map(({ name }) => name);
   expect([await names(admin), await names(maker)]).toEqual([["orders", "own"], ["own"]]);
 });
 
@@ -156,16 +180,26 @@ test("broker settings need a cluster permission, name the security protocol and 
 
 test("authorized operations follow the ACLs", async () => {
   const bits = (...names: (keyof typeof operations)[]) => names.reduce((set, name) => set | (1 << operations[name]), 0);
-  const acls = [aclOf("reader", "read", "topic", "orders"), aclOf("reader", "read", "group", "g"), aclOf("reader", "alter", "cluster")];
+  const acls = [
+    aclOf("reader", "read", "topic", "orders"),
+    aclOf("reader", "read", "group", "g"),
+    aclOf("reader", "alter", "cluster"),
+  ];
   const reader = await userWith("reader", ...acls);
-  const flags = { includeTopicAuthorizedOperations: true, includeClusterAuthorizedOperations: true, includeAuthorizedOperations: true };
+  const flags = {
+    includeTopicAuthorizedOperations: true,
+    includeClusterAuthorizedOperations: true,
+    includeAuthorizedOperations: true,
+  };
   const request = { ...flags, topics: [{ name: "orders" }], groups: ["g"], responsePartitionLimit: 10 };
   const topics = [{ topicAuthorizedOperations: bits("read", "describe") }];
   const clusterAuthorizedOperations = bits("alter", "describe");
   expect(await reader.call(schemas.Metadata, 9, request)).toMatchObject({ topics, clusterAuthorizedOperations });
   expect(await reader.call(schemas.DescribeTopicPartitions, 0, request)).toMatchObject({ topics });
   expect(await reader.call(schemas.DescribeCluster, 0, request)).toMatchObject({ clusterAuthorizedOperations });
-  expect(await unprivileged.call(schemas.DescribeCluster, 0, request)).toMatchObject({ clusterAuthorizedOperations: 0 });
+  expect(await unprivileged.call(schemas.DescribeCluster, 0, request)).toMatchObject({
+    clusterAuthorizedOperations: 0,
+  });
   expect((await reader.call(schemas.DescribeGroups, 5, request)).groups).toMatchObject([
     { authorizedOperations: bits("read", "describe") },
   ]);

@@ -24,9 +24,21 @@ export const operations = {
   alterConfigs: 11,
 };
 
-export function aclOf(user: string, operation: keyof typeof operations, type: keyof typeof resourceTypes, resourceName = "kafka-cluster") {
+export function aclOf(
+  user: string,
+  operation: keyof typeof operations,
+  type: keyof typeof resourceTypes,
+  resourceName = "kafka-cluster",
+) {
   const principal = `User:${user}`;
-  return { principal, host: "*", permissionType: 3, operation: operations[operation], resourceType: resourceTypes[type], resourceName };
+  return {
+    principal,
+    host: "*",
+    permissionType: 3,
+    operation: operations[operation],
+    resourceType: resourceTypes[type],
+    resourceName,
+  };
 }
 
 export function upsertionOf(name: string, mechanism = 1) {
@@ -44,7 +56,10 @@ export async function startGuardedCluster() {
     await cluster[Symbol.asyncDispose]();
   });
 
-  async function connect(username: string, mechanism: "SCRAM-SHA-256" | "SCRAM-SHA-512" = "SCRAM-SHA-256"): Promise<WireClient> {
+  async function connect(
+    username: string,
+    mechanism: "SCRAM-SHA-256" | "SCRAM-SHA-512" = "SCRAM-SHA-256",
+  ): Promise<WireClient> {
     const client = await connectWire(nodeTcp, cluster.kafkaBootstrap[0]!);
     clients.push(client);
     expect((await login(client, { mechanism, username, password })).code).toBe("NONE");

@@ -8,15 +8,24 @@ import { codeOf, login } from "./sasl-login.ts";
 import { plain, scram, simulate, write } from "./simulated-listener.ts";
 
 const { ApiVersions, Metadata, SaslAuthenticate, SaslHandshake } = schemas;
-const encode = (api, version: number, request = {}) => encodeRequest(api, { version, correlationId: 0, clientId: "raw" }, request);
+const encode = (api, version: number, request = {}) =>
+  encodeRequest(api, { version, correlationId: 0, clientId: "raw" }, request);
 const sizeOf = (size: number) => Buffer.from(size.toString(16).padStart(8, "0"), "hex");
-const certificateOf = (commonName: string, expiresMs = Number.MAX_SAFE_INTEGER) => ({ commonName, uris: [], expiresMs });
+const certificateOf = (commonName: string, expiresMs = Number.MAX_SAFE_INTEGER) => ({
+  commonName,
+  uris: [],
+  expiresMs,
+});
 
 test.each([0, 1, 2])("SaslAuthenticate v%i logs in with SCRAM, PLAIN and OAUTHBEARER", (version) =>
   simulate(async ({ connect, bearer }) => {
     for (const credentials of [scram("alice"), plain("alice"), bearer("carol", 60_000)]) {
       const client = await connect();
-      expect((await client.call(ApiVersions, 3, {})).apiKeys).toContainEqual({ apiKey: 17, minVersion: 0, maxVersion: 1 });
+      expect((await client.call(ApiVersions, 3, {})).apiKeys).toContainEqual({
+        apiKey: 17,
+        minVersion: 0,
+        maxVersion: 1,
+      });
       expect((await login(client, credentials, version)).code).toBe("NONE");
       expect(await write(client, 200_000)).toBe("NONE");
     }
@@ -101,8 +110,13 @@ test.each([
   simulate(async ({ connect, expectClosed }) => {
     const client = await connect();
     const request = { mechanism: "PLAIN", authBytes: Buffer.from("\0alice\0secret") };
-    const calls = order.split(" ").map((step) => client.call(step === "handshake" ? SaslHandshake : SaslAuthenticate, 1, request));
-    expect((await Promise.all(calls)).map(codeOf)).toEqual([...Array(calls.length - 1).fill("NONE"), "ILLEGAL_SASL_STATE"]);
+    const calls = order
+      .split(" ")
+      .map((step) => client.call(step === "handshake" ? SaslHandshake : SaslAuthenticate, 1, request));
+    expect((await Promise.all(calls)).map(codeOf)).toEqual([
+      ...Array(calls.length - 1).fill("NONE"),
+      "ILLEGAL_SASL_STATE",
+    ]);
     await expectClosed(client, cause);
   }),
 );
@@ -136,10 +150,15 @@ test.each([
   simulate(async ({ connect, expectClosed, broker, closeLines }) => {
     const client = await connect();
     await client.call(SaslHandshake, 1, { mechanism });
-    const calls = messages.map((message) => client.call(SaslAuthenticate, 2, { authBytes: Buffer.from(message, "latin1") }));
+    const calls = messages.map((message) =>
+      client.call(SaslAuthenticate, 2, { authBytes: Buffer.from(message, "latin1") }),
+    );
     await expect(write(client)).rejects.toThrow("closed");
     const response = await calls.at(-1)!;
-    expect([codeOf(response), response.errorMessage]).toEqual(["SASL_AUTHENTICATION_FAILED", expect.stringContaining(cause)]);
+    expect([codeOf(response), response.errorMessage]).toEqual([
+      "SASL_AUTHENTICATION_FAILED",
+      expect.stringContaining(cause),
+    ]);
     await expectClosed(client, cause);
     expect(broker.writes).toEqual([]);
     expect(JSON.stringify(closeLines())).not.toMatch(/secret|forged/);
@@ -181,7 +200,11 @@ test("an expired connection can only log in, and is closed once it has been idle
       await expect(request()).rejects.toThrow("closed");
     }
     await expectClosed(probing, "the login has expired");
-    expect([(await login(stale, token)).code, broker.writes, idle.isOpen]).toEqual(["SASL_AUTHENTICATION_FAILED", [], true]);
+    expect([(await login(stale, token)).code, broker.writes, idle.isOpen]).toEqual([
+      "SASL_AUTHENTICATION_FAILED",
+      [],
+      true,
+    ]);
     await pass(600_000);
     expect(idle.isOpen).toBe(false);
   }));
@@ -216,8 +239,14 @@ test("before a login, frames and buffered bytes are bounded and take no pool mem
     partial.send(sizeOf(unauthenticatedBytesMax), new Uint8Array(unauthenticatedBytesMax - 1));
     oversized.send(sizeOf(unauthenticatedBytesMax + 1));
     await expectClosed(oversized, `10 to ${unauthenticatedBytesMax} before a login`);
-    const slowToFail = Buffer.concat(encode(SaslAuthenticate, 1, { authBytes: new Uint8Array(unauthenticatedBytesMax - 20) }));
-    pipelining.send(...encode(SaslHandshake, 1, { mechanism: "PLAIN" }), slowToFail, new Uint8Array(unauthenticatedBytesMax));
+    const slowToFail = Buffer.concat(
+      encode(SaslAuthenticate, 1, { authBytes: new Uint8Array(unauthenticatedBytesMax - 20) }),
+    );
+    pipelining.send(
+      ...encode(SaslHandshake, 1, { mechanism: "PLAIN" }),
+      slowToFail,
+      new Uint8Array(unauthenticatedBytesMax),
+    );
     await expectClosed(pipelining, "ahead of its login");
     expect([partial.isOpen, pool.heldBytes]).toEqual([true, 0]);
     await pass(loginMsMax);

@@ -12,10 +12,14 @@ test("ListOffsets finds the ends, a time and the highest timestamp, and OffsetFo
   await varve.admin.createTopic({ name: "orders", partitions: 1, config: { "retention.ms": -1 } });
   using client = await connectWire(nodeTcp, cluster.kafkaBootstrap[0]);
   const list = async (timestamp) =>
-    (await client.call(schemas.ListOffsets, 8, { topics: [{ name: "orders", partitions: [{ timestamp }] }] })).topics[0].partitions[0];
-  const endOf = async (leaderEpoch) =>
-    (await client.call(schemas.OffsetForLeaderEpoch, 4, { topics: [{ topic: "orders", partitions: [{ leaderEpoch }] }] })).topics[0]
+    (await client.call(schemas.ListOffsets, 8, { topics: [{ name: "orders", partitions: [{ timestamp }] }] })).topics[0]
       .partitions[0];
+  const endOf = async (leaderEpoch) =>
+    (
+      await client.call(schemas.OffsetForLeaderEpoch, 4, {
+        topics: [{ topic: "orders", partitions: [{ leaderEpoch }] }],
+      })
+    ).topics[0].partitions[0];
   await expect.poll(() => list(-3), { timeout: 30_000 }).toMatchObject({ errorCode: 0, offset: -1 });
 
   for (const timestamp of [1000, 4999, 5000, 2000, 5000]) await varve.send("orders", { value: "v", timestamp });
@@ -32,7 +36,9 @@ test("ListOffsets reports the leader epoch of the record", async () => {
   await varve.admin.createTopic({ name: "orders", partitions: 1, config: { "retention.ms": -1 } });
   const epochAt = async (timestamp) => {
     using client = await connectWire(nodeTcp, cluster.kafkaBootstrap[0]);
-    const { topics } = await client.call(schemas.ListOffsets, 8, { topics: [{ name: "orders", partitions: [{ timestamp }] }] });
+    const { topics } = await client.call(schemas.ListOffsets, 8, {
+      topics: [{ name: "orders", partitions: [{ timestamp }] }],
+    });
     return topics[0].partitions[0].leaderEpoch;
   };
   await varve.send("orders", { value: "v", timestamp: 1000 });
@@ -52,7 +58,12 @@ test("partitions take turns when a Fetch response has space for only one", async
   for (const { partition } of partitions) await varve.send("orders", { value: "v", partition });
   using client = await connectWire(nodeTcp, cluster.kafkaBootstrap[0]);
   for (const expected of [0, 1, 2, 0]) {
-    const { responses } = await client.call(schemas.Fetch, 12, { maxBytes: 1, topics: [{ topic: "orders", partitions }] });
-    expect(responses[0].partitions.filter(({ records }) => records[0].length > 0)).toMatchObject([{ partitionIndex: expected }]);
+    const { responses } = await client.call(schemas.Fetch, 12, {
+      maxBytes: 1,
+      topics: [{ topic: "orders", partitions }],
+    });
+    expect(responses[0].partitions.filter(({ records }) => records[0].length > 0)).toMatchObject([
+      { partitionIndex: expected },
+    ]);
   }
 });

@@ -68,7 +68,8 @@ test("a fetch returns a second's worth of the rate, and nothing to a new connect
     update({ quotas });
     const [alice, bob] = [await connect(plain("alice")), await connect(plain("bob"))];
     const startMs = nowMs();
-    for (let count = 0; count < 12; count += 1) expect(bytesOf(await alice.call(Fetch, 12, fetchAll)) / rate).toBeCloseTo(0.95, 1);
+    for (let count = 0; count < 12; count += 1)
+      expect(bytesOf(await alice.call(Fetch, 12, fetchAll)) / rate).toBeCloseTo(0.95, 1);
     expect(nowMs() - startMs).toBeCloseTo(9000, -3);
     const throttled = await (await connect(plain("alice"))).call(Fetch, 12, fetchAll);
     expect([throttled.responses, throttled.throttleTimeMs > 0]).toEqual([[], true]);
@@ -97,7 +98,10 @@ test("a login above the user's connection quota fails until a connection closes"
     update({ quotas: new Map([["dave", { connections: 1 }]]) });
     const first = await connect(bearer("dave", 60_000));
     const rejected = await login(await connect(), bearer("dave", 60_000));
-    expect(rejected).toMatchObject({ code: "THROTTLING_QUOTA_EXCEEDED", errorMessage: expect.stringContaining("quota of 1 connections") });
+    expect(rejected).toMatchObject({
+      code: "THROTTLING_QUOTA_EXCEEDED",
+      errorMessage: expect.stringContaining("quota of 1 connections"),
+    });
     expect((await login(first, bearer("dave", 90_000))).code).toBe("NONE");
     first[Symbol.dispose]();
     await pass(1000);

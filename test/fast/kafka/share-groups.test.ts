@@ -10,10 +10,18 @@ import { batchOf } from "./simulated-listener.ts";
 const { admin, connect, userWith } = await startGuardedCluster();
 const { topicId } = (await admin.call(schemas.CreateTopics, 7, { topics: [topic("jobs")] })).topics[0]!;
 for (let count = 0; count < 3; count += 1) {
-  await admin.call(schemas.Produce, 9, { acks: -1, topicData: [{ name: "jobs", partitionData: [{ records: [batchOf(10_000)] }] }] });
+  await admin.call(schemas.Produce, 9, {
+    acks: -1,
+    topicData: [{ name: "jobs", partitionData: [{ records: [batchOf(10_000)] }] }],
+  });
 }
 
-async function setConfig(resourceName: string, name: string, value: string | null, configOperation = 0): Promise<string> {
+async function setConfig(
+  resourceName: string,
+  name: string,
+  value: string | null,
+  configOperation = 0,
+): Promise<string> {
   const resources = [{ resourceType: 32, resourceName, configs: [{ name, value, configOperation }] }];
   return codes((await admin.call(schemas.IncrementalAlterConfigs, 1, { resources })).responses)[0]!;
 }
@@ -23,7 +31,13 @@ const createGroup = (groupId: string) =>
 
 /** Opens a session. */
 async function fetchJobs(client: WireClient, groupId: string, memberId: string) {
-  const request = { groupId, memberId, maxRecords: 10, maxWaitMs: 10_000, topics: [{ topicId, partitions: [{ partitionIndex: 0 }] }] };
+  const request = {
+    groupId,
+    memberId,
+    maxRecords: 10,
+    maxWaitMs: 10_000,
+    topics: [{ topicId, partitions: [{ partitionIndex: 0 }] }],
+  };
   const { responses, throttleTimeMs } = await client.call(schemas.ShareFetch, 2, request);
   return { throttleTimeMs, ranges: responses[0]?.partitions[0]?.acquiredRecords };
 }
@@ -31,16 +45,26 @@ async function fetchJobs(client: WireClient, groupId: string, memberId: string) 
 test("the jobs of a member whose connection closes go to another member at once", async () => {
   await createGroup("handover");
   const first = await connect("admin");
-  expect((await fetchJobs(first, "handover", "first")).ranges).toEqual([{ firstOffset: 0, lastOffset: 2, deliveryCount: 1 }]);
+  expect((await fetchJobs(first, "handover", "first")).ranges).toEqual([
+    { firstOffset: 0, lastOffset: 2, deliveryCount: 1 },
+  ]);
   first[Symbol.dispose]();
-  expect((await fetchJobs(admin, "handover", "second")).ranges).toEqual([{ firstOffset: 0, lastOffset: 2, deliveryCount: 2 }]);
+  expect((await fetchJobs(admin, "handover", "second")).ranges).toEqual([
+    { firstOffset: 0, lastOffset: 2, deliveryCount: 2 },
+  ]);
 });
 
 test("ShareFetch counts against the consumer's byte rate", async () => {
   await createGroup("limited");
-  const entries = [{ entity: [{ entityType: "user", entityName: "slow" }], ops: [{ key: "consumer_byte_rate", value: 1_000 }] }];
+  const entries = [
+    { entity: [{ entityType: "user", entityName: "slow" }], ops: [{ key: "consumer_byte_rate", value: 1_000 }] },
+  ];
   await admin.call(schemas.AlterClientQuotas, 1, { entries });
-  const slow = await userWith("slow", aclOf("slow", "read", "group", "limited"), aclOf("slow", "read", "topic", "jobs"));
+  const slow = await userWith(
+    "slow",
+    aclOf("slow", "read", "group", "limited"),
+    aclOf("slow", "read", "topic", "jobs"),
+  );
   const { ranges, throttleTimeMs } = await fetchJobs(slow, "limited", "first");
   expect(ranges).toMatchObject([{ firstOffset: 0, lastOffset: 0 }]);
   expect(throttleTimeMs).toBeGreaterThan(0);
@@ -53,7 +77,11 @@ test("group settings are validated, described and deleted", async () => {
   const described = async () => (await admin.call(schemas.DescribeConfigs, 4, { resources })).results[0]!.configs;
   await createGroup("tuned");
   expect(await described()).toMatchObject([{ value: "earliest", configSource: 8 }]);
-  const rejected = [setConfig("tuned", key, "never"), setConfig("tuned", "retention.ms", "1"), setConfig("tuned", key, "latest", 2)];
+  const rejected = [
+    setConfig("tuned", key, "never"),
+    setConfig("tuned", "retention.ms", "1"),
+    setConfig("tuned", key, "latest", 2),
+  ];
   expect(await Promise.all(rejected)).toEqual(Array(3).fill("INVALID_CONFIG"));
   expect(await setConfig("tuned", key, null, 1)).toBe("NONE");
   expect(await described()).toMatchObject([{ value: "latest", configSource: 5 }]);
@@ -64,13 +92,19 @@ test("DeleteGroups deletes neither a consumer group nor a share group that have 
   await admin.call(schemas.FindCoordinator, 3, { key: "twin" });
   const commit = { groupId: "twin", topics: [{ name: "jobs", partitions: [{ committedOffset: 1 }] }] };
   await vi.waitFor(
-    async () => expect(codes((await admin.call(schemas.OffsetCommit, 8, commit)).topics[0]!.partitions)).toEqual(["NONE"]),
+    async () =>
+      expect(codes((await admin.call(schemas.OffsetCommit, 8, commit)).topics[0]!.partitions)).toEqual(["NONE"]),
     60_000,
   );
-  expect(codes((await admin.call(schemas.DeleteGroups, 2, { groupsNames: ["twin"] })).results)).toEqual(["INVALID_GROUP_ID"]);
+  expect(codes((await admin.call(schemas.DeleteGroups, 2, { groupsNames: ["twin"] })).results)).toEqual([
+    "INVALID_GROUP_ID",
+  ]);
   await vi.waitFor(async () => {
     const { groups } = await admin.call(schemas.ListGroups, 5, {});
-    expect(groups.filter(({ groupId }) => groupId === "twin").map(({ groupType }) => groupType)).toEqual(["classic", "share"]);
+    expect(groups.filter(({ groupId }) => groupId === "twin").map(({ groupType }) => groupType)).toEqual([
+      "classic",
+      "share",
+    ]);
   }, 60_000);
 });
 

@@ -15,8 +15,16 @@ const address = "broker:9092";
 const topicId = "AAAAAAAAAAAAAAAAAAAAAQ";
 const users = new Map([await userOf("alice"), await userOf("bob")]);
 
-export const scram = (username: string, password = "secret"): Credentials => ({ mechanism: "SCRAM-SHA-256", username, password });
-export const plain = (username: string, password = "secret"): Credentials => ({ mechanism: "PLAIN", username, password });
+export const scram = (username: string, password = "secret"): Credentials => ({
+  mechanism: "SCRAM-SHA-256",
+  username,
+  password,
+});
+export const plain = (username: string, password = "secret"): Credentials => ({
+  mechanism: "PLAIN",
+  username,
+  password,
+});
 
 export function batchOf(bytes: number): Uint8Array {
   const builder = new BatchBuilder({ bytesTarget: 1024, bytesMax: 1 << 23 }, nodeCompression);
@@ -37,7 +45,10 @@ export async function write(client: WireClient, bytes = 10): Promise<string> {
 async function userOf(name: string) {
   const parameters = { mechanism: "SCRAM-SHA-256", salt: Buffer.from(name), iterations: 4096 } as const;
   const salted = await blockingHashing.pbkdf2("sha256", Buffer.from("secret"), parameters.salt, parameters.iterations);
-  return [name, { name, userId: name, credentials: [credentialOfSaltedPassword(blockingHashing, parameters, salted)] }] as const;
+  return [
+    name,
+    { name, userId: name, credentials: [credentialOfSaltedPassword(blockingHashing, parameters, salted)] },
+  ] as const;
 }
 
 /** Stands in for a JWT: `user:expiresMs`. */
@@ -51,7 +62,11 @@ type Scenario = (listener: Awaited<ReturnType<typeof start>>) => Promise<void>;
 
 /** Runs the scenario in virtual time. Every user may do everything. */
 export async function simulate(scenario: Scenario, options = {}): Promise<void> {
-  using world = createWorld({ seed: 1, turn: () => new Promise((done) => setImmediate(done)), compression: nodeCompression });
+  using world = createWorld({
+    seed: 1,
+    turn: () => new Promise((done) => setImmediate(done)),
+    compression: nodeCompression,
+  });
   await world.run(start(world, options).then(scenario), 3_600_000);
 }
 
@@ -59,7 +74,13 @@ async function start(world, { mode = "enforce", limits = {} }) {
   const { ports, logBook } = world.node("broker");
   const { tcp, clock } = world.node("client").ports;
   const config = { ...defaults(serverConfigTable), "access.control": mode, "super.users": ["alice", "bob", "carol"] };
-  const access = new AccessControl({ ...ports, config, hashing: blockingHashing, auditLogger: { info() {}, warn() {} }, verifyToken });
+  const access = new AccessControl({
+    ...ports,
+    config,
+    hashing: blockingHashing,
+    auditLogger: { info() {}, warn() {} },
+    verifyToken,
+  });
   const state = { users, quotas: new Map(), addedAcls: [], removedAcls: [] };
   access.update(state);
   const broker = { ackDelayMs: 0, releasedMembers: [] as string[], writes: [] as { timeMs: number; bytes: number }[] };
@@ -77,12 +98,22 @@ async function start(world, { mode = "enforce", limits = {} }) {
       return [{ kind: "batches", highWatermark: 1 << 30, logStart: 0, chunks }];
     },
   };
-  const guarded = access.gatekeeper({ api, queues: { releaseMember: (_, memberId) => broker.releasedMembers.push(memberId) } });
+  const guarded = access.gatekeeper({
+    api,
+    queues: { releaseMember: (_, memberId) => broker.releasedMembers.push(memberId) },
+  });
   /** What TLS reports for the next connections. */
   const security = { isTls: true, certificate: undefined };
   const gatekeeper = { accept: (connection, drop) => guarded.accept({ ...connection, ...security }, drop) };
   const pool = new MemoryPool({ poolBytesMax: 1 << 23, windowBytesMax: 1 << 22, windowBytesMin: 1 << 16 });
-  await serveKafka({ ...ports, hashing: blockingHashing, endpoints: [{ address, gatekeeper }], pool, limits, isServing: () => true });
+  await serveKafka({
+    ...ports,
+    hashing: blockingHashing,
+    endpoints: [{ address, gatekeeper }],
+    pool,
+    limits,
+    isServing: () => true,
+  });
   const closeLines = () => logBook.lines.filter(({ level }) => level !== "info").map(({ fields }) => fields);
   const pass = (ms: number) => sleep(clock, ms);
 

@@ -22,12 +22,14 @@ function send(address: string, request: string, identity = {}): TLSSocket {
 test("a full Kafka listener resets TLS clients that have already sent a request", async () => {
   const apiVersions = "\0\0\0\x0a\0\x12\0\0\0\0\0\x01\0\0";
   await once(send(node.kafkaAddress, apiVersions, await cluster.pki.client("alice")), "data");
-  for (let at = 0; at < 30; at++) await new Promise((resolve) => send(node.kafkaAddress, apiVersions).on("close", resolve));
+  for (let at = 0; at < 30; at++)
+    await new Promise((resolve) => send(node.kafkaAddress, apiVersions).on("close", resolve));
   expect(await httpGet(node.httpAddress, "/livez", trust)).toMatchObject({ status: 200 });
 });
 
 test("idle HTTP connections do not block a probe", async () => {
-  for (let at = 0; at < 70; at++) await once(send(node.httpAddress, "GET /livez HTTP/1.1\r\nhost: node\r\n\r\n"), "data");
+  for (let at = 0; at < 70; at++)
+    await once(send(node.httpAddress, "GET /livez HTTP/1.1\r\nhost: node\r\n\r\n"), "data");
   expect(await httpGet(node.httpAddress, "/livez", trust)).toMatchObject({ status: 200 });
 });
 

@@ -13,7 +13,9 @@ import { audience, Pki } from "../../support/security/pki.ts";
 import { admin, SecureCluster } from "../../support/security/secure-cluster.ts";
 
 const issuerPki = await Pki.create("Issuer CA");
-const issuer = createServer(await issuerPki.node(1), (_, response) => response.end(readFileSync(new URL(issuerPki.jwksUrl))));
+const issuer = createServer(await issuerPki.node(1), (_, response) =>
+  response.end(readFileSync(new URL(issuerPki.jwksUrl))),
+);
 await once(issuer.listen(0, "127.0.0.1"), "listening");
 const cluster = await SecureCluster.start({
   settings: {
@@ -33,21 +35,34 @@ afterAll(async () => {
 
 test("one gRPC channel publishes for 90 users at once, beside a subscription", async () => {
   await root.admin.createTopics([{ name: "orders", partitions: 1 }]);
-  await root.admin.security.createAcls([{ principal: "User:*", operation: "all", resourceType: "topic", resourceName: "orders" }]);
-  const Records = grpc.makeClientConstructor((await loadPackageDefinition())["varve.v1.Records"] as grpc.ServiceDefinition, "Records");
-  const stub = new Records(cluster.bootstrap[0]!.replace("127.0.0.1", "localhost"), grpc.credentials.createSsl(Buffer.from(ca)));
+  await root.admin.security.createAcls([
+    { principal: "User:*", operation: "all", resourceType: "topic", resourceName: "orders" },
+  ]);
+  const Records = grpc.makeClientConstructor(
+    (await loadPackageDefinition())["varve.v1.Records"] as grpc.ServiceDefinition,
+    "Records",
+  );
+  const stub = new Records(
+    cluster.bootstrap[0]!.replace("127.0.0.1", "localhost"),
+    grpc.credentials.createSsl(Buffer.from(ca)),
+  );
   onTestFinished(() => stub.close());
   const metadataOf = async (user: string) => {
     const metadata = new grpc.Metadata();
     // Tokens of real issuers have about a kilobyte.
-    metadata.set("authorization", `Bearer ${await issuerPki.token(user, { aud: undefined, client_id: audience, scope: "s".repeat(600) })}`);
+    metadata.set(
+      "authorization",
+      `Bearer ${await issuerPki.token(user, { aud: undefined, client_id: audience, scope: "s".repeat(600) })}`,
+    );
     return metadata;
   };
   const [reader, ...writers] = await Promise.all(Array.from({ length: 91 }, (_, at) => metadataOf(`user-${at}`)));
   const subscription = stub.Subscribe!({ topics: ["orders"], start: "start", limit: 90 }, reader);
   const publish = (metadata: grpc.Metadata) =>
     new Promise((resolve) => {
-      stub.Publish!({ topic: "orders", records: [{ value: "x" }] }, metadata, (error?: Error) => resolve(error?.message ?? "OK"));
+      stub.Publish!({ topic: "orders", records: [{ value: "x" }] }, metadata, (error?: Error) =>
+        resolve(error?.message ?? "OK"),
+      );
     });
   const responses = subscription.toArray();
   responses.catch(() => {});
@@ -66,7 +81,10 @@ test("an old password gets 401 on an HTTP connection that has used it", async ()
     const text = Buffer.concat(await response.toArray()).toString();
     return { status: response.statusCode, isReused: request.reusedSocket, text };
   };
-  expect(await scrape("old")).toMatchObject({ status: 200, text: expect.stringContaining("varve_jwks_refresh_failed 0") });
+  expect(await scrape("old")).toMatchObject({
+    status: 200,
+    text: expect.stringContaining("varve_jwks_refresh_failed 0"),
+  });
   await root.admin.security.setPassword("bob", "new");
   expect(await scrape("old")).toMatchObject({ status: 401, isReused: true });
   expect(await scrape("new")).toMatchObject({ status: 200 });

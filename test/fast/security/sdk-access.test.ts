@@ -26,7 +26,9 @@ test("write on a topic is enough to produce, and read on the topic and group to 
   expect(await run(texts(reader.consume("orders", bounds)))).toEqual(["a"]);
   expect(await run(texts(reader.consume(/.*ders/, { ...bounds, group: "g" })))).toEqual(["a"]);
   await run(
-    reader.run("orders", { ...bounds, group: "h", deadLetter: "dead", retry: { attempts: 1 } }, () => Promise.reject(new Error("no"))),
+    reader.run("orders", { ...bounds, group: "h", deadLetter: "dead", retry: { attempts: 1 } }, () =>
+      Promise.reject(new Error("no")),
+    ),
   );
   expect(await run(reader.admin.groups.lag("g"))).toMatchObject({ lag: 0 });
   expect(await run(reader.admin.groups.list())).toHaveLength(2);
@@ -44,7 +46,10 @@ test("a producer's denied topic fails alone, and recovers once it is granted", a
   const rejected = { ...topicDenied, outcome: "refused" };
   expect(await failure(send("orders"))).toMatchObject(rejected);
   await allow("alice", "read", "topic", "orders");
-  expect(await failure(send("orders"))).toMatchObject({ ...rejected, message: expect.stringContaining("write permission") });
+  expect(await failure(send("orders"))).toMatchObject({
+    ...rejected,
+    message: expect.stringContaining("write permission"),
+  });
   await allow("alice", "write", "topic", "orders");
   const [denied, sent] = [send("secret"), send("orders")];
   expect([await failure(denied), await run(sent)]).toMatchObject([rejected, { offset: 0 }]);
@@ -73,7 +78,10 @@ test("consumers, members and admin calls name the missing permission", async () 
     message: expect.stringContaining("dead-letter"),
   });
   expect(await failure(alice.admin.describeHealth())).toMatchObject({ code: "CLUSTER_AUTHORIZATION_FAILED" });
-  expect(await failure(alice.admin.removeBroker(9))).toMatchObject({ code: "CLUSTER_AUTHORIZATION_FAILED", outcome: "refused" });
+  expect(await failure(alice.admin.removeBroker(9))).toMatchObject({
+    code: "CLUSTER_AUTHORIZATION_FAILED",
+    outcome: "refused",
+  });
   await allow("alice", "read", "topic", "orders");
   const running = member();
   expect(await failure(running)).toBe("still pending");
@@ -135,7 +143,9 @@ test("a client at its connection quota is told so", async () => {
   const alice = await user("alice");
   await allow("alice", "all", "topic", "orders");
   const atQuota = { code: "THROTTLING_QUOTA_EXCEEDED", message: expect.stringContaining("quota of 1 connections") };
-  expect(await failure(cluster.connect({ auth: { username: "alice", password } }))).toBeInstanceOf(ConnectionQuotaError);
+  expect(await failure(cluster.connect({ auth: { username: "alice", password } }))).toBeInstanceOf(
+    ConnectionQuotaError,
+  );
   expect(await failure(alice.send("orders", { value: "x" }))).toMatchObject({ ...atQuota, outcome: "refused" });
   expect(await failure(texts(alice.consume("orders")))).toMatchObject(atQuota);
   // Without acks, the record after a lost one reports the cause.

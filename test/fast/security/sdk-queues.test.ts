@@ -44,9 +44,9 @@ test("a permission revoked during a poll withholds the job, and costs it no deli
   await allow("worker", "read", "group", "mailer");
   await run(root.admin.queues.configure("mailer", { set: { "errors.deadletterqueue.topic.name": "" } }));
   const handled: string[] = [];
-  const working = Promise.resolve(worker.work("mail", { group: "mailer" }, (job) => void handled.push(job.text()))).catch(
-    (error: unknown) => error,
-  );
+  const working = Promise.resolve(
+    worker.work("mail", { group: "mailer" }, (job) => void handled.push(job.text())),
+  ).catch((error: unknown) => error);
   await cluster.pass(300);
   await run(root.admin.security.deleteAcls({ principal: "User:worker", resourceType: "group" }));
   await run(root.send("mail", { value: "secret" }));
@@ -65,7 +65,8 @@ test("a transaction needs its id, hides topics from those who describe it, and a
   const { promise: finished, resolve: finish } = Promise.withResolvers<void>();
   const pay = () =>
     payer.transaction(
-      async (tx) => void (await Promise.all([tx.send("debits", { value: "1" }), tx.send("secrets", { value: "2" }), finished])),
+      async (tx) =>
+        void (await Promise.all([tx.send("debits", { value: "1" }), tx.send("secrets", { value: "2" }), finished])),
       { id: "pay" },
     );
   expect(await failure(pay())).toMatchObject({ code: "TRANSACTIONAL_ID_AUTHORIZATION_FAILED" });
@@ -75,7 +76,9 @@ test("a transaction needs its id, hides topics from those who describe it, and a
   await cluster.pass(5_000);
   expect(await run(auditor.admin.transactions.list())).toMatchObject([{ transactionalId: "pay", state: "Ongoing" }]);
   expect((await run(auditor.admin.transactions.describe("pay"))).partitions).toMatchObject([{ topicName: "debits" }]);
-  expect(await failure(auditor.admin.transactions.abort("pay"))).toMatchObject({ code: "TRANSACTIONAL_ID_AUTHORIZATION_FAILED" });
+  expect(await failure(auditor.admin.transactions.abort("pay"))).toMatchObject({
+    code: "TRANSACTIONAL_ID_AUTHORIZATION_FAILED",
+  });
   expect(await run(operator.admin.transactions.abort("pay"))).toBe(true);
   finish();
   expect(await run(paying)).toBe("aborted");

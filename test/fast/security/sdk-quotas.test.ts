@@ -19,7 +19,10 @@ async function startUsers(): Promise<UserCluster & { readonly greedy: Varve; rea
 }
 
 /** Round trips from `send` to a consumer, and the time that 5 MB take to write and read. */
-async function measure({ cluster, nowMs, run }: UserCluster, varve: Varve): Promise<{ latencyMsMax: number; bulkMs: number }> {
+async function measure(
+  { cluster, nowMs, run }: UserCluster,
+  varve: Varve,
+): Promise<{ latencyMsMax: number; bulkMs: number }> {
   const consumer = varve.consume("ping");
   await run(consumer.ready());
   const timed = async (count: number) => {
@@ -40,7 +43,10 @@ async function measure({ cluster, nowMs, run }: UserCluster, varve: Varve): Prom
 }
 
 /** Checks the rate of the three clients that `start` runs, and that another user does as well as without them. */
-async function expectIsolation(stage: Awaited<ReturnType<typeof startUsers>>, start: (count: (client: number) => void) => void) {
+async function expectIsolation(
+  stage: Awaited<ReturnType<typeof startUsers>>,
+  start: (count: (client: number) => void) => void,
+) {
   const before = await measure(stage, stage.polite);
   const counts = [0, 0, 0];
   start((client) => {
@@ -79,7 +85,12 @@ test("three group members share their user's fetch rate, and keep their sessions
   const problems: unknown[] = [];
   await expectIsolation(stage, (count) => {
     for (const client of [0, 1, 2]) {
-      const options = { group: `g${client}`, from: "earliest", sessionTimeoutMs: 6_000, onLost: () => void problems.push("lost") } as const;
+      const options = {
+        group: `g${client}`,
+        from: "earliest",
+        sessionTimeoutMs: 6_000,
+        onLost: () => void problems.push("lost"),
+      } as const;
       stage.greedy.run("bulk", options, () => count(client)).catch((error: unknown) => problems.push(error));
     }
   });

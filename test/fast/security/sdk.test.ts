@@ -85,7 +85,11 @@ test.each<[string, () => ConnectOptions | Promise<ConnectOptions>, RegExp]>([
   ],
 ])("connecting with %s names the cause", async (_, options, cause) => {
   const error = await failure(open(await options()));
-  expect(error).toMatchObject({ name: "ClusterError", code: "SASL_AUTHENTICATION_FAILED", message: expect.stringMatching(cause) });
+  expect(error).toMatchObject({
+    name: "ClusterError",
+    code: "SASL_AUTHENTICATION_FAILED",
+    message: expect.stringMatching(cause),
+  });
 });
 
 test.each<[string, () => ConnectOptions | Promise<ConnectOptions>, RegExp]>([
@@ -110,7 +114,12 @@ test("tls.ca takes an array, as in Node", async () => {
 
 test("tls.passphrase decrypts the key, and a wrong one is named", async () => {
   const { cert, key: plain } = await cluster.pki.client("alice");
-  const key = createPrivateKey(plain).export({ type: "pkcs8", format: "pem", cipher: "aes-256-cbc", passphrase: "right" });
+  const key = createPrivateKey(plain).export({
+    type: "pkcs8",
+    format: "pem",
+    cipher: "aes-256-cbc",
+    passphrase: "right",
+  });
   await using varve = await open({ tls: { ca, cert, key, passphrase: "right" } });
   expect(await varve.admin.security.whoAmI()).toMatchObject({ user: "alice", mechanism: "certificate" });
   const error = await failure(open({ tls: { ca, cert, key, passphrase: "hunter2" } }));
@@ -119,7 +128,10 @@ test("tls.passphrase decrypts the key, and a wrong one is named", async () => {
 
 test("a broker without TLS or logins says so", async () => {
   await using plain = await startCluster({ brokers: 1, ports: true });
-  expect(await failure(open({}, plain.bootstrap))).toMatchObject({ name: "TlsError", message: expect.stringMatching(/TLS/) });
+  expect(await failure(open({}, plain.bootstrap))).toMatchObject({
+    name: "TlsError",
+    message: expect.stringMatching(/TLS/),
+  });
   expect(await failure(open({ tls: false, auth: alice }, plain.bootstrap))).toMatchObject({
     code: "UNSUPPORTED_SASL_MECHANISM",
     message: expect.stringContaining("connect without credentials"),
@@ -136,7 +148,10 @@ test("removing a user ends its open streams", async () => {
   const ended = failure(consumer.take());
   await root.admin.security.deleteUser("bob");
   expect(await ended).toMatchObject({ code: "SASL_AUTHENTICATION_FAILED" });
-  expect(await failure(bob.send("orders", { value: "second" }))).toMatchObject({ code: "SASL_AUTHENTICATION_FAILED", outcome: "refused" });
+  expect(await failure(bob.send("orders", { value: "second" }))).toMatchObject({
+    code: "SASL_AUTHENTICATION_FAILED",
+    outcome: "refused",
+  });
 });
 
 test("a JWT that expires is renewed without a failed or repeated write", async () => {
@@ -157,18 +172,25 @@ test("a JWT that expires is renewed without a failed or repeated write", async (
 test("a stock gRPC client logs in with Basic and Bearer headers", async () => {
   const includeDirs = [fileURLToPath(new URL("../../../proto", import.meta.url))];
   const service = loadSync("varve/v1/security.proto", { includeDirs })["varve.v1.Security"] as grpc.ServiceDefinition;
-  const client = new grpc.Client(cluster.bootstrap[0]!.replace("127.0.0.1", "localhost"), grpc.credentials.createSsl(Buffer.from(ca)));
+  const client = new grpc.Client(
+    cluster.bootstrap[0]!.replace("127.0.0.1", "localhost"),
+    grpc.credentials.createSsl(Buffer.from(ca)),
+  );
   const call = (method: string, authorization?: string) =>
     new Promise((resolve) => {
       const { path, requestSerialize, responseDeserialize } = service[method]!;
       const metadata = new grpc.Metadata();
       if (authorization !== undefined) metadata.set("authorization", authorization);
-      client.makeUnaryRequest(path, requestSerialize, responseDeserialize, {}, metadata, (error, response) => resolve(error ?? response));
+      client.makeUnaryRequest(path, requestSerialize, responseDeserialize, {}, metadata, (error, response) =>
+        resolve(error ?? response),
+      );
     });
   const basic = `Basic ${btoa(`${alice.username}:${alice.password}`)}`;
   try {
     expect(await call("DescribeCaller")).toMatchObject({ code: grpc.status.UNAUTHENTICATED });
-    expect(await call("DescribeCaller", `Basic ${btoa("alice:wrong")}`)).toMatchObject({ code: grpc.status.UNAUTHENTICATED });
+    expect(await call("DescribeCaller", `Basic ${btoa("alice:wrong")}`)).toMatchObject({
+      code: grpc.status.UNAUTHENTICATED,
+    });
     expect(await call("DescribeCaller", basic)).toMatchObject({ user: "alice" });
     expect(await call("DescribeCaller", `Bearer ${await cluster.pki.token("carol")}`)).toMatchObject({ user: "carol" });
     expect(await call("ListUsers", basic)).toMatchObject({ code: grpc.status.PERMISSION_DENIED });
@@ -190,6 +212,8 @@ test("a broker's expired certificate is named", async () => {
   const { cert, key } = await cluster.pki.node(2, { validity: expired() });
   const server = createSecureServer({ cert, key }).listen(0, "127.0.0.1");
   await once(server, "listening");
-  const error = await failure(open({ auth: alice }, [`127.0.0.1:${(server.address() as AddressInfo).port}`])).finally(() => server.close());
+  const error = await failure(open({ auth: alice }, [`127.0.0.1:${(server.address() as AddressInfo).port}`])).finally(
+    () => server.close(),
+  );
   expect(error).toMatchObject({ name: "TlsError", message: expect.stringMatching(/expired/) });
 });

@@ -22,7 +22,12 @@ afterAll(() => pki[Symbol.dispose]());
 const ca = pki.authority.cert;
 const material = { ...(await pki.node(1)), ca };
 const alice = await pki.client("alice");
-const tls: ServerTls = { material: () => material, clientCertificate: "optional", allowPlaintext: false, rejected() {} };
+const tls: ServerTls = {
+  material: () => material,
+  clientCertificate: "optional",
+  allowPlaintext: false,
+  rejected() {},
+};
 
 tcpContract("node over TLS", (script) =>
   script(
@@ -42,10 +47,14 @@ async function listen(overrides: Partial<ServerTls> = {}, options: TlsAcceptorOp
   const accepted: ConnectionSecurity[] = [];
   const rejections: string[] = [];
   const http = createHttpServer((_, response) => response.end("hello"));
-  const acceptor = tlsAcceptor({ ...tls, rejected: (_, cause) => rejections.push(cause), ...overrides }, options, (socket, security) => {
-    accepted.push(security);
-    http.emit("connection", socket);
-  });
+  const acceptor = tlsAcceptor(
+    { ...tls, rejected: (_, cause) => rejections.push(cause), ...overrides },
+    options,
+    (socket, security) => {
+      accepted.push(security);
+      http.emit("connection", socket);
+    },
+  );
   const server = createServer((raw) => acceptor.handle(raw));
   await once(server.listen(0, "127.0.0.1"), "listening");
   onTestFinished(() => void server.close());
@@ -88,14 +97,17 @@ test("renegotiation is rejected", async () => {
   expect(String((await once(socket, "error"))[0])).toMatch(/no renegotiation/);
 });
 
-test.each(["TLSv1.2", "TLSv1.3"] as const)("a %s session cannot be resumed in place of a certificate", async (maxVersion) => {
-  const { accepted, secure } = await listen({ clientCertificate: "required" });
-  const first = secure({ cert: alice.cert, key: alice.key, maxVersion });
-  const session = once(first, "session");
-  expect(await get(first)).toBe("hello");
-  expect(await get(secure({ session: (await session)[0], maxVersion }))).toBe("");
-  expect(accepted).toHaveLength(1);
-});
+test.each(["TLSv1.2", "TLSv1.3"] as const)(
+  "a %s session cannot be resumed in place of a certificate",
+  async (maxVersion) => {
+    const { accepted, secure } = await listen({ clientCertificate: "required" });
+    const first = secure({ cert: alice.cert, key: alice.key, maxVersion });
+    const session = once(first, "session");
+    expect(await get(first)).toBe("hello");
+    expect(await get(secure({ session: (await session)[0], maxVersion }))).toBe("");
+    expect(accepted).toHaveLength(1);
+  },
+);
 
 test("a listener without a CA trusts no client certificate", async () => {
   const { rejections, secure } = await listen({ material: () => ({ cert: material.cert, key: material.key }) });

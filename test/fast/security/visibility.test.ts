@@ -65,7 +65,9 @@ test("the audit log has logins, denials and changes, and no password", async () 
   const { cluster, root, user } = await setUp();
   await root.admin.createTopic({ name: "shop.orders" });
   await expect(user.admin.deleteTopic("shop.orders")).rejects.toThrow("User:alice lacks the delete permission");
-  await expect(cluster.connect({ auth: { ...alice, password: "wrong-secret" } })).rejects.toThrow("wrong user name or password");
+  await expect(cluster.connect({ auth: { ...alice, password: "wrong-secret" } })).rejects.toThrow(
+    "wrong user name or password",
+  );
   const audit = cluster
     .log(1)
     .split("\n")
@@ -92,7 +94,8 @@ test("a waiting fetch delivers nothing that is written after its permission was 
   await root.send("shop.orders", { value: "before" });
   const values: string[] = [];
   const reading = (async () => {
-    for await (const record of user.consume("shop.orders", { from: "earliest", maxWaitMs: 20_000 })) values.push(record.text()!);
+    for await (const record of user.consume("shop.orders", { from: "earliest", maxWaitMs: 20_000 }))
+      values.push(record.text()!);
   })().catch((error: unknown) => error);
   await expect.poll(() => values, { timeout: 30_000 }).toEqual(["before"]);
   await root.admin.security.deleteAcls({ principal: "User:alice" });

@@ -32,11 +32,14 @@ test("an insertion without context is rejected", () => {
   expect(() => plant("write();\nsync();\n", "@@ -1,0 +2,1 @@\n+ack();\n")).toThrow("add context");
 });
 
-test.each(["// Why.", "write(); // Why.", "/** Why. */", " * Why."])("a hunk may neither keep nor remove %j", (line) => {
-  const source = `${line}\nsync();\n`;
-  expect(() => plant(source, `@@ -1,2 +1,1 @@\n ${line}\n-sync();\n`)).toThrow("depends on a comment");
-  expect(() => plant(source, `@@ -1,2 +1,1 @@\n-${line}\n sync();\n`)).toThrow("depends on a comment");
-});
+test.each(["// Why.", "write(); // Why.", "/** Why. */", " * Why."])(
+  "a hunk may neither keep nor remove %j",
+  (line) => {
+    const source = `${line}\nsync();\n`;
+    expect(() => plant(source, `@@ -1,2 +1,1 @@\n ${line}\n-sync();\n`)).toThrow("depends on a comment");
+    expect(() => plant(source, `@@ -1,2 +1,1 @@\n-${line}\n sync();\n`)).toThrow("depends on a comment");
+  },
+);
 
 test("a patch without hunks is rejected", () => {
   expect(() => plant("sync();\n", "")).toThrow("needs a file name and a hunk");

@@ -19,7 +19,8 @@ export function plantBug(root: string, patch: string): void {
 export function patchedFiles(root: string, patch: string): ReadonlyMap<string, string> {
   const texts = new Map<string, string>();
   for (const file of parsePatch(patch)) {
-    if (file.newFileName === undefined || file.hunks.length === 0) throw new Error("the patch needs a file name and a hunk");
+    if (file.newFileName === undefined || file.hunks.length === 0)
+      throw new Error("the patch needs a file name and a hunk");
     const path = file.newFileName.replace(/^b\//, "");
     const source = texts.get(path) ?? readFileSync(join(root, path), "utf8");
     for (const hunk of file.hunks) checkHunk(path, source.split("\n"), hunk);
@@ -34,7 +35,8 @@ export function patchedFiles(root: string, patch: string): ReadonlyMap<string, s
 function checkHunk(path: string, source: readonly string[], hunk: StructuredPatchHunk): void {
   const subject = `${path}: the hunk at line ${hunk.oldStart}`;
   const expected = hunk.lines.filter((line) => !line.startsWith("+")).map((line) => line.slice(1));
-  if (expected.some((line) => commentPattern.test(line))) throw new Error(`${subject} depends on a comment; use only code as context`);
+  if (expected.some((line) => commentPattern.test(line)))
+    throw new Error(`${subject} depends on a comment; use only code as context`);
   const matches = source.filter((_, start) => expected.every((line, index) => source[start + index] === line)).length;
   if (matches === 0) throw new Error(`${subject} no longer matches the source`);
   if (matches > 1) throw new Error(`${subject} matches ${matches} places; add context`);

@@ -82,7 +82,12 @@ function run(
   });
 }
 
-async function huntBySeeds(copy: string, kind: string, count: number, running: Set<ChildProcess>): Promise<Finding | undefined> {
+async function huntBySeeds(
+  copy: string,
+  kind: string,
+  count: number,
+  running: Set<ChildProcess>,
+): Promise<Finding | undefined> {
   const program = "test/sim/bugs/hunt.ts";
   const { output, code } = await run(copy, [program, String(count), String(firstSeed), kind], running);
   const line = output.trim().split("\n").at(-1) ?? "";
@@ -101,7 +106,12 @@ const replicationCode = /packages\/(cluster\/partition\/src|broker\/src\/replica
  * within `countMax` of them. One process runs `perRun`, which must fit `huntMsMax` on a busy machine.
  */
 const components = {
-  quorums: { program: "packages/cluster/raft/test/main.ts", patched: /packages\/cluster\/raft\/src\//, countMax: 20_000, perRun: 400 },
+  quorums: {
+    program: "packages/cluster/raft/test/main.ts",
+    patched: /packages\/cluster\/raft\/src\//,
+    countMax: 20_000,
+    perRun: 400,
+  },
   controllers: {
     program: "packages/controller/test/quorum/main.ts",
     patched: /packages\/controller\/src\/quorum\//,
@@ -114,7 +124,12 @@ const components = {
     countMax: 4_000,
     perRun: 400,
   },
-  scenarios: { program: "packages/broker/test/replication/scenarios.ts", patched: replicationCode, countMax: 10, perRun: 10 },
+  scenarios: {
+    program: "packages/broker/test/replication/scenarios.ts",
+    patched: replicationCode,
+    countMax: 10,
+    perRun: 10,
+  },
   logs: {
     program: "packages/storage/log/test/history/main.ts",
     patched: /packages\/(storage\/log|base\/record)\/src\//,
@@ -124,7 +139,12 @@ const components = {
 } as const;
 type Component = keyof typeof components;
 
-async function huntByHistories(copy: string, by: Component, count: number, running: Set<ChildProcess>): Promise<Finding | undefined> {
+async function huntByHistories(
+  copy: string,
+  by: Component,
+  count: number,
+  running: Set<ChildProcess>,
+): Promise<Finding | undefined> {
   const { program, perRun } = components[by];
   for (let done = 0; done < count; done += perRun) {
     const runCount = Math.min(perRun, count - done);
@@ -157,7 +177,8 @@ async function hunt(
     huntByHistories(copy, component, Math.min(histories, components[component].countMax), running),
   );
   // Seeds cover code that has no histories, and log bugs that show only inside a broker.
-  if (searches.length === 0 || patched.includes("logs") || isControl(name)) searches.push(huntBySeeds(copy, kind, seeds, running));
+  if (searches.length === 0 || patched.includes("logs") || isControl(name))
+    searches.push(huntBySeeds(copy, kind, seeds, running));
   await Promise.all(
     searches.map(async (search) => {
       const finding = await search;
@@ -183,7 +204,12 @@ async function tryPatch(name: string): Promise<boolean> {
     const patch = readFileSync(join(bugsDirectory, name), "utf8");
     plantBug(copy, patch);
     const control = isControl(name);
-    const finding = await hunt(copy, { name, patch }, control ? controlSeeds : seedsMax, control ? controlHistories : historiesMax);
+    const finding = await hunt(
+      copy,
+      { name, patch },
+      control ? controlSeeds : seedsMax,
+      control ? controlHistories : historiesMax,
+    );
     if (finding !== undefined && brokenPatchPattern.test(finding.message)) throw new Error(finding.message);
     if (finding === undefined) {
       hasPassed = control;
@@ -200,7 +226,9 @@ async function tryPatch(name: string): Promise<boolean> {
     rmSync(copy, { recursive: true, force: true });
   }
   const seconds = ((performance.now() - startedMs) / 1_000).toFixed(0);
-  process.stdout.write(`${hasPassed ? "ok    " : "FAILED"} ${basename(name, ".patch").padEnd(44)} ${verdict} (${seconds} s)\n`);
+  process.stdout.write(
+    `${hasPassed ? "ok    " : "FAILED"} ${basename(name, ".patch").padEnd(44)} ${verdict} (${seconds} s)\n`,
+  );
   return hasPassed;
 }
 

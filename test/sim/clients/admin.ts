@@ -62,7 +62,9 @@ class Administrator {
   async addController(): Promise<void> {
     const [next] = this.#joiners;
     if (next === undefined) return;
-    const isAdded = await this.#unrecorded("add-controller", () => this.#varve.admin.addController(next.nodeId, next.address));
+    const isAdded = await this.#unrecorded("add-controller", () =>
+      this.#varve.admin.addController(next.nodeId, next.address),
+    );
     if (isAdded) this.#joiners.shift();
   }
 
@@ -77,10 +79,12 @@ class Administrator {
     if (draw < 0.45) return this.#listOffsets(topic);
     if (draw < 0.65) return this.#describe(topic);
     if (draw < 0.75) return this.#deleteRecords(topic);
-    if (draw < 0.85) return topic.plan.isAltered && !topic.plan.isRecreated ? this.#alterDurability(topic) : this.#alterOthers(topic);
+    if (draw < 0.85)
+      return topic.plan.isAltered && !topic.plan.isRecreated ? this.#alterDurability(topic) : this.#alterOthers(topic);
     if (draw < 0.9) return this.#addPartitions(topic);
     // A topic recreated near the end of the run would not be used again.
-    if (topic.plan.isRecreated && shared.world.nowMs < shared.configuration.timing.busyMs * 0.8) return this.#delete(topic);
+    if (topic.plan.isRecreated && shared.world.nowMs < shared.configuration.timing.busyMs * 0.8)
+      return this.#delete(topic);
     return this.#listOffsets(topic);
   }
 
@@ -101,9 +105,15 @@ class Administrator {
     shared.beforeTopicChange();
     for (;;) {
       const created = await this.#try(() =>
-        this.#varve.admin.createTopic({ name, partitions: partitionCount, replicationFactor, config: Object.fromEntries(config) }),
+        this.#varve.admin.createTopic({
+          name,
+          partitions: partitionCount,
+          replicationFactor,
+          config: Object.fromEntries(config),
+        }),
       );
-      const isNew = created.kind === "done" || created.code === "TOPIC_ALREADY_EXISTS" || created.code === "REQUEST_TIMED_OUT";
+      const isNew =
+        created.kind === "done" || created.code === "TOPIC_ALREADY_EXISTS" || created.code === "REQUEST_TIMED_OUT";
       const found = isNew ? await this.#try(() => this.#varve.admin.describeTopic(name)) : undefined;
       if (found?.kind === "done" && found.value.topicId !== topic.topicId) {
         const value = shared.topics.register(topic, found.value.topicId, found.value.partitions.length);
@@ -148,7 +158,8 @@ class Administrator {
     invoke(shared, process, operation);
     const added = await this.#try(() => this.#varve.admin.createPartitions(topic.plan.name, count));
     const found = await this.#try(() => this.#varve.admin.describeTopic(topic.plan.name));
-    const value = found.kind === "done" ? shared.topics.register(topic, topic.topicId, found.value.partitions.length) : [];
+    const value =
+      found.kind === "done" ? shared.topics.register(topic, topic.topicId, found.value.partitions.length) : [];
     complete(shared, process, added.kind === "done" ? "ok" : "info", { ...operation, value });
   }
 
@@ -180,13 +191,17 @@ class Administrator {
     const { random } = this.#context;
     const key = random.pick(topic.keys);
     const { partition } = this.#context.shared.topics.partitionOf(key);
-    const latest = await this.#try(() => this.#varve.admin.listOffsets(topic.plan.name, "latest", { partitions: [partition] }));
+    const latest = await this.#try(() =>
+      this.#varve.admin.listOffsets(topic.plan.name, "latest", { partitions: [partition] }),
+    );
     const end = latest.kind === "done" ? latest.value[0]?.offset : undefined;
     if (end === undefined) return;
     const before = random.integer(0, random.chance(0.2) ? end : Math.floor(end / 4));
     const operation = { f: "delete-records", key, before, logStart: null } as const;
     await this.#change(operation, async () => {
-      const [logStart] = await this.#varve.admin.deleteRecords(topic.plan.name, [{ partition, before: before as Offset }]);
+      const [logStart] = await this.#varve.admin.deleteRecords(topic.plan.name, [
+        { partition, before: before as Offset },
+      ]);
       return { ...operation, logStart: logStart ?? null };
     });
   }
@@ -198,7 +213,11 @@ class Administrator {
       // Read the start first, so that it cannot exceed the end.
       const starts = await this.#varve.admin.listOffsets(topic.plan.name, "earliest");
       const ends = await this.#varve.admin.listOffsets(topic.plan.name, "latest");
-      const value = keys.map((key, at) => ({ key, logStart: starts[at]?.offset ?? null, highWatermark: ends[at]?.offset ?? null }));
+      const value = keys.map((key, at) => ({
+        key,
+        logStart: starts[at]?.offset ?? null,
+        highWatermark: ends[at]?.offset ?? null,
+      }));
       return { f: "list-offsets", value };
     });
   }

@@ -48,7 +48,9 @@ export class SimClient implements ClientNode {
         if (incarnation === this.#incarnation) this.#isDone = true;
       },
       (error: unknown) =>
-        this.#shared.report(`client ${this.name} failed: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}`),
+        this.#shared.report(
+          `client ${this.name} failed: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}`,
+        ),
     );
   }
 

@@ -62,7 +62,8 @@ class Reader {
   async assign(): Promise<void> {
     const { shared, process, random } = this.#context;
     const before = this.#assigned;
-    const maySeek = before !== undefined && before.pending === undefined && before.keys.length === 1 && random.chance(0.5);
+    const maySeek =
+      before !== undefined && before.pending === undefined && before.keys.length === 1 && random.chance(0.5);
     // A seek resolves the topic by name, so after recreation it would read different keys.
     const sought = maySeek && before.topic.keys.includes(before.keys[0] as Key) ? before : undefined;
     const topic = sought?.topic ?? random.pick(shared.topics.all);
@@ -115,9 +116,11 @@ class Reader {
       assigned.pending = undefined;
       failure = error;
     }
-    for (const { key, reads: read } of reads.polled) this.#seen.set(key, Math.max(this.#seen.get(key) ?? 0, read.at(-1)?.[0] ?? 0));
+    for (const { key, reads: read } of reads.polled)
+      this.#seen.set(key, Math.max(this.#seen.get(key) ?? 0, read.at(-1)?.[0] ?? 0));
     complete(shared, process, "ok", { f: "poll", isFinal: false, value: reads.polled }, failure?.code);
-    if (failure instanceof DamagedRecordsError) await this.#skipCorrupt(assigned, keyByPartition.get(failure.partition) as Key, failure);
+    if (failure instanceof DamagedRecordsError)
+      await this.#skipCorrupt(assigned, keyByPartition.get(failure.partition) as Key, failure);
     else if (failure !== undefined) this.#failed(topic, failure);
     else if (assigned.pending === undefined && random.chance(0.05)) {
       consumer.pause();
@@ -150,7 +153,11 @@ class Reader {
   #consumer(topic: Topic, keys: readonly Key[], from: ReturnType<typeof positionOf>): Consumer {
     const { shared } = this.#context;
     const { maxWaitMs, minBytes, maxBytes, prefetchBytes } = this.#plan;
-    const assignments = keys.map((key) => ({ topic: topic.plan.name, partition: shared.topics.partitionOf(key).partition, from }));
+    const assignments = keys.map((key) => ({
+      topic: topic.plan.name,
+      partition: shared.topics.partitionOf(key).partition,
+      from,
+    }));
     return this.#varve.consume(assignments, { maxWaitMs, minBytes, maxBytes, prefetchBytes });
   }
 

@@ -10,10 +10,19 @@ export function dial(context: ClientContext, address: string, callTimeoutMs: num
 }
 
 /** @param login undefined connects anonymously. */
-export function dialAs({ ports }: ClientContext, login: Login | undefined, address: string, callTimeoutMs: number): GrpcCaller {
+export function dialAs(
+  { ports }: ClientContext,
+  login: Login | undefined,
+  address: string,
+  callTimeoutMs: number,
+): GrpcCaller {
   const { clock, entropy, network } = ports;
   if (login === undefined) return grpcCaller({ network, clock, address, callTimeoutMs });
   const credentials = () => ({ mechanism: "SCRAM-SHA-512", ...login }) as const;
-  const secure = secureNetwork(network, { clock, tls: undefined, login: { clock, entropy, hashing: simulatedHashing, credentials } });
+  const secure = secureNetwork(network, {
+    clock,
+    tls: undefined,
+    login: { clock, entropy, hashing: simulatedHashing, credentials },
+  });
   return grpcCaller({ network: secure, clock, address, callTimeoutMs });
 }

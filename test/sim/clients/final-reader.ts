@@ -76,6 +76,10 @@ async function listBounds({ shared, process }: ClientContext, varve: Varve, topi
   invoke(shared, process, { f: "list-offsets", value: empty });
   const starts = await varve.admin.listOffsets(topic.plan.name, "earliest");
   const ends = await varve.admin.listOffsets(topic.plan.name, "latest");
-  const value = topic.keys.map((key, at) => ({ key, logStart: starts[at]?.offset ?? null, highWatermark: ends[at]?.offset ?? null }));
+  const value = topic.keys.map((key, at) => ({
+    key,
+    logStart: starts[at]?.offset ?? null,
+    highWatermark: ends[at]?.offset ?? null,
+  }));
   complete(shared, process, "ok", { f: "list-offsets", value });
 }

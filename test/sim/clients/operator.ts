@@ -33,7 +33,9 @@ export class Operator {
   constructor(context: ClientContext) {
     this.#context = context;
     const { servers } = context.shared.configuration;
-    this.#brokers = servers.filter(({ config }) => config.roles.includes("broker")).map(({ config }) => config["node.id"]);
+    this.#brokers = servers
+      .filter(({ config }) => config.roles.includes("broker"))
+      .map(({ config }) => config["node.id"]);
   }
 
   /** True if the topic is replicated and the checks do not yet assume stable leaders. */
@@ -53,7 +55,9 @@ export class Operator {
     const { random } = this.#context;
     const replicas = random.shuffle([...this.#brokers]).slice(0, replicationFactor);
     if (random.chance(0.5))
-      await this.#call("reassign-partitions", ({ admin }, signal) => admin.reassignPartitions([{ id, replicas }], signal));
+      await this.#call("reassign-partitions", ({ admin }, signal) =>
+        admin.reassignPartitions([{ id, replicas }], signal),
+      );
     else await this.#call("elect-leaders", ({ admin }, signal) => admin.electLeaders([], "preferred", signal));
   }
 

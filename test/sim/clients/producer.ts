@@ -35,7 +35,12 @@ export function producerLoop(plan: ProducerPlan): ClientLoop {
 export async function connectWithRetry({ ports, shared }: ClientContext, requestTimeoutMs = 5_000): Promise<Varve> {
   while (!shared.mayConnect()) await sleep(ports.clock, 100);
   const { bootstrap, security } = shared.configuration;
-  const options = { ports: { ...ports, hashing: simulatedHashing }, auth: security?.login, requestTimeoutMs, unknownTopicMs: 2_000 };
+  const options = {
+    ports: { ...ports, hashing: simulatedHashing },
+    auth: security?.login,
+    requestTimeoutMs,
+    unknownTopicMs: 2_000,
+  };
   for (;;) {
     try {
       return await connect(bootstrap, { ...options, onWarning: () => shared.world.trace.count("client.warning") });
@@ -73,22 +78,32 @@ class Sender {
       offset: null,
       outcome: "info",
       ...(isPlaced ? { isPlaced } : {}),
-      ...(topic.plan.isLogAppendTime ? {} : { timestampMs: ports.clock.wallMs() + random.integer(-timestampNoiseMs, timestampNoiseMs) }),
+      ...(topic.plan.isLogAppendTime
+        ? {}
+        : { timestampMs: ports.clock.wallMs() + random.integer(-timestampNoiseMs, timestampNoiseMs) }),
     }));
     const operation: OperationOf<"send"> = { f: "send", acks, isIdempotent, producer: this.#number, value: planned };
-    for (const { value, timestampMs } of planned) if (timestampMs !== undefined) shared.timestamps.set(value, timestampMs);
+    for (const { value, timestampMs } of planned)
+      if (timestampMs !== undefined) shared.timestamps.set(value, timestampMs);
     invoke(shared, process, operation);
     const value = await Promise.all(await this.#submitAll(topic, planned));
-    const type = value.every(({ outcome }) => outcome === "ok") ? "ok" : value.every(({ outcome }) => outcome === "fail") ? "fail" : "info";
+    const type = value.every(({ outcome }) => outcome === "ok")
+      ? "ok"
+      : value.every(({ outcome }) => outcome === "fail")
+        ? "fail"
+        : "info";
     complete(shared, process, type, { ...operation, value });
-    for (const { error, outcome } of value) if (error !== undefined) shared.world.trace.count(`send.${outcome}.${error}`);
-    if (value.some(({ error }) => error === "INVALID_REQUEST" || error === "INVALID_PRODUCER_EPOCH")) await this.#replace();
+    for (const { error, outcome } of value)
+      if (error !== undefined) shared.world.trace.count(`send.${outcome}.${error}`);
+    if (value.some(({ error }) => error === "INVALID_REQUEST" || error === "INVALID_PRODUCER_EPOCH"))
+      await this.#replace();
   }
 
   async close(): Promise<void> {
     const { shared } = this.#context;
     await this.#producer.close();
-    if (this.#producer.bufferedBytes !== 0) shared.report(`a closed producer holds ${this.#producer.bufferedBytes} bytes`);
+    if (this.#producer.bufferedBytes !== 0)
+      shared.report(`a closed producer holds ${this.#producer.bufferedBytes} bytes`);
   }
 
   /** Submits the records in order, without waiting for their outcomes. */
@@ -105,13 +120,18 @@ class Sender {
     return outcomes;
   }
 
-  async #outcomeOf(send: Send, keyOf: (partition: number) => Key | undefined, submit: () => Promise<Receipt>): Promise<Send> {
+  async #outcomeOf(
+    send: Send,
+    keyOf: (partition: number) => Key | undefined,
+    submit: () => Promise<Receipt>,
+  ): Promise<Send> {
     try {
       const receipt = await submit();
       const key = keyOf(receipt.partition);
       // The outcome stays unknown with acks=none, or if a newly added partition has no key yet.
       if (this.#plan.acks === "none" || key === undefined) return send;
-      if (this.#plan.acks === "all" && receipt.offset !== undefined) this.#context.shared.committed(key, receipt.offset);
+      if (this.#plan.acks === "all" && receipt.offset !== undefined)
+        this.#context.shared.committed(key, receipt.offset);
       return { ...send, key, offset: receipt.offset ?? null, outcome: "ok" };
     } catch (error) {
       if (!(error instanceof ClusterError)) throw error;
@@ -130,7 +150,9 @@ class Sender {
     };
     if (!isPosted) return this.#producer.send(topic, record);
     return new Promise((resolve, reject) => {
-      this.#producer.post(topic, record, (error, receipt) => (receipt === undefined ? reject(error) : resolve(receipt)));
+      this.#producer.post(topic, record, (error, receipt) =>
+        receipt === undefined ? reject(error) : resolve(receipt),
+      );
     });
   }
 
@@ -150,7 +172,17 @@ function ignoreClusterError(error: unknown): void {
 }
 
 function optionsOf(plan: ProducerPlan): ProducerOptions {
-  const { acks, isIdempotent, codec, lingerMs, batchBytes, bufferBytes, inFlightMax, deliveryTimeoutMs, requestTimeoutMs } = plan;
+  const {
+    acks,
+    isIdempotent,
+    codec,
+    lingerMs,
+    batchBytes,
+    bufferBytes,
+    inFlightMax,
+    deliveryTimeoutMs,
+    requestTimeoutMs,
+  } = plan;
   return {
     acks,
     idempotent: isIdempotent,

@@ -43,8 +43,15 @@ export interface SharedState {
 }
 
 /** Records an operation's outcome in the history. */
-export function complete(shared: SharedState, process: number, type: "ok" | "fail" | "info", operation: Operation, error?: unknown): void {
-  const text = error === undefined ? undefined : error instanceof Error ? `${error.name}: ${error.message}` : String(error);
+export function complete(
+  shared: SharedState,
+  process: number,
+  type: "ok" | "fail" | "info",
+  operation: Operation,
+  error?: unknown,
+): void {
+  const text =
+    error === undefined ? undefined : error instanceof Error ? `${error.name}: ${error.message}` : String(error);
   shared.history.add(process, type, operation, text);
   shared.world.trace.count(`operation.${operation.f}.${type}`);
   shared.countOperation();

@@ -25,7 +25,14 @@ export class Topics {
   #keys = 0;
 
   constructor(plans: readonly TopicPlan[]) {
-    this.all = plans.map((plan) => ({ plan, topicId: undefined, keys: [], durability: plan.durability, incarnation: 0, exists: false }));
+    this.all = plans.map((plan) => ({
+      plan,
+      topicId: undefined,
+      keys: [],
+      durability: plan.durability,
+      incarnation: 0,
+      exists: false,
+    }));
   }
 
   get haveBeenCreated(): boolean {
@@ -54,7 +61,15 @@ export class Topics {
       this.#byKey.set(key, { topic, topicId, partition });
       const replication = { durability, replicas, inSyncMin, isUnclean: false };
       const expiresByAge = topic.plan.config.get("retention.ms") !== "-1";
-      rules.push({ key, topic: name, partition, ...replication, isRetained, expiresByAge, predecessor: newest[partition] ?? null });
+      rules.push({
+        key,
+        topic: name,
+        partition,
+        ...replication,
+        isRetained,
+        expiresByAge,
+        predecessor: newest[partition] ?? null,
+      });
       newest[partition] = key;
     }
     topic.topicId = topicId;

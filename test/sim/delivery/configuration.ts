@@ -59,7 +59,8 @@ function drawPlan(random: Random): DeliveryPlan {
     backoffMs: random.pick([0, 200]),
     retention,
     jobDurability: random.chance(0.2) ? "replicated" : "fsync",
-    outage: retention !== "none" && random.chance(0.7) ? { fromMs: outageFromMs, untilMs: outageFromMs + 8_000 } : undefined,
+    outage:
+      retention !== "none" && random.chance(0.7) ? { fromMs: outageFromMs, untilMs: outageFromMs + 8_000 } : undefined,
     hasRedrives: random.chance(0.5),
     poisonIds: random.chance(0.5) ? [random.below(10), random.below(40)] : [],
     hasShutdowns: random.chance(0.5),

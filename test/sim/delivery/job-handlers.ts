@@ -8,7 +8,10 @@ import { countPath } from "./paths.ts";
 import { type Delivery, type QueueChecker, rejectCause } from "./queue-checker.ts";
 import { Rollback } from "./transaction-clients.ts";
 
-/** Takes some time, and then fails, rejects or accepts. It stops for a shutdown, but works on if its lock is in doubt. */
+/**
+ * Takes some time, and then fails, rejects or accepts. It stops for a shutdown, but works on if its
+ * lock is in doubt.
+ */
 export async function handleJob(
   context: ClientContext,
   checker: QueueChecker,
@@ -27,7 +30,10 @@ export async function handleJob(
   } catch (error) {
     if (!(job.signal.reason instanceof ClusterError)) {
       delivery.outcome = "interrupted";
-      countPath(world, job.signal.reason instanceof Rollback ? "job interrupted by a signal" : "job interrupted by close");
+      countPath(
+        world,
+        job.signal.reason instanceof Rollback ? "job interrupted by a signal" : "job interrupted by close",
+      );
       throw error;
     }
     await sleep(ports.clock, random.below(lockMs));
@@ -46,7 +52,12 @@ export async function handleJob(
   await acceptJob(context, checker, job, delivery);
 }
 
-export async function acceptJob({ random, shared }: ClientContext, checker: QueueChecker, job: Job, delivery: Delivery): Promise<void> {
+export async function acceptJob(
+  { random, shared }: ClientContext,
+  checker: QueueChecker,
+  job: Job,
+  delivery: Delivery,
+): Promise<void> {
   const isLate = job.signal.reason instanceof ClusterError;
   checker.accepting(delivery);
   await job.accept();

@@ -15,20 +15,32 @@ export const padding = " ".repeat(60_000);
 const forwardedIdHeader = "forwarded";
 
 /** Sends a few jobs: plain, delayed, highly compressed, or in a transaction that may abort. */
-export async function sendJobs({ random, ports, shared }: ClientContext, varve: Varve, plan: DeliveryPlan, sent: SentJob[]): Promise<void> {
+export async function sendJobs(
+  { random, ports, shared }: ClientContext,
+  varve: Varve,
+  plan: DeliveryPlan,
+  sent: SentJob[],
+): Promise<void> {
   const style = random.chance(0.04) ? "compressed" : random.pick(["plain", "plain", "delayed", "transaction"]);
   const delayMs = style === "delayed" ? random.integer(100, plan.retention === "strict" ? retentionMs - 1 : 6_000) : 0;
   const sentMs = shared.world.nowMs;
   const jobs = Array.from({ length: random.integer(1, 4) }, () => {
     const id = sent.length;
-    const traits = { dueMs: delayMs === 0 ? 0 : sentMs + delayMs, isPoison: plan.poisonIds.includes(id), hasForwardedMark: false };
+    const traits = {
+      dueMs: delayMs === 0 ? 0 : sentMs + delayMs,
+      isPoison: plan.poisonIds.includes(id),
+      hasForwardedMark: false,
+    };
     sent.push({ id, key: `k${random.below(keyCount)}`, sentMs, ...traits, isStored: "maybe" });
     return sent[id]!;
   });
   const records = jobs.map(({ key, id }) => ({ key, value: style === "compressed" ? id + padding : String(id) }));
   try {
     if (style === "compressed") {
-      await using producer = varve.producer({ compression: random.pick(["gzip", "zstd"] as const), batchBytesMax: 1_000_000 });
+      await using producer = varve.producer({
+        compression: random.pick(["gzip", "zstd"] as const),
+        batchBytesMax: 1_000_000,
+      });
       await Promise.all(records.map((record) => producer.send(jobsTopic, record)));
     } else if (style === "transaction") {
       await varve.transaction(
@@ -54,11 +66,19 @@ export async function sendJobs({ random, ports, shared }: ClientContext, varve: 
 }
 
 /** Sends a job on to the downstream topic with all its headers. */
-export async function forwardJob({ shared }: ClientContext, varve: Varve, record: ConsumerRecord, sent: SentJob[]): Promise<void> {
+export async function forwardJob(
+  { shared }: ClientContext,
+  varve: Varve,
+  record: ConsumerRecord,
+  sent: SentJob[],
+): Promise<void> {
   const traits = { dueMs: 0, isPoison: false, hasForwardedMark: storedJobOf(record).isCopy };
   const job: SentJob = { id: sent.length, key: "", sentMs: shared.world.nowMs, ...traits, isStored: "maybe" };
   sent.push(job);
-  const headers = [...record.headers.map(({ key, value }) => [key, value] as const), [forwardedIdHeader, String(job.id)] as const];
+  const headers = [
+    ...record.headers.map(({ key, value }) => [key, value] as const),
+    [forwardedIdHeader, String(job.id)] as const,
+  ];
   await varve.send(downstreamTopic, { key: record.key, value: record.value, headers });
   job.isStored = "yes";
 }

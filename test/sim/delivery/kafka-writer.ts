@@ -14,17 +14,34 @@ export const kafkaPort = 9092;
 const transactionalId = "kafka";
 const requestTimeoutMs = 3_000;
 const transactionsPerEpoch = 8;
-const versions = { Metadata: 8, FindCoordinator: 2, InitProducerId: 1, AddPartitionsToTxn: 1, Produce: 7, EndTxn: 1 } as const;
+const versions = {
+  Metadata: 8,
+  FindCoordinator: 2,
+  InitProducerId: 1,
+  AddPartitionsToTxn: 1,
+  Produce: 7,
+  EndTxn: 1,
+} as const;
 
 /** @throws {ClusterError} at the first failure. */
-export async function writeKafkaTransactions(context: ClientContext, checker: TransactionChecker, timeoutMs: number): Promise<void> {
+export async function writeKafkaTransactions(
+  context: ClientContext,
+  checker: TransactionChecker,
+  timeoutMs: number,
+): Promise<void> {
   const { ports, random, shared } = context;
   using connections = new Connections(context);
   const bootstrap = random.pick(shared.configuration.servers).name;
-  const metadata = await connections.call(bootstrap, "Metadata", { topics: [{ name: ledgerTopic }], allowAutoTopicCreation: false });
+  const metadata = await connections.call(bootstrap, "Metadata", {
+    topics: [{ name: ledgerTopic }],
+    allowAutoTopicCreation: false,
+  });
   const leaderOf = (partition: number) =>
     `n${metadata.topics[0]!.partitions.find(({ partitionIndex }) => partitionIndex === partition)?.leaderId}`;
-  const { host: coordinator } = await connections.call(bootstrap, "FindCoordinator", { key: transactionalId, keyType: 1 });
+  const { host: coordinator } = await connections.call(bootstrap, "FindCoordinator", {
+    key: transactionalId,
+    keyType: 1,
+  });
   const init = { transactionalId, transactionTimeoutMs: timeoutMs };
   const { producerId, producerEpoch } = await connections.call(coordinator, "InitProducerId", init);
   const producer = { transactionalId, producerId, producerEpoch };
@@ -32,7 +49,11 @@ export async function writeKafkaTransactions(context: ClientContext, checker: Tr
 
   async function send(partition: number, value: string): Promise<void> {
     const topics = [{ name: ledgerTopic, partitions: [partition] }];
-    const add = { v3AndBelowTransactionalId: transactionalId, v3AndBelowProducerId: producerId, v3AndBelowProducerEpoch: producerEpoch };
+    const add = {
+      v3AndBelowTransactionalId: transactionalId,
+      v3AndBelowProducerId: producerId,
+      v3AndBelowProducerEpoch: producerEpoch,
+    };
     await connections.call(coordinator, "AddPartitionsToTxn", { ...add, v3AndBelowTopics: topics });
     const builder = new BatchBuilder({ bytesTarget: 1_024, bytesMax: 1_024 }, ports.compression);
     builder.append(ports.clock.wallMs(), value, value);
@@ -41,12 +62,18 @@ export async function writeKafkaTransactions(context: ClientContext, checker: Tr
       isTransactional: true,
     });
     const topicData = [{ name: ledgerTopic, partitionData: [{ index: partition, records: [batch] }] }];
-    await connections.call(leaderOf(partition), "Produce", { transactionalId, acks: -1, timeoutMs: requestTimeoutMs, topicData });
+    await connections.call(leaderOf(partition), "Produce", {
+      transactionalId,
+      acks: -1,
+      timeoutMs: requestTimeoutMs,
+      topicData,
+    });
   }
 
   for (let left = transactionsPerEpoch; left > 0 && !shared.isOver(); left--) {
     const transaction = checker.begin();
-    for (let count = random.integer(1, 3); count > 0; count--) await send(random.below(partitionCount), checker.nextValue(transaction));
+    for (let count = random.integer(1, 3); count > 0; count--)
+      await send(random.below(partitionCount), checker.nextValue(transaction));
     const committed = random.chance(0.6);
     transaction.outcome = committed ? "unknown" : "aborted";
     await connections.call(coordinator, "EndTxn", { ...producer, committed });
@@ -81,7 +108,8 @@ class Connections implements Disposable {
       this.#open.get(host)?.[Symbol.dispose]();
     });
     try {
-      if (!this.#open.has(host)) this.#open.set(host, await connectWire(tcp, `${host}:${kafkaPort}`, timeout.signal).catch(unreachable));
+      if (!this.#open.has(host))
+        this.#open.set(host, await connectWire(tcp, `${host}:${kafkaPort}`, timeout.signal).catch(unreachable));
       const response = await this.#open.get(host)!.call(schemas[api], versions[api], request);
       const code = firstErrorCode(response);
       if (code !== 0) throw new ClusterError(errorName(code), `${api} failed`);
@@ -98,6 +126,8 @@ function unreachable(): never {
 
 function firstErrorCode(value: unknown): number {
   if (typeof value !== "object" || value === null) return 0;
-  const codes = Object.entries(value).map(([name, field]) => (/errorCode$/i.test(name) ? field : firstErrorCode(field)));
+  const codes = Object.entries(value).map(([name, field]) =>
+    /errorCode$/i.test(name) ? field : firstErrorCode(field),
+  );
   return codes.find((code) => code !== 0) ?? 0;
 }

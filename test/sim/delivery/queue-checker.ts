@@ -72,7 +72,10 @@ export interface QueueCheckerOptions {
   readonly isRedriven: boolean;
   /** The topic has `retention.strict` or `retention.bytes`. */
   readonly mayRemove: boolean;
-  /** Whether the topic has lost committed records as its durability permits, so that markers may be gone and offsets reused. */
+  /**
+   * Whether the topic has lost committed records as its durability permits, so that markers may be
+   * gone and offsets reused.
+   */
   readonly mayHaveLost: () => boolean;
   readonly nowMs: () => number;
   readonly count: (path: DeliveryPath) => void;
@@ -146,14 +149,16 @@ export class QueueChecker {
     // A copy exists only after a dead letter, so a job's first letter is the original's.
     for (const [id, [first, ...others]] of Map.groupBy(letters, ({ id }) => id)) {
       const isCopy = ({ offset }: DeadLetter) => offset !== first!.offset;
-      for (const letter of [first!, ...others]) this.#checkDeadLetter(this.#track({ ...letter, id, isCopy: isCopy(letter) }), letter);
+      for (const letter of [first!, ...others])
+        this.#checkDeadLetter(this.#track({ ...letter, id, isCopy: isCopy(letter) }), letter);
     }
     for (const { id } of sent) this.#job(id, false, `job ${id}`);
     const jobs = [...this.#jobs.values()];
     let gone = 0;
     for (const { name, sent, isCopy, deliveries, isDead, isInTopic, acceptAskedMs, place } of jobs) {
       const wasSeen = isDead || isInTopic || deliveries.length > 0;
-      if (sent.isStored === "no" && wasSeen) this.#failUnlessLost("T1", `${name} of an aborted transaction was delivered`);
+      if (sent.isStored === "no" && wasSeen)
+        this.#failUnlessLost("T1", `${name} of an aborted transaction was delivered`);
       if (!(wasSeen || sent.isStored === "yes") || isDead || acceptAskedMs !== undefined) continue;
       if (!isInTopic && mayHaveLost()) count("job lost with a replicated topic's tail");
       else if (!isInTopic && mayRemove) gone += 1;
@@ -167,7 +172,8 @@ export class QueueChecker {
     if (gone > removed) this.#fail("Q1", `${gone} jobs were removed, but the queue counts ${removed}`);
     if (removed > 0 && !mayRemove) this.#failUnlessLost("Q1", `${removed} jobs were removed without a rule`);
     const copies = jobs.filter(({ isCopy }) => isCopy).length;
-    if (copies + removed - gone < redriven) this.#failUnlessLost("Q7", `${redriven} jobs were redriven, but ${copies} arrived`);
+    if (copies + removed - gone < redriven)
+      this.#failUnlessLost("Q7", `${redriven} jobs were redriven, but ${copies} arrived`);
     if (orderByKey && hasTrueClocks) this.#checkKeyOrder(jobs);
   }
 
@@ -185,7 +191,8 @@ export class QueueChecker {
     const isLast = ({ job, count }: Delivery) => count - failuresOf(job) >= aloneDelivery;
     if (isLast(delivery)) this.#options.count("suspect delivered alone");
     for (const other of worker) {
-      if (other.job === delivery.job || !(isLast(other) || (isLast(delivery) && startMs - other.startMs < drainMs))) continue;
+      if (other.job === delivery.job || !(isLast(other) || (isLast(delivery) && startMs - other.startMs < drainMs)))
+        continue;
       const pair = [delivery, other].map(({ job, count }) => `delivery ${count} of ${job.name}`);
       this.#failUnlessLost("Q6", `${pair.join(" runs beside ")}, although a crash would dead-letter one of them`);
     }
@@ -217,9 +224,12 @@ export class QueueChecker {
     for (const jobs of Map.groupBy(started, ({ sent }) => sent.key).values()) {
       for (const first of jobs) {
         // Removal frees a key while its job may be running.
-        if ((first.sent.dueMs > 0 && !first.isCopy) || (this.#options.mayRemove && !first.accepted && !first.isDead)) continue;
+        if ((first.sent.dueMs > 0 && !first.isCopy) || (this.#options.mayRemove && !first.accepted && !first.isDead))
+          continue;
         const endMs = Math.max(first.deliveries.at(-1)!.startMs, first.isDead ? 0 : (first.acceptAskedMs ?? 0));
-        const next = jobs.find(({ place, deliveries }) => place!.offset > first.place!.offset && deliveries[0]!.startMs < endMs);
+        const next = jobs.find(
+          ({ place, deliveries }) => place!.offset > first.place!.offset && deliveries[0]!.startMs < endMs,
+        );
         if (next !== undefined)
           this.#failUnlessLost("Q4", `${next.name} of key ${next.sent.key} started before ${first.name} was finished`);
       }

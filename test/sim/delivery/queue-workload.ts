@@ -71,7 +71,8 @@ export class QueueWorkload {
     const { world } = shared;
     const { outage, hasShutdowns, hasRedrives, lockMs, jobDurability } = this.#plan;
     const { checker } = this.#main;
-    const outageInMs = outage === undefined || world.nowMs >= outage.untilMs ? Number.POSITIVE_INFINITY : outage.fromMs - world.nowMs;
+    const outageInMs =
+      outage === undefined || world.nowMs >= outage.untilMs ? Number.POSITIVE_INFINITY : outage.fromMs - world.nowMs;
     if (outageInMs <= 0) return;
     const stop = new AbortController();
     const abort = () => stop.abort(new Rollback());
@@ -113,7 +114,8 @@ export class QueueWorkload {
   async whyNotDrained(varve: Varve): Promise<string | undefined> {
     for (const { group } of this.#queues) {
       const status = (await statusesOf(varve, group)).find(({ depth }) => depth !== 0);
-      if (status !== undefined) return describeViolation("L7", `a partition of queue ${group} has ${JSON.stringify(status)}`);
+      if (status !== undefined)
+        return describeViolation("L7", `a partition of queue ${group} has ${JSON.stringify(status)}`);
     }
     return undefined;
   }
@@ -129,16 +131,28 @@ export class QueueWorkload {
       audits.push(() => checker.audit(records, dead, removed, group === mainGroup ? this.#redriven : 0));
     }
     const starts = await varve.admin.listOffsets(jobsTopic, "earliest");
-    if (this.#plan.retention === "age" && starts.some(({ offset }) => offset! > 0)) this.#count("finished jobs deleted by age");
+    if (this.#plan.retention === "age" && starts.some(({ offset }) => offset! > 0))
+      this.#count("finished jobs deleted by age");
     for (const audit of audits) audit();
   }
 
-  #run(queue: Queue, varve: Varve, own: Partial<WorkOptions>, handle: (job: Job, delivery: Delivery) => Promise<unknown>): QueueRun {
+  #run(
+    queue: Queue,
+    varve: Varve,
+    own: Partial<WorkOptions>,
+    handle: (job: Job, delivery: Delivery) => Promise<unknown>,
+  ): QueueRun {
     const { world } = this.#sim;
     const { lockMs, attempts, backoffMs, retention } = this.#plan;
     const { group, topic, checker, orderByKey } = queue;
-    const settings = { lockMs, orderBy: orderByKey ? "key" : "none", retry: { attempts, backoffMs }, deadLetter: deadLetterTopic } as const;
-    const onError = (error: unknown) => world.trace.count(`delivery.job-error.${error instanceof ClusterError ? error.code : "handler"}`);
+    const settings = {
+      lockMs,
+      orderBy: orderByKey ? "key" : "none",
+      retry: { attempts, backoffMs },
+      deadLetter: deadLetterTopic,
+    } as const;
+    const onError = (error: unknown) =>
+      world.trace.count(`delivery.job-error.${error instanceof ClusterError ? error.code : "handler"}`);
     const running = new Set<Delivery>();
     const run = varve.work(topic, { ...settings, ...own, group, concurrency: 3, onError }, async (job) => {
       const delivery = checker.started(storedJobOf(job), job.deliveryCount, running);
@@ -147,7 +161,8 @@ export class QueueWorkload {
       if (isCopy) this.#count("redriven job delivered");
       if (sent.hasForwardedMark) this.#count("forwarded redrive mark delivered");
       if (job.value!.length > padding.length) this.#count("highly compressed job delivered");
-      if (retention === "age" && !isCopy && world.nowMs > sent.sentMs + 2 * retentionMs) this.#count("job kept beyond its retention");
+      if (retention === "age" && !isCopy && world.nowMs > sent.sentMs + 2 * retentionMs)
+        this.#count("job kept beyond its retention");
       try {
         await handle(job, delivery);
       } finally {
@@ -202,7 +217,10 @@ export class QueueWorkload {
   }
 }
 
-async function statusesOf(varve: Varve, group: string): Promise<readonly { readonly depth: number; readonly removed: number }[]> {
+async function statusesOf(
+  varve: Varve,
+  group: string,
+): Promise<readonly { readonly depth: number; readonly removed: number }[]> {
   return (await varve.admin.queues.describe(group)).partitions.map(({ status, error }) => {
     if (error !== undefined) throw new ClusterError(error.code, error.message);
     return status!;
@@ -218,7 +236,9 @@ function originOf(letter: ConsumerRecord, field: string): string {
 }
 
 function deadLetterOf(letter: ConsumerRecord): DeadLetter {
-  const [partition, offset, deliveryCount] = ["partition", "offset", "attempts"].map((field) => Number(originOf(letter, field)));
+  const [partition, offset, deliveryCount] = ["partition", "offset", "attempts"].map((field) =>
+    Number(originOf(letter, field)),
+  );
   return {
     id: storedJobOf(letter).id,
     partition: partition!,

@@ -3,7 +3,10 @@
 import type { TopicSpec } from "@varve/client";
 import type { DeliveryPlan } from "./plan.ts";
 
-/** Written in transactions, and compacted. Every key is unique, so compaction removes only aborted records and markers. */
+/**
+ * Written in transactions, and compacted. Every key is unique, so compaction removes only aborted
+ * records and markers.
+ */
 export const ledgerTopic = "ledger";
 /** The pipeline's copy of the ledger. */
 export const copyTopic = "copy";
@@ -28,7 +31,11 @@ export function topicSpecs({ segmentMs, retention, jobDurability, hasRedrives }:
   return [
     { name: ledgerTopic, partitions: partitionCount, config: compacted },
     { name: copyTopic, partitions: partitionCount, config },
-    { name: jobsTopic, partitions: partitionCount, config: { ...config, ...retentionConfigs[retention], durability: jobDurability } },
+    {
+      name: jobsTopic,
+      partitions: partitionCount,
+      config: { ...config, ...retentionConfigs[retention], durability: jobDurability },
+    },
     ...(hasRedrives ? [{ name: downstreamTopic, partitions: 1, config }] : []),
     { name: deadLetterTopic, partitions: 1, config },
   ].map((spec) => ({ ...spec, replicationFactor: 3 }));

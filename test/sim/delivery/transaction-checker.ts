@@ -53,7 +53,8 @@ export class TransactionChecker {
 
   checkVisible(value: string): void {
     const { outcome } = this.#transactions[Number.parseInt(value, 10)]!;
-    if (outcome === "open" || outcome === "aborted") this.#fail("T1", `${value} was read, but its transaction is ${outcome}`);
+    if (outcome === "open" || outcome === "aborted")
+      this.#fail("T1", `${value} was read, but its transaction is ${outcome}`);
   }
 
   /** Checks the final contents of the writers' topic, and of the pipeline's copy of it. */
@@ -73,12 +74,19 @@ export class TransactionChecker {
     }
     for (const [partition, values] of this.#reads.flatMap((read) => [...read])) {
       const at = values.findIndex((value, index) => value !== ledger.get(partition)?.[index]);
-      if (at >= 0) this.#fail("T2", `a consumer read ${values[at]} where partition ${partition} has ${ledger.get(partition)?.[at]}`);
+      if (at >= 0)
+        this.#fail(
+          "T2",
+          `a consumer read ${values[at]} where partition ${partition} has ${ledger.get(partition)?.[at]}`,
+        );
     }
     for (const partition of new Set([...ledger.keys(), ...copy.keys()])) {
       const [input = [], output = []] = [ledger.get(partition), copy.get(partition)];
-      const at = Array.from({ length: Math.max(input.length, output.length) }).findIndex((_, index) => input[index] !== output[index]);
-      if (at >= 0) this.#fail("T3", `record ${at} of partition ${partition} is ${input[at]}, but its copy is ${output[at]}`);
+      const at = Array.from({ length: Math.max(input.length, output.length) }).findIndex(
+        (_, index) => input[index] !== output[index],
+      );
+      if (at >= 0)
+        this.#fail("T3", `record ${at} of partition ${partition} is ${input[at]}, but its copy is ${output[at]}`);
     }
   }
 

@@ -30,7 +30,8 @@ export async function writeTransaction(
           const sent = tx.send(ledgerTopic, { key: value, value, partition: random.below(partitionCount) });
           if (random.chance(0.5)) await sent;
         }
-        if (random.chance(0.3)) await sleep(ports.clock, random.chance(0.1) ? timeoutMs * random.pick([0.98, 1.1]) : random.below(300));
+        if (random.chance(0.3))
+          await sleep(ports.clock, random.chance(0.1) ? timeoutMs * random.pick([0.98, 1.1]) : random.below(300));
         if (random.chance(0.25)) throw new Rollback();
         transaction.outcome = "unknown";
       },
@@ -45,7 +46,8 @@ export async function writeTransaction(
 
 export async function readLedger(varve: Varve, checker: TransactionChecker, signal: AbortSignal): Promise<void> {
   const read = checker.reader();
-  for await (const record of varve.consume(ledgerTopic, { from: "earliest", signal })) read(record.partition, record.text());
+  for await (const record of varve.consume(ledgerTopic, { from: "earliest", signal }))
+    read(record.partition, record.text());
 }
 
 export async function copyLedger(

@@ -55,14 +55,18 @@ export class DeliveryWorkload {
     this.clients = [
       ...this.#writers,
       reader("reader", (_, varve, signal) => readLedger(varve, transactions, signal)),
-      ...[0, 1].map((at) => reader(`copier-${at}`, (context, varve, signal) => copyLedger(context, varve, transactions, signal))),
+      ...[0, 1].map((at) =>
+        reader(`copier-${at}`, (context, varve, signal) => copyLedger(context, varve, transactions, signal)),
+      ),
       ...[0, 1].map((at) => {
         const worker: SimClient = reader(`worker-${at}`, (context, varve, signal) =>
           queues.work(context, varve, signal, () => worker.replace()),
         );
         return worker;
       }),
-      ...queues.bystanders.map((queue) => reader(queue.group, (context, varve, signal) => queues.watch(queue, context, varve, signal))),
+      ...queues.bystanders.map((queue) =>
+        reader(queue.group, (context, varve, signal) => queues.watch(queue, context, varve, signal)),
+      ),
     ];
   }
 
@@ -72,7 +76,8 @@ export class DeliveryWorkload {
 
   start(): void {
     this.#once("creator", async (_, varve) => {
-      for (const spec of topicSpecs(this.#plan)) if (this.#sim.observer.topic(spec.name) === undefined) await varve.admin.createTopic(spec);
+      for (const spec of topicSpecs(this.#plan))
+        if (this.#sim.observer.topic(spec.name) === undefined) await varve.admin.createTopic(spec);
       this.#isSetUp = true;
     });
     for (const client of this.clients) client.start();
@@ -110,7 +115,10 @@ export class DeliveryWorkload {
     const open = (await admin.transactions.list()).find(({ startTimeMs }) => startTimeMs !== undefined);
     if (open !== undefined) return describeViolation("L5", `${open.transactionalId} is ${open.state}`);
     for (const topic of [ledgerTopic, copyTopic, jobsTopic]) {
-      const [stable, end] = [await endOf(varve, topic, "read-committed"), await endOf(varve, topic, "read-uncommitted")];
+      const [stable, end] = [
+        await endOf(varve, topic, "read-committed"),
+        await endOf(varve, topic, "read-uncommitted"),
+      ];
       if (stable !== end) return describeViolation("L5", `${topic} is stable up to ${stable} of ${end}`);
     }
     const count = async (topic: string) => [...(await read(varve, topic)).values()].flat().length;
@@ -142,7 +150,8 @@ export class DeliveryWorkload {
   #once(name: string, step: (context: ClientContext, varve: Varve) => Promise<unknown>): SimClient {
     const client = new SimClient(name, this.#sim.world, this.#sim.shared, async (context) => {
       await using varve = await connectWithRetry(context);
-      while ((await this.#attempt(name, () => step(context, varve))) !== "ok") await sleep(context.ports.clock, 2 * pollMs);
+      while ((await this.#attempt(name, () => step(context, varve))) !== "ok")
+        await sleep(context.ports.clock, 2 * pollMs);
     });
     client.start();
     return client;

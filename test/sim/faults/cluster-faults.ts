@@ -24,16 +24,25 @@ export const clusterFaults: Readonly<Record<ClusterFaultKind, Fault>> = {
   "majority-power-cut": (context) => cutPower(context, Math.floor(context.servers.length / 2) + 1),
   "total-power-cut": (context) => cutPower(context, context.servers.length),
   "rolling-restart": ({ servers, random, schedule }) => {
-    for (const [turn, server] of random.shuffle([...servers]).entries()) schedule(turn * restartIntervalMs, () => server.stop());
+    for (const [turn, server] of random.shuffle([...servers]).entries())
+      schedule(turn * restartIntervalMs, () => server.stop());
   },
   "long-pause": ({ server, random }) => server.node.pause(random.integer(100, longPauseMsMax)),
   "leader-death": ({ server, observer, random }) => (observer.someLeader(random) ?? server).kill(random.pick(deaths)),
-  "follower-death": ({ server, observer, random }) => (observer.someFollower(random) ?? server).kill(random.pick(deaths)),
+  "follower-death": ({ server, observer, random }) =>
+    (observer.someFollower(random) ?? server).kill(random.pick(deaths)),
   "new-leader-death": ({ observer, random }) =>
-    observer.atNextElection(({ leader }) => leader.scheduleCrash(random.integer(1, electionEffectsMax), random.pick(deaths))),
+    observer.atNextElection(({ leader }) =>
+      leader.scheduleCrash(random.integer(1, electionEffectsMax), random.pick(deaths)),
+    ),
   "controller-death": ({ server, observer, random }) => (observer.activeController ?? server).kill(random.pick(deaths)),
   "controller-death-at-topic-change": ({ server, observer, random, atTopicChange }) =>
-    atTopicChange(() => (observer.activeController ?? server).scheduleCrash(random.integer(1, topicChangeEffectsMax), random.pick(deaths))),
+    atTopicChange(() =>
+      (observer.activeController ?? server).scheduleCrash(
+        random.integer(1, topicChangeEffectsMax),
+        random.pick(deaths),
+      ),
+    ),
   "part-kill": (context) => {
     const { world, servers } = context;
     const others = (group: readonly SupervisedServer[]) => servers.filter((server) => !group.includes(server));
@@ -54,7 +63,9 @@ export const clusterFaults: Readonly<Record<ClusterFaultKind, Fault>> = {
     }),
   // Spares controllers: Raft is unsafe if a voter forgets its vote.
   "disk-lost": ({ servers, observer, losses, random }) => {
-    const victims = servers.filter((server) => !server.isController && losses.mayLoseDisk(server.nodeId, observer.committed?.image));
+    const victims = servers.filter(
+      (server) => !server.isController && losses.mayLoseDisk(server.nodeId, observer.committed?.image),
+    );
     if (victims.length > 0) random.pick(victims).loseDisk();
   },
 };

@@ -89,7 +89,8 @@ export class CorruptionInjector {
    */
   loseLog(server: SupervisedServer, directory: string): boolean {
     const { disk } = server.node;
-    if ((this.#corrupted.get(directory)?.server ?? server) !== server || disk.root.get(directory) === undefined) return false;
+    if ((this.#corrupted.get(directory)?.server ?? server) !== server || disk.root.get(directory) === undefined)
+      return false;
     remove(disk, disk.root, directory);
     this.#record(server, directory);
     return true;
@@ -136,7 +137,9 @@ export class CorruptionInjector {
     const files = this.#closedSegments(server).flatMap(({ directory, path }) => {
       const base = path.slice(directory.length + 1, -".log".length);
       const names = disk.directory(directory).names();
-      return derivedSuffixes.map((suffix) => `${base}.${suffix}`).flatMap((name) => (names.includes(name) ? [`${directory}/${name}`] : []));
+      return derivedSuffixes
+        .map((suffix) => `${base}.${suffix}`)
+        .flatMap((name) => (names.includes(name) ? [`${directory}/${name}`] : []));
     });
     const filled = files.filter((path) => disk.contents(path).length > 0);
     if (filled.length === 0) return false;
@@ -147,7 +150,9 @@ export class CorruptionInjector {
   }
 
   #eligibleSegments(server: SupervisedServer): readonly { readonly directory: string; readonly path: string }[] {
-    return this.#closedSegments(server).filter(({ directory }) => (this.#corrupted.get(directory)?.server ?? server) === server);
+    return this.#closedSegments(server).filter(
+      ({ directory }) => (this.#corrupted.get(directory)?.server ?? server) === server,
+    );
   }
 
   #closedSegments(server: SupervisedServer): readonly { readonly directory: string; readonly path: string }[] {

@@ -38,7 +38,9 @@ function ring(context: FaultContext): void {
   const names = random.shuffle(servers.map(({ name }) => name));
   const reach = Math.ceil(Math.floor(names.length / 2) / 2);
   const pairs = names.flatMap((name, at) =>
-    names.flatMap((other, otherAt) => (otherAt - at > reach && at + names.length - otherAt > reach ? [[name, other] as const] : [])),
+    names.flatMap((other, otherAt) =>
+      otherAt - at > reach && at + names.length - otherAt > reach ? [[name, other] as const] : [],
+    ),
   );
   // With three servers, cut one link and leave the third server as a bridge.
   if (pairs.length === 0) pairs.push([names[0]!, names[1]!]);
@@ -85,6 +87,7 @@ export const networkPartitions = {
   ring,
   "deaf-server": deafen,
   swizzle,
-  "leader-isolated": (context) => isolate(context, (context.observer.someLeader(context.random) ?? context.server).name),
+  "leader-isolated": (context) =>
+    isolate(context, (context.observer.someLeader(context.random) ?? context.server).name),
   "controller-isolated": (context) => isolate(context, (context.observer.activeController ?? context.server).name),
 } as const satisfies Readonly<Record<string, Fault>>;

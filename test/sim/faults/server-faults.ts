@@ -59,7 +59,8 @@ export const serverFaults: Readonly<Record<ServerFaultKind, Fault>> = {
     server.kill("process");
     server.kill("power");
   },
-  "death-at-effect": ({ server, random }) => server.scheduleCrash(random.integer(1, effectsAheadMax), random.pick(deaths)),
+  "death-at-effect": ({ server, random }) =>
+    server.scheduleCrash(random.integer(1, effectsAheadMax), random.pick(deaths)),
   "death-in-recovery": ({ server, random }) => {
     server.kill(random.pick(deaths));
     server.crashNextStarts(

@@ -54,18 +54,26 @@ export class GroupChecker {
     const owner: Ownership = { ...member, partition, instanceId, state: "owned" };
     const successor = this.#zombies.get(member.memberId);
     if (successor !== undefined && member.memberEpoch >= successor.memberEpoch) {
-      this.#fail("CG1", `${nameOf(member)} is still a member, but shared ${successor.partition} with ${nameOf(successor)}`);
+      this.#fail(
+        "CG1",
+        `${nameOf(member)} is still a member, but shared ${successor.partition} with ${nameOf(successor)}`,
+      );
     }
     for (const other of owners) {
       if (other.memberId === member.memberId) continue;
       if (other.memberEpoch > member.memberEpoch) this.#markZombie(owner, other);
-      else if (other.memberEpoch === member.memberEpoch && (instanceId === undefined || instanceId !== other.instanceId)) {
+      else if (
+        other.memberEpoch === member.memberEpoch &&
+        (instanceId === undefined || instanceId !== other.instanceId)
+      ) {
         this.#fail("CG1", `${partition} was assigned to both ${nameOf(other)} and ${nameOf(member)}`);
       } else if (other.state === "owned") this.#markZombie(other, owner);
     }
     const previous = owners.at(-1);
     if (previous !== undefined && previous.memberId !== member.memberId) {
-      this.#options.count(instanceId !== undefined && instanceId === previous.instanceId ? "static-return" : "partition-moved");
+      this.#options.count(
+        instanceId !== undefined && instanceId === previous.instanceId ? "static-return" : "partition-moved",
+      );
     }
     owners.push(owner);
     return owner;
@@ -74,13 +82,16 @@ export class GroupChecker {
   /** A record reaches the application. Returns the function to call when it has been processed. */
   delivered(partition: string, offset: number, owner: Ownership | undefined): () => void {
     const { commits, processed } = this.#history(partition);
-    if (owner?.state !== "owned") this.#fail("CG1", `${partition}@${offset} was delivered to a member that does not own the partition`);
+    if (owner?.state !== "owned")
+      this.#fail("CG1", `${partition}@${offset} was delivered to a member that does not own the partition`);
     else {
       const floor = floorOf(commits.filter(({ memberEpoch }) => memberEpoch < owner.memberEpoch));
-      if (offset < floor) this.#fail("CG4", `${nameOf(owner)} got ${partition}@${offset}, but an earlier owner committed ${floor}`);
+      if (offset < floor)
+        this.#fail("CG4", `${nameOf(owner)} got ${partition}@${offset}, but an earlier owner committed ${floor}`);
     }
     return () => {
-      if (owner?.state === "revoked") this.#fail("CG1", `${nameOf(owner)} gave up ${partition} while processing offset ${offset}`);
+      if (owner?.state === "revoked")
+        this.#fail("CG1", `${nameOf(owner)} gave up ${partition} while processing offset ${offset}`);
       this.#options.count(processed.has(offset) ? "redelivered" : "processed");
       processed.add(offset);
     };
@@ -90,8 +101,12 @@ export class GroupChecker {
   committing(partition: string, offset: number, member: Member): (outcome: "acked" | "rejected") => void {
     const history = this.#history(partition);
     for (; history.checkedEnd < offset; history.checkedEnd++) {
-      if (history.processed.has(history.checkedEnd) || !this.#options.mustDeliver(partition, history.checkedEnd)) continue;
-      this.#fail("CG5", `${nameOf(member)} commits ${partition}@${offset}, but no member has processed ${history.checkedEnd}`);
+      if (history.processed.has(history.checkedEnd) || !this.#options.mustDeliver(partition, history.checkedEnd))
+        continue;
+      this.#fail(
+        "CG5",
+        `${nameOf(member)} commits ${partition}@${offset}, but no member has processed ${history.checkedEnd}`,
+      );
     }
     const sharer = this.#zombies.get(member.memberId);
     const successor = history.owners.find((owner) => supersedes(owner, member));
@@ -118,7 +133,8 @@ export class GroupChecker {
         const history = this.#history(partition);
         history.fetched = Math.max(history.fetched, offset ?? 0);
         const isStored = (commit: Commit) => commit.offset === offset && commit.outcome !== "rejected";
-        if ((offset ?? -1) < floor) this.#fail("CG4", `${partition}: the coordinator returns ${offset}, but ${floor} was acked`);
+        if ((offset ?? -1) < floor)
+          this.#fail("CG4", `${partition}: the coordinator returns ${offset}, but ${floor} was acked`);
         else if (offset !== undefined && !history.commits.some(isStored)) {
           this.#fail("CG2", `${partition}: the coordinator returns ${offset}, which was rejected or never committed`);
         }
@@ -168,5 +184,6 @@ function floorOf(commits: readonly Commit[]): number {
 }
 
 const isAcked = ({ outcome }: Commit) => outcome === "acked";
-const supersedes = (owner: Member, former: Member) => owner.memberId !== former.memberId && owner.memberEpoch > former.memberEpoch;
+const supersedes = (owner: Member, former: Member) =>
+  owner.memberId !== former.memberId && owner.memberEpoch > former.memberEpoch;
 const nameOf = ({ memberId, memberEpoch }: Member) => `${memberId} (epoch ${memberEpoch})`;

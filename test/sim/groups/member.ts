@@ -37,7 +37,8 @@ export class GroupMember {
       while (!isOver() && shared.world.nowMs < leaveAtMs) await Promise.race([done, sleep(ports.clock, pollMs)]);
     } catch (error) {
       const mayBeCorrupt = ["fault.bit-flip", "fault.segment-lost"].some((name) => shared.world.trace.counts.has(name));
-      if (!(mayBeCorrupt && error instanceof DamagedRecordsError)) shared.report(`${this.#name} did not survive a fault: ${error}`);
+      if (!(mayBeCorrupt && error instanceof DamagedRecordsError))
+        shared.report(`${this.#name} did not survive a fault: ${error}`);
     }
     close();
     await done;
@@ -63,7 +64,8 @@ export class GroupMember {
       onRevoked: release("revoked"),
       onLost: release("lost"),
     } as const;
-    const deliver = (record: ConsumerRecord) => this.#checker.delivered(nameOf(record), record.offset, owned.get(nameOf(record)));
+    const deliver = (record: ConsumerRecord) =>
+      this.#checker.delivered(nameOf(record), record.offset, owned.get(nameOf(record)));
     const work = async (finish: () => void) => {
       // Slow records keep work in progress across commits, revocations and kills.
       if (context.random.chance(0.15)) await sleep(context.ports.clock, context.random.exponential(400));

@@ -23,7 +23,9 @@ export function tapOffsets(
   const commit: Tap = (request) => {
     const { groupId, member, offsets } = CommitOffsets.request.decode(request);
     const checker = checkers.get(groupId)!;
-    const pending = offsets.map(({ topicId, partition, offset }) => checker.committing(nameOf(topicId, partition), offset, member!));
+    const pending = offsets.map(({ topicId, partition, offset }) =>
+      checker.committing(nameOf(topicId, partition), offset, member!),
+    );
     return (response, { error }) => {
       if (error === "UNKNOWN_MEMBER_ID") for (const settle of pending) settle("rejected");
       if (response === undefined) return;
@@ -34,7 +36,9 @@ export function tapOffsets(
 
   const fetch: Tap = (request) => {
     const { groupId, partitions } = FetchOffsets.request.decode(request);
-    const names = partitions?.topics.flatMap((topic) => topic.partitions.map((partition) => nameOf(topic.topicId, partition)));
+    const names = partitions?.topics.flatMap((topic) =>
+      topic.partitions.map((partition) => nameOf(topic.topicId, partition)),
+    );
     const check = checkers.get(groupId)!.fetching(names);
     return (response) => {
       if (response === undefined) return;

@@ -83,7 +83,9 @@ export class GroupWorkload {
         if (owners !== 1) return describeViolation("CG3", `${name} has ${owners} owners in ${group}`);
         const [committed, end] = [checker.committed(name), this.#sim.invariants.committedEnd(id)];
         // A manual commit needs a record, and compaction may have removed the last ones.
-        const isManual = this.#plan.members.some((member) => member.group === group && member.style === "commit-manual");
+        const isManual = this.#plan.members.some(
+          (member) => member.group === group && member.style === "commit-manual",
+        );
         let reached = committed;
         while (isManual && reached < end && !this.#writer.mustDeliver(name, reached)) reached++;
         if (reached !== end) return describeViolation("L4", `${group} has committed ${committed} of ${end} in ${name}`);
@@ -139,7 +141,8 @@ export class GroupWorkload {
     if (member === undefined) return;
     const { signal } = new AbortController();
     await using callers = new AsyncDisposableStack();
-    const groupsAt = (address: string) => callers.adopt(dial(context, address, 2_000), (caller) => caller.close()).groups;
+    const groupsAt = (address: string) =>
+      callers.adopt(dial(context, address, 2_000), (caller) => caller.close()).groups;
     const { address } = await groupsAt(random.pick(shared.configuration.bootstrap)).findCoordinator(groupId, signal);
     const offsets = [{ id, offset: toOffset(0), leaderEpoch: undefined, metadata: "" }];
     await groupsAt(address).commitOffsets({ groupId, member, offsets }, signal);

@@ -29,7 +29,9 @@ export class Writer {
     const topic = random.pick([eventsTopic, tableTopic]);
     const sends = Array.from({ length: random.integer(1, 6) }, async () => {
       const key = `k${random.below(keyCount)}`;
-      const write: TableWrite = { value: random.chance(tombstoneShare) ? null : `${this.#sequence++}`.padEnd(random.below(300), ".") };
+      const write: TableWrite = {
+        value: random.chance(tombstoneShare) ? null : `${this.#sequence++}`.padEnd(random.below(300), "."),
+      };
       if (topic === tableTopic) this.#table.getOrInsert(key, []).push(write);
       write.offset = (await varve.send(topic, { key, value: write.value }, { compression: codec })).offset;
     });
@@ -56,7 +58,10 @@ export class Writer {
       const value = record?.value ? record.text() : null;
       const acked = writes.findLast(({ offset }) => offset !== undefined);
       // A write that was never acked may have been stored at any later time.
-      const allowed = [acked?.value ?? null, ...writes.filter(({ offset }) => offset === undefined).map((write) => write.value)];
+      const allowed = [
+        acked?.value ?? null,
+        ...writes.filter(({ offset }) => offset === undefined).map((write) => write.value),
+      ];
       if (allowed.includes(value)) continue;
       const what = `a reader finds ${key} at offset ${record?.offset}, but its last acked write is at ${acked?.offset}`;
       shared.report(describeViolation(acked?.value === null ? "C2" : "C1", what));

@@ -12,7 +12,8 @@ const records = [
 const history = new CompactedHistory();
 history.append({ start: 0, end: 4, records });
 
-const keep = (offsets: readonly number[], end = 4) => history.check("n1", { start: 0, end, records: offsets.map((at) => records[at]!) });
+const keep = (offsets: readonly number[], end = 4) =>
+  history.check("n1", { start: 0, end, records: offsets.map((at) => records[at]!) });
 
 test("superseded records may go, and a tombstone once the older values have gone", () => {
   expect([keep([0, 1, 2, 3]), keep([2, 3]), keep([2])]).toEqual([false, false, true]);

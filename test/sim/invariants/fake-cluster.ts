@@ -28,7 +28,10 @@ export function partitionOf(state: Partial<PartitionState> = {}): PartitionImage
  * Brokers 1 to 3 and a topic with one partition.
  * @param broken partition state to set directly, bypassing the validation in `replay`.
  */
-export function imageOf(broken: Partial<PartitionState> = {}, config: Readonly<Record<string, string>> = {}): MetadataImage {
+export function imageOf(
+  broken: Partial<PartitionState> = {},
+  config: Readonly<Record<string, string>> = {},
+): MetadataImage {
   const brokers = [1, 2, 3].map(
     (brokerId): BrokerRecord => ({
       kind: "broker",
@@ -52,7 +55,10 @@ export function imageOf(broken: Partial<PartitionState> = {}, config: Readonly<R
     { kind: "partition", topicId, partition: 0, ...partitionOf() },
   ]);
   const topic = image.topics.get(topicId) as TopicImage;
-  return { ...image, topics: image.topics.set(topicId, { ...topic, partitions: topic.partitions.set(0, partitionOf(broken)) }) };
+  return {
+    ...image,
+    topics: image.topics.set(topicId, { ...topic, partitions: topic.partitions.set(0, partitionOf(broken)) }),
+  };
 }
 
 /** Defaults to a fully fsynced follower whose log starts at 0. */
@@ -65,7 +71,10 @@ export function changeOf(nodeId: NodeId, after: ReplicaState, before?: ReplicaSt
 }
 
 /** @param replicas the replica state on each running node. */
-export function contextOf(image: MetadataImage, replicas: Readonly<Record<NodeId, ReplicaState>> = {}): PartitionContext {
+export function contextOf(
+  image: MetadataImage,
+  replicas: Readonly<Record<NodeId, ReplicaState>> = {},
+): PartitionContext {
   const topic = image.topics.get(topicId);
   return {
     topic,
@@ -83,7 +92,13 @@ export interface ShownMetadata {
 }
 
 /** A node that is controller and broker. */
-export function viewOf(nodeId: NodeId, controller: ShownMetadata, term: number, isActive: boolean, broker = controller): ServerView {
+export function viewOf(
+  nodeId: NodeId,
+  controller: ShownMetadata,
+  term: number,
+  isActive: boolean,
+  broker = controller,
+): ServerView {
   return {
     nodeId,
     incarnation: uuid(nodeId),

@@ -21,7 +21,9 @@ describe("metadata", () => {
     const invariants = new MetadataInvariants();
     invariants.observe(viewOf(1, { image, index: 7 }, 3, true), 7);
     invariants.observe(viewOf(2, { image, index: 7 }, 4, true), 7);
-    expect(() => invariants.observe(viewOf(3, { image, index: 7 }, 4, true), 7)).toThrow(/^I1 .* nodes 2 and 3 lead in term 4/);
+    expect(() => invariants.observe(viewOf(3, { image, index: 7 }, 4, true), 7)).toThrow(
+      /^I1 .* nodes 2 and 3 lead in term 4/,
+    );
   });
 
   test("I9: images at one index are equal, whether they came by entries or by a snapshot", () => {
@@ -37,7 +39,9 @@ describe("metadata", () => {
 
   test("I9: a broker applies nothing that is not committed", () => {
     const ahead = viewOf(1, { image, index: 7 }, 3, true, { image, index: 8 });
-    expect(() => new MetadataInvariants().observe(ahead, 7)).toThrow(/^I9 .* broker 1 has applied 8, and 7 is committed/);
+    expect(() => new MetadataInvariants().observe(ahead, 7)).toThrow(
+      /^I9 .* broker 1 has applied 8, and 7 is committed/,
+    );
   });
 });
 
@@ -52,7 +56,9 @@ describe("leadership", () => {
     expect(() => commit({ inSyncReplicas: [2, 3] })).toThrow(/^P1 .* 1 leads, 2,3 are in sync/);
     expect(() => commit({ inSyncReplicas: [1, 4] })).toThrow(/^P10 .* 4 is none of its replicas/);
     expect(() => commit({ inSyncReplicas: [1], eligibleReplicas: [1] })).toThrow(/^P10 .* 1 is in sync and eligible/);
-    expect(() => commit({ inSyncReplicas: [1, 2], eligibleReplicas: [3] })).toThrow(/^P10 .* 3 are eligible although 1,2 are in sync/);
+    expect(() => commit({ inSyncReplicas: [1, 2], eligibleReplicas: [3] })).toThrow(
+      /^P10 .* 3 are eligible although 1,2 are in sync/,
+    );
   });
 
   test("P10: a fenced broker is in no ISR, even of an unchanged partition", () => {
@@ -69,7 +75,9 @@ describe("leadership", () => {
     invariants.changed(changeOf(2, { ...leads, leaderEpoch: 6 }));
     expect(() => invariants.changed(changeOf(3, leads))).toThrow(/^P2 .* lead in epoch 5/);
     expect(() => invariants.changed({ ...changeOf(1, leads), incarnation: "another" })).toThrow(/^P2 /);
-    expect(() => invariants.changed(changeOf(2, leads, { ...leads, leaderEpoch: 6 }))).toThrow(/^P2 .* epoch 5 follows 6/);
+    expect(() => invariants.changed(changeOf(2, leads, { ...leads, leaderEpoch: 6 }))).toThrow(
+      /^P2 .* epoch 5 follows 6/,
+    );
   });
 });
 
@@ -106,7 +114,9 @@ describe("bounds of replicas", () => {
     );
     const elected = imageOf({ leader: 2, leaderEpoch: 6, inSyncReplicas: [2, 3] });
     const short = stateOf(8, { role: "leader", leaderEpoch: 6, highWatermark: 3 });
-    expect(() => invariants.changed(changeOf(2, short), contextOf(elected))).toThrow(/^P6 .* ends at 8, and 11 was committed/);
+    expect(() => invariants.changed(changeOf(2, short), contextOf(elected))).toThrow(
+      /^P6 .* ends at 8, and 11 was committed/,
+    );
   });
 
   test("P8: a replica does not truncate below its high watermark", () => {
@@ -121,7 +131,9 @@ describe("bounds of replicas", () => {
   test("P9: a replica that lacks committed records is in neither the ISR nor the ELR", () => {
     const late = { 3: stateOf(9) };
     expect(() => committedTo10().committed(id, contextOf(imageOf({ inSyncReplicas: [1, 2] }), late))).not.toThrow();
-    expect(() => committedTo10().committed(id, contextOf(image, late))).toThrow(/^P9 .* node 3: it may lead, and its log ends at 9/);
+    expect(() => committedTo10().committed(id, contextOf(image, late))).toThrow(
+      /^P9 .* node 3: it may lead, and its log ends at 9/,
+    );
     const eligible = imageOf({ inSyncReplicas: [1], eligibleReplicas: [3] });
     expect(() => committedTo10().committed(id, contextOf(eligible, late))).toThrow(/^P9 /);
     expect(() => committedTo10().changed(changeOf(3, stateOf(9)), contextOf(image))).toThrow(/^P9 /);
@@ -129,7 +141,10 @@ describe("bounds of replicas", () => {
 
   test("P15: the log start of a leader does not fall", () => {
     const falls = (role: "leader" | "follower") => () =>
-      committedTo10().changed(changeOf(1, stateOf(12, { role, logStart: 4 }), stateOf(12, { role, logStart: 5 })), contextOf(image));
+      committedTo10().changed(
+        changeOf(1, stateOf(12, { role, logStart: 4 }), stateOf(12, { role, logStart: 5 })),
+        contextOf(image),
+      );
     expect(falls("follower")).not.toThrow();
     expect(falls("leader")).toThrow(/^P15 .* from 5 to 4/);
   });
@@ -139,7 +154,9 @@ describe("bounds of replicas", () => {
     const losses = new LossTracker();
     losses.recordCrash(1, "power");
     losses.recordCrash(1, "power");
-    expect(() => committedTo10(losses, imageOf({}, { durability: "replicated" })).committed(id, short())).toThrow(/^P9 /);
+    expect(() => committedTo10(losses, imageOf({}, { durability: "replicated" })).committed(id, short())).toThrow(
+      /^P9 /,
+    );
     const judged = committedTo10(losses, imageOf({}, { durability: "replicated" }));
     losses.recordCrash(2, "process");
     expect(() => judged.committed(id, short())).not.toThrow();
@@ -169,7 +186,9 @@ describe("logs", () => {
     read(1, log(batch(5, 2), batch(10, 3), batch(25, 6)), 30);
     expect(() => read(2, log(batch(0, 1), batch(5, 2), batch(10, 77)), 10)).not.toThrow();
     expect(() => read(2, log(batch(15, 4), batch(20, 5), batch(25, 6)), 30)).not.toThrow();
-    expect(() => read(3, log(batch(5, 2), batch(10, 77)), 15, "P3")).toThrow(/^P3 .* node 3 holds \[10, 14\] .* checksum 77/);
+    expect(() => read(3, log(batch(5, 2), batch(10, 77)), 15, "P3")).toThrow(
+      /^P3 .* node 3 holds \[10, 14\] .* checksum 77/,
+    );
     expect(() => read(3, log(batch(5, 2, 4)), 15)).toThrow(/^P4 .* of epoch 4/);
     expect(() => read(3, log(batch(7, 2)), 15)).toThrow(/^P4 .* a batch with other boundaries was committed there/);
   });
@@ -188,7 +207,11 @@ describe("logs", () => {
         file.writeSync(bytes, 0);
       }
       const stored = new StoredBatches(machine.disk, "p-0");
-      expect([stored.next(3), stored.next(3), stored.next(4)].map((found) => found?.baseOffset)).toEqual([0, undefined, 2]);
+      expect([stored.next(3), stored.next(3), stored.next(4)].map((found) => found?.baseOffset)).toEqual([
+        0,
+        undefined,
+        2,
+      ]);
       await disk.unlink("p-0/00000000000000000000.log");
       await disk.unlink("p-0/00000000000000000004.log");
       const next = stored.next(10)!;

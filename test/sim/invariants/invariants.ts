@@ -138,7 +138,9 @@ export class Invariants {
     const change = { nodeId, incarnation, id, before: known?.state, after: stateOf(replica) };
     if (known === undefined) {
       const isCompacted = broker?.metadata.image.topics.get(id.topicId)?.config["cleanup.policy"].includes("compact");
-      const history = isCompacted ? this.#histories.getOrInsertComputed(partitionKey(id), () => new CompactedHistory()) : undefined;
+      const history = isCompacted
+        ? this.#histories.getOrInsertComputed(partitionKey(id), () => new CompactedHistory())
+        : undefined;
       const stored = new StoredBatches(server.node.disk, partitionKey(id));
       this.#replicas.set(log, { state: change.after, stored, readTo: 0, history, checkedAt: -1 });
     } else known.state = change.after;

@@ -14,20 +14,25 @@ export class LeadershipInvariants {
   /** Checks P1 and P10 on a committed metadata change. */
   committed(before: MetadataImage, after: MetadataImage): void {
     for (const changed of partitionsThatChanged(before, after)) checkSets(after, changed);
-    for (const [, { id, isFenced }] of after.brokers) if (isFenced && before.brokers.get(id)?.isFenced !== true) checkFenced(after, id);
+    for (const [, { id, isFenced }] of after.brokers)
+      if (isFenced && before.brokers.get(id)?.isFenced !== true) checkFenced(after, id);
   }
 
   /** Checks P2 on a broker's local change. */
   changed({ id, nodeId, incarnation, before, after }: ReplicaChange): void {
     const isKnown = before !== undefined && before.role !== "idle" && after.role !== "idle";
     if (isKnown && after.leaderEpoch < before.leaderEpoch) {
-      failInvariant("P2", `${partitionKey(id)} on node ${nodeId}: epoch ${after.leaderEpoch} follows ${before.leaderEpoch}`);
+      failInvariant(
+        "P2",
+        `${partitionKey(id)} on node ${nodeId}: epoch ${after.leaderEpoch} follows ${before.leaderEpoch}`,
+      );
     }
     if (after.role !== "leader" || (before?.role === "leader" && before.leaderEpoch === after.leaderEpoch)) return;
     const key = `${partitionKey(id)} ${after.leaderEpoch}`;
     const claimant = `node ${nodeId} (${incarnation})`;
     const leader = this.#leaders.get(key) ?? claimant;
-    if (leader !== claimant) failInvariant("P2", `${partitionKey(id)}: ${leader} and ${claimant} lead in epoch ${after.leaderEpoch}`);
+    if (leader !== claimant)
+      failInvariant("P2", `${partitionKey(id)}: ${leader} and ${claimant} lead in epoch ${after.leaderEpoch}`);
     this.#leaders.set(key, claimant);
   }
 }
@@ -43,10 +48,14 @@ function checkSets(image: MetadataImage, { id, topic, partition }: ChangedPartit
   if (twice !== undefined) failInvariant("P10", `${where}: ${twice} is in sync and eligible`);
   const enough = effectiveMinInSync(topic.config["min.insync.replicas"], partition);
   if (eligibleReplicas.length > 0 && inSyncReplicas.length >= enough) {
-    failInvariant("P10", `${where}: ${eligibleReplicas} are eligible although ${inSyncReplicas} are in sync, and ${enough} are enough`);
+    failInvariant(
+      "P10",
+      `${where}: ${eligibleReplicas} are eligible although ${inSyncReplicas} are in sync, and ${enough} are enough`,
+    );
   }
   const fenced = inSyncReplicas.find((nodeId) => image.brokers.get(nodeId)?.isFenced !== false);
-  if (fenced !== undefined) failInvariant("P10", `${where}: broker ${fenced} is fenced, or not registered, and in sync`);
+  if (fenced !== undefined)
+    failInvariant("P10", `${where}: broker ${fenced} is fenced, or not registered, and in sync`);
 }
 
 /** A fenced broker must be out of every ISR, including those of unchanged partitions. */

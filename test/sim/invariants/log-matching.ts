@@ -48,7 +48,10 @@ export class LogMatchingInvariants {
     for (let batch = stored.next(end); batch !== undefined; batch = stored.next(end)) {
       const known = log.get(batch.baseOffset);
       if (known === undefined ? log.add(batch) : isSame(known, batch)) continue;
-      failInvariant(rule, `${key} on node ${nodeId} holds ${describeBatch(batch)}, and ${describeBatch(known)} was committed there`);
+      failInvariant(
+        rule,
+        `${key} on node ${nodeId} holds ${describeBatch(batch)}, and ${describeBatch(known)} was committed there`,
+      );
     }
   }
 }

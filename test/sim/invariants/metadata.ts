@@ -50,7 +50,10 @@ export class MetadataInvariants {
     const hash = this.#hashOf(image);
     if (first === undefined) this.#firsts.set(index, { image, hash, nodeId });
     else if (first.hash !== hash) {
-      failInvariant("I9", `at index ${index} nodes ${first.nodeId} and ${nodeId} differ: ${differenceOf(first.image, image)}`);
+      failInvariant(
+        "I9",
+        `at index ${index} nodes ${first.nodeId} and ${nodeId} differ: ${differenceOf(first.image, image)}`,
+      );
     }
   }
 
@@ -101,7 +104,8 @@ function differenceOf(one: MetadataImage, other: MetadataImage): string {
     const [some, others] = [[...before].map(textOf), [...after].map(textOf)];
     const missing = some.find((text) => !others.includes(text));
     const extra = others.find((text) => !some.includes(text));
-    if (missing !== undefined || extra !== undefined) return `${name} has ${missing ?? "nothing"} and ${extra ?? "nothing"}`;
+    if (missing !== undefined || extra !== undefined)
+      return `${name} has ${missing ?? "nothing"} and ${extra ?? "nothing"}`;
   }
   return "only in ordering";
 }

@@ -44,7 +44,10 @@ export class ReplicaBoundsInvariants {
     if (!isGuaranteed) return;
     const hadRecords = before !== undefined && before.logEnd > before.logStart;
     if (hadRecords && after.logEnd < Math.min(before.highWatermark, before.logEnd)) {
-      failInvariant("P8", `${whereIs(id, nodeId)}: truncated to ${after.logEnd}, and it knows that ${before.highWatermark} was committed`);
+      failInvariant(
+        "P8",
+        `${whereIs(id, nodeId)}: truncated to ${after.logEnd}, and it knows that ${before.highWatermark} was committed`,
+      );
     }
     if (after.role === "leader") this.#checkLeader(id, nodeId, after, context);
     if (before === undefined || after.logEnd < before.logEnd) this.#checkCandidate(id, nodeId, after.logEnd, context);
@@ -69,15 +72,24 @@ export class ReplicaBoundsInvariants {
     if (offset >= this.committedEnd(id)) this.#committedEnds.set(partitionKey(id), offset + 1);
   }
 
-  #checkLeader(id: PartitionId, nodeId: NodeId, { highWatermark, leaderEpoch, logEnd }: ReplicaState, context: PartitionContext): void {
+  #checkLeader(
+    id: PartitionId,
+    nodeId: NodeId,
+    { highWatermark, leaderEpoch, logEnd }: ReplicaState,
+    context: PartitionContext,
+  ): void {
     const { topic, partition } = context;
     const end = this.committedEnd(id);
     if (highWatermark > end) {
       const late = topic === undefined ? undefined : this.#laggingMember(highWatermark, topic, context);
-      if (late !== undefined) failInvariant("P5", `${whereIs(id, nodeId)}: the high watermark rises to ${highWatermark}, ${late}`);
+      if (late !== undefined)
+        failInvariant("P5", `${whereIs(id, nodeId)}: the high watermark rises to ${highWatermark}, ${late}`);
       this.#committedEnds.set(partitionKey(id), highWatermark);
     } else if (partition?.leader === nodeId && partition.leaderEpoch === leaderEpoch && logEnd < end) {
-      failInvariant("P6", `${whereIs(id, nodeId)}: it leads with a log that ends at ${logEnd}, and ${end} was committed`);
+      failInvariant(
+        "P6",
+        `${whereIs(id, nodeId)}: it leads with a log that ends at ${logEnd}, and ${end} was committed`,
+      );
     }
   }
 
@@ -95,7 +107,8 @@ export class ReplicaBoundsInvariants {
   #checkCandidate(id: PartitionId, nodeId: NodeId, logEnd: number, { partition }: PartitionContext): void {
     const end = this.committedEnd(id);
     if (logEnd >= end) return;
-    if (partition?.inSyncReplicas.includes(nodeId) !== true && partition?.eligibleReplicas.includes(nodeId) !== true) return;
+    if (partition?.inSyncReplicas.includes(nodeId) !== true && partition?.eligibleReplicas.includes(nodeId) !== true)
+      return;
     failInvariant("P9", `${whereIs(id, nodeId)}: it may lead, and its log ends at ${logEnd}, and ${end} was committed`);
   }
 }

@@ -9,7 +9,10 @@ const root = join(import.meta.dirname, "../../..");
 const rows = Object.entries<Invariant>(invariantTable);
 
 test("every file and planted bug in the table exists", () => {
-  const files = rows.flatMap(([, { checkedBy, provenBy }]) => [...checkedBy, ...provenBy.map((bug) => `test/sim/bugs/${bug}.patch`)]);
+  const files = rows.flatMap(([, { checkedBy, provenBy }]) => [
+    ...checkedBy,
+    ...provenBy.map((bug) => `test/sim/bugs/${bug}.patch`),
+  ]);
   expect(files.filter((file) => !existsSync(join(root, file)))).toEqual([]);
 });
 

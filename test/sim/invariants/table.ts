@@ -26,9 +26,14 @@ const queues = "test/sim/delivery/queue-checker.ts";
 const delivery = "test/sim/delivery/workload.ts";
 
 export const invariantTable = {
-  I1: { statement: "At most one leader per term.", checkedBy: [metadata, raft], provenBy: ["59-half-counts-as-majority"] },
+  I1: {
+    statement: "At most one leader per term.",
+    checkedBy: [metadata, raft],
+    provenBy: ["59-half-counts-as-majority"],
+  },
   I2: {
-    statement: "Term and vote are durable before any message of that term leaves; two votes in one term are never cast.",
+    statement:
+      "Term and vote are durable before any message of that term leaves; two votes in one term are never cast.",
     checkedBy: [raft],
     provenBy: ["51-vote-forgotten-on-stepping-down", "65-two-votes-in-one-term"],
   },
@@ -79,23 +84,40 @@ export const invariantTable = {
     provenBy: ["54-read-before-first-commit"],
   },
   P1: { statement: "The leader is in the ISR.", checkedBy: [leadership], provenBy: [] },
-  P2: { statement: "At most one leader for each partition and epoch; epochs never decrease.", checkedBy: [leadership], provenBy: [] },
+  P2: {
+    statement: "At most one leader for each partition and epoch; epochs never decrease.",
+    checkedBy: [leadership],
+    provenBy: [],
+  },
   P3: {
     statement: "Records below the high watermark are identical on all replicas of the true ISR.",
     checkedBy: [logs],
     provenBy: [],
   },
-  P4: { statement: "Two replicas are identical up to the lesser of their high watermarks.", checkedBy: [logs], provenBy: [] },
+  P4: {
+    statement: "Two replicas are identical up to the lesser of their high watermarks.",
+    checkedBy: [logs],
+    provenBy: [],
+  },
   P5: {
     statement: "The true high watermark never decreases, and all of the ISR has what is below it.",
     checkedBy: [bounds, histories],
     provenBy: ["31-high-watermark-at-log-end"],
   },
-  P6: { statement: "No acknowledged record is missing from the leader.", checkedBy: [bounds, histories], provenBy: ["30-early-ack"] },
-  P7: { statement: "A consumed record keeps its offset.", checkedBy: [histories], provenBy: ["31-high-watermark-at-log-end"] },
+  P6: {
+    statement: "No acknowledged record is missing from the leader.",
+    checkedBy: [bounds, histories],
+    provenBy: ["30-early-ack"],
+  },
+  P7: {
+    statement: "A consumed record keeps its offset.",
+    checkedBy: [histories],
+    provenBy: ["31-high-watermark-at-log-end"],
+  },
   P8: { statement: "No replica truncates below the high watermark that it knows.", checkedBy: [bounds], provenBy: [] },
   P9: {
-    statement: "After an unclean restart a replica of a topic that is not synced neither leads nor is in sync before it has caught up.",
+    statement:
+      "After an unclean restart a replica of a topic that is not synced neither leads nor is in sync before it has caught up.",
     checkedBy: [bounds],
     provenBy: [],
   },
@@ -112,7 +134,11 @@ export const invariantTable = {
     provenBy: ["33-lost-producer-state", "36-deduplication-window-too-small"],
   },
   P13: { statement: "No append of an older producer epoch.", checkedBy: [transactions], provenBy: [] },
-  P14: { statement: "Transactions are atomic.", checkedBy: [transactions], provenBy: ["132-failed-marker-not-retried"] },
+  P14: {
+    statement: "Transactions are atomic.",
+    checkedBy: [transactions],
+    provenBy: ["132-failed-marker-not-retried"],
+  },
   P15: {
     statement: "The log start never decreases; retention takes nothing at or above the high watermark.",
     checkedBy: [bounds, histories],
@@ -129,18 +155,38 @@ export const invariantTable = {
     provenBy: ["112-former-owner-commits"],
   },
   CG3: { statement: "At rest all partitions are assigned.", checkedBy: [groupWorkload], provenBy: [] },
-  CG4: { statement: "No acknowledged commit is lost.", checkedBy: [groups], provenBy: ["110-commit-acked-before-replication"] },
+  CG4: {
+    statement: "No acknowledged commit is lost.",
+    checkedBy: [groups],
+    provenBy: ["110-commit-acked-before-replication"],
+  },
   CG5: { statement: "A group skips no record.", checkedBy: [groups], provenBy: ["113-commit-before-processing"] },
-  C1: { statement: "Compaction keeps the latest value of each key.", checkedBy: [compaction], provenBy: ["115-expiry-drops-live-records"] },
-  C2: { statement: "A deleted key never comes back.", checkedBy: [compaction], provenBy: ["114-tombstone-expires-before-replicas-clean"] },
+  C1: {
+    statement: "Compaction keeps the latest value of each key.",
+    checkedBy: [compaction],
+    provenBy: ["115-expiry-drops-live-records"],
+  },
+  C2: {
+    statement: "A deleted key never comes back.",
+    checkedBy: [compaction],
+    provenBy: ["114-tombstone-expires-before-replicas-clean"],
+  },
   C3: { statement: "Compaction does not change the records that it keeps.", checkedBy: [compaction], provenBy: [] },
   T1: {
     statement: "Nothing of an open or aborted transaction is read as committed.",
     checkedBy: [transactions, queues],
     provenBy: ["130-open-transaction-is-stable", "133-aborts-lost-on-restart"],
   },
-  T2: { statement: "A read-committed consumer sees every committed record once, in order.", checkedBy: [transactions], provenBy: [] },
-  T3: { statement: "A pipeline processes each record exactly once.", checkedBy: [transactions, delivery], provenBy: [] },
+  T2: {
+    statement: "A read-committed consumer sees every committed record once, in order.",
+    checkedBy: [transactions],
+    provenBy: [],
+  },
+  T3: {
+    statement: "A pipeline processes each record exactly once.",
+    checkedBy: [transactions, delivery],
+    provenBy: [],
+  },
   Q1: {
     statement: "Every job ends accepted, dead-lettered, or removed by its owner's rule and counted.",
     checkedBy: [queues],
@@ -153,7 +199,11 @@ export const invariantTable = {
   },
   Q3: { statement: "No job is delivered before it is due.", checkedBy: [queues], provenBy: ["143-delay-ends-early"] },
   Q4: { statement: "The jobs of a key run in order.", checkedBy: [queues], provenBy: ["142-key-released-in-backoff"] },
-  Q5: { statement: "A delivery count is reused only after its worker began to shut down.", checkedBy: [queues], provenBy: [] },
+  Q5: {
+    statement: "A delivery count is reused only after its worker began to shut down.",
+    checkedBy: [queues],
+    provenBy: [],
+  },
   Q6: {
     statement: "A job is dead-lettered only for its own failures, or for a lock that expired while it ran alone.",
     checkedBy: [queues],
@@ -164,8 +214,16 @@ export const invariantTable = {
     checkedBy: [queues],
     provenBy: ["146-redrive-mark-ignores-scope"],
   },
-  K1: { statement: "A Kafka client gets no fatal error without cause.", checkedBy: ["test/sim/kafka/network-client.ts"], provenBy: [] },
-  K2: { statement: "A Kafka consumer detects truncation only after data loss.", checkedBy: ["test/sim/kafka/consumer.ts"], provenBy: [] },
+  K1: {
+    statement: "A Kafka client gets no fatal error without cause.",
+    checkedBy: ["test/sim/kafka/network-client.ts"],
+    provenBy: [],
+  },
+  K2: {
+    statement: "A Kafka consumer detects truncation only after data loss.",
+    checkedBy: ["test/sim/kafka/consumer.ts"],
+    provenBy: [],
+  },
   K3: {
     statement: "A classic group's generation has one leader and disjoint assignments.",
     checkedBy: ["test/sim/kafka/generation-checker.ts"],
@@ -192,19 +250,35 @@ export const invariantTable = {
     checkedBy: [histories],
     provenBy: ["06-durable-end-at-completion", "12-serving-before-checkpoint"],
   },
-  S2: { statement: "Nothing with a wrong checksum is served.", checkedBy: ["test/sim/clients/reads.ts"], provenBy: ["32-wrong-crc-range"] },
+  S2: {
+    statement: "Nothing with a wrong checksum is served.",
+    checkedBy: ["test/sim/clients/reads.ts"],
+    provenBy: ["32-wrong-crc-range"],
+  },
   S3: {
     statement: "A crash during recovery does not change its result.",
     checkedBy: [logHistories],
     provenBy: ["11-recovered-tail-not-rewritten", "13-recovery-trusts-unsynced-commit"],
   },
-  S4: { statement: "Rebuilt indexes and producer snapshots equal the originals.", checkedBy: [logHistories], provenBy: [] },
+  S4: {
+    statement: "Rebuilt indexes and producer snapshots equal the originals.",
+    checkedBy: [logHistories],
+    provenBy: [],
+  },
   L1: { statement: "Every partition has a leader soon after the faults.", checkedBy: [health], provenBy: [] },
-  L2: { statement: "Every partition accepts writes after the faults.", checkedBy: ["test/sim/sends-after-recovery.ts"], provenBy: [] },
+  L2: {
+    statement: "Every partition accepts writes after the faults.",
+    checkedBy: ["test/sim/sends-after-recovery.ts"],
+    provenBy: [],
+  },
   L3: { statement: "Everything acknowledged reaches every replica.", checkedBy: [health], provenBy: [] },
   L4: { statement: "Groups converge.", checkedBy: [groupWorkload], provenBy: [] },
   L5: { statement: "No transaction is stuck.", checkedBy: [delivery], provenBy: ["131-transactions-not-resumed"] },
-  L6: { statement: "Servers hold no resources for disconnected clients.", checkedBy: ["test/sim/phases.ts"], provenBy: [] },
+  L6: {
+    statement: "Servers hold no resources for disconnected clients.",
+    checkedBy: ["test/sim/phases.ts"],
+    provenBy: [],
+  },
   L7: { statement: "Queues drain.", checkedBy: [delivery], provenBy: [] },
 } as const satisfies Readonly<Record<string, Invariant>>;
 

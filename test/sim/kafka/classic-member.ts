@@ -17,7 +17,12 @@ const protocolName = "shuffle";
 const heartbeatIntervalMs = 600;
 /** The longest rebalance or session timeout of any member. */
 const rebalanceMsMax = 10_000;
-const rejections: readonly string[] = ["REBALANCE_IN_PROGRESS", "ILLEGAL_GENERATION", "UNKNOWN_MEMBER_ID", "FENCED_INSTANCE_ID"];
+const rejections: readonly string[] = [
+  "REBALANCE_IN_PROGRESS",
+  "ILLEGAL_GENERATION",
+  "UNKNOWN_MEMBER_ID",
+  "FENCED_INSTANCE_ID",
+];
 
 interface Assignment extends Membership {
   readonly partitions: readonly number[];
@@ -77,7 +82,15 @@ export class ClassicMember {
     const { instanceId: groupInstanceId, sessionTimeoutMs, rebalanceTimeoutMs } = this.#plan;
     const memberId = this.#memberId;
     const protocols = [{ name: protocolName, metadata: subscription }];
-    const request = { groupId, memberId, groupInstanceId, sessionTimeoutMs, rebalanceTimeoutMs, protocolType, protocols };
+    const request = {
+      groupId,
+      memberId,
+      groupInstanceId,
+      sessionTimeoutMs,
+      rebalanceTimeoutMs,
+      protocolType,
+      protocols,
+    };
     await coordinator.ready();
     if (memberId === "") this.#lostJoins += 1;
     const response = await coordinator.call("JoinGroup", request, rebalanceMsMax);
@@ -103,15 +116,22 @@ export class ClassicMember {
   async #commit(coordinator: CoordinatorClient, assignment: Assignment): Promise<void> {
     if (assignment.partitions.length === 0) return;
     await coordinator.ready();
-    const commits = new Map(assignment.partitions.map((partition) => [partition, this.#checker.committing(assignment, partition)]));
-    const partitions = [...commits].map(([partitionIndex, { offset }]) => ({ partitionIndex, committedOffset: offset }));
+    const commits = new Map(
+      assignment.partitions.map((partition) => [partition, this.#checker.committing(assignment, partition)]),
+    );
+    const partitions = [...commits].map(([partitionIndex, { offset }]) => ({
+      partitionIndex,
+      committedOffset: offset,
+    }));
     const response = await coordinator.call("OffsetCommit", {
       ...this.#sender(assignment),
       generationIdOrMemberEpoch: assignment.generationId,
       topics: [{ ...coordinator.topic, partitions }],
     });
     for (const [partition, { settle }] of commits) {
-      const errorCode = response?.topics[0]?.partitions.find(({ partitionIndex }) => partitionIndex === partition)?.errorCode;
+      const errorCode = response?.topics[0]?.partitions.find(
+        ({ partitionIndex }) => partitionIndex === partition,
+      )?.errorCode;
       const error = coordinator.check("OffsetCommit", errorCode, (fatal) => this.#hasCause(fatal, assignment.memberId));
       if (error === "NONE") settle("acked");
       else if (rejections.includes(error)) settle("rejected");
@@ -134,7 +154,11 @@ export class ClassicMember {
   }
 
   #hasCause(error: ErrorCode, senderId: string): boolean {
-    return error === "FENCED_INSTANCE_ID" && this.#plan.instanceId !== null && (senderId !== this.#memberId || this.#lostJoins > 0);
+    return (
+      error === "FENCED_INSTANCE_ID" &&
+      this.#plan.instanceId !== null &&
+      (senderId !== this.#memberId || this.#lostJoins > 0)
+    );
   }
 
   #sender({ generationId, memberId }: Membership): Request<"Heartbeat"> {

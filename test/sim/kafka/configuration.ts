@@ -21,7 +21,9 @@ export function drawKafkaConfiguration(seedRandom: Random): Configuration {
     ...cluster,
     servers,
     timing: { ...cluster.timing, busyMs: 66_000 },
-    topics: cluster.topics.map((topic) => (topic.name === groupTopic ? { ...topic, partitionCount: groupPartitions.length } : topic)),
+    topics: cluster.topics.map((topic) =>
+      topic.name === groupTopic ? { ...topic, partitionCount: groupPartitions.length } : topic,
+    ),
     producers: [{ ...cluster.producers[0]!, pauseMs: sdkPauseMs }],
     consumers: [{ ...cluster.consumers[0]!, pauseMs: sdkPauseMs, maxWaitMs: 5_000, maxBytes: 65_536 }],
     kafka: {

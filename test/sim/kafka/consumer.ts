@@ -71,7 +71,10 @@ class KafkaConsumer {
     const operation = { f: "assign", value: random.chance(0.3) ? [random.pick(keys)] : keys, from } as const;
     invoke(shared, process, operation);
     this.#topic = plan.name;
-    const found = await this.#listOffsets(operation.value, kind === "timestamp" ? timestampMs : specialTimestamps[kind]);
+    const found = await this.#listOffsets(
+      operation.value,
+      kind === "timestamp" ? timestampMs : specialTimestamps[kind],
+    );
     // Only a lookup by time may find nothing.
     this.#positions = [...found.values()].filter(({ offset }) => kind !== "timestamp" || offset >= 0);
     completeKafka(this.#context, "ok", operation);
@@ -83,7 +86,11 @@ class KafkaConsumer {
     invoke(shared, process, { f: "list-offsets", value: [] });
     const starts = await this.#listOffsets(keys, specialTimestamps.earliest);
     const ends = await this.#listOffsets(keys, specialTimestamps.latest);
-    const value = keys.map((key) => ({ key, logStart: starts.get(key)?.offset ?? null, highWatermark: ends.get(key)?.offset ?? null }));
+    const value = keys.map((key) => ({
+      key,
+      logStart: starts.get(key)?.offset ?? null,
+      highWatermark: ends.get(key)?.offset ?? null,
+    }));
     completeKafka(this.#context, "ok", { f: "list-offsets", value });
   }
 
@@ -92,10 +99,15 @@ class KafkaConsumer {
     const { shared, process, random } = this.#context;
     // With a small byte limit, only the first partition that has data is served.
     const positions = random.shuffle([...this.#positions]);
-    const reads = new Reads(shared, (_, partition) => positions.find((position) => position.partition === partition)!.key);
+    const reads = new Reads(
+      shared,
+      (_, partition) => positions.find((position) => position.partition === partition)!.key,
+    );
     invoke(shared, process, { f: "poll", isFinal: false, value: [] });
     await this.#metadata.withLeaders(this.#topic, positions, (address, led) => {
-      const unvalidated = led.filter((position) => position.offsetEpoch >= 0 && position.validatedEpoch < this.#leaderEpoch(position));
+      const unvalidated = led.filter(
+        (position) => position.offsetEpoch >= 0 && position.validatedEpoch < this.#leaderEpoch(position),
+      );
       return unvalidated.length > 0 ? this.#validate(address, unvalidated) : this.#fetch(address, led, reads);
     });
     completeKafka(this.#context, "ok", { f: "poll", isFinal: false, value: reads.polled });
@@ -106,10 +118,19 @@ class KafkaConsumer {
     const { topics } = this.#context.shared;
     const found = new Map<Key, Position>();
     for (let attempt = 0; attempt < lookupAttemptsMax && found.size < keys.length; attempt++) {
-      const missing = keys.filter((key) => !found.has(key)).map((key) => ({ key, partition: topics.partitionOf(key).partition }));
+      const missing = keys
+        .filter((key) => !found.has(key))
+        .map((key) => ({ key, partition: topics.partitionOf(key).partition }));
       await this.#metadata.withLeaders(this.#topic, missing, async (address, led) => {
-        const partitions = led.map((item) => ({ partitionIndex: item.partition, currentLeaderEpoch: this.#leaderEpoch(item), timestamp }));
-        const response = await this.#client.call(address, "ListOffsets", { replicaId: -1, topics: [{ name: this.#topic, partitions }] });
+        const partitions = led.map((item) => ({
+          partitionIndex: item.partition,
+          currentLeaderEpoch: this.#leaderEpoch(item),
+          timestamp,
+        }));
+        const response = await this.#client.call(address, "ListOffsets", {
+          replicaId: -1,
+          topics: [{ name: this.#topic, partitions }],
+        });
         for (const { partitionIndex, errorCode, offset, leaderEpoch } of response?.topics[0]?.partitions ?? []) {
           if (this.#client.check("ListOffsets", errorCode) !== "NONE") continue;
           const item = led.find(({ partition }) => partition === partitionIndex)!;
@@ -129,7 +150,10 @@ class KafkaConsumer {
       currentLeaderEpoch: this.#leaderEpoch(position),
       leaderEpoch: position.offsetEpoch,
     }));
-    const response = await this.#client.call(address, "OffsetForLeaderEpoch", { replicaId: -1, topics: [{ topic, partitions }] });
+    const response = await this.#client.call(address, "OffsetForLeaderEpoch", {
+      replicaId: -1,
+      topics: [{ topic, partitions }],
+    });
     for (const { partition, errorCode, endOffset } of response?.topics[0]?.partitions ?? []) {
       if (this.#client.check("OffsetForLeaderEpoch", errorCode) !== "NONE") continue;
       const position = positions.find((candidate) => candidate.partition === partition)!;
@@ -152,7 +176,12 @@ class KafkaConsumer {
       partitionMaxBytes: maxBytes,
     }));
     const topics = [{ topic: this.#topic, topicId: this.#metadata.topicId(this.#topic), partitions }];
-    const response = await this.#client.call(address, "Fetch", { maxWaitMs: pollMs, minBytes, maxBytes, sessionEpoch: 0, topics }, pollMs);
+    const response = await this.#client.call(
+      address,
+      "Fetch",
+      { maxWaitMs: pollMs, minBytes, maxBytes, sessionEpoch: 0, topics },
+      pollMs,
+    );
     if (this.#client.check("Fetch", response?.errorCode) !== "NONE") return false;
     const results = response!.responses[0]!.partitions;
     for (const { partitionIndex, errorCode, records } of results) {
@@ -183,7 +212,9 @@ class KafkaConsumer {
     const { topic, topicId, partition } = shared.topics.partitionOf(key);
     if (error === "CORRUPT_MESSAGE") return shared.wasCorrupted(topicId, partition);
     if (error !== "OFFSET_OUT_OF_RANGE") return false;
-    const mayBeDeleted = shared.history.events.some((event) => event.f === "delete-records" && event.key === key && event.before > offset);
+    const mayBeDeleted = shared.history.events.some(
+      (event) => event.f === "delete-records" && event.key === key && event.before > offset,
+    );
     return mayBeDeleted || topic.plan.isRetained || shared.mayHaveLostData(key);
   }
 

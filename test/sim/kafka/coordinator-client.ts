@@ -8,7 +8,12 @@ import { kafkaOperationsCounter } from "./operations.ts";
 import { groupId, groupPartitions, groupTopic } from "./plan.ts";
 import type { ApiName } from "./recoverable-errors.ts";
 
-const coordinatorLost: readonly string[] = ["NETWORK_EXCEPTION", "NOT_COORDINATOR", "COORDINATOR_NOT_AVAILABLE", "REQUEST_TIMED_OUT"];
+const coordinatorLost: readonly string[] = [
+  "NETWORK_EXCEPTION",
+  "NOT_COORDINATOR",
+  "COORDINATOR_NOT_AVAILABLE",
+  "REQUEST_TIMED_OUT",
+];
 
 export class CoordinatorClient {
   readonly #client: NetworkClient;
@@ -34,9 +39,13 @@ export class CoordinatorClient {
     }
     while (this.#address === undefined || (await client.connect(this.#address)) === undefined) {
       await client.backOff();
-      const response = await client.call(this.#metadata.anyBroker(), "FindCoordinator", { key: groupId, coordinatorKeys: [groupId] });
+      const response = await client.call(this.#metadata.anyBroker(), "FindCoordinator", {
+        key: groupId,
+        coordinatorKeys: [groupId],
+      });
       const found = response?.coordinators[0] ?? response;
-      this.#address = client.check("FindCoordinator", found?.errorCode) === "NONE" ? `${found!.host}:${found!.port}` : undefined;
+      this.#address =
+        client.check("FindCoordinator", found?.errorCode) === "NONE" ? `${found!.host}:${found!.port}` : undefined;
     }
   }
 
@@ -61,13 +70,21 @@ export class CoordinatorClient {
     await this.ready();
     const topics = [{ ...this.topic, partitionIndexes: groupPartitions }];
     const checkOffset = checker.fetching();
-    const response = await this.call("OffsetFetch", { groupId, topics, groups: [{ groupId, topics }], requireStable: true });
+    const response = await this.call("OffsetFetch", {
+      groupId,
+      topics,
+      groups: [{ groupId, topics }],
+      requireStable: true,
+    });
     const group = response?.groups[0] ?? response;
     const partitions = group?.topics[0]?.partitions ?? [];
     const failed = partitions.find(({ errorCode }) => errorCode !== 0);
     if (this.check("OffsetFetch", (failed ?? group)?.errorCode) !== "NONE") return false;
     for (const partition of groupPartitions) {
-      checkOffset(partition, partitions.find(({ partitionIndex }) => partitionIndex === partition)?.committedOffset ?? -1);
+      checkOffset(
+        partition,
+        partitions.find(({ partitionIndex }) => partitionIndex === partition)?.committedOffset ?? -1,
+      );
     }
     return true;
   }

@@ -16,7 +16,10 @@ interface Commit extends Membership {
 export class GenerationChecker {
   readonly #instanceIds: readonly string[];
   readonly #report: (id: InvariantId, what: string) => void;
-  readonly #generations = new Map<number, { readonly leader: string; readonly assignments: Map<string, readonly number[]> }>();
+  readonly #generations = new Map<
+    number,
+    { readonly leader: string; readonly assignments: Map<string, readonly number[]> }
+  >();
   /** The latest member id of each identity. */
   readonly #memberIds = new Map<string, string>();
   /** Each commit uses its index as its offset, so a fetched offset identifies the commit. */
@@ -33,7 +36,8 @@ export class GenerationChecker {
   joined({ generationId, memberId }: Membership, leaderId: string): void {
     const leader = this.#identityOf(leaderId);
     const known = this.#generations.getOrInsert(generationId, { leader, assignments: new Map() });
-    if (known.leader !== leader) this.#report("K3", `generation ${generationId} has the leaders ${known.leader} and ${leader}`);
+    if (known.leader !== leader)
+      this.#report("K3", `generation ${generationId} has the leaders ${known.leader} and ${leader}`);
     this.#memberIds.set(this.#identityOf(memberId), memberId);
     this.#latestGeneration = Math.max(this.#latestGeneration, generationId);
   }
@@ -42,8 +46,10 @@ export class GenerationChecker {
     const { assignments } = this.#generations.get(generationId)!;
     const identity = this.#identityOf(memberId);
     for (const [owner, owned] of assignments) {
-      const conflicts = owner === identity ? `${owned}` !== `${partitions}` : owned.some((partition) => partitions.includes(partition));
-      if (conflicts) this.#report("K3", `generation ${generationId} gave [${owned}] to ${owner} and [${partitions}] to ${identity}`);
+      const conflicts =
+        owner === identity ? `${owned}` !== `${partitions}` : owned.some((partition) => partitions.includes(partition));
+      if (conflicts)
+        this.#report("K3", `generation ${generationId} gave [${owned}] to ${owner} and [${partitions}] to ${identity}`);
     }
     assignments.set(identity, partitions);
   }
@@ -54,7 +60,10 @@ export class GenerationChecker {
   }
 
   /** Call before sending a commit. @returns the offset to commit, and a callback for a definite outcome. */
-  committing(sender: Membership, partition: number): { readonly offset: number; settle(outcome: "acked" | "rejected"): void } {
+  committing(
+    sender: Membership,
+    partition: number,
+  ): { readonly offset: number; settle(outcome: "acked" | "rejected"): void } {
     const commit: Commit = { ...sender, partition, outcome: "unknown" };
     const offset = this.#commits.push(commit) - 1;
     const isStale = this.isStale(sender);
@@ -63,7 +72,8 @@ export class GenerationChecker {
       settle: (outcome) => {
         commit.outcome = outcome;
         if (outcome === "rejected") return;
-        if (isStale) this.#report("CG2", `a stale commit of ${sender.memberId} in generation ${sender.generationId} was acked`);
+        if (isStale)
+          this.#report("CG2", `a stale commit of ${sender.memberId} in generation ${sender.generationId} was acked`);
         this.#acked.set(partition, Math.max(offset, this.#acked.get(partition) ?? -1));
       },
     };
@@ -81,7 +91,8 @@ export class GenerationChecker {
       if (offset >= floor) return;
       // A request on an abandoned connection can arrive after its sender's next commit.
       const { generationId, memberId } = this.#commits[floor]!;
-      const mayBeLate = commit?.outcome === "unknown" && commit.generationId === generationId && commit.memberId === memberId;
+      const mayBeLate =
+        commit?.outcome === "unknown" && commit.generationId === generationId && commit.memberId === memberId;
       if (!mayBeLate) this.#report("CG4", `partition ${partition} has offset ${offset} after ${floor} was acked`);
     };
   }
@@ -92,12 +103,15 @@ export class GenerationChecker {
     return () => {
       const generation = this.#latestGeneration;
       const synced = this.#generations.get(generation)?.assignments.size ?? 0;
-      if (synced !== memberCount) return describeViolation("L4", `${synced} of ${memberCount} members are in generation ${generation}`);
+      if (synced !== memberCount)
+        return describeViolation("L4", `${synced} of ${memberCount} members are in generation ${generation}`);
       const idle = partitions.filter((partition) => {
         const offset = this.#acked.get(partition) ?? -1;
         return offset < firstOffset || this.#commits[offset]!.generationId !== generation;
       });
-      return idle.length === 0 ? undefined : describeViolation("CG3", `generation ${generation} does not commit partitions [${idle}]`);
+      return idle.length === 0
+        ? undefined
+        : describeViolation("CG3", `generation ${generation} does not commit partitions [${idle}]`);
     };
   }
 

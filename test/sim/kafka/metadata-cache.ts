@@ -42,7 +42,9 @@ export class MetadataCache {
     send: (address: string, items: readonly Item[]) => Promise<boolean>,
   ): Promise<void> {
     const byLeader = Map.groupBy(items, ({ partition }) => this.#leaders.get(`${topic}-${partition}`)?.address);
-    const results = await Promise.all([...byLeader].map(([address, led]) => address !== undefined && send(address, led)));
+    const results = await Promise.all(
+      [...byLeader].map(([address, led]) => address !== undefined && send(address, led)),
+    );
     if (!results.includes(false)) return;
     await this.#client.backOff();
     await this.refresh(topic);
@@ -51,7 +53,10 @@ export class MetadataCache {
   /** Asks one broker. Like the Java client, ignores a leader from an older epoch than the known one. */
   async refresh(name: string): Promise<void> {
     const client = this.#client;
-    const response = await client.call(this.anyBroker(), "Metadata", { topics: [{ name }], allowAutoTopicCreation: false });
+    const response = await client.call(this.anyBroker(), "Metadata", {
+      topics: [{ name }],
+      allowAutoTopicCreation: false,
+    });
     if (client.check("Metadata", response?.errorCode || response?.topics[0]?.errorCode) !== "NONE") return;
     const { topics, brokers } = response!;
     this.#topicIds.set(name, topics[0]!.topicId);

@@ -43,7 +43,12 @@ export class NetworkClient implements Disposable {
   }
 
   /** Connects if necessary, then works like `callOn`. */
-  async call<Api extends ApiName>(address: string, api: Api, request: Request<Api>, waitMs = 0): Promise<Response<Api> | undefined> {
+  async call<Api extends ApiName>(
+    address: string,
+    api: Api,
+    request: Request<Api>,
+    waitMs = 0,
+  ): Promise<Response<Api> | undefined> {
     const connection = await this.connect(address);
     return connection && this.callOn(connection, api, request, waitMs);
   }
@@ -81,7 +86,9 @@ export class NetworkClient implements Disposable {
     if (errorCode === undefined || error === "NONE") return error;
     const recoverable: readonly ErrorCode[] = recoverableErrors[api];
     if (!recoverable.includes(error) && !hasCause?.(error)) {
-      shared.report(describeViolation("K1", `${api} v${this.versions[api]} returned ${error} to process ${this.context.process}`));
+      shared.report(
+        describeViolation("K1", `${api} v${this.versions[api]} returned ${error} to process ${this.context.process}`),
+      );
     }
     return error;
   }

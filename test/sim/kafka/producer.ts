@@ -94,7 +94,9 @@ class KafkaProducer {
     const { name } = topic.plan;
     const deadlineMs = ports.clock.monotonicMs() + deliveryTimeoutMs;
     while (batches.some(isPending) && ports.clock.monotonicMs() < deadlineMs) {
-      await this.#metadata.withLeaders(name, batches.filter(isPending), (address, led) => this.#pipeline(address, name, led));
+      await this.#metadata.withLeaders(name, batches.filter(isPending), (address, led) =>
+        this.#pipeline(address, name, led),
+      );
     }
     const isAcked = batches.every(({ state }) => state === "acked");
     completeKafka(this.#context, isAcked ? "ok" : "info", { ...operation, value: batches.flatMap(outcomesOf) });
@@ -110,7 +112,8 @@ class KafkaProducer {
     const connection = await client.connect(address);
     if (connection === undefined) return false;
     const unsent = new Set(batches);
-    const inFlight: { readonly sent: readonly Batch[]; readonly response: Promise<Response<"Produce"> | undefined> }[] = [];
+    const inFlight: { readonly sent: readonly Batch[]; readonly response: Promise<Response<"Produce"> | undefined> }[] =
+      [];
     let isHealthy = true;
     while (inFlight.length > 0 || (isHealthy && unsent.size > 0)) {
       const sent = isHealthy && inFlight.length < inFlightMax ? takeSendable(unsent) : [];
@@ -122,7 +125,10 @@ class KafkaProducer {
         connection.send(schemas.Produce, client.versions.Produce, this.#request(topic, sent));
         for (const batch of sent) batch.state = "sent";
       } else {
-        inFlight.push({ sent, response: client.callOn(connection, "Produce", this.#request(topic, sent), this.#plan.requestTimeoutMs) });
+        inFlight.push({
+          sent,
+          response: client.callOn(connection, "Produce", this.#request(topic, sent), this.#plan.requestTimeoutMs),
+        });
       }
     }
     return isHealthy;
@@ -166,8 +172,18 @@ class KafkaProducer {
     });
     const baseSequence = this.#nextSequences.get(key) ?? 0;
     this.#nextSequences.set(key, baseSequence + sends.length);
-    const bytes = builder.finish({ codec: this.#plan.codec, producer: this.#identity && { ...this.#identity, baseSequence } });
-    return { key, partition, sends, bytes, predecessors: earlier.filter((batch) => batch.key === key), state: "pending" };
+    const bytes = builder.finish({
+      codec: this.#plan.codec,
+      producer: this.#identity && { ...this.#identity, baseSequence },
+    });
+    return {
+      key,
+      partition,
+      sends,
+      bytes,
+      predecessors: earlier.filter((batch) => batch.key === key),
+      state: "pending",
+    };
   }
 
   /** Skips the values whose records may exceed a segment, so that no size error is justified. */
@@ -185,7 +201,8 @@ function isPending({ state }: Batch): boolean {
 /** Takes each partition's next batch, unless it would push a pending one out of the five that the broker remembers. */
 function takeSendable(unsent: Set<Batch>): readonly Batch[] {
   const sendable = [...unsent].filter(
-    ({ predecessors }) => !predecessors.some((batch) => unsent.has(batch)) && !predecessors.slice(0, 1 - inFlightMax).some(isPending),
+    ({ predecessors }) =>
+      !predecessors.some((batch) => unsent.has(batch)) && !predecessors.slice(0, 1 - inFlightMax).some(isPending),
   );
   for (const batch of sendable) unsent.delete(batch);
   return sendable;
@@ -195,5 +212,8 @@ function takeSendable(unsent: Set<Batch>): readonly Batch[] {
 function outcomesOf({ sends, state, baseOffset }: Batch): readonly Send[] {
   if (state === "sent") return sends;
   if (state === "acked") return sends.map((send, at) => ({ ...send, offset: baseOffset! + at, outcome: "ok" }));
-  return sends.map((send) => ({ ...send, error: state === "pending" ? "REQUEST_TIMED_OUT" : "OUT_OF_ORDER_SEQUENCE_NUMBER" }));
+  return sends.map((send) => ({
+    ...send,
+    error: state === "pending" ? "REQUEST_TIMED_OUT" : "OUT_OF_ORDER_SEQUENCE_NUMBER",
+  }));
 }

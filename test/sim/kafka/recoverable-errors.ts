@@ -11,7 +11,13 @@ const mustRejoin = ["REBALANCE_IN_PROGRESS", "UNKNOWN_MEMBER_ID", "ILLEGAL_GENER
 export const recoverableErrors = {
   Metadata: ["UNKNOWN_TOPIC_OR_PARTITION", "LEADER_NOT_AVAILABLE"],
   InitProducerId: coordinatorNotReady,
-  Produce: [...leaderMoved, "UNKNOWN_TOPIC_ID", "REQUEST_TIMED_OUT", "NOT_ENOUGH_REPLICAS", "NOT_ENOUGH_REPLICAS_AFTER_APPEND"],
+  Produce: [
+    ...leaderMoved,
+    "UNKNOWN_TOPIC_ID",
+    "REQUEST_TIMED_OUT",
+    "NOT_ENOUGH_REPLICAS",
+    "NOT_ENOUGH_REPLICAS_AFTER_APPEND",
+  ],
   Fetch: [...leaderMoved, ...epochMismatch, "UNKNOWN_TOPIC_ID", "OFFSET_NOT_AVAILABLE"],
   ListOffsets: [...leaderMoved, ...epochMismatch, "LEADER_NOT_AVAILABLE", "OFFSET_NOT_AVAILABLE"],
   OffsetForLeaderEpoch: [...leaderMoved, ...epochMismatch, "LEADER_NOT_AVAILABLE", "OFFSET_NOT_AVAILABLE"],
@@ -20,7 +26,13 @@ export const recoverableErrors = {
   SyncGroup: [...coordinatorMoved, ...mustRejoin],
   Heartbeat: [...coordinatorMoved, ...mustRejoin],
   LeaveGroup: [...coordinatorNotReady, "UNKNOWN_MEMBER_ID"],
-  OffsetCommit: [...coordinatorNotReady, ...mustRejoin, "REQUEST_TIMED_OUT", "UNKNOWN_TOPIC_OR_PARTITION", "UNKNOWN_TOPIC_ID"],
+  OffsetCommit: [
+    ...coordinatorNotReady,
+    ...mustRejoin,
+    "REQUEST_TIMED_OUT",
+    "UNKNOWN_TOPIC_OR_PARTITION",
+    "UNKNOWN_TOPIC_ID",
+  ],
   OffsetFetch: [...coordinatorNotReady, "UNKNOWN_TOPIC_ID"],
 } as const satisfies Record<string, readonly ErrorCode[]>;
 

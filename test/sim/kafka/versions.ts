@@ -14,7 +14,9 @@ export function drawVersions(random: Random, minimums: Partial<Versions>): Versi
   const isCurrent = random.chance(0.5);
   const drawn = {} as Record<ApiName, number>;
   for (const api of Object.keys(recoverableErrors) as ApiName[]) {
-    const { schema, versions = schema.versions } = [...handlers.values()].find((handler) => handler.schema.name === api)!;
+    const { schema, versions = schema.versions } = [...handlers.values()].find(
+      (handler) => handler.schema.name === api,
+    )!;
     drawn[api] = isCurrent ? versions.max : random.integer(minimums[api] ?? schema.versions.min, versions.max);
   }
   const needsTopicIds = drawn.Produce >= 13 || drawn.Fetch >= 13 || drawn.OffsetCommit >= 10 || drawn.OffsetFetch >= 10;

@@ -45,7 +45,11 @@ export class KafkaWorkload {
 
   /** CG3 and L4, for a healed cluster. Stops the members. */
   async converge(): Promise<void> {
-    await this.#sim.pollUntil("converged (classic group)", this.#checker.converging(this.#members.length, groupPartitions), convergeMsMax);
+    await this.#sim.pollUntil(
+      "converged (classic group)",
+      this.#checker.converging(this.#members.length, groupPartitions),
+      convergeMsMax,
+    );
     this.#hasConverged = true;
   }
 
@@ -60,7 +64,8 @@ export class KafkaWorkload {
     auditor.start();
     await sim.waitFor("the classic group's offsets cannot be read", () => auditor.isDone);
     for (const counter of requiredCounters) {
-      if (!sim.world.trace.counts.has(counter)) sim.report(`the Kafka workload is inconclusive: ${counter} never happened`);
+      if (!sim.world.trace.counts.has(counter))
+        sim.report(`the Kafka workload is inconclusive: ${counter} never happened`);
     }
   }
 

@@ -11,10 +11,19 @@ export function bareWorld(seed: number): World {
   return createWorld({ seed, turn, compression: nodeCompression, faults: noFaults });
 }
 
-export function boot(world: World, { name, config }: ServerPlan, hooks: Partial<ServerHooks> = {}): Promise<RunningServer> {
+export function boot(
+  world: World,
+  { name, config }: ServerPlan,
+  hooks: Partial<ServerHooks> = {},
+): Promise<RunningServer> {
   const ports = world.node(name).boot();
   const fatal: ServerHooks["fatal"] = (_, error) => {
     throw error;
   };
-  return startServer(config, { ...ports, loadNetwork: async () => ports.network }, { fatal, ...hooks }, new AbortController().signal);
+  return startServer(
+    config,
+    { ...ports, loadNetwork: async () => ports.network },
+    { fatal, ...hooks },
+    new AbortController().signal,
+  );
 }

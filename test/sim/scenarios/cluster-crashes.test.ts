@@ -43,7 +43,9 @@ test("a broker that lost acked records does not lead, even after the topic chang
       await world.run(varve.admin.createTopic(inMemory), 60_000);
       const { partitions } = await world.run(varve.admin.describeTopic("t"), 60_000);
       const { replicas, leader } = partitions[0]!;
-      const [last, second, first] = [leader!, ...replicas.filter((node) => node !== leader)].map((node) => observer.server(node)!);
+      const [last, second, first] = [leader!, ...replicas.filter((node) => node !== leader)].map(
+        (node) => observer.server(node)!,
+      );
       first!.kill("process", 200_000);
       await world.runFor(10_000);
       await world.run(Promise.all(records.map((value) => varve.send("t", { value }))), 60_000);

@@ -44,7 +44,11 @@ function filesOf({ disk }: SimNode): ColdCopy["files"] {
 }
 
 /** Replaces the data directory of a stopped server. Durable when it resolves. */
-export async function restore({ world }: Pick<SmallCluster, "world">, { node }: SupervisedServer, copy: ColdCopy): Promise<void> {
+export async function restore(
+  { world }: Pick<SmallCluster, "world">,
+  { node }: SupervisedServer,
+  copy: ColdCopy,
+): Promise<void> {
   node.disk.replace();
   const { disk, openStore } = node.boot();
   const write = async () => {

@@ -60,7 +60,10 @@ test("servers that all stop at once do not wait for each other", async () => {
     await inSmallCluster(seed, 3, async ({ world, servers, varve }) => {
       await world.run(varve.admin.createTopic({ name: "t", partitions, replicationFactor: 3 }), 60_000);
       await settle(world);
-      await world.run(Promise.all(servers.map((server) => new Promise<void>((resolve) => server.stopForGood(resolve)))), 200);
+      await world.run(
+        Promise.all(servers.map((server) => new Promise<void>((resolve) => server.stopForGood(resolve)))),
+        200,
+      );
     });
   }
 });

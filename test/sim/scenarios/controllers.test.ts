@@ -14,7 +14,8 @@ test("brokers follow a replacement controller that is not in their settings", as
     const { partitions } = await world.run(admin.describeTopic("t"), 10_000);
     const moves = partitions.map(({ partition }) => ({ topic: "t", partition, replicas: [1, 2] }));
     await world.run(admin.reassignPartitions(moves), 10_000);
-    const areMoved = async () => (await world.run(admin.describeTopic("t"), 10_000)).partitions.every((one) => !one.replicas.includes(3));
+    const areMoved = async () =>
+      (await world.run(admin.describeTopic("t"), 10_000)).partitions.every((one) => !one.replicas.includes(3));
     while (!(await areMoved())) await world.runFor(100);
     await world.run(admin.removeBroker(3), 10_000);
     expect(await controllers()).toEqual([1, 2]);
@@ -22,7 +23,10 @@ test("brokers follow a replacement controller that is not in their settings", as
     // The removed node restarts anyway, but receives no metadata and does not register.
     lost!.start();
     await world.runFor(15_000);
-    expect([lost!.isUp, (await world.run(admin.describeCluster(), 10_000)).brokers.map(({ id }) => id)]).toEqual([false, [1, 2]]);
+    expect([lost!.isUp, (await world.run(admin.describeCluster(), 10_000)).brokers.map(({ id }) => id)]).toEqual([
+      false,
+      [1, 2],
+    ]);
     lost!.kill("process");
 
     joiner!.start();

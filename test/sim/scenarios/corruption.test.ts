@@ -9,7 +9,12 @@ test("a consumer starting from a timestamp is notified of corruption and continu
   await inSmallWorld(1, async ({ world, broker, server, varve }) => {
     const { topicId } = await world.run(varve.admin.createTopic({ name: "t" }));
     for (let number = 0; number < 40; number++) {
-      await world.run(varve.send("t", { value: `${number} ${"x".repeat(1_000)}`, timestamp: number === 0 ? 100 : number < 39 ? 50 : 200 }));
+      await world.run(
+        varve.send("t", {
+          value: `${number} ${"x".repeat(1_000)}`,
+          timestamp: number === 0 ? 100 : number < 39 ? 50 : 200,
+        }),
+      );
     }
     // Nothing is in memory after a clean stop.
     server.stop();

@@ -8,7 +8,8 @@ test("a topic that was moved off a server that is down, and then deleted, leaves
     const { topicId } = await world.run(varve.admin.createTopic({ name: "t", replicationFactor: 3 }), 60_000);
     await world.run(varve.send("t", { value: "a" }), 60_000);
     const { replicas, leader } = (await world.run(varve.admin.describeTopic("t"))).partitions[0]!;
-    const directoriesOf = ({ node }: (typeof servers)[number]) => node.disk.root.names().filter((name) => name.startsWith(topicId));
+    const directoriesOf = ({ node }: (typeof servers)[number]) =>
+      node.disk.root.names().filter((name) => name.startsWith(topicId));
     const gone = servers.find(({ nodeId }) => replicas.includes(nodeId) && nodeId !== leader)!;
     const other = servers.find(({ nodeId }) => !replicas.includes(nodeId))!;
 

@@ -39,7 +39,8 @@ function withBacklog(brokers: number, scenario: (stage: Stage) => Promise<void>)
 async function texts(varve: Varve, topic: string, group?: string): Promise<unknown[]> {
   const read = [];
   const bounds = { from: "earliest", until: "end" } as const;
-  for await (const record of varve.consume(topic, group === undefined ? bounds : { ...bounds, group })) read.push(record.text());
+  for await (const record of varve.consume(topic, group === undefined ? bounds : { ...bounds, group }))
+    read.push(record.text());
   return read;
 }
 
@@ -59,7 +60,13 @@ test.each([1, 3])("a backlog drains on %i full disks, and health names each", (b
     expect(await run(varve.admin.groups.lag("readers"))).toMatchObject({ lag: 0, notes: [] });
 
     const failing = { retry: { attempts: 1 }, onError: () => {} };
-    await run(varve.run("jobs", { ...failing, group: "runners", from: "earliest", until: "end", deadLetter: "failed" }, failBad));
+    await run(
+      varve.run(
+        "jobs",
+        { ...failing, group: "runners", from: "earliest", until: "end", deadLetter: "failed" },
+        failBad,
+      ),
+    );
     expect(await run(texts(varve, "failed"))).toEqual(["bad"]);
 
     const seen: unknown[] = [];
@@ -76,13 +83,17 @@ test.each([1, 3])("a backlog drains on %i full disks, and health names each", (b
 
     const sending = varve.producer({ deliveryTimeoutMs: 20_000 }).send("jobs", { value: "d" });
     expect(await run(sending.catch((error: unknown) => error))).toMatchObject({ code: "KAFKA_STORAGE_ERROR" });
-    expect(warnings).toEqual([expect.stringMatching(/^a producer is waiting to write to jobs .*the disk has \d+ bytes free/)]);
+    expect(warnings).toEqual([
+      expect.stringMatching(/^a producer is waiting to write to jobs .*the disk has \d+ bytes free/),
+    ]);
   }),
 );
 
 test.each([1, 3])("an open transaction can be aborted on %i full disks", (brokers) =>
   withBacklog(brokers, async ({ world, varve, run, leaveFree }) => {
-    const stuck = varve.transaction((tx) => tx.send("jobs", { value: "held" }).then(() => new Promise(() => {})), { id: "stuck" });
+    const stuck = varve.transaction((tx) => tx.send("jobs", { value: "held" }).then(() => new Promise(() => {})), {
+      id: "stuck",
+    });
     stuck.catch(() => {});
     await world.runFor(3_000);
     await run(varve.send("jobs", { value: "d" }));
@@ -99,7 +110,9 @@ test("when the reserve is used up too, members, lag and health say so", () =>
     await leaveFree(freeBytesMin / 5);
     const reading = texts(varve, "jobs", "readers");
     await world.runFor(60_000);
-    expect(warnings).toEqual([expect.stringMatching(/^a member of group readers is waiting .*the disk has \d+ bytes free/)]);
+    expect(warnings).toEqual([
+      expect.stringMatching(/^a member of group readers is waiting .*the disk has \d+ bytes free/),
+    ]);
     expect((await run(varve.admin.groups.lag("readers"))).notes).toEqual([expect.stringContaining("the disk has")]);
     expect(healthProblems(await run(varve.admin.describeHealth()))).toMatchObject([
       { what: expect.stringContaining("reserve is used up") },

@@ -23,7 +23,9 @@ test("controllers stopped by a full disk wait for space and recover every acked 
     for (const { node } of servers) node.disk.capacityBytes = capacityBytes;
     await awaitHealthy();
     expect(await world.run(varve.send("t", { value: "d" }), 60_000)).toMatchObject({ offset: 3 });
-    expect(serverErrors).toEqual(ended.map(() => expect.stringMatching(/^fatal server error: .*controller\/.*no space/)));
+    expect(serverErrors).toEqual(
+      ended.map(() => expect.stringMatching(/^fatal server error: .*controller\/.*no space/)),
+    );
   });
 });
 

@@ -55,7 +55,10 @@ test.each([
   world.network.healAll();
   await world.runUntil(() => problems().length > 0, 20_000);
 
-  const error = { code: "INCONSISTENT_CLUSTER_ID", message: expect.stringContaining("controllers have lost the cluster metadata") };
+  const error = {
+    code: "INCONSISTENT_CLUSTER_ID",
+    message: expect.stringContaining("controllers have lost the cluster metadata"),
+  };
   expect(problems()).toEqual([error.message]);
   await expect(world.run(varve.send("t", { value: "lost" }), 5_000)).rejects.toMatchObject(error);
   await expect(world.run(varve.admin.describeHealth(), 60_000)).rejects.toMatchObject(error);

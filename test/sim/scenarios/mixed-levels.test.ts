@@ -11,7 +11,12 @@ const shape: readonly Roles[] = [bothRoles, bothRoles, ["controller"], ["broker"
 const top = supportedFeatureLevels.max;
 const compacted = { name: "table", partitions: 1, config: { "cleanup.policy": "compact" } };
 const plan = (level: number, joiners: readonly Roles[] = []) =>
-  planServers([...shape, ...joiners], "AAAAAAAAAAAAAAAAAAAAAQ", () => ({ ...settings, "feature.level.max": level }), joiners.length);
+  planServers(
+    [...shape, ...joiners],
+    "AAAAAAAAAAAAAAAAAAAAAQ",
+    () => ({ ...settings, "feature.level.max": level }),
+    joiners.length,
+  );
 
 test.each([1, 2, 3, 4])("the level rises only when the last node supports it (seed %i)", (seed) => {
   const plans = plan(1);
@@ -55,7 +60,9 @@ test("a new cluster serves at the top level and rejects a controller below it", 
     expect(await world.run(varve.admin.describeHealth(), 10_000)).toMatchObject({ featureLevel: top });
     joiners[0]!.start();
     await world.runFor(2_000);
-    await expect(world.run(varve.admin.addController(5, "n5:7071"), 10_000)).rejects.toThrow("node 5 supports only level 1");
+    await expect(world.run(varve.admin.addController(5, "n5:7071"), 10_000)).rejects.toThrow(
+      "node 5 supports only level 1",
+    );
   };
   return inPlannedCluster(1, plans, noFaults, scenario, 1);
 });

@@ -7,7 +7,12 @@ import { inSmallCluster } from "./small-world.ts";
 const name = "__consumer_offsets";
 
 const withCluster = (brokers, body) => async () => {
-  await using cluster = await startCluster({ brokers, clock: "virtual", seed: 1, config: { "offsets.topic.num.partitions": 1 } });
+  await using cluster = await startCluster({
+    brokers,
+    clock: "virtual",
+    seed: 1,
+    config: { "offsets.topic.num.partitions": 1 },
+  });
   const varve = await cluster.connect();
   const { admin } = varve;
   await cluster.run(admin.createTopic({ name: "t", partitions: 1, replicationFactor: Math.min(2, brokers) }));
@@ -25,8 +30,12 @@ test(
     await seek(1);
     await expect(cluster.run(varve.send(name, { key: "k", value: "v" }))).rejects.toThrow("internal topic");
     await expect(cluster.run(admin.createPartitions(name, 2))).rejects.toThrow("internal topic");
-    await expect(cluster.run(admin.deleteRecords(name, [{ partition: 0, before: 1 }]))).rejects.toThrow("internal topic");
-    await expect(cluster.run(admin.alterConfigs(name, { unset: ["cleanup.policy"] }))).rejects.toThrow("cannot be changed");
+    await expect(cluster.run(admin.deleteRecords(name, [{ partition: 0, before: 1 }]))).rejects.toThrow(
+      "internal topic",
+    );
+    await expect(cluster.run(admin.alterConfigs(name, { unset: ["cleanup.policy"] }))).rejects.toThrow(
+      "cannot be changed",
+    );
     expect(await cluster.run(admin.listTopics())).toMatchObject([{ name: "t" }]);
     expect(await offsets()).toEqual([1]);
   }),
@@ -84,7 +93,8 @@ test(
 
 test("a broker that registers after first use gets replicas", async () => {
   const scenario = async ({ world, joiners, varve: { admin } }) => {
-    const isrSizes = async () => (await world.run(admin.describeTopic(name))).partitions.map((state) => state.inSyncReplicas.length);
+    const isrSizes = async () =>
+      (await world.run(admin.describeTopic(name))).partitions.map((state) => state.inSyncReplicas.length);
     await world.run(admin.groups.offsets("g"));
     expect(await isrSizes()).toEqual(Array(16).fill(2));
     joiners[0].start();

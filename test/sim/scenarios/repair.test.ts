@@ -6,7 +6,11 @@ import { differenceBetweenReplicas } from "../health.ts";
 import type { SupervisedServer } from "../supervised-server.ts";
 import { inSmallCluster, type SmallCluster } from "./small-world.ts";
 
-const topic = { name: "t", replicationFactor: 3, config: { "min.insync.replicas": 2, "segment.bytes": 16_384 } } as const;
+const topic = {
+  name: "t",
+  replicationFactor: 3,
+  config: { "min.insync.replicas": 2, "segment.bytes": 16_384 },
+} as const;
 const valueCount = 60;
 const values = Array.from({ length: valueCount }, (_, number) => `${number} ${"x".repeat(1_000)}`);
 /** Includes the scrub, which finds unread corruption a few seconds after startup. */
@@ -27,7 +31,12 @@ async function repaired(seed: number, scenario: (cluster: RepairCluster) => Prom
     for (const value of values) await world.run(varve.send("t", { value }), 60_000);
     const leader = observer.someLeader(world.random.stream("leader")) as SupervisedServer;
     const follower = servers.find((server) => server !== leader) as SupervisedServer;
-    await scenario({ ...small, leader, follower, directory: partitionKey({ topicId: topicId as TopicId, partition: 0 }) });
+    await scenario({
+      ...small,
+      leader,
+      follower,
+      directory: partitionKey({ topicId: topicId as TopicId, partition: 0 }),
+    });
     // Consumers never see the corruption.
     expect(await read(small)).toEqual(values);
     await world.runFor(repairMsMax);
@@ -75,7 +84,9 @@ for (const role of ["follower", "leader"] as const) {
       const [, second] = segmentsOf(server, cluster.directory);
       server.kill("process");
       const { disk } = server.node;
-      disk.directory(cluster.directory).set(disk.nextSequence(), second!.slice(cluster.directory.length + 1), undefined);
+      disk
+        .directory(cluster.directory)
+        .set(disk.nextSequence(), second!.slice(cluster.directory.length + 1), undefined);
       await restart(cluster, server);
     }));
 

@@ -17,5 +17,6 @@ export const securePlan = (config: Partial<ServerConfig>) =>
 
 export async function superUserAdmin({ world, servers, ports }: SmallCluster) {
   await world.runUntil(() => servers.every(({ view }) => view?.broker?.metadata.image.users.size === 1), 10_000);
-  return (await world.run(connect("n3:7070", { ports: { ...ports, hashing: simulatedHashing }, auth: superUser }))).admin.security;
+  return (await world.run(connect("n3:7070", { ports: { ...ports, hashing: simulatedHashing }, auth: superUser })))
+    .admin.security;
 }

@@ -52,35 +52,39 @@ test("a broker that falls silent during an upload fails the send", () =>
   inSmallWorld(1, async ({ world, varve }) => {
     await world.run(varve.admin.createTopic(topic));
     throttle(world, megabit);
-    const outcome = produce(varve, 1, 6_000_000, { deliveryTimeoutMs: 5_000, extendOnProgress: true }).catch((error) => error);
+    const outcome = produce(varve, 1, 6_000_000, { deliveryTimeoutMs: 5_000, extendOnProgress: true }).catch(
+      (error) => error,
+    );
     await world.runFor(10_000);
     world.network.cut("client", "broker");
     expect(await world.run(outcome, 26_000)).toMatchObject({ code: "REQUEST_TIMED_OUT", outcome: "unknown" });
   }));
 
-test.each([1, 2, 3])("replicas copy from broker %i at nearly link speed, without disturbing other partitions", (leader) =>
-  inSmallCluster(1, 3, async ({ world, varve, serverErrors }) => {
-    const describe = async (name: string) => (await world.run(varve.admin.describeTopic(name))).partitions;
-    await world.run(
-      varve.admin.createTopics([
-        { name: "t", partitions: 3, replicationFactor: 1 },
-        { name: "other", partitions: 3, replicationFactor: 3 },
-      ]),
-    );
-    const partition = (await describe("t")).findIndex((one) => one.leader === leader);
-    await world.run(
-      varve.send(
-        "t",
-        Array.from({ length: 400 }, () => ({ value: new Uint8Array(10_000), partition })),
-      ),
-    );
-    const before = await describe("other");
-    const { replicas } = before.find((one) => one.leader === leader)!;
-    throttle(world, megabit);
-    await world.run(varve.admin.reassignPartitions([{ topic: "t", partition, replicas }]));
-    await world.runFor((1.25 * 4_000_000) / megabit);
-    expect((await describe("t"))[partition]!.inSyncReplicas).toHaveLength(3);
-    expect(await describe("other")).toEqual(before);
-    expect(serverErrors).toEqual([]);
-  }),
+test.each([1, 2, 3])(
+  "replicas copy from broker %i at nearly link speed, without disturbing other partitions",
+  (leader) =>
+    inSmallCluster(1, 3, async ({ world, varve, serverErrors }) => {
+      const describe = async (name: string) => (await world.run(varve.admin.describeTopic(name))).partitions;
+      await world.run(
+        varve.admin.createTopics([
+          { name: "t", partitions: 3, replicationFactor: 1 },
+          { name: "other", partitions: 3, replicationFactor: 3 },
+        ]),
+      );
+      const partition = (await describe("t")).findIndex((one) => one.leader === leader);
+      await world.run(
+        varve.send(
+          "t",
+          Array.from({ length: 400 }, () => ({ value: new Uint8Array(10_000), partition })),
+        ),
+      );
+      const before = await describe("other");
+      const { replicas } = before.find((one) => one.leader === leader)!;
+      throttle(world, megabit);
+      await world.run(varve.admin.reassignPartitions([{ topic: "t", partition, replicas }]));
+      await world.runFor((1.25 * 4_000_000) / megabit);
+      expect((await describe("t"))[partition]!.inSyncReplicas).toHaveLength(3);
+      expect(await describe("other")).toEqual(before);
+      expect(serverErrors).toEqual([]);
+    }),
 );

@@ -16,7 +16,12 @@ import { turn } from "../turn.ts";
 
 /** A journal of the default size would take hundreds of megabytes of memory. */
 const smallJournal: Partial<ServerConfig> = { "journal.files": 2, "journal.file.bytes": 262_144 };
-export const settings: ServerConfig = { ...defaults(serverConfigTable), "data.dir": "", "http.listener": "", ...smallJournal };
+export const settings: ServerConfig = {
+  ...defaults(serverConfigTable),
+  "data.dir": "",
+  "http.listener": "",
+  ...smallJournal,
+};
 const clusterId = "dmFydmUtc21hbGwtd29ybA";
 
 export interface SmallCluster {

@@ -18,7 +18,10 @@ function warnings({ node }: SupervisedServer): number {
 
 /** Stops all servers, copies their directories, and starts them again. */
 async function backUp(cluster: SmallCluster): Promise<readonly ColdCopy[]> {
-  await cluster.world.run(Promise.all(cluster.servers.map((server) => new Promise<void>((done) => server.stopForGood(done)))), 60_000);
+  await cluster.world.run(
+    Promise.all(cluster.servers.map((server) => new Promise<void>((done) => server.stopForGood(done)))),
+    60_000,
+  );
   const copies: ColdCopy[] = [];
   for (const server of cluster.servers) copies.push(await copyOf(cluster, server));
   for (const server of cluster.servers) server.start();
@@ -64,7 +67,10 @@ test.each([
 );
 
 test("a copy from before an upgrade is detected, although the node last registered at level 1", () => {
-  const plans = planServers([bothRoles, bothRoles, bothRoles], "AAAAAAAAAAAAAAAAAAAAAQ", () => ({ ...settings, "feature.level.max": 1 }));
+  const plans = planServers([bothRoles, bothRoles, bothRoles], "AAAAAAAAAAAAAAAAAAAAAQ", () => ({
+    ...settings,
+    "feature.level.max": 1,
+  }));
   return inPlannedCluster(1, plans, noFaults, async (cluster) => {
     const { world, varve, servers } = cluster;
     await world.run(varve.admin.createTopic(topic));

@@ -32,7 +32,10 @@ test("a stalled log deletion does not delay a new topic on the same broker", asy
 
 test("a leader with a stalled partition directory hands over leadership", async () => {
   await inSmallCluster(1, 3, async ({ world, varve, observer, serverErrors }) => {
-    const { topicId } = await world.run(varve.admin.createTopic({ name: "t", replicationFactor: 3, config: smallSegments }), 60_000);
+    const { topicId } = await world.run(
+      varve.admin.createTopic({ name: "t", replicationFactor: 3, config: smallSegments }),
+      60_000,
+    );
     await world.run(varve.send("t", { value }), 60_000);
     const leader = observer.someLeader(world.random.stream("leader")) as SupervisedServer;
     stallDirectory(leader, { topicId, partition: 0 });

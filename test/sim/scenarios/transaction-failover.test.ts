@@ -17,7 +17,9 @@ const withCluster = (body) => async () => {
   await cluster.run(varve.transaction((tx) => sendAll(tx, "first"), { id: "id" }));
   const [{ leader: coordinator }] = (await cluster.run(varve.admin.describeTopic("__transaction_state"))).partitions;
   const read = async () =>
-    (await Array.fromAsync(varve.consume("t", { from: "earliest", until: "end" }))).map((record) => record.text()).sort();
+    (await Array.fromAsync(varve.consume("t", { from: "earliest", until: "end" })))
+      .map((record) => record.text())
+      .sort();
   const committed = () => cluster.pass(5_000).then(() => cluster.run(read()));
   await body({ cluster, varve, coordinator, sendAll, committed });
 };

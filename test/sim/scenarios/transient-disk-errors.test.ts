@@ -63,7 +63,9 @@ test("a broker that cannot open files hands over old and new partitions, and lea
     await world.run(varve.admin.createTopic({ name: "new", partitions: 3, replicationFactor: 3, config }), 60_000);
     for (const partition of [0, 1, 2]) await world.run(varve.send("new", { partition, value }), 30_000);
     const leaders = () =>
-      [...observer.committed!.image.topics.values()].flatMap(({ partitions }) => [...partitions.values()].map(({ leader }) => leader));
+      [...observer.committed!.image.topics.values()].flatMap(({ partitions }) =>
+        [...partitions.values()].map(({ leader }) => leader),
+      );
     expect(leaders()).not.toContain(nodeId);
     node.disk.openFilesMax = openFilesMax;
     // Preferred leader elections run periodically.

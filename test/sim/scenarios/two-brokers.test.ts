@@ -20,7 +20,9 @@ test.each([true, false])("a member says that the offsets topic needs the second 
     const first = varve.consume("t", { group: "g", from: "earliest" })[Symbol.asyncIterator]().next();
     await world.runFor(8_000);
     expect(warnings).toEqual([
-      expect.stringMatching(/group g is waiting.*__consumer_offsets-\d+ is below min.insync.replicas \(1 of at least 2/),
+      expect.stringMatching(
+        /group g is waiting.*__consumer_offsets-\d+ is below min.insync.replicas \(1 of at least 2/,
+      ),
     ]);
     await run(varve.admin.alterConfigs("__consumer_offsets", { set: { "min.insync.replicas": 1 } }));
     expect((await run(first)).value?.text()).toBe("a");

@@ -18,12 +18,17 @@ test.each([
 ])("clients get usable addresses from %s", async (_, plans, advertised) => {
   using world = bareWorld(1);
   const listeners = { listener: ["0.0.0.0:7070"], "advertised.listener": advertised };
-  await world.run(Promise.all(plans.map(({ name, config }) => boot(world, { name, config: { ...config, ...listeners } }))), 60_000);
+  await world.run(
+    Promise.all(plans.map(({ name, config }) => boot(world, { name, config: { ...config, ...listeners } }))),
+    60_000,
+  );
   const varve = await world.run(connect("n1:7070", { ports: world.node("client").ports }));
   await world.run(varve.admin.createTopic({ name: "t" }));
   await sendAll({ world, varve }, "t", ["a"]);
   expect(await readAll({ world, varve }, "t")).toEqual(["a"]);
-  await expect(world.run(varve.admin.groups.describe("g"), 60_000)).rejects.toMatchObject({ code: "GROUP_ID_NOT_FOUND" });
+  await expect(world.run(varve.admin.groups.describe("g"), 60_000)).rejects.toMatchObject({
+    code: "GROUP_ID_NOT_FOUND",
+  });
   const { brokers } = await world.run(varve.admin.describeCluster());
   expect(brokers.map(({ address }) => address)).toEqual(plans.map(({ name }) => `${name}:7070`));
   expect(world.node("n1").logBook.text()).toContain("set advertised.listener");

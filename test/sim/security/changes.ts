@@ -31,13 +31,16 @@ export class SecurityChanges {
     const key = isNew ? `${kind} ${prefix}${serial}` : random.pick(living);
     const name = key.slice(kind.length + 1);
     const isRemoval = !isNew && (kind === "acls" || random.chance(0.5));
-    const change = (value: string, send: () => Promise<unknown>) => this.#change(context, key, isRemoval ? undefined : value, send);
-    if (kind === "quota") return change(String(serial), () => security.setQuota(name, { connections: isRemoval ? null : serial }));
+    const change = (value: string, send: () => Promise<unknown>) =>
+      this.#change(context, key, isRemoval ? undefined : value, send);
+    if (kind === "quota")
+      return change(String(serial), () => security.setQuota(name, { connections: isRemoval ? null : serial }));
     if (kind === "acls") {
       return change(String(aclsPerUser), async () => {
         if (isNew) return security.createAcls(aclsOf(name));
         const { length } = await security.deleteAcls({ principal: `User:${name}` });
-        if (length !== aclsPerUser) report(context, `${length} of the ${aclsPerUser} ACLs of ${name} were left to delete`);
+        if (length !== aclsPerUser)
+          report(context, `${length} of the ${aclsPerUser} ACLs of ${name} were left to delete`);
       });
     }
     await change("present", async () => {
@@ -69,13 +72,19 @@ export class SecurityChanges {
     for (const key of this.#ledger.keys("user")) {
       const username = key.slice("user ".length);
       const [latest, previous] = this.#passwords.get(username)!.toReversed();
-      if (!(await logsIn(context, username, latest!))) report(context, `${username} cannot log in with its latest password`);
+      if (!(await logsIn(context, username, latest!)))
+        report(context, `${username} cannot log in with its latest password`);
       if (previous !== undefined && (await logsIn(context, username, previous)))
         report(context, `${username} logs in with an old password`);
     }
   }
 
-  async #change(context: ClientContext, key: string, value: string | undefined, send: () => Promise<unknown>): Promise<void> {
+  async #change(
+    context: ClientContext,
+    key: string,
+    value: string | undefined,
+    send: () => Promise<unknown>,
+  ): Promise<void> {
     let outcome = "ok";
     try {
       await send();
@@ -83,7 +92,8 @@ export class SecurityChanges {
     } catch (error) {
       if (!(error instanceof ClusterError)) throw error;
       // The ledger says that the change is valid, so only the request as a whole may fail.
-      if (!(error instanceof ChangeError)) return report(context, `changing ${key} failed with ${error.code}: ${error.message}`);
+      if (!(error instanceof ChangeError))
+        return report(context, `changing ${key} failed with ${error.code}: ${error.message}`);
       if (error.outcome === "unknown") this.#ledger.doubt(key);
       outcome = `${error.outcome}.${error.code}`;
     }
@@ -97,7 +107,12 @@ function aclsOf(name: string): readonly AclSpec[] {
 }
 
 async function logsIn(context: ClientContext, username: string, password: string): Promise<boolean> {
-  const caller = dialAs(context, { username, password }, context.random.pick(context.shared.configuration.bootstrap), loginTimeoutMs);
+  const caller = dialAs(
+    context,
+    { username, password },
+    context.random.pick(context.shared.configuration.bootstrap),
+    loginTimeoutMs,
+  );
   try {
     return (await caller.security.describeCaller(new AbortController().signal)).user === username;
   } catch (error) {

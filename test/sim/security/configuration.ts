@@ -13,7 +13,10 @@ export function drawSecureConfiguration(seedRandom: Random): Configuration {
   const servers = cluster.servers.map(({ name, config }): ServerPlan => {
     // A joiner's broker has no metadata until a client adds the node, and clients wait for every broker.
     const roles: Roles = joinerIds.includes(config["node.id"]) ? ["controller"] : config.roles;
-    return { name, config: { ...config, roles, "access.control": "enforce", "super.users": [`User:${superUser.username}`] } };
+    return {
+      name,
+      config: { ...config, roles, "access.control": "enforce", "super.users": [`User:${superUser.username}`] },
+    };
   });
   return {
     ...cluster,

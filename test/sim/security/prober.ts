@@ -56,7 +56,10 @@ export class Prober implements AsyncDisposable {
     const builder = new BatchBuilder({ bytesTarget: 1_024, bytesMax: 1_024 }, compression);
     builder.append(Math.floor(clock.wallMs()), null, "forbidden");
     return this.#probe("produce", ({ produce }, id, done) =>
-      produce!.send({ acks: "leader", timeoutMs, entries: [{ id, leaderEpoch: undefined, batch: builder.finish() }] }, done),
+      produce!.send(
+        { acks: "leader", timeoutMs, entries: [{ id, leaderEpoch: undefined, batch: builder.finish() }] },
+        done,
+      ),
     );
   }
 
@@ -74,12 +77,17 @@ export class Prober implements AsyncDisposable {
 
   async #probe(
     kind: "produce" | "fetch",
-    send: (link: Link, id: PartitionId, done: (outcome: readonly (ProduceResult | FetchResult)[] | ClusterError) => void) => void,
+    send: (
+      link: Link,
+      id: PartitionId,
+      done: (outcome: readonly (ProduceResult | FetchResult)[] | ClusterError) => void,
+    ) => void,
   ): Promise<ProbeOutcome> {
     const { ports, random, shared } = this.#context;
     const topic = this.#observer.topic(random.pick(shared.configuration.topics).name);
     const [partition, state] = topic === undefined ? [] : random.pick([...topic.partitions]);
-    const address = state?.leader === undefined ? undefined : this.#observer.committed?.image.brokers.get(state.leader)?.addresses[0];
+    const address =
+      state?.leader === undefined ? undefined : this.#observer.committed?.image.brokers.get(state.leader)?.addresses[0];
     if (address === undefined) return "no-leader";
     const link = this.#linkTo(address);
     let outcome: ProbeOutcome | undefined;
@@ -100,7 +108,9 @@ export class Prober implements AsyncDisposable {
 
   /** Opens both streams, so that a user who has only read so far already holds one for writing. */
   #linkTo(address: string): Link {
-    const link = this.#links.getOrInsertComputed(address, () => ({ caller: dialAs(this.#context, this.#login, address, timeoutMs) }));
+    const link = this.#links.getOrInsertComputed(address, () => ({
+      caller: dialAs(this.#context, this.#login, address, timeoutMs),
+    }));
     const eventsOf = (kind: "produce" | "fetch") => ({
       ready: () => {},
       closed: () => {

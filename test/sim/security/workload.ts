@@ -20,7 +20,12 @@ const formerGuestsMax = 3;
 const stranger: Login = { username: "stranger", password: "stranger-password" };
 const accessError = /AUTHENTICATION_FAILED|AUTHORIZATION_FAILED/;
 /** A seed that lacks one of these counters proves nothing. */
-const requiredCounters = ["change.ok", "guest.read.served", "stranger.write.TOPIC_AUTHORIZATION_FAILED", "guest-revoked"];
+const requiredCounters = [
+  "change.ok",
+  "guest.read.served",
+  "stranger.write.TOPIC_AUTHORIZATION_FAILED",
+  "guest-revoked",
+];
 
 /** A client that must be denied. One that may log in must still not read or write. */
 interface Outsider {
@@ -68,7 +73,8 @@ export class SecurityWorkload {
       if (accessError.test(counter) && !isExpected) sim.report(describeViolation("A4", `${counter} happened`));
     }
     for (const counter of requiredCounters) {
-      if (!counts.has(`security.${counter}`)) sim.report(`the security workload is inconclusive: ${counter} never happened`);
+      if (!counts.has(`security.${counter}`))
+        sim.report(`the security workload is inconclusive: ${counter} never happened`);
     }
   }
 
@@ -84,7 +90,10 @@ export class SecurityWorkload {
     ];
     const { security } = varve.admin;
     for (const { username, password } of [stranger, login]) {
-      await this.#retry(context, async () => this.#committed.users.has(username) || security.createUser(username, password));
+      await this.#retry(
+        context,
+        async () => this.#committed.users.has(username) || security.createUser(username, password),
+      );
     }
     await this.#retry(context, () => security.createAcls(acls));
     await this.#awaitApplied(context, (image) => hasAcl(image, login));
@@ -129,11 +138,22 @@ export class SecurityWorkload {
   }
 
   /** Grants access, uses it and revokes it. @returns undefined if a change was not acknowledged. */
-  async #hostGuest(context: ClientContext, varve: Varve, guest: Login, prober: Prober): Promise<Outsider["role"] | undefined> {
+  async #hostGuest(
+    context: ClientContext,
+    varve: Varve,
+    guest: Login,
+    prober: Prober,
+  ): Promise<Outsider["role"] | undefined> {
     const { security } = varve.admin;
     const { username, password } = guest;
     const principal = `User:${username}`;
-    const acl = { principal, operation: "all", resourceType: "topic", resourceName: "t", patternType: "prefixed" } as const;
+    const acl = {
+      principal,
+      operation: "all",
+      resourceType: "topic",
+      resourceName: "t",
+      patternType: "prefixed",
+    } as const;
     if (!(await this.#attempt(() => security.createUser(username, password)))) return undefined;
     if (!(await this.#attempt(() => security.createAcls([acl])))) return undefined;
     await this.#awaitApplied(context, (image) => hasAcl(image, guest));
@@ -142,7 +162,9 @@ export class SecurityWorkload {
     const how = context.random.pick(["remove", "recreate", "revoke"] as const);
     const revoke = () => (how === "revoke" ? security.deleteAcls({ principal }) : security.deleteUser(username));
     if (!(await this.#attempt(revoke))) return undefined;
-    await this.#awaitApplied(context, (image) => (how === "revoke" ? !hasAcl(image, guest) : !image.users.has(username)));
+    await this.#awaitApplied(context, (image) =>
+      how === "revoke" ? !hasAcl(image, guest) : !image.users.has(username),
+    );
     // The name and its ACL are valid again, but the old password and sessions must not be.
     if (how === "recreate") await this.#attempt(() => security.createUser(username, "another-password"));
     this.#sim.world.trace.count("security.guest-revoked");
@@ -161,7 +183,11 @@ export class SecurityWorkload {
 
   async #connectAsSuperUser(context: ClientContext): Promise<Varve> {
     await this.#awaitApplied(context, ({ users }) => users.has(superUser.username));
-    const options = { ports: { ...context.ports, hashing: simulatedHashing }, auth: superUser, requestTimeoutMs: 5_000 };
+    const options = {
+      ports: { ...context.ports, hashing: simulatedHashing },
+      auth: superUser,
+      requestTimeoutMs: 5_000,
+    };
     let varve: Varve | undefined;
     await this.#retry(context, async () => {
       varve = await connect(context.shared.configuration.bootstrap, options);
@@ -169,12 +195,17 @@ export class SecurityWorkload {
     return varve!;
   }
 
-  /** A broker that is down will apply all committed metadata before it serves; a starting one may be past that point. */
+  /**
+   * A broker that is down will apply all committed metadata before it serves; a starting one may be
+   * past that point.
+   */
   async #awaitApplied({ ports }: ClientContext, isApplied: (image: MetadataImage) => boolean): Promise<void> {
     const brokers = this.#sim.servers.filter(({ isBroker }) => isBroker);
     const isEverywhere = () =>
       brokers.some(({ isUp }) => isUp) &&
-      brokers.every(({ isStarting, view }) => !isStarting && (view === undefined || isApplied(view.broker!.metadata.image)));
+      brokers.every(
+        ({ isStarting, view }) => !isStarting && (view === undefined || isApplied(view.broker!.metadata.image)),
+      );
     while (!isEverywhere()) await sleep(ports.clock, pollMs);
   }
 

@@ -89,7 +89,11 @@ export const badBatches: readonly BadBatch[] = [
     code: "INVALID_RECORD",
     batch: mutated(good, (bytes) => bytes.writeBigInt64BE(offset, 0)),
   })),
-  { what: "a time two hours ahead", code: "INVALID_TIMESTAMP", batch: batchOf(["x"], { timestampMs: Date.now() + 2 * hourMs }) },
+  {
+    what: "a time two hours ahead",
+    code: "INVALID_TIMESTAMP",
+    batch: batchOf(["x"], { timestampMs: Date.now() + 2 * hourMs }),
+  },
   ...[2n ** 63n - 1n, -(2n ** 63n), 2n ** 53n].map((time) => ({
     what: `a time of ${time}`,
     code: "INVALID_TIMESTAMP",

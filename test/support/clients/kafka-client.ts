@@ -3,7 +3,11 @@
 import kafkajs from "kafkajs";
 
 function kafkaAt(bootstrap: string, retries: number) {
-  return new kafkajs.Kafka({ brokers: bootstrap.split(","), logLevel: kafkajs.logLevel.NOTHING, retry: { retries, maxRetryTime: 500 } });
+  return new kafkajs.Kafka({
+    brokers: bootstrap.split(","),
+    logLevel: kafkajs.logLevel.NOTHING,
+    retry: { retries, maxRetryTime: 500 },
+  });
 }
 
 /** The advertised addresses, comma-separated in node order. Does not retry. */

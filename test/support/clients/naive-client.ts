@@ -39,7 +39,9 @@ export async function onNaiveClients<T>(address: string, body: (clients: NaiveCl
   // By default, grpc-js clients in one process share a connection.
   const options = { "grpc.use_local_subchannel_pool": 1 };
   const { Admin, Data } = contract.varve.v1;
-  const clients = [Admin, Data].map((Service) => new Service(address, grpc.credentials.createInsecure(), options) as NaiveClient);
+  const clients = [Admin, Data].map(
+    (Service) => new Service(address, grpc.credentials.createInsecure(), options) as NaiveClient,
+  );
   try {
     return await body({ admin: clients[0]!, data: clients[1]! });
   } finally {

@@ -1,6 +1,12 @@
 // Wraps the record batch codecs of @platformatic/kafka and kafkajs in one interface.
 
-import { type CompressionAlgorithmValue, crc32c, createRecordsBatch, Reader, readRecordsBatches } from "@platformatic/kafka";
+import {
+  type CompressionAlgorithmValue,
+  crc32c,
+  createRecordsBatch,
+  Reader,
+  readRecordsBatches,
+} from "@platformatic/kafka";
 import Decoder from "kafkajs/src/protocol/decoder.js";
 import encodeRecord from "kafkajs/src/protocol/recordBatch/record/v0/index.js";
 import decodeBatch from "kafkajs/src/protocol/recordBatch/v0/decoder.js";

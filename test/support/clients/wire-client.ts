@@ -2,14 +2,25 @@
 
 import { ClusterError } from "@varve/model";
 import type { TcpNetwork } from "@varve/runtime";
-import { type ApiSchema, type Decoded, type Draft, decodeResponse, encodeRequest, FrameBuffer } from "@varve/transport-kafka";
+import {
+  type ApiSchema,
+  type Decoded,
+  type Draft,
+  decodeResponse,
+  encodeRequest,
+  FrameBuffer,
+} from "@varve/transport-kafka";
 
 export interface WireClient extends Disposable {
   readonly isOpen: boolean;
   /** For a request that has no response: Produce with acks=0. */
   send<Api extends ApiSchema>(api: Api, version: number, request: Draft<Api["request"]>): void;
   /** Pipelined. Rejects with NETWORK_EXCEPTION if the connection closes first. */
-  call<Api extends ApiSchema>(api: Api, version: number, request: Draft<Api["request"]>): Promise<Decoded<Api["response"]>>;
+  call<Api extends ApiSchema>(
+    api: Api,
+    version: number,
+    request: Draft<Api["request"]>,
+  ): Promise<Decoded<Api["response"]>>;
 }
 
 export async function connectWire(
@@ -50,7 +61,8 @@ export async function connectWire(
       });
       if (frame === undefined) throw new ClusterError("NETWORK_EXCEPTION", `${address} closed the connection`);
       const decoded = decodeResponse(api, version, frame);
-      if (decoded.correlationId !== correlationId) throw new Error(`request ${correlationId} got response ${decoded.correlationId}`);
+      if (decoded.correlationId !== correlationId)
+        throw new Error(`request ${correlationId} got response ${decoded.correlationId}`);
       return decoded.response;
     },
     [Symbol.dispose]: () => socket.destroy(),

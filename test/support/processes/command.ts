@@ -18,7 +18,10 @@ export interface Options {
 }
 
 /** Runs one command to its end, without the variables that configure Varve but for those in `environment`. */
-export async function runCommand(args: readonly string[], { input, environment = {}, interrupt }: Options = {}): Promise<Ended> {
+export async function runCommand(
+  args: readonly string[],
+  { input, environment = {}, interrupt }: Options = {},
+): Promise<Ended> {
   const env = { ...bareEnvironment(), ...environment };
   const child = spawn(process.execPath, [varve, ...args], { stdio: ["pipe", "pipe", "pipe"], env });
   let [out, err] = ["", ""];

@@ -10,7 +10,10 @@ import { bareEnvironment } from "./server-process.ts";
 /** Checks every step of the report, and returns it. */
 export async function runDemo(environment: Readonly<Record<string, string>> = {}): Promise<string> {
   const { args } = programOf(join(import.meta.dirname, "../../.."), "start");
-  const child = spawn(process.execPath, args, { stdio: ["ignore", "pipe", "pipe"], env: { ...bareEnvironment(), ...environment } });
+  const child = spawn(process.execPath, args, {
+    stdio: ["ignore", "pipe", "pipe"],
+    env: { ...bareEnvironment(), ...environment },
+  });
   let [out, err] = ["", ""];
   child.stdout.on("data", (piece: Buffer) => {
     out += piece.toString();
@@ -27,7 +30,9 @@ export async function runDemo(environment: Readonly<Record<string, string>> = {}
   expect(out).toMatch(/killed +node \d, leader of partitions? .*, by SIGKILL during writes: failover took [\d,]+ ms/);
   expect(out).toContain(`read      ${written} records`);
   expect(out).toContain("checked   count, order within each package, SHA-256 of all records: identical");
-  expect(out).toMatch(/shared +consumer A read [1-9][\d,]* records of partition.*, consumer B [1-9][\d,]* records of partition/);
+  expect(out).toMatch(
+    /shared +consumer A read [1-9][\d,]* records of partition.*, consumer B [1-9][\d,]* records of partition/,
+  );
   expect(out).toMatch(/killed +consumer A by SIGKILL, then wrote 300 more records: B took over partition/);
   const total = (Number(written!.replaceAll(",", "")) + 300).toLocaleString("en-US");
   expect(out).toContain(`consumed  all ${total} records`);
@@ -35,7 +40,8 @@ export async function runDemo(environment: Readonly<Record<string, string>> = {}
   expect(out).toContain("diff      empty: 0 missing, 0 extra, 0 changed, 0 reordered");
   expect(out).toContain("queued    300 jobs");
   expect(out).toContain("killed    worker A by SIGKILL in the middle of its jobs");
-  const counts = /worked +all 300 jobs, every result correct: A did (\d+), B (\d+), of which (\d+) were redelivered/.exec(out);
+  const counts =
+    /worked +all 300 jobs, every result correct: A did (\d+), B (\d+), of which (\d+) were redelivered/.exec(out);
   expect(counts, out).not.toBeNull();
   const [byA, byB, redelivered] = counts!.slice(1).map(Number) as [number, number, number];
   expect(Math.min(byA, byB, redelivered)).toBeGreaterThan(0);

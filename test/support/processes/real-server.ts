@@ -28,7 +28,10 @@ export const never: AbortSignal = new AbortController().signal;
  * Runs `body` against a new server.
  * @throws if the server logged an error.
  */
-export async function onRealServer(body: (server: RealServer) => Promise<void>, changes: Partial<ServerConfig> = {}): Promise<void> {
+export async function onRealServer(
+  body: (server: RealServer) => Promise<void>,
+  changes: Partial<ServerConfig> = {},
+): Promise<void> {
   const dataDirectory = await mkdtemp(join(tmpdir(), "varve-test-"));
   const errors: string[] = [];
   const gauges = new Map<string, () => number>();
@@ -99,7 +102,11 @@ function metricsInto(gauges: Map<string, () => number>): Metrics {
   };
 }
 
-export async function createTopic(caller: GrpcCaller, name: string, config: Readonly<Record<string, string>> = {}): Promise<TopicId> {
+export async function createTopic(
+  caller: GrpcCaller,
+  name: string,
+  config: Readonly<Record<string, string>> = {},
+): Promise<TopicId> {
   const topic = { name, partitionCount: 1, replicationFactor: undefined, config: new Map(Object.entries(config)) };
   const [outcome] = await caller.admin.createTopics([topic], false, never);
   if (outcome?.kind !== "ok") throw new Error(`the topic ${name} was not created: ${outcome?.failure.message}`);

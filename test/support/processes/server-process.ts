@@ -19,8 +19,14 @@ const noConfigDirectory = join(tmpdir(), `varve-no-config-${process.pid}`);
 
 /** The environment of `varve`, without server or client settings. */
 export function bareEnvironment(): Record<string, string> {
-  const entries = Object.entries(process.env).filter(([name, text]) => text !== undefined && !name.startsWith("VARVE_"));
-  return { ...(Object.fromEntries(entries) as Record<string, string>), ...program.environment, XDG_CONFIG_HOME: noConfigDirectory };
+  const entries = Object.entries(process.env).filter(
+    ([name, text]) => text !== undefined && !name.startsWith("VARVE_"),
+  );
+  return {
+    ...(Object.fromEntries(entries) as Record<string, string>),
+    ...program.environment,
+    XDG_CONFIG_HOME: noConfigDirectory,
+  };
 }
 
 export class ServerProcess {
@@ -33,8 +39,20 @@ export class ServerProcess {
 
   /** Resolves when clients are served. @throws with the server's output if it exits first. */
   async start(): Promise<void> {
-    const args = [varve, "server", "--data-dir", this.directory, "--listener", this.address, "--http-listener", "", "--log-level", "warn"];
-    const wrapper = this.descriptorLimit === undefined ? [] : ["sh", "-c", `ulimit -n ${this.descriptorLimit} && exec "$@"`, "sh"];
+    const args = [
+      varve,
+      "server",
+      "--data-dir",
+      this.directory,
+      "--listener",
+      this.address,
+      "--http-listener",
+      "",
+      "--log-level",
+      "warn",
+    ];
+    const wrapper =
+      this.descriptorLimit === undefined ? [] : ["sh", "-c", `ulimit -n ${this.descriptorLimit} && exec "$@"`, "sh"];
     const [command, ...rest] = [...wrapper, process.execPath, ...args, "--format", "json"];
     const child = spawn(command!, rest, { stdio: ["ignore", "pipe", "pipe"], env: bareEnvironment() });
     this.#child = child;

@@ -46,6 +46,9 @@ export function kafkaClient(address: string, material: TlsMaterial): Promise<Wir
 
 export async function httpGet(address: string, path: string, material: TlsMaterial, authorization?: string) {
   const headers = authorization === undefined ? {} : { authorization };
-  const [response] = await once(get({ ...splitAddress(address), ...material, path, headers, agent: false }), "response");
+  const [response] = await once(
+    get({ ...splitAddress(address), ...material, path, headers, agent: false }),
+    "response",
+  );
   return { status: response.statusCode, body: await text(response) };
 }

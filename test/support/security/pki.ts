@@ -4,12 +4,24 @@ import { mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { type CertificatePair, type CertificateRequest, createAuthority, issueCertificate, type Validity } from "@varve/security/node";
+import {
+  type CertificatePair,
+  type CertificateRequest,
+  createAuthority,
+  issueCertificate,
+  type Validity,
+} from "@varve/security/node";
 import { type CryptoKey, exportJWK, generateKeyPair, type JWTPayload, SignJWT } from "jose";
 
 const hourMs = 3_600_000;
-export const current = (): Validity => ({ notBefore: new Date(Date.now() - hourMs), notAfter: new Date(Date.now() + 24 * hourMs) });
-export const expired = (): Validity => ({ notBefore: new Date(Date.now() - 2 * hourMs), notAfter: new Date(Date.now() - hourMs) });
+export const current = (): Validity => ({
+  notBefore: new Date(Date.now() - hourMs),
+  notAfter: new Date(Date.now() + 24 * hourMs),
+});
+export const expired = (): Validity => ({
+  notBefore: new Date(Date.now() - 2 * hourMs),
+  notAfter: new Date(Date.now() - hourMs),
+});
 
 export const issuer = "https://issuer.test";
 export const audience = "varve";

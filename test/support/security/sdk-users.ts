@@ -20,7 +20,12 @@ export const password = "secret";
 
 export async function startUserCluster(topics: Readonly<Record<string, number>>, brokers = 1): Promise<UserCluster> {
   const superUser = { username: "root", password };
-  const cluster = await startCluster({ brokers, clock: "virtual", superUser, config: { "offsets.topic.num.partitions": 1 } });
+  const cluster = await startCluster({
+    brokers,
+    clock: "virtual",
+    superUser,
+    config: { "offsets.topic.num.partitions": 1 },
+  });
   const root = await cluster.connect();
   const run = <T>(promise: Promise<T>) => cluster.run(promise);
   await run(root.admin.createTopics(Object.entries(topics).map(([name, partitions]) => ({ name, partitions }))));

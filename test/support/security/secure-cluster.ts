@@ -40,13 +40,24 @@ export class SecureCluster {
   }
 
   /** @param settings override the defaults on every node. */
-  static async start({ nodes = 1, settings = {} }: { nodes?: number; settings?: Settings } = {}): Promise<SecureCluster> {
+  static async start({
+    nodes = 1,
+    settings = {},
+  }: {
+    nodes?: number;
+    settings?: Settings;
+  } = {}): Promise<SecureCluster> {
     const pki = await Pki.create();
     const free = await freeAddresses(4 * nodes);
     const layout: SecureNode[] = [];
     for (let nodeId = 1; nodeId <= nodes; nodeId++) {
       await pki.node(nodeId);
-      const [address, kafkaAddress, clusterAddress, httpAddress] = free.splice(0, 4) as [string, string, string, string];
+      const [address, kafkaAddress, clusterAddress, httpAddress] = free.splice(0, 4) as [
+        string,
+        string,
+        string,
+        string,
+      ];
       layout.push({ nodeId, address, kafkaAddress, clusterAddress, httpAddress, log: "", child: undefined });
     }
     pki.write("admin.password", admin.password);
@@ -81,7 +92,9 @@ export class SecureCluster {
     child.stderr.on("data", (text: Buffer) => {
       node.log += text;
     });
-    const failed = Promise.race([once(child, "close"), sleep(startMsMax, undefined, { ref: false })]).then(() => "failed");
+    const failed = Promise.race([once(child, "close"), sleep(startMsMax, undefined, { ref: false })]).then(
+      () => "failed",
+    );
     if ((await Promise.race([once(child.stdout, "data"), failed])) === "failed")
       throw new Error(`node ${nodeId} did not start:\n${node.log}`);
   }

@@ -2,7 +2,16 @@
 
 import type { AnomalyType } from "./checker/anomaly.ts";
 import { check } from "./checker/check.ts";
-import { type EventType, type From, History, type Key, type KeyRules, type Operation, type Read, type Send } from "./history.ts";
+import {
+  type EventType,
+  type From,
+  History,
+  type Key,
+  type KeyRules,
+  type Operation,
+  type Read,
+  type Send,
+} from "./history.ts";
 
 export interface SendRules {
   readonly acks: "none" | "leader" | "all";
@@ -18,7 +27,10 @@ export class HistoryBuilder {
 
   topic(key: Key, rules: Partial<KeyRules> = {}): this {
     const usual = { topic: "t", partition: 0, durability: "fsync", isRetained: false, predecessor: null } as const;
-    return this.step(0, { f: "create-topic", value: [{ key, ...usual, replicas: 1, inSyncMin: 1, isUnclean: false, ...rules }] });
+    return this.step(0, {
+      f: "create-topic",
+      value: [{ key, ...usual, replicas: 1, inSyncMin: 1, isUnclean: false, ...rules }],
+    });
   }
 
   /** @param records `offset:value` pairs such as "0:10 1:11 -:12", where "-" is an unknown offset. */

@@ -69,13 +69,23 @@ export type Operation =
   /** The consumer skips a corrupt range and continues at `resumeAt`. */
   | { readonly f: "skip"; readonly key: Key; readonly corruptFrom: number; readonly resumeAt: number }
   /** Records submitted to one producer in this order, without waiting for acks in between. */
-  | { readonly f: "send"; readonly acks: Acks; readonly isIdempotent: boolean; readonly producer: number; readonly value: readonly Send[] }
+  | {
+      readonly f: "send";
+      readonly acks: Acks;
+      readonly isIdempotent: boolean;
+      readonly producer: number;
+      readonly value: readonly Send[];
+    }
   /** `isFinal`: part of reading everything from the start after all faults were healed. */
   | { readonly f: "poll"; readonly isFinal: boolean; readonly value: readonly Polled[] }
   /** The bounds of each log. */
   | {
       readonly f: "list-offsets";
-      readonly value: readonly { readonly key: Key; readonly logStart: number | null; readonly highWatermark: number | null }[];
+      readonly value: readonly {
+        readonly key: Key;
+        readonly logStart: number | null;
+        readonly highWatermark: number | null;
+      }[];
     }
   | { readonly f: "delete-records"; readonly key: Key; readonly before: number; readonly logStart: number | null }
   /**

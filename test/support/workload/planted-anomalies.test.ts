@@ -28,7 +28,11 @@ const planted: readonly (readonly [what: string, finds: readonly AnomalyType[], 
       .assign(3, [1])
       .poll(3, 1, "0:20"),
   ],
-  ["a value at two offsets", ["duplicate", "int-nonmonotonic-poll"], withTopic().send(1, 1, "0:10").readAll(1, "0:10 1:10")],
+  [
+    "a value at two offsets",
+    ["duplicate", "int-nonmonotonic-poll"],
+    withTopic().send(1, 1, "0:10").readAll(1, "0:10 1:10"),
+  ],
   [
     "an acknowledged value below one that was read",
     ["lost-write", "offset-gap", "int-poll-skip"],
@@ -72,7 +76,11 @@ const planted: readonly (readonly [what: string, finds: readonly AnomalyType[], 
     ["offset-gap", "nonmonotonic-poll"],
     withTopic().send(1, 1, "0:10").assign(3, [1]).poll(3, 1, "0:10").poll(3, 1, "0:10"),
   ],
-  ["one send in the wrong order", ["int-nonmonotonic-send"], withTopic().send(1, 1, "1:10 0:11").readAll(1, "0:11 1:10")],
+  [
+    "one send in the wrong order",
+    ["int-nonmonotonic-send"],
+    withTopic().send(1, 1, "1:10 0:11").readAll(1, "0:11 1:10"),
+  ],
   [
     "two sends of one producer in the wrong order",
     ["append-below-acked", "nonmonotonic-send"],
@@ -91,7 +99,11 @@ const planted: readonly (readonly [what: string, finds: readonly AnomalyType[], 
   [
     "acks=all of a replicated topic, lost in a process crash",
     ["unseen", "watermark-below-acked"],
-    new HistoryBuilder().topic(1, { durability: "replicated" }).send(1, 1, "0:10").fault("process-death").readAll(1, ""),
+    new HistoryBuilder()
+      .topic(1, { durability: "replicated" })
+      .send(1, 1, "0:10")
+      .fault("process-death")
+      .readAll(1, ""),
   ],
   [
     "acks=all of a replicated topic, lost with one of the two that had it, which died twice",
@@ -107,12 +119,21 @@ const planted: readonly (readonly [what: string, finds: readonly AnomalyType[], 
   [
     "acks=all of a durable topic, lost with one disk of the two that had it",
     ["unseen", "watermark-below-acked"],
-    new HistoryBuilder().topic(1, { replicas: 3, inSyncMin: 2 }).send(1, 1, "0:10").fault("disk-lost", "n1").rest().readAll(1, ""),
+    new HistoryBuilder()
+      .topic(1, { replicas: 3, inSyncMin: 2 })
+      .send(1, 1, "0:10")
+      .fault("disk-lost", "n1")
+      .rest()
+      .readAll(1, ""),
   ],
   [
     "acks=leader of three replicas, lost while nothing happened to them",
     ["unseen"],
-    new HistoryBuilder().topic(1, { replicas: 3, inSyncMin: 2 }).rest().send(1, 1, "0:10", { acks: "leader" }).readAll(1, ""),
+    new HistoryBuilder()
+      .topic(1, { replicas: 3, inSyncMin: 2 })
+      .rest()
+      .send(1, 1, "0:10", { acks: "leader" })
+      .readAll(1, ""),
   ],
   ["acks=leader, lost without a crash", ["unseen"], withTopic().send(1, 1, "0:10", { acks: "leader" }).readAll(1, "")],
   ["a value that no producer sent", ["unexpected-read"], withTopic().readAll(1, "0:66")],
@@ -148,7 +169,11 @@ const planted: readonly (readonly [what: string, finds: readonly AnomalyType[], 
   [
     "a record below a log start that had been raised",
     ["resurrected", "wrong-start"],
-    withTopic().send(1, 1, "0:10").step(3, { f: "delete-records", key: 1, before: 1, logStart: 1 }).assign(4, [1]).poll(4, 1, "0:10"),
+    withTopic()
+      .send(1, 1, "0:10")
+      .step(3, { f: "delete-records", key: 1, before: 1, logStart: 1 })
+      .assign(4, [1])
+      .poll(4, 1, "0:10"),
   ],
   [
     "a record of a deleted topic in the one of the same name",
@@ -186,7 +211,13 @@ const planted: readonly (readonly [what: string, finds: readonly AnomalyType[], 
   [
     "a consumer from the start that starts after it",
     ["wrong-start"],
-    withTopic().send(1, 1, "0:10 1:11").assign(2, [1]).poll(2, 1, "0:10 1:11").assign(3, [1]).poll(3, 1, "1:11").bounds(1, 0, 2),
+    withTopic()
+      .send(1, 1, "0:10 1:11")
+      .assign(2, [1])
+      .poll(2, 1, "0:10 1:11")
+      .assign(3, [1])
+      .poll(3, 1, "1:11")
+      .bounds(1, 0, 2),
   ],
   [
     "a consumer that starts at the end and receives earlier records",
@@ -216,7 +247,12 @@ const planted: readonly (readonly [what: string, finds: readonly AnomalyType[], 
   [
     "a deposed leader, which reports an old high watermark",
     ["watermark-below-acked"],
-    new HistoryBuilder().topic(1, { replicas: 3, inSyncMin: 2 }).send(1, 1, "0:10").fault("isolate").send(1, 1, "1:11").bounds(1, 0, 1),
+    new HistoryBuilder()
+      .topic(1, { replicas: 3, inSyncMin: 2 })
+      .send(1, 1, "0:10")
+      .fault("isolate")
+      .send(1, 1, "1:11")
+      .bounds(1, 0, 1),
   ],
   [
     "a consumer from the end of a deposed leader",
@@ -238,9 +274,18 @@ const planted: readonly (readonly [what: string, finds: readonly AnomalyType[], 
   [
     "a high watermark of three replicas that falls, and stays there after recovery",
     ["watermark-fell"],
-    new HistoryBuilder().topic(1, { replicas: 3, inSyncMin: 2 }).bounds(1, 0, 3).fault("isolate").rest().bounds(1, 0, 2),
+    new HistoryBuilder()
+      .topic(1, { replicas: 3, inSyncMin: 2 })
+      .bounds(1, 0, 3)
+      .fault("isolate")
+      .rest()
+      .bounds(1, 0, 2),
   ],
-  ["a high watermark below what was acknowledged", ["watermark-below-acked"], withTopic().send(1, 1, "0:10 1:11").bounds(1, 0, 1)],
+  [
+    "a high watermark below what was acknowledged",
+    ["watermark-below-acked"],
+    withTopic().send(1, 1, "0:10 1:11").bounds(1, 0, 1),
+  ],
   [
     "a log start that falls",
     ["log-start-fell"],
@@ -278,7 +323,8 @@ test("hasHoles allows offset gaps, but not skipping a known value", () => {
 });
 
 test("a history with too few operations or no read after the last fault is inconclusive", () => {
-  const records = (from: number, count: number) => Array.from({ length: count }, (_, at) => `${from + at}:${from + at}`).join(" ");
+  const records = (from: number, count: number) =>
+    Array.from({ length: count }, (_, at) => `${from + at}:${from + at}`).join(" ");
   const busy = () => withTopic().send(1, 1, records(0, acknowledgedMin)).fault("power-cut");
   expect(whyInconclusive(busy().readAll(1, records(0, acknowledgedMin)).history.events)).toEqual([]);
   expect(whyInconclusive(busy().assign(2, [1]).poll(2, 1, "").bounds(1, 0, acknowledgedMin).history.events)).toEqual([
@@ -291,9 +337,11 @@ test("a history with too few operations or no read after the last fault is incon
         .readAll(1, "0:0").history.events,
     ),
   ).toEqual([`${acknowledgedMin - 1} records were acknowledged, ${acknowledgedMin} are needed`]);
-  expect(whyInconclusive(withTopic().send(1, 1, records(0, acknowledgedMin)).assign(2, [1]).poll(2, 1, "0:0").history.events)).toEqual([
-    "no list-offsets has succeeded",
-  ]);
+  expect(
+    whyInconclusive(
+      withTopic().send(1, 1, records(0, acknowledgedMin)).assign(2, [1]).poll(2, 1, "0:0").history.events,
+    ),
+  ).toEqual(["no list-offsets has succeeded"]);
 });
 
 test("a malformed history is rejected", () => {

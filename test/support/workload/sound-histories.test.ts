@@ -26,30 +26,34 @@ const sound: Record<string, HistoryBuilder> = {
     .send(2, 1, "1:20")
     .finish(1, sent(1, 1, "0:10 2:11"))
     .readAll(1, "0:10 1:20 2:11"),
-  "a record twice, of a producer that is not idempotent": withTopic().send(1, 1, "1:10", { isIdempotent: false }).readAll(1, "0:10 1:10"),
+  "a record twice, of a producer that is not idempotent": withTopic()
+    .send(1, 1, "1:10", { isIdempotent: false })
+    .readAll(1, "0:10 1:10"),
   "acks=leader of a durable topic, lost in a process crash": withTopic()
     .send(1, 1, "0:10")
     .send(1, 1, "1:11", { acks: "leader" })
     .fault("process-death")
     .send(2, 1, "1:20")
     .readAll(1, "0:10 1:20"),
-  "the end of a replicated topic, read and then lost in a power cut, and its offsets given to others": new HistoryBuilder()
-    .topic(1, { durability: "replicated" })
-    .send(1, 1, "0:10 1:11 2:12")
-    .assign(2, [1])
-    .poll(2, 1, "0:10 1:11 2:12")
-    .fault("power-cut")
-    .send(3, 1, "1:30")
-    .readAll(1, "0:10 1:30"),
-  "the end of a replicated topic, read and then lost in a power cut, whose reader continues past the reused offsets": new HistoryBuilder()
-    .topic(1, { durability: "replicated" })
-    .assign(2, [1])
-    .send(1, 1, "0:10 1:11")
-    .poll(2, 1, "0:10 1:11")
-    .fault("power-cut")
-    .send(3, 1, "1:30 2:31")
-    .poll(2, 1, "2:31")
-    .step(0, { f: "delete-topic", value: [1] }),
+  "the end of a replicated topic, read and then lost in a power cut, and its offsets given to others":
+    new HistoryBuilder()
+      .topic(1, { durability: "replicated" })
+      .send(1, 1, "0:10 1:11 2:12")
+      .assign(2, [1])
+      .poll(2, 1, "0:10 1:11 2:12")
+      .fault("power-cut")
+      .send(3, 1, "1:30")
+      .readAll(1, "0:10 1:30"),
+  "the end of a replicated topic, read and then lost in a power cut, whose reader continues past the reused offsets":
+    new HistoryBuilder()
+      .topic(1, { durability: "replicated" })
+      .assign(2, [1])
+      .send(1, 1, "0:10 1:11")
+      .poll(2, 1, "0:10 1:11")
+      .fault("power-cut")
+      .send(3, 1, "1:30 2:31")
+      .poll(2, 1, "2:31")
+      .step(0, { f: "delete-topic", value: [1] }),
   "the end of a replicated topic, read while it held a record that a power cut later lost": new HistoryBuilder()
     .topic(1, { durability: "replicated" })
     .assign(2, [1])
@@ -60,18 +64,22 @@ const sound: Record<string, HistoryBuilder> = {
     .finish(1, sent(1, 1, "0:10"))
     .finish(3, sent(3, 1, "1:30"))
     .readAll(1, "0:10 1:30"),
-  "the end of a replicated topic, lost with a record that a send tried twice had also stored before it": new HistoryBuilder()
-    .topic(1, { durability: "replicated" })
-    .begin(1, sent(1, 1, "-:10", { isIdempotent: false }))
-    .send(2, 1, "1:20")
-    .finish(1, sent(1, 1, "2:10", { isIdempotent: false }))
-    .fault("power-cut")
-    .readAll(1, "0:10"),
+  "the end of a replicated topic, lost with a record that a send tried twice had also stored before it":
+    new HistoryBuilder()
+      .topic(1, { durability: "replicated" })
+      .begin(1, sent(1, 1, "-:10", { isIdempotent: false }))
+      .send(2, 1, "1:20")
+      .finish(1, sent(1, 1, "2:10", { isIdempotent: false }))
+      .fault("power-cut")
+      .readAll(1, "0:10"),
   "records below a log start that was raised on request": withTopic()
     .send(1, 1, "0:10 1:11")
     .step(3, { f: "delete-records", key: 1, before: 1, logStart: 1 })
     .readAll(1, "1:11", 1, 2),
-  "records deleted by retention": new HistoryBuilder().topic(1, { isRetained: true }).send(1, 1, "0:10 1:11").readAll(1, "1:11", 1, 2),
+  "records deleted by retention": new HistoryBuilder()
+    .topic(1, { isRetained: true })
+    .send(1, 1, "0:10 1:11")
+    .readAll(1, "1:11", 1, 2),
   "corruption that is reported and skipped": withTopic()
     .send(1, 1, "0:10 1:11 2:12")
     .assign(2, [1])

@@ -74,7 +74,9 @@ export class SyncProof {
     return {
       connect: (address, options) => network.connect(address, options),
       listen: (options: ListenOptions, accept): Promise<MessageListener> =>
-        network.listen(options, (stream) => (stream.method === produceMethod ? this.#produceStream(stream, accept) : accept(stream))),
+        network.listen(options, (stream) =>
+          stream.method === produceMethod ? this.#produceStream(stream, accept) : accept(stream),
+        ),
     };
   }
 
@@ -83,7 +85,10 @@ export class SyncProof {
     this.#dirty.delete(machine);
   }
 
-  #produceStream(stream: IncomingStream, accept: (stream: IncomingStream) => StreamEvents | StreamStatus): StreamEvents | StreamStatus {
+  #produceStream(
+    stream: IncomingStream,
+    accept: (stream: IncomingStream) => StreamEvents | StreamStatus,
+  ): StreamEvents | StreamStatus {
     const unacked = new Map<number, readonly (Watched | undefined)[]>();
     const events = accept({
       method: stream.method,
@@ -164,7 +169,10 @@ export class SyncProof {
         if (batch === undefined || (results[at]?.errorCode ?? 0) !== 0) continue;
         const { topicId, copies, syncedOn } = batch;
         if (syncedOn.size >= copies) this.proven++;
-        else this.violations.push(`a batch of topic ${topicId} was acknowledged when ${syncedOn.size} of ${copies} machines had synced it`);
+        else
+          this.violations.push(
+            `a batch of topic ${topicId} was acknowledged when ${syncedOn.size} of ${copies} machines had synced it`,
+          );
       }
     }
   }

@@ -79,7 +79,8 @@ class SlowStream {
   request(correlation: number, entry: NaiveMessage, rest: NaiveMessage = {}): void {
     const name = this.#method === produceMethod ? "Produce" : "Fetch";
     const entries = [{ topicId: this.#topicId, partition: 0, ...entry }];
-    if (!this.stream.write(encodeNaively("varve.v1.Data", name, { correlation, ...rest, entries }))) this.hasRoom = false;
+    if (!this.stream.write(encodeNaively("varve.v1.Data", name, { correlation, ...rest, entries })))
+      this.hasRoom = false;
   }
 }
 
@@ -105,7 +106,9 @@ const slownesses: readonly Slowness[] = [
       }
       return () => {
         for (const { messages } of streams) expect(messages).toBeLessThanOrEqual(1);
-        expect(fixture.server.metrics.value("varve_grpc_sent_bytes_total", { method: "fetch" })).toBeGreaterThan(1_000_000);
+        expect(fixture.server.metrics.value("varve_grpc_sent_bytes_total", { method: "fetch" })).toBeGreaterThan(
+          1_000_000,
+        );
       };
     },
   },
@@ -131,7 +134,8 @@ const slownesses: readonly Slowness[] = [
     begin(fixture) {
       const stuck = new SlowStream(fixture, produceMethod);
       stuck.stream.pause();
-      for (let correlation = 1; correlation <= 200; correlation += 1) stuck.request(correlation, { partition: 1, batch: kilobytes(0) });
+      for (let correlation = 1; correlation <= 200; correlation += 1)
+        stuck.request(correlation, { partition: 1, batch: kilobytes(0) });
       return () => expect(stuck.messages).toBeLessThanOrEqual(1);
     },
   },
@@ -141,7 +145,8 @@ const slownesses: readonly Slowness[] = [
       let rejections = 0;
       const flood = () => {
         const stream = new SlowStream(fixture, produceMethod);
-        for (let correlation = 1; correlation <= 4; correlation += 1) stream.request(correlation, { partition: 1, batch: kilobytes(60) });
+        for (let correlation = 1; correlation <= 4; correlation += 1)
+          stream.request(correlation, { partition: 1, batch: kilobytes(60) });
         fixture.world.after(100, () => {
           if (stream.status?.error === "THROTTLING_QUOTA_EXCEEDED") rejections += 1;
           stream.stream.cancel();
@@ -167,12 +172,18 @@ const slownesses: readonly Slowness[] = [
       const streams = Array.from({ length: 16 }, () => new SlowStream(fixture, fetchMethod));
       for (const parked of streams) {
         for (let correlation = 1; correlation <= 100; correlation += 1) {
-          parked.request(correlation, { fromOffset: 0, partition: 1, ...wide }, { ...wide, maxWaitMs: 60_000, minBytes: 1_000_000 });
+          parked.request(
+            correlation,
+            { fromOffset: 0, partition: 1, ...wide },
+            { ...wide, maxWaitMs: 60_000, minBytes: 1_000_000 },
+          );
         }
       }
       return () => {
         for (const { messages, status } of streams) expect([messages, status]).toEqual([0, undefined]);
-        expect(fixture.server.metrics.value("varve_grpc_requests_total", { method: "fetch" })).toBeGreaterThanOrEqual(1_600);
+        expect(fixture.server.metrics.value("varve_grpc_requests_total", { method: "fetch" })).toBeGreaterThanOrEqual(
+          1_600,
+        );
       };
     },
   },
@@ -201,7 +212,10 @@ async function run(slowness: Slowness | undefined): Promise<Times & { readonly h
   const fatal = (reason: string, error: Error) => {
     throw new Error(`the server ends: ${reason}`, { cause: error });
   };
-  const running = await world.run(startServer(config, { ...server, loadNetwork: async () => server.network }, { fatal }, never), runMsMax);
+  const running = await world.run(
+    startServer(config, { ...server, loadNetwork: async () => server.network }, { fatal }, never),
+    runMsMax,
+  );
   const topicId = await world.run(prepare(world.node("good")), runMsMax);
   const times: Times = { writeMs: [], arrivalMs: [] };
   const check = slowness?.begin({ world, server, slow: world.node("slow"), topicId });
@@ -223,7 +237,9 @@ async function prepare({ ports }: SimNode): Promise<TopicId> {
   for (let batch = 0; batch < 16; batch += 1) {
     await new Promise<void>((done) => {
       const call = caller.openProduce({ ready: () => {}, closed: () => done() });
-      const entries = [{ id: { topicId, partition: 0 }, leaderEpoch: undefined, batch: new Uint8Array(kilobytes(512)) }];
+      const entries = [
+        { id: { topicId, partition: 0 }, leaderEpoch: undefined, batch: new Uint8Array(kilobytes(512)) },
+      ];
       call.send({ acks: "all", timeoutMs: 30_000, entries }, () => call.end());
     });
   }
@@ -245,7 +261,8 @@ function follow(world: World, { ports }: SimNode, topicId: TopicId, partition: n
     sentMs.push(at);
     const entries = [{ id, leaderEpoch: undefined, batch: new Uint8Array(kilobytes(1)) }];
     producing.send({ acks: "all", timeoutMs: 30_000, entries }, (outcome: readonly ProduceResult[] | ClusterError) => {
-      if (outcome instanceof ClusterError || outcome[0]?.kind !== "stored") throw new Error("a write of the good client failed");
+      if (outcome instanceof ClusterError || outcome[0]?.kind !== "stored")
+        throw new Error("a write of the good client failed");
       times.writeMs.push(world.nowMs - at);
       acked += 1;
     });
@@ -255,7 +272,8 @@ function follow(world: World, { ports }: SimNode, topicId: TopicId, partition: n
     const entries = [{ id, from: toOffset(arrived), maxBytes: 1_000_000, leaderEpoch: undefined }];
     const request = { maxWaitMs: 500, minBytes: 1, maxBytes: 1_000_000, entries };
     fetching.send(request, (outcome: readonly FetchResult[] | ClusterError, heldBytes: number) => {
-      if (outcome instanceof ClusterError || outcome[0]?.kind !== "batches") throw new Error("a read of the good client failed");
+      if (outcome instanceof ClusterError || outcome[0]?.kind !== "batches")
+        throw new Error("a read of the good client failed");
       fetching.release(heldBytes);
       // One record per batch.
       const end: Offset = outcome[0].highWatermark;

@@ -6,7 +6,13 @@ import { runInNewContext } from "node:vm";
 import { fetchMethod } from "@varve/proto";
 import { expect, test } from "vitest";
 import { batchOf } from "../../support/clients/batches.ts";
-import { callNaively, encodeNaively, type NaiveMessage, onNaiveClients, recordNaively } from "../../support/clients/naive-client.ts";
+import {
+  callNaively,
+  encodeNaively,
+  type NaiveMessage,
+  onNaiveClients,
+  recordNaively,
+} from "../../support/clients/naive-client.ts";
 import { eventually, onRealServer } from "../../support/processes/real-server.ts";
 
 const mebibyte = 1_048_576;
@@ -49,7 +55,12 @@ test("sixteen streams that request 6 GiB and read nothing hold bounded memory wh
       const session = connectHttp2(`http://${server.address}`);
       const entries = [{ topicId, partition: 0, fromOffset: 0, maxBytes: responseBytes }];
       for (let number = 0; number < streams; number += 1) {
-        const stream = session.request({ ":method": "POST", ":path": fetchMethod, "content-type": "application/grpc", te: "trailers" });
+        const stream = session.request({
+          ":method": "POST",
+          ":path": fetchMethod,
+          "content-type": "application/grpc",
+          te: "trailers",
+        });
         stream.on("error", () => {});
         for (let correlation = 1; correlation <= requests; correlation += 1) {
           const request = { correlation, maxBytes: responseBytes, creditBytes: 1_000_000_000, entries };

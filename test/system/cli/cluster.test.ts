@@ -75,7 +75,9 @@ test("a healthy cluster reports its health and nodes", async () => {
     isController: boolean;
     isActiveController: boolean;
   }[];
-  expect(listed.map(({ nodeId, state, leads }) => [nodeId, state, leads])).toEqual([1, 2, 3, 4].map((nodeId) => [nodeId, "up", 1]));
+  expect(listed.map(({ nodeId, state, leads }) => [nodeId, state, leads])).toEqual(
+    [1, 2, 3, 4].map((nodeId) => [nodeId, "up", 1]),
+  );
   expect(listed.filter(({ isController }) => isController)).toHaveLength(3);
   expect(listed.filter(({ isActiveController }) => isActiveController)).toHaveLength(1);
   expect(unhealthy).toMatchObject({ code: 0, out: "", err: expect.stringContaining("all partitions have a leader") });
@@ -85,8 +87,12 @@ test("a node of a cluster has every metric that docs/metrics.md lists", async ()
   const response = await fetch(`http://127.0.0.1:${cluster.layout.nodes[0]!.ports.http}/metrics`);
   const scraped = [...(await response.text()).matchAll(/^# HELP (varve_\w+ .+)$/gm)].map(([, metric]) => metric!);
   // The gateway's metrics have their own table, since they exist only once it is loaded.
-  const [, section] = readFileSync(join(import.meta.dirname, "../../../docs/metrics.md"), "utf8").split("\n## Every node\n");
-  const documented = [...section!.matchAll(/^\| `(varve_\w+)` \| (.+) \|$/gm)].map(([, name, help]) => `${name} ${help}`);
+  const [, section] = readFileSync(join(import.meta.dirname, "../../../docs/metrics.md"), "utf8").split(
+    "\n## Every node\n",
+  );
+  const documented = [...section!.matchAll(/^\| `(varve_\w+)` \| (.+) \|$/gm)].map(
+    ([, name, help]) => `${name} ${help}`,
+  );
   expect(documented).toEqual(scraped.sort());
 });
 
@@ -102,8 +108,15 @@ test("a drained broker leads nothing until the drain is undone and an election r
   expect(rejected).toMatchObject({ code: 1, out: expect.stringContaining("PREFERRED_LEADER_NOT_AVAILABLE") });
   expect((await run(["cluster", "drain", String(nodeId), "--undo"])).code).toBe(0);
   expect(await run(["partition", "elect", "t", "0"])).toMatchObject({ code: 0, out: `t-0 is led by node ${nodeId}\n` });
-  expect(await run(["partition", "elect", "t"])).toMatchObject({ code: 0, out: "", err: expect.stringContaining("nothing to do") });
-  expect(await run(["partition", "elect", "t", "99"])).toMatchObject({ code: 3, err: expect.stringContaining("has no partition 99") });
+  expect(await run(["partition", "elect", "t"])).toMatchObject({
+    code: 0,
+    out: "",
+    err: expect.stringContaining("nothing to do"),
+  });
+  expect(await run(["partition", "elect", "t", "99"])).toMatchObject({
+    code: 3,
+    err: expect.stringContaining("has no partition 99"),
+  });
 });
 
 test("a reassigned partition keeps its records", async () => {
@@ -177,16 +190,26 @@ test("a broker is decommissioned: drained, emptied, stopped and removed", async 
       help: expect.stringContaining("`varve partition move --from 4 --wait`"),
     },
   });
-  expect(await run(["partition", "move", "--from", "4", "--wait"])).toMatchObject({ code: 0, out: "node 4 holds no replicas\n", err: "" });
+  expect(await run(["partition", "move", "--from", "4", "--wait"])).toMatchObject({
+    code: 0,
+    out: "node 4 holds no replicas\n",
+    err: "",
+  });
   for (const { replicas } of await partitions()) expect(replicas).toHaveLength(2);
   expect(await run(["cluster", "remove", "4"])).toMatchObject({ code: 0, out: "node 4 is removed\n" });
   expect(await run(["cluster", "remove", "4"])).toMatchObject({
     code: 3,
     err: expect.stringContaining("No broker is registered with this id"),
   });
-  expect(await run(["cluster", "health", "--wait"])).toMatchObject({ code: 0, out: "healthy: 3 brokers, 4 partitions, all in sync\n" });
+  expect(await run(["cluster", "health", "--wait"])).toMatchObject({
+    code: 0,
+    out: "healthy: 3 brokers, 4 partitions, all in sync\n",
+  });
   cluster.supervisor.start();
   await cluster.supervisor.whenServing(unhurried);
-  const nodes = json((await run(["cluster", "nodes", "--format", "json"])).out) as readonly { nodeId: number; replicas: number }[];
+  const nodes = json((await run(["cluster", "nodes", "--format", "json"])).out) as readonly {
+    nodeId: number;
+    replicas: number;
+  }[];
   expect(nodes.at(-1)).toMatchObject({ nodeId: 4, state: "up", replicas: 0 });
 });

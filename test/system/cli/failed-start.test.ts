@@ -22,7 +22,12 @@ afterEach(() => {
 async function start(serveHttp: () => Promise<HttpListener>, signal: AbortSignal = new AbortController().signal) {
   const config = {
     ...defaults(serverConfigTable),
-    ...{ "data.dir": dataDirectory, listener: ["127.0.0.1:0"], "http.listener": "127.0.0.1:0", "journal.file.bytes": 4_194_304 },
+    ...{
+      "data.dir": dataDirectory,
+      listener: ["127.0.0.1:0"],
+      "http.listener": "127.0.0.1:0",
+      "journal.file.bytes": 4_194_304,
+    },
   };
   const logger = nodeLogger({ level: "error", descriptor: 2, pretty: false });
   const ports = nodePorts({ dataFolder: dataDirectory, compression: nodeCompression, logger, metrics: nodeMetrics() });

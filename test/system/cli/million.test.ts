@@ -1,5 +1,6 @@
-// A file of a million realistic records through `varve produce` and out through `varve consume`, byte for byte, while the broker is killed
-// (-9) and started again three times under the producer and twice under the consumer.
+// A file of a million realistic records through `varve produce` and out through `varve consume`,
+// byte for byte, while the broker is killed (-9) and started again three times under the producer
+// and twice under the consumer.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -95,7 +96,11 @@ async function endOf(topic: string): Promise<number> {
  * Kills and restarts the broker whenever `progress` passes a threshold.
  * @returns the progress at each kill. @throws if `command` exits before the last threshold.
  */
-async function killAt(marks: readonly number[], progress: () => Promise<number>, command: Command): Promise<readonly number[]> {
+async function killAt(
+  marks: readonly number[],
+  progress: () => Promise<number>,
+  command: Command,
+): Promise<readonly number[]> {
   let hasEnded = false;
   void command.ended.then(() => {
     hasEnded = true;
@@ -104,7 +109,8 @@ async function killAt(marks: readonly number[], progress: () => Promise<number>,
   for (const mark of marks) {
     let at = await progress();
     while (at < mark) {
-      if (hasEnded) throw new Error(`it ended at ${at}, before the broker was killed at ${mark}: ${command.stderrText()}`);
+      if (hasEnded)
+        throw new Error(`it ended at ${at}, before the broker was killed at ${mark}: ${command.stderrText()}`);
       await new Promise((resolve) => setTimeout(resolve, 20));
       at = await progress();
     }
@@ -129,10 +135,17 @@ test(
   "a million lines go in while the broker is killed three times, and come out byte for byte while it is killed twice",
   async () => {
     await jsonOutputOf(start(["topic", "create", "access", "--partitions", "1", "--format", "json"], "pipe"));
-    const producing = start(["produce", "access", input, "--input", "exact", "--key-separator", "\\t", "--format", "json"], "pipe");
+    const producing = start(
+      ["produce", "access", input, "--input", "exact", "--key-separator", "\\t", "--format", "json"],
+      "pipe",
+    );
     const stored = jsonOutputOf(producing);
     const killsWhileProducing = await killAt([100_000, 350_000, 600_000], () => endOf("access"), producing);
-    expect(await stored).toMatchObject({ records: lineCount, failed: 0, partitions: [{ partition: 0, first: 0, last: lineCount - 1 }] });
+    expect(await stored).toMatchObject({
+      records: lineCount,
+      failed: 0,
+      partitions: [{ partition: 0, first: 0, last: lineCount - 1 }],
+    });
     expect(killsWhileProducing.at(-1)).toBeLessThan(lineCount);
 
     const output = join(directory, "out.log");
@@ -153,8 +166,14 @@ test(
   "over several partitions every line comes out once, those of a key in their order",
   async () => {
     await jsonOutputOf(start(["topic", "create", "spread", "--partitions", "4", "--format", "json"], "pipe"));
-    const producing = start(["produce", "spread", input, "-K", "\\t", "--compression", "lz4", "--format", "json"], "pipe");
-    const { records, partitions } = (await jsonOutputOf(producing)) as { records: number; partitions: { partition: number }[] };
+    const producing = start(
+      ["produce", "spread", input, "-K", "\\t", "--compression", "lz4", "--format", "json"],
+      "pipe",
+    );
+    const { records, partitions } = (await jsonOutputOf(producing)) as {
+      records: number;
+      partitions: { partition: number }[];
+    };
     expect(records).toBe(lineCount);
     expect(partitions.map(({ partition }) => partition)).toEqual([0, 1, 2, 3]);
 
@@ -167,7 +186,8 @@ test(
       lines += 1;
       checksum += at;
       const key = `10.${at % 7}.${(at * 31) % 251}.${(at * 17) % 13}`;
-      if ((lastOfKey.get(key) ?? -1) >= at) throw new Error(`key ${key}: record ${at} came after ${lastOfKey.get(key)}`);
+      if ((lastOfKey.get(key) ?? -1) >= at)
+        throw new Error(`key ${key}: record ${at} came after ${lastOfKey.get(key)}`);
       lastOfKey.set(key, at);
     }
     expect(await consuming.ended, consuming.stderrText()).toBe(0);

@@ -2,7 +2,16 @@
 
 import { execFile, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { promisify } from "node:util";
@@ -55,7 +64,10 @@ test("the printed SDK code works", async () => {
   mkdirSync(join(home, "node_modules/@varve"), { recursive: true });
   symlinkSync(join(import.meta.dirname, "../../../packages/client"), join(home, "node_modules/@varve/client"));
   const code = /The SDK:\n(.*?)\n\n/s.exec(report)![1];
-  writeFileSync(join(home, "app.mjs"), `${code}\nconsole.log((await varve.admin.security.whoAmI()).user);\nawait varve.close();\n`);
+  writeFileSync(
+    join(home, "app.mjs"),
+    `${code}\nconsole.log((await varve.admin.security.whoAmI()).user);\nawait varve.close();\n`,
+  );
   expect(await shell(`"${process.execPath}" app.mjs`)).toBe("admin\n");
 });
 
@@ -70,7 +82,9 @@ test("the password is only in private files, and the profile is not current", as
     expect(statSync(file(name)).mode & 0o777).toBe(0o600);
   }
   expect(report + readFileSync(join(data, "up.log"), "utf8")).not.toContain(password);
-  expect(json((await varve("profile", "ls", "--format", "json")).out)).toMatchObject([{ name: "local", current: false }]);
+  expect(json((await varve("profile", "ls", "--format", "json")).out)).toMatchObject([
+    { name: "local", current: false },
+  ]);
 });
 
 /** Runs a shell line on a terminal, and types the next input at each password prompt. */
@@ -87,7 +101,9 @@ async function onTerminal(line: string, inputs: string[]): Promise<{ code: unkno
 
 test.skipIf(!isInstalled("script"))("prompts hide the password, leave piped data alone and end on Ctrl-C", async () => {
   const added = await onTerminal("varve user add bob --profile local", ["hunter2\r", "hunter2\r"]);
-  await shell("varve topic create typed --profile local && varve acl allow bob --producer --topic typed --profile local");
+  await shell(
+    "varve topic create typed --profile local && varve acl allow bob --producer --topic typed --profile local",
+  );
   const produced = await onTerminal("seq 3 | varve produce typed --profile local --user bob", ["hunter2\r"]);
   const mistyped = await onTerminal("varve user passwd bob --profile local", ["hunter2\r", "hunter3\r"]);
   const interrupted = await onTerminal("varve topic ls --profile local --user bob", ["hunter\u0003"]);
@@ -107,14 +123,17 @@ test("a plain start stays secure, renews an expiring certificate and reports a c
   expect((await varve("cert", "status", "--dir", file("."))).code).toBe(0);
   expect(readFileSync(file("node-1.crt"), "utf8")).toBe(untouched);
   await shell(/rejects the password .* run `(.*)`/.exec(err)![1]!);
-  expect((await varve("topic", "ls", "--profile", "local", "--user", "admin", "--password-file", file("admin.password"))).code).toBe(0);
+  expect(
+    (await varve("topic", "ls", "--profile", "local", "--user", "admin", "--password-file", file("admin.password")))
+      .code,
+  ).toBe(0);
 });
 
 test("a second cluster, with roles apart, gets a profile of its own", async () => {
   const flags = ["--data-dir", join(home, "apart")];
-  expect((await varve("up", "--secure", "--detach", "--nodes", "1", "--roles-apart", "--port", "0", ...flags)).out).toContain(
-    "--profile local-2",
-  );
+  expect(
+    (await varve("up", "--secure", "--detach", "--nodes", "1", "--roles-apart", "--port", "0", ...flags)).out,
+  ).toContain("--profile local-2");
   expect((await varve("topic", "create", "t", "--profile", "local-2")).code).toBe(0);
   await varve("reset", "--yes", ...flags);
 });

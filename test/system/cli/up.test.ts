@@ -63,7 +63,10 @@ test("a detached cluster keeps its data across a stop and loses it on reset", {
   expect((await runCommand(["consume", "auto-created", "-q"], { environment })).out).toContain("three\n");
   expect((await runCommand(["consume", "kept", "-q"], { environment })).out).toBe("one\ntwo\n");
 
-  expect(await runCommand(["reset", "--data-dir", directory])).toMatchObject({ code: 7, err: expect.stringContaining("--yes") });
+  expect(await runCommand(["reset", "--data-dir", directory])).toMatchObject({
+    code: 7,
+    err: expect.stringContaining("--yes"),
+  });
   expect((await runCommand(["reset", "--yes", "--data-dir", directory])).code).toBe(0);
   expect(again.nodes.map(({ pid }) => isThere(pid!))).toEqual(nodes.map(() => false));
   expect((await runCommand(["down", "--data-dir", directory])).code).toBe(3);
@@ -91,11 +94,19 @@ test.each([
 test("up --detach restarts a cluster with a majority of its nodes, and fails without one", async () => {
   expect((await runCommand(["up", "--detach", "--data-dir", directory, "--port", "0"])).code).toBe(0);
   await runCommand(["down", "--data-dir", directory]);
-  expect(await upWithFailingNodes("12", 78)).toMatchObject({ code: 1, err: expect.stringContaining("node 1, node 2 failed") });
-  expect(await upWithFailingNodes("3", 1)).toMatchObject({ code: 0, out: expect.stringContaining("2 of 3 nodes are up") });
+  expect(await upWithFailingNodes("12", 78)).toMatchObject({
+    code: 1,
+    err: expect.stringContaining("node 1, node 2 failed"),
+  });
+  expect(await upWithFailingNodes("3", 1)).toMatchObject({
+    code: 0,
+    out: expect.stringContaining("2 of 3 nodes are up"),
+  });
 });
 
-test("no acked record is lost, duplicated or reordered while leaders are killed and paused", { timeout: 600_000 }, async () => {
+test("no acked record is lost, duplicated or reordered while leaders are killed and paused", {
+  timeout: 600_000,
+}, async () => {
   const errors: string[] = [];
   const cluster = await LocalCluster.open({
     folder: directory,

@@ -3,11 +3,18 @@
 
 import * as grpc from "@grpc/grpc-js";
 import { expect, test } from "vitest";
-import { callNaively, type NaiveClients, type NaiveMessage, onNaiveClients, recordNaively } from "../../support/clients/naive-client.ts";
+import {
+  callNaively,
+  type NaiveClients,
+  type NaiveMessage,
+  onNaiveClients,
+  recordNaively,
+} from "../../support/clients/naive-client.ts";
 import { kafkajs, type OutsideRecord, platformatic } from "../../support/clients/outside-codecs.ts";
 import { eventually, onRealServer } from "../../support/processes/real-server.ts";
 
-const withNaiveClients = (body: (clients: NaiveClients) => Promise<void>) => onRealServer(({ address }) => onNaiveClients(address, body));
+const withNaiveClients = (body: (clients: NaiveClients) => Promise<void>) =>
+  onRealServer(({ address }) => onNaiveClients(address, body));
 
 const records: readonly OutsideRecord[] = Array.from({ length: 500 }, (_, number) => ({
   timestamp: 1_760_000_000_000 + number,
@@ -25,14 +32,18 @@ test("it creates a topic, produces what kafkajs encodes, fetches it and decodes 
     const produced = data.Produce!();
     const acknowledged = recordNaively(produced).messages;
     const batches = await Promise.all(
-      [0, 100, 200, 300, 400].map((from) => kafkajs.encode(records.slice(from, from + 100), from % 200 === 0 ? "gzip" : "none")),
+      [0, 100, 200, 300, 400].map((from) =>
+        kafkajs.encode(records.slice(from, from + 100), from % 200 === 0 ? "gzip" : "none"),
+      ),
     );
     for (const [index, batch] of batches.entries()) {
       produced.write({ correlation: index + 1, acks: "ACKS_ALL", entries: [{ topicId, partition: 1, batch }] });
     }
     const produceAcks = () => acknowledged.flatMap((message) => message.answers as NaiveMessage[]);
     await eventually(() => produceAcks().length === 5, "five acks");
-    expect(produceAcks().map(({ correlation, results }) => [correlation, results[0].errorCode, results[0].baseOffset])).toEqual([
+    expect(
+      produceAcks().map(({ correlation, results }) => [correlation, results[0].errorCode, results[0].baseOffset]),
+    ).toEqual([
       [1, 0, 0],
       [2, 0, 100],
       [3, 0, 200],
@@ -69,7 +80,9 @@ test("it finds offsets by timestamp, deletes records and reads from the new log 
     const at = records[250]!.timestamp;
     const listed = await callNaively(admin, "ListOffsets", { entries: [{ topicId, partition: 0, timestampMs: at }] });
     expect(listed.results).toMatchObject([{ error: null, offset: 250, timestampMs: at }]);
-    const deleted = await callNaively(admin, "DeleteRecords", { entries: [{ topicId, partition: 0, beforeOffset: 300 }] });
+    const deleted = await callNaively(admin, "DeleteRecords", {
+      entries: [{ topicId, partition: 0, beforeOffset: 300 }],
+    });
     expect(deleted.results).toMatchObject([{ error: null, logStartOffset: 300 }]);
 
     const fetched = data.Fetch!();
@@ -81,7 +94,9 @@ test("it finds offsets by timestamp, deletes records and reads from the new log 
     fetched.write({ correlation: 2, maxBytes: 1_000_000, entries: [{ ...entry, fromOffset: 300 }] });
     await eventually(() => responses.length === 2, "the rest");
     const read = await platformatic.decode((responses[1]!.results as NaiveMessage[])[0]!.batches);
-    expect(read.filter(({ offset }) => offset >= 300)).toEqual(records.map((record, offset) => ({ ...record, offset })).slice(300));
+    expect(read.filter(({ offset }) => offset >= 300)).toEqual(
+      records.map((record, offset) => ({ ...record, offset })).slice(300),
+    );
     fetched.end();
   }));
 
@@ -95,13 +110,23 @@ test("it administers: lists, describes, grows, configures and deletes topics, an
       [undefined, 3],
       [3, 0],
     ]);
-    await callNaively(admin, "AlterConfigs", { topicName: "orders", set: { durability: "replicated" }, unset: ["retention.ms"] });
+    await callNaively(admin, "AlterConfigs", {
+      topicName: "orders",
+      set: { durability: "replicated" },
+      unset: ["retention.ms"],
+    });
     const { entries } = await callNaively(admin, "DescribeConfigs", { topicName: "orders" });
-    expect(entries.filter(({ isSet }: NaiveMessage) => isSet)).toMatchObject([{ key: "durability", value: "replicated" }]);
-    const rejection = await callNaively(admin, "DescribeConfigs", { topicName: "missing" }).catch((error: grpc.ServiceError) => error);
+    expect(entries.filter(({ isSet }: NaiveMessage) => isSet)).toMatchObject([
+      { key: "durability", value: "replicated" },
+    ]);
+    const rejection = await callNaively(admin, "DescribeConfigs", { topicName: "missing" }).catch(
+      (error: grpc.ServiceError) => error,
+    );
     expect(rejection).toMatchObject({ code: grpc.status.NOT_FOUND });
     expect((rejection as grpc.ServiceError).metadata.get("varve-error")).toEqual(["UNKNOWN_TOPIC_OR_PARTITION"]);
-    expect((await callNaively(admin, "DeleteTopics", { names: ["orders"] })).topics).toMatchObject([{ error: null, name: "orders" }]);
+    expect((await callNaively(admin, "DeleteTopics", { names: ["orders"] })).topics).toMatchObject([
+      { error: null, name: "orders" },
+    ]);
     expect((await callNaively(admin, "ListTopics", {})).topics).toEqual([]);
     expect((await callNaively(admin, "DescribeCluster", {})).brokers).toHaveLength(1);
   }));

@@ -19,7 +19,10 @@ function recordsFrom(first: number, count: number): readonly OutsideRecord[] {
     return {
       timestamp: startMs + number * 7,
       key: number % 5 === 0 ? null : `customer-${number % 13}`,
-      value: number % 17 === 3 ? null : `{"order":${number},"city":"Århus · 札幌","note":"${"again and ".repeat(number % 9)}"}`,
+      value:
+        number % 17 === 3
+          ? null
+          : `{"order":${number},"city":"Århus · 札幌","note":"${"again and ".repeat(number % 9)}"}`,
       headers: number % 4 === 0 ? [["trace", `t-${number}`] as const, ["empty", ""] as const] : [],
     };
   });
@@ -64,29 +67,33 @@ async function segmentBytes(dataDirectory: string, topicId: TopicId): Promise<re
   return Promise.all((await segmentPaths(dataDirectory, topicId)).map((path) => readFile(path)));
 }
 
-test.for(codecs)("segments that a broker wrote from %s batches of the SDK are read by other clients' decoders, checksums too", (codec) =>
-  onRealServer(async (server) => {
-    const records = recordsFrom(0, 3_000);
-    const caller = await server.connect();
-    const topicId = await createTopic(caller, "orders", { "segment.bytes": "65536" });
-    await using varve = await connect(server.address);
-    await using producer = varve.producer({ compression: codec, batchBytes: 8_192, lingerMs: 5 });
-    await Promise.all(records.map((record) => producer.send("orders", record)));
-    const segments = await segmentBytes(server.dataDirectory, topicId);
-    if (codec === "none") expect(segments.length).toBeGreaterThan(2);
-    const readers = kafkajs.codecs.includes(codec) ? [platformatic, kafkajs] : [platformatic];
-    for (const reader of readers) {
-      const read = [];
-      for (const segment of segments) read.push(...(await reader.decode(segment)));
-      expect(read, reader.name).toEqual(numbered(records));
-    }
-    const batches = segments.flatMap(batchesOf);
-    expect(batches.some((batch) => (batch.readInt16BE(21) & 7) === codecs.indexOf(codec))).toBe(true);
-    for (const batch of batches) expect(batch.readUInt32BE(17)).toBe(checksumOf(batch));
-  }),
+test.for(codecs)(
+  "segments that a broker wrote from %s batches of the SDK are read by other clients' decoders, checksums too",
+  (codec) =>
+    onRealServer(async (server) => {
+      const records = recordsFrom(0, 3_000);
+      const caller = await server.connect();
+      const topicId = await createTopic(caller, "orders", { "segment.bytes": "65536" });
+      await using varve = await connect(server.address);
+      await using producer = varve.producer({ compression: codec, batchBytes: 8_192, lingerMs: 5 });
+      await Promise.all(records.map((record) => producer.send("orders", record)));
+      const segments = await segmentBytes(server.dataDirectory, topicId);
+      if (codec === "none") expect(segments.length).toBeGreaterThan(2);
+      const readers = kafkajs.codecs.includes(codec) ? [platformatic, kafkajs] : [platformatic];
+      for (const reader of readers) {
+        const read = [];
+        for (const segment of segments) read.push(...(await reader.decode(segment)));
+        expect(read, reader.name).toEqual(numbered(records));
+      }
+      const batches = segments.flatMap(batchesOf);
+      expect(batches.some((batch) => (batch.readInt16BE(21) & 7) === codecs.indexOf(codec))).toBe(true);
+      for (const batch of batches) expect(batch.readUInt32BE(17)).toBe(checksumOf(batch));
+    }),
 );
 
-const encodings = [platformatic, kafkajs].flatMap((client) => client.codecs.map((codec) => ({ client, codec, name: client.name })));
+const encodings = [platformatic, kafkajs].flatMap((client) =>
+  client.codecs.map((codec) => ({ client, codec, name: client.name })),
+);
 
 /** Without a tail cache, every read goes to disk; with the default one, none does. */
 const places = [0, undefined];

@@ -1,7 +1,12 @@
 // Runs a compose file of deploy/ unmodified and injects faults into its containers.
 
 import { join } from "node:path";
-import { DockerComposeEnvironment, RandomPortGenerator, type StartedDockerComposeEnvironment, Wait } from "testcontainers";
+import {
+  DockerComposeEnvironment,
+  RandomPortGenerator,
+  type StartedDockerComposeEnvironment,
+  Wait,
+} from "testcontainers";
 import type { Fault } from "../leader-faults.ts";
 import { docker, isComposeOne, isComposeStandalone } from "./compose-engine.ts";
 
@@ -48,9 +53,16 @@ export class ComposeCluster {
       // Health is awaited below. A failure here would remove the containers and their logs.
       .withDefaultWaitStrategy(Wait.forLogMessage(/./))
       .withEnvironment({ ...variables, VARVE_IMAGE: image });
-    if (isComposeStandalone()) described.withClientOptions({ executable: { standalone: true, executablePath: "docker-compose" } });
+    if (isComposeStandalone())
+      described.withClientOptions({ executable: { standalone: true, executablePath: "docker-compose" } });
     const addresses = (list: readonly number[]) => list.map((port) => `127.0.0.1:${port}`).join(",");
-    const cluster = new ComposeCluster(addresses(ports), addresses(kafkaPorts), gatewayUrls, project, await described.up());
+    const cluster = new ComposeCluster(
+      addresses(ports),
+      addresses(kafkaPorts),
+      gatewayUrls,
+      project,
+      await described.up(),
+    );
     try {
       for (const nodeId of nodeIds) await cluster.#whenHealthy(nodeId);
       return cluster;
@@ -97,7 +109,8 @@ export class ComposeCluster {
         name: "disconnected",
         fault: "cut-off",
         inject: async (nodeId) => void (await docker(["network", "disconnect", network, this.#idOf(nodeId)])),
-        heal: async (nodeId) => void (await docker(["network", "connect", "--alias", `n${nodeId}`, network, this.#idOf(nodeId)])),
+        heal: async (nodeId) =>
+          void (await docker(["network", "connect", "--alias", `n${nodeId}`, network, this.#idOf(nodeId)])),
       },
     ];
   }

@@ -48,7 +48,9 @@ export function isComposeStandalone(): boolean {
 
 /** Checks the version, because Compose 2 can also be installed as `docker-compose`. */
 export function isComposeOne(): boolean {
-  isOne ??= isComposeStandalone() && spawnSync("docker-compose", ["version", "--short"], { encoding: "utf8" }).stdout.startsWith("1.");
+  isOne ??=
+    isComposeStandalone() &&
+    spawnSync("docker-compose", ["version", "--short"], { encoding: "utf8" }).stdout.startsWith("1.");
   return isOne;
 }
 

@@ -25,7 +25,14 @@ const context = [
   "node_modules",
 ];
 /** Parts of node_modules that the build does not need; over half its size. */
-const leftOut = [".cache", ".pnpm/node@*", ".pnpm/typescript@*", ".pnpm/@typescript*", ".pnpm/@biomejs*", ".pnpm/vitest@*"];
+const leftOut = [
+  ".cache",
+  ".pnpm/node@*",
+  ".pnpm/typescript@*",
+  ".pnpm/@typescript*",
+  ".pnpm/@biomejs*",
+  ".pnpm/vitest@*",
+];
 
 /** @returns the image name. */
 export async function buildImage(): Promise<string> {
@@ -42,7 +49,16 @@ export async function buildImage(): Promise<string> {
 
 export async function checkProtoFiles(name: string): Promise<void> {
   assert.match(
-    await docker(["run", "--rm", "--network", "none", "--entrypoint", "cat", name, "/opt/varve/proto/varve/v1/records.proto"]),
+    await docker([
+      "run",
+      "--rm",
+      "--network",
+      "none",
+      "--entrypoint",
+      "cat",
+      name,
+      "/opt/varve/proto/varve/v1/records.proto",
+    ]),
     /^service Records/m,
   );
 }
@@ -53,7 +69,10 @@ async function buildNodeImage(base: string): Promise<void> {
   const node = basename(process.execPath);
   try {
     writeFileSync(join(directory, "Dockerfile"), `FROM ${base}\nCOPY ${node} /usr/local/bin/node\n`);
-    await docker(["build", "--tag", nodeImage, "-"], archive(["-C", directory, "Dockerfile", "-C", dirname(process.execPath), node]));
+    await docker(
+      ["build", "--tag", nodeImage, "-"],
+      archive(["-C", directory, "Dockerfile", "-C", dirname(process.execPath), node]),
+    );
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }

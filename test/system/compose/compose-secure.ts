@@ -24,7 +24,12 @@ export async function checkSecureCluster(image: string): Promise<void> {
 async function checkSecrets(cluster: ComposeCluster): Promise<void> {
   const keys = new Set<string>();
   for (const nodeId of [1, 2, 3]) {
-    assert.deepEqual((await cluster.exec(nodeId, "ls", "/secrets")).split("\n"), ["admin.password", "ca.crt", "node.crt", "node.key"]);
+    assert.deepEqual((await cluster.exec(nodeId, "ls", "/secrets")).split("\n"), [
+      "admin.password",
+      "ca.crt",
+      "node.crt",
+      "node.key",
+    ]);
     assert.doesNotMatch(await cluster.exec(nodeId, "ls", "/"), /^(?:ca|n\d)$/m);
     keys.add(await cluster.exec(nodeId, "cat", "/secrets/node.key"));
   }
@@ -45,7 +50,10 @@ async function checkClients(cluster: ComposeCluster): Promise<void> {
   }).producer();
   try {
     await producer.connect();
-    await producer.send({ topic: "orders", messages: [0, 1, 2].map((partition) => ({ partition, value: "from the host" })) });
+    await producer.send({
+      topic: "orders",
+      messages: [0, 1, 2].map((partition) => ({ partition, value: "from the host" })),
+    });
   } finally {
     await producer.disconnect();
   }
@@ -54,7 +62,11 @@ async function checkClients(cluster: ComposeCluster): Promise<void> {
   assert.deepEqual(consumed.split("\n"), Array(3).fill("from the host"));
 
   // The node reaches the other leaders inside the network, where the host's addresses mean nothing.
-  const request = get(`${cluster.gatewayUrls[2]}/v1/topics/orders/records`, { ca, auth: `admin:${auth.password}`, agent: false });
+  const request = get(`${cluster.gatewayUrls[2]}/v1/topics/orders/records`, {
+    ca,
+    auth: `admin:${auth.password}`,
+    agent: false,
+  });
   const page = await text((await once(request, "response"))[0]);
   assert.equal(JSON.parse(page).records.length, 3);
 

@@ -12,7 +12,9 @@ await varve.send("orders", orders(2));
 
 async function logIn(user: string, link: string) {
   await security.createUser(user, "correct-horse");
-  await security.createAcls([{ principal: `User:${user}`, operation: "read", resourceType: "topic", resourceName: "orders" }]);
+  await security.createAcls([
+    { principal: `User:${user}`, operation: "read", resourceType: "topic", resourceName: "orders" },
+  ]);
   const screen = await open(link, /40[13]/);
   await screen.fill({ "User name": user, Password: "correct-horse" });
   await screen.click("Log in");

@@ -17,7 +17,8 @@ function findChromium(): string {
   const found = ["chromium", "chromium-browser", "google-chrome"]
     .flatMap((name) => directories.map((path) => join(path, name)))
     .find(existsSync);
-  if (found === undefined) throw new Error("the console's tests need Chromium on the PATH; on Debian, install the package chromium");
+  if (found === undefined)
+    throw new Error("the console's tests need Chromium on the PATH; on Debian, install the package chromium");
   return found;
 }
 
@@ -86,7 +87,9 @@ export class Screen {
 
   /** The text of each cell of the tables in `within`, by row. */
   rows(within: Locator = this.page.locator("main")): Promise<string[][]> {
-    return within.locator("tbody tr").evaluateAll((rows) => rows.map((row) => [...row.children].map((cell) => cell.textContent.trim())));
+    return within
+      .locator("tbody tr")
+      .evaluateAll((rows) => rows.map((row) => [...row.children].map((cell) => cell.textContent.trim())));
   }
 
   figure(label: string): Promise<string | null> {

@@ -38,7 +38,10 @@ export async function startNodes({ isSecure = false } = {}) {
     const signal = AbortSignal.timeout(60_000);
     cluster.supervisor.start();
     await cluster.supervisor.whenServing(signal);
-    const varve = await connect(cluster.bootstrap, cluster.security === undefined ? {} : await adminCredentials(cluster.security, signal));
+    const varve = await connect(
+      cluster.bootstrap,
+      cluster.security === undefined ? {} : await adminCredentials(cluster.security, signal),
+    );
     afterAll(async () => {
       await varve.close();
       await stop();
@@ -56,7 +59,12 @@ const cities = ["Lisbon", "Oslo", "Kyoto", "Austin", "Nairobi"];
 export function orders(count: number, first = 0) {
   return Array.from({ length: count }, (_, at) => {
     const id = first + at;
-    const value = { id, total: ((id * 7_919) % 20_000) / 100, city: cities[id % cities.length], items: [{ sku: `A-${100 + (id % 37)}` }] };
+    const value = {
+      id,
+      total: ((id * 7_919) % 20_000) / 100,
+      city: cities[id % cities.length],
+      items: [{ sku: `A-${100 + (id % 37)}` }],
+    };
     return { key: `customer-${(id * 31) % 97}`, value: JSON.stringify(value), headers: { source: "checkout" } };
   });
 }

@@ -42,7 +42,9 @@ test("a group shows its members, lag and rebalances, and is reset after a previe
   expect(await screen.runCopiedCommand()).toContain("270");
 
   await screen.click("Overview");
-  await expect.poll(() => screen.rows(screen.region("Worst lag")), patience).toEqual([[group, "empty", "orders", "0", "270"]]);
+  await expect
+    .poll(() => screen.rows(screen.region("Worst lag")), patience)
+    .toEqual([[group, "empty", "orders", "0", "270"]]);
 });
 
 test("a queue shows its depth and dead letters, which are redriven", async () => {
@@ -87,7 +89,11 @@ test("a queue shows its depth and dead letters, which are redriven", async () =>
 
 test("a replay is planned, run and compared with its source", async () => {
   const screen = await open("/replay");
-  await screen.fill({ "Source topic": "orders", "Target topic": "orders.oslo", "Filter (CEL)": 'value.city == "Oslo"' });
+  await screen.fill({
+    "Source topic": "orders",
+    "Target topic": "orders.oslo",
+    "Filter (CEL)": 'value.city == "Oslo"',
+  });
   await screen.click("Plan");
   await screen.sees("up to 300 records to orders.oslo");
   await screen.screenshot("replay-plan");

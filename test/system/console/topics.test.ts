@@ -17,7 +17,12 @@ test("an empty cluster is explored with the keyboard, and the theme is remembere
   const screen = await open("/", /404/);
   const { page } = screen;
   await screen.sees("No consumer groups to show");
-  for (const [key, text] of Object.entries({ g: "No groups to show", q: "No queues to show", r: "Source topic", t: "No topics to show" })) {
+  for (const [key, text] of Object.entries({
+    g: "No groups to show",
+    q: "No queues to show",
+    r: "Source topic",
+    t: "No topics to show",
+  })) {
     await page.keyboard.type(`g${key}`);
     await screen.sees(text);
   }
@@ -59,7 +64,9 @@ test("a topic is created, configured and deleted", async () => {
   await screen.screenshot("partitions");
 
   await screen.click("Settings");
-  const retention = screen.page.getByRole("row").filter({ has: screen.page.getByText("retention.ms", { exact: true }) });
+  const retention = screen.page
+    .getByRole("row")
+    .filter({ has: screen.page.getByText("retention.ms", { exact: true }) });
   await screen.sees("2 d", retention);
   await screen.screenshot("settings");
   await retention.getByRole("button").click();
@@ -166,7 +173,11 @@ test("records are found by offset, time and filter, and exported", async () => {
 test("a record that contains HTML stays text in every format, and the page cannot be given markup", async () => {
   const html = `<img src="/x" onerror="document.title='run'"><script>document.title="run"</script>`;
   const json = `{"note":${JSON.stringify(html)},"id":12345678901234567890}`;
-  await topicWith("markup", [{ value: Uint8Array.of(0, 255, 65) }, { value: json }, { key: html, value: html, headers: { [html]: html } }]);
+  await topicWith("markup", [
+    { value: Uint8Array.of(0, 255, 65) },
+    { value: json },
+    { key: html, value: html, headers: { [html]: html } },
+  ]);
   const screen = await open("/topics/markup");
   const { page } = screen;
   const value = () => expect.poll(() => screen.region("Value").locator("pre").textContent(), patience);

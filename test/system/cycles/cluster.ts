@@ -83,9 +83,16 @@ export class NamespacedCluster {
       roles: [...(isBroker ? ["broker"] : []), ...(isController ? ["controller"] : [])].join(","),
       "http-listener": "",
       "cluster-listener": `${address}:${ports.cluster}`,
-      "controller-quorum-voters": this.controllers.map((id) => `${id}@${this.#network.addressOf(id)}:${ports.cluster}`).join(","),
+      "controller-quorum-voters": this.controllers
+        .map((id) => `${id}@${this.#network.addressOf(id)}:${ports.cluster}`)
+        .join(","),
       ...(isBroker ? { listener: `${address}:${ports.client}`, "kafka-listener": `${address}:${ports.kafka}` } : {}),
     };
-    return ["server", "--format=json", "--insecure", ...Object.entries(settings).map(([name, text]) => `--${name}=${text}`)];
+    return [
+      "server",
+      "--format=json",
+      "--insecure",
+      ...Object.entries(settings).map(([name, text]) => `--${name}=${text}`),
+    ];
   }
 }

@@ -19,7 +19,9 @@ interface DeliveryReport {
 }
 
 export function whyNoLibrdkafka(): string | undefined {
-  return spawnSync(python, ["-c", "import confluent_kafka"]).status === 0 ? undefined : `${python} lacks the confluent-kafka package`;
+  return spawnSync(python, ["-c", "import confluent_kafka"]).status === 0
+    ? undefined
+    : `${python} lacks the confluent-kafka package`;
 }
 
 export function librdkafkaClients(bootstrap: string): LoadClients {
@@ -36,7 +38,9 @@ interface ClientProcess {
 }
 
 function start(...args: readonly string[]): ClientProcess {
-  const child = spawn(python, [join(import.meta.dirname, "librdkafka.py"), ...args], { stdio: ["pipe", "pipe", "inherit"] });
+  const child = spawn(python, [join(import.meta.dirname, "librdkafka.py"), ...args], {
+    stdio: ["pipe", "pipe", "inherit"],
+  });
   const exited = once(child, "exit");
   const stop = async () => {
     child.stdin.end();

@@ -21,21 +21,26 @@ const progressMsMax = 60_000;
 const healedMsMax = 120_000;
 const operationsPerSecondMin = 100;
 
-const { values: flags } = parseFlags("node test/system/cycles/main.ts [--cycles N] [--first N] [--kafka] [--kills-only]", {
-  options: {
-    cycles: { type: "string", default: "100" },
-    first: { type: "string", default: "0" },
-    kafka: { type: "boolean", default: false },
-    "kills-only": { type: "boolean", default: false },
+const { values: flags } = parseFlags(
+  "node test/system/cycles/main.ts [--cycles N] [--first N] [--kafka] [--kills-only]",
+  {
+    options: {
+      cycles: { type: "string", default: "100" },
+      first: { type: "string", default: "0" },
+      kafka: { type: "boolean", default: false },
+      "kills-only": { type: "boolean", default: false },
+    },
   },
-});
+);
 
 type Target = "leader" | "follower" | "controller" | "controllers" | "all";
 type Kind = "killed" | "paused" | "cut off" | "deaf" | "mute";
 
 const kinds: readonly Kind[] = flags["kills-only"] ? ["killed"] : ["killed", "paused", "cut off", "deaf", "mute"];
 const plan: readonly { readonly target: Target; readonly kind: Kind }[] = [
-  ...kinds.flatMap((kind) => (["leader", "follower", "controller", "controllers"] as const).map((target) => ({ target, kind }))),
+  ...kinds.flatMap((kind) =>
+    (["leader", "follower", "controller", "controllers"] as const).map((target) => ({ target, kind })),
+  ),
   { target: "all", kind: "killed" },
 ];
 
@@ -47,7 +52,12 @@ const faultNames: Readonly<Record<Kind, string>> = {
   mute: "isolate",
 };
 
-async function targetsOf(target: Target, cluster: NamespacedCluster, load: Load, partition: number): Promise<readonly NodeId[]> {
+async function targetsOf(
+  target: Target,
+  cluster: NamespacedCluster,
+  load: Load,
+  partition: number,
+): Promise<readonly NodeId[]> {
   const leader = await load.leaderOf(partition);
   switch (target) {
     case "leader":
@@ -108,7 +118,9 @@ async function cycle(number: number, cluster: NamespacedCluster, load: Load): Pr
     `${String(number + 1).padStart(3)} ${target} (${nodes.join(", ")}) ${kind} for ${seconds(endedMs - startedMs)}: ${meanwhile} operations meanwhile, ` +
       `written to ${seconds(gapMs)} and healthy ${seconds(healedMs - endedMs)} after it, ${Math.round(rate)} operations/s over ${seconds(tookMs)}`,
   );
-  return rate < operationsPerSecondMin ? [`cycle ${number + 1}: ${Math.round(rate)} operations a second are too few to show anything`] : [];
+  return rate < operationsPerSecondMin
+    ? [`cycle ${number + 1}: ${Math.round(rate)} operations a second are too few to show anything`]
+    : [];
 }
 
 /**
@@ -124,10 +136,13 @@ async function runCycles(first: number, count: number, hasSeparateRoles: boolean
     await load.progress(progressMsMax);
     const changes = await TopicChanges.start(cluster.bootstrap);
     const violations: string[] = [];
-    for (let number = first; number < first + count; number += 1) violations.push(...(await cycle(number, cluster, load)));
+    for (let number = first; number < first + count; number += 1)
+      violations.push(...(await cycle(number, cluster, load)));
     violations.push(...(await changes.end()), ...(await load.end()), ...cluster.errors);
     acked += load.acked;
-    print(`    ${load.acked} records acknowledged, ${changes.completed} topic changes completed, ${violations.length} violations`);
+    print(
+      `    ${load.acked} records acknowledged, ${changes.completed} topic changes completed, ${violations.length} violations`,
+    );
     return violations;
   } finally {
     await cluster.stop();

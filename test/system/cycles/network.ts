@@ -15,7 +15,15 @@ const insideVariable = "VARVE_TEST_INSIDE";
 export function inOwnNetwork(): number | undefined {
   if (process.env[insideVariable] === "1") return undefined;
   // A private mount namespace makes the named network namespaces disappear on exit.
-  const args = ["--net", "--mount", "--propagation", "private", process.execPath, ...process.execArgv, ...process.argv.slice(1)];
+  const args = [
+    "--net",
+    "--mount",
+    "--propagation",
+    "private",
+    process.execPath,
+    ...process.execArgv,
+    ...process.argv.slice(1),
+  ];
   const { status } = spawnSync("unshare", args, { stdio: "inherit", env: { ...process.env, [insideVariable]: "1" } });
   return status ?? 1;
 }

@@ -38,9 +38,16 @@ export class TopicChanges {
     const listed = await this.#varve.admin.listTopics();
     await this.#varve.close();
     const names = new Set(listed.map(({ name }) => name).filter((name) => name.startsWith(prefix)));
-    const missing = this.#alive.filter((name) => !names.has(name)).map((name) => `topic ${name} was created but is missing`);
+    const missing = this.#alive
+      .filter((name) => !names.has(name))
+      .map((name) => `topic ${name} was created but is missing`);
     const known = new Set([...this.#alive, ...this.#inDoubt]);
-    return [...missing, ...[...names].filter((name) => !known.has(name)).map((name) => `topic ${name} was deleted or rejected but exists`)];
+    return [
+      ...missing,
+      ...[...names]
+        .filter((name) => !known.has(name))
+        .map((name) => `topic ${name} was deleted or rejected but exists`),
+    ];
   }
 
   async #change(): Promise<void> {

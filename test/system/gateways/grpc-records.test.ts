@@ -26,7 +26,9 @@ afterAll(async () => {
 async function createUser(name: string): Promise<void> {
   await root.admin.createTopics([{ name, partitions: 1 }]);
   await security.createUser(name, admin.password);
-  await security.createAcls([{ principal: `User:${name}`, operation: "all", resourceType: "topic", resourceName: name }]);
+  await security.createAcls([
+    { principal: `User:${name}`, operation: "all", resourceType: "topic", resourceName: name },
+  ]);
 }
 
 const basic = (user: string) => `Basic ${btoa(`${user}:${admin.password}`)}`;
@@ -42,7 +44,12 @@ function call(user: string, method: typeof Publish, request: object, { isPaused 
   const stream = connection.open(method.path, { message, room() {}, ended() {}, closed }, basic(user));
   stream.write(method.requestSerialize(request));
   stream.end();
-  return { stream, responses, ended, offsets: () => responses.flatMap(({ records }) => records.map(({ offset }) => offset)) };
+  return {
+    stream,
+    responses,
+    ended,
+    offsets: () => responses.flatMap(({ records }) => records.map(({ offset }) => offset)),
+  };
 }
 
 test("a subscription ends when its ACL is deleted", async () => {
@@ -71,7 +78,9 @@ test("byte rate quotas slow Publish and Subscribe down", async () => {
   for (let sent = 0; sent < 7; sent++)
     expect(await call("carol", Publish, { topic: "carol", records }).ended).toMatchObject({ status: "OK" });
   const publishedMs = performance.now();
-  expect(await call("carol", Subscribe, { topics: ["carol"], start: "start", limit: 7 }).ended).toMatchObject({ status: "OK" });
+  expect(await call("carol", Subscribe, { topics: ["carol"], start: "start", limit: 7 }).ended).toMatchObject({
+    status: "OK",
+  });
   // A lower bound, which a busy machine cannot break: 350,000 bytes, less one second's burst and the last record.
   expect(Math.min(publishedMs - startedMs, performance.now() - publishedMs)).toBeGreaterThan(1_000);
 });
@@ -86,7 +95,9 @@ test("a paused subscriber holds back the broker, misses nothing, and does not de
     return Number(/^varve_grpc_sent_bytes_total\{.*method="subscribe".*\} (\d+)/m.exec(body)?.[1] ?? 0);
   };
   const before = await sentBytes();
-  const [stalled, slow] = [1, 2].map(() => call("dave", Subscribe, { topics: ["dave"], start: "start" }, { isPaused: true }));
+  const [stalled, slow] = [1, 2].map(() =>
+    call("dave", Subscribe, { topics: ["dave"], start: "start" }, { isPaused: true }),
+  );
   await expect.poll(() => Math.min(stalled.responses.length, slow.responses.length), patient).toBeGreaterThanOrEqual(2);
   slow.stream.resume();
   await expect.poll(slow.offsets, patient).toEqual(all);

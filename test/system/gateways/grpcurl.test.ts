@@ -33,7 +33,9 @@ describe.skipIf(isMissing)("grpcurl", () => {
   }
 
   async function up(flags: string): Promise<void> {
-    addresses = JSON.parse(await shell(`varve up --detach --data-dir data --format json ${flags}`)).bootstrap.split(",");
+    addresses = JSON.parse(await shell(`varve up --detach --data-dir data --format json ${flags}`)).bootstrap.split(
+      ",",
+    );
   }
 
   beforeAll(async () => {
@@ -66,7 +68,9 @@ describe.skipIf(isMissing)("grpcurl", () => {
       expect(JSON.parse(await call("Publish", { topic: "single", records: [{ value }] }))).toEqual({
         results: [{ partition: 0, offset: String(offset) }],
       });
-      expect(await call("Subscribe", { topics: ["single"], start: `@${offset}`, limit: 1 })).toContain(`"value": "${value}"`);
+      expect(await call("Subscribe", { topics: ["single"], start: `@${offset}`, limit: 1 })).toContain(
+        `"value": "${value}"`,
+      );
     }
   });
 
@@ -89,6 +93,8 @@ describe.skipIf(isMissing)("grpcurl", () => {
     expect(await shell(secureCommands, "data/security")).toMatch(/"results":.*"value": "with a login"/s);
     const wrong = `-H "authorization: Basic ${btoa("admin:guess")}"`;
     for (const login of ["", wrong])
-      await expect(shell(`grpcurl -cacert ca.crt ${login} 127.0.0.1:7070 list`, "data/security")).rejects.toThrow("Unauthenticated");
+      await expect(shell(`grpcurl -cacert ca.crt ${login} 127.0.0.1:7070 list`, "data/security")).rejects.toThrow(
+        "Unauthenticated",
+      );
   });
 });

@@ -18,7 +18,9 @@ beforeAll(async () => {
   cluster = await SecureCluster.start({ nodes: 3, settings: { "gateway.listener": "127.0.0.1:0" } });
   await using varve = await connectAsAdmin();
   await varve.admin.createTopics(["orders", "logins"].map((name) => ({ name, partitions: 3 })));
-  await varve.admin.security.createAcls([{ principal: "User:alice", operation: "write", resourceType: "topic", resourceName: "logins" }]);
+  await varve.admin.security.createAcls([
+    { principal: "User:alice", operation: "write", resourceType: "topic", resourceName: "logins" },
+  ]);
 });
 afterAll(() => cluster[Symbol.asyncDispose]());
 
@@ -28,13 +30,29 @@ function urlOf(nodeId: number): string {
 
 async function curl(...args: readonly string[]): Promise<unknown> {
   return JSON.parse(
-    (await run("curl", ["--silent", "--show-error", "--noproxy", "*", "--cacert", cluster.pki.authority.certFile, ...args])).stdout,
+    (
+      await run("curl", [
+        "--silent",
+        "--show-error",
+        "--noproxy",
+        "*",
+        "--cacert",
+        cluster.pki.authority.certFile,
+        ...args,
+      ])
+    ).stdout,
   );
 }
 
 test("the SDK reads the record that curl sends", async () => {
   const record = '{"key":"c42","value":{"total":19.90}}';
-  const sent = await curl("-u", `${admin.username}:${admin.password}`, `${urlOf(1)}/v1/topics/orders/records`, "-d", record);
+  const sent = await curl(
+    "-u",
+    `${admin.username}:${admin.password}`,
+    `${urlOf(1)}/v1/topics/orders/records`,
+    "-d",
+    record,
+  );
   expect(sent).toMatchObject({ records: [{ offset: 0 }] });
   await using varve = await connectAsAdmin();
   const read = await Array.fromAsync(
@@ -52,7 +70,18 @@ test.skipIf(!hasKcat)("kcat reads it too", async () => {
     `ssl.key.location=${keyFile}`,
   ];
   const settings = ["security.protocol=ssl", ...files].flatMap((setting) => ["-X", setting]);
-  const { stdout } = await run("kcat", ["-b", cluster.kafkaBootstrap[0]!, ...settings, "-C", "-t", "orders", "-e", "-q", "-K", " "]);
+  const { stdout } = await run("kcat", [
+    "-b",
+    cluster.kafkaBootstrap[0]!,
+    ...settings,
+    "-C",
+    "-t",
+    "orders",
+    "-e",
+    "-q",
+    "-K",
+    " ",
+  ]);
   expect(stdout).toBe('c42 {"total":19.90}\n');
 });
 
@@ -71,10 +100,14 @@ test("a JWT and a client certificate reach every leader, with their user's right
       detail: expect.stringContaining("User:alice"),
     });
   }
-  expect(await curl("--oauth2-bearer", await cluster.pki.token("alice", { exp: 1 }), `${urlOf(1)}/v1/topics`)).toMatchObject({
+  expect(
+    await curl("--oauth2-bearer", await cluster.pki.token("alice", { exp: 1 }), `${urlOf(1)}/v1/topics`),
+  ).toMatchObject({
     status: 401,
   });
-  expect(await curl(`${urlOf(1).replace("https", "http")}/v1/topics`)).toMatchObject({ detail: expect.stringContaining("requires TLS") });
+  expect(await curl(`${urlOf(1).replace("https", "http")}/v1/topics`)).toMatchObject({
+    detail: expect.stringContaining("requires TLS"),
+  });
 });
 
 test("only a node can relay a principal, and only to the cluster listener", async () => {
@@ -104,7 +137,14 @@ test("only a node can relay a principal, and only to the cluster listener", asyn
 
 test("a node with open gateway clients exports its metrics and shuts down cleanly", async () => {
   const { httpAddress, child } = cluster.nodes[0]!;
-  const login = ["--noproxy", "*", "--cacert", cluster.pki.authority.certFile, "-u", `${admin.username}:${admin.password}`];
+  const login = [
+    "--noproxy",
+    "*",
+    "--cacert",
+    cluster.pki.authority.certFile,
+    "-u",
+    `${admin.username}:${admin.password}`,
+  ];
   const { stdout } = await run("curl", [...login, `https://${httpAddress}/metrics`]);
   expect(stdout).toContain('varve_http_requests_total{route="POST /v1/topics/:topic/records",status="200"} 1');
   await cluster.stopNode(1);

@@ -40,7 +40,10 @@ beforeAll(async () => {
   secure = started.use(await SecureCluster.start({ settings }));
   const { authority, directory } = secure.pki;
   const tls = { ca: authority.cert };
-  clients = { plain: await plain.connect(), secure: started.use(await connect(secure.bootstrap, { tls, auth: admin })) };
+  clients = {
+    plain: await plain.connect(),
+    secure: started.use(await connect(secure.bootstrap, { tls, auth: admin })),
+  };
   const shippedConfig = readFileSync(new URL("../../../deploy/nginx.conf", import.meta.url), "utf8")
     .replaceAll("127.0.0.1:8080", `127.0.0.1:${gatewayPort}`)
     .replace("listen 443", `listen 127.0.0.1:${shippedPort}`)
@@ -63,9 +66,13 @@ const common = () => ["--silent", "--noproxy", "*", "--cacert", secure.pki.autho
 const asAdmin = ["-u", `${admin.username}:${admin.password}`];
 
 async function curl(...args: readonly string[]) {
-  const { stdout, stderr } = await promisify(execFile)("curl", [...common(), "-w", "%{stderr}%{http_code} %header{location}", ...args], {
-    maxBuffer: 100_000_000,
-  });
+  const { stdout, stderr } = await promisify(execFile)(
+    "curl",
+    [...common(), "-w", "%{stderr}%{http_code} %header{location}", ...args],
+    {
+      maxBuffer: 100_000_000,
+    },
+  );
   const [status, location] = stderr.split(" ");
   return { status: Number(status), location, text: stdout };
 }
@@ -81,7 +88,9 @@ async function download(url: string) {
 
 async function addUser({ admin: { security } }: Varve, user: string, topic: string, host = "*"): Promise<string[]> {
   await security.createUser(user, "first-password");
-  await security.createAcls([{ principal: `User:${user}`, operation: "read", resourceType: "topic", resourceName: topic, host }]);
+  await security.createAcls([
+    { principal: `User:${user}`, operation: "read", resourceType: "topic", resourceName: topic, host },
+  ]);
   return ["-u", `${user}:first-password`];
 }
 
@@ -140,7 +149,9 @@ test("Location, a large body, a long URL and a name with a slash survive the pre
   expect(location).toBe("/varve/v1/topics/large");
   secure.pki.write("large.json", JSON.stringify(Array(14).fill({ value: "x".repeat(500_000) })));
   const records = `${shipped}/v1/topics/large/records`;
-  expect((await curl(...asAdmin, records, "--data-binary", `@${join(secure.pki.directory, "large.json")}`)).status).toBe(200);
+  expect(
+    (await curl(...asAdmin, records, "--data-binary", `@${join(secure.pki.directory, "large.json")}`)).status,
+  ).toBe(200);
   expect((await curl(...asAdmin, `${records}?limit=1&filter=${"%20".repeat(8_000)}`)).status).toBe(200);
   expect(JSON.parse((await curl(...asAdmin, `${shipped}/v1/groups/a%2Fb`)).text).code).toBe("GROUP_ID_NOT_FOUND");
   expect(await curl(shipped)).toMatchObject({ status: 308, location: `${shipped}/` });
@@ -151,9 +162,17 @@ test("ACLs and the audit log see each client's address, also on a reused connect
   const login = await addUser(clients.secure, "dana", "office", "127.0.0.2");
   const readFrom = async (address: string, ...args: readonly string[]) =>
     (await curl(...login, "--interface", address, ...args, `${shipped}/v1/topics/office/records`)).status;
-  expect([await readFrom("127.0.0.2"), await readFrom("127.0.0.3"), await readFrom("127.0.0.2")]).toEqual([200, 403, 200]);
+  expect([await readFrom("127.0.0.2"), await readFrom("127.0.0.3"), await readFrom("127.0.0.2")]).toEqual([
+    200, 403, 200,
+  ]);
   expect(await readFrom("127.0.0.3", "-H", "x-forwarded-for: 127.0.0.2")).toBe(403);
-  const direct = ["--interface", "127.0.0.3", "-H", "x-forwarded-for: 127.0.0.2", `${secureUrl}/v1/topics/office/records`];
+  const direct = [
+    "--interface",
+    "127.0.0.3",
+    "-H",
+    "x-forwarded-for: 127.0.0.2",
+    `${secureUrl}/v1/topics/office/records`,
+  ];
   expect((await curl(...login, ...direct)).status).toBe(403);
   await expect.poll(() => secure.nodes[0]!.log, { timeout: 30_000 }).toMatch(/dana.*127\.0\.0\.3/);
 });
@@ -164,7 +183,9 @@ test("one client's wrong passwords do not lock the user out elsewhere", async ()
   // The URL pattern makes 40 requests.
   const failing = await curl("-u", "carol:wrong", "--interface", "127.0.0.4", `${session}?[1-40]`);
   expect(failing.text).toContain("too many failed logins from 127.0.0.4");
-  expect((await curl(...login, "--interface", "127.0.0.5", `${session}?[1-5]`)).text.match(/"user":"carol"/g)).toHaveLength(5);
+  expect(
+    (await curl(...login, "--interface", "127.0.0.5", `${session}?[1-5]`)).text.match(/"user":"carol"/g),
+  ).toHaveLength(5);
 });
 
 test.for([
@@ -182,11 +203,16 @@ test.for([
 test("a proxy's client certificate is not a login for its clients", async () => {
   const { certFile, keyFile } = await secure.pki.client("proxy");
   const request = ["--cert", certFile, "--key", keyFile, `${secureUrl}/v1/session`];
-  expect([(await curl(...request)).status, (await curl("-H", "x-forwarded-for: 127.0.0.2", ...request)).status]).toEqual([200, 401]);
+  expect([
+    (await curl(...request)).status,
+    (await curl("-H", "x-forwarded-for: 127.0.0.2", ...request)).status,
+  ]).toEqual([200, 401]);
 });
 
 test("a page of another site opens both kinds of stream with a ticket", async () => {
-  const site = createServer((_, response) => response.setHeader("content-type", "text/html").end("<title>Shop</title>"));
+  const site = createServer((_, response) =>
+    response.setHeader("content-type", "text/html").end("<title>Shop</title>"),
+  );
   await once(site.listen(sitePort, "127.0.0.1"), "listening");
   onTestFinished(() => void site.close().closeAllConnections());
   await clients.secure.admin.createTopic({ name: "prices", partitions: 1 });
@@ -201,14 +227,21 @@ test("a page of another site opens both kinds of stream with a ticket", async ()
       const { ticket } = await (await fetch(`${url}/v1/session/tickets`, { method: "POST", headers })).json();
       const events = new EventSource(`${url}/v1/stream?topic=prices&from=start&ticket=${ticket}`);
       const socket = new WebSocket(`${url!.replace("http", "ws")}/v1/socket?ticket=${ticket}`);
-      socket.onopen = () => socket.send(JSON.stringify({ type: "produce", id: 1, topic: "prices", records: [{ value: "21" }] }));
+      socket.onopen = () =>
+        socket.send(JSON.stringify({ type: "produce", id: 1, topic: "prices", records: [{ value: "21" }] }));
       const first = (source: EventSource | WebSocket) =>
-        new Promise((resolve, reject) => Object.assign(source, { onmessage: ({ data }) => resolve(JSON.parse(data)), onerror: reject }));
+        new Promise((resolve, reject) =>
+          Object.assign(source, { onmessage: ({ data }) => resolve(JSON.parse(data)), onerror: reject }),
+        );
       const [event, message] = await Promise.all([first(events), first(socket)]);
       const csv = await fetch(`${url}/v1/topics/prices/records?format=csv`, { headers });
       return { event, message, disposition: csv.headers.get("content-disposition") };
     },
     [shipped, asAdmin[1]],
   );
-  expect(seen).toMatchObject({ event: { value: "19.90" }, message: { type: "ack" }, disposition: 'attachment; filename="prices.csv"' });
+  expect(seen).toMatchObject({
+    event: { value: "19.90" },
+    message: { type: "ack" },
+    disposition: 'attachment; filename="prices.csv"',
+  });
 });

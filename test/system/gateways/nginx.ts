@@ -18,13 +18,19 @@ export async function freePorts(count: number): Promise<number[]> {
 
 /** @param http the contents of the `http` block. Everything else has nginx's defaults. */
 export async function startNginx(http: string): Promise<AsyncDisposable> {
-  const program = [...(process.env.PATH ?? "").split(delimiter), "/usr/sbin"].map((path) => join(path, "nginx")).find(existsSync);
+  const program = [...(process.env.PATH ?? "").split(delimiter), "/usr/sbin"]
+    .map((path) => join(path, "nginx"))
+    .find(existsSync);
   if (program === undefined) throw new Error("this test needs nginx; on Debian, install the package nginx");
   const directory = mkdtempSync(join(tmpdir(), "varve-nginx-"));
-  const paths = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((name) => `${name}_temp_path ${name};`).join(" ");
+  const paths = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
+    .map((name) => `${name}_temp_path ${name};`)
+    .join(" ");
   const main = "daemon off; master_process off; pid nginx.pid; error_log stderr; events {}";
   writeFileSync(join(directory, "nginx.conf"), `${main}\nhttp { access_log off; ${paths}\n${http}\n}\n`);
-  const child = spawn(program, ["-p", directory, "-c", "nginx.conf", "-e", "stderr"], { stdio: ["ignore", "ignore", "pipe"] });
+  const child = spawn(program, ["-p", directory, "-c", "nginx.conf", "-e", "stderr"], {
+    stdio: ["ignore", "ignore", "pipe"],
+  });
   const closed = once(child, "close");
   let log = "";
   child.stderr.on("data", (text) => {

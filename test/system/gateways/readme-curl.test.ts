@@ -7,7 +7,9 @@ import { startCluster } from "@varve/testing";
 import { expect, test } from "vitest";
 
 test("the README's curl example stores a record and reads it back", async () => {
-  const [, script] = /```sh\n(curl [^`]+)```/.exec(readFileSync(new URL("../../../README.md", import.meta.url), "utf8"))!;
+  const [, script] = /```sh\n(curl [^`]+)```/.exec(
+    readFileSync(new URL("../../../README.md", import.meta.url), "utf8"),
+  )!;
   await using cluster = await startCluster({ brokers: 3, http: true });
   const commands = script!.replaceAll("localhost:8080", new URL(cluster.httpUrls[0]!).host);
   const { stdout } = await promisify(execFile)("sh", ["-ec", commands], { env: { ...process.env, no_proxy: "*" } });

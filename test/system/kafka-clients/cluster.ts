@@ -157,7 +157,8 @@ export class Cluster {
 export function logOnFailure(name: string, subprocess: Subprocess): void {
   const start = subprocess.stderr.length;
   onTestFailed(() => {
-    if (subprocess.stderr.length > start) console.error(`log of ${name}:\n${subprocess.stderr.slice(start).slice(-8000)}`);
+    if (subprocess.stderr.length > start)
+      console.error(`log of ${name}:\n${subprocess.stderr.slice(start).slice(-8000)}`);
   });
 }
 

@@ -12,7 +12,12 @@ import { varve as program } from "../../support/processes/server-process.ts";
 import { freeAddresses, VersionedNode } from "../../support/processes/versioned-node.ts";
 
 const { CompressionCodecs, CompressionTypes } = kafkajs;
-const types = { gzip: CompressionTypes.GZIP, snappy: CompressionTypes.Snappy, lz4: CompressionTypes.LZ4, zstd: CompressionTypes.ZSTD };
+const types = {
+  gzip: CompressionTypes.GZIP,
+  snappy: CompressionTypes.Snappy,
+  lz4: CompressionTypes.LZ4,
+  zstd: CompressionTypes.ZSTD,
+};
 for (const codec of ["snappy", "lz4", "zstd"] as const) {
   CompressionCodecs[types[codec]] = () => ({
     compress: async ({ buffer }: { buffer: Buffer }) => Buffer.from(nodeCompression.compress(codec, buffer)),
@@ -21,7 +26,12 @@ for (const codec of ["snappy", "lz4", "zstd"] as const) {
 }
 
 const patiently = { timeout: 60_000 };
-const compacted = { "cleanup.policy": "compact", "segment.ms": 200, "delete.retention.ms": 100, "max.compaction.lag.ms": 500 };
+const compacted = {
+  "cleanup.policy": "compact",
+  "segment.ms": 200,
+  "delete.retention.ms": 100,
+  "max.compaction.lag.ms": 500,
+};
 const html = Array.from({ length: 1_000 }, (_, line) => `<p>Line ${line} of it</p>`).join("");
 const mails = Array.from({ length: 100 }, (_, index) => `user${index}@example.com ${html}`);
 const zeros = "\0".repeat(2_000_000);
@@ -37,7 +47,11 @@ beforeAll(async () => {
   const addresses = (await freeAddresses(3)) as [string, string, string];
   [address, httpAddress] = addresses;
   node = new VersionedNode({ "data-dir": join(directory, "data"), listener: address });
-  await node.start(program, { "gateway-listener": httpAddress, "kafka-listener": addresses[2], "log-cleaner-backoff-ms": "200" });
+  await node.start(program, {
+    "gateway-listener": httpAddress,
+    "kafka-listener": addresses[2],
+    "log-cleaner-backoff-ms": "200",
+  });
   varve = await connect(address);
   kafka = new kafkajs.Kafka({ brokers: [addresses[2]], logLevel: kafkajs.logLevel.NOTHING });
   producer = kafka.producer({ createPartitioner: kafkajs.Partitioners.DefaultPartitioner });
@@ -52,12 +66,15 @@ afterAll(async () => {
 });
 
 async function run(...args: string[]): Promise<string> {
-  const { code, out, err } = await runCommand(args, { environment: { VARVE_BOOTSTRAP: address, XDG_STATE_HOME: directory } });
+  const { code, out, err } = await runCommand(args, {
+    environment: { VARVE_BOOTSTRAP: address, XDG_STATE_HOME: directory },
+  });
   expect(code, err).toBe(0);
   return out;
 }
 
-const read = (topic: string) => Array.fromAsync(varve.consume(topic, { from: "earliest", until: "end" }), (record) => record.text());
+const read = (topic: string) =>
+  Array.fromAsync(varve.consume(topic, { from: "earliest", until: "end" }), (record) => record.text());
 
 async function readOverHttp(topic: string): Promise<string[]> {
   const values: string[] = [];
@@ -69,48 +86,64 @@ async function readOverHttp(topic: string): Promise<string[]> {
   }
 }
 
-test.each(["zstd", "gzip", "snappy", "lz4"] as const)("similar mails and a value of zeros in %s reach every reader", async (codec) => {
-  const topic = `jobs-${codec}`;
-  const { topicId } = await varve.admin.createTopic({ name: topic, partitions: 1 });
-  const timestamp = Date.now();
-  const send = (values: readonly string[], firstMs: number) =>
-    producer.send({ topic, compression: types[codec], messages: values.map((value, at) => ({ value, timestamp: `${firstMs + at}` })) });
-  await send(mails, timestamp);
-  await send([zeros], timestamp + 100);
-  const expected = [...mails, zeros];
-  const expectAll = (reader: string, values: readonly string[]) =>
-    expect({ reader, same: values.map((value, at) => value === expected[at]) }).toEqual({ reader, same: expected.map(() => true) });
+test.each(["zstd", "gzip", "snappy", "lz4"] as const)(
+  "similar mails and a value of zeros in %s reach every reader",
+  async (codec) => {
+    const topic = `jobs-${codec}`;
+    const { topicId } = await varve.admin.createTopic({ name: topic, partitions: 1 });
+    const timestamp = Date.now();
+    const send = (values: readonly string[], firstMs: number) =>
+      producer.send({
+        topic,
+        compression: types[codec],
+        messages: values.map((value, at) => ({ value, timestamp: `${firstMs + at}` })),
+      });
+    await send(mails, timestamp);
+    await send([zeros], timestamp + 100);
+    const expected = [...mails, zeros];
+    const expectAll = (reader: string, values: readonly string[]) =>
+      expect({ reader, same: values.map((value, at) => value === expected[at]) }).toEqual({
+        reader,
+        same: expected.map(() => true),
+      });
 
-  expectAll("SDK", await read(topic));
-  expectAll("HTTP", await readOverHttp(topic));
-  expectAll("CLI", (await run("consume", topic, "--from", "start", "--format", "text")).split("\n").slice(0, -1));
-  const jobs: string[] = [];
-  const working = varve.work(topic, { group: topic }, (job) => {
-    jobs[job.offset] = job.text();
-  });
-  await expect.poll(() => Object.keys(jobs).length, patiently).toBe(expected.length);
-  working.close();
-  await working;
-  expectAll("queue", jobs);
-  await varve.admin.createTopic({ name: `${topic}.copy`, partitions: 1 });
-  await run("replay", "run", topic, "--to-topic", `${topic}.copy`, "--yes");
-  expectAll("replay", await read(`${topic}.copy`));
-  expect(await varve.admin.listOffsets(topic, { timestamp: timestamp + 70 })).toMatchObject([{ offset: 70 }]);
+    expectAll("SDK", await read(topic));
+    expectAll("HTTP", await readOverHttp(topic));
+    expectAll("CLI", (await run("consume", topic, "--from", "start", "--format", "text")).split("\n").slice(0, -1));
+    const jobs: string[] = [];
+    const working = varve.work(topic, { group: topic }, (job) => {
+      jobs[job.offset] = job.text();
+    });
+    await expect.poll(() => Object.keys(jobs).length, patiently).toBe(expected.length);
+    working.close();
+    await working;
+    expectAll("queue", jobs);
+    await varve.admin.createTopic({ name: `${topic}.copy`, partitions: 1 });
+    await run("replay", "run", topic, "--to-topic", `${topic}.copy`, "--yes");
+    expectAll("replay", await read(`${topic}.copy`));
+    expect(await varve.admin.listOffsets(topic, { timestamp: timestamp + 70 })).toMatchObject([{ offset: 70 }]);
 
-  const paths = readdirSync(directory, { recursive: true, encoding: "utf8" });
-  const log = join(directory, paths.find((path) => path.endsWith(`${topicId}-0`))!);
-  await run("log", "verify", log);
-  const batches = jsonLines(await run("log", "dump", log, "--records", "--format", "json")) as { records: { value: string }[] }[];
-  expectAll(
-    "dump",
-    batches.flatMap(({ records }) => records.map(({ value }) => value)),
-  );
-});
+    const paths = readdirSync(directory, { recursive: true, encoding: "utf8" });
+    const log = join(directory, paths.find((path) => path.endsWith(`${topicId}-0`))!);
+    await run("log", "verify", log);
+    const batches = jsonLines(await run("log", "dump", log, "--records", "--format", "json")) as {
+      records: { value: string }[];
+    }[];
+    expectAll(
+      "dump",
+      batches.flatMap(({ records }) => records.map(({ value }) => value)),
+    );
+  },
+);
 
 test.each(["zstd", "gzip"] as const)("a compacted topic accepts and compacts them in %s", async (codec) => {
   const topic = `compacted-${codec}`;
   await varve.admin.createTopic({ name: topic, partitions: 1, config: compacted });
-  await producer.send({ topic, compression: types[codec], messages: mails.map((value, at) => ({ key: `${at % 80}`, value })) });
+  await producer.send({
+    topic,
+    compression: types[codec],
+    messages: mails.map((value, at) => ({ key: `${at % 80}`, value })),
+  });
   await producer.send({ topic, compression: types[codec], messages: [{ key: "20", value: zeros }] });
   await expect.poll(async () => (await read(topic)).length, patiently).toBe(80);
   expect((await read(topic)).join() === [...mails.slice(21), zeros].join()).toBe(true);
@@ -118,7 +151,11 @@ test.each(["zstd", "gzip"] as const)("a compacted topic accepts and compacts the
 
 test("a batch that decompresses to more than 64 MiB is rejected", async () => {
   await varve.admin.createTopic({ name: "huge", partitions: 1 });
-  const sent = producer.send({ topic: "huge", compression: types.zstd, messages: [{ value: Buffer.alloc(67_108_864) }] });
+  const sent = producer.send({
+    topic: "huge",
+    compression: types.zstd,
+    messages: [{ value: Buffer.alloc(67_108_864) }],
+  });
   await expect(sent).rejects.toMatchObject({ type: "MESSAGE_TOO_LARGE" });
   expect(await read("huge")).toEqual([]);
 });

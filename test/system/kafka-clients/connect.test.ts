@@ -27,7 +27,11 @@ describeWithCluster({ name: "Kafka Connect", skipReason: whyNoKafka() }, (cluste
   }
 
   async function rest(workerId: number, path: string, body?: object) {
-    const request = body && { method: "PUT", headers: { "content-type": "application/json" }, body: JSON.stringify(body) };
+    const request = body && {
+      method: "PUT",
+      headers: { "content-type": "application/json" },
+      body: JSON.stringify(body),
+    };
     const response = await fetch(`http://${cluster.address("spare", workerId)}/${path}`, request);
     const text = await response.text();
     expect(response.ok, text).toBe(true);
@@ -52,14 +56,20 @@ describeWithCluster({ name: "Kafka Connect", skipReason: whyNoKafka() }, (cluste
       await eventually(async () => {
         expect(readFileSync(output, "utf8")).toBe(readFileSync(input, "utf8"));
         expect(await cluster.committed("connect-sink")).toEqual([lines.length]);
-        expect(valuesOf(await sdkRead(cluster, "connect-offsets"))).toContain(`{"position":${readFileSync(input).length}}`);
+        expect(valuesOf(await sdkRead(cluster, "connect-offsets"))).toContain(
+          `{"position":${readFileSync(input).length}}`,
+        );
       });
     }
 
     const first = await startWorker(1);
     // Connect responds with 409 during a rebalance.
-    await eventually(() => rest(1, "connectors/source/config", { "connector.class": "FileStreamSource", file: input, topic }));
-    await eventually(() => rest(1, "connectors/sink/config", { "connector.class": "FileStreamSink", file: output, topics: topic }));
+    await eventually(() =>
+      rest(1, "connectors/source/config", { "connector.class": "FileStreamSource", file: input, topic }),
+    );
+    await eventually(() =>
+      rest(1, "connectors/sink/config", { "connector.class": "FileStreamSink", file: output, topics: topic }),
+    );
     await copy("one worker");
 
     await startWorker(2);

@@ -14,7 +14,9 @@ function guideBlock(name: string): string {
 }
 
 export function guideProperties(name: string): Properties {
-  return Object.fromEntries(Array.from(guideBlock(name).matchAll(/^([^#=\n]+)=(.*)$/gm), ([, key, value]) => [key, value]));
+  return Object.fromEntries(
+    Array.from(guideBlock(name).matchAll(/^([^#=\n]+)=(.*)$/gm), ([, key, value]) => [key, value]),
+  );
 }
 
 /** Writes the code block, followed by `overrides`, and returns the file's path. */

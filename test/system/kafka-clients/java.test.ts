@@ -34,7 +34,9 @@ const mainClasses: Record<string, string> = {
 };
 
 describeWithCluster({ name: "Java", skipReason: whyNoKafka() }, (cluster) => {
-  const driver = remoteDriver("java", () => startJava(join(import.meta.dirname, "drivers/Driver.java"), [cluster.bootstrap]));
+  const driver = remoteDriver("java", () =>
+    startJava(join(import.meta.dirname, "drivers/Driver.java"), [cluster.bootstrap]),
+  );
 
   /** Returns the tool's output with single spaces between columns. */
   async function tool(commandLine: string, input = ""): Promise<string> {
@@ -55,11 +57,16 @@ describeWithCluster({ name: "Java", skipReason: whyNoKafka() }, (cluster) => {
   }
 
   test("kafka-topics creates, grows, describes and deletes a topic", async () => {
-    expect(await tool("topics --create --topic orders --partitions 2 --config retention.ms=60000")).toContain("Created topic orders");
+    expect(await tool("topics --create --topic orders --partitions 2 --config retention.ms=60000")).toContain(
+      "Created topic orders",
+    );
     await expect(tool("topics --create --topic orders")).rejects.toThrow("exists");
     await cluster.untilReplicated("orders");
     await tool("topics --alter --topic orders --partitions 3");
-    await untilPrinted("topics --describe --topic orders", /PartitionCount: 3 ReplicationFactor: 3 Configs: \S*retention.ms=60000/);
+    await untilPrinted(
+      "topics --describe --topic orders",
+      /PartitionCount: 3 ReplicationFactor: 3 Configs: \S*retention.ms=60000/,
+    );
     await tool("topics --delete --topic orders");
     await eventually(async () => expect((await tool("topics --list --exclude-internal")).trim()).toBe(""));
   });
@@ -73,29 +80,43 @@ describeWithCluster({ name: "Java", skipReason: whyNoKafka() }, (cluster) => {
     expect(await tool("configs --broker 2 --describe --all")).toContain("node.id=2");
   });
 
-  test.for(["classic", "consumer"])("kafka-console-consumer prints what kafka-console-producer wrote (%s)", async (protocol) => {
-    const topic = await cluster.createTopic();
-    await tool(`console-producer --topic ${topic} --reader-property parse.key=true`, "c1\tcafé\nc2\ttea\n");
-    const flags = `--from-beginning --max-messages 2 --formatter-property print.key=true --command-property group.protocol=${protocol}`;
-    expect(await tool(`console-consumer --topic ${topic} --timeout-ms 90000 ${flags}`)).toContain("c1 café\nc2 tea\n");
-  });
+  test.for(["classic", "consumer"])(
+    "kafka-console-consumer prints what kafka-console-producer wrote (%s)",
+    async (protocol) => {
+      const topic = await cluster.createTopic();
+      await tool(`console-producer --topic ${topic} --reader-property parse.key=true`, "c1\tcafé\nc2\ttea\n");
+      const flags = `--from-beginning --max-messages 2 --formatter-property print.key=true --command-property group.protocol=${protocol}`;
+      expect(await tool(`console-consumer --topic ${topic} --timeout-ms 90000 ${flags}`)).toContain(
+        "c1 café\nc2 tea\n",
+      );
+    },
+  );
 
-  test.for(["eager", "consumer"] as const)("kafka-consumer-groups describes, resets and deletes a group (%s)", async (protocol) => {
-    const [topic, group] = [await cluster.createTopic(), `billing-${protocol}`];
-    const groups = `consumer-groups --timeout 60000 --group ${group}`;
-    await sdkWrite(cluster, topic, numbered(0, 5));
-    const member = await driver.join(topic, group, protocol);
-    await untilPrinted(`${groups} --describe`, new RegExp(`${group} ${topic} 0 5 5 0 \\S+ /127.0.0.1 consumer-${group}`));
-    await untilPrinted("consumer-groups --list --state --type", `${group} ${protocol === "eager" ? "Classic" : "Consumer"} Stable`);
-    await member.close();
-    await cluster.untilEmpty(group);
+  test.for(["eager", "consumer"] as const)(
+    "kafka-consumer-groups describes, resets and deletes a group (%s)",
+    async (protocol) => {
+      const [topic, group] = [await cluster.createTopic(), `billing-${protocol}`];
+      const groups = `consumer-groups --timeout 60000 --group ${group}`;
+      await sdkWrite(cluster, topic, numbered(0, 5));
+      const member = await driver.join(topic, group, protocol);
+      await untilPrinted(
+        `${groups} --describe`,
+        new RegExp(`${group} ${topic} 0 5 5 0 \\S+ /127.0.0.1 consumer-${group}`),
+      );
+      await untilPrinted(
+        "consumer-groups --list --state --type",
+        `${group} ${protocol === "eager" ? "Classic" : "Consumer"} Stable`,
+      );
+      await member.close();
+      await cluster.untilEmpty(group);
 
-    await tool(`${groups} --reset-offsets --topic ${topic} --shift-by -3 --execute`);
-    expect(await cluster.committed(group)).toEqual([2]);
-    await tool(`${groups} --delete-offsets --topic ${topic}`);
-    expect(await cluster.committed(group)).toEqual([]);
-    expect(await tool(`${groups} --delete`)).toContain("was successful");
-  });
+      await tool(`${groups} --reset-offsets --topic ${topic} --shift-by -3 --execute`);
+      expect(await cluster.committed(group)).toEqual([2]);
+      await tool(`${groups} --delete-offsets --topic ${topic}`);
+      expect(await cluster.committed(group)).toEqual([]);
+      expect(await tool(`${groups} --delete`)).toContain("was successful");
+    },
+  );
 
   test("kafka-delete-records moves the start that kafka-get-offsets reports", async () => {
     const topic = await cluster.createTopic();
@@ -136,7 +157,9 @@ describeWithCluster({ name: "Java", skipReason: whyNoKafka() }, (cluster) => {
     expect(await tool("transactions list")).toMatch(/^inspected [123] \d+ Ongoing/m);
     const describe = "transactions describe --transactional-id inspected";
     expect(await tool(describe)).toMatch(new RegExp(`inspected \\d+ 0 Ongoing 60000 \\d+ \\d+ ${topic}-0`));
-    expect(await tool(`transactions describe-producers --topic ${topic} --partition 0`)).toMatch(/^\d+ 0 -1 4 \d+ 0\b/m);
+    expect(await tool(`transactions describe-producers --topic ${topic} --partition 0`)).toMatch(
+      /^\d+ 0 -1 4 \d+ 0\b/m,
+    );
     await producer.commit();
     await untilPrinted(describe, /inspected \d+ 1 CompleteCommit/);
     await producer.close();
@@ -144,7 +167,9 @@ describeWithCluster({ name: "Java", skipReason: whyNoKafka() }, (cluster) => {
 
   test("the perf tools write and read 5,000 records", async () => {
     const records = `--topic ${await cluster.createTopic(3)} --num-records 5000`;
-    expect(await tool(`producer-perf-test ${records} --record-size 1000 --throughput -1`)).toContain("5000 records sent");
+    expect(await tool(`producer-perf-test ${records} --record-size 1000 --throughput -1`)).toContain(
+      "5000 records sent",
+    );
     expect(await tool(`consumer-perf-test ${records} --timeout 90000`)).toContain(", 5000, ");
   });
 

@@ -30,7 +30,10 @@ describeWithCluster({ name: "kafkajs" }, (cluster) => {
     });
     await eventually(async () => {
       expect((await admin.fetchTopicMetadata({ topics: [topic] })).topics[0]!.partitions).toHaveLength(3);
-      const configs = await admin.describeConfigs({ includeSynonyms: true, resources: [{ ...resource, configNames: ["segment.ms"] }] });
+      const configs = await admin.describeConfigs({
+        includeSynonyms: true,
+        resources: [{ ...resource, configNames: ["segment.ms"] }],
+      });
       expect(configs.resources[0]!.configEntries).toMatchObject([{ configValue: "60000", isDefault: false }]);
     });
 
@@ -43,9 +46,13 @@ describeWithCluster({ name: "kafkajs" }, (cluster) => {
     const [topic, groupId] = [await cluster.createTopic(), "billing"];
     const member = await driver.join(topic, groupId, "eager");
     await sdkWrite(cluster, topic, numbered(0, 5));
-    await eventually(async () => expect(await admin.fetchOffsets({ groupId })).toMatchObject([{ topic, partitions: [{ offset: "5" }] }]));
+    await eventually(async () =>
+      expect(await admin.fetchOffsets({ groupId })).toMatchObject([{ topic, partitions: [{ offset: "5" }] }]),
+    );
     expect((await admin.listGroups()).groups).toEqual([{ groupId, protocolType: "consumer" }]);
-    expect((await admin.describeGroups([groupId])).groups).toMatchObject([{ state: "Stable", members: [{ clientId: "kafkajs" }] }]);
+    expect((await admin.describeGroups([groupId])).groups).toMatchObject([
+      { state: "Stable", members: [{ clientId: "kafkajs" }] },
+    ]);
     await member.close();
 
     await admin.setOffsets({ groupId, topic, partitions: [{ partition: 0, offset: "2" }] });

@@ -15,7 +15,11 @@ describeWithCluster({ name: "kcat", skipReason }, (cluster) => {
     const { brokers, topics } = JSON.parse(await kcat(cluster, ["-L", "-J", "-t", topic]).output());
     expect(new Set(brokers)).toEqual(new Set(cluster.brokers.map((name, index) => ({ id: index + 1, name }))));
     const { partitions } = await cluster.sdk.admin.describeTopic(topic);
-    const expected = partitions.map(({ partition, leader, replicas }) => ({ partition, leader, replicas: replicas.map((id) => ({ id })) }));
+    const expected = partitions.map(({ partition, leader, replicas }) => ({
+      partition,
+      leader,
+      replicas: replicas.map((id) => ({ id })),
+    }));
     expect(topics).toMatchObject([{ topic, partitions: expected }]);
   });
 

@@ -38,7 +38,11 @@ describeWithCluster({ name: "MirrorMaker 2", skipReason: whyNoKafka() }, (cluste
     const brokers = [await startSource()];
     const [source, target] = [kafkajsDriver({ brokers }), kafkajsDriver(cluster)];
     const admin = await kafkajsAdmin(brokers);
-    await admin.createTopics({ topics: [{ topic, numPartitions: 2, configEntries: [retention] }], waitForLeaders: false, timeout: 60_000 });
+    await admin.createTopics({
+      topics: [{ topic, numPartitions: 2, configEntries: [retention] }],
+      waitForLeaders: false,
+      timeout: 60_000,
+    });
     await eventually(() => admin.fetchTopicOffsets(topic));
     const consumer = await source.join(topic, group, "eager");
     const untilConsumed = (offset: number) =>
@@ -67,7 +71,10 @@ describeWithCluster({ name: "MirrorMaker 2", skipReason: whyNoKafka() }, (cluste
     expect((await cluster.sdk.admin.describeTopic(topic)).partitions).toHaveLength(2);
 
     const configEntries = [{ ...retention, value: "172800000" }];
-    await admin.alterConfigs({ validateOnly: false, resources: [{ type: kafkajs.ConfigResourceTypes.TOPIC, name: topic, configEntries }] });
+    await admin.alterConfigs({
+      validateOnly: false,
+      resources: [{ type: kafkajs.ConfigResourceTypes.TOPIC, name: topic, configEntries }],
+    });
     await untilConfigured(retention.name, "172800000");
 
     await produce(source, topic, numbered(20, 25));

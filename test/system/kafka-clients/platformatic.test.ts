@@ -19,7 +19,9 @@ describeWithCluster({ name: "@platformatic/kafka" }, (cluster) => {
   test("admin creates, grows, configures, truncates and deletes a topic", async () => {
     const admin = createAdmin();
     const name = "orders";
-    expect(await admin.createTopics({ topics: [name], partitions: 2, replicas: 3 })).toMatchObject([{ name, partitions: 2, replicas: 3 }]);
+    expect(await admin.createTopics({ topics: [name], partitions: 2, replicas: 3 })).toMatchObject([
+      { name, partitions: 2, replicas: 3 },
+    ]);
 
     await sdkWrite(cluster, name, numbered(0, 5));
     const deleted = await admin.deleteRecords({ topics: [{ name, partitions: [{ partition: 0, offset: 3n }] }] });
@@ -49,7 +51,10 @@ describeWithCluster({ name: "@platformatic/kafka" }, (cluster) => {
     await member.close();
     await cluster.untilEmpty(groupId);
 
-    await admin.alterConsumerGroupOffsets({ groupId, topics: [{ name, partitionOffsets: [{ partition: 0, offset: 2n }] }] });
+    await admin.alterConsumerGroupOffsets({
+      groupId,
+      topics: [{ name, partitionOffsets: [{ partition: 0, offset: 2n }] }],
+    });
     const offsets = await admin.listConsumerGroupOffsets({ groups: [groupId] });
     expect(offsets).toMatchObject([{ topics: [{ name, partitions: [{ committedOffset: 2n }] }] }]);
     await admin.deleteGroups({ groups: [groupId] });

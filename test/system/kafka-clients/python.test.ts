@@ -39,21 +39,24 @@ describeWithCluster({ name: "confluent-kafka", skipReason }, (cluster) => {
     await eventually(() => expect(call("count_replicas", { topic })).rejects.toThrow("UNKNOWN_TOPIC_OR_PART"));
   });
 
-  test.for(["eager", "consumer"] as const)("admin lists, describes, seeks and deletes a group (%s)", async (protocol) => {
-    const [topic, group] = [await cluster.createTopic(), `billing-${protocol}`];
-    const member = await driver.join(topic, group, protocol);
-    const expected = { type: protocol === "eager" ? "CLASSIC" : "CONSUMER", state: "STABLE", assignments: [[0]] };
-    await eventually(async () => expect(await call("describe_group", { group })).toEqual(expected));
-    expect(await call("list_groups", {})).toContain(group);
-    await expect(call("delete_group", { group })).rejects.toThrow("NON_EMPTY_GROUP");
-    await member.close();
-    await cluster.untilEmpty(group);
+  test.for(["eager", "consumer"] as const)(
+    "admin lists, describes, seeks and deletes a group (%s)",
+    async (protocol) => {
+      const [topic, group] = [await cluster.createTopic(), `billing-${protocol}`];
+      const member = await driver.join(topic, group, protocol);
+      const expected = { type: protocol === "eager" ? "CLASSIC" : "CONSUMER", state: "STABLE", assignments: [[0]] };
+      await eventually(async () => expect(await call("describe_group", { group })).toEqual(expected));
+      expect(await call("list_groups", {})).toContain(group);
+      await expect(call("delete_group", { group })).rejects.toThrow("NON_EMPTY_GROUP");
+      await member.close();
+      await cluster.untilEmpty(group);
 
-    await call("set_offset", { group, topic, offset: 2 });
-    expect(await cluster.committed(group)).toEqual([2]);
-    await call("delete_group", { group });
-    expect(await call("list_groups", {})).not.toContain(group);
-  });
+      await call("set_offset", { group, topic, offset: 2 });
+      expect(await cluster.committed(group)).toEqual([2]);
+      await call("delete_group", { group });
+      expect(await call("list_groups", {})).not.toContain(group);
+    },
+  );
 
   testTransactions(cluster, driver);
   testScenarios(cluster, driver);

@@ -1,7 +1,15 @@
 // Sample records, and writing and reading them through the SDK or a driver.
 
 import type { Cluster } from "./cluster.ts";
-import { type Codec, type Driver, type ProducerOptions, type StoredRecord, type TestRecord, toBytes, toText } from "./drivers/driver.ts";
+import {
+  type Codec,
+  type Driver,
+  type ProducerOptions,
+  type StoredRecord,
+  type TestRecord,
+  toBytes,
+  toText,
+} from "./drivers/driver.ts";
 
 export const baseTimestamp = Date.now() - 3_600_000;
 
@@ -19,10 +27,18 @@ export function numbered(from: number, to: number): TestRecord[] {
 }
 
 const everyByte = String.fromCharCode(...Array(256).keys());
-const edgeCases = [{ key: null }, { value: null }, { key: everyByte, value: everyByte }, { timestamp: baseTimestamp - 5000 }];
+const edgeCases = [
+  { key: null },
+  { value: null },
+  { key: everyByte, value: everyByte },
+  { timestamp: baseTimestamp - 5000 },
+];
 
 /** Starts with a null key, a tombstone, binary data and an out-of-order timestamp. */
-export const varied: readonly TestRecord[] = numbered(0, 20).map((record, index) => ({ ...record, ...edgeCases[index] }));
+export const varied: readonly TestRecord[] = numbered(0, 20).map((record, index) => ({
+  ...record,
+  ...edgeCases[index],
+}));
 
 export function withOffsets(records: readonly TestRecord[]): StoredRecord[] {
   return records.map((record, offset) => ({ ...record, offset }));
@@ -32,7 +48,12 @@ export function valuesOf(records: readonly TestRecord[]): (string | null)[] {
   return records.map(({ value }) => value);
 }
 
-export async function produce(driver: Driver, topic: string, records: readonly TestRecord[], options: ProducerOptions = {}): Promise<void> {
+export async function produce(
+  driver: Driver,
+  topic: string,
+  records: readonly TestRecord[],
+  options: ProducerOptions = {},
+): Promise<void> {
   const producer = await driver.producer(topic, options);
   await producer.send(records);
   await producer.close();
@@ -44,7 +65,12 @@ export async function sdkWrite(
   records: readonly TestRecord[],
   compression: Codec = "none",
 ): Promise<void> {
-  const encoded = records.map((record) => ({ ...record, key: toBytes(record.key), value: toBytes(record.value), partition: 0 }));
+  const encoded = records.map((record) => ({
+    ...record,
+    key: toBytes(record.key),
+    value: toBytes(record.value),
+    partition: 0,
+  }));
   await sdk.send(topic, encoded, { compression });
 }
 

@@ -44,7 +44,10 @@ beforeAll(async () => {
 // It has the same name as the trusted CA, or Java would not present its certificates.
 using foreignPki = await Pki.create();
 const foreign = await foreignPki.client("alice");
-const foreignFiles = { certFile: pki.write("foreign.crt", foreign.cert), keyFile: pki.write("foreign.key", foreign.key) };
+const foreignFiles = {
+  certFile: pki.write("foreign.crt", foreign.cert),
+  keyFile: pki.write("foreign.key", foreign.key),
+};
 const scram: Login = { address, mechanism: "SCRAM-SHA-256", ...alice };
 const bearer: Login = { address, mechanism: "OAUTHBEARER", token: await pki.token("alice") };
 const logins: readonly Login[] = [
@@ -107,7 +110,11 @@ async function remoteRoundTrip(driver: RemoteDriver, name: string, producer: obj
 
 describe.skipIf(spawnSync("kcat", ["-V"]).status !== 0)("kcat", () => {
   function kcat(login: Login, args: readonly string[], input = ""): Promise<string> {
-    const process = new Subprocess("kcat", ["-F", pki.write("kcat.properties", formatProperties(librdkafkaConfig(pki, login))), ...args]);
+    const process = new Subprocess("kcat", [
+      "-F",
+      pki.write("kcat.properties", formatProperties(librdkafkaConfig(pki, login))),
+      ...args,
+    ]);
     onTestFinished(() => process.stop("SIGKILL"));
     process.child.stdin.write(input);
     return process.output();
@@ -132,24 +139,35 @@ describe.skipIf(spawnSync("kcat", ["-V"]).status !== 0)("kcat", () => {
 
 const python = process.env.VARVE_TEST_PYTHON ?? "python3";
 
-describe.skipIf(spawnSync(python, ["-c", "import confluent_kafka"]).status !== 0)("confluent-kafka, since kcat cannot send a JWT", () => {
-  const driver = remoteDriver("librdkafka", () => new Subprocess(python, [join(import.meta.dirname, "drivers/driver.py"), address]));
-  testClient({
-    logins: [bearer],
-    errors: { "a bad token": /the token is not valid/ },
-    roundTrip(login, topic, group) {
-      const config = librdkafkaConfig(pki, login);
-      return remoteRoundTrip(driver, topic, config, { ...config, ...memberConfig("librdkafka", group, "eager") });
-    },
-    async connect(login) {
-      throw new Error(await driver.call("first_error", { config: librdkafkaConfig(pki, login) }));
-    },
-  });
-});
+describe.skipIf(spawnSync(python, ["-c", "import confluent_kafka"]).status !== 0)(
+  "confluent-kafka, since kcat cannot send a JWT",
+  () => {
+    const driver = remoteDriver(
+      "librdkafka",
+      () => new Subprocess(python, [join(import.meta.dirname, "drivers/driver.py"), address]),
+    );
+    testClient({
+      logins: [bearer],
+      errors: { "a bad token": /the token is not valid/ },
+      roundTrip(login, topic, group) {
+        const config = librdkafkaConfig(pki, login);
+        return remoteRoundTrip(driver, topic, config, { ...config, ...memberConfig("librdkafka", group, "eager") });
+      },
+      async connect(login) {
+        throw new Error(await driver.call("first_error", { config: librdkafkaConfig(pki, login) }));
+      },
+    });
+  },
+);
 
 describe("kafkajs", () => {
   const kafka = (login: Login, retries: number) =>
-    new kafkajs.Kafka({ ...kafkajsConfig(pki, login), retry: { retries }, connectionTimeout: 30_000, logLevel: kafkajs.logLevel.NOTHING });
+    new kafkajs.Kafka({
+      ...kafkajsConfig(pki, login),
+      retry: { retries },
+      connectionTimeout: 30_000,
+      logLevel: kafkajs.logLevel.NOTHING,
+    });
 
   testClient({
     logins,
@@ -198,7 +216,11 @@ describe.skipIf(whyNoKafka() !== undefined)("Java", () => {
     const [command, ...args] = commandLine.split(" ");
     const file = pki.write("admin.properties", formatProperties(javaConfig(pki, { ...scram, ...admin })));
     const name = command === "acls" ? "org.apache.kafka.tools.AclCommand" : "kafka.admin.ConfigCommand";
-    return driver.call("tool", { name, argv: ["--bootstrap-server", address, "--command-config", file, ...args], input: "" });
+    return driver.call("tool", {
+      name,
+      argv: ["--bootstrap-server", address, "--command-config", file, ...args],
+      input: "",
+    });
   }
 
   testClient({
@@ -229,7 +251,9 @@ describe.skipIf(whyNoKafka() !== undefined)("Java", () => {
   });
 
   test("a denied write fails instead of being retried", async () => {
-    await expect(send(await openProducer(javaConfig(pki, scram)), "payroll")).rejects.toThrow("TopicAuthorizationException");
+    await expect(send(await openProducer(javaConfig(pki, scram)), "payroll")).rejects.toThrow(
+      "TopicAuthorizationException",
+    );
   });
 
   test("Admin creates, describes and deletes a user, who can log in with the SDK", async () => {

@@ -12,7 +12,11 @@ export interface Known {
   readonly topicIds: string[];
   readonly memberIds: string[];
   /** The latest identities of transactional producers. */
-  readonly producers: { readonly producerId: number; readonly producerEpoch: number; readonly transactionalId: string }[];
+  readonly producers: {
+    readonly producerId: number;
+    readonly producerEpoch: number;
+    readonly transactionalId: string;
+  }[];
 }
 
 export const topics: readonly string[] = ["orders", "payments", "events"];
@@ -31,7 +35,12 @@ const oddStrings = [
   "1",
 ];
 const oddIntegers = [-1, -2, -3, 4, 8, 127, 0x7fff, 2 ** 31 - 1, -(2 ** 31), 2 ** 53, 2 ** 62, -(2 ** 63)];
-const saslMessages = ["n,,n=admin,r=nonce", "n,a=admin,n=ad=2Cmin,r=n,x=y", "c=biws,r=nonce,p=AAAA", "\0admin\0password"];
+const saslMessages = [
+  "n,,n=admin,r=nonce",
+  "n,a=admin,n=ad=2Cmin,r=n,x=y",
+  "c=biws,r=nonce,p=AAAA",
+  "\0admin\0password",
+];
 const served = [...handlers.values()];
 
 /** A request that opens a share session on every partition, so that it holds jobs. */
@@ -43,7 +52,9 @@ export function openingShareFetch(random: Random, known: Known, { groupId, membe
     maxRecords: random.integer(1, 5),
     topics: known.topicIds.map((topicId) => ({ topicId, partitions })),
   };
-  return Buffer.concat(encodeRequest(schemas.ShareFetch, { version: 2, correlationId: 0, clientId: "fuzzer" }, request));
+  return Buffer.concat(
+    encodeRequest(schemas.ShareFetch, { version: 2, correlationId: 0, clientId: "fuzzer" }, request),
+  );
 }
 
 export function mutatedFrame(random: Random, known: Known) {
@@ -51,7 +62,10 @@ export function mutatedFrame(random: Random, known: Known) {
   const version = random.integer(versions.min, versions.max);
   const request = randomValue(random, known, schema.request, "");
   if (known.producers.length > 0 && random.chance(0.5)) actAs(random.pick(known.producers), request, random);
-  const frame = corrupt(random, Buffer.concat(encodeRequest(schema, { version, correlationId: 1, clientId: "fuzzer" }, request)));
+  const frame = corrupt(
+    random,
+    Buffer.concat(encodeRequest(schema, { version, correlationId: 1, clientId: "fuzzer" }, request)),
+  );
   if (frame.length >= 4 && random.chance(0.98)) frame.writeInt32BE(frame.length - 4);
   return { frame: new Uint8Array(frame), request };
 }
@@ -65,13 +79,17 @@ function actAs(producer: Known["producers"][number], request, random: Random): v
     v3AndBelowProducerEpoch: producerEpoch,
   });
   for (const partition of request.topicData?.flatMap(({ partitionData }) => partitionData) ?? []) {
-    partition.records = [randomBatch(random, { id: producerId, epoch: producerEpoch, baseSequence: random.pick([0, 0, 1]) })];
+    partition.records = [
+      randomBatch(random, { id: producerId, epoch: producerEpoch, baseSequence: random.pick([0, 0, 1]) }),
+    ];
   }
 }
 
 function corrupt(random: Random, bytes: Buffer): Buffer {
   const at = random.below(bytes.length);
-  const noise = Buffer.from(Array.from({ length: random.integer(1, 5) }, () => random.pick([0, 0x7f, 0x80, 0xff, random.below(256)])));
+  const noise = Buffer.from(
+    Array.from({ length: random.integer(1, 5) }, () => random.pick([0, 0x7f, 0x80, 0xff, random.below(256)])),
+  );
   switch (random.pick(["flip", "flip", "overwrite", "truncate", "insert", "append", "append"])) {
     case "flip":
       return bytes.fill(bytes[at] ^ (1 << random.below(8)), at, at + 1);
@@ -95,7 +113,12 @@ function randomValue(random: Random, known: Known, type, path: string) {
   if (path.endsWith("saltedPassword") && !isOdd) return new Uint8Array(random.pick([32, 64]));
   if (type === "bytes") return Uint8Array.from({ length: random.below(16) }, () => random.pick([0, 0, 0, 1, 0xff]));
   if (type === "records")
-    return [randomBatch(random, random.chance(0.5) ? undefined : { id: random.below(3), epoch: 0, baseSequence: random.below(3) })];
+    return [
+      randomBatch(
+        random,
+        random.chance(0.5) ? undefined : { id: random.below(3), epoch: 0, baseSequence: random.below(3) },
+      ),
+    ];
   if (typeof type === "string") return random.pick(isOdd ? oddIntegers : likelyIntegers(path));
   const fields = Object.entries(type).map(([name, field]) => {
     const one = () => randomValue(random, known, field.type ?? field.arrayOf ?? field, `${path}.${name}`);
@@ -133,8 +156,13 @@ function likelyIntegers(path: string): readonly number[] {
 /** May be corrupt under a valid checksum. */
 function randomBatch(random: Random, producer): Uint8Array {
   const builder = new BatchBuilder({ bytesTarget: 1024, bytesMax: 4096 }, nodeCompression);
-  for (let left = random.integer(1, 3); left > 0; left -= 1) builder.append(random.below(2 ** 31), "key", "value".repeat(20));
-  const intact = builder.finish({ codec: random.pick(codecs), producer, isTransactional: isTransactionalProducerId(producer?.id ?? -1) });
+  for (let left = random.integer(1, 3); left > 0; left -= 1)
+    builder.append(random.below(2 ** 31), "key", "value".repeat(20));
+  const intact = builder.finish({
+    codec: random.pick(codecs),
+    producer,
+    isTransactional: isTransactionalProducerId(producer?.id ?? -1),
+  });
   if (random.chance(0.5)) return intact;
   const batch = corrupt(random, Buffer.from(intact));
   if (batch.length < intact.length) return batch;

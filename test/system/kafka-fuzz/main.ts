@@ -48,11 +48,15 @@ const tcp = {
   },
 };
 
-/** A flipped bit can validly ask for thousands of partitions, or a quota of one byte. Those requests are only validated. */
+/**
+ * A flipped bit can validly ask for thousands of partitions, or a quota of one byte. Those requests
+ * are only validated.
+ */
 function harmless({ api, security, ...others }) {
   const createTopics = (wanted, validateOnly, signal) =>
     api.createTopics(wanted, validateOnly || wanted.some(({ partitionCount }) => partitionCount > 8), signal);
-  const createPartitions = (name, count, validateOnly, ...rest) => api.createPartitions(name, count, validateOnly || count > 8, ...rest);
+  const createPartitions = (name, count, validateOnly, ...rest) =>
+    api.createPartitions(name, count, validateOnly || count > 8, ...rest);
   const alterQuotas = (changes, _, signal) => security.alterQuotas(changes, true, signal);
   return { ...others, api: { ...api, createTopics, createPartitions }, security: { ...security, alterQuotas } };
 }
@@ -89,7 +93,9 @@ const server = await startServer(
     tcp,
     security: { hashing: nodeHashing, superUserPassword: admin.password },
     loadNetwork: loadGrpcNetwork,
-    kafkaTransport: { serveKafka: (options) => serveKafka({ ...options, endpoints: options.endpoints.map(withHarmlessServices) }) },
+    kafkaTransport: {
+      serveKafka: (options) => serveKafka({ ...options, endpoints: options.endpoints.map(withHarmlessServices) }),
+    },
   },
   { fatal: (reason, error) => logger.error(reason, { error }) },
   new AbortController().signal,
@@ -153,7 +159,10 @@ async function sendOne(): Promise<void> {
   if (response.memberId) known.memberIds = [response.memberId, ...known.memberIds.slice(0, 3)];
   if (response.producerId >= 0 && request.transactionalId) {
     const { producerId, producerEpoch } = response;
-    known.producers = [{ transactionalId: request.transactionalId, producerId, producerEpoch }, ...known.producers.slice(0, 2)];
+    known.producers = [
+      { transactionalId: request.transactionalId, producerId, producerEpoch },
+      ...known.producers.slice(0, 2),
+    ];
   }
   if (schema.name !== "Metadata" || version < 10) return;
   for (const { name, topicId, errorCode } of response.topics) {

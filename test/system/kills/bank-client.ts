@@ -16,9 +16,17 @@ export interface Transfer {
 const [bootstrap, role, outcomesPath] = process.argv.slice(2);
 const timeoutMs = 2_500;
 
-const randomTransfer = (id: string): Transfer => ({ id, from: randomInt(50), to: randomInt(50), amount: randomInt(1, 1_000) });
+const randomTransfer = (id: string): Transfer => ({
+  id,
+  from: randomInt(50),
+  to: randomInt(50),
+  amount: randomInt(1, 1_000),
+});
 
-async function book({ id, from, to, amount }: Transfer, send: (entry: ProducerRecord) => Promise<unknown>): Promise<void> {
+async function book(
+  { id, from, to, amount }: Transfer,
+  send: (entry: ProducerRecord) => Promise<unknown>,
+): Promise<void> {
   await send({ key: `${from}`, value: JSON.stringify({ id, amount: -amount }) });
   // A kill should usually find a transfer half done.
   await delay(2);

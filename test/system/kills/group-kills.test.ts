@@ -18,7 +18,9 @@ const faults = ["kill", "coordinator", "stop", "kill", "both", "stop", "kill", "
 const patiently = { timeout: 180_000, interval: 200 };
 
 function startMember(args: readonly string[]) {
-  const child = spawn(process.execPath, [join(import.meta.dirname, "group-member.ts"), ...args], { stdio: ["pipe", "inherit", "inherit"] });
+  const child = spawn(process.execPath, [join(import.meta.dirname, "group-member.ts"), ...args], {
+    stdio: ["pipe", "inherit", "inherit"],
+  });
   onTestFinished(() => void child.kill("SIGKILL"));
   const exited = once(child, "exit");
   return {
@@ -109,7 +111,8 @@ test.for(["consume", "run"])(
 
     const perFault = records / faults.length;
     for (const [round, fault] of faults.entries()) {
-      const clientIds = async () => (await admin.groups.describe("workers")).members.map(({ settings }) => Number(settings.clientId));
+      const clientIds = async () =>
+        (await admin.groups.describe("workers")).members.map(({ settings }) => Number(settings.clientId));
       await expect.poll(clientIds, patiently).toEqual(expect.arrayContaining(members.map(({ pid }) => pid)));
       await produce(varve, round * perFault, perFault);
       await delay(randomInt(500));

@@ -49,14 +49,19 @@ interface Batch {
   baseOffset: Offset | undefined;
 }
 
-export async function killCycles(cycles: number, random: () => number, progress: (line: string) => void): Promise<KillReport> {
+export async function killCycles(
+  cycles: number,
+  random: () => number,
+  progress: (line: string) => void,
+): Promise<KillReport> {
   const report: KillReport = { cycles: 0, acked: 0, unacked: 0, recovered: 0, lost: 0, duplicated: 0 };
   const server = await startServer();
   try {
     const run = await KillRun.start(server, report);
     for (; report.cycles < cycles; report.cycles += 1) {
       await run.cycle(random);
-      if ((report.cycles + 1) % 20 === 0) progress(`${report.cycles + 1} cycles, ${report.acked} acked, ${report.unacked} unacked`);
+      if ((report.cycles + 1) % 20 === 0)
+        progress(`${report.cycles + 1} cycles, ${report.acked} acked, ${report.unacked} unacked`);
     }
     await run.checkAll();
     return report;
@@ -85,7 +90,12 @@ class KillRun {
 
   static async start(server: ServerProcess, report: KillReport): Promise<KillRun> {
     const run = new KillRun(server, report, await loadGrpcNetwork());
-    const topic = { name: "killed", partitionCount, replicationFactor: 1, config: new Map([["segment.bytes", "1MiB"]]) };
+    const topic = {
+      name: "killed",
+      partitionCount,
+      replicationFactor: 1,
+      config: new Map([["segment.bytes", "1MiB"]]),
+    };
     const [created] = await run.#caller.admin.createTopics([topic], false, neverAborted);
     if (created?.kind !== "ok") throw new Error(`no topic: ${created?.failure.message}`);
     run.#topicId = created.value.topicId;
@@ -117,7 +127,8 @@ class KillRun {
       for await (const { value, offset } of this.#records(partition)) {
         seen.set(value, (seen.get(value) ?? 0) + 1);
         const promised = this.#acked.get(value);
-        if (promised !== undefined && (promised.partition !== partition || promised.offset !== offset)) this.#report.lost += 1;
+        if (promised !== undefined && (promised.partition !== partition || promised.offset !== offset))
+          this.#report.lost += 1;
       }
     }
     for (const value of this.#acked.keys()) if (!seen.has(value)) this.#report.lost += 1;
@@ -180,12 +191,16 @@ class KillRun {
   }
 
   #onResponse(batch: Batch, result: ProduceResult): void {
-    if (result.kind === "failed") throw new Error(`a batch was rejected: ${result.failure.code}: ${result.failure.message}`);
+    if (result.kind === "failed")
+      throw new Error(`a batch was rejected: ${result.failure.code}: ${result.failure.message}`);
     batch.baseOffset = result.baseOffset;
     batch.producer.unacked = batch.producer.unacked.filter((other) => other !== batch);
     this.#report.acked += 1;
     for (let record = 0; record < recordsPerBatch; record += 1) {
-      this.#acked.set(batch.firstValue + record, { partition: batch.producer.id.partition, offset: result.baseOffset + record });
+      this.#acked.set(batch.firstValue + record, {
+        partition: batch.producer.id.partition,
+        offset: result.baseOffset + record,
+      });
     }
   }
 
@@ -196,7 +211,9 @@ class KillRun {
       builder.append(Date.now(), String(firstValue + record), `${firstValue + record}:`.padEnd(valueBytes, "x"));
     }
     this.#nextValue += recordsPerBatch;
-    const bytes = builder.finish({ producer: { id: producer.producerId, epoch: 0, baseSequence: producer.nextSequence } });
+    const bytes = builder.finish({
+      producer: { id: producer.producerId, epoch: 0, baseSequence: producer.nextSequence },
+    });
     producer.nextSequence += recordsPerBatch;
     return { producer, firstValue, bytes, baseOffset: undefined };
   }

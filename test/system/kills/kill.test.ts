@@ -5,7 +5,9 @@ import { inFlightMin, killCycles, summary } from "./kill-cycles.ts";
 
 const cycles = 20;
 
-test("no acked record is lost or duplicated over twenty kills with at least 32 requests in flight", { timeout: 600_000 }, async () => {
+test("no acked record is lost or duplicated over twenty kills with at least 32 requests in flight", {
+  timeout: 600_000,
+}, async () => {
   const report = await killCycles(cycles, Math.random, () => {});
   console.log(summary(report));
   expect(report).toMatchObject({ cycles, lost: 0, duplicated: 0 });

@@ -16,7 +16,9 @@ const faults = ["worker", "leader", "coordinator", "both"] as const;
 const patiently = { timeout: 180_000, interval: 100 };
 
 function startWorker(args: readonly string[]) {
-  const child = spawn(process.execPath, [join(import.meta.dirname, "queue-worker.ts"), ...args], { stdio: ["pipe", "inherit", "inherit"] });
+  const child = spawn(process.execPath, [join(import.meta.dirname, "queue-worker.ts"), ...args], {
+    stdio: ["pipe", "inherit", "inherit"],
+  });
   onTestFinished(() => void child.kill("SIGKILL"));
   const exited = once(child, "exit");
   return {
@@ -41,9 +43,9 @@ async function produce(varve: Varve, from: number, count: number): Promise<void>
   }
 }
 
-test("every job is accepted or dead-lettered, in order per key, never early and never after its accept", { timeout: 600_000 }, async ({
-  signal,
-}) => {
+test("every job is accepted or dead-lettered, in order per key, never early and never after its accept", {
+  timeout: 600_000,
+}, async ({ signal }) => {
   const directory = mkdtempSync(join(tmpdir(), "varve-queues-"));
   onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
   const errors: string[] = [];
@@ -56,7 +58,11 @@ test("every job is accepted or dead-lettered, in order per key, never early and 
     program: {
       file: process.execPath,
       args: [program],
-      environment: { ...bareEnvironment(), VARVE_LOG_LEVEL: "error", VARVE_SHARE_COORDINATOR_STATE_TOPIC_NUM_PARTITIONS: "1" },
+      environment: {
+        ...bareEnvironment(),
+        VARVE_LOG_LEVEL: "error",
+        VARVE_SHARE_COORDINATOR_STATE_TOPIC_NUM_PARTITIONS: "1",
+      },
     },
     isPretty: false,
     tell: (nodeId, event) => event.kind === "line" && errors.push(`node ${nodeId}: ${event.text}`),
@@ -82,7 +88,9 @@ test("every job is accepted or dead-lettered, in order per key, never early and 
     supervisor.start([victim]);
     await supervisor.whenServing(signal);
     const replicas = async () => [...(await partitionsOf("jobs")), ...(await partitionsOf("__share_group_state"))];
-    await expect.poll(async () => (await replicas()).every(({ inSyncReplicas }) => inSyncReplicas.length === 3), patiently).toBe(true);
+    await expect
+      .poll(async () => (await replicas()).every(({ inSyncReplicas }) => inSyncReplicas.length === 3), patiently)
+      .toBe(true);
   };
   const killWorker = async () => {
     await workers.shift()!.kill();
@@ -91,11 +99,14 @@ test("every job is accepted or dead-lettered, in order per key, never early and 
 
   const perFault = jobs / faults.length;
   for (const [round, fault] of faults.entries()) {
-    const clientIds = async () => (await admin.queues.describe("workers")).members.map(({ clientId }) => Number(clientId));
+    const clientIds = async () =>
+      (await admin.queues.describe("workers")).members.map(({ clientId }) => Number(clientId));
     await expect.poll(clientIds, patiently).toContain(workers[0]!.pid);
     const produced = produce(varve, round * perFault, perFault);
     // A job writes about 24 bytes, so the fault comes early in this round's jobs.
-    await expect.poll(() => statSync(path).size, { ...patiently, interval: 10 }).toBeGreaterThan((round + 0.2) * perFault * 24);
+    await expect
+      .poll(() => statSync(path).size, { ...patiently, interval: 10 })
+      .toBeGreaterThan((round + 0.2) * perFault * 24);
     await Promise.all([
       produced,
       fault !== "worker" && killBroker(fault === "leader" ? "leader" : "coordinator"),

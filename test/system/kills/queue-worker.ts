@@ -26,4 +26,8 @@ await using varve = await connect(bootstrap!);
 // The end of stdin asks for a clean stop, and also comes if the test dies.
 process.stdin.resume().on("end", () => void varve.close());
 const retry = { attempts: 20, backoffMs: 20, backoffMsMax: 200 };
-await varve.work("jobs", { group: "workers", clientId: `${process.pid}`, concurrency: 256, orderBy: "key", lockMs: 3_000, retry }, handle);
+await varve.work(
+  "jobs",
+  { group: "workers", clientId: `${process.pid}`, concurrency: 256, orderBy: "key", lockMs: 3_000, retry },
+  handle,
+);

@@ -37,7 +37,11 @@ beforeAll(async () => {
   await varve.admin.createTopic({ name: "orders", partitions: 6 });
   const producer = varve.producer();
   for (let at = 0; at < records; at += 1) {
-    const record = { key: `c${at % 997}`, value: at % 50 === 0 ? null : `order ${at}`, headers: { number: String(at) } };
+    const record = {
+      key: `c${at % 997}`,
+      value: at % 50 === 0 ? null : `order ${at}`,
+      headers: { number: String(at) },
+    };
     if (!producer.post("orders", record)) await producer.ready();
   }
   await producer.flush();
@@ -59,7 +63,10 @@ async function replayWithKills(target: readonly string[]): Promise<void> {
     expect(progress.written).toBeGreaterThan(written);
     written = progress.written;
   }
-  expect(JSON.parse((await run(args)).out)).toMatchObject({ written: records, plan: { status: "unfinished", guarantee: "exactly once" } });
+  expect(JSON.parse((await run(args)).out)).toMatchObject({
+    written: records,
+    plan: { status: "unfinished", guarantee: "exactly once" },
+  });
 }
 
 test("a topic equals the source after 20 kills", async () => {
@@ -67,7 +74,12 @@ test("a topic equals the source after 20 kills", async () => {
   expect(digest(await consume("copy"))).toBe(expected);
   // The library finds the checkpoint of the command.
   await using varve = await connect(server.address);
-  const spec = { topic: "orders", from: { agoMs: 7_200_000 }, to: { topic: "copy" }, stateDirectory: join(directory, "state") };
+  const spec = {
+    topic: "orders",
+    from: { agoMs: 7_200_000 },
+    to: { topic: "copy" },
+    stateDirectory: join(directory, "state"),
+  };
   expect(await verifyReplay(varve, spec)).toMatchObject({ equal: true, targetRecords: records });
 });
 

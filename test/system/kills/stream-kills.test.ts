@@ -69,7 +69,11 @@ test("both clients get every record once, in order", { timeout: 240_000 }, async
     areRolesApart: false,
     port: 0,
     gatewayPort: 0,
-    program: { file: process.execPath, args: [program], environment: { ...bareEnvironment(), VARVE_LOG_LEVEL: "error" } },
+    program: {
+      file: process.execPath,
+      args: [program],
+      environment: { ...bareEnvironment(), VARVE_LOG_LEVEL: "error" },
+    },
     isPretty: false,
     tell: (nodeId, event) => event.kind === "line" && errors.push(`node ${nodeId}: ${event.text}`),
     say: (line) => errors.push(line),
@@ -99,7 +103,9 @@ test("both clients get every record once, in order", { timeout: 240_000 }, async
   })();
   const flows = async () => {
     const count = sent.length + 300;
-    await expect.poll(() => Math.min(...clients.map(({ records }) => records.length)), patiently).toBeGreaterThan(count);
+    await expect
+      .poll(() => Math.min(...clients.map(({ records }) => records.length)), patiently)
+      .toBeGreaterThan(count);
   };
 
   await flows();
@@ -109,7 +115,9 @@ test("both clients get every record once, in order", { timeout: 240_000 }, async
   await flows();
   supervisor.start([first]);
   await supervisor.whenServing(signal);
-  await expect.poll(async () => (await partitions()).every(({ inSyncReplicas }) => inSyncReplicas.length === 3), patiently).toBe(true);
+  await expect
+    .poll(async () => (await partitions()).every(({ inSyncReplicas }) => inSyncReplicas.length === 3), patiently)
+    .toBe(true);
   await supervisor.kill((await partitions()).find(({ leader }) => leader !== node.nodeId)!.leader!);
   await flows();
   isProducing = false;

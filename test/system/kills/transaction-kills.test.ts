@@ -24,7 +24,9 @@ interface Entry {
 }
 
 function startClient(args: readonly string[]) {
-  const child = spawn(process.execPath, [join(import.meta.dirname, "bank-client.ts"), ...args], { stdio: ["pipe", "inherit", "inherit"] });
+  const child = spawn(process.execPath, [join(import.meta.dirname, "bank-client.ts"), ...args], {
+    stdio: ["pipe", "inherit", "inherit"],
+  });
   onTestFinished(() => void child.kill("SIGKILL"));
   const exited = once(child, "exit");
   return {
@@ -54,12 +56,18 @@ function audit(entries: readonly Entry[], outcomes: readonly (readonly string[])
   };
 }
 
-test("a bank keeps its total through 30 kills of clients, leaders and coordinators", { timeout: 600_000 }, async ({ signal }) => {
+test("a bank keeps its total through 30 kills of clients, leaders and coordinators", { timeout: 600_000 }, async ({
+  signal,
+}) => {
   const directory = mkdtempSync(join(tmpdir(), "varve-bank-"));
   onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
   const errors: string[] = [];
   // With one partition in each internal topic, its leader is the coordinator.
-  const settings = { VARVE_LOG_LEVEL: "error", VARVE_OFFSETS_TOPIC_NUM_PARTITIONS: "1", VARVE_TRANSACTION_STATE_LOG_NUM_PARTITIONS: "1" };
+  const settings = {
+    VARVE_LOG_LEVEL: "error",
+    VARVE_OFFSETS_TOPIC_NUM_PARTITIONS: "1",
+    VARVE_TRANSACTION_STATE_LOG_NUM_PARTITIONS: "1",
+  };
   const cluster = await LocalCluster.open({
     folder: directory,
     brokers: 3,
@@ -102,7 +110,8 @@ test("a bank keeps its total through 30 kills of clients, leaders and coordinato
     await clients[at]!.kill();
     clients[at] = startClient([bootstrap, roles[at]!, path]);
   };
-  const isBusy = (at: number) => lines().some((line) => line.startsWith(`${clients[at]!.pid}-`) && !line.endsWith("aborted"));
+  const isBusy = (at: number) =>
+    lines().some((line) => line.startsWith(`${clients[at]!.pid}-`) && !line.endsWith("aborted"));
   for (let round = 0; round < rounds; round += 1) {
     const victims = [round % 2, 2 + (round % 2)];
     await expect.poll(() => victims.every(isBusy), patiently).toBe(true);
@@ -113,14 +122,25 @@ test("a bank keeps its total through 30 kills of clients, leaders and coordinato
 
   await Promise.all(clients.slice(0, 2).map((teller) => teller.stop()));
   const isSettled = async () =>
-    (await admin.transactions.list()).every(({ startTimeMs }) => startTimeMs === undefined) && (await admin.groups.lag("clerks")).lag === 0;
+    (await admin.transactions.list()).every(({ startTimeMs }) => startTimeMs === undefined) &&
+    (await admin.groups.lag("clerks")).lag === 0;
   await expect.poll(isSettled, patiently).toBe(true);
   await Promise.all(clients.slice(2).map((clerk) => clerk.stop()));
   await expect.poll(isSettled, patiently).toBe(true);
 
-  const entries = await Array.fromAsync(varve.consume("ledger", { from: "earliest", until: "end" }), (record) => record.json<Entry>());
-  console.log(`${entries.length / 2} transfers; ${lines().filter((line) => line.endsWith("aborted")).length} aborted transactions`);
-  expect(audit(entries, outcomes())).toEqual({ total: 0, partialOrDoubled: [], lost: [], abortedButBooked: [], unpaired: [] });
+  const entries = await Array.fromAsync(varve.consume("ledger", { from: "earliest", until: "end" }), (record) =>
+    record.json<Entry>(),
+  );
+  console.log(
+    `${entries.length / 2} transfers; ${lines().filter((line) => line.endsWith("aborted")).length} aborted transactions`,
+  );
+  expect(audit(entries, outcomes())).toEqual({
+    total: 0,
+    partialOrDoubled: [],
+    lost: [],
+    abortedButBooked: [],
+    unpaired: [],
+  });
   await expect.poll(() => seenLive.length, patiently).toBeGreaterThanOrEqual(entries.length);
   reader.close();
   await reading;

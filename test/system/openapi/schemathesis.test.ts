@@ -25,8 +25,14 @@ const neverSucceed = ["logIn", "socket", "stream"];
 /** Creates what the examples of the OpenAPI description and schemathesis.toml name. */
 async function seed(varve: Varve): Promise<void> {
   const { admin, raw } = varve;
-  await admin.createTopics(Object.entries({ orders: 2, spare: 1, changing: 1 }).map(([name, partitions]) => ({ name, partitions })));
-  const records = Array.from({ length: 200 }, (_, id) => ({ key: `k${id}`, value: JSON.stringify({ id }), headers: { a: "b" } }));
+  await admin.createTopics(
+    Object.entries({ orders: 2, spare: 1, changing: 1 }).map(([name, partitions]) => ({ name, partitions })),
+  );
+  const records = Array.from({ length: 200 }, (_, id) => ({
+    key: `k${id}`,
+    value: JSON.stringify({ id }),
+    headers: { a: "b" },
+  }));
   await varve.send("orders", [...records, { key: Uint8Array.of(255), value: null }]);
   for (const group of ["billing", "spare"]) await admin.groups.seek(group, { offset: 1 }, { topics: ["orders"] });
   await varve.consume("orders", { group: "live", from: "earliest" })[Symbol.asyncIterator]().next();
@@ -37,7 +43,10 @@ async function seed(varve: Varve): Promise<void> {
   }
 }
 
-test("generated requests cause no 5xx and no undocumented response", { timeout: examples ? 0 : 600_000 }, async ({ skip, signal }) => {
+test("generated requests cause no 5xx and no undocumented response", { timeout: examples ? 0 : 600_000 }, async ({
+  skip,
+  signal,
+}) => {
   skip(!isInstalled, `${python} lacks test/system/openapi/requirements.txt`);
   await using cluster = await startCluster({ brokers: 1, http: true });
   await using directory = await mkdtempDisposable(join(tmpdir(), "varve-schemathesis-"));
@@ -45,18 +54,24 @@ test("generated requests cause no 5xx and no undocumented response", { timeout: 
   const url = `${cluster.httpUrls[0]}/v1/openapi.json`;
   const config = join(import.meta.dirname, "schemathesis.toml");
   const hooks = { SCHEMATHESIS_HOOKS: join(import.meta.dirname, "hooks.py"), PYTHONDONTWRITEBYTECODE: "1" };
-  const child = spawn(python, ["-m", "schemathesis.cli", "--no-color", "--config-file", config, "run", url, ...effort], {
-    cwd: directory.path,
-    env: { ...process.env, ...hooks, no_proxy: "*", PYTHONHASHSEED: "0" },
-    stdio: ["ignore", "pipe", "inherit"],
-    signal,
-  });
+  const child = spawn(
+    python,
+    ["-m", "schemathesis.cli", "--no-color", "--config-file", config, "run", url, ...effort],
+    {
+      cwd: directory.path,
+      env: { ...process.env, ...hooks, no_proxy: "*", PYTHONHASHSEED: "0" },
+      stdio: ["ignore", "pipe", "inherit"],
+      signal,
+    },
+  );
   const [report, [status]] = await Promise.all([text(child.stdout), once(child, "close")]);
   expect(status, report).toBe(0);
 
   // Errors alone would leave the schemas of successful responses unchecked.
   const { paths } = await (await fetch(url)).json();
-  const operations = Object.values(paths).flatMap((methods) => Object.values(methods).map(({ operationId }) => operationId));
+  const operations = Object.values(paths).flatMap((methods) =>
+    Object.values(methods).map(({ operationId }) => operationId),
+  );
   const succeeded = /^succeeded: (.*)$/m.exec(report)![1]!.split(" ");
   expect(operations.filter((operation) => !succeeded.includes(operation)).sort(), report).toEqual(neverSucceed);
 });

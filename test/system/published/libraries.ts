@@ -19,7 +19,12 @@ export async function checkExamples(project: Project, bootstrap: string): Promis
     project.write(`client-${index}.mts`, example);
     assert.match(await project.run("node", `client-${index}.mts`), exampleOutput);
   }
-  const strictness = { strict: true, exactOptionalPropertyTypes: true, noUncheckedIndexedAccess: true, skipLibCheck: false };
+  const strictness = {
+    strict: true,
+    exactOptionalPropertyTypes: true,
+    noUncheckedIndexedAccess: true,
+    skipLibCheck: false,
+  };
   const compilerOptions = { ...strictness, target: "es2022", module: "nodenext", types: ["node"], noEmit: true };
   project.write("tsconfig.json", JSON.stringify({ compilerOptions, include: ["*.mts"] }));
   await project.run("node", tsc);
@@ -33,7 +38,8 @@ export async function checkNodeApis(project: Project): Promise<void> {
   const output = await project.run("node", tsc, "-p", "sources.json").catch((error: Error) => error.message);
   const errors = output.split("\n").filter((line) => line.includes("error TS"));
   // These have a fallback. Their errors also show that the old types were used.
-  const hasFallback = (line: string) => /node\/(?:compression\.ts.*zstd|disk\.ts.*frsize|lock\.ts.*node:sqlite)/i.test(line);
+  const hasFallback = (line: string) =>
+    /node\/(?:compression\.ts.*zstd|disk\.ts.*frsize|lock\.ts.*node:sqlite)/i.test(line);
   assert.ok(errors.some(hasFallback), output);
   assert.deepEqual(
     errors.filter((line) => !hasFallback(line)),
@@ -44,7 +50,14 @@ export async function checkNodeApis(project: Project): Promise<void> {
 /** Bundles app/bundled.mjs into `target`, which has no node_modules, and runs it there. */
 export async function checkBundles(project: Project, target: Project, bootstrap: string): Promise<void> {
   const esbuild = (name: string, ...flags: string[]) =>
-    project.run("node_modules/.bin/esbuild", "bundled.mjs", "--bundle", "--platform=node", `--outfile=${target.path(name)}`, ...flags);
+    project.run(
+      "node_modules/.bin/esbuild",
+      "bundled.mjs",
+      "--bundle",
+      "--platform=node",
+      `--outfile=${target.path(name)}`,
+      ...flags,
+    );
   await esbuild("esbuild.cjs", "--minify");
   const banner = 'import { createRequire } from "node:module"; const require = createRequire(import.meta.url);';
   await esbuild("esbuild.mjs", "--format=esm", `--banner:js=${banner}`);

@@ -18,7 +18,9 @@ export class Project {
   /** @param nodeDirectory from `installNode`; without it, the machine's Node is used. */
   constructor(directory: string, nodeDirectory?: string) {
     this.directory = directory;
-    const inherited = Object.entries(process.env).filter(([name]) => !/^(?:VARVE_|GIT_|NODE_PATH|NODE_COMPILE_CACHE)/.test(name));
+    const inherited = Object.entries(process.env).filter(
+      ([name]) => !/^(?:VARVE_|GIT_|NODE_PATH|NODE_COMPILE_CACHE)/.test(name),
+    );
     this.#environment = { ...Object.fromEntries(inherited), VARVE_PROFILES_FILE: join(directory, "profiles.json") };
     if (nodeDirectory !== undefined) this.#environment.PATH = `${nodeDirectory}${delimiter}${process.env.PATH}`;
     mkdirSync(directory, { recursive: true });
@@ -35,7 +37,9 @@ export class Project {
   /** @returns standard output. @throws with all output, when the command fails. */
   async run(file: string, ...args: string[]): Promise<string> {
     try {
-      return (await promisify(execFile)(file, args, { cwd: this.directory, env: this.#environment, timeout: commandMsMax })).stdout;
+      return (
+        await promisify(execFile)(file, args, { cwd: this.directory, env: this.#environment, timeout: commandMsMax })
+      ).stdout;
     } catch (error) {
       const { stdout, message } = error as Error & { readonly stdout: string };
       throw new Error(`${message}\n${stdout}`);
@@ -44,7 +48,16 @@ export class Project {
 
   /** The directory is also the prefix of a `--global` install. */
   async install(...args: string[]): Promise<void> {
-    await this.run("npm", "install", "--prefix", this.directory, "--prefer-offline", "--no-audit", "--no-fund", ...args);
+    await this.run(
+      "npm",
+      "install",
+      "--prefix",
+      this.directory,
+      "--prefer-offline",
+      "--no-audit",
+      "--no-fund",
+      ...args,
+    );
   }
 }
 

@@ -103,7 +103,9 @@ test("certificates and the CA rotate under load without a failed or lost write",
 
   const ca = next.authority.cert;
   const [oldAdmin, newAdmin] = [await pki.client(admin.username), await next.client(admin.username)];
-  await expect(connect(bootstrap, { tls: { ca: pki.authority.cert }, auth: admin })).rejects.toThrow(/server's certificate is not signed/);
+  await expect(connect(bootstrap, { tls: { ca: pki.authority.cert }, auth: admin })).rejects.toThrow(
+    /server's certificate is not signed/,
+  );
   await expect(connect(bootstrap, { tls: { ca, cert: oldAdmin.cert, key: oldAdmin.key } })).rejects.toThrow(
     /client's certificate is not signed/,
   );

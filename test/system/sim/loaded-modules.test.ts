@@ -35,7 +35,9 @@ const suites = /^packages\/[a-z/-]+\/src\/contract\//;
 function modulesWithCode(): readonly string[] {
   return packageDirectories(root)
     .flatMap((directory) =>
-      readdirSync(join(root, directory, "src"), { recursive: true, encoding: "utf8" }).map((path) => `${directory}/src/${path}`),
+      readdirSync(join(root, directory, "src"), { recursive: true, encoding: "utf8" }).map(
+        (path) => `${directory}/src/${path}`,
+      ),
     )
     .filter((path) => path.endsWith(".ts") && !path.endsWith(".d.ts") && !suites.test(path) && hasCode(path))
     .sort();
@@ -45,7 +47,9 @@ function modulesWithCode(): readonly string[] {
 function hasCode(path: string): boolean {
   const source = readFileSync(join(root, path), "utf8");
   const code = stripTypeScriptTypes(source).replaceAll(/\/\*[\s\S]*?\*\/|\/\/.*|export \{\s*\};?/g, "");
-  const passedOn = [...code.matchAll(/export \* from "(\.[^"]+)";/g)].map(([, target]) => join(dirname(path), target as string));
+  const passedOn = [...code.matchAll(/export \* from "(\.[^"]+)";/g)].map(([, target]) =>
+    join(dirname(path), target as string),
+  );
   return code.replaceAll(/export \* from "[^"]+";/g, "").trim() !== "" || passedOn.some(hasCode);
 }
 
@@ -62,7 +66,11 @@ function modulesThatSeedsLoad(count: number): ReadonlySet<string> {
     "--jobs",
     "1",
   ];
-  const run = spawnSync(process.execPath, args, { cwd: root, encoding: "utf8", env: { ...process.env, VARVE_LOADED_MODULES: file } });
+  const run = spawnSync(process.execPath, args, {
+    cwd: root,
+    encoding: "utf8",
+    env: { ...process.env, VARVE_LOADED_MODULES: file },
+  });
   expect(run.stdout).toMatch(/^sim: \d+ seeds, 0 violations/m);
   return new Set(readFileSync(file, "utf8").split("\n"));
 }

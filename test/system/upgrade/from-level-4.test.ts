@@ -17,7 +17,8 @@ const oneAtATime = { group: "app.mailer", concurrency: 1, prefetch: 0, processin
 
 /** The user `app` may use every name that starts with `app.`, except the topic `app.secret`. */
 async function createTopicsAndUsers({ admin }: Varve): Promise<void> {
-  for (const name of ["app.orders", "app.ledger", "app.mail", "app.secret"]) await admin.createTopic({ name, replicationFactor: 3 });
+  for (const name of ["app.orders", "app.ledger", "app.mail", "app.secret"])
+    await admin.createTopic({ name, replicationFactor: 3 });
   await admin.createTopic({ name: "app.load", partitions: 3, replicationFactor: 3 });
   for (const name of ["app", "guest"]) await admin.security.createUser(name, passwordOf(name));
   const allowed = { principal: "User:app", operation: "all", resourceName: "app.", patternType: "prefixed" } as const;
@@ -25,11 +26,23 @@ async function createTopicsAndUsers({ admin }: Varve): Promise<void> {
     { ...allowed, resourceType: "topic" },
     { ...allowed, resourceType: "group" },
     { ...allowed, resourceType: "transactional-id" },
-    { principal: "User:app", operation: "write", resourceType: "topic", resourceName: "app.secret", permission: "deny" },
+    {
+      principal: "User:app",
+      operation: "write",
+      resourceType: "topic",
+      resourceName: "app.secret",
+      permission: "deny",
+    },
   ]);
-  await admin.queues.configure("app.loaders", { set: { "share.record.lock.duration.ms": 2_000, "share.delivery.count.limit": 100 } });
+  await admin.queues.configure("app.loaders", {
+    set: { "share.record.lock.duration.ms": 2_000, "share.delivery.count.limit": 100 },
+  });
   await admin.queues.configure("app.mailer", {
-    set: { "share.record.lock.duration.ms": holdMs, "share.delivery.count.limit": 7, "errors.deadletterqueue.topic.name": "app.dead" },
+    set: {
+      "share.record.lock.duration.ms": holdMs,
+      "share.delivery.count.limit": 7,
+      "errors.deadletterqueue.topic.name": "app.dead",
+    },
   });
 }
 
@@ -83,9 +96,16 @@ async function stateOf(varve: Varve) {
   const { security, groups, queues } = varve.admin;
   const peek = async (deadLetters: boolean) =>
     (await queues.peek("app.mailer", { deadLetters })).map(({ record, state, deliveryCount, dueTimeMs, error }) => {
-      return { value: record.text(), state, deliveryCount, dueTimeMs: state === "delayed" ? dueTimeMs : undefined, error };
+      return {
+        value: record.text(),
+        state,
+        deliveryCount,
+        dueTimeMs: state === "delayed" ? dueTimeMs : undefined,
+        error,
+      };
     });
-  const offsets = async (group: string) => (await groups.offsets(group)).map(({ topic, offset }) => ({ topic, offset }));
+  const offsets = async (group: string) =>
+    (await groups.offsets(group)).map(({ topic, offset }) => ({ topic, offset }));
   return {
     users: (await security.listUsers()).map(({ name }) => name),
     acls: await security.listAcls(),
@@ -103,14 +123,21 @@ function startTraffic(app: Varve) {
   const load = startLoad(app, "app.load");
   const [consumed, worked] = [new Set<string | null>(), new Set<string | null>()];
   const member = app.consume("app.load", { group: "app.readers", from: "earliest" });
-  const worker = app.work("app.load", { group: "app.loaders", concurrency: 16, deadLetter: false }, (job) => void worked.add(job.text()));
+  const worker = app.work(
+    "app.load",
+    { group: "app.loaders", concurrency: 16, deadLetter: false },
+    (job) => void worked.add(job.text()),
+  );
   const running = Promise.all([Array.fromAsync(member, (record) => consumed.add(record.text())), worker]);
   running.catch(() => {});
   return {
     /** Resolves once both have received further records. @throws the error that ended either. */
     async progress() {
       const [consumedBefore, workedBefore] = [consumed.size, worked.size];
-      await Promise.race([running, expect.poll(() => consumed.size > consumedBefore && worked.size > workedBefore, patiently).toBe(true)]);
+      await Promise.race([
+        running,
+        expect.poll(() => consumed.size > consumedBefore && worked.size > workedBefore, patiently).toBe(true),
+      ]);
     },
     async finish() {
       const acked = await load.stop();
@@ -124,8 +151,13 @@ function startTraffic(app: Varve) {
   };
 }
 
-test("a rolling upgrade from level 4 keeps users, offsets, transactions and queues", { timeout: 400_000 }, async ({ skip }) => {
-  skip(!hasRelease(level4ReleaseCommit), `commit ${level4ReleaseCommit} is not in this clone; run git fetch --unshallow`);
+test("a rolling upgrade from level 4 keeps users, offsets, transactions and queues", { timeout: 400_000 }, async ({
+  skip,
+}) => {
+  skip(
+    !hasRelease(level4ReleaseCommit),
+    `commit ${level4ReleaseCommit} is not in this clone; run git fetch --unshallow`,
+  );
   const { directory, bootstrap, nodes } = await planSecuredCluster();
   const release = await extractRelease(directory, level4ReleaseCommit);
   await Promise.all(nodes.map((node) => node.start(release.cli)));

@@ -22,7 +22,10 @@ async function prepareNodes(): Promise<GuideCluster> {
 }
 
 function loginOf(cluster: GuideCluster, username: string): ConnectOptions {
-  return { tls: { ca: cluster.read("trusted.crt") }, auth: { username, password: cluster.read(`${username}.password`) } };
+  return {
+    tls: { ca: cluster.read("trusted.crt") },
+    auth: { username, password: cluster.read(`${username}.password`) },
+  };
 }
 
 async function describeHealth(address: string, options: ConnectOptions): Promise<unknown> {
@@ -35,7 +38,9 @@ async function callAsPlaintextPeer(cluster: GuideCluster, nodeId: number): Promi
   const identity = { clusterId, nodeId: ((nodeId % 3) + 1) as NodeId, incarnation: clusterId };
   const peers = connectPeers({ network: await loadGrpcNetwork(), clock: nodeClock, identity });
   try {
-    return await peers.connect(cluster.address(nodeId, 7071), nodeId as NodeId).node.describeNode(AbortSignal.timeout(30_000));
+    return await peers
+      .connect(cluster.address(nodeId, 7071), nodeId as NodeId)
+      .node.describeNode(AbortSignal.timeout(30_000));
   } finally {
     await peers.close();
   }
@@ -51,7 +56,9 @@ async function stateOf(varve: Varve) {
   };
 }
 
-test("a cluster of the previous release is secured under load, and restored from a backup", { timeout: 400_000 }, async ({ skip }) => {
+test("a cluster of the previous release is secured under load, and restored from a backup", {
+  timeout: 400_000,
+}, async ({ skip }) => {
   skip(!hasRelease(), `commit ${releaseCommit} is not in this clone; run git fetch --unshallow`);
   const cluster = await prepareNodes();
   const release = await extractRelease(cluster.directory);
@@ -94,12 +101,16 @@ test("a cluster of the previous release is secured under load, and restored from
   const { tls } = loginOf(cluster, "billing");
   const rejections = nodeIds.flatMap((nodeId) => [
     expect(describeHealth(cluster.address(nodeId, 7070), {})).rejects.toThrow(/TLS/),
-    expect(describeHealth(cluster.address(nodeId, 7070), { tls })).rejects.toMatchObject({ code: "SASL_AUTHENTICATION_FAILED" }),
+    expect(describeHealth(cluster.address(nodeId, 7070), { tls })).rejects.toMatchObject({
+      code: "SASL_AUTHENTICATION_FAILED",
+    }),
     expect(callAsPlaintextPeer(cluster, nodeId)).rejects.toMatchObject({ code: "NETWORK_EXCEPTION" }),
   ]);
   await Promise.all(rejections);
 
-  const consumed = await Array.fromAsync(billing.consume("orders", { group: "billing", from: "earliest", until: "end" }));
+  const consumed = await Array.fromAsync(
+    billing.consume("orders", { group: "billing", from: "earliest", until: "end" }),
+  );
   expect(consumed).toHaveLength(acked.size);
   await billing.close();
   await using admin = await connect(cluster.bootstrap, loginOf(cluster, "admin"));
@@ -123,10 +134,14 @@ test("a cluster of the previous release is secured under load, and restored from
   await restoredBilling.send("orders", { value: "after the restore" });
   const resumed = restoredBilling.consume("orders", { group: "billing", from: "earliest", until: "end" });
   expect(await Array.fromAsync(resumed, (record) => record.text())).toEqual(["after the restore"]);
-  await expect(restoredBilling.admin.createTopic({ name: "other" })).rejects.toMatchObject({ code: "TOPIC_AUTHORIZATION_FAILED" });
+  await expect(restoredBilling.admin.createTopic({ name: "other" })).rejects.toMatchObject({
+    code: "TOPIC_AUTHORIZATION_FAILED",
+  });
 });
 
-test("a new cluster starts secure, changes its CA under load and recovers its admin password", { timeout: 400_000 }, async () => {
+test("a new cluster starts secure, changes its CA under load and recovers its admin password", {
+  timeout: 400_000,
+}, async () => {
   const cluster = await prepareNodes();
   await cluster.follow("Creating certificates");
   await cluster.follow("Starting a new cluster");

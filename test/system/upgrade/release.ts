@@ -26,11 +26,16 @@ export function hasRelease(commit = releaseCommit): boolean {
 /** Third-party dependencies are linked from this checkout's root, which lists them all, so no registry is needed. */
 export async function extractRelease(directory: string, commit = releaseCommit): Promise<Release> {
   const archive = join(directory, "release.tar");
-  execFileSync("git", ["archive", "-o", archive, commit, "package.json", "tsconfig.json", "packages", "proto"], { cwd: root });
+  execFileSync("git", ["archive", "-o", archive, commit, "package.json", "tsconfig.json", "packages", "proto"], {
+    cwd: root,
+  });
   execFileSync("tar", ["-xf", archive, "-C", directory]);
   const packages = join(directory, "packages");
   for (const name of readdirSync(packages)) {
-    const manifest = JSON.parse(readFileSync(join(packages, name, "package.json"), "utf8")) as Record<string, object | undefined>;
+    const manifest = JSON.parse(readFileSync(join(packages, name, "package.json"), "utf8")) as Record<
+      string,
+      object | undefined
+    >;
     for (const dependency of Object.keys({ ...manifest.dependencies, ...manifest.optionalDependencies })) {
       const link = join(name, "node_modules", dependency);
       const target = dependency.startsWith("@varve/")

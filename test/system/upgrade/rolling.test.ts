@@ -50,17 +50,27 @@ async function planCluster() {
     rmSync(directory, { recursive: true, force: true });
   });
   const metrics = async (id: number) => (await fetch(`http://${address(id, "http")}/metrics`)).text();
-  return { directory, release: await extractRelease(directory), node: (id: number) => nodes[id - 1]!, address, metrics };
+  return {
+    directory,
+    release: await extractRelease(directory),
+    node: (id: number) => nodes[id - 1]!,
+    address,
+    metrics,
+  };
 }
 
-test("a rolling upgrade loses no record and enables compaction, groups and Kafka at its end", { timeout: 400_000 }, async ({ skip }) => {
+test("a rolling upgrade loses no record and enables compaction, groups and Kafka at its end", {
+  timeout: 400_000,
+}, async ({ skip }) => {
   skip(!hasRelease(), `commit ${releaseCommit} is not in this clone; run git fetch --unshallow`);
   const { directory, release, node, address, metrics } = await planCluster();
   await Promise.all([1, 2, 3, 4].map((id) => node(id).start(release.cli)));
   const bootstrap = [1, 2, 4].map((id) => address(id, "client")).join(",");
   await using old = await release.connect(bootstrap);
   const oldCli = (...args: string[]) =>
-    promisify(execFile)(process.execPath, [release.cli, ...args], { env: { ...bareEnvironment(), VARVE_BOOTSTRAP: bootstrap } });
+    promisify(execFile)(process.execPath, [release.cli, ...args], {
+      env: { ...bareEnvironment(), VARVE_BOOTSTRAP: bootstrap },
+    });
   const restart = async (id: number, cli: string, signal: "SIGTERM" | "SIGKILL" = "SIGTERM") => {
     await node(id).stop(signal);
     await node(id).start(cli, cli === currentCli ? { ...quickCleaner, "kafka-listener": address(id, "kafka") } : {});
@@ -73,12 +83,19 @@ test("a rolling upgrade loses no record and enables compaction, groups and Kafka
         return await call(client).catch(failureOf);
       };
       // The client may turn to an old broker, which words its rejection differently.
-      await expect.poll(attempt, patiently).toEqual({ code: "UNSUPPORTED_VERSION", message: expect.stringMatching(cause) });
+      await expect
+        .poll(attempt, patiently)
+        .toEqual({ code: "UNSUPPORTED_VERSION", message: expect.stringMatching(cause) });
     }
   };
 
   await old.admin.createTopic({ name: "load", partitions: 3, replicationFactor: 3 });
-  await old.admin.createTopic({ name: "table", partitions: 1, replicationFactor: 3, config: { "segment.bytes": 4096 } });
+  await old.admin.createTopic({
+    name: "table",
+    partitions: 1,
+    replicationFactor: 3,
+    config: { "segment.bytes": 4096 },
+  });
   const row = (at: number) => ({ key: at === 0 ? "once" : `k${at % 3}`, value: String(at).padEnd(1000) });
   for (let at = 0; at < 40; at += 1) await old.send("table", row(at));
   const load = startLoad(old, "load");
@@ -100,11 +117,13 @@ test("a rolling upgrade loses no record and enables compaction, groups and Kafka
   expect(await metrics(2)).toContain("varve_feature_level 1\n");
   await expect(kafkaBrokers(address(4, "kafka"))).rejects.toThrow(/connection/i);
   await restart(1, currentCli);
-  for (const id of [1, 2, 3, 4]) await expect.poll(() => metrics(id), patiently).toContain(`varve_feature_level ${highestLevel}\n`);
+  for (const id of [1, 2, 3, 4])
+    await expect.poll(() => metrics(id), patiently).toContain(`varve_feature_level ${highestLevel}\n`);
 
   // Broker 4 registered with an old controller, and broker 2 at level 1. Neither has restarted since.
   const kafkaAddresses = [1, 2, 4].map((id) => address(id, "kafka"));
-  for (const seed of kafkaAddresses) await expect.poll(() => kafkaBrokers(seed), patiently).toBe(kafkaAddresses.join(","));
+  for (const seed of kafkaAddresses)
+    await expect.poll(() => kafkaBrokers(seed), patiently).toBe(kafkaAddresses.join(","));
   await old.admin.createTopic({ name: "mixed" });
   await kafkaSend(address(4, "kafka"), "mixed", "from kafkajs");
   expect((await readAll(old, "mixed")).get("0@0")).toBe("from kafkajs");
@@ -114,7 +133,9 @@ test("a rolling upgrade loses no record and enables compaction, groups and Kafka
   await expect.poll(async () => (await readAll(old, "table")).size, patiently).toBeLessThan(10);
 
   // The old version can neither join with a new directory nor open an upgraded one.
-  await expect(node(5).start(release.cli)).rejects.toThrow(`feature level ${highestLevel}, but broker 5 supports only level 1`);
+  await expect(node(5).start(release.cli)).rejects.toThrow(
+    `feature level ${highestLevel}, but broker 5 supports only level 1`,
+  );
   await expect(restart(4, release.cli)).rejects.toThrow(/exit code 73: .*data directory has format 2/s);
   await restart(4, currentCli);
   await node(3).stop("SIGTERM");
@@ -133,8 +154,9 @@ test("a rolling upgrade loses no record and enables compaction, groups and Kafka
   expect((await oldCli("topic", "ls")).stdout).toContain("table");
 
   expect(await current.admin.describeHealth()).toMatchObject({ featureLevel: highestLevel });
-  const consumed = await Array.fromAsync(current.consume("load", { group: "billing", from: "earliest", until: "end" }), (record) =>
-    record.text(),
+  const consumed = await Array.fromAsync(
+    current.consume("load", { group: "billing", from: "earliest", until: "end" }),
+    (record) => record.text(),
   );
   expect(consumed.sort()).toEqual([...acked.values()].sort());
   for (let at = 0; at < 7; at += 1) await old.send("load", row(at));

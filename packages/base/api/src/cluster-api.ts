@@ -42,9 +42,18 @@ export interface ClusterApi {
   /** Lists topics whose names sort after `after`, in code unit order. */
   listTopics(after: string, limit: number | undefined, signal: AbortSignal): Promise<TopicPage>;
   describeTopics(topics: readonly TopicReference[], signal: AbortSignal): Promise<readonly Outcome<TopicDescription>[]>;
-  createTopics(topics: readonly NewTopic[], validateOnly: boolean, signal: AbortSignal): Promise<readonly Outcome<TopicSummary>[]>;
+  createTopics(
+    topics: readonly NewTopic[],
+    validateOnly: boolean,
+    signal: AbortSignal,
+  ): Promise<readonly Outcome<TopicSummary>[]>;
   deleteTopics(topics: readonly TopicReference[], signal: AbortSignal): Promise<readonly Outcome<DeletedTopic>[]>;
-  createPartitions(topicName: string, target: PartitionTarget, validateOnly: boolean, signal: AbortSignal): Promise<void>;
+  createPartitions(
+    topicName: string,
+    target: PartitionTarget,
+    validateOnly: boolean,
+    signal: AbortSignal,
+  ): Promise<void>;
   describeConfigs(topicName: string, signal: AbortSignal): Promise<readonly ConfigEntry[]>;
   alterConfigs(change: ConfigChange, signal: AbortSignal): Promise<void>;
   /** @returns the log start of each partition, once it is durable. */

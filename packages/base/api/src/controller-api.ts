@@ -1,7 +1,15 @@
 // Requests from brokers to the active controller, made in process or through a transport.
 
 import type { FeatureLevelRange, Generation, NamedListener, NodeId, PartitionId, TopicId } from "@varve/model";
-import type { ConfigChange, DeletedTopic, NewTopic, PartitionTarget, QuorumDescription, TopicReference, TopicSummary } from "./admin.ts";
+import type {
+  ConfigChange,
+  DeletedTopic,
+  NewTopic,
+  PartitionTarget,
+  QuorumDescription,
+  TopicReference,
+  TopicSummary,
+} from "./admin.ts";
 import type { Outcome } from "./outcome.ts";
 import type { SecurityChanges } from "./security.ts";
 
@@ -129,9 +137,18 @@ export interface ControllerApi extends SecurityChanges {
    */
   removeController(nodeId: NodeId, signal: AbortSignal): Promise<boolean>;
 
-  createTopics(topics: readonly NewTopic[], validateOnly: boolean, signal: AbortSignal): Promise<readonly Outcome<TopicSummary>[]>;
+  createTopics(
+    topics: readonly NewTopic[],
+    validateOnly: boolean,
+    signal: AbortSignal,
+  ): Promise<readonly Outcome<TopicSummary>[]>;
   deleteTopics(topics: readonly TopicReference[], signal: AbortSignal): Promise<readonly Outcome<DeletedTopic>[]>;
-  createPartitions(topicName: string, target: PartitionTarget, validateOnly: boolean, signal: AbortSignal): Promise<void>;
+  createPartitions(
+    topicName: string,
+    target: PartitionTarget,
+    validateOnly: boolean,
+    signal: AbortSignal,
+  ): Promise<void>;
   alterConfigs(change: ConfigChange, signal: AbortSignal): Promise<void>;
   /** Confirms that the broker has durably deleted its logs of these deleted topics. */
   confirmRemoval(brokerId: NodeId, topicIds: readonly TopicId[], signal: AbortSignal): Promise<void>;

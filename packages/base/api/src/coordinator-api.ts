@@ -125,7 +125,8 @@ export interface ClassicGroupDescription {
   readonly protocolType: string;
   /** Empty while a classic group rebalances, as are the members' metadata and assignments. */
   readonly protocolName: string;
-  readonly members: readonly (MemberIdentity & ClientIdentity & { readonly metadata: Uint8Array; readonly assignment: Uint8Array })[];
+  readonly members: readonly (MemberIdentity &
+    ClientIdentity & { readonly metadata: Uint8Array; readonly assignment: Uint8Array })[];
 }
 
 /**
@@ -161,7 +162,11 @@ export interface CoordinatorApi extends GroupApi {
    * One outcome per partition: UNKNOWN_TOPIC_OR_PARTITION, GROUP_SUBSCRIBED_TO_TOPIC.
    * @throws {ClusterError} GROUP_ID_NOT_FOUND; NON_EMPTY_GROUP if the members are not consumers.
    */
-  deleteNamedOffsets(groupId: string, partitions: readonly NamedPartition[], signal: AbortSignal): Promise<readonly Outcome<void>[]>;
+  deleteNamedOffsets(
+    groupId: string,
+    partitions: readonly NamedPartition[],
+    signal: AbortSignal,
+  ): Promise<readonly Outcome<void>[]>;
   /** The groups that this broker coordinates. */
   listLocalGroups(): Promise<readonly GroupListing[]>;
   /** A group of either protocol, in classic terms. @throws {ClusterError} GROUP_ID_NOT_FOUND. */

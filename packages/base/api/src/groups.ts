@@ -204,7 +204,11 @@ export interface GroupApi {
    * @throws {ClusterError} UNSTABLE_OFFSET_COMMIT if a transaction has pending offsets in `topics`, after a
    * short wait for it to end. Without `topics`, pending offsets are ignored.
    */
-  fetchOffsets(groupId: string, topics: readonly TopicPartitions[] | undefined, signal: AbortSignal): Promise<readonly CommittedOffset[]>;
+  fetchOffsets(
+    groupId: string,
+    topics: readonly TopicPartitions[] | undefined,
+    signal: AbortSignal,
+  ): Promise<readonly CommittedOffset[]>;
   /** @throws {ClusterError} GROUP_ID_NOT_FOUND, GROUP_SUBSCRIBED_TO_TOPIC. */
   deleteOffsets(groupId: string, topics: readonly TopicPartitions[], signal: AbortSignal): Promise<void>;
   /**

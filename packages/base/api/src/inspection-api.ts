@@ -14,7 +14,8 @@ export interface PartitionView extends Omit<PartitionDescription, "partition"> {
 export interface TopicView {
   readonly name: string;
   readonly topicId: TopicId;
-  readonly partitions: Pick<ReadonlyMap<number, PartitionView>, "get" | "size"> & Iterable<readonly [number, PartitionView]>;
+  readonly partitions: Pick<ReadonlyMap<number, PartitionView>, "get" | "size"> &
+    Iterable<readonly [number, PartitionView]>;
   readonly config: TopicConfig;
   /** The settings that override a default. */
   readonly configTexts: Iterable<readonly [string, string]>;

@@ -3,4 +3,6 @@
 import type { Failure } from "@varve/model";
 
 /** The result for one item of a batched request. */
-export type Outcome<T> = { readonly kind: "ok"; readonly value: T } | { readonly kind: "failed"; readonly failure: Failure };
+export type Outcome<T> =
+  | { readonly kind: "ok"; readonly value: T }
+  | { readonly kind: "failed"; readonly failure: Failure };

@@ -55,10 +55,17 @@ export interface QueuePeerApi extends ForwardedQueueApi {
   writeQueueState(writes: readonly QueueStateWrite[], signal: AbortSignal): Promise<readonly Outcome<QueueConfig>[]>;
   /** The groups in one partition of the queue topic. Goes to its leader. */
   listShardQueues(partition: number, after: string, signal: AbortSignal): Promise<QueuePage>;
-  /** The groups in one partition of the queue topic that read the topic of `id`. Goes to its leader, from feature level 5. */
+  /**
+   * The groups in one partition of the queue topic that read the topic of `id`. Goes to its leader,
+   * from feature level 5.
+   */
   queueReaders(shard: number, id: PartitionId, signal: AbortSignal): Promise<readonly QueueReader[]>;
   /** Goes to the partitions' leader. One outcome per partition. */
-  queueStatus(groupId: string, partitions: readonly PartitionId[], signal: AbortSignal): Promise<readonly Outcome<QueuePartitionStatus>[]>;
+  queueStatus(
+    groupId: string,
+    partitions: readonly PartitionId[],
+    signal: AbortSignal,
+  ): Promise<readonly Outcome<QueuePartitionStatus>[]>;
   /**
    * Appends one batch without a producer id, with acks=all. Goes to the partition's leader.
    * @throws {ClusterError} the errors of a produce request

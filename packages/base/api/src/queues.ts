@@ -73,12 +73,20 @@ export type JobAction =
    * The attempt failed. The job returns after `delayMs`, by default the group's backoff, or is
    * dead-lettered if this was its last delivery.
    */
-  | { readonly kind: "release"; readonly delayMs: number | undefined; readonly cause: string; readonly stack?: string | undefined }
+  | {
+      readonly kind: "release";
+      readonly delayMs: number | undefined;
+      readonly cause: string;
+      readonly stack?: string | undefined;
+    }
   /** Dead-letters the job. */
   | { readonly kind: "reject"; readonly cause: string; readonly stack?: string | undefined }
   /** Restarts the lock. With `isLeaving`, the worker is shutting down, and an expiry has the effect of "return". */
   | { readonly kind: "renew"; readonly isLeaving?: boolean | undefined }
-  /** The worker never started the job, or its shutdown interrupted it. It returns at once, and the delivery is not counted. */
+  /**
+   * The worker never started the job, or its shutdown interrupted it. It returns at once, and the
+   * delivery is not counted.
+   */
   | { readonly kind: "return" };
 
 export interface Acknowledgement extends OffsetRange {
@@ -166,7 +174,11 @@ export interface QueueDescription {
   /** Those with a recent heartbeat. Not stored, so briefly incomplete after a change of coordinator. */
   readonly members: readonly QueueMember[];
   /** Every partition of the topics that the group has read. */
-  readonly partitions: readonly { readonly id: PartitionId; readonly topicName: string; readonly status: Outcome<QueuePartitionStatus> }[];
+  readonly partitions: readonly {
+    readonly id: PartitionId;
+    readonly topicName: string;
+    readonly status: Outcome<QueuePartitionStatus>;
+  }[];
 }
 
 export interface QueueHeartbeatRequest extends QueueMember {
@@ -226,7 +238,13 @@ export interface QueueApi extends ForwardedQueueApi {
    */
   acknowledge(request: AcknowledgeRequest, signal: AbortSignal): Promise<readonly Outcome<void>[]>;
   /** The first unfinished jobs at or above `from`. Changes nothing. @throws {ClusterError} GROUP_ID_NOT_FOUND */
-  peekQueue(groupId: string, id: PartitionId, from: Offset, limit: number, signal: AbortSignal): Promise<readonly JobSummary[]>;
+  peekQueue(
+    groupId: string,
+    id: PartitionId,
+    from: Offset,
+    limit: number,
+    signal: AbortSignal,
+  ): Promise<readonly JobSummary[]>;
   /** The groups of all coordinators with ids after `after`, in order. Any broker responds. */
   listQueues(after: string, signal: AbortSignal): Promise<QueuePage>;
 }

@@ -65,7 +65,11 @@ export type LeaderEntry =
    * largest epoch not above the follower's last. If there is none, the follower discards its whole
    * log. See KIP-101 and KIP-279.
    */
-  | (ReplicationSubject & { readonly kind: "diverging"; readonly epoch: number | undefined; readonly endOffset: Offset })
+  | (ReplicationSubject & {
+      readonly kind: "diverging";
+      readonly epoch: number | undefined;
+      readonly endOffset: Offset;
+    })
   /** The follower's log end is outside the leader's log. It must restart at `logStart`. */
   | (ReplicationSubject & { readonly kind: "out-of-range"; readonly logStart: Offset })
   /**

@@ -53,7 +53,11 @@ export interface SecurityChanges {
   /** @returns the ACLs that each filter removed. An ACL is listed under the first filter that matches it. */
   deleteAcls(filters: readonly AclFilter[], signal: AbortSignal): Promise<readonly Outcome<readonly Acl[]>[]>;
   /** An item fails with INVALID_REQUEST, or POLICY_VIOLATION above `quotasMax`. */
-  alterQuotas(changes: readonly QuotaChange[], validateOnly: boolean, signal: AbortSignal): Promise<readonly Outcome<void>[]>;
+  alterQuotas(
+    changes: readonly QuotaChange[],
+    validateOnly: boolean,
+    signal: AbortSignal,
+  ): Promise<readonly Outcome<void>[]>;
 }
 
 /** What a broker implements. Listings are sorted, and include every change acknowledged before the call. */

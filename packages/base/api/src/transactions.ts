@@ -8,7 +8,13 @@ import type { Outcome } from "./outcome.ts";
 export type TransactionOutcome = "commit" | "abort";
 
 /** Kafka's names. A Prepare state is decided, but its markers are not all written. */
-export type TransactionState = "Empty" | "Ongoing" | "PrepareCommit" | "PrepareAbort" | "CompleteCommit" | "CompleteAbort";
+export type TransactionState =
+  | "Empty"
+  | "Ongoing"
+  | "PrepareCommit"
+  | "PrepareAbort"
+  | "CompleteCommit"
+  | "CompleteAbort";
 
 /**
  * Kafka's transaction versions (KIP-890). With 1, the client adds partitions before it writes, and
@@ -113,7 +119,11 @@ export interface TransactionApi {
 /** Adds the operations that only Kafka clients use. */
 export interface BrokerTransactionApi extends TransactionApi {
   /** Protocol 1. All or nothing. Rejects as `endTransaction` does. */
-  addPartitions(producer: TransactionalProducer, partitions: readonly PartitionId[], signal: AbortSignal): Promise<void>;
+  addPartitions(
+    producer: TransactionalProducer,
+    partitions: readonly PartitionId[],
+    signal: AbortSignal,
+  ): Promise<void>;
   /** Protocol 1: allows the transaction to commit offsets of this group. */
   addGroup(producer: TransactionalProducer, groupId: string, signal: AbortSignal): Promise<void>;
   /** `CoordinatorApi.commitNamedOffsets` in a transaction. A negative generation skips member fencing. */
@@ -157,7 +167,10 @@ export interface TransactionPeerApi {
    * Goes to the coordinator. Checks that the partitions are in the open transaction, or with
    * protocol 2 adds them. One outcome per request.
    */
-  verifyTransactions(requests: readonly VerifyRequest[], signal: AbortSignal): Promise<readonly Outcome<TransactionStamp>[]>;
+  verifyTransactions(
+    requests: readonly VerifyRequest[],
+    signal: AbortSignal,
+  ): Promise<readonly Outcome<TransactionStamp>[]>;
   /** Goes to the partitions' leader. One outcome per marker, once it is committed. */
   writeMarkers(markers: readonly TransactionMarker[], signal: AbortSignal): Promise<readonly Outcome<void>[]>;
   /**

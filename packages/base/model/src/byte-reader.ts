@@ -68,7 +68,8 @@ export abstract class ByteReader {
 
   /** @returns the position before the move. */
   #advance(length: number): number {
-    if (length < 0 || length > this.remaining) throw this.error(`a field needs ${length} bytes, but ${this.remaining} are left`);
+    if (length < 0 || length > this.remaining)
+      throw this.error(`a field needs ${length} bytes, but ${this.remaining} are left`);
     this.#at += length;
     return this.#at - length;
   }

@@ -17,12 +17,14 @@ export const errorTable = {
   OFFSET_OUT_OF_RANGE: {
     code: 1,
     retriable: false,
-    about: "The offset is outside the log, possibly because retention deleted it. Reset to the earliest or latest offset.",
+    about:
+      "The offset is outside the log, possibly because retention deleted it. Reset to the earliest or latest offset.",
   },
   CORRUPT_MESSAGE: {
     code: 2,
     retriable: true,
-    about: "A record batch failed its checksum or length checks. Resend it; if it was read from disk, run `varve log verify`.",
+    about:
+      "A record batch failed its checksum or length checks. Resend it; if it was read from disk, run `varve log verify`.",
   },
   UNKNOWN_TOPIC_OR_PARTITION: {
     code: 3,
@@ -37,7 +39,8 @@ export const errorTable = {
   NOT_LEADER_OR_FOLLOWER: {
     code: 6,
     retriable: true,
-    about: "This broker is not the partition's leader. An earlier attempt may have been stored. Refresh the metadata and retry.",
+    about:
+      "This broker is not the partition's leader. An earlier attempt may have been stored. Refresh the metadata and retry.",
   },
   REQUEST_TIMED_OUT: {
     code: 7,
@@ -94,14 +97,19 @@ export const errorTable = {
   INVALID_TIMESTAMP: {
     code: 32,
     retriable: false,
-    about: "A timestamp lies outside the topic's message.timestamp bounds. Correct the record's time, or change the bounds.",
+    about:
+      "A timestamp lies outside the topic's message.timestamp bounds. Correct the record's time, or change the bounds.",
   },
   UNSUPPORTED_VERSION: {
     code: 35,
     retriable: false,
     about: "A client or node does not support this version or feature. Upgrade the older side.",
   },
-  TOPIC_ALREADY_EXISTS: { code: 36, retriable: false, about: "The topic already exists. Use it, or choose another name." },
+  TOPIC_ALREADY_EXISTS: {
+    code: 36,
+    retriable: false,
+    about: "The topic already exists. Use it, or choose another name.",
+  },
   INVALID_PARTITIONS: {
     code: 37,
     retriable: false,
@@ -127,17 +135,42 @@ export const errorTable = {
     retriable: true,
     about: "This node is not the active controller. Refresh the metadata and retry.",
   },
-  INVALID_REQUEST: { code: 42, retriable: false, about: "The request is malformed or inconsistent. See the message for details." },
-  UNSUPPORTED_FOR_MESSAGE_FORMAT: { code: 43, retriable: false, about: "Only record batch format v2 (magic 2) is supported." },
-  POLICY_VIOLATION: { code: 44, retriable: false, about: "The request exceeds a cluster limit, which the message names." },
+  INVALID_REQUEST: {
+    code: 42,
+    retriable: false,
+    about: "The request is malformed or inconsistent. See the message for details.",
+  },
+  UNSUPPORTED_FOR_MESSAGE_FORMAT: {
+    code: 43,
+    retriable: false,
+    about: "Only record batch format v2 (magic 2) is supported.",
+  },
+  POLICY_VIOLATION: {
+    code: 44,
+    retriable: false,
+    about: "The request exceeds a cluster limit, which the message names.",
+  },
   OUT_OF_ORDER_SEQUENCE_NUMBER: {
     code: 45,
     retriable: false,
-    about: "The producer's sequence numbers have a gap: an earlier batch is missing from the log. Create a new producer.",
+    about:
+      "The producer's sequence numbers have a gap: an earlier batch is missing from the log. Create a new producer.",
   },
-  DUPLICATE_SEQUENCE_NUMBER: { code: 46, retriable: false, about: "The batch is already stored, but its offset is no longer known." },
-  INVALID_PRODUCER_EPOCH: { code: 47, retriable: false, about: "A newer instance of this producer exists. Stop the older one." },
-  INVALID_TXN_STATE: { code: 48, retriable: false, about: "The operation is not valid in the transaction's current state." },
+  DUPLICATE_SEQUENCE_NUMBER: {
+    code: 46,
+    retriable: false,
+    about: "The batch is already stored, but its offset is no longer known.",
+  },
+  INVALID_PRODUCER_EPOCH: {
+    code: 47,
+    retriable: false,
+    about: "A newer instance of this producer exists. Stop the older one.",
+  },
+  INVALID_TXN_STATE: {
+    code: 48,
+    retriable: false,
+    about: "The operation is not valid in the transaction's current state.",
+  },
   KAFKA_STORAGE_ERROR: {
     code: 56,
     retriable: true,
@@ -193,7 +226,11 @@ export const errorTable = {
     retriable: true,
     about: "The leader has not yet established its high watermark, or cannot confirm its leadership. Retry.",
   },
-  INVALID_RECORD: { code: 87, retriable: false, about: "The record batch failed validation. The message names the invalid field." },
+  INVALID_RECORD: {
+    code: 87,
+    retriable: false,
+    about: "The record batch failed validation. The message names the invalid field.",
+  },
   THROTTLING_QUOTA_EXCEEDED: {
     code: 89,
     retriable: true,
@@ -208,7 +245,8 @@ export const errorTable = {
   INCONSISTENT_CLUSTER_ID: {
     code: 104,
     retriable: false,
-    about: "The node belongs to another cluster. Check the addresses; with an empty data directory it can join this one.",
+    about:
+      "The node belongs to another cluster. Check the addresses; with an empty data directory it can join this one.",
   },
   UNKNOWN_TOPIC_ID: {
     code: 100,
@@ -230,24 +268,37 @@ export const errorTable = {
     retriable: false,
     about: "The metadata of a committed offset exceeds 4096 bytes. Store a reference instead.",
   },
-  COORDINATOR_LOAD_IN_PROGRESS: { code: 14, retriable: true, about: "The coordinator is loading its groups after an election. Retry." },
+  COORDINATOR_LOAD_IN_PROGRESS: {
+    code: 14,
+    retriable: true,
+    about: "The coordinator is loading its groups after an election. Retry.",
+  },
   COORDINATOR_NOT_AVAILABLE: {
     code: 15,
     retriable: true,
-    about: "The group's partition of the offsets topic has no leader or cannot be written. Retry, and check `varve cluster health`.",
+    about:
+      "The group's partition of the offsets topic has no leader or cannot be written. Retry, and check `varve cluster health`.",
   },
   NOT_COORDINATOR: {
     code: 16,
     retriable: true,
     about: "This broker is not the group's coordinator. Find the coordinator again and retry.",
   },
-  INVALID_GROUP_ID: { code: 24, retriable: false, about: "A group id has 1 to 255 characters and no control characters." },
+  INVALID_GROUP_ID: {
+    code: 24,
+    retriable: false,
+    about: "A group id has 1 to 255 characters and no control characters.",
+  },
   UNKNOWN_MEMBER_ID: {
     code: 25,
     retriable: false,
     about: "The member was removed from its group and must rejoin. `varve group why` shows the cause.",
   },
-  INVALID_SESSION_TIMEOUT: { code: 26, retriable: false, about: "The session timeout must be between 1 second and 30 minutes." },
+  INVALID_SESSION_TIMEOUT: {
+    code: 26,
+    retriable: false,
+    about: "The session timeout must be between 1 second and 30 minutes.",
+  },
   INVALID_COMMIT_OFFSET_SIZE: {
     code: 28,
     retriable: false,
@@ -256,20 +307,29 @@ export const errorTable = {
   NON_EMPTY_GROUP: {
     code: 68,
     retriable: false,
-    about: "The group has active members. Stop its consumers or workers first; `varve group desc` or `varve queue desc` lists them.",
+    about:
+      "The group has active members. Stop its consumers or workers first; `varve group desc` or `varve queue desc` lists them.",
   },
   GROUP_ID_NOT_FOUND: {
     code: 69,
     retriable: false,
     about: "The group does not exist. `varve group ls` and `varve queue ls` list the groups.",
   },
-  GROUP_MAX_SIZE_REACHED: { code: 81, retriable: false, about: "The group is full. Run fewer consumers or raise group.consumer.max.size." },
+  GROUP_MAX_SIZE_REACHED: {
+    code: 81,
+    retriable: false,
+    about: "The group is full. Run fewer consumers or raise group.consumer.max.size.",
+  },
   GROUP_SUBSCRIBED_TO_TOPIC: {
     code: 86,
     retriable: false,
     about: "A member of the group subscribes to the topic. Stop it before deleting the topic's offsets.",
   },
-  FENCED_MEMBER_EPOCH: { code: 110, retriable: false, about: "The member's epoch is not valid. It must drop its partitions and rejoin." },
+  FENCED_MEMBER_EPOCH: {
+    code: 110,
+    retriable: false,
+    about: "The member's epoch is not valid. It must drop its partitions and rejoin.",
+  },
   UNRELEASED_INSTANCE_ID: {
     code: 111,
     retriable: false,
@@ -286,15 +346,27 @@ export const errorTable = {
     retriable: false,
     about: "The topic pattern is not valid RE2 syntax, which has no lookaround or backreferences.",
   },
-  ILLEGAL_GENERATION: { code: 22, retriable: false, about: "The request is from another generation of the group. The member must rejoin." },
+  ILLEGAL_GENERATION: {
+    code: 22,
+    retriable: false,
+    about: "The request is from another generation of the group. The member must rejoin.",
+  },
   INCONSISTENT_GROUP_PROTOCOL: {
     code: 23,
     retriable: false,
     about: "The member shares no protocol or assignor with the group. Configure all members alike.",
   },
   REBALANCE_IN_PROGRESS: { code: 27, retriable: false, about: "The group is rebalancing. The member must rejoin." },
-  MEMBER_ID_REQUIRED: { code: 79, retriable: false, about: "The member must join again with the member id from this response." },
-  FENCED_INSTANCE_ID: { code: 82, retriable: false, about: "A newer member has taken over this instance id. Give each process its own." },
+  MEMBER_ID_REQUIRED: {
+    code: 79,
+    retriable: false,
+    about: "The member must join again with the member id from this response.",
+  },
+  FENCED_INSTANCE_ID: {
+    code: 82,
+    retriable: false,
+    about: "A newer member has taken over this instance id. Give each process its own.",
+  },
   REPLICA_NOT_AVAILABLE: { code: 9, retriable: true, about: "The broker has no replica of the partition." },
   LOG_DIR_NOT_FOUND: { code: 57, retriable: false, about: "The path is not the broker's data directory." },
   MISMATCHED_ENDPOINT_TYPE: {
@@ -312,7 +384,8 @@ export const errorTable = {
   TRANSACTIONAL_ID_AUTHORIZATION_FAILED: {
     code: 53,
     retriable: false,
-    about: "The user lacks a permission on this transactional id. An administrator can grant it with `varve acl allow`.",
+    about:
+      "The user lacks a permission on this transactional id. An administrator can grant it with `varve acl allow`.",
   },
   SECURITY_DISABLED: {
     code: 54,
@@ -322,9 +395,14 @@ export const errorTable = {
   SASL_AUTHENTICATION_FAILED: {
     code: 58,
     retriable: false,
-    about: "The broker needs a login, or rejected this one. Check the user name and password, the token or the client certificate.",
+    about:
+      "The broker needs a login, or rejected this one. Check the user name and password, the token or the client certificate.",
   },
-  RESOURCE_NOT_FOUND: { code: 91, retriable: false, about: "The user or credential does not exist. `varve user ls` lists the users." },
+  RESOURCE_NOT_FOUND: {
+    code: 91,
+    retriable: false,
+    about: "The user or credential does not exist. `varve user ls` lists the users.",
+  },
   UNACCEPTABLE_CREDENTIAL: {
     code: 93,
     retriable: false,
@@ -340,9 +418,21 @@ export const errorTable = {
     retriable: false,
     about: "The transaction timeout is outside the broker's range. Lower it, or raise transaction.max.timeout.ms.",
   },
-  CONCURRENT_TRANSACTIONS: { code: 51, retriable: true, about: "The previous transaction of this id is still being completed. Retry." },
-  OPERATION_NOT_ATTEMPTED: { code: 55, retriable: false, about: "Another item of the same request failed. Fix that one and retry." },
-  TRANSACTION_COORDINATOR_FENCED: { code: 52, retriable: false, about: "A newer coordinator has taken over this transaction." },
+  CONCURRENT_TRANSACTIONS: {
+    code: 51,
+    retriable: true,
+    about: "The previous transaction of this id is still being completed. Retry.",
+  },
+  OPERATION_NOT_ATTEMPTED: {
+    code: 55,
+    retriable: false,
+    about: "Another item of the same request failed. Fix that one and retry.",
+  },
+  TRANSACTION_COORDINATOR_FENCED: {
+    code: 52,
+    retriable: false,
+    about: "A newer coordinator has taken over this transaction.",
+  },
   UNSTABLE_OFFSET_COMMIT: {
     code: 88,
     retriable: true,
@@ -353,23 +443,49 @@ export const errorTable = {
     retriable: false,
     about: "A newer producer uses this transactional id. Stop this one, and give each process its own id.",
   },
-  TRANSACTIONAL_ID_NOT_FOUND: { code: 105, retriable: false, about: "The transactional id does not exist. `varve txn ls` lists the ids." },
-  TRANSACTION_ABORTABLE: { code: 120, retriable: false, about: "The transaction cannot commit. Abort it and run it again." },
+  TRANSACTIONAL_ID_NOT_FOUND: {
+    code: 105,
+    retriable: false,
+    about: "The transactional id does not exist. `varve txn ls` lists the ids.",
+  },
+  TRANSACTION_ABORTABLE: {
+    code: 120,
+    retriable: false,
+    about: "The transaction cannot commit. Abort it and run it again.",
+  },
   INVALID_RECORD_STATE: {
     code: 121,
     retriable: false,
     about: "The worker no longer holds the job's lock, so nothing changed. Finish jobs sooner, or renew their locks.",
   },
-  SHARE_SESSION_NOT_FOUND: { code: 122, retriable: true, about: "The broker does not know this share session. Open a new one." },
-  INVALID_SHARE_SESSION_EPOCH: { code: 123, retriable: true, about: "The share session's requests are out of order. Open a new session." },
-  FENCED_STATE_EPOCH: { code: 124, retriable: false, about: "Another leader has loaded the queue's state, or the queue was deleted." },
-  SHARE_SESSION_LIMIT_REACHED: { code: 133, retriable: true, about: "The broker has too many share sessions. Close unused consumers." },
+  SHARE_SESSION_NOT_FOUND: {
+    code: 122,
+    retriable: true,
+    about: "The broker does not know this share session. Open a new one.",
+  },
+  INVALID_SHARE_SESSION_EPOCH: {
+    code: 123,
+    retriable: true,
+    about: "The share session's requests are out of order. Open a new session.",
+  },
+  FENCED_STATE_EPOCH: {
+    code: 124,
+    retriable: false,
+    about: "Another leader has loaded the queue's state, or the queue was deleted.",
+  },
+  SHARE_SESSION_LIMIT_REACHED: {
+    code: 133,
+    retriable: true,
+    about: "The broker has too many share sessions. Close unused consumers.",
+  },
 } as const;
 errorTable satisfies Readonly<Record<string, ErrorRow>>;
 
 export type ErrorCode = keyof typeof errorTable;
 
-const nameOf: ReadonlyMap<number, ErrorCode> = new Map(Object.entries(errorTable).map(([name, { code }]) => [code, name as ErrorCode]));
+const nameOf: ReadonlyMap<number, ErrorCode> = new Map(
+  Object.entries(errorTable).map(([name, { code }]) => [code, name as ErrorCode]),
+);
 
 /** The name of a non-zero Kafka error code; UNKNOWN_SERVER_ERROR if the table lacks it. */
 export function errorName(code: number): ErrorCode {

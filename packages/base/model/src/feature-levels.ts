@@ -37,7 +37,10 @@ export interface FeatureLevelRange {
 }
 
 /** The levels at which this version can run. */
-export const supportedFeatureLevels: FeatureLevelRange = { min: featureLevels.base, max: Math.max(...Object.values(featureLevels)) };
+export const supportedFeatureLevels: FeatureLevelRange = {
+  min: featureLevels.base,
+  max: Math.max(...Object.values(featureLevels)),
+};
 
 /** The range of a node that predates feature levels and so reports none. */
 export const baseFeatureLevels: FeatureLevelRange = { min: featureLevels.base, max: featureLevels.base };
@@ -72,7 +75,11 @@ const configGates: readonly ConfigGate[] = [
 ];
 
 /** The first gate that `config` does not pass in a cluster at `clusterLevel`. */
-export function closedGate(config: ReadonlyMap<string, string>, clusterLevel: number, topic?: string): ConfigGate | undefined {
+export function closedGate(
+  config: ReadonlyMap<string, string>,
+  clusterLevel: number,
+  topic?: string,
+): ConfigGate | undefined {
   return configGates.find(({ level, key, value, above, topicName = topic }) => {
     const text = config.get(key);
     if (level <= clusterLevel || text === undefined || topicName !== topic) return false;
@@ -86,11 +93,18 @@ export function closedGate(config: ReadonlyMap<string, string>, clusterLevel: nu
 
 /** Whether no topic can have `key` set, to any value, in a cluster at `clusterLevel`. */
 export function isKeyGated(key: string, clusterLevel: number): boolean {
-  return configGates.some((gate) => gate.key === key && gate.level > clusterLevel && gate.value === undefined && gate.above === undefined);
+  return configGates.some(
+    (gate) => gate.key === key && gate.level > clusterLevel && gate.value === undefined && gate.above === undefined,
+  );
 }
 
 /** @param cause names the nodes that hold the level back. */
-export function gateError(topicName: string, { level, key, value, above }: ConfigGate, clusterLevel: number, cause: string): ClusterError {
+export function gateError(
+  topicName: string,
+  { level, key, value, above }: ConfigGate,
+  clusterLevel: number,
+  cause: string,
+): ClusterError {
   const setting = value === undefined ? key : `${key}=${value}`;
   const problem = `${setting}${above === undefined ? "" : ` above ${above}`} needs feature level ${level}, but the cluster is at level ${clusterLevel}`;
   return new ClusterError("UNSUPPORTED_VERSION", `${topicName}: ${problem}: ${cause}`);
@@ -99,6 +113,10 @@ export function gateError(topicName: string, { level, key, value, above }: Confi
 /** @throws {ClusterError} UNSUPPORTED_VERSION when `node` (as in "broker 3") cannot run at `clusterLevel`. */
 export function requireFeatureLevel(node: string, { min, max }: FeatureLevelRange, clusterLevel: number): void {
   if (min <= clusterLevel && clusterLevel <= max) return;
-  const problem = max < clusterLevel ? `supports only level ${max}; upgrade it` : `needs level ${min}; upgrade the cluster first`;
-  throw new ClusterError("UNSUPPORTED_VERSION", `the cluster is at feature level ${clusterLevel}, but ${node} ${problem}`);
+  const problem =
+    max < clusterLevel ? `supports only level ${max}; upgrade it` : `needs level ${min}; upgrade the cluster first`;
+  throw new ClusterError(
+    "UNSUPPORTED_VERSION",
+    `the cluster is at feature level ${clusterLevel}, but ${node} ${problem}`,
+  );
 }

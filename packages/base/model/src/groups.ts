@@ -14,7 +14,10 @@ export const sessionTimeoutMsMax = 1_800_000;
 /** @throws {ClusterError} INVALID_GROUP_ID */
 export function validateGroupId(groupId: string): void {
   if (groupId.length === 0 || groupId.length > groupIdLengthMax) {
-    throw new ClusterError("INVALID_GROUP_ID", `a group id has 1 to ${groupIdLengthMax} characters, not ${groupId.length}`);
+    throw new ClusterError(
+      "INVALID_GROUP_ID",
+      `a group id has 1 to ${groupIdLengthMax} characters, not ${groupId.length}`,
+    );
   }
   if (/[\p{Cc}\p{Cs}]/u.test(groupId)) {
     throw new ClusterError("INVALID_GROUP_ID", "a group id cannot contain control characters or unpaired surrogates");

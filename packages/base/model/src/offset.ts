@@ -7,7 +7,8 @@ export type Offset = number & { readonly [offsetBrand]: true };
 
 /** @throws {RangeError} when `value` is not a safe integer ≥ 0. */
 export function toOffset(value: number): Offset {
-  if (!Number.isSafeInteger(value) || value < 0) throw new RangeError(`an offset is an integer from 0 to 2^53 - 1, not ${value}`);
+  if (!Number.isSafeInteger(value) || value < 0)
+    throw new RangeError(`an offset is an integer from 0 to 2^53 - 1, not ${value}`);
   return value as Offset;
 }
 

@@ -32,10 +32,15 @@ const dateTime =
  * milliseconds since the Unix epoch.
  * @param name names the flag or parameter in the problem.
  */
-export function parseLogPlace(name: string, text: string, nowMs: number): { readonly place: LogPlace } | { readonly problem: string } {
+export function parseLogPlace(
+  name: string,
+  text: string,
+  nowMs: number,
+): { readonly place: LogPlace } | { readonly problem: string } {
   if (text === "start" || text === "earliest") return { place: "earliest" };
   if (text === "end" || text === "latest") return { place: "latest" };
-  if (/^@\d+$/.test(text) && Number.isSafeInteger(Number(text.slice(1)))) return { place: { offset: Number(text.slice(1)) } };
+  if (/^@\d+$/.test(text) && Number.isSafeInteger(Number(text.slice(1))))
+    return { place: { offset: Number(text.slice(1)) } };
   const timestamp = parseTime(text, nowMs);
   if (timestamp !== undefined) return { place: { timestamp } };
   const forms = "start, end, @offset, a time as in 2026-05-01T12:00:00Z, or how long ago as in -2h";

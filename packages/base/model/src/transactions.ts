@@ -30,9 +30,15 @@ export function coordinatorPartitionOf(producerId: number): number {
 /** @throws {ClusterError} INVALID_REQUEST */
 export function validateTransactionalId(id: string): void {
   if (id.length === 0 || id.length > transactionalIdLengthMax) {
-    throw new ClusterError("INVALID_REQUEST", `a transactional id has 1 to ${transactionalIdLengthMax} characters, not ${id.length}`);
+    throw new ClusterError(
+      "INVALID_REQUEST",
+      `a transactional id has 1 to ${transactionalIdLengthMax} characters, not ${id.length}`,
+    );
   }
   if (/[\p{Cc}\p{Cs}]/u.test(id)) {
-    throw new ClusterError("INVALID_REQUEST", "a transactional id cannot contain control characters or unpaired surrogates");
+    throw new ClusterError(
+      "INVALID_REQUEST",
+      "a transactional id cannot contain control characters or unpaired surrogates",
+    );
   }
 }

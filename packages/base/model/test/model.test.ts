@@ -21,7 +21,9 @@ function fixture<Row>(name: string): readonly Row[] {
 }
 
 describe("the error table", () => {
-  const kafka = new Map(fixture<{ name: string; code: number; retriable: boolean }>("errors").map((row) => [row.name, row]));
+  const kafka = new Map(
+    fixture<{ name: string; code: number; retriable: boolean }>("errors").map((row) => [row.name, row]),
+  );
 
   test("every code has Kafka's number and may be retried when Kafka says so", () => {
     for (const [name, row] of Object.entries(errorTable)) {
@@ -39,7 +41,10 @@ describe("the error table", () => {
   });
 
   test("failureOf converts a ClusterError and rethrows an InvariantError", () => {
-    expect(failureOf(new ClusterError("INVALID_REQUEST", "no entries"))).toEqual({ code: "INVALID_REQUEST", message: "no entries" });
+    expect(failureOf(new ClusterError("INVALID_REQUEST", "no entries"))).toEqual({
+      code: "INVALID_REQUEST",
+      message: "no entries",
+    });
     expect(() => failureOf(new InvariantError("two leaders"))).toThrow(InvariantError);
   });
 });
@@ -65,9 +70,12 @@ describe("UUIDs", () => {
     }
   });
 
-  test.each(["", "short", "AAAAAAAAAAAAAAAAAAAAA!", "AAAAAAAAAAAAAAAAAAAAAB", "AAAAAAAAAAAAAAAAAAAAAAA"])("%j is no UUID", (text) => {
-    expect(() => uuidFromText(text)).toThrow(RangeError);
-  });
+  test.each(["", "short", "AAAAAAAAAAAAAAAAAAAAA!", "AAAAAAAAAAAAAAAAAAAAAB", "AAAAAAAAAAAAAAAAAAAAAAA"])(
+    "%j is no UUID",
+    (text) => {
+      expect(() => uuidFromText(text)).toThrow(RangeError);
+    },
+  );
 });
 
 describe("topic configuration", () => {
@@ -80,7 +88,10 @@ describe("topic configuration", () => {
       if (row.name === "internal.segment.bytes") continue;
       const property = ours.get(row.name);
       const expected = row.default === "9223372036854775807" ? String(Number.MAX_SAFE_INTEGER) : row.default;
-      expect({ name: row.name, default: String(property?.default) }).toEqual({ name: row.name, default: safer.get(row.name) ?? expected });
+      expect({ name: row.name, default: String(property?.default) }).toEqual({
+        name: row.name,
+        default: safer.get(row.name) ?? expected,
+      });
     }
   });
 
@@ -92,13 +103,19 @@ describe("topic configuration", () => {
       ["durability", "replicated"],
     ]);
     expect(parseTopicConfig(texts)).toEqual({
-      values: { "segment.bytes": 67_108_864, "retention.ms": 604_800_000, "cleanup.policy": ["delete"], durability: "replicated" },
+      values: {
+        "segment.bytes": 67_108_864,
+        "retention.ms": 604_800_000,
+        "cleanup.policy": ["delete"],
+        durability: "replicated",
+      },
     });
   });
 
   test("a ratio is a decimal number from 0 to 1", () => {
     const parse = (text: string) => parseTopicConfig(new Map([["min.cleanable.dirty.ratio", text]]));
-    for (const text of ["0", ".25", "1.0", "1e-7"]) expect(parse(text)).toEqual({ values: { "min.cleanable.dirty.ratio": Number(text) } });
+    for (const text of ["0", ".25", "1.0", "1e-7"])
+      expect(parse(text)).toEqual({ values: { "min.cleanable.dirty.ratio": Number(text) } });
     for (const text of ["", "50%", "1.1", "-0.5", "NaN", "0x1"]) expect(parse(text)).toHaveProperty("problems");
   });
 

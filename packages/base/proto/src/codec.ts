@@ -15,7 +15,10 @@ export interface MessageCodec<Input, Output> {
   decode(message: Uint8Array): Output;
 }
 
-/** A method whose messages go through protobufjs. Between nodes, `request` covers the `content` of a `CallerMessage`. */
+/**
+ * A method whose messages go through protobufjs. Between nodes, `request` covers the `content` of a
+ * `CallerMessage`.
+ */
 export interface MethodCodec<RequestInput, Request, ResponseInput, Response> {
   /** `/package.Service/Method`. */
   readonly path: string;
@@ -36,7 +39,10 @@ const plainForm: protobuf.IConversionOptions = { longs: Number, defaults: true, 
  * @param generated a message class of messages.gen.ts.
  * @param name used in error messages.
  */
-export function messageCodec<Input extends object, Output extends object>(generated: unknown, name: string): MessageCodec<Input, Output> {
+export function messageCodec<Input extends object, Output extends object>(
+  generated: unknown,
+  name: string,
+): MessageCodec<Input, Output> {
   const messageClass = generated as GeneratedMessage;
   return {
     encode: (message) => messageClass.encode(message).finish(),
@@ -45,9 +51,13 @@ export function messageCodec<Input extends object, Output extends object>(genera
         // Always use the plain reader: protobufjs's BufferReader accepts truncated strings.
         return messageClass.toObject(messageClass.decode(new protobuf.Reader(message)), plainForm) as Output;
       } catch (error) {
-        throw new ClusterError("INVALID_REQUEST", `not a ${name}: ${error instanceof Error ? error.message : String(error)}`, {
-          cause: error,
-        });
+        throw new ClusterError(
+          "INVALID_REQUEST",
+          `not a ${name}: ${error instanceof Error ? error.message : String(error)}`,
+          {
+            cause: error,
+          },
+        );
       }
     },
   };

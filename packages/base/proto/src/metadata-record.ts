@@ -4,14 +4,20 @@ import { type MessageCodec, messageCodec } from "./codec.ts";
 import type { MetadataRecord, MetadataRecordInput } from "./contract.gen.ts";
 import { varveMessages } from "./messages.gen.ts";
 
-const codec: MessageCodec<MetadataRecordInput, MetadataRecord> = messageCodec(varveMessages.MetadataRecord, "MetadataRecord");
+const codec: MessageCodec<MetadataRecordInput, MetadataRecord> = messageCodec(
+  varveMessages.MetadataRecord,
+  "MetadataRecord",
+);
 
 /** The caller owns the returned bytes. */
 export function encodeMetadataRecord(record: MetadataRecordInput): Uint8Array {
   return codec.encode(record);
 }
 
-/** `kind` names the field that is set; it is absent for a kind that this version does not know. @throws {ClusterError} as `MessageCodec.decode`. */
+/**
+ * `kind` names the field that is set; it is absent for a kind that this version does not know.
+ * @throws {ClusterError} as `MessageCodec.decode`.
+ */
 export function decodeMetadataRecord(bytes: Uint8Array): MetadataRecord {
   return codec.decode(bytes);
 }

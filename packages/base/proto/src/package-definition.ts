@@ -4,10 +4,20 @@
 import type { PackageDefinition } from "@grpc/proto-loader";
 
 /** Between them, these import every other file. */
-const files = ["varve/v1/coordination.proto", "varve/v1/data.proto", "varve/v1/records.proto", "grpc/health/v1/health.proto"];
+const files = [
+  "varve/v1/coordination.proto",
+  "varve/v1/data.proto",
+  "varve/v1/records.proto",
+  "grpc/health/v1/health.proto",
+];
 
 /** Definitions of all services and messages in the repository's .proto files, with int64 as numbers. */
 export async function loadPackageDefinition(): Promise<PackageDefinition> {
   const { load } = await import("@grpc/proto-loader");
-  return load(files, { includeDirs: [`${import.meta.dirname}/../../../../proto`], longs: Number, defaults: true, oneofs: true });
+  return load(files, {
+    includeDirs: [`${import.meta.dirname}/../../../../proto`],
+    longs: Number,
+    defaults: true,
+    oneofs: true,
+  });
 }

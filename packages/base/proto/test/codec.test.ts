@@ -92,41 +92,54 @@ const kinds = [
   { type: root.lookupType("varve.v1.MetadataRecord"), encode: encodeMetadataRecord, decode: decodeMetadataRecord },
 ].map((kind) => ({ ...kind, name: kind.type.name, encode: kind.encode as (message: object) => Uint8Array }));
 
-test.for(kinds)("$name: what we encode protobufjs decodes to the same fields, and the other way round", ({ type, encode, decode }) => {
-  fc.assert(
-    fc.property(messages(type), (message) => {
-      const theirs = type.encode(type.fromObject(message)).finish();
-      expect(Buffer.from(encode(message)).equals(theirs)).toBe(true);
-      expect(decode(theirs)).toEqual(type.toObject(type.decode(theirs), plainForm));
-    }),
-    { numRuns: 60 },
-  );
-});
+test.for(kinds)(
+  "$name: what we encode protobufjs decodes to the same fields, and the other way round",
+  ({ type, encode, decode }) => {
+    fc.assert(
+      fc.property(messages(type), (message) => {
+        const theirs = type.encode(type.fromObject(message)).finish();
+        expect(Buffer.from(encode(message)).equals(theirs)).toBe(true);
+        expect(decode(theirs)).toEqual(type.toObject(type.decode(theirs), plainForm));
+      }),
+      { numRuns: 60 },
+    );
+  },
+);
 
-test.for(kinds)("$name: corrupt bytes are decoded to something or rejected with INVALID_REQUEST", ({ type, decode }) => {
-  const corrupt = fc
-    .tuple(messages(type), fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 3 }), fc.nat(), fc.uint8Array({ maxLength: 4 }))
-    .map(([message, flips, cut, tail]) => {
-      const bytes = Buffer.concat([type.encode(type.fromObject(message)).finish(), tail]);
-      for (const [at, value] of flips) if (bytes.length > 0) bytes[at % bytes.length] = value;
-      return bytes.subarray(0, bytes.length - (cut % (bytes.length + 1)));
-    });
-  fc.assert(
-    fc.property(corrupt, (bytes) => {
-      try {
-        decode(bytes);
-      } catch (error) {
-        expect(error).toBeInstanceOf(ClusterError);
-        expect((error as ClusterError).code).toBe("INVALID_REQUEST");
-      }
-    }),
-    { numRuns: 100 },
-  );
-});
+test.for(kinds)(
+  "$name: corrupt bytes are decoded to something or rejected with INVALID_REQUEST",
+  ({ type, decode }) => {
+    const corrupt = fc
+      .tuple(
+        messages(type),
+        fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 3 }),
+        fc.nat(),
+        fc.uint8Array({ maxLength: 4 }),
+      )
+      .map(([message, flips, cut, tail]) => {
+        const bytes = Buffer.concat([type.encode(type.fromObject(message)).finish(), tail]);
+        for (const [at, value] of flips) if (bytes.length > 0) bytes[at % bytes.length] = value;
+        return bytes.subarray(0, bytes.length - (cut % (bytes.length + 1)));
+      });
+    fc.assert(
+      fc.property(corrupt, (bytes) => {
+        try {
+          decode(bytes);
+        } catch (error) {
+          expect(error).toBeInstanceOf(ClusterError);
+          expect((error as ClusterError).code).toBe("INVALID_REQUEST");
+        }
+      }),
+      { numRuns: 100 },
+    );
+  },
+);
 
 test("a truncated string is rejected, also in a Buffer", () => {
   const whole = Buffer.from(adminMethods.CreatePartitions.request.encode({ name: "orders" }));
-  expect(() => adminMethods.CreatePartitions.request.decode(whole.subarray(0, -1))).toThrow(/not a CreatePartitionsRequest/);
+  expect(() => adminMethods.CreatePartitions.request.decode(whole.subarray(0, -1))).toThrow(
+    /not a CreatePartitionsRequest/,
+  );
 });
 
 test("groups nested 200 deep are rejected", () => {
@@ -136,7 +149,9 @@ test("groups nested 200 deep are rejected", () => {
 
 test("the key __proto__ of a map is a key like any other", () => {
   const config = JSON.parse('{"__proto__":"x"}') as Record<string, string>;
-  const decoded = adminMethods.CreateTopics.request.decode(adminMethods.CreateTopics.request.encode({ topics: [{ name: "a", config }] }));
+  const decoded = adminMethods.CreateTopics.request.decode(
+    adminMethods.CreateTopics.request.encode({ topics: [{ name: "a", config }] }),
+  );
   expect(Object.entries(decoded.topics[0]!.config)).toEqual([["__proto__", "x"]]);
   expect(({} as { x?: string }).x).toBeUndefined();
 });
@@ -152,7 +167,15 @@ test("the paths of the methods are those of proto-loader's definitions", async (
     "varve.v1.Coordination",
     "grpc.health.v1.Health",
   ].flatMap((name) => Object.values(definition[name] as Record<string, { path: string }>).map((method) => method.path));
-  const streams = [produceMethod, fetchMethod, quorumMethod, snapshotMethod, metadataMethod, replicateMethod, presenceMethod];
+  const streams = [
+    produceMethod,
+    fetchMethod,
+    quorumMethod,
+    snapshotMethod,
+    metadataMethod,
+    replicateMethod,
+    presenceMethod,
+  ];
   const calls = [unary, clusterMethods, transactionMethods, queueMethods, coordinationMethods]
     .flatMap(Object.values)
     .map((method) => method.path);

@@ -9,7 +9,8 @@ const source = fileURLToPath(new URL("../src/", import.meta.url));
 const generated = await generate();
 
 test("the generated files match the .proto files", () => {
-  for (const name of readdirSync(source).filter((name) => name.endsWith(".gen.ts"))) expect([...generated.keys()]).toContain(source + name);
+  for (const name of readdirSync(source).filter((name) => name.endsWith(".gen.ts")))
+    expect([...generated.keys()]).toContain(source + name);
   for (const [path, text] of generated) expect(readFileSync(path, "utf8"), `run npm run generate: ${path}`).toBe(text);
 });
 

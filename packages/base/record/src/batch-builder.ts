@@ -1,7 +1,16 @@
 // Encodes a record batch in one pass, without allocating per record. Records are appended to a
 // growing buffer, and the header is filled in last.
 
-import { ClusterError, type Codec, type Compression, codecs, invariant, writeInt16, writeInt32, writeInt64 } from "@varve/model";
+import {
+  ClusterError,
+  type Codec,
+  type Compression,
+  codecs,
+  invariant,
+  writeInt16,
+  writeInt32,
+  writeInt64,
+} from "@varve/model";
 import { suitsOlderReaders } from "./decompressed-size.ts";
 import { type BatchProducer, stampBatch, stampChecksum, writeProducer } from "./header.ts";
 import * as layout from "./layout.ts";
@@ -105,7 +114,12 @@ export class BatchBuilder {
    * @throws {ClusterError} MESSAGE_TOO_LARGE if a first record exceeds `bytesMax`;
    * INVALID_TIMESTAMP.
    */
-  append(timestampMs: number, key: RecordField, value: RecordField, headers: readonly HeaderField[] = noHeaders): boolean {
+  append(
+    timestampMs: number,
+    key: RecordField,
+    value: RecordField,
+    headers: readonly HeaderField[] = noHeaders,
+  ): boolean {
     const isFirst = this.#recordCount === 0;
     const delta = isFirst ? 0 : timestampMs - this.#baseTimestamp;
     if (!Number.isSafeInteger(timestampMs)) throw this.#badTimestamp(timestampMs);
@@ -120,7 +134,13 @@ export class BatchBuilder {
     const headersBytes = headers.length > 0 ? scratch.at - textBytes : 1;
 
     const start = this.#at;
-    const length = 1 + varlongSize(delta) + varintSize(this.#recordCount) + fieldBytes(keyLength) + fieldBytes(valueLength) + headersBytes;
+    const length =
+      1 +
+      varlongSize(delta) +
+      varintSize(this.#recordCount) +
+      fieldBytes(keyLength) +
+      fieldBytes(valueLength) +
+      headersBytes;
     const end = start + varintSize(length) + length;
     if (!this.#fits(end)) return false;
     if (end > this.#bytes.length) this.#grow(end);
@@ -148,7 +168,12 @@ export class BatchBuilder {
    * @throws {InvariantError} when the batch holds no record, or is transactional without a producer.
    */
   finish(options: FinishOptions = {}): Uint8Array {
-    const { codec = "none", producer, isTransactional = false, uncompressedBytesMax = Number.POSITIVE_INFINITY } = options;
+    const {
+      codec = "none",
+      producer,
+      isTransactional = false,
+      uncompressedBytesMax = Number.POSITIVE_INFINITY,
+    } = options;
     invariant(this.#recordCount > 0, "a batch without a record cannot be finished");
     invariant(!isTransactional || producer !== undefined, "a transactional batch needs a producer");
     const compressed = codec === "none" ? undefined : this.#compressRecords(codec, uncompressedBytesMax);
@@ -182,7 +207,10 @@ export class BatchBuilder {
   }
 
   #badTimestamp(timestampMs: number): ClusterError {
-    return new ClusterError("INVALID_TIMESTAMP", `timestamp is ${timestampMs}; it must be an integer within ±(2^53 - 1) ms`);
+    return new ClusterError(
+      "INVALID_TIMESTAMP",
+      `timestamp is ${timestampMs}; it must be an integer within ±(2^53 - 1) ms`,
+    );
   }
 
   #grow(neededBytes: number): void {
@@ -221,8 +249,13 @@ export class BatchBuilder {
 }
 
 /** An upper bound on a record's encoded size. Strings count three bytes per UTF-16 code unit. */
-export function recordBytesBound(key: RecordField, value: RecordField, headers: readonly HeaderField[] = noHeaders): number {
-  let bound = varintBytesMax + 1 + varlongBytesMax + varintBytesMax + fieldBound(key) + fieldBound(value) + varintBytesMax;
+export function recordBytesBound(
+  key: RecordField,
+  value: RecordField,
+  headers: readonly HeaderField[] = noHeaders,
+): number {
+  let bound =
+    varintBytesMax + 1 + varlongBytesMax + varintBytesMax + fieldBound(key) + fieldBound(value) + varintBytesMax;
   for (const header of headers) bound += fieldBound(header.key) + fieldBound(header.value);
   return bound;
 }

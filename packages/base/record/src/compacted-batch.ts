@@ -64,7 +64,12 @@ export class BatchFilter {
    * @returns a batch that is valid until the next call.
    * @throws {ClusterError} MESSAGE_TOO_LARGE if no codec yields a batch that can be replicated.
    */
-  *filter(batch: Uint8Array, reader: RecordReader, keep: () => boolean, deleteHorizonMs: number | undefined): Steps<Uint8Array> {
+  *filter(
+    batch: Uint8Array,
+    reader: RecordReader,
+    keep: () => boolean,
+    deleteHorizonMs: number | undefined,
+  ): Steps<Uint8Array> {
     const baseTimestamp = deleteHorizonMs ?? header.baseTimestampOf(batch, 0);
     const attributes = header.attributesOf(batch, 0) | (deleteHorizonMs === undefined ? 0 : layout.deleteHorizonBit);
     this.#buffer.set(batch.subarray(0, layout.recordsAt));
@@ -82,7 +87,11 @@ export class BatchFilter {
       end += encodedFields.length;
       count += 1;
     });
-    const { codec, section } = this.#compress(batch, this.#buffer.subarray(layout.recordsAt, end), reader.decompressedBytes);
+    const { codec, section } = this.#compress(
+      batch,
+      this.#buffer.subarray(layout.recordsAt, end),
+      reader.decompressedBytes,
+    );
     end = layout.recordsAt + section.length;
     if (codec !== "none") this.#reserve(end).set(section, layout.recordsAt);
     const withCodec = (attributes & ~layout.codecMask) | codecs.indexOf(codec);
@@ -92,14 +101,18 @@ export class BatchFilter {
   /** Keeps the codec, unless the result would exceed the size limit or newly shut out older readers. */
   #compress(batch: Uint8Array, records: Uint8Array, originalBytes: number): { codec: Codec; section: Uint8Array } {
     // A batch that older clients could fetch must stay within their limit.
-    const bytesMax = header.batchSize(batch, 0) <= baseBatchBytesMax ? baseBatchBytesMax : topicConfigTable["max.message.bytes"].max;
+    const bytesMax =
+      header.batchSize(batch, 0) <= baseBatchBytesMax ? baseBatchBytesMax : topicConfigTable["max.message.bytes"].max;
     const suitedOlderReaders = suitsOlderReaders(originalBytes, header.batchSize(batch, 0) - layout.recordsAt);
     for (const codec of new Set([header.codecOf(header.attributesOf(batch, 0)), ...codecs])) {
       const section = codec === "none" ? records : this.#compression.compress(codec, records);
       const fits = layout.recordsAt + section.length <= bytesMax;
       if (fits && (!suitedOlderReaders || suitsOlderReaders(records.length, section.length))) return { codec, section };
     }
-    throw new ClusterError("MESSAGE_TOO_LARGE", `the batch at offset ${header.baseOffsetOf(batch, 0)} is too large to rewrite`);
+    throw new ClusterError(
+      "MESSAGE_TOO_LARGE",
+      `the batch at offset ${header.baseOffsetOf(batch, 0)} is too large to rewrite`,
+    );
   }
 
   #reserve(bytes: number): Uint8Array {
@@ -112,7 +125,13 @@ export class BatchFilter {
   }
 }
 
-function seal(batch: Uint8Array, attributes: number, baseTimestamp: number, count: number, compression: Compression): Uint8Array {
+function seal(
+  batch: Uint8Array,
+  attributes: number,
+  baseTimestamp: number,
+  count: number,
+  compression: Compression,
+): Uint8Array {
   writeInt32(batch, layout.batchLengthAt, batch.length - layout.batchLengthOffsetBytes);
   writeInt16(batch, layout.attributesAt, attributes);
   writeInt64(batch, layout.baseTimestampAt, baseTimestamp);

@@ -38,7 +38,12 @@ export interface EndTransactionMarker {
 }
 
 export type ControlRecord =
-  | { readonly type: TransactionOutcome; readonly offset: number; readonly timestamp: number; readonly coordinatorEpoch: number }
+  | {
+      readonly type: TransactionOutcome;
+      readonly offset: number;
+      readonly timestamp: number;
+      readonly coordinatorEpoch: number;
+    }
   | {
       /** UNKNOWN is a type from a later version, which readers should skip. */
       readonly type: Exclude<ControlType, TransactionOutcome> | "UNKNOWN";
@@ -51,7 +56,11 @@ const keyBytes = 4;
 const markerValueBytes = 6;
 
 /** @returns the marker as a batch of one record, stamped and with its checksum. */
-export function buildEndTransactionMarker(marker: EndTransactionMarker, place: ControlBatchPlace, compression: Compression): Uint8Array {
+export function buildEndTransactionMarker(
+  marker: EndTransactionMarker,
+  place: ControlBatchPlace,
+  compression: Compression,
+): Uint8Array {
   const value = new Uint8Array(markerValueBytes);
   writeInt32(value, 2, marker.coordinatorEpoch);
   return build(marker.outcome, value, marker, place, compression);
@@ -103,7 +112,10 @@ export function readControlBatch(bytes: Uint8Array, at: number, compression: Com
 function readControlRecord(record: LogRecord): ControlRecord {
   const { offset, timestamp, key, value } = record;
   if (key === null || key.length < keyBytes || readInt16(key, 0) < 0) {
-    throw new ClusterError("INVALID_RECORD", `the control record at offset ${offset} has no version and type in its key`);
+    throw new ClusterError(
+      "INVALID_RECORD",
+      `the control record at offset ${offset} has no version and type in its key`,
+    );
   }
   const type = controlTypes[readInt16(key, 2)] ?? "UNKNOWN";
   if (type !== "ABORT" && type !== "COMMIT") return { type, offset, timestamp, value };

@@ -44,6 +44,7 @@ export function joinedCrc32c(first: number, second: number, secondBytes: number)
   // Shifting zero, the checksum of empty input, yields zero.
   if (first === 0) return second;
   let shifted = first;
-  for (let bits = secondBytes, at = 0; bits !== 0; bits >>>= 1, at++) if ((bits & 1) !== 0) shifted = product(powers[at]!, shifted);
+  for (let bits = secondBytes, at = 0; bits !== 0; bits >>>= 1, at++)
+    if ((bits & 1) !== 0) shifted = product(powers[at]!, shifted);
   return (shifted ^ second) >>> 0;
 }

@@ -74,7 +74,8 @@ export function readBatchHeader(bytes: Uint8Array, at = 0): BatchHeader {
     recordCount: recordCountOf(bytes, at),
   };
   const unsafe = firstUnsafeField(header);
-  if (unsafe !== undefined) throw new ClusterError("INVALID_RECORD", `the batch at byte ${at} has a ${unsafe} outside ±(2^53 - 1)`);
+  if (unsafe !== undefined)
+    throw new ClusterError("INVALID_RECORD", `the batch at byte ${at} has a ${unsafe} outside ±(2^53 - 1)`);
   return header;
 }
 
@@ -149,7 +150,10 @@ export function recordCountOf(bytes: Uint8Array, at: number): number {
 export function codecOf(attributes: number): Codec {
   const codec = codecs[attributes & layout.codecMask];
   if (codec !== undefined) return codec;
-  throw new ClusterError("UNSUPPORTED_COMPRESSION_TYPE", `codec ${attributes & layout.codecMask} is not one of ${codecs.join(", ")}`);
+  throw new ClusterError(
+    "UNSUPPORTED_COMPRESSION_TYPE",
+    `codec ${attributes & layout.codecMask} is not one of ${codecs.join(", ")}`,
+  );
 }
 
 /** If set, `maxTimestamp` is the append time and applies to every record. */
@@ -214,7 +218,11 @@ export function writeProducer(bytes: Uint8Array, at: number, producer: BatchProd
 
 /** Computes the checksum of a batch whose length is set, and writes it. */
 export function stampChecksum(bytes: Uint8Array, at: number, compression: Compression): void {
-  writeInt32(bytes, at + layout.crcAt, crc32c(bytes, at + layout.checksummedAt, at + batchSize(bytes, at), compression));
+  writeInt32(
+    bytes,
+    at + layout.crcAt,
+    crc32c(bytes, at + layout.checksummedAt, at + batchSize(bytes, at), compression),
+  );
 }
 
 /** `bytes` must contain the whole batch. */

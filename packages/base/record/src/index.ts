@@ -39,8 +39,21 @@ export { toField, toHeaders, toKey } from "./json/fields.ts";
 export { compact, excerpt, membersOf, unquote } from "./json/source.ts";
 export { batchHeaderBytes, batchLengthOffsetBytes, checksummedAt } from "./layout.ts";
 export { murmur2, partitionForKey } from "./murmur2.ts";
-export { checkCompressedRecords, checkKeys, checkProducedBatch, checkRecords, type ProduceBounds } from "./produced-batch.ts";
-export { type LogRecord, type OpenOptions, OversizedRecordError, type RecordHeader, RecordReader, readRecords } from "./record-reader.ts";
+export {
+  checkCompressedRecords,
+  checkKeys,
+  checkProducedBatch,
+  checkRecords,
+  type ProduceBounds,
+} from "./produced-batch.ts";
+export {
+  type LogRecord,
+  type OpenOptions,
+  OversizedRecordError,
+  type RecordHeader,
+  RecordReader,
+  readRecords,
+} from "./record-reader.ts";
 export { RecordRules } from "./record-rules.ts";
 export { type RedriveMark, redriveHeaders, redriveMarkOf } from "./redrive-mark.ts";
 export { sequenceMinus, sequencePlus } from "./sequence.ts";

@@ -46,13 +46,20 @@ const tooLargeDecompressed: Failure = {
  * @returns undefined when a leader may stamp and store the bytes as they are.
  * Source: Kafka's LogValidator, and stricter; the differences are listed in test/produced-batch.test.ts.
  */
-export function checkProducedBatch(bytes: Uint8Array, bounds: ProduceBounds, nowMs: number, compression: Compression): Failure | undefined {
+export function checkProducedBatch(
+  bytes: Uint8Array,
+  bounds: ProduceBounds,
+  nowMs: number,
+  compression: Compression,
+): Failure | undefined {
   if (bytes.length === 0) return invalid("one batch is expected for each partition of a request, there is none");
   const frame = checkFrame(bytes, 0, "INVALID_RECORD");
   if (frame !== undefined) return frame;
   const sizeBytes = header.batchSize(bytes, 0);
-  if (sizeBytes > bounds.batchBytesMax) return tooLarge("MESSAGE_TOO_LARGE", sizeBytes, bounds.batchBytesMax, "max.message.bytes");
-  if (sizeBytes > bounds.segmentBytesMax) return tooLarge("RECORD_LIST_TOO_LARGE", sizeBytes, bounds.segmentBytesMax, "segment.bytes");
+  if (sizeBytes > bounds.batchBytesMax)
+    return tooLarge("MESSAGE_TOO_LARGE", sizeBytes, bounds.batchBytesMax, "max.message.bytes");
+  if (sizeBytes > bounds.segmentBytesMax)
+    return tooLarge("RECORD_LIST_TOO_LARGE", sizeBytes, bounds.segmentBytesMax, "segment.bytes");
   if (!header.hasValidChecksum(bytes, 0, compression)) return wrongChecksum(bytes, 0);
   if (sizeBytes !== bytes.length) {
     return invalid(
@@ -83,7 +90,11 @@ export function checkCompressedRecords(
   if (!isCompressed(bytes)) return undefined;
   const ruleOfTimes = timeRule(bounds, nowMs);
   if (!needsKeys && ruleOfTimes === undefined && fitsUnopened(bytes, compression)) return undefined;
-  return checkRecords(bytes, compression, (reader) => ruleOfTimes?.(reader) ?? (needsKeys ? keyRule(reader) : undefined));
+  return checkRecords(
+    bytes,
+    compression,
+    (reader) => ruleOfTimes?.(reader) ?? (needsKeys ? keyRule(reader) : undefined),
+  );
 }
 
 /**
@@ -98,7 +109,11 @@ export function checkKeys(batch: Uint8Array, compression: Compression): Failure 
 type RecordRule = (reader: RecordReader) => Failure | undefined;
 
 /** Checks that the records parse, fit `decompressedBytesMax` and follow `rule`. The checksum is trusted. */
-export function* checkRecords(bytes: Uint8Array, compression: Compression, rule: RecordRule): Steps<Failure | undefined> {
+export function* checkRecords(
+  bytes: Uint8Array,
+  compression: Compression,
+  rule: RecordRule,
+): Steps<Failure | undefined> {
   const reader = new RecordReader(compression);
   let failure: Failure | undefined;
   try {
@@ -112,7 +127,8 @@ export function* checkRecords(bytes: Uint8Array, compression: Compression, rule:
   } catch (error) {
     const { cause } = error as Error;
     const isTooLarge =
-      reader.decompressedBytes > decompressedBytesMax || (cause instanceof DecompressionError && cause.kind === "too-large");
+      reader.decompressedBytes > decompressedBytesMax ||
+      (cause instanceof DecompressionError && cause.kind === "too-large");
     return isTooLarge ? tooLargeDecompressed : failureOf(error);
   } finally {
     reader.close();
@@ -138,7 +154,8 @@ function keyRule(reader: RecordReader): Failure | undefined {
 
 /** Undefined unless the topic bounds the age of records: the header does not hold the oldest timestamp. */
 function timeRule(bounds: ProduceBounds, nowMs: number): RecordRule | undefined {
-  if (bounds.timestampType === "LogAppendTime" || bounds.timestampBeforeMaxMs >= Number.MAX_SAFE_INTEGER) return undefined;
+  if (bounds.timestampType === "LogAppendTime" || bounds.timestampBeforeMaxMs >= Number.MAX_SAFE_INTEGER)
+    return undefined;
   return ({ timestamp }) => checkTime("record timestamp", timestamp, bounds, nowMs);
 }
 
@@ -163,7 +180,8 @@ function checkAttributes(attributes: number): Failure | undefined {
 
 function checkOffsets(bytes: Uint8Array): Failure | undefined {
   const baseOffset = header.baseOffsetOf(bytes, 0);
-  if (baseOffset !== 0) return invalid(`baseOffset is ${baseOffset}; a producer sends 0, the leader assigns the offsets`);
+  if (baseOffset !== 0)
+    return invalid(`baseOffset is ${baseOffset}; a producer sends 0, the leader assigns the offsets`);
   const recordCount = header.recordCountOf(bytes, 0);
   if (recordCount < 1) return invalid(`recordCount is ${recordCount}; a batch holds at least one record`);
   const lastOffsetDelta = header.lastOffsetDeltaOf(bytes, 0);
@@ -179,7 +197,9 @@ function checkCount(bytes: Uint8Array, recordCount: number): Failure | undefined
   const recordsBytesMax = isCompressed(bytes) ? decompressedBytesMax : sectionBytes;
   if (recordCount * layout.recordBytesMin <= recordsBytesMax) return undefined;
   const where = isCompressed(bytes) ? `${recordsBytesMax} decompressed bytes` : `${sectionBytes} bytes`;
-  return invalid(`recordCount is ${recordCount}; ${where} hold ${Math.floor(recordsBytesMax / layout.recordBytesMin)} records at most`);
+  return invalid(
+    `recordCount is ${recordCount}; ${where} hold ${Math.floor(recordsBytesMax / layout.recordBytesMin)} records at most`,
+  );
 }
 
 function checkProducer(bytes: Uint8Array): Failure | undefined {
@@ -199,7 +219,12 @@ function checkProducer(bytes: Uint8Array): Failure | undefined {
   return sequence < 0 ? invalid(`baseSequence is ${sequence} with producerId ${id}; it must be at least 0`) : undefined;
 }
 
-function checkTimes(bytes: Uint8Array, bounds: ProduceBounds, nowMs: number, compression: Compression): Failure | undefined {
+function checkTimes(
+  bytes: Uint8Array,
+  bounds: ProduceBounds,
+  nowMs: number,
+  compression: Compression,
+): Failure | undefined {
   if (!hasSafeTimes(bytes, 0)) return badTime("a timestamp is outside ±(2^53 - 1) ms");
   if (bounds.timestampType === "LogAppendTime") return undefined;
   const failure = checkTime("maxTimestamp", header.maxTimestampOf(bytes, 0), bounds, nowMs);
@@ -224,6 +249,11 @@ function badTime(message: string): Failure {
   return { code: "INVALID_TIMESTAMP", message };
 }
 
-function tooLarge(code: "MESSAGE_TOO_LARGE" | "RECORD_LIST_TOO_LARGE", sizeBytes: number, limit: number, reason: ErrorReason): Failure {
+function tooLarge(
+  code: "MESSAGE_TOO_LARGE" | "RECORD_LIST_TOO_LARGE",
+  sizeBytes: number,
+  limit: number,
+  reason: ErrorReason,
+): Failure {
   return { code, message: `the batch has ${sizeBytes} bytes; ${reason} is ${limit}`, details: { reason, limit } };
 }

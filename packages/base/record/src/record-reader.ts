@@ -35,7 +35,10 @@ export class OversizedRecordError extends ClusterError {
   readonly offset: number;
 
   constructor(offset: number, sizeBytes: number) {
-    super("INVALID_RECORD", `the record at offset ${offset} decompresses to ${sizeBytes} bytes; the limit is ${decompressedBytesMax}`);
+    super(
+      "INVALID_RECORD",
+      `the record at offset ${offset} decompresses to ${sizeBytes} bytes; the limit is ${decompressedBytesMax}`,
+    );
     this.offset = offset;
   }
 }
@@ -247,7 +250,9 @@ export class RecordReader {
   }
 
   get #needsWindow(): boolean {
-    return this.#windows !== undefined && this.#cursor.at === this.#cursor.bytes.length && this.#read < this.#recordCount;
+    return (
+      this.#windows !== undefined && this.#cursor.at === this.#cursor.bytes.length && this.#read < this.#recordCount
+    );
   }
 
   #nextWindow(): void {
@@ -370,7 +375,11 @@ export class RecordReader {
   }
 
   #invalid(what: string, cause?: unknown): ClusterError {
-    return new ClusterError("INVALID_RECORD", `the batch at offsets ${this.#baseOffset} to ${this.#lastOffset}: ${what}`, { cause });
+    return new ClusterError(
+      "INVALID_RECORD",
+      `the batch at offsets ${this.#baseOffset} to ${this.#lastOffset}: ${what}`,
+      { cause },
+    );
   }
 
   #malformed(what: string, cause?: unknown): ClusterError {
@@ -382,7 +391,11 @@ export class RecordReader {
  * Yields a batch's records as objects. Use `RecordReader` on hot paths.
  * @throws {ClusterError} as `RecordReader`, after yielding the records before the corruption.
  */
-export function* readRecords(bytes: Uint8Array, at: number, compression: Compression): Generator<LogRecord, void, undefined> {
+export function* readRecords(
+  bytes: Uint8Array,
+  at: number,
+  compression: Compression,
+): Generator<LogRecord, void, undefined> {
   const reader = new RecordReader(compression);
   reader.open(bytes, at);
   while (reader.next()) {

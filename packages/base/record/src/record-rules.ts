@@ -43,7 +43,8 @@ export class RecordRules {
   /** @returns why the broker would reject the record uncompressed, if it would. */
   check(record: UnsentRecord): Failure | undefined {
     const { key = null, timestamp } = record;
-    if (key === null && this.#needsKey) return { code: "INVALID_RECORD", message: "the topic is compacted, so each record needs a key" };
+    if (key === null && this.#needsKey)
+      return { code: "INVALID_RECORD", message: "the topic is compacted, so each record needs a key" };
     // Measuring text exactly takes a copy, so try an upper bound first.
     if (sizeOf(record, boundOf) > this.#bytesMax && sizeOf(record, byteLengthOf) > this.#bytesMax) {
       const message = `it takes ${sizeOf(record, byteLengthOf)} bytes, and the topic allows ${this.#bytesMax}`;
@@ -56,8 +57,12 @@ export class RecordRules {
     const config = this.#config;
     const nowMs = this.#wallMs();
     const key = timestamp > nowMs ? "message.timestamp.after.max.ms" : "message.timestamp.before.max.ms";
-    if (config["message.timestamp.type"] !== "CreateTime" || Math.abs(timestamp - nowMs) <= config[key]) return undefined;
-    return { code: "INVALID_TIMESTAMP", message: `its timestamp ${timestamp} is further from now than ${key}=${config[key]} allows` };
+    if (config["message.timestamp.type"] !== "CreateTime" || Math.abs(timestamp - nowMs) <= config[key])
+      return undefined;
+    return {
+      code: "INVALID_TIMESTAMP",
+      message: `its timestamp ${timestamp} is further from now than ${key}=${config[key]} allows`,
+    };
   }
 }
 

@@ -10,7 +10,11 @@ const lengthBytesMax = 5;
 /** Enough for a record's length, attributes, timestamp and offset. */
 const recordPrefixBytes = 32;
 
-export function* piecesOf(compression: Compression, codec: Exclude<Codec, "none">, bytes: Uint8Array): Generator<Uint8Array, void> {
+export function* piecesOf(
+  compression: Compression,
+  codec: Exclude<Codec, "none">,
+  bytes: Uint8Array,
+): Generator<Uint8Array, void> {
   yield* compression.decompressInPieces?.(codec, bytes) ?? [compression.decompress(codec, bytes, decompressedBytesMax)];
 }
 

@@ -17,10 +17,13 @@ export function checkStoredBatch(bytes: Uint8Array, at: number, compression: Com
   const baseOffset = header.baseOffsetOf(bytes, at);
   const lastOffset = header.lastOffsetOf(bytes, at);
   if (!(baseOffset >= 0 && lastOffset >= baseOffset && Number.isSafeInteger(lastOffset))) {
-    return invalid(`the batch at byte ${at} has offsets ${baseOffset} to ${lastOffset}, which are out of order or outside 0 to 2^53 - 1`);
+    return invalid(
+      `the batch at byte ${at} has offsets ${baseOffset} to ${lastOffset}, which are out of order or outside 0 to 2^53 - 1`,
+    );
   }
   if (!hasSafeTimes(bytes, at)) return invalid(`the batch at byte ${at} has a timestamp outside ±(2^53 - 1) ms`);
-  if (!Number.isSafeInteger(header.producerIdOf(bytes, at))) return invalid(`the batch at byte ${at} has a producer id above 2^53 - 1`);
+  if (!Number.isSafeInteger(header.producerIdOf(bytes, at)))
+    return invalid(`the batch at byte ${at} has a producer id above 2^53 - 1`);
   return undefined;
 }
 
@@ -42,26 +45,41 @@ export function walkBatches(bytes: Uint8Array, visit: (at: number, sizeBytes: nu
   for (;;) {
     const left = bytes.length - at;
     if (left === 0) return { at, kind: "end", message: `${at} bytes of whole batches` };
-    if (left <= layout.magicAt) return { at, kind: "cut", message: `the batch at byte ${at} is truncated within its header` };
+    if (left <= layout.magicAt)
+      return { at, kind: "cut", message: `the batch at byte ${at} is truncated within its header` };
     const sizeBytes = header.batchSize(bytes, at);
     const failure = checkLengthAndMagic(sizeBytes, header.magicOf(bytes, at), at);
     if (failure !== undefined) return { at, kind: "damaged", message: failure.message };
     if (sizeBytes > left)
-      return { at, kind: "cut", message: `the batch at byte ${at} is truncated: ${left} of ${sizeBytes} bytes are present` };
+      return {
+        at,
+        kind: "cut",
+        message: `the batch at byte ${at} is truncated: ${left} of ${sizeBytes} bytes are present`,
+      };
     visit(at, sizeBytes);
     at += sizeBytes;
   }
 }
 
-export function checkFrame(bytes: Uint8Array, at: number, truncatedCode: "CORRUPT_MESSAGE" | "INVALID_RECORD"): Failure | undefined {
+export function checkFrame(
+  bytes: Uint8Array,
+  at: number,
+  truncatedCode: "CORRUPT_MESSAGE" | "INVALID_RECORD",
+): Failure | undefined {
   const left = bytes.length - at;
   if (left <= layout.magicAt)
-    return { code: truncatedCode, message: `the batch at byte ${at} is truncated: ${left} bytes are less than a header` };
+    return {
+      code: truncatedCode,
+      message: `the batch at byte ${at} is truncated: ${left} bytes are less than a header`,
+    };
   const sizeBytes = header.batchSize(bytes, at);
   const failure = checkLengthAndMagic(sizeBytes, header.magicOf(bytes, at), at);
   if (failure !== undefined) return failure;
   if (sizeBytes > left)
-    return { code: truncatedCode, message: `the batch at byte ${at} is truncated: ${left} of ${sizeBytes} bytes are present` };
+    return {
+      code: truncatedCode,
+      message: `the batch at byte ${at} is truncated: ${left} of ${sizeBytes} bytes are present`,
+    };
   return undefined;
 }
 
@@ -73,7 +91,10 @@ function checkLengthAndMagic(sizeBytes: number, magic: number, at: number): Fail
     };
   }
   if (magic !== layout.magicValue) {
-    return { code: "CORRUPT_MESSAGE", message: `the batch at byte ${at} has magic ${magic}, which is not a known format` };
+    return {
+      code: "CORRUPT_MESSAGE",
+      message: `the batch at byte ${at} has magic ${magic}, which is not a known format`,
+    };
   }
   if (sizeBytes < layout.batchHeaderBytes) {
     return {
@@ -85,7 +106,9 @@ function checkLengthAndMagic(sizeBytes: number, magic: number, at: number): Fail
 }
 
 export function hasSafeTimes(bytes: Uint8Array, at: number): boolean {
-  return Number.isSafeInteger(header.baseTimestampOf(bytes, at)) && Number.isSafeInteger(header.maxTimestampOf(bytes, at));
+  return (
+    Number.isSafeInteger(header.baseTimestampOf(bytes, at)) && Number.isSafeInteger(header.maxTimestampOf(bytes, at))
+  );
 }
 
 export function invalid(message: string): Failure {
@@ -93,7 +116,10 @@ export function invalid(message: string): Failure {
 }
 
 export function wrongChecksum(bytes: Uint8Array, at: number): Failure {
-  return { code: "CORRUPT_MESSAGE", message: `the batch at byte ${at} does not match its checksum 0x${hex(header.crcOf(bytes, at))}` };
+  return {
+    code: "CORRUPT_MESSAGE",
+    message: `the batch at byte ${at} does not match its checksum 0x${hex(header.crcOf(bytes, at))}`,
+  };
 }
 
 export function hex(value: number): string {

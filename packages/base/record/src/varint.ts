@@ -64,7 +64,10 @@ export function writeVarlong(into: Uint8Array, at: number, value: number): numbe
   return at;
 }
 
-/** @returns an int32; bits past the 32nd are dropped, as Kafka drops them. @throws {VarintError} past 5 bytes, or at the end. */
+/**
+ * @returns an int32; bits past the 32nd are dropped, as Kafka drops them.
+ * @throws {VarintError} past 5 bytes, or at the end.
+ */
 export function readVarint(cursor: Cursor): number {
   const { bytes, end } = cursor;
   let at = cursor.at;
@@ -76,7 +79,8 @@ export function readVarint(cursor: Cursor): number {
     zigzag |= (byte & 0x7f) << shift;
     if (byte < 0x80) break;
     shift += 7;
-    if (shift === 7 * varintBytesMax) throw new VarintError(`the number at byte ${cursor.at} has more than ${varintBytesMax} bytes`);
+    if (shift === 7 * varintBytesMax)
+      throw new VarintError(`the number at byte ${cursor.at} has more than ${varintBytesMax} bytes`);
   }
   cursor.at = at;
   return (zigzag >>> 1) ^ -(zigzag & 1);
@@ -96,7 +100,8 @@ export function readVarlong(cursor: Cursor): number {
   let half = (byte & 0x7f) >>> 1;
   let scale = 64;
   while (byte >= 0x80) {
-    if (at - start === varlongBytesMax) throw new VarintError(`the number at byte ${start} has more than ${varlongBytesMax} bytes`);
+    if (at - start === varlongBytesMax)
+      throw new VarintError(`the number at byte ${start} has more than ${varlongBytesMax} bytes`);
     if (at >= end) throw new VarintError(`a number begins at byte ${start} and runs past the end at ${end}`);
     byte = bytes[at++]!;
     // The tenth byte holds the 64th bit and nothing else.

@@ -101,13 +101,12 @@ describe("text", () => {
     one.append(now, "one key, longer than a loop", "one value", [{ key: "h", value: "1" }]);
     other.append(now, "x", "other value", [{ key: "h", value: "2" }]);
     one.append(now, null, "one again");
-    expect([...readRecords(one.finish(), 0, nodeCompression)].map((record) => new TextDecoder().decode(record.value!))).toEqual([
-      "one value",
-      "one again",
-    ]);
-    expect([...readRecords(other.finish(), 0, nodeCompression)].map((record) => new TextDecoder().decode(record.value!))).toEqual([
-      "other value",
-    ]);
+    expect(
+      [...readRecords(one.finish(), 0, nodeCompression)].map((record) => new TextDecoder().decode(record.value!)),
+    ).toEqual(["one value", "one again"]);
+    expect(
+      [...readRecords(other.finish(), 0, nodeCompression)].map((record) => new TextDecoder().decode(record.value!)),
+    ).toEqual(["other value"]);
   });
 });
 
@@ -141,7 +140,9 @@ describe("the limits", () => {
     ["more bytes than letters", "é".repeat(50)],
   ])("an oversized record (%s) is rejected, and the batch stays usable", (_what, field) => {
     const batch = builder({ bytesTarget: 80, bytesMax: sizeOf(1) - 1 });
-    expect(() => batch.append(now, null, field)).toThrow(/the record would make its batch \d+ bytes or more; the limit is 169/);
+    expect(() => batch.append(now, null, field)).toThrow(
+      /the record would make its batch \d+ bytes or more; the limit is 169/,
+    );
     expect(batch.append(now, "k", "v")).toBe(true);
     expect(toHex(batch.finish())).toBe(toHex(single("k", "v")));
   });
@@ -176,13 +177,16 @@ describe("timestamps", () => {
     expect(readBatchHeader(batch.finish())).toMatchObject({ baseTimestamp: -1, maxTimestamp: -1 });
   });
 
-  test.each([Number.NaN, Number.POSITIVE_INFINITY, 0.5, 2 ** 53])("timestamp %d is rejected, and the batch stays usable", (time) => {
-    const batch = builder();
-    batch.append(now, null, "v");
-    expect(() => batch.append(time, null, "v")).toThrow(ClusterError);
-    expect(batch.append(now, null, "v")).toBe(true);
-    expect(batch.recordCount).toBe(2);
-  });
+  test.each([Number.NaN, Number.POSITIVE_INFINITY, 0.5, 2 ** 53])(
+    "timestamp %d is rejected, and the batch stays usable",
+    (time) => {
+      const batch = builder();
+      batch.append(now, null, "v");
+      expect(() => batch.append(time, null, "v")).toThrow(ClusterError);
+      expect(batch.append(now, null, "v")).toBe(true);
+      expect(batch.recordCount).toBe(2);
+    },
+  );
 
   test("a timestamp delta outside the safe range needs a new batch", () => {
     const batch = builder();
@@ -227,7 +231,10 @@ describe("finishing", () => {
   test("producer, epoch, sequence and the transactional bit are in the header", () => {
     const batch = builder();
     batch.append(now, "k", "v");
-    const finished = batch.finish({ producer: { id: 4_000, epoch: 32_767, baseSequence: 2_147_483_647 }, isTransactional: true });
+    const finished = batch.finish({
+      producer: { id: 4_000, epoch: 32_767, baseSequence: 2_147_483_647 },
+      isTransactional: true,
+    });
     expect(readBatchHeader(finished)).toMatchObject({
       producerId: 4_000,
       producerEpoch: 32_767,
@@ -247,7 +254,8 @@ describe("finishing", () => {
     "%s makes a batch of repeated text smaller, and leaves one that it cannot shrink as it is",
     (codec) => {
       const batch = builder();
-      for (let index = 0; index < 100; index++) batch.append(now + index, `key-${index}`, "the same text again and again");
+      for (let index = 0; index < 100; index++)
+        batch.append(now + index, `key-${index}`, "the same text again and again");
       const plainBytes = batch.sizeBytes;
       const shrunk = batch.finish({ codec });
       expect(shrunk.length).toBeLessThan(plainBytes / 2);

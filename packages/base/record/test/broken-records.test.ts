@@ -13,16 +13,34 @@ const stricter: ReadonlyMap<string, readonly [message: RegExp, why: string]> = n
   ["magic/real-*", [/has magic [01]; only 2 is stored/, "formats before magic 2 are not read"]],
   ["count/0", [/it claims no record in 63 bytes/, "the records would vanish without a word"]],
   ["last-offset-delta/-1", [/has offsets 0 to -1/, "the batch would end before it begins"]],
-  ["last-offset-delta/0", [/record 2 of 3 is malformed: its offset is 1/, "the record lies past the batch's last offset"]],
-  ["last-offset-delta/1", [/record 3 of 3 is malformed: its offset is 2/, "the record lies past the batch's last offset"]],
-  ["offset-delta/wrong-order-*", [/record 3 of 3 is malformed: its offset is 1/, "a consumer's position must never go back"]],
-  ["offset-delta/all-zero-*", [/record 2 of 3 is malformed: its offset is 0/, "a consumer's position must always advance"]],
-  ["offset-delta/negative-*", [/record 2 of 3 is malformed: its offset is -1/, "a consumer's position must never go back"]],
+  [
+    "last-offset-delta/0",
+    [/record 2 of 3 is malformed: its offset is 1/, "the record lies past the batch's last offset"],
+  ],
+  [
+    "last-offset-delta/1",
+    [/record 3 of 3 is malformed: its offset is 2/, "the record lies past the batch's last offset"],
+  ],
+  [
+    "offset-delta/wrong-order-*",
+    [/record 3 of 3 is malformed: its offset is 1/, "a consumer's position must never go back"],
+  ],
+  [
+    "offset-delta/all-zero-*",
+    [/record 2 of 3 is malformed: its offset is 0/, "a consumer's position must always advance"],
+  ],
+  [
+    "offset-delta/negative-*",
+    [/record 2 of 3 is malformed: its offset is -1/, "a consumer's position must never go back"],
+  ],
   ["record/key-minus-two-*", [/its key has length -2/, "-1 is the only length that means null"]],
   ["record/value-minus-two-*", [/its value has length -2/, "-1 is the only length that means null"]],
   ["time/delta-overflow-*", [/its timestamp is outside ±\(2\^53 - 1\) ms/, "Kafka lets the sum wrap around"]],
   ["payload/garbage-behind-gzip", [/do not decompress: gzip/, "the payload is one stream and nothing else"]],
-  ["payload/garbage-behind-lz4", [/do not decompress: lz4 frame: 5 trailing bytes/, "the payload is one frame and nothing else"]],
+  [
+    "payload/garbage-behind-lz4",
+    [/do not decompress: lz4 frame: 5 trailing bytes/, "the payload is one frame and nothing else"],
+  ],
   ["bomb/zstd", [/record at offset 0 decompresses to \d+ bytes; the limit is 67108864/, "memory is bounded"]],
   ["bomb/gzip", [/record at offset 0 decompresses to \d+ bytes; the limit is 67108864/, "memory is bounded"]],
 ]);
@@ -47,7 +65,8 @@ function rejection(
   const found: number[] = [];
   const end = walkBatches(bytes, (at) => found.push(at));
   try {
-    for (const at of found) for (const record of readRecords(bytes, at, compression)) expect(record.offset).toBeGreaterThanOrEqual(0);
+    for (const at of found)
+      for (const record of readRecords(bytes, at, compression)) expect(record.offset).toBeGreaterThanOrEqual(0);
   } catch (error) {
     if (!(error instanceof ClusterError)) throw error;
     return { code: error.code, message: error.message };
@@ -77,7 +96,11 @@ describe("error messages", () => {
     ["crc/flip-byte-30", "CORRUPT_MESSAGE", "the batch at byte 0 does not match its checksum 0x59d19c05"],
     ["count/2147483647", "INVALID_RECORD", "the batch at offsets 0 to 2: it claims 2147483647 records in 63 bytes"],
     ["count/2", "INVALID_RECORD", "the batch at offsets 0 to 2: 21 bytes remain after its last record"],
-    ["record/headers-huge-gzip", "INVALID_RECORD", "record 1 of 1 is malformed: it claims 2147483647 headers in 0 bytes"],
+    [
+      "record/headers-huge-gzip",
+      "INVALID_RECORD",
+      "record 1 of 1 is malformed: it claims 2147483647 headers in 0 bytes",
+    ],
     ["record/length-too-long-none", "INVALID_RECORD", "record 1 of 1 is malformed: its length is 9, 8 bytes are left"],
     ["attributes/codec-6", "UNSUPPORTED_COMPRESSION_TYPE", "codec 6 is not one of none, gzip, snappy, lz4, zstd"],
     ["payload/cut-one-zstd", "INVALID_RECORD", "its records do not decompress: zstd: unexpected end of file"],

@@ -38,7 +38,9 @@ const sizesOf = (batch: Uint8Array, compression: Compression = nodeCompression) 
 test.each(allCodecs)("records of any size are read from highly compressed %s, and stay intact", (codec) => {
   const sizes = [0, 2 * mebibyte, ...new Array(100).fill(20_000), 1];
   const records = [...readRecords(batchOf(codec, sizes), 0, nodeCompression)];
-  expect(records.filter(({ offset, value }) => Buffer.alloc(sizes[offset], offset).equals(value!))).toHaveLength(sizes.length);
+  expect(records.filter(({ offset, value }) => Buffer.alloc(sizes[offset], offset).equals(value!))).toHaveLength(
+    sizes.length,
+  );
 });
 
 test.each([1, 3, 200])("pieces of %i bytes may end anywhere in a record", (pieceBytes) => {
@@ -89,19 +91,25 @@ test("a scan decompresses little between yields, also inside a record", () => {
   expect(Math.max(...progress.slice(1).map((bytes, at) => bytes - progress[at]!))).toBeLessThanOrEqual(mebibyte);
 });
 
-test.each(allCodecs)("Produce stores ordinary %s unopened, and rejects a batch that decompresses past the limit", (codec) => {
-  const check = (sizes: readonly number[]) => checkCompressedRecords(batchOf(codec, sizes), bounds, false, 5, nodeCompression);
-  expect(check([4 * mebibyte, 100])).toBeUndefined();
-  expect(runAtOnce(check([32 * mebibyte, 32 * mebibyte])!)).toMatchObject({
-    code: "MESSAGE_TOO_LARGE",
-    message: expect.stringContaining("limit of 67108864"),
-  });
-});
+test.each(allCodecs)(
+  "Produce stores ordinary %s unopened, and rejects a batch that decompresses past the limit",
+  (codec) => {
+    const check = (sizes: readonly number[]) =>
+      checkCompressedRecords(batchOf(codec, sizes), bounds, false, 5, nodeCompression);
+    expect(check([4 * mebibyte, 100])).toBeUndefined();
+    expect(runAtOnce(check([32 * mebibyte, 32 * mebibyte])!)).toMatchObject({
+      code: "MESSAGE_TOO_LARGE",
+      message: expect.stringContaining("limit of 67108864"),
+    });
+  },
+);
 
 test("compaction keeps a highly compressed batch compressed", () => {
   const batch = batchOf("zstd", [3 * mebibyte, 1, 3 * mebibyte]);
   const reader = new RecordReader(nodeCompression);
   reader.open(batch);
-  const filtered = runAtOnce(new BatchFilter(nodeCompression).filter(batch, reader, () => reader.offset > 0, undefined));
+  const filtered = runAtOnce(
+    new BatchFilter(nodeCompression).filter(batch, reader, () => reader.offset > 0, undefined),
+  );
   expect([codecOf(attributesOf(filtered, 0)), sizesOf(filtered)]).toEqual(["zstd", [1, 3 * mebibyte]]);
 });

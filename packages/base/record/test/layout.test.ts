@@ -28,7 +28,10 @@ test("every field in the table is at its constant's position", () => {
 test("the fields in the table are contiguous up to the records", () => {
   const fields = drawing();
   for (const [index, field] of fields.slice(0, -1).entries()) {
-    expect({ behind: field.name, at: field.at + sizes[field.type]! }).toEqual({ behind: field.name, at: fields[index + 1]!.at });
+    expect({ behind: field.name, at: field.at + sizes[field.type]! }).toEqual({
+      behind: field.name,
+      at: fields[index + 1]!.at,
+    });
   }
   expect(layout.batchHeaderBytes).toBe(layout.recordsAt);
 });

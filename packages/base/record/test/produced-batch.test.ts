@@ -23,7 +23,10 @@ const nowMs = 1_760_000_100_000;
 function kafkaCode(steps: { readonly produceRequest?: Verdict; readonly append: Verdict }): string | undefined {
   const rejection = [steps.produceRequest, steps.append].find((verdict) => verdict?.ok === false);
   if (rejection === undefined) return undefined;
-  const codeOf: Readonly<Record<string, string>> = { CorruptRecordException: "CORRUPT_MESSAGE", InvalidRecordException: "INVALID_RECORD" };
+  const codeOf: Readonly<Record<string, string>> = {
+    CorruptRecordException: "CORRUPT_MESSAGE",
+    InvalidRecordException: "INVALID_RECORD",
+  };
   return rejection.error ?? codeOf[rejection.exception?.split(".").at(-1) ?? ""] ?? "UNKNOWN_SERVER_ERROR";
 }
 
@@ -41,29 +44,53 @@ interface Difference {
 /** The cases of invalid.jsonl where Varve differs from Kafka, by id. `*` matches any suffix. */
 const differences: ReadonlyMap<string, Difference> = new Map([
   // Kafka accepts these, or fails with an incidental error.
-  ["length/2147483647", ours("INVALID_RECORD", "Kafka throws IllegalArgumentException on the length; it is an ordinary truncated batch")],
-  ["attributes/codec-*", ours("UNSUPPORTED_COMPRESSION_TYPE", "Kafka stumbles over an unknown codec (IllegalArgumentException)")],
-  ["attributes/unused-bits", ours("INVALID_RECORD", "a bit that means nothing today must not be stored: it may mean something later")],
+  [
+    "length/2147483647",
+    ours("INVALID_RECORD", "Kafka throws IllegalArgumentException on the length; it is an ordinary truncated batch"),
+  ],
+  [
+    "attributes/codec-*",
+    ours("UNSUPPORTED_COMPRESSION_TYPE", "Kafka stumbles over an unknown codec (IllegalArgumentException)"),
+  ],
+  [
+    "attributes/unused-bits",
+    ours("INVALID_RECORD", "a bit that means nothing today must not be stored: it may mean something later"),
+  ],
   [
     "attributes/log-append-from-client",
-    ours("INVALID_TIMESTAMP", "Kafka drops the bit on a CreateTime topic; the time of an append is not a client's to set"),
+    ours(
+      "INVALID_TIMESTAMP",
+      "Kafka drops the bit on a CreateTime topic; the time of an append is not a client's to set",
+    ),
   ],
   [
     "attributes/delete-horizon-from-client",
     ours("INVALID_RECORD", "the bit turns baseTimestamp into something else; only compaction sets it"),
   ],
   ["attributes/transactional*", ours("INVALID_RECORD", "no coordinator issued the producer id")],
-  ["producer/id-without-epoch", ours("INVALID_RECORD", "without an epoch an older instance of the producer cannot be fenced")],
+  [
+    "producer/id-without-epoch",
+    ours("INVALID_RECORD", "without an epoch an older instance of the producer cannot be fenced"),
+  ],
   ["producer/id-minus-two", ours("INVALID_RECORD", "-1 is the only id that means none")],
   // Kafka rejects these with another code.
   ["magic/0", ours("UNSUPPORTED_FOR_MESSAGE_FORMAT", "the error table has a code that says just this")],
   ["magic/1", ours("UNSUPPORTED_FOR_MESSAGE_FORMAT", "the error table has a code that says just this")],
   ["magic/real-*", ours("UNSUPPORTED_FOR_MESSAGE_FORMAT", "the error table has a code that says just this")],
-  ["buffer/garbage-behind", ours("INVALID_RECORD", "the first batch is sound; what follows is not looked at, since nothing may follow")],
-  ["buffer/zeros-behind", ours("INVALID_RECORD", "the first batch is sound; what follows is not looked at, since nothing may follow")],
+  [
+    "buffer/garbage-behind",
+    ours("INVALID_RECORD", "the first batch is sound; what follows is not looked at, since nothing may follow"),
+  ],
+  [
+    "buffer/zeros-behind",
+    ours("INVALID_RECORD", "the first batch is sound; what follows is not looked at, since nothing may follow"),
+  ],
   [
     "record/length-overlong-varint-none",
-    ours("INVALID_RECORD", "Kafka stumbles over the varint (IllegalArgumentException); its bytes are too few for a record"),
+    ours(
+      "INVALID_RECORD",
+      "Kafka stumbles over the varint (IllegalArgumentException); its bytes are too few for a record",
+    ),
   ],
   // Kafka parses the records.
   ["offset-delta/wrong-order-gzip", passes(insideRecords)],
@@ -79,9 +106,14 @@ const differences: ReadonlyMap<string, Difference> = new Map([
 ]);
 
 /** Too few bytes for the record count: detected without parsing, with Kafka's code. */
-const tooFewBytes: ReadonlySet<string> = new Set(["record/length-zero-none", "record/length-negative-none", "record/cut-in-body-none"]);
+const tooFewBytes: ReadonlySet<string> = new Set([
+  "record/length-zero-none",
+  "record/length-negative-none",
+  "record/cut-in-body-none",
+]);
 
-const matches = (pattern: string, id: string): boolean => (pattern.endsWith("*") ? id.startsWith(pattern.slice(0, -1)) : id === pattern);
+const matches = (pattern: string, id: string): boolean =>
+  pattern.endsWith("*") ? id.startsWith(pattern.slice(0, -1)) : id === pattern;
 
 function find(table: ReadonlyMap<string, Difference>, id: string): Difference | undefined {
   for (const [pattern, difference] of table) if (matches(pattern, id)) return difference;
@@ -115,7 +147,10 @@ describe("a corrupt or forbidden batch", () => {
   test("every batch that Kafka rejects is rejected, unless that requires parsing its records", () => {
     const laxer = invalid.filter((line) => kafkaCode(line.kafka) !== undefined && check(line.hex) === undefined);
     for (const { id } of laxer)
-      expect({ id, why: find(differences, id)?.why }).toEqual({ id, why: expect.stringMatching(/^the broker does not/) });
+      expect({ id, why: find(differences, id)?.why }).toEqual({
+        id,
+        why: expect.stringMatching(/^the broker does not/),
+      });
   });
 });
 
@@ -126,9 +161,15 @@ describe("an append under a topic's configuration", () => {
       "time/log-append-from-client-at-1760000000000-to-CreateTime",
       ours("INVALID_TIMESTAMP", "the time of an append is not a client's to set"),
     ],
-    ["time/second-record-too-far-ahead*", ours("INVALID_TIMESTAMP", "seen in maxTimestamp, as Kafka sees it in the record")],
+    [
+      "time/second-record-too-far-ahead*",
+      ours("INVALID_TIMESTAMP", "seen in maxTimestamp, as Kafka sees it in the record"),
+    ],
     ["offset/wrong-order-gzip*", passes(insideRecords)],
-    ["compact/null-keys*", passes("compaction and its check of the keys are not built yet; the topic configuration rejects the policy")],
+    [
+      "compact/null-keys*",
+      passes("compaction and its check of the keys are not built yet; the topic configuration rejects the policy"),
+    ],
     ["batches/tail-cut*", ours("INVALID_RECORD", "one whole batch and nothing behind it")],
     ["producer/transactional*", ours("INVALID_RECORD", "no coordinator issued the producer id")],
     ["producer/unknown-producer-any-sequence", ours("INVALID_RECORD", "this batch is transactional too")],
@@ -136,13 +177,16 @@ describe("an append under a topic's configuration", () => {
   ]);
 
   function bounds(config: Readonly<Record<string, string>>): ProduceBounds {
-    const known = new Map(Object.entries(config).filter(([key]) => key.startsWith("message.timestamp.") || key === "max.message.bytes"));
+    const known = new Map(
+      Object.entries(config).filter(([key]) => key.startsWith("message.timestamp.") || key === "max.message.bytes"),
+    );
     const parsed = parseTopicConfig(known);
     if ("problems" in parsed) throw new Error(parsed.problems.join("; "));
     return {
       batchBytesMax: parsed.values["max.message.bytes"] ?? defaults.batchBytesMax,
       segmentBytesMax: Number(config["internal.segment.bytes"] ?? defaults.segmentBytesMax),
-      timestampType: (parsed.values["message.timestamp.type"] as ProduceBounds["timestampType"] | undefined) ?? "CreateTime",
+      timestampType:
+        (parsed.values["message.timestamp.type"] as ProduceBounds["timestampType"] | undefined) ?? "CreateTime",
       timestampBeforeMaxMs: parsed.values["message.timestamp.before.max.ms"] ?? defaults.timestampBeforeMaxMs,
       timestampAfterMaxMs: parsed.values["message.timestamp.after.max.ms"] ?? defaults.timestampAfterMaxMs,
     };
@@ -166,7 +210,11 @@ describe("an append under a topic's configuration", () => {
     return !stays || id.startsWith("time/max-timestamp-wrong");
   };
   const stored = append.filter(
-    (line) => line.kafka.ok && line.kafka.storedBytesComparable === true && find(differs, line.id) === undefined && !isRewritten(line),
+    (line) =>
+      line.kafka.ok &&
+      line.kafka.storedBytesComparable === true &&
+      find(differs, line.id) === undefined &&
+      !isRewritten(line),
   );
 
   test("enough of the corpus is stored as it came", () => {
@@ -176,7 +224,8 @@ describe("an append under a topic's configuration", () => {
   test.each(stored)("$id: what a leader stamps has the bytes that Kafka stores", (line) => {
     const batch = fromHex(line.hex);
     stampBatch(batch, 0, Number(line.logEndOffset), line.leaderEpoch);
-    if (line.config["message.timestamp.type"] === "LogAppendTime") stampLogAppendTime(batch, 0, Number(line.nowMs), nodeCompression);
+    if (line.config["message.timestamp.type"] === "LogAppendTime")
+      stampLogAppendTime(batch, 0, Number(line.nowMs), nodeCompression);
     expect(toHex(batch)).toBe(line.kafka.storedHex);
   });
 });
@@ -199,7 +248,10 @@ describe("an impossible record count", () => {
 
   test("is rejected where the bytes are fewer than seven for each record", () => {
     expect(claiming(3, 21)).toBeUndefined();
-    expect(claiming(3, 20)).toEqual({ code: "INVALID_RECORD", message: "recordCount is 3; 20 bytes hold 2 records at most" });
+    expect(claiming(3, 20)).toEqual({
+      code: "INVALID_RECORD",
+      message: "recordCount is 3; 20 bytes hold 2 records at most",
+    });
     expect(claiming(recordCountMax, 12)?.code).toBe("INVALID_RECORD");
   });
 
@@ -221,7 +273,10 @@ describe("error messages", () => {
     ["length/113", "the batch at byte 0 is truncated: 124 of 125 bytes are present"],
     ["attributes/unused-bits", /^attributes 0x[0-9a-f]{1,4} set unknown bits$/],
     ["producer/id-without-sequence", "baseSequence is -1 with producerId 5; it must be at least 0"],
-    ["buffer/two-valid", "one batch is expected for each partition of a request; its 124 bytes are followed by 124 more"],
+    [
+      "buffer/two-valid",
+      "one batch is expected for each partition of a request; its 124 bytes are followed by 124 more",
+    ],
   ])("%s", (id, message) => {
     expect(check(invalid.find((line) => line.id === id)!.hex)?.message).toMatch(message);
   });

@@ -19,7 +19,8 @@ import {
 import { batchLengthAt, recordsAt } from "../src/layout.ts";
 
 const utf8 = new TextEncoder();
-const encoded = (field: Uint8Array | string | null): Uint8Array | null => (typeof field === "string" ? utf8.encode(field) : field);
+const encoded = (field: Uint8Array | string | null): Uint8Array | null =>
+  typeof field === "string" ? utf8.encode(field) : field;
 
 const text = fc.string({ unit: "grapheme", maxLength: 40 });
 const bytes = fc.uint8Array({ maxLength: 300 });
@@ -35,13 +36,17 @@ const time = fc.oneof(
   fc.integer({ min: 1_700_000_000_000, max: 1_800_000_000_000 }),
   fc.integer({ min: -(2 ** 52), max: 2 ** 52 }),
 );
-const records = fc.array(fc.record({ timestamp: time, key: field, value: field, headers }), { minLength: 1, maxLength: 30 });
+const records = fc.array(fc.record({ timestamp: time, key: field, value: field, headers }), {
+  minLength: 1,
+  maxLength: 30,
+});
 const codec = fc.constantFrom<Codec>(...codecs);
 type Written = (typeof records extends fc.Arbitrary<infer Value> ? Value : never)[number];
 
 function build(written: readonly Written[], codec: Codec): Uint8Array {
   const builder = new BatchBuilder({ bytesTarget: 1_048_576, bytesMax: 1_048_576 }, nodeCompression);
-  for (const { timestamp, key, value, headers } of written) expect(builder.append(timestamp, key, value, headers)).toBe(true);
+  for (const { timestamp, key, value, headers } of written)
+    expect(builder.append(timestamp, key, value, headers)).toBe(true);
   return builder.finish({ codec });
 }
 

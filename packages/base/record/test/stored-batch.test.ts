@@ -25,7 +25,9 @@ const sound = fromHex(invalid[0]!.hex);
 
 describe("a stored batch", () => {
   test("that Kafka rejects is rejected", () => {
-    const rejected = invalid.filter((line) => line.kafka.iterate.ok && line.kafka.iterate.batches === 1 && !line.kafka.ensureValid.ok);
+    const rejected = invalid.filter(
+      (line) => line.kafka.iterate.ok && line.kafka.iterate.batches === 1 && !line.kafka.ensureValid.ok,
+    );
     expect(rejected.length).toBeGreaterThan(10);
     for (const line of rejected)
       expect({ id: line.id, failure: checkStoredBatch(fromHex(line.hex), 0, nodeCompression) }).toMatchObject({
@@ -73,7 +75,11 @@ describe("stamping", () => {
     const batch = sound.slice();
     stampBatch(batch, 0, 5_000_000_000, 2_147_483_647);
     expect(checkStoredBatch(batch, 0, nodeCompression)).toBeUndefined();
-    expect(readBatchHeader(batch)).toMatchObject({ baseOffset: 5_000_000_000, lastOffset: 5_000_000_002, leaderEpoch: 2_147_483_647 });
+    expect(readBatchHeader(batch)).toMatchObject({
+      baseOffset: 5_000_000_000,
+      lastOffset: 5_000_000_002,
+      leaderEpoch: 2_147_483_647,
+    });
     expect(toHex(batch.subarray(16))).toBe(toHex(sound.subarray(16)));
   });
 
@@ -105,7 +111,11 @@ describe("stamping", () => {
 describe("a walk", () => {
   test("goes from batch to batch, and ends where they end", () => {
     const found: number[] = [];
-    expect(walkBatches(five, (at) => found.push(at))).toEqual({ at: 977, kind: "end", message: "977 bytes of whole batches" });
+    expect(walkBatches(five, (at) => found.push(at))).toEqual({
+      at: 977,
+      kind: "end",
+      message: "977 bytes of whole batches",
+    });
     expect(found).toEqual(positions);
   });
 
@@ -136,6 +146,8 @@ describe("a walk", () => {
   });
 
   test("a header needs all of its 61 bytes to be read", () => {
-    expect(() => readBatchHeader(sound.subarray(0, batchHeaderBytes - 1))).toThrow("a batch header has 61 bytes, 60 are left at byte 0");
+    expect(() => readBatchHeader(sound.subarray(0, batchHeaderBytes - 1))).toThrow(
+      "a batch header has 61 bytes, 60 are left at byte 0",
+    );
   });
 });

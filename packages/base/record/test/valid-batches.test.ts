@@ -23,7 +23,16 @@ import {
   stampLogAppendTime,
   walkBatches,
 } from "../src/index.ts";
-import { bytesOf, described, fromHex, type GoldenBatch, type GoldenRecord, lines, toHex, type ValidLine } from "./golden.ts";
+import {
+  bytesOf,
+  described,
+  fromHex,
+  type GoldenBatch,
+  type GoldenRecord,
+  lines,
+  toHex,
+  type ValidLine,
+} from "./golden.ts";
 
 const valid = lines<ValidLine>("valid");
 
@@ -84,7 +93,10 @@ describe.each(read)("$id", (line) => {
     const found: unknown[] = [];
     const end = walkBatches(bytes, (position, sizeInBytes) => found.push({ position, sizeInBytes }));
     expect(found).toEqual(line.batches.map(({ position, sizeInBytes }) => ({ position, sizeInBytes })));
-    expect({ kind: end.kind, at: end.at }).toEqual({ kind: line.trailingBytes > 0 ? "cut" : "end", at: bytes.length - line.trailingBytes });
+    expect({ kind: end.kind, at: end.at }).toEqual({
+      kind: line.trailingBytes > 0 ? "cut" : "end",
+      at: bytes.length - line.trailingBytes,
+    });
   });
 
   test("has the headers and records that Kafka sees", () => {
@@ -137,7 +149,9 @@ describe("built again from its description", () => {
     (line) =>
       line.reencodes &&
       line.batches.length > 0 &&
-      line.batches.every((batch) => !batch.isControl && batch.deleteHorizonMs === null && isPlain(batch) && batch.records.every(isWhole)),
+      line.batches.every(
+        (batch) => !batch.isControl && batch.deleteHorizonMs === null && isPlain(batch) && batch.records.every(isWhole),
+      ),
   );
 
   test("covers a good part of the corpus", () => {
@@ -152,14 +166,23 @@ describe("built again from its description", () => {
   function build(batch: GoldenBatch): Uint8Array {
     const builder = new BatchBuilder({ bytesTarget: 1_048_576, bytesMax: 1_048_576 }, nodeCompression);
     for (const record of batch.records) {
-      const headers = (record.headers ?? []).map(({ key, value }) => ({ key, value: value === null ? null : fromHex(value) }));
-      const [key, value] = [record.key, record.value].map((field) => (typeof field === "string" ? fromHex(field) : null));
+      const headers = (record.headers ?? []).map(({ key, value }) => ({
+        key,
+        value: value === null ? null : fromHex(value),
+      }));
+      const [key, value] = [record.key, record.value].map((field) =>
+        typeof field === "string" ? fromHex(field) : null,
+      );
       builder.append(Number(batch.baseTimestamp) + Number(record.timestampDelta), key!, value!, headers);
     }
     const producer = { id: Number(batch.producerId), epoch: batch.producerEpoch, baseSequence: batch.baseSequence };
-    const built = builder.finish({ producer: producer.id < 0 ? undefined : producer, isTransactional: batch.isTransactional });
+    const built = builder.finish({
+      producer: producer.id < 0 ? undefined : producer,
+      isTransactional: batch.isTransactional,
+    });
     stampBatch(built, 0, Number(batch.baseOffset), batch.partitionLeaderEpoch);
-    if (batch.timestampType === "LogAppendTime") stampLogAppendTime(built, 0, Number(batch.maxTimestamp), nodeCompression);
+    if (batch.timestampType === "LogAppendTime")
+      stampLogAppendTime(built, 0, Number(batch.maxTimestamp), nodeCompression);
     return built;
   }
 });
@@ -181,33 +204,38 @@ describe("control batches", () => {
   });
 
   // The builder cannot reproduce markers that compaction has rewritten.
-  test.each(control.filter((line) => line.batches[0]!.deleteHorizonMs === null))("$id is built with Kafka's bytes", (line) => {
-    const batch = line.batches[0]!;
-    const record = batch.records[0]!;
-    const place = {
-      baseOffset: Number(batch.baseOffset),
-      leaderEpoch: batch.partitionLeaderEpoch,
-      timestampMs: Number(batch.maxTimestamp),
-    };
-    const type = record.control!.type as ControlType;
-    const built =
-      type === "ABORT" || type === "COMMIT"
-        ? buildEndTransactionMarker(
-            {
-              outcome: type,
-              producerId: Number(batch.producerId),
-              producerEpoch: batch.producerEpoch,
-              coordinatorEpoch: record.control!.coordinatorEpoch!,
-            },
-            place,
-            nodeCompression,
-          )
-        : buildControlBatch(type, fromHex(record.value as string), place, nodeCompression);
-    expect(toHex(built)).toBe(line.hex);
-  });
+  test.each(control.filter((line) => line.batches[0]!.deleteHorizonMs === null))(
+    "$id is built with Kafka's bytes",
+    (line) => {
+      const batch = line.batches[0]!;
+      const record = batch.records[0]!;
+      const place = {
+        baseOffset: Number(batch.baseOffset),
+        leaderEpoch: batch.partitionLeaderEpoch,
+        timestampMs: Number(batch.maxTimestamp),
+      };
+      const type = record.control!.type as ControlType;
+      const built =
+        type === "ABORT" || type === "COMMIT"
+          ? buildEndTransactionMarker(
+              {
+                outcome: type,
+                producerId: Number(batch.producerId),
+                producerEpoch: batch.producerEpoch,
+                coordinatorEpoch: record.control!.coordinatorEpoch!,
+              },
+              place,
+              nodeCompression,
+            )
+          : buildControlBatch(type, fromHex(record.value as string), place, nodeCompression);
+      expect(toHex(built)).toBe(line.hex);
+    },
+  );
 
   test("a batch of records is not a control batch", () => {
     const plain = valid.find((line) => line.id === "size/none-1")!;
-    expect(() => readControlBatch(bytesOf(plain), 0, nodeCompression)).toThrow("the batch at offset 358515 is not a control batch");
+    expect(() => readControlBatch(bytesOf(plain), 0, nodeCompression)).toThrow(
+      "the batch at offset 358515 is not a control batch",
+    );
   });
 });

@@ -1,7 +1,15 @@
 // Zig-zag varints agree with Kafka's, byte for byte, in both directions and on odd input.
 
 import { describe, expect, test } from "vitest";
-import { readVarint, readVarlong, VarintError, varintSize, varlongSize, writeVarint, writeVarlong } from "../src/varint.ts";
+import {
+  readVarint,
+  readVarlong,
+  VarintError,
+  varintSize,
+  varlongSize,
+  writeVarint,
+  writeVarlong,
+} from "../src/varint.ts";
 import { fromHex, table, toHex } from "./golden.ts";
 
 interface Row {
@@ -89,26 +97,32 @@ describe("int64", () => {
 });
 
 describe("odd input", () => {
-  test.each(["varint", "varlong"] as const)("a padded, overlong or truncated %s is read or rejected as Kafka does", (kind) => {
-    expect(odd).toHaveLength(16);
-    const read = kind === "varint" ? readVarint : readVarlong;
-    for (const row of odd) {
-      const expected = row[kind];
-      const bytes = fromHex(row.bytes);
-      const cursor = { bytes, at: 0, end: bytes.length };
-      if (expected.exception !== undefined) {
-        expect(() => read(cursor), row.bytes).toThrow(VarintError);
-      } else if (Number.isSafeInteger(Number(expected.value))) {
-        expect({ bytes: row.bytes, value: read(cursor), used: cursor.at }).toEqual({
-          bytes: row.bytes,
-          value: Number(expected.value),
-          used: expected.bytesUsed,
-        });
-      } else {
-        expect({ bytes: row.bytes, isSafe: Number.isSafeInteger(read(cursor)) }).toEqual({ bytes: row.bytes, isSafe: false });
+  test.each(["varint", "varlong"] as const)(
+    "a padded, overlong or truncated %s is read or rejected as Kafka does",
+    (kind) => {
+      expect(odd).toHaveLength(16);
+      const read = kind === "varint" ? readVarint : readVarlong;
+      for (const row of odd) {
+        const expected = row[kind];
+        const bytes = fromHex(row.bytes);
+        const cursor = { bytes, at: 0, end: bytes.length };
+        if (expected.exception !== undefined) {
+          expect(() => read(cursor), row.bytes).toThrow(VarintError);
+        } else if (Number.isSafeInteger(Number(expected.value))) {
+          expect({ bytes: row.bytes, value: read(cursor), used: cursor.at }).toEqual({
+            bytes: row.bytes,
+            value: Number(expected.value),
+            used: expected.bytesUsed,
+          });
+        } else {
+          expect({ bytes: row.bytes, isSafe: Number.isSafeInteger(read(cursor)) }).toEqual({
+            bytes: row.bytes,
+            isSafe: false,
+          });
+        }
       }
-    }
-  });
+    },
+  );
 
   test("reading stops at the cursor's end, even if the buffer continues", () => {
     const bytes = fromHex("80808001");

@@ -30,7 +30,11 @@ export class Backoff {
 
   /** @param failures consecutive failures, at least 1. */
   delayMs(failures: number): number {
-    return withJitter(this.#entropy, Math.min(this.#maxMs, this.#firstMs * 2 ** Math.min(failures - 1, doublingsMax)), this.#jitter);
+    return withJitter(
+      this.#entropy,
+      Math.min(this.#maxMs, this.#firstMs * 2 ** Math.min(failures - 1, doublingsMax)),
+      this.#jitter,
+    );
   }
 }
 

@@ -1,7 +1,15 @@
 // The disk port: one data directory, with relative paths such as "a/b.log" and no "..". Appends to
 // the page cache are synchronous; anything that may block returns a promise.
 
-export type DiskErrorKind = "not-found" | "exists" | "no-space" | "too-many-files" | "locked" | "not-empty" | "unreadable" | "io";
+export type DiskErrorKind =
+  | "not-found"
+  | "exists"
+  | "no-space"
+  | "too-many-files"
+  | "locked"
+  | "not-empty"
+  | "unreadable"
+  | "io";
 
 /**
  * A failed disk operation. `unreadable` is a failed read, which may succeed later or on another

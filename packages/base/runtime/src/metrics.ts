@@ -28,7 +28,12 @@ export const gaugeSeriesMax = 10_000;
 export interface Metrics {
   counter<Label extends string = never>(options: MetricOptions<Label>): Counter<Label>;
   /** `read` runs at each scrape. A labelled gauge returns its series, most important first. */
-  gauge<Label extends string = never>(options: MetricOptions<Label>, read: () => number | readonly GaugeSeries<Label>[]): void;
+  gauge<Label extends string = never>(
+    options: MetricOptions<Label>,
+    read: () => number | readonly GaugeSeries<Label>[],
+  ): void;
   /** `buckets` holds ascending upper bounds. */
-  histogram<Label extends string = never>(options: MetricOptions<Label> & { readonly buckets: readonly number[] }): Histogram<Label>;
+  histogram<Label extends string = never>(
+    options: MetricOptions<Label> & { readonly buckets: readonly number[] },
+  ): Histogram<Label>;
 }

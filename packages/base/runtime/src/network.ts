@@ -85,7 +85,10 @@ export interface IncomingConnection extends ConnectionSecurity {
 export interface ConnectionOwner {
   /** Read when a stream opens, resumes, writes or finishes. The first true lifts `unauthenticatedBytesMax` for good. */
   readonly isAuthenticated: boolean;
-  /** The connection has cancelled calls faster than `limit` allows. It takes no new streams, and its open ones continue. */
+  /**
+   * The connection has cancelled calls faster than `limit` allows. It takes no new streams, and its
+   * open ones continue.
+   */
   exceededResetLimit?(limit: string): void;
   /** Called once, and never from inside a call to the connection. */
   closed(): void;
@@ -168,6 +171,9 @@ export interface MessageNetwork {
    * @param accept returns each new stream's event handlers, or a status to reject it.
    * @throws if the address is in use.
    */
-  listen(options: ListenOptions, accept: (stream: IncomingStream) => StreamEvents | StreamStatus): Promise<MessageListener>;
+  listen(
+    options: ListenOptions,
+    accept: (stream: IncomingStream) => StreamEvents | StreamStatus,
+  ): Promise<MessageListener>;
   connect(address: string, options: ConnectOptions): MessageConnection;
 }

@@ -42,7 +42,8 @@ export interface TcpNetwork {
   /**
    * @param address `host:port`; port 0 picks a free one.
    * @param accept with `tls`, called after the handshake.
-   * @param rejectPlaintext gets a connection that lacks required TLS, until the handshake deadline, to tell the client why.
+   * @param rejectPlaintext gets a connection that lacks required TLS, until the handshake deadline,
+   * to tell the client why.
    * @throws if the address cannot be bound.
    */
   listen(

@@ -2,7 +2,10 @@
 
 /** PEM text. */
 export interface TlsMaterial {
-  /** The CAs that the peer's certificate must lead to, roots or intermediates. A client without it trusts Node's CAs. */
+  /**
+   * The CAs that the peer's certificate must lead to, roots or intermediates. A client without it
+   * trusts Node's CAs.
+   */
   readonly ca?: string | undefined;
   readonly cert?: string | undefined;
   readonly key?: string | undefined;

@@ -52,7 +52,9 @@ describe.each(compressed)("%s", (codec) => {
     );
     fc.assert(
       fc.property(content, (bytes) => {
-        expect(nodeCompression.decompress(codec, nodeCompression.compress(codec, bytes), bytes.length + 1)).toEqual(bytes);
+        expect(nodeCompression.decompress(codec, nodeCompression.compress(codec, bytes), bytes.length + 1)).toEqual(
+          bytes,
+        );
       }),
       { numRuns: 50 },
     );
@@ -81,7 +83,10 @@ describe.each(compressed)("%s", (codec) => {
     for (let length = 0; length < packed.length; length++) {
       // What is left of xerial's framing without its blocks is a sound framing of nothing.
       if (codec === "snappy" && length === 16) continue;
-      expect({ length, kind: kindOf(() => nodeCompression.decompress(codec, packed.subarray(0, length), mebibyte)) }).toEqual({
+      expect({
+        length,
+        kind: kindOf(() => nodeCompression.decompress(codec, packed.subarray(0, length), mebibyte)),
+      }).toEqual({
         length,
         kind: "damaged",
       });
@@ -90,12 +95,17 @@ describe.each(compressed)("%s", (codec) => {
 
   test.each([[[0]], [[0, 0, 0, 0, 0]], [[1, 2, 3, 4, 5, 6, 7, 8]]])("followed by %j is corrupt", (behind) => {
     const packed = nodeCompression.compress(codec, sentence);
-    expect(kindOf(() => nodeCompression.decompress(codec, Uint8Array.from([...packed, ...behind]), mebibyte))).toBe("damaged");
+    expect(kindOf(() => nodeCompression.decompress(codec, Uint8Array.from([...packed, ...behind]), mebibyte))).toBe(
+      "damaged",
+    );
   });
 
   test("stays within the limit on random corruption", () => {
     const packed = nodeCompression.compress(codec, sentence);
-    const flips = fc.array(fc.tuple(fc.nat(packed.length - 1), fc.integer({ min: 1, max: 255 })), { minLength: 1, maxLength: 5 });
+    const flips = fc.array(fc.tuple(fc.nat(packed.length - 1), fc.integer({ min: 1, max: 255 })), {
+      minLength: 1,
+      maxLength: 5,
+    });
     fc.assert(
       fc.property(flips, (where) => {
         const corrupt = packed.slice();
@@ -115,14 +125,16 @@ describe.each(compressed)("%s", (codec) => {
 describe("other encoders", () => {
   test("gzip of several members is one content", () => {
     const [front, back] = [sentence.subarray(0, 1_000), sentence.subarray(1_000)];
-    expect(nodeCompression.decompress("gzip", Buffer.concat([gzipSync(front), gzipSync(back)]), mebibyte)).toEqual(sentence);
+    expect(nodeCompression.decompress("gzip", Buffer.concat([gzipSync(front), gzipSync(back)]), mebibyte)).toEqual(
+      sentence,
+    );
   });
 
   test("zstd of several frames is one content", () => {
     const [front, back] = [sentence.subarray(0, 1_000), sentence.subarray(1_000)];
-    expect(nodeCompression.decompress("zstd", Buffer.concat([zstdCompressSync(front), zstdCompressSync(back)]), mebibyte)).toEqual(
-      sentence,
-    );
+    expect(
+      nodeCompression.decompress("zstd", Buffer.concat([zstdCompressSync(front), zstdCompressSync(back)]), mebibyte),
+    ).toEqual(sentence);
   });
 
   test("snappy as one raw block is read as xerial's framing is", () => {
@@ -195,7 +207,9 @@ describe("lz4's frames", () => {
   });
 
   test("a frame of stored blocks is read", () => {
-    expect([...nodeCompression.decompress("lz4", frame(0x60, 0x40, ...stored(1, 2), ...stored(3), ...end), 3)]).toEqual([1, 2, 3]);
+    expect([...nodeCompression.decompress("lz4", frame(0x60, 0x40, ...stored(1, 2), ...stored(3), ...end), 3)]).toEqual(
+      [1, 2, 3],
+    );
   });
 
   test.each([
@@ -204,7 +218,11 @@ describe("lz4's frames", () => {
     ["another version", frame(0xa0, 0x40, ...end), "unsupported flags"],
     ["a block size without a meaning", frame(0x60, 0x30, ...end), "block size 48 is invalid"],
     ["a header that was changed", frame(0x60, 0x40, ...end).with(5, 0x50), "does not match its checksum"],
-    ["a block larger than the frame allows", frame(0x60, 0x40, 1, 0, 1, 0x80, ...new Array(65_537).fill(0), ...end), "claims 65537 bytes"],
+    [
+      "a block larger than the frame allows",
+      frame(0x60, 0x40, 1, 0, 1, 0x80, ...new Array(65_537).fill(0), ...end),
+      "claims 65537 bytes",
+    ],
     ["a frame without an end mark", frame(0x60, 0x40, ...stored(1)), "without its end mark"],
   ])("rejects %s", (_what, bytes, message) => {
     expect(() => nodeCompression.decompress("lz4", bytes, mebibyte)).toThrow(message);
@@ -222,7 +240,9 @@ describe("lz4's frames", () => {
       ...stored(1, 2, 3),
       ...end,
     ]);
-    expect(() => nodeCompression.decompress("lz4", lying, mebibyte)).toThrow("it holds 3 bytes, not what its header says");
+    expect(() => nodeCompression.decompress("lz4", lying, mebibyte)).toThrow(
+      "it holds 3 bytes, not what its header says",
+    );
   });
 
   test("a block's buffer is bounded by its possible size", () => {
@@ -264,11 +284,16 @@ describe("large outputs", () => {
   test("gzip that understates its size stops at that size", () => {
     const packed = gzipSync(large);
     packed.writeUInt32LE(mebibyte, packed.length - 4);
-    expect(() => [...nodeCompression.decompressInPieces("gzip", packed)]).toThrow("more than the 1048576 bytes that it declares");
+    expect(() => [...nodeCompression.decompressInPieces("gzip", packed)]).toThrow(
+      "more than the 1048576 bytes that it declares",
+    );
   });
 
   test("xxh32 does not depend on how its input is divided", () => {
-    const hash = new Xxh32().update(sentence.subarray(0, 5)).update(sentence.subarray(5, 22)).update(sentence.subarray(22));
+    const hash = new Xxh32()
+      .update(sentence.subarray(0, 5))
+      .update(sentence.subarray(5, 22))
+      .update(sentence.subarray(22));
     expect(hash.digest()).toBe(xxh32(sentence));
   });
 });

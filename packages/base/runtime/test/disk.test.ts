@@ -44,7 +44,8 @@ describe("the data directory", () => {
 
   test("cannot be created over or under a file", () => {
     writeFileSync(join(root, "taken"), "");
-    for (const path of ["taken", "taken/below"]) expect(() => nodeDisk(join(root, path))).toThrow("cannot make the data directory");
+    for (const path of ["taken", "taken/below"])
+      expect(() => nodeDisk(join(root, path))).toThrow("cannot make the data directory");
   });
 
   test.skipIf(process.platform !== "linux")("cannot be made in a directory that takes none: the attempt ends", () => {
@@ -69,7 +70,11 @@ describe("errors", () => {
     const disk = nodeDisk(root);
     await disk.makeDirectory("f");
     await (await disk.open("f/a", "create")).close();
-    await expect(disk.open("none", "read")).rejects.toMatchObject({ name: "DiskError", kind: "not-found", path: "none" });
+    await expect(disk.open("none", "read")).rejects.toMatchObject({
+      name: "DiskError",
+      kind: "not-found",
+      path: "none",
+    });
     await expect(disk.open("f/a", "create")).rejects.toMatchObject({ kind: "exists" });
     await expect(disk.open("f/a/b", "write")).rejects.toMatchObject({ kind: "not-found" });
     await expect(disk.removeDirectory("f")).rejects.toMatchObject({ kind: "not-empty" });
@@ -95,7 +100,10 @@ describe("errors", () => {
       process.stdout.write(error.kind);
     `;
     const command = `ulimit -n 64 && exec "$0" --input-type=module -e "$1" "$2"`;
-    const { stdout } = spawnSync("bash", ["-c", command, process.execPath, program, root], { cwd: import.meta.dirname, encoding: "utf8" });
+    const { stdout } = spawnSync("bash", ["-c", command, process.execPath, program, root], {
+      cwd: import.meta.dirname,
+      encoding: "utf8",
+    });
     expect(stdout).toBe("too-many-files");
   });
 

@@ -24,8 +24,15 @@ afterEach(async () => {
   rmSync(root, { recursive: true });
 });
 
-/** A process that tries for the lock at `atMs`, says what came of it, and then stays until it is killed. @param first is run before. */
-function starter(atMs: number, first = ""): { readonly child: ChildProcessWithoutNullStreams; readonly says: Promise<string> } {
+/**
+ * A process that tries for the lock at `atMs`, says what came of it, and then stays until it is
+ * killed.
+ * @param first is run before.
+ */
+function starter(
+  atMs: number,
+  first = "",
+): { readonly child: ChildProcessWithoutNullStreams; readonly says: Promise<string> } {
   const program = `
     import { nodeDisk } from "@varve/runtime/node";
     ${first}

@@ -5,7 +5,10 @@ import { once } from "node:events";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { LogOutput } from "../src/node/log-output.ts";
 
-/** What `writeSync` does from its next call on: takes so many bytes, or fails with that code. Then it takes everything. */
+/**
+ * What `writeSync` does from its next call on: takes so many bytes, or fails with that code. Then
+ * it takes everything.
+ */
 const results = vi.hoisted((): (number | string)[] => []);
 const written = vi.hoisted((): string[] => []);
 const write = vi.hoisted(() => vi.fn());
@@ -74,7 +77,11 @@ test("a paused reader gets every line when it resumes, even through a non-blocki
 });
 
 test.each([
-  { end: "takes the last lines when a full pipe is read again", next: [3, "EAGAIN", "EAGAIN"], expected: ["one", "\ntwo\n"] },
+  {
+    end: "takes the last lines when a full pipe is read again",
+    next: [3, "EAGAIN", "EAGAIN"],
+    expected: ["one", "\ntwo\n"],
+  },
   { end: "drops them when the reader stalls", next: [3, ...Array<string>(100).fill("EAGAIN")], expected: ["one"] },
   { end: "drops them at once when the pipe is closed", next: [3, "EPIPE"], expected: ["one"] },
 ])("the end of the process $end", ({ next, expected }) => {
@@ -88,7 +95,9 @@ test.each([
 });
 
 test("a full disk drops lines, and logging then resumes", async () => {
-  write.mockImplementationOnce((_descriptor, _bytes, _from, done) => done(Object.assign(new Error("full"), { code: "ENOSPC" })));
+  write.mockImplementationOnce((_descriptor, _bytes, _from, done) =>
+    done(Object.assign(new Error("full"), { code: "ENOSPC" })),
+  );
   const output = new LogOutput(2);
   for (const line of ["one\n", "two\n"]) {
     output.write(line);

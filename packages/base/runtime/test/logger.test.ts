@@ -42,9 +42,9 @@ test("buffered lines keep their order and original timestamps", () => {
 test.each(["process.exit(0);", "throw new Error('the end');", "setTimeout(() => process.exit(0), 700);"])(
   "nothing is lost by %s",
   (end) => {
-    expect(lines(run(`for (let at = 0; at < 50; at++) log.info("line " + at); ${end}`)).map((line) => line.msg)).toEqual(
-      Array.from({ length: 50 }, (_, at) => `line ${at}`),
-    );
+    expect(
+      lines(run(`for (let at = 0; at < 50; at++) log.info("line " + at); ${end}`)).map((line) => line.msg),
+    ).toEqual(Array.from({ length: 50 }, (_, at) => `line ${at}`));
   },
 );
 
@@ -58,10 +58,9 @@ test("an error is written with its stack and its causes", () => {
 });
 
 test("lines below the level are not written", () => {
-  expect(lines(run(`log.debug("a"); log.info("b"); log.warn("c"); log.error("d");`, 1, "warn")).map((line) => line.msg)).toEqual([
-    "c",
-    "d",
-  ]);
+  expect(
+    lines(run(`log.debug("a"); log.info("b"); log.warn("c"); log.error("d");`, 1, "warn")).map((line) => line.msg),
+  ).toEqual(["c", "d"]);
 });
 
 test("the first line can be logged with no file descriptors left", () => {
@@ -73,10 +72,14 @@ test("the first line can be logged with no file descriptors left", () => {
       try { for (;;) openSync("/dev/null"); } catch (error) { log.error("no more files", { code: error.code }); }
     }, 700);
   `;
-  const output = execFileSync("bash", ["-c", `ulimit -n 100; exec "$0" --input-type=module -e "$1"`, process.execPath, source], {
-    cwd: import.meta.dirname,
-    encoding: "utf8",
-  });
+  const output = execFileSync(
+    "bash",
+    ["-c", `ulimit -n 100; exec "$0" --input-type=module -e "$1"`, process.execPath, source],
+    {
+      cwd: import.meta.dirname,
+      encoding: "utf8",
+    },
+  );
   expect(lines(output)).toMatchObject([{ msg: "no more files", code: "EMFILE" }]);
 });
 
@@ -98,8 +101,17 @@ test("a closed pipe does not crash the process", () => {
 
 test("terminal output is one readable line, followed by any stack trace", () => {
   const line = terminalLine(
-    JSON.stringify({ level: 50, time: "2026-05-06T07:08:09.123Z", pid: 1, node: 2, error: "Error: a\n    at b", msg: "sync failed" }),
+    JSON.stringify({
+      level: 50,
+      time: "2026-05-06T07:08:09.123Z",
+      pid: 1,
+      node: 2,
+      error: "Error: a\n    at b",
+      msg: "sync failed",
+    }),
   );
   // biome-ignore lint/suspicious/noControlCharactersInRegex: colours are control characters
-  expect(line.replace(/\x1b\[\d+m/g, "")).toBe("07:08:09.123 error sync failed node=2\n  error: Error: a\n      at b\n");
+  expect(line.replace(/\x1b\[\d+m/g, "")).toBe(
+    "07:08:09.123 error sync failed node=2\n  error: Error: a\n      at b\n",
+  );
 });

@@ -8,7 +8,9 @@ test("a stall is reported, however often it is read, until it leaves the window"
   expect(delay.maxMs(3_100, 60_000)).toBe(3_000);
   for (let nowMs = 3_100; nowMs <= 30_000; nowMs += 100) delay.sample(nowMs);
   for (let nowMs = 30_600; nowMs <= 60_000; nowMs += 100) delay.sample(nowMs);
-  expect([60_000, 60_000, 40_000, 10_000].map((windowMs) => delay.maxMs(60_000, windowMs))).toEqual([3_000, 3_000, 500, 0]);
+  expect([60_000, 60_000, 40_000, 10_000].map((windowMs) => delay.maxMs(60_000, windowMs))).toEqual([
+    3_000, 3_000, 500, 0,
+  ]);
   for (let nowMs = 60_100; nowMs <= 64_000; nowMs += 100) delay.sample(nowMs);
   expect(delay.maxMs(64_000, 60_000)).toBe(500);
 });

@@ -53,7 +53,9 @@ test("a histogram counts for each combination of labels, and one that comes afte
 test("a duplicate metric name is rejected", () => {
   const metrics = nodeMetrics();
   metrics.counter({ name: "varve_appends_total", help: "Appends." });
-  expect(() => metrics.gauge({ name: "varve_appends_total", help: "Appends." }, () => 1)).toThrow("two instruments are called");
+  expect(() => metrics.gauge({ name: "varve_appends_total", help: "Appends." }, () => 1)).toThrow(
+    "two instruments are called",
+  );
 });
 
 test("the standard process metrics are exposed", async () => {

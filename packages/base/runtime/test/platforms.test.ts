@@ -42,12 +42,15 @@ test("free space counts fragments, not transfer blocks", async () => {
 });
 
 test("EMFILE names the limit to raise", () => {
-  expect(diskError(Object.assign(new Error("too many"), { code: "EMFILE" }), "a", "open").message).toContain("ulimit -n");
+  expect(diskError(Object.assign(new Error("too many"), { code: "EMFILE" }), "a", "open").message).toContain(
+    "ulimit -n",
+  );
 });
 
 test("the descriptor metrics follow the open files", async () => {
   const metrics = nodeMetrics();
-  const read = async (name: string) => Number(new RegExp(`^${name} (\\d+)$`, "m").exec((await metrics.expose()).text)?.[1]);
+  const read = async (name: string) =>
+    Number(new RegExp(`^${name} (\\d+)$`, "m").exec((await metrics.expose()).text)?.[1]);
   const before = await read("process_open_fds");
   const descriptor = openSync(import.meta.filename, "r");
   onTestFinished(() => closeSync(descriptor));

@@ -55,7 +55,9 @@ test("a store that is open elsewhere is locked", async () => {
 
 test("a key that LevelDB would sort differently is rejected", async () => {
   const store = await nodeStores(root)("raft");
-  await expect(store.write([{ type: "put", key: "\u{1F600}", value: new Uint8Array(1) }])).rejects.toThrow("above U+D7FF");
+  await expect(store.write([{ type: "put", key: "\u{1F600}", value: new Uint8Array(1) }])).rejects.toThrow(
+    "above U+D7FF",
+  );
   await store.close();
 });
 

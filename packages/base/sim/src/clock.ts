@@ -78,7 +78,12 @@ export class SimClock implements Clock {
 
   setTimer(delayMs: number, callback: () => void): Timer {
     const nowMs = Math.max(this.#lastMs, this.#machine.localMs - this.#startMs);
-    return new SimTimer(this.#incarnation, this.#machine, this.#startMs + nowMs + Math.max(timerDelayMsMin, delayMs), callback);
+    return new SimTimer(
+      this.#incarnation,
+      this.#machine,
+      this.#startMs + nowMs + Math.max(timerDelayMsMin, delayMs),
+      callback,
+    );
   }
 
   defer(callback: () => void): void {

@@ -78,8 +78,10 @@ export function diskOnly(options: DiskOnlyOptions): DiskOnly {
       await scheduler.settle();
       const lastStep = scheduler.steps + eventsMax;
       while (machine.alive && settled === undefined && failure === undefined) {
-        if (scheduler.steps >= lastStep) throw new Error(`seed ${options.seed}: not finished after ${eventsMax} events`);
-        if (!(await scheduler.step())) throw new Error(`seed ${options.seed}: the script waits, and nothing is left to happen`);
+        if (scheduler.steps >= lastStep)
+          throw new Error(`seed ${options.seed}: not finished after ${eventsMax} events`);
+        if (!(await scheduler.step()))
+          throw new Error(`seed ${options.seed}: the script waits, and nothing is left to happen`);
       }
       // Ignore any result or error that the script produced after the crash.
       if (!machine.alive) return { kind: "died" };

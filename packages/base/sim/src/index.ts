@@ -12,10 +12,10 @@
 //     await machine.run(({ disk }) => recoverAndCheck(disk));            // a new process on the surviving data
 //     machine.disk.failNextSync("a.log"); machine.disk.flipBit("a.log", 17); machine.disk.capacityBytes = 1_000;
 //
-// Effects are disk mutations: writes, truncations, syncs, creations, renames, removals, and batches of stores. Reads have
-// no ordinal: a crash at a read equals one after the previous effect. A "torn" crash interrupts a write or sync; an atomic effect
-// (a rename, a batch) is dropped. A workload of n effects is fully covered when `dieAt(effects + n + 1, …)`
-// ends with "finished".
+// Effects are disk mutations: writes, truncations, syncs, creations, renames, removals, and batches
+// of stores. Reads have no ordinal: a crash at a read equals one after the previous effect. A
+// "torn" crash interrupts a write or sync; an atomic effect (a rename, a batch) is dropped. A
+// workload of n effects is fully covered when `dieAt(effects + n + 1, …)` ends with "finished".
 //
 // To run several nodes (pass `faults: drawFaults(seed)` to inject faults):
 //

@@ -33,7 +33,9 @@ export class LogBook {
   text(): string {
     return this.#lines
       .map(({ timeMs, incarnation, level, message, fields }) => {
-        const pairs = Object.entries(fields).map(([name, value]) => ` ${name}=${value instanceof Error ? value.message : value}`);
+        const pairs = Object.entries(fields).map(
+          ([name, value]) => ` ${name}=${value instanceof Error ? value.message : value}`,
+        );
         return `${timeMs.toFixed(3)} ms  life ${incarnation}  ${level}  ${message}${pairs.join("")}`;
       })
       .join("\n");
@@ -75,6 +77,12 @@ export class SimLogger implements Logger {
   #add(level: LogLevel, message: string, fields: LogFields = {}): void {
     if (!this.#incarnation.alive) return;
     const { scheduler, number } = this.#incarnation;
-    this.#book.add({ timeMs: scheduler.nowMs, incarnation: number, level, message, fields: { ...this.#fields, ...fields } });
+    this.#book.add({
+      timeMs: scheduler.nowMs,
+      incarnation: number,
+      level,
+      message,
+      fields: { ...this.#fields, ...fields },
+    });
   }
 }

@@ -37,7 +37,10 @@ export class SimMetrics implements Metrics {
     };
   }
 
-  gauge<Label extends string = never>(options: MetricOptions<Label>, read: () => number | readonly GaugeSeries<Label>[]): void {
+  gauge<Label extends string = never>(
+    options: MetricOptions<Label>,
+    read: () => number | readonly GaugeSeries<Label>[],
+  ): void {
     this.#gauges.set(options.name, (series) => {
       const value = read();
       if (typeof value === "number") return value;
@@ -45,7 +48,9 @@ export class SimMetrics implements Metrics {
     });
   }
 
-  histogram<Label extends string = never>(options: MetricOptions<Label> & { readonly buckets: readonly number[] }): Histogram<Label> {
+  histogram<Label extends string = never>(
+    options: MetricOptions<Label> & { readonly buckets: readonly number[] },
+  ): Histogram<Label> {
     return {
       observe: (value, labels) => {
         if (!this.#incarnation.alive) return;

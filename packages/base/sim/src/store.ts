@@ -127,7 +127,9 @@ class StorePort implements KeyValueStore {
   async write(operations: readonly StoreOperation[]): Promise<void> {
     this.#assertOpen();
     if (!this.#incarnation.alive) return never();
-    const batch = operations.map((operation) => (operation.type === "put" ? { ...operation, value: operation.value.slice() } : operation));
+    const batch = operations.map((operation) =>
+      operation.type === "put" ? { ...operation, value: operation.value.slice() } : operation,
+    );
     const written = this.#last.then(() => this.#commit(batch));
     this.#last = written.catch(() => {});
     return written;
@@ -135,7 +137,9 @@ class StorePort implements KeyValueStore {
 
   async *entries(from: string, to: string): AsyncIterable<readonly [key: string, value: Uint8Array]> {
     const found = await this.#query(() =>
-      [...this.#content.view].filter(([key]) => key >= from && key < to).sort(([one], [other]) => (one < other ? -1 : 1)),
+      [...this.#content.view]
+        .filter(([key]) => key >= from && key < to)
+        .sort(([one], [other]) => (one < other ? -1 : 1)),
     );
     for (const [key, value] of found) yield [key, value.slice()];
   }
@@ -151,8 +155,14 @@ class StorePort implements KeyValueStore {
   }
 
   #commit(batch: Batch): Promise<void> {
-    const bytes = batch.reduce((sum, operation) => sum + operation.key.length + (operation.type === "put" ? operation.value.length : 0), 0);
-    const hash = batch.reduce((mixed, operation) => (mixed ^ (operation.type === "put" ? hashBytes(operation.value) : 1)) >>> 0, bytes);
+    const bytes = batch.reduce(
+      (sum, operation) => sum + operation.key.length + (operation.type === "put" ? operation.value.length : 0),
+      0,
+    );
+    const hash = batch.reduce(
+      (mixed, operation) => (mixed ^ (operation.type === "put" ? hashBytes(operation.value) : 1)) >>> 0,
+      bytes,
+    );
     return this.#disk.schedule(this.#incarnation, this.#disk.faults.syncMs, {
       kind: "store.write",
       path: this.#path,

@@ -36,7 +36,12 @@ export interface WorldFaults {
   readonly clockOffsetMsMax: number;
 }
 
-export const noFaults: WorldFaults = { disk: healthyDisk, network: healthyNetwork, clockDriftMax: 0, clockOffsetMsMax: 0 };
+export const noFaults: WorldFaults = {
+  disk: healthyDisk,
+  network: healthyNetwork,
+  clockDriftMax: 0,
+  clockOffsetMsMax: 0,
+};
 
 /** Derives background faults from a seed. */
 export function drawFaults(seed: number): WorldFaults {
@@ -189,7 +194,8 @@ export class World {
       const nextMs = this.scheduler.nextMs;
       if (nextMs === undefined) throw this.#error("the run waits, and nothing is left to happen");
       if (nextMs > deadlineMs) throw this.#error(`condition not met within ${withinMs} ms`);
-      if (this.scheduler.steps >= lastStep) throw this.#error(`condition not met within ${this.scheduler.steps} events`);
+      if (this.scheduler.steps >= lastStep)
+        throw this.#error(`condition not met within ${this.scheduler.steps} events`);
       const ran = this.scheduler.step();
       if (ran instanceof Promise) await ran;
     }

@@ -11,7 +11,10 @@ const moments = ["before", "torn", "after"] as const;
 const deaths = ["process", "power"] as const;
 const seeds = 60;
 
-/** Replaces the file `a`, as everyone should: a new file, synced, renamed, and the directory synced. @returns what it has done. */
+/**
+ * Replaces the file `a`, as everyone should: a new file, synced, renamed, and the directory synced.
+ * @returns what it has done.
+ */
 async function replace(disk: Disk, content: string, done: string[]): Promise<void> {
   const file = await disk.open("a.tmp", "create");
   file.writeSync(bytes(content), 0);
@@ -118,7 +121,10 @@ describe("directory entries", () => {
       });
       machine.kill("power");
       await machine.run(async ({ disk }) => {
-        const places = [...(await disk.list("")).filter((name) => name === "a"), ...(await disk.list("f")).map((name) => `f/${name}`)];
+        const places = [
+          ...(await disk.list("")).filter((name) => name === "a"),
+          ...(await disk.list("f")).map((name) => `f/${name}`),
+        ];
         found.add(places.join(" and "));
         if (seed % 4 < 2) expect(places).toContain("f/a");
         if (seed % 4 === 0) expect(places).toEqual(["f/a"]);
@@ -164,7 +170,8 @@ describe("unsynced writes", () => {
     }
     // 1 is the synced sector, 2 and 3 the writes that came after it; 0 a sector that only the length reached.
     expect([...found].sort()).toEqual(["1,", "1,0", "1,2", "2,", "2,0", "2,2", "3,", "3,0", "3,2"].sort());
-    for (const kind of ["dropped", "torn", "reordered", "power-cut"]) expect(counts.get(`disk.fault.${kind}`)).toBeGreaterThan(0);
+    for (const kind of ["dropped", "torn", "reordered", "power-cut"])
+      expect(counts.get(`disk.fault.${kind}`)).toBeGreaterThan(0);
   });
 
   test("survive a process crash but not a subsequent power loss", async () => {

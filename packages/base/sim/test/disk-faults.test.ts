@@ -194,7 +194,10 @@ describe("stalls and errors", () => {
       file.writeSync(new Uint8Array(3 * sectorBytes).fill(1), 0);
       await file.sync();
       machine.disk.markBadSector("a", sectorBytes + 7);
-      await expect(file.read(new Uint8Array(2), sectorBytes - 1)).rejects.toMatchObject({ kind: "unreadable", path: "a" });
+      await expect(file.read(new Uint8Array(2), sectorBytes - 1)).rejects.toMatchObject({
+        kind: "unreadable",
+        path: "a",
+      });
       expect(await file.read(new Uint8Array(sectorBytes), 0)).toBe(sectorBytes);
       expect(await file.read(new Uint8Array(sectorBytes), 2 * sectorBytes)).toBe(sectorBytes);
       file.writeSync(new Uint8Array(sectorBytes - 1), sectorBytes);
@@ -298,9 +301,11 @@ describe("stalls and errors", () => {
       expect(machine.disk.openFiles).toBe(0);
     });
     const { counts } = machine.trace;
-    expect(["refused-too-many-files", "refused-no-space", "sync-wants-room"].map((fault) => counts.get(`disk.fault.${fault}`))).toEqual([
-      5, 6, 1,
-    ]);
+    expect(
+      ["refused-too-many-files", "refused-no-space", "sync-wants-room"].map((fault) =>
+        counts.get(`disk.fault.${fault}`),
+      ),
+    ).toEqual([5, 6, 1]);
   });
 
   test("a replaced disk is empty, even after a power loss", async () => {
@@ -321,6 +326,8 @@ describe("stalls and errors", () => {
 
   test("the faults of a seed are the same each time, and differ between seeds", () => {
     expect(drawDiskFaults(new Random(5))).toEqual(drawDiskFaults(new Random(5)));
-    expect(new Set(Array.from({ length: 20 }, (_, seed) => JSON.stringify(drawDiskFaults(new Random(seed))))).size).toBeGreaterThan(10);
+    expect(
+      new Set(Array.from({ length: 20 }, (_, seed) => JSON.stringify(drawDiskFaults(new Random(seed))))).size,
+    ).toBeGreaterThan(10);
   });
 });

@@ -9,7 +9,19 @@ import { turn } from "./platform.ts";
 const names = ["a", "b", "c"];
 const histories = 300;
 
-const kinds = ["create", "unlink", "sync", "sync", "die", "write", "write", "truncate", "rename", "syncDirectory", "cut"] as const;
+const kinds = [
+  "create",
+  "unlink",
+  "sync",
+  "sync",
+  "die",
+  "write",
+  "write",
+  "truncate",
+  "rename",
+  "syncDirectory",
+  "cut",
+] as const;
 const name = fc.constantFrom(...names);
 /** Each kind looks at the fields that it needs. */
 const step = fc.record({
@@ -56,7 +68,9 @@ class FileModel {
   explains(found: readonly number[]): boolean {
     const cuts = this.unsynced.filter((change) => "length" in change).map((change) => change.length);
     if (found.length < Math.min(this.durable.length, ...cuts)) return false;
-    const ends = this.unsynced.map((change) => ("length" in change ? change.length : change.position + change.bytes.length));
+    const ends = this.unsynced.map((change) =>
+      "length" in change ? change.length : change.position + change.bytes.length,
+    );
     if (found.length > Math.max(this.durable.length, ...ends)) return false;
     return found.every((byte, at) => {
       if (at < this.durable.length && byte === this.durable[at]) return true;

@@ -32,7 +32,13 @@ class Talk {
 
   async #listen({ network }: Ports): Promise<void> {
     await network.listen(
-      { address: "server:1", messageBytesMax: 10_000_000, streamsPerConnectionMax: 10, methods: [method], bulkMethods: [] },
+      {
+        address: "server:1",
+        messageBytesMax: 10_000_000,
+        streamsPerConnectionMax: 10,
+        methods: [method],
+        bulkMethods: [],
+      },
       (stream) => {
         this.heardByServer.push("open");
         return {
@@ -68,7 +74,10 @@ describe("a peer", () => {
     const beforeMs = talk.world.nowMs;
     talk.world.node("server").kill("process");
     await talk.world.runUntil(() => talk.clientStatus !== undefined, 1_000);
-    expect(talk.clientStatus).toMatchObject({ status: "UNAVAILABLE", message: expect.stringContaining("reset by the other side") });
+    expect(talk.clientStatus).toMatchObject({
+      status: "UNAVAILABLE",
+      message: expect.stringContaining("reset by the other side"),
+    });
     expect((talk.clientStatus?.atMs as number) - beforeMs).toBeLessThan(10);
     expect(talk.serverStatus).toBeUndefined();
   });
@@ -115,7 +124,13 @@ describe("a peer", () => {
       ended: () => heard.push("ended"),
       closed: () => heard.push("closed"),
     });
-    const options = { address: "client:2", messageBytesMax: 1, streamsPerConnectionMax: 1, methods: [], bulkMethods: [] };
+    const options = {
+      address: "client:2",
+      messageBytesMax: 1,
+      streamsPerConnectionMax: 1,
+      methods: [],
+      bulkMethods: [],
+    };
     void network.listen(options, () => ({ status: "OK", message: "" })).then(() => heard.push("listening"));
     void late.close().then(() => heard.push("late closed"));
     await talk.world.runFor(60_000);
@@ -199,7 +214,10 @@ describe("a connection", () => {
   });
 
   test("attempt times out across a partition or to a powered-off machine", async () => {
-    for (const prepare of [(world: World) => world.network.cut("client", "server"), (world: World) => world.node("server").kill("power")]) {
+    for (const prepare of [
+      (world: World) => world.network.cut("client", "server"),
+      (world: World) => world.node("server").kill("power"),
+    ]) {
       const talk = await Talk.begin();
       prepare(talk.world);
       let status: StreamStatus | undefined;
@@ -221,13 +239,24 @@ describe("a connection", () => {
 
   test("reaches what listens on a loopback address from its own machine only", async () => {
     const world = createWorld({ seed: 1, turn, compression: noCompression });
-    const options = { address: "127.0.0.1:7", messageBytesMax: 1, streamsPerConnectionMax: 1, methods: [method], bulkMethods: [] };
+    const options = {
+      address: "127.0.0.1:7",
+      messageBytesMax: 1,
+      streamsPerConnectionMax: 1,
+      methods: [method],
+      bulkMethods: [],
+    };
     await world.run(world.node("a").ports.network.listen(options, () => ({ status: "ABORTED", message: "reached" })));
     const reach = (from: string, address: string) =>
       world.run(
         new Promise<string>((resolve) => {
           const connection = world.node(from).ports.network.connect(address, { messageBytesMax: 1 });
-          connection.open(method, { message: () => {}, room: () => {}, ended: () => {}, closed: ({ status }) => resolve(status) });
+          connection.open(method, {
+            message: () => {},
+            room: () => {},
+            ended: () => {},
+            closed: ({ status }) => resolve(status),
+          });
         }),
       );
     expect(await reach("a", "127.0.0.1:7")).toBe("ABORTED");
@@ -239,7 +268,9 @@ describe("a connection", () => {
 
   test("the faults of a seed are the same each time, and differ between seeds", () => {
     expect(drawNetworkFaults(new Random(5))).toEqual(drawNetworkFaults(new Random(5)));
-    expect(new Set(Array.from({ length: 20 }, (_, seed) => JSON.stringify(drawNetworkFaults(new Random(seed))))).size).toBeGreaterThan(15);
+    expect(
+      new Set(Array.from({ length: 20 }, (_, seed) => JSON.stringify(drawNetworkFaults(new Random(seed))))).size,
+    ).toBeGreaterThan(15);
   });
 });
 
@@ -256,7 +287,12 @@ const badNetwork = {
 };
 
 const overBadNetwork: Rig<NetworkStage> = async (script) => {
-  using world = createWorld({ seed: 23, turn, compression: noCompression, faults: { ...noFaults, network: badNetwork } });
+  using world = createWorld({
+    seed: 23,
+    turn,
+    compression: noCompression,
+    faults: { ...noFaults, network: badNetwork },
+  });
   const [server, client] = [world.node("server"), world.node("client")];
   await world.run(
     script(

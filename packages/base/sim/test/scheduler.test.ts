@@ -84,7 +84,8 @@ describe("randomness", () => {
       counts[drawn] = (counts[drawn] ?? 0) + 1;
     }
     for (const count of counts) expect(Math.abs(count - 1_000)).toBeLessThan(200);
-    const mean = Array.from({ length: 5_000 }, () => random.exponential(30)).reduce((sum, value) => sum + value, 0) / 5_000;
+    const mean =
+      Array.from({ length: 5_000 }, () => random.exponential(30)).reduce((sum, value) => sum + value, 0) / 5_000;
     expect(Math.abs(mean - 30)).toBeLessThan(3);
     expect([...random.shuffle([1, 2, 3, 4, 5])].sort()).toEqual([1, 2, 3, 4, 5]);
     expect([random.chance(0), random.chance(1)]).toEqual([false, true]);

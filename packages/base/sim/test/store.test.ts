@@ -85,7 +85,9 @@ test("a full disk or a failed sync fails a batch", async () => {
   const machine = diskOnly({ seed: 1, turn, capacityBytes: 100 });
   await machine.run(async ({ openStore }) => {
     const store = await openStore("s");
-    await expect(store.write([{ type: "put", key: "a", value: new Uint8Array(200) }])).rejects.toMatchObject({ kind: "no-space" });
+    await expect(store.write([{ type: "put", key: "a", value: new Uint8Array(200) }])).rejects.toMatchObject({
+      kind: "no-space",
+    });
     machine.disk.failNextSync("s");
     await expect(store.write([put("a", 1)])).rejects.toMatchObject({ kind: "io" });
     await store.write([put("b", 1)]);

@@ -9,17 +9,24 @@ async function connect(seed: number) {
   const world = createWorld({ seed, turn, compression: noCompression });
   const seen = { chunks: [] as number[][], clientCloses: 0 };
   await world.run(
-    world.node("server").ports.tcp.listen("server:9092", () => ({ data: (chunk) => seen.chunks.push([...chunk]), closed() {} })),
+    world
+      .node("server")
+      .ports.tcp.listen("server:9092", () => ({ data: (chunk) => seen.chunks.push([...chunk]), closed() {} })),
   );
   const events = { data() {}, closed: () => seen.clientCloses++ };
-  const socket = await world.run(world.node("client").ports.tcp.connect("server:9092", events, new AbortController().signal));
+  const socket = await world.run(
+    world.node("client").ports.tcp.connect("server:9092", events, new AbortController().signal),
+  );
   return { world, seen, socket };
 }
 
 test("bytes survive a lossy network, in chunks that the seed determines", async () => {
   const transfer = async (seed: number) => {
     const { world, seen, socket } = await connect(seed);
-    world.setFaults({ ...noFaults, network: { ...noFaults.network, lossRate: 0.1, duplicateRate: 0.3, packetBytesMax: 100 } });
+    world.setFaults({
+      ...noFaults,
+      network: { ...noFaults.network, lossRate: 0.1, duplicateRate: 0.3, packetBytesMax: 100 },
+    });
     socket.write([pattern(3_000)], () => socket.end());
     await world.runFor(60_000);
     expect(seen.chunks.flat()).toEqual([...pattern(3_000)]);

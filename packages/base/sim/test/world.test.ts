@@ -1,7 +1,15 @@
 // Determinism, failure reporting and virtual time in a simulation.
 
 import { type Clock, type MessageNetwork, type StreamStatus, sleep } from "@varve/runtime";
-import { createWorld, drawFaults, noFaults, SimulationError, simulationStartMs, type World, type WorldFaults } from "@varve/sim";
+import {
+  createWorld,
+  drawFaults,
+  noFaults,
+  SimulationError,
+  simulationStartMs,
+  type World,
+  type WorldFaults,
+} from "@varve/sim";
 import { describe, expect, test } from "vitest";
 import { noCompression, turn, unhandledRejections } from "./platform.ts";
 
@@ -18,7 +26,13 @@ async function serve(world: World, name: string): Promise<void> {
   const file = await disk.open("log", present ? "write" : "create");
   await disk.syncDirectory("");
   await network.listen(
-    { address: `${name}:9000`, messageBytesMax: 1_000_000, streamsPerConnectionMax: 10, methods: [method], bulkMethods: [] },
+    {
+      address: `${name}:9000`,
+      messageBytesMax: 1_000_000,
+      streamsPerConnectionMax: 10,
+      methods: [method],
+      bulkMethods: [],
+    },
     (stream) => ({
       message: (bytes) => {
         file.writeSync(bytes, file.size);
@@ -35,7 +49,12 @@ async function serve(world: World, name: string): Promise<void> {
 }
 
 /** Calls in a loop and counts the responses. */
-async function call(network: MessageNetwork, clock: Clock, address: string, until: { isOver: boolean }): Promise<number> {
+async function call(
+  network: MessageNetwork,
+  clock: Clock,
+  address: string,
+  until: { isOver: boolean },
+): Promise<number> {
   const connection = network.connect(address, { messageBytesMax: 1_000_000 });
   let results = 0;
   for (let round = 0; !until.isOver; round++) {
@@ -145,7 +164,12 @@ describe("a run", () => {
 
   test("continues after an uncaught exception if a handler is set", async () => {
     const heard: unknown[] = [];
-    const hearing = createWorld({ seed: 1, turn, compression: noCompression, failed: (node, error) => heard.push(node, error) });
+    const hearing = createWorld({
+      seed: 1,
+      turn,
+      compression: noCompression,
+      failed: (node, error) => heard.push(node, error),
+    });
     const error = new TypeError("not so");
     hearing.node("a").ports.clock.setTimer(5, () => {
       throw error;

@@ -190,7 +190,9 @@ export class LocalReplicas {
   /** Reports the deleted topics that have no local logs left. */
   #reportDeleted(topicIds: readonly TopicId[]): void {
     const { nodeId, image, removed } = this.#options;
-    const left = topicIds.filter((topicId) => this.#deleting.has(topicId) && !this.#hasTasks(topicId) && !this.#failed.has(topicId));
+    const left = topicIds.filter(
+      (topicId) => this.#deleting.has(topicId) && !this.#hasTasks(topicId) && !this.#failed.has(topicId),
+    );
     for (const topicId of left) this.#deleting.delete(topicId);
     const awaited = left.filter((topicId) => image().removedTopics.get(topicId)?.includes(nodeId) === true);
     if (awaited.length > 0) removed(awaited);
@@ -205,7 +207,8 @@ export class LocalReplicas {
   async #remove(id: PartitionId): Promise<void> {
     const { image, logs } = this.#options;
     const exists = logs.get(id) !== undefined;
-    const isUnassigned = image().removedTopics.has(id.topicId) || (stateOf(image(), id) !== undefined && !this.#isAssigned(id));
+    const isUnassigned =
+      image().removedTopics.has(id.topicId) || (stateOf(image(), id) !== undefined && !this.#isAssigned(id));
     if (exists && isUnassigned) await logs.drop(id);
     else if (exists && this.#obsolete.has(partitionKey(id))) await logs.quarantine(id);
     this.#obsolete.delete(partitionKey(id));
@@ -236,7 +239,11 @@ export class LocalReplicas {
       if (this.#isClosed) return false;
       const failure: Failure = failureOf(error);
       if (!this.#failed.has(topicId))
-        logger.error("failed to update a topic's logs; retrying", { topicId, code: failure.code, reason: failure.message });
+        logger.error("failed to update a topic's logs; retrying", {
+          topicId,
+          code: failure.code,
+          reason: failure.message,
+        });
       partitions.setFailure(topicId, failure);
       add(this.#failed, topicId, [partition]);
       this.#retry ??= clock.setTimer(retryIntervalMs, () => this.#tryAgain());

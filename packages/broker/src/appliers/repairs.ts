@@ -93,7 +93,11 @@ export class Repairs {
   async #sendLoop(): Promise<void> {
     const { clock, closeSignal } = this.#options;
     this.#isSending = true;
-    for (let backoffMs = repairBackoffMsMin; !closeSignal.aborted; backoffMs = Math.min(2 * backoffMs, repairBackoffMsMax)) {
+    for (
+      let backoffMs = repairBackoffMsMin;
+      !closeSignal.aborted;
+      backoffMs = Math.min(2 * backoffMs, repairBackoffMsMax)
+    ) {
       const batch = this.#nextBatch();
       if (batch.length > 0) await this.#send(batch);
       if (![...this.#corrupt.values()].some(({ repair }) => repair === found)) break;
@@ -110,21 +114,24 @@ export class Repairs {
       if (repair !== found) continue;
       const state = stateOf(id);
       if (!logs.isCorrupt(id)) this.forget(id);
-      else if (state?.replicas.includes(nodeId) === true && state.replicas.length > 1) batch.push({ id, leaderEpoch: state.leaderEpoch });
+      else if (state?.replicas.includes(nodeId) === true && state.replicas.length > 1)
+        batch.push({ id, leaderEpoch: state.leaderEpoch });
     }
     return batch;
   }
 
   async #send(batch: readonly CorruptReplica[]): Promise<void> {
     const { logger, closeSignal, reportDamage, changed } = this.#options;
-    for (const { id, leaderEpoch } of batch) this.#corrupt.get(partitionKey(id))!.repair = { kind: "requested", leaderEpoch };
+    for (const { id, leaderEpoch } of batch)
+      this.#corrupt.get(partitionKey(id))!.repair = { kind: "requested", leaderEpoch };
     let outcomes: readonly Outcome<{ readonly leaderEpoch: number }>[] = [];
     try {
       outcomes = await reportDamage(batch, closeSignal);
     } catch (error) {
       // If the request did take effect, the change arrives with the metadata and is harmless.
       const { code, message } = failureOf(error);
-      if (!closeSignal.aborted) logger.info("failed to report corrupt logs to the controller; retrying", { code, reason: message });
+      if (!closeSignal.aborted)
+        logger.info("failed to report corrupt logs to the controller; retrying", { code, reason: message });
     }
     for (const [at, { id }] of batch.entries()) {
       const entry = this.#corrupt.get(partitionKey(id));

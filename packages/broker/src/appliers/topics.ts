@@ -27,7 +27,11 @@ export class TopicsApplier {
 
   constructor(options: TopicsApplierOptions) {
     this.#options = options;
-    this.#replicas = new LocalReplicas({ ...options, image: () => this.#image, onCreated: (partition) => this.#assign(partition) });
+    this.#replicas = new LocalReplicas({
+      ...options,
+      image: () => this.#image,
+      onCreated: (partition) => this.#assign(partition),
+    });
   }
 
   /** The image that is applied or being applied. */
@@ -47,7 +51,9 @@ export class TopicsApplier {
     if (this.#isUnregistered) {
       // Leave the logs alone until this incarnation is registered again.
       if (!wasUnregistered)
-        logger.warn("this incarnation is not registered, so its partitions are idle; is a second process using this node.id?");
+        logger.warn(
+          "this incarnation is not registered, so its partitions are idle; is a second process using this node.id?",
+        );
       if (!wasUnregistered) await this.#assignAll([...partitions.all()], slicer);
       return { settled: this.#replicas.reconcile() };
     }
@@ -129,12 +135,17 @@ export class TopicsApplier {
     }
     partitions.clearFailure(topic.topicId);
     const { name, topicId } = topic;
-    if (held.length === 0 || this.#image.removedTopics.has(topicId)) logger.info("a topic was deleted", { topic: name, topicId });
-    else logger.error("topic vanished from the metadata without a deletion; keeping its logs", { topic: name, topicId });
+    if (held.length === 0 || this.#image.removedTopics.has(topicId))
+      logger.info("a topic was deleted", { topic: name, topicId });
+    else
+      logger.error("topic vanished from the metadata without a deletion; keeping its logs", { topic: name, topicId });
   }
 
   /** Marks the logs that may need to be created, reconfigured or removed. */
-  async #markDirtyLogs({ before, after, topicsRemoved, topicsAdded, topicsChanged }: MetadataDelta, slicer: TimeSlicer): Promise<void> {
+  async #markDirtyLogs(
+    { before, after, topicsRemoved, topicsAdded, topicsChanged }: MetadataDelta,
+    slicer: TimeSlicer,
+  ): Promise<void> {
     for (const { topicId } of topicsRemoved) this.#replicas.markDirty(topicId);
     for (const change of after.removedTopics.changesSince(before.removedTopics)) {
       if (change.kind !== "removed") this.#replicas.markDirty(change.key);
@@ -144,7 +155,9 @@ export class TopicsApplier {
       if (slicer.shouldYield) await slicer.yieldNow();
     }
     for (const { after: topic, configChanged, partitions } of topicsChanged) {
-      const moved = partitions.filter((change) => change.kind !== "changed" || !isSameList(change.before.replicas, change.after.replicas));
+      const moved = partitions.filter(
+        (change) => change.kind !== "changed" || !isSameList(change.before.replicas, change.after.replicas),
+      );
       const affected = configChanged ? topic.partitions.keys() : moved.map(({ key }) => key);
       this.#replicas.markDirty(topic.topicId, affected);
     }

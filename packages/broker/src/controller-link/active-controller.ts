@@ -38,7 +38,12 @@ export interface ActiveControllerOptions {
 /** The request did not run, so it is safe to send to another controller. */
 const notExecutedCodes: readonly ErrorCode[] = ["NOT_CONTROLLER", "BROKER_NOT_AVAILABLE"];
 /** Errors after which an idempotent request is retried, though it may have run. */
-const retriableCodes: readonly ErrorCode[] = [...notExecutedCodes, "NETWORK_EXCEPTION", "REQUEST_TIMED_OUT", "THROTTLING_QUOTA_EXCEEDED"];
+const retriableCodes: readonly ErrorCode[] = [
+  ...notExecutedCodes,
+  "NETWORK_EXCEPTION",
+  "REQUEST_TIMED_OUT",
+  "THROTTLING_QUOTA_EXCEEDED",
+];
 
 /** Whether the failed request did not run and never will. */
 export function wasNotExecuted(error: unknown): boolean {
@@ -103,7 +108,12 @@ export class ActiveController {
     return nodeId === this.#options.localId;
   }
 
-  #send<Result>(timeoutMs: number, { api, nodeId }: KnownController, call: ControllerCall<Result>, signal: AbortSignal): Promise<Result> {
+  #send<Result>(
+    timeoutMs: number,
+    { api, nodeId }: KnownController,
+    call: ControllerCall<Result>,
+    signal: AbortSignal,
+  ): Promise<Result> {
     return attempt(this.#options.clock, timeoutMs, signal, (within) => call(api, within, nodeId));
   }
 
@@ -129,7 +139,8 @@ export class ActiveController {
         else this.#advancePast(by);
         if (!isOneOf(error, retryOn)) throw error;
         if (clock.monotonicMs() >= untilMs) throw noControllerError(error);
-        if (isActive || failures % controllers.all.length === 0) await sleep(clock, backoff.delayMs(++backoffs), signal);
+        if (isActive || failures % controllers.all.length === 0)
+          await sleep(clock, backoff.delayMs(++backoffs), signal);
       }
     }
   }
@@ -152,7 +163,11 @@ function isOneOf(error: unknown, codes: readonly ErrorCode[]): error is ClusterE
 }
 
 function noControllerError(last: ClusterError): ClusterError {
-  return new ClusterError("NOT_CONTROLLER", `no controller accepted the request within ${searchMsMax} ms; last error: ${last.message}`, {
-    cause: last,
-  });
+  return new ClusterError(
+    "NOT_CONTROLLER",
+    `no controller accepted the request within ${searchMsMax} ms; last error: ${last.message}`,
+    {
+      cause: last,
+    },
+  );
 }

@@ -7,7 +7,12 @@ import { attempt } from "../attempt.ts";
 import type { KnownController } from "../cluster.ts";
 import type { AppliedMetadata } from "../metadata/applied-metadata.ts";
 import type { QuorumWatch } from "../metadata/quorum-watch.ts";
-import { ActiveController, type ActiveControllerOptions, type ControllerCall, wasNotExecuted } from "./active-controller.ts";
+import {
+  ActiveController,
+  type ActiveControllerOptions,
+  type ControllerCall,
+  wasNotExecuted,
+} from "./active-controller.ts";
 import { alterConfigs, assignmentFailure, createTopics, securityChange } from "./older-controller.ts";
 
 /** How long to wait for a change to apply locally. It is committed, so a timeout still succeeds. */
@@ -43,7 +48,9 @@ export interface ControllerLink extends ControllerApi {
    * Probes all controllers in parallel.
    * @throws the signal's reason.
    */
-  probeQuorum(signal: AbortSignal): Promise<{ readonly controllers: readonly ControllerHealth[]; readonly activeId: NodeId | undefined }>;
+  probeQuorum(
+    signal: AbortSignal,
+  ): Promise<{ readonly controllers: readonly ControllerHealth[]; readonly activeId: NodeId | undefined }>;
 }
 
 export interface ControllerLinkOptions extends ActiveControllerOptions {
@@ -91,7 +98,9 @@ export function controllerLink(options: ControllerLinkOptions): ControllerLink {
       await attempt(clock, applyTimeoutMs, signal, async (within) => {
         // The in-process controller publishes a change before acknowledging it.
         const isKnown = by.nodeId === localId;
-        const index = isKnown ? metadata.committedIndex : await sendIdempotent((api, asked) => api.committedIndex(asked), within);
+        const index = isKnown
+          ? metadata.committedIndex
+          : await sendIdempotent((api, asked) => api.committedIndex(asked), within);
         await metadata.waitApplied(index, within);
       });
     } catch (error) {
@@ -132,7 +141,8 @@ export function controllerLink(options: ControllerLinkOptions): ControllerLink {
       return sendIdempotent((api, within) => api.registerBroker(registration, within), signal);
     },
     heartbeat: (heartbeat, signal) => sendIdempotent((api, within) => api.heartbeat(heartbeat, within), signal),
-    confirmRemoval: (brokerId, topicIds, signal) => sendIdempotent((api, within) => api.confirmRemoval(brokerId, topicIds, within), signal),
+    confirmRemoval: (brokerId, topicIds, signal) =>
+      sendIdempotent((api, within) => api.confirmRemoval(brokerId, topicIds, within), signal),
     allocateProducerIds: (signal) => sendIdempotent((api, within) => api.allocateProducerIds(within), signal),
     async alterInSync(brokerId, brokerEpoch, changes, signal) {
       let inDoubt = 0;
@@ -152,18 +162,23 @@ export function controllerLink(options: ControllerLinkOptions): ControllerLink {
       sendIdempotent((api, within) => api.reportDamage(brokerId, brokerEpoch, replicas, within), signal),
     committedIndex,
     describeQuorum: (signal) => sendIdempotent((api, within) => api.describeQuorum(within), signal),
-    createTopics: (topics, validateOnly, signal) => sendChange(createTopics(topics, validateOnly, metadata.image.featureLevel), signal),
+    createTopics: (topics, validateOnly, signal) =>
+      sendChange(createTopics(topics, validateOnly, metadata.image.featureLevel), signal),
     deleteTopics: (topics, signal) => sendChange((api, within) => api.deleteTopics(topics, within), signal),
     async createPartitions(topicName, target, validateOnly, signal) {
-      const failure = typeof target === "number" ? undefined : assignmentFailure(target.assignments, metadata.image.featureLevel);
+      const failure =
+        typeof target === "number" ? undefined : assignmentFailure(target.assignments, metadata.image.featureLevel);
       if (failure !== undefined) throw new ClusterError(failure.code, failure.message);
       await sendChange((api, within) => api.createPartitions(topicName, target, validateOnly, within), signal);
     },
     alterConfigs: (configChange, signal) => sendChange(alterConfigs(configChange, metadata.image.featureLevel), signal),
-    electLeaders: (partitions, kind, signal) => sendChange((api, within) => api.electLeaders(partitions, kind, within), signal),
-    reassignPartitions: (changes, signal) => sendChange((api, within) => api.reassignPartitions(changes, within), signal),
+    electLeaders: (partitions, kind, signal) =>
+      sendChange((api, within) => api.electLeaders(partitions, kind, within), signal),
+    reassignPartitions: (changes, signal) =>
+      sendChange((api, within) => api.reassignPartitions(changes, within), signal),
     removeBroker: (brokerId, signal) => sendChange((api, within) => api.removeBroker(brokerId, within), signal),
-    addController: (nodeId, address, signal) => sendChange((api, within) => api.addController(nodeId, address, within), signal),
+    addController: (nodeId, address, signal) =>
+      sendChange((api, within) => api.addController(nodeId, address, within), signal),
     removeController: (nodeId, signal) => sendChange((api, within) => api.removeController(nodeId, within), signal),
     alterUsers: (changes, signal) => sendSecurityChange((api, within) => api.alterUsers(changes, within), signal),
     createAcls: (acls, signal) => sendSecurityChange((api, within) => api.createAcls(acls, within), signal),

@@ -26,7 +26,10 @@ export class Controllers {
   /** Current controller addresses, plus the configured ones in case the metadata is stale. */
   get endpoints(): BrokerCluster["voters"] {
     const { voters } = this.#cluster;
-    return [...this.#endpoints, ...voters.filter(({ nodeId }) => !this.#endpoints.some((endpoint) => endpoint.nodeId === nodeId))];
+    return [
+      ...this.#endpoints,
+      ...voters.filter(({ nodeId }) => !this.#endpoints.some((endpoint) => endpoint.nodeId === nodeId)),
+    ];
   }
 
   /** Updates the members. Ignores older images, which a lagging or removed controller may send. */
@@ -54,7 +57,8 @@ export class Controllers {
 
   #connected(endpoint: ControllerEndpoint, kept: Set<ControllerEndpoint>): KnownController {
     const { nodeId, address } = endpoint;
-    const same = [...this.#connections.keys()].find((one) => one.nodeId === nodeId && one.address === address) ?? endpoint;
+    const same =
+      [...this.#connections.keys()].find((one) => one.nodeId === nodeId && one.address === address) ?? endpoint;
     const connection = this.#connections.get(same) ?? this.#cluster.connect!(address, nodeId);
     this.#connections.set(same, connection);
     kept.add(same);

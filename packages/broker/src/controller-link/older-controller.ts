@@ -68,7 +68,10 @@ export function securityChange<Result>(change: ControllerCall<Result>, clusterLe
 }
 
 /** Undefined if `assignments` may be sent to the controller. */
-export function assignmentFailure(assignments: ReplicaAssignments | undefined, clusterLevel: number): Failure | undefined {
+export function assignmentFailure(
+  assignments: ReplicaAssignments | undefined,
+  clusterLevel: number,
+): Failure | undefined {
   const level = featureLevels.kafkaAdmin;
   if (assignments === undefined || clusterLevel >= level) return undefined;
   const message = `manual replica assignment needs feature level ${level}, but the cluster is at level ${clusterLevel}`;

@@ -64,7 +64,8 @@ export function coordinatorLog(
         if (result.kind === "refused") fail(result.failure);
         else leadership.whenCommitted((result.lastOffset + 1) as Offset, done);
       });
-      if (turn.kind === "refused") fail({ code: "THROTTLING_QUOTA_EXCEEDED", message: "too many appends are waiting for the disk" });
+      if (turn.kind === "refused")
+        fail({ code: "THROTTLING_QUOTA_EXCEEDED", message: "too many appends are waiting for the disk" });
     },
   };
 }
@@ -73,5 +74,8 @@ export function coordinatorLog(
 export function belowMinInSync({ topicName, id }: Partition, { tooFewInSync }: Leadership): Failure | undefined {
   if (tooFewInSync === undefined) return undefined;
   const advice = `start the brokers that are down, or run \`varve topic alter ${topicName} --set min.insync.replicas=1\``;
-  return { ...tooFewInSync, message: `${topicName}-${id.partition} is below min.insync.replicas (${tooFewInSync.message}); ${advice}` };
+  return {
+    ...tooFewInSync,
+    message: `${topicName}-${id.partition} is below min.insync.replicas (${tooFewInSync.message}); ${advice}`,
+  };
 }

@@ -11,12 +11,16 @@ export function internalTopicFailure(topicName: string): Failure {
 
 /** True also before the topic exists, but not for a user topic of that name from an older release. */
 export function isInternal(image: MetadataImage, topicName: string): boolean {
-  return internalTopicNames.includes(topicName) && (!image.topicIds.has(topicName) || stateTopicOf(image, topicName) !== undefined);
+  return (
+    internalTopicNames.includes(topicName) &&
+    (!image.topicIds.has(topicName) || stateTopicOf(image, topicName) !== undefined)
+  );
 }
 
 /** @throws {ClusterError} INVALID_TOPIC_EXCEPTION */
 export function rejectInternal(image: MetadataImage, topicName: string): void {
-  if (isInternal(image, topicName)) throw new ClusterError("INVALID_TOPIC_EXCEPTION", internalTopicFailure(topicName).message);
+  if (isInternal(image, topicName))
+    throw new ClusterError("INVALID_TOPIC_EXCEPTION", internalTopicFailure(topicName).message);
 }
 
 /** @throws {ClusterError} INVALID_CONFIG */

@@ -77,7 +77,8 @@ export class ShardHost<Shard extends HostedShard> {
     const { name, partitions } = await this.ensureTopic();
     const partition = partitionForId(id, partitions.size);
     const nodeId = partitions.get(partition)!.leader;
-    const address = nodeId === undefined ? undefined : brokerAddress(this.#context.metadata.image.brokers.get(nodeId), listener);
+    const address =
+      nodeId === undefined ? undefined : brokerAddress(this.#context.metadata.image.brokers.get(nodeId), listener);
     if (nodeId !== undefined && address !== undefined) return { nodeId, address };
     throw new ClusterError("COORDINATOR_NOT_AVAILABLE", `${name}-${partition} has no leader on this listener`);
   }
@@ -87,7 +88,8 @@ export class ShardHost<Shard extends HostedShard> {
     const slot = this.#ensureSlot(partition);
     if (slot?.kind === "loaded") return slot.shard;
     const name = `${this.#source.topic.name}-${partition}`;
-    if (slot === undefined) throw new ClusterError("NOT_COORDINATOR", `broker ${this.#context.nodeId} does not lead ${name}`);
+    if (slot === undefined)
+      throw new ClusterError("NOT_COORDINATOR", `broker ${this.#context.nodeId} does not lead ${name}`);
     const reason = slot.kind === "failed" ? slot.reason : belowMinInSync(slot.partition, slot.leadership)?.message;
     if (reason === undefined) throw new ClusterError("COORDINATOR_LOAD_IN_PROGRESS", `${name} is loading`);
     throw new ClusterError("COORDINATOR_NOT_AVAILABLE", `${name} cannot be loaded: ${reason}`);
@@ -194,12 +196,16 @@ export class ShardHost<Shard extends HostedShard> {
       shard.topicsChanged?.();
       if (count(shard) > 0) this.#logger.info(`loaded ${entries}`, { ...fields, [entries]: count(shard) });
       await new Promise<void>((resolve) => closed.addEventListener("abort", () => resolve()));
-      if (count(shard) > 0) this.#logger.info(`unloaded ${entries}`, { ...fields, reason: failureOf(closed.reason).message });
+      if (count(shard) > 0)
+        this.#logger.info(`unloaded ${entries}`, { ...fields, reason: failureOf(closed.reason).message });
     } catch (error) {
       const { code, message: reason } = failureOf(error);
       if (signal.aborted) return;
       // A rejected disk read usually succeeds on a retry; corrupt or unknown records need an operator.
-      this.#logger[code === "KAFKA_STORAGE_ERROR" ? "warn" : "error"](`failed to load ${entries}`, { ...fields, reason });
+      this.#logger[code === "KAFKA_STORAGE_ERROR" ? "warn" : "error"](`failed to load ${entries}`, {
+        ...fields,
+        reason,
+      });
       this.#slots.set(partition, { kind: "failed", reason });
       await sleep(this.#context.clock, retryBackoffMs, signal).catch(failureOf);
     } finally {

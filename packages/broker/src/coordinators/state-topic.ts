@@ -43,7 +43,9 @@ export async function createStateTopic(
       .then(([outcome]) => (outcome?.kind === "failed" ? outcome.failure : undefined), failureOf));
   const created = stateTopicOf(metadata.image, name);
   if (created !== undefined) return created;
-  const code = (["UNSUPPORTED_VERSION", "POLICY_VIOLATION", "INVALID_TOPIC_EXCEPTION"] as const).find((code) => code === failure?.code);
+  const code = (["UNSUPPORTED_VERSION", "POLICY_VIOLATION", "INVALID_TOPIC_EXCEPTION"] as const).find(
+    (code) => code === failure?.code,
+  );
   const why = failure?.message ?? `${name} is being created`;
   throw new ClusterError(code ?? "COORDINATOR_NOT_AVAILABLE", `${feature} are not available: ${why}`);
 }
@@ -52,13 +54,20 @@ export async function createStateTopic(
  * The first request can arrive before all brokers have registered. This adds the missing replicas to
  * the partitions that `leader` leads, except on brokers that an operator has moved them off.
  */
-export function missingReplicas(image: MetadataImage, leader: NodeId, { name, replicationFactor }: StateTopic): Reassignment[] {
+export function missingReplicas(
+  image: MetadataImage,
+  leader: NodeId,
+  { name, replicationFactor }: StateTopic,
+): Reassignment[] {
   const topic = stateTopicOf(image, name);
   if (topic === undefined) return [];
   return [...topic.partitions].flatMap(([partition, state]) => {
-    if (state.leader !== leader || state.replicas.length >= replicationFactor || state.targetReplicas.length > 0) return [];
+    if (state.leader !== leader || state.replicas.length >= replicationFactor || state.targetReplicas.length > 0)
+      return [];
     const excluded = [...state.replicas, ...(topic.formerReplicas.get(partition) ?? [])];
-    const spare = [...image.brokers.values()].filter(({ id, isFenced, isDraining }) => !isFenced && !isDraining && !excluded.includes(id));
+    const spare = [...image.brokers.values()].filter(
+      ({ id, isFenced, isDraining }) => !isFenced && !isDraining && !excluded.includes(id),
+    );
     const added = spare.map((_, at) => spare[(partition + at) % spare.length]!.id);
     const replicas = [...state.replicas, ...added].slice(0, replicationFactor);
     return added.length === 0 ? [] : [{ id: { topicId: topic.topicId, partition }, replicas }];

@@ -35,11 +35,17 @@ export class BoundsCache {
   /** Polls all leaders in parallel and drops other partitions. @param wanted by `partitionKey`. */
   async refresh(wanted: ReadonlyMap<string, PartitionId>, signal: AbortSignal): Promise<void> {
     const { clock, image } = this.#options;
-    const byLeader = Map.groupBy(wanted.values(), (id) => image().topics.get(id.topicId)?.partitions.get(id.partition)?.leader);
-    const polled = await Promise.all([...byLeader].map(([leader, ids]) => (leader === undefined ? [] : this.#poll(leader, ids, signal))));
+    const byLeader = Map.groupBy(
+      wanted.values(),
+      (id) => image().topics.get(id.topicId)?.partitions.get(id.partition)?.leader,
+    );
+    const polled = await Promise.all(
+      [...byLeader].map(([leader, ids]) => (leader === undefined ? [] : this.#poll(leader, ids, signal))),
+    );
     const nowMs = clock.monotonicMs();
     for (const bounds of polled.flat()) this.#entries.set(partitionKey(bounds.id), { bounds, atMs: nowMs });
-    for (const [key, { atMs }] of this.#entries) if (!wanted.has(key) || nowMs - atMs > boundsAgeMsMax) this.#entries.delete(key);
+    for (const [key, { atMs }] of this.#entries)
+      if (!wanted.has(key) || nowMs - atMs > boundsAgeMsMax) this.#entries.delete(key);
   }
 
   async #poll(leader: NodeId, ids: readonly PartitionId[], signal: AbortSignal): Promise<readonly LogBounds[]> {

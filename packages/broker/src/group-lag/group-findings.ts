@@ -15,7 +15,10 @@ const kinds = ["group-stalled", "group-offsets-expiring", "group-records-deleted
 
 type Kind = (typeof kinds)[number];
 
-export type GroupPosition = Pick<MonitoredOffset, "groupId" | "topicName" | "id" | "subscribedUntilMs" | "expiresAtMs"> & {
+export type GroupPosition = Pick<
+  MonitoredOffset,
+  "groupId" | "topicName" | "id" | "subscribedUntilMs" | "expiresAtMs"
+> & {
   readonly offset: number;
 };
 

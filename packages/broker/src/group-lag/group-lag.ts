@@ -47,14 +47,18 @@ async function sumLag(options: GroupLagOptions, cache: BoundsCache): Promise<rea
     const key = `${topicName} ${groupId}`;
     const sum = sums.get(key) ?? { labels: { group: groupId, topic: topicName }, value: 0 };
     const bounds = cache.get(id);
-    sum.value += bounds === undefined ? Number.NaN : Math.max(0, bounds.highWatermark - Math.max(offset, bounds.logStart));
+    sum.value +=
+      bounds === undefined ? Number.NaN : Math.max(0, bounds.highWatermark - Math.max(offset, bounds.logStart));
     sums.set(key, sum);
   });
   return [...sums.values()].filter(({ value }) => !Number.isNaN(value)).sort((one, other) => other.value - one.value);
 }
 
 /** Skips offsets of deleted topics. */
-async function eachOffset({ clock, image, offsets }: GroupLagOptions, visit: (position: GroupPosition) => void): Promise<void> {
+async function eachOffset(
+  { clock, image, offsets }: GroupLagOptions,
+  visit: (position: GroupPosition) => void,
+): Promise<void> {
   const slicer = new TimeSlicer(clock);
   for (const position of offsets()) {
     if (image().topics.has(position.id.topicId)) visit(position);

@@ -11,6 +11,11 @@ export function logBounds(partitions: Partitions, ids: readonly PartitionId[]): 
     const { log } = led.partition;
     // Trailing markers are no lag: many consumers commit the offset after their last record.
     const { highWatermark, lastStableOffset } = led.leadership;
-    return { id, logStart: log.logStart, highWatermark: log.recordsEnd(highWatermark), stableEnd: log.recordsEnd(lastStableOffset) };
+    return {
+      id,
+      logStart: log.logStart,
+      highWatermark: log.recordsEnd(highWatermark),
+      stableEnd: log.recordsEnd(lastStableOffset),
+    };
   });
 }

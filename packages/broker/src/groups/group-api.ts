@@ -17,7 +17,8 @@ export function groupApi(context: BrokerContext, coordinator: GroupCoordinator, 
   function partitionOf(groupId: string): number {
     validateGroupId(groupId);
     const topic = offsetsTopicOf(metadata.image);
-    if (topic === undefined) throw new ClusterError("NOT_COORDINATOR", `broker ${context.nodeId} does not know ${offsetsTopicName}`);
+    if (topic === undefined)
+      throw new ClusterError("NOT_COORDINATOR", `broker ${context.nodeId} does not know ${offsetsTopicName}`);
     return partitionForId(groupId, topic.partitions.size);
   }
 
@@ -29,7 +30,11 @@ export function groupApi(context: BrokerContext, coordinator: GroupCoordinator, 
    * For requests that may respond without writing. A deposed coordinator cannot commit a write, but
    * would serve stale offsets until it learns of its successor.
    */
-  async function confirmed<T>(partition: number, signal: AbortSignal, request: (shard: GroupShard) => Promise<T>): Promise<T> {
+  async function confirmed<T>(
+    partition: number,
+    signal: AbortSignal,
+    request: (shard: GroupShard) => Promise<T>,
+  ): Promise<T> {
     const shard = coordinator.shard(partition);
     const failure = await awaitCurrentMetadata(context, signal);
     if (failure !== undefined) throw new ClusterError("COORDINATOR_NOT_AVAILABLE", failure.message);
@@ -58,7 +63,8 @@ export function groupApi(context: BrokerContext, coordinator: GroupCoordinator, 
       const group = await confirmed(partition, signal, (shard) => shard.describeGroup(groupId));
       return { ...group, writeProblem: coordinator.writeProblem(partition) };
     },
-    deleteGroup: async (groupId, signal) => confirmed(partitionOf(groupId), signal, (shard) => shard.deleteGroup(groupId)),
+    deleteGroup: async (groupId, signal) =>
+      confirmed(partitionOf(groupId), signal, (shard) => shard.deleteGroup(groupId)),
 
     async joinGroup(request, signal) {
       const partition = partitionOf(request.groupId);
@@ -77,16 +83,22 @@ export function groupApi(context: BrokerContext, coordinator: GroupCoordinator, 
         return replicated;
       };
       // The client may have learned of a new partition before this broker.
-      const areKnown = offsets.every(({ topicName, partition }) => topicByName(metadata.image, topicName)?.partitions.has(partition));
+      const areKnown = offsets.every(({ topicName, partition }) =>
+        topicByName(metadata.image, topicName)?.partitions.has(partition),
+      );
       return areKnown ? commit(shardOf(sender.groupId)) : confirmed(partitionOf(sender.groupId), signal, commit);
     },
-    fetchNamedOffsets: async (groupId, signal) => confirmed(partitionOf(groupId), signal, (shard) => shard.fetchNamedOffsets(groupId)),
+    fetchNamedOffsets: async (groupId, signal) =>
+      confirmed(partitionOf(groupId), signal, (shard) => shard.fetchNamedOffsets(groupId)),
     deleteNamedOffsets: async (groupId, partitions, signal) =>
       confirmed(partitionOf(groupId), signal, (shard) => shard.deleteNamedOffsets(groupId, partitions)),
     async listLocalGroups() {
-      const led = [...(offsetsTopicOf(metadata.image)?.partitions ?? [])].filter(([, { leader }]) => leader === context.nodeId);
+      const led = [...(offsetsTopicOf(metadata.image)?.partitions ?? [])].filter(
+        ([, { leader }]) => leader === context.nodeId,
+      );
       return (await Promise.all(led.map(async ([partition]) => coordinator.shard(partition).listLocalGroups()))).flat();
     },
-    describeAsClassic: async (groupId, signal) => confirmed(partitionOf(groupId), signal, (shard) => shard.describeAsClassic(groupId)),
+    describeAsClassic: async (groupId, signal) =>
+      confirmed(partitionOf(groupId), signal, (shard) => shard.describeAsClassic(groupId)),
   };
 }

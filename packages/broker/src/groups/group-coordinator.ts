@@ -7,13 +7,19 @@ import type { BrokerContext } from "../context.ts";
 import { ShardHost } from "../coordinators/shard-host.ts";
 import type { StateTopicOptions } from "../coordinators/state-topic.ts";
 
-export interface GroupOptions extends Pick<GroupShardOptions, "groupSizeMax" | "offsetsRetentionMs" | "expiryIntervalMs"> {
+export interface GroupOptions
+  extends Pick<GroupShardOptions, "groupSizeMax" | "offsetsRetentionMs" | "expiryIntervalMs"> {
   readonly topic: StateTopicOptions;
 }
 
 export type GroupCoordinator = ShardHost<GroupShard>;
 
-export function groupCoordinator(context: BrokerContext, logger: Logger, metrics: Metrics, options: GroupOptions): GroupCoordinator {
+export function groupCoordinator(
+  context: BrokerContext,
+  logger: Logger,
+  metrics: Metrics,
+  options: GroupOptions,
+): GroupCoordinator {
   const { clock, compression, metadata } = context;
   const host: GroupCoordinator = new ShardHost(context, logger, {
     topic: { ...options.topic, name: offsetsTopicName, feature: "consumer groups" },
@@ -30,7 +36,10 @@ export function groupCoordinator(context: BrokerContext, logger: Logger, metrics
     host.shards().reduce((sum, shard) => sum + shard.groupCount, 0),
   );
   metrics.gauge(
-    { name: "varve_groups_fill_ratio", help: "Consumer groups in this broker's fullest shard, as a fraction of the limit." },
+    {
+      name: "varve_groups_fill_ratio",
+      help: "Consumer groups in this broker's fullest shard, as a fraction of the limit.",
+    },
     () => Math.max(0, ...host.shards().map((shard) => shard.fillRatio)),
   );
   let idCount = 0;

@@ -2,7 +2,16 @@
 
 import type { RangeChecksum, ReplicaRange } from "@varve/api";
 import { ClusterError, type Compression, type NodeId, type Offset, type Steps } from "@varve/model";
-import { attributesOf, baseOffsetOf, batchHeaderBytes, batchSize, crc32c, isControl, lastOffsetOf, RecordReader } from "@varve/record";
+import {
+  attributesOf,
+  baseOffsetOf,
+  batchHeaderBytes,
+  batchSize,
+  crc32c,
+  isControl,
+  lastOffsetOf,
+  RecordReader,
+} from "@varve/record";
 import { runInSteps, TimeSlicer } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import { unreadable } from "./unreadable.ts";
@@ -52,7 +61,9 @@ export async function checksumRecords(
         const batch = chunk.subarray(at, at + batchSize(chunk, at));
         firstOffset = Math.min(firstOffset, baseOffsetOf(batch, 0));
         const isCleaned = baseOffsetOf(batch, 0) < cleanedOffset;
-        const next: Sum = isCleaned ? await runInSteps(clock, chain.addRecords(sum, batch, from)) : chain.addHeader(sum, batch);
+        const next: Sum = isCleaned
+          ? await runInSteps(clock, chain.addRecords(sum, batch, from))
+          : chain.addHeader(sum, batch);
         if (sum.byteLength > 0 && next.byteLength > Math.max(sum.byteLength, checksumBytesMax)) return result();
         sum = next;
         nextOffset = (lastOffsetOf(batch, 0) + 1) as Offset;

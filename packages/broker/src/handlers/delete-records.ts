@@ -18,7 +18,11 @@ export function deleteRecords(
   return Promise.all(entries.map((entry) => deleteBelow(context, entry, signal)));
 }
 
-async function deleteBelow(context: BrokerContext, entry: DeleteRecordsEntry, signal: AbortSignal): Promise<Outcome<Offset>> {
+async function deleteBelow(
+  context: BrokerContext,
+  entry: DeleteRecordsEntry,
+  signal: AbortSignal,
+): Promise<Outcome<Offset>> {
   const led = context.partitions.led(entry.id, undefined);
   if (led.kind === "failed") return led;
   const { leadership, partition } = led;
@@ -26,7 +30,10 @@ async function deleteBelow(context: BrokerContext, entry: DeleteRecordsEntry, si
     return { kind: "failed", failure: internalTopicFailure(partition.topicName) };
   const before = entry.before ?? leadership.highWatermark;
   const unknown = leadership.endUnknown;
-  if (unknown !== undefined && (entry.before === undefined || (before > leadership.highWatermark && before <= partition.log.logEnd))) {
+  if (
+    unknown !== undefined &&
+    (entry.before === undefined || (before > leadership.highWatermark && before <= partition.log.logEnd))
+  ) {
     return { kind: "failed", failure: unknown };
   }
   if (before > leadership.highWatermark) {

@@ -21,5 +21,9 @@ export async function setDraining(
     throw new ClusterError("INVALID_REQUEST", `this is broker ${nodeId}, not ${brokerId}: ${where}`);
   }
   const isAcknowledged = await membership.setDraining(isDraining);
-  if (!isAcknowledged) throw new ClusterError("NOT_CONTROLLER", "no controller responded; the change will be sent with the next heartbeat");
+  if (!isAcknowledged)
+    throw new ClusterError(
+      "NOT_CONTROLLER",
+      "no controller responded; the change will be sent with the next heartbeat",
+    );
 }

@@ -3,7 +3,10 @@
 import type { EpochEndOffset, EpochLookup, Outcome } from "@varve/api";
 import type { BrokerContext } from "../context.ts";
 
-export function endOfEpoch({ partitions }: BrokerContext, { id, epoch, leaderEpoch }: EpochLookup): Outcome<EpochEndOffset | undefined> {
+export function endOfEpoch(
+  { partitions }: BrokerContext,
+  { id, epoch, leaderEpoch }: EpochLookup,
+): Outcome<EpochEndOffset | undefined> {
   const led = partitions.led(id, leaderEpoch);
   if (led.kind === "failed") return led;
   const { log } = led.partition;

@@ -70,9 +70,11 @@ export class FetchAttempt {
     // Return records already read instead of holding them while waiting for disk budget.
     this.#isFull ||= this.#bytes > 0;
     if (this.#isFull || this.#hasFailure) return results;
-    this.#hasDisk = this.#hasDisk || (await this.#context.fetchBudget.reserveDisk(this.#reservedBytes, this.#waitLimit));
+    this.#hasDisk =
+      this.#hasDisk || (await this.#context.fetchBudget.reserveDisk(this.#reservedBytes, this.#waitLimit));
     this.#bytesMax = Math.min(this.#bytesMax, this.#bytesMaxNow());
-    for (const at of postponed) results[at] = this.#hasDisk ? await this.#read(entries[at]!) : this.#emptyResult(entries[at]!);
+    for (const at of postponed)
+      results[at] = this.#hasDisk ? await this.#read(entries[at]!) : this.#emptyResult(entries[at]!);
     return results;
   }
 
@@ -142,7 +144,12 @@ export class FetchAttempt {
   #emptyResult(entry: FetchEntry): FetchResult {
     const led = this.#led(entry);
     if (led.kind === "failed") return led;
-    return resultOf(led.leadership, led.partition, entry, { kind: "batches", chunks: [], byteLength: 0, nextOffset: entry.from });
+    return resultOf(led.leadership, led.partition, entry, {
+      kind: "batches",
+      chunks: [],
+      byteLength: 0,
+      nextOffset: entry.from,
+    });
   }
 
   #bytesMaxNow(): number {
@@ -150,7 +157,12 @@ export class FetchAttempt {
   }
 }
 
-function resultOf(leadership: Leadership, partition: Partition, entry: FetchEntry, read: CommittedReadResult): FetchResult {
+function resultOf(
+  leadership: Leadership,
+  partition: Partition,
+  entry: FetchEntry,
+  read: CommittedReadResult,
+): FetchResult {
   const bounds = { highWatermark: leadership.highWatermark, logStart: partition.log.logStart };
   switch (read.kind) {
     case "batches": {

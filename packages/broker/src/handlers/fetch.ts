@@ -7,7 +7,11 @@ import type { BrokerContext } from "../context.ts";
 import { FetchAttempt } from "./fetch-attempt.ts";
 import { readableEnd } from "./readable-end.ts";
 
-export async function fetch(context: BrokerContext, request: FetchRequest, signal: AbortSignal): Promise<readonly FetchResult[]> {
+export async function fetch(
+  context: BrokerContext,
+  request: FetchRequest,
+  signal: AbortSignal,
+): Promise<readonly FetchResult[]> {
   const untilMs = context.clock.monotonicMs() + request.maxWaitMs;
   for (;;) {
     const attempt = new FetchAttempt(context, request, { untilMs, signal });
@@ -22,12 +26,21 @@ export async function fetch(context: BrokerContext, request: FetchRequest, signa
 }
 
 /** Resolves when enough data may be available, on timeout, or on abort. */
-function waitForData(context: BrokerContext, request: FetchRequest, readBytes: number, waitMs: number, signal: AbortSignal): Promise<void> {
+function waitForData(
+  context: BrokerContext,
+  request: FetchRequest,
+  readBytes: number,
+  waitMs: number,
+  signal: AbortSignal,
+): Promise<void> {
   return new Promise((resolve) => {
-    const partitions = request.entries.map(({ id }) => context.partitions.get(id)).filter((partition) => partition !== undefined);
+    const partitions = request.entries
+      .map(({ id }) => context.partitions.get(id))
+      .filter((partition) => partition !== undefined);
     const before = partitions.map(({ log }) => log.byteLength);
     // Clamp at zero, so that retention in one log does not hide growth in another.
-    const grownBytes = () => partitions.reduce((bytes, { log }, at) => bytes + Math.max(0, log.byteLength - before[at]!), 0);
+    const grownBytes = () =>
+      partitions.reduce((bytes, { log }, at) => bytes + Math.max(0, log.byteLength - before[at]!), 0);
     // Earlier appends may commit during the wait. Their size is unknown, so any change triggers a
     // read.
     const hasUncommitted = partitions.some((partition) => isAheadOfReaders(partition, request.isolation));

@@ -12,7 +12,11 @@ export const namedPartitionsMax = 100;
 /** A broker that responds later contributes no findings. */
 export const findingsWaitMsMax = 1_000;
 
-export async function describeHealth(context: BrokerContext, listener: ListenerId, signal: AbortSignal): Promise<ClusterHealth> {
+export async function describeHealth(
+  context: BrokerContext,
+  listener: ListenerId,
+  signal: AbortSignal,
+): Promise<ClusterHealth> {
   const { clock, link, metadata } = context;
   const { clusterId, featureLevel, brokers, topicIds, topics, partitionCount } = metadata.image;
   if (clusterId === undefined) throw new ClusterError("BROKER_NOT_AVAILABLE", "cluster metadata has not loaded yet");
@@ -30,7 +34,10 @@ export async function describeHealth(context: BrokerContext, listener: ListenerI
     }
     if (slicer.shouldYield) await slicer.yieldNow();
   }
-  const [{ controllers, activeId }, findings] = await Promise.all([link.probeQuorum(signal), clusterFindings(context, signal)]);
+  const [{ controllers, activeId }, findings] = await Promise.all([
+    link.probeQuorum(signal),
+    clusterFindings(context, signal),
+  ]);
   return {
     clusterId,
     featureLevel,
@@ -38,7 +45,15 @@ export async function describeHealth(context: BrokerContext, listener: ListenerI
     controllerId: activeId,
     brokers: [...brokers.values()].map((broker) => {
       const { id, epoch, rack, host, isFenced, isDraining } = broker;
-      return { id, address: brokerAddress(broker, listener) ?? broker.addresses[0]!, epoch, rack, host, isFenced, isDraining };
+      return {
+        id,
+        address: brokerAddress(broker, listener) ?? broker.addresses[0]!,
+        epoch,
+        rack,
+        host,
+        isFenced,
+        isDraining,
+      };
     }),
     partitionCount,
     leaderless,

@@ -38,7 +38,11 @@ function dependsOnEnd({ position }: OffsetLookup): boolean {
   return position.kind !== "earliest";
 }
 
-async function listOne(context: BrokerContext, entry: OffsetLookup, signal: AbortSignal): Promise<Outcome<ListedOffset>> {
+async function listOne(
+  context: BrokerContext,
+  entry: OffsetLookup,
+  signal: AbortSignal,
+): Promise<Outcome<ListedOffset>> {
   const led = context.partitions.led(entry.id, entry.leaderEpoch);
   if (led.kind === "failed") return led;
   const { leadership, partition } = led;
@@ -63,7 +67,9 @@ async function listOne(context: BrokerContext, entry: OffsetLookup, signal: Abor
 }
 
 /** Binary search for the highest timestamp that a lookup finds. */
-async function byMaxTimestamp(lookUp: (timestampMs: number) => Promise<Outcome<ListedOffset>>): Promise<Outcome<ListedOffset>> {
+async function byMaxTimestamp(
+  lookUp: (timestampMs: number) => Promise<Outcome<ListedOffset>>,
+): Promise<Outcome<ListedOffset>> {
   let best = await lookUp(0);
   let highMs = Number.MAX_SAFE_INTEGER;
   while (best.kind === "ok" && best.value.timestampMs !== undefined && best.value.timestampMs < highMs) {

@@ -24,7 +24,15 @@ export async function logPositions(
     const { logStart, logEnd, durableEnd, latestEpoch } = log;
     const lastEpoch = logStart === logEnd ? -1 : (latestEpoch?.epoch ?? -1);
     const end = log.endOfEpoch(epoch);
-    return { id, incarnation, logStart, logEnd, durableEnd, lastEpoch, epochEnd: end?.epoch === epoch ? end.endOffset : offsetZero };
+    return {
+      id,
+      incarnation,
+      logStart,
+      logEnd,
+      durableEnd,
+      lastEpoch,
+      epochEnd: end?.epoch === epoch ? end.endOffset : offsetZero,
+    };
   });
 }
 

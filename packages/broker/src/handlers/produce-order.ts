@@ -10,7 +10,10 @@ export function hasDelayedWrite(partition: Partition): boolean {
   return lastDelayed.has(partition);
 }
 
-/** Runs `request` after the delayed requests that share a partition with it, however those end, and settles as it does. */
+/**
+ * Runs `request` after the delayed requests that share a partition with it, however those end, and
+ * settles as it does.
+ */
 export async function delayWrite(partitions: readonly Partition[], request: () => Promise<void>): Promise<void> {
   const earlier = partitions.map((partition) => lastDelayed.get(partition));
   const done = Promise.withResolvers<void>();

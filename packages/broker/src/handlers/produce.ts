@@ -28,24 +28,38 @@ type Target = Pick<GatedBatch, "partition" | "leadership">;
 /** A last check, made with the leadership that is about to append. */
 type AppendCheck = (partition: Partition, leadership: Leadership) => Failure | undefined;
 
-const outsideTransaction: Failure = { code: "INVALID_REQUEST", message: "a transactional batch needs a transactional id and acks=all" };
-const mixedProducers: Failure = { code: "INVALID_RECORD", message: "a request's transactional batches must share a producer id and epoch" };
+const outsideTransaction: Failure = {
+  code: "INVALID_REQUEST",
+  message: "a transactional batch needs a transactional id and acks=all",
+};
+const mixedProducers: Failure = {
+  code: "INVALID_RECORD",
+  message: "a request's transactional batches must share a producer id and epoch",
+};
 
 /** @param gate without it, transactional batches are rejected. */
-export function produce(context: BrokerContext, request: ProduceRequest, gate?: WriteGate): Promise<readonly ProduceResult[]> {
+export function produce(
+  context: BrokerContext,
+  request: ProduceRequest,
+  gate?: WriteGate,
+): Promise<readonly ProduceResult[]> {
   return new Promise((resolve, reject) => {
     const pending = new PendingProduce(context, request, resolve);
     const { acks, entries } = request;
     const targets = entries.map((entry) => validate(context, acks, entry));
     const unfinished = startRecordChecks(context, entries, targets);
-    if (unfinished === undefined && !targets.some(isBehindDelayedWrite)) submit(context, request, targets, pending, gate);
+    if (unfinished === undefined && !targets.some(isBehindDelayedWrite))
+      submit(context, request, targets, pending, gate);
     else {
       const partitions = targets.flatMap((target) => ("code" in target ? [] : target.partition));
       delayWrite(partitions, async () => {
         for (const [index, check] of unfinished ?? []) {
-          if (!pending.isSettled(index)) targets[index] = (await finishInSteps(context.clock, check)) ?? targets[index]!;
+          if (!pending.isSettled(index))
+            targets[index] = (await finishInSteps(context.clock, check)) ?? targets[index]!;
         }
-        const current = targets.map((target, index) => ("code" in target ? target : findTarget(context, acks, entries[index]!)));
+        const current = targets.map((target, index) =>
+          "code" in target ? target : findTarget(context, acks, entries[index]!),
+        );
         submit(context, request, current, pending, gate);
       }).catch(reject);
     }
@@ -75,7 +89,13 @@ function startRecordChecks(
     const { batch } = entries[index]!;
     if (codecOf(attributesOf(batch, 0)) === "none") continue;
     const { batchBounds, config } = target.partition;
-    const check = checkCompressedRecords(batch, batchBounds, config["cleanup.policy"].includes("compact"), clock.wallMs(), compression);
+    const check = checkCompressedRecords(
+      batch,
+      batchBounds,
+      config["cleanup.policy"].includes("compact"),
+      clock.wallMs(),
+      compression,
+    );
     if (check === undefined) continue;
     slicer ??= new TimeSlicer(clock);
     const step = slicer.shouldYield ? undefined : check.next();
@@ -101,7 +121,8 @@ function submit(
     const entry = entries[index]!;
     const target = targets[index]!;
     if ("code" in target) pending.fail(index, target);
-    else if (!isTransactional(attributesOf(entry.batch, 0))) write(context, acks, entry, target.partition, index, pending);
+    else if (!isTransactional(attributesOf(entry.batch, 0)))
+      write(context, acks, entry, target.partition, index, pending);
     else if (gate === undefined || transaction === undefined || acks !== "all") pending.fail(index, outsideTransaction);
     else if (gated.length > 0 && !isSameProducer(gated[0]!.batch, entry.batch)) pending.fail(index, mixedProducers);
     else {
@@ -190,7 +211,9 @@ function write(
   pending: PendingProduce,
   check?: AppendCheck,
 ): void {
-  const admission = partition.whenWritable(entry.batch.length, () => append(context, acks, entry, index, pending, check));
+  const admission = partition.whenWritable(entry.batch.length, () =>
+    append(context, acks, entry, index, pending, check),
+  );
   if (admission.kind === "waits") pending.waitsFor(admission);
   if (admission.kind === "refused") {
     pending.fail(index, {
@@ -204,12 +227,20 @@ function write(
 function validate(context: BrokerContext, acks: Acks, entry: ProduceEntry): Failure | Target {
   const target = findTarget(context, acks, entry);
   if ("code" in target) return target;
-  const failure = checkProducedBatch(entry.batch, target.partition.batchBounds, context.clock.wallMs(), context.compression);
+  const failure = checkProducedBatch(
+    entry.batch,
+    target.partition.batchBounds,
+    context.clock.wallMs(),
+    context.compression,
+  );
   if (failure === undefined) {
     const rejection = context.logs.rejectionOf(writeClassOf(context, entry));
     return rejection === undefined ? target : { ...rejection, details: { reason: "disk-full" } };
   }
-  if (failure.details?.reason !== "max.message.bytes" || context.metadata.image.featureLevel < featureLevels.anyCompressionRatio)
+  if (
+    failure.details?.reason !== "max.message.bytes" ||
+    context.metadata.image.featureLevel < featureLevels.anyCompressionRatio
+  )
     return failure;
   // The SDK takes this as permission to send a batch that older brokers would store but not read.
   return { ...failure, details: { ...failure.details, allowsAnyRatio: true } };
@@ -250,12 +281,23 @@ function append(
     context.metrics.producedBytes.add(entry.batch.length);
   }
   const appendTimeMs = partition.config["message.timestamp.type"] === "LogAppendTime" ? result.appendTimeMs : undefined;
-  const stored: ProduceResult = { kind: "stored", baseOffset: result.baseOffset, appendTimeMs, logStart: partition.log.logStart };
+  const stored: ProduceResult = {
+    kind: "stored",
+    baseOffset: result.baseOffset,
+    appendTimeMs,
+    logStart: partition.log.logStart,
+  };
   if (acks === "all") whenCommitted(leadership, result.lastOffset, stored, index, pending);
   else pending.settle(index, stored);
 }
 
-function whenCommitted(leadership: Leadership, lastOffset: Offset, stored: ProduceResult, index: number, pending: PendingProduce): void {
+function whenCommitted(
+  leadership: Leadership,
+  lastOffset: Offset,
+  stored: ProduceResult,
+  index: number,
+  pending: PendingProduce,
+): void {
   const wait = leadership.whenCommitted((lastOffset + 1) as Offset, (failure) => {
     if (failure === undefined) pending.settle(index, stored);
     else pending.fail(index, failure);

@@ -8,7 +8,11 @@ import type { BrokerContext } from "../context.ts";
  * removal.
  * @throws {ClusterError} as `ClusterApi.removeBroker`.
  */
-export async function removeBroker({ link, metadata }: BrokerContext, brokerId: NodeId, signal: AbortSignal): Promise<void> {
+export async function removeBroker(
+  { link, metadata }: BrokerContext,
+  brokerId: NodeId,
+  signal: AbortSignal,
+): Promise<void> {
   const isBroker = metadata.image.brokers.has(brokerId);
   if (isBroker) await link.removeBroker(brokerId, signal);
   // Always ask: a controller that is still joining is known only to the quorum.

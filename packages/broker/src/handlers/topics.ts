@@ -1,6 +1,14 @@
 // Read-only requests served from the metadata image: cluster, topics and topic configs.
 
-import type { ClusterLayout, ConfigEntry, Outcome, TopicDescription, TopicPage, TopicReference, TopicSummary } from "@varve/api";
+import type {
+  ClusterLayout,
+  ConfigEntry,
+  Outcome,
+  TopicDescription,
+  TopicPage,
+  TopicReference,
+  TopicSummary,
+} from "@varve/api";
 import { brokerAddress, type MetadataImage, type TopicImage, topicByName } from "@varve/metadata";
 import {
   ClusterError,
@@ -49,7 +57,10 @@ export function findTopic({ metadata }: BrokerContext, reference: TopicReference
   return "code" in found ? undefined : summarize(found);
 }
 
-export function describeTopics({ metadata }: BrokerContext, references: readonly TopicReference[]): readonly Outcome<TopicDescription>[] {
+export function describeTopics(
+  { metadata }: BrokerContext,
+  references: readonly TopicReference[],
+): readonly Outcome<TopicDescription>[] {
   return references.map((reference) => {
     const found = find(metadata.image, reference);
     return "code" in found ? { kind: "failed", failure: found } : { kind: "ok", value: describe(found) };
@@ -75,9 +86,19 @@ export function describeConfigs({ metadata }: BrokerContext, topicName: string):
 function find(image: MetadataImage, reference: TopicReference): TopicImage | Failure {
   if ("name" in reference) {
     const topic = topicByName(image, reference.name);
-    return topic ?? { code: "UNKNOWN_TOPIC_OR_PARTITION", message: `there is no topic ${JSON.stringify(reference.name.slice(0, 260))}` };
+    return (
+      topic ?? {
+        code: "UNKNOWN_TOPIC_OR_PARTITION",
+        message: `there is no topic ${JSON.stringify(reference.name.slice(0, 260))}`,
+      }
+    );
   }
-  return image.topics.get(reference.topicId) ?? { code: "UNKNOWN_TOPIC_ID", message: `no topic has the id ${reference.topicId}` };
+  return (
+    image.topics.get(reference.topicId) ?? {
+      code: "UNKNOWN_TOPIC_ID",
+      message: `no topic has the id ${reference.topicId}`,
+    }
+  );
 }
 
 function summarize({ name, topicId, partitions }: TopicImage): TopicSummary {
@@ -88,13 +109,15 @@ function describe({ name, topicId, partitions }: TopicImage): TopicDescription {
   return {
     name,
     topicId,
-    partitions: [...partitions].map(([partition, { leader, leaderEpoch, replicas, inSyncReplicas, targetReplicas }]) => ({
-      partition,
-      leader,
-      leaderEpoch,
-      replicas,
-      inSyncReplicas,
-      targetReplicas,
-    })),
+    partitions: [...partitions].map(
+      ([partition, { leader, leaderEpoch, replicas, inSyncReplicas, targetReplicas }]) => ({
+        partition,
+        leader,
+        leaderEpoch,
+        replicas,
+        inSyncReplicas,
+        targetReplicas,
+      }),
+    ),
   };
 }

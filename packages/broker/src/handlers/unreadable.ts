@@ -16,6 +16,9 @@ export function unreadable(error: unknown): Failure {
  * Retriable if another in-sync replica can take over. Otherwise CORRUPT_MESSAGE, so that the
  * consumer can skip the range.
  */
-export function corruptionFailure({ inSyncReplicas }: Leadership, { error }: ReadResult & { readonly kind: "damaged" }): Failure {
+export function corruptionFailure(
+  { inSyncReplicas }: Leadership,
+  { error }: ReadResult & { readonly kind: "damaged" },
+): Failure {
   return { code: inSyncReplicas.length > 1 ? "KAFKA_STORAGE_ERROR" : "CORRUPT_MESSAGE", message: error.message };
 }

@@ -6,7 +6,9 @@ import type { LocalFinding } from "./health-sources.ts";
 export function* diskFindings({ logs, nodeId }: Pick<BrokerContext, "logs" | "nodeId">): Iterable<LocalFinding> {
   if (logs.writeRejection === undefined) return;
   const stateEffect =
-    logs.rejectionOf("state") === undefined ? "commits and acks use the reserve" : "the reserve is used up, so commits and acks wait";
+    logs.rejectionOf("state") === undefined
+      ? "commits and acks use the reserve"
+      : "the reserve is used up, so commits and acks wait";
   yield {
     kind: "disk-full",
     severity: "problem",

@@ -9,7 +9,10 @@ export const longTransactionMs = 10_000;
 const namedPartitionsMax = 5;
 
 /** @param incomplete began at least `longTransactionMs` before `nowMs`. */
-export function* transactionFindings(incomplete: readonly TransactionDescription[], nowMs: number): Iterable<LocalFinding> {
+export function* transactionFindings(
+  incomplete: readonly TransactionDescription[],
+  nowMs: number,
+): Iterable<LocalFinding> {
   const oldestFirst = incomplete.toSorted((a, b) => a.startTimeMs! - b.startTimeMs!);
   for (const { transactionalId, state, startTimeMs, timeoutMs, partitions } of oldestFirst) {
     if (partitions.length === 0) continue;
@@ -25,7 +28,10 @@ export function* transactionFindings(incomplete: readonly TransactionDescription
         state === "Ongoing"
           ? `it times out after ${Math.ceil(timeoutMs / 1_000)} s; if its producer is gone, run \`varve txn abort ${transactionalId}\``
           : "its outcome is decided, and it ends when all its partitions accept writes",
-      resources: [{ type: "transactional-id", name: transactionalId }, ...[...topics].map((name) => ({ type: "topic" as const, name }))],
+      resources: [
+        { type: "transactional-id", name: transactionalId },
+        ...[...topics].map((name) => ({ type: "topic" as const, name })),
+      ],
     };
   }
 }

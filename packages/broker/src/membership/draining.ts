@@ -63,6 +63,8 @@ function canHandOver(options: DrainingOptions): boolean {
 
 /** The other brokers that can accept leaderships. */
 function otherActiveBrokers({ nodeId, image }: DrainingOptions): ReadonlySet<NodeId> {
-  const others = [...image().brokers.values()].filter(({ id, isFenced, isDraining }) => id !== nodeId && !isFenced && !isDraining);
+  const others = [...image().brokers.values()].filter(
+    ({ id, isFenced, isDraining }) => id !== nodeId && !isFenced && !isDraining,
+  );
   return new Set(others.map(({ id }) => id));
 }

@@ -128,15 +128,22 @@ export class Membership {
 
   async #send(registration: BrokerRegistration): Promise<boolean> {
     const { clock, link, logs, stallMonitor, closeSignal, logger } = this.#options;
-    const state = { isDraining: this.#isDraining, problem: (logs.writeRejection ?? logs.syncStall ?? stallMonitor.problem)?.message };
+    const state = {
+      isDraining: this.#isDraining,
+      problem: (logs.writeRejection ?? logs.syncStall ?? stallMonitor.problem)?.message,
+    };
     const { brokerId, listeners = [] } = registration;
     const generation = registration.generations?.at(-1);
     const repeated = { listeners, ...(generation === undefined ? {} : { generation }) };
     try {
-      const { isFenced } = await link.heartbeat({ brokerId, brokerEpoch: this.#epoch, ...repeated, ...state }, closeSignal);
+      const { isFenced } = await link.heartbeat(
+        { brokerId, brokerEpoch: this.#epoch, ...repeated, ...state },
+        closeSignal,
+      );
       this.#lastResponseMs = clock.monotonicMs();
       // A draining broker expects to be fenced.
-      if (isFenced && !this.#isDraining && this.#loggedProblem !== "fenced") logger.warn("broker fenced after missed heartbeats");
+      if (isFenced && !this.#isDraining && this.#loggedProblem !== "fenced")
+        logger.warn("broker fenced after missed heartbeats");
       this.#loggedProblem = isFenced ? "fenced" : undefined;
       return true;
     } catch (error) {

@@ -96,7 +96,8 @@ export class StallMonitor {
   #checkLogs(): string | undefined {
     const { partitions } = this.#options;
     for (const partition of partitions.all()) {
-      if (partition.isBlocked && !this.#blocked.has(partition)) this.#blocked.set(partition, new StallDetector(partition.log.logEnd));
+      if (partition.isBlocked && !this.#blocked.has(partition))
+        this.#blocked.set(partition, new StallDetector(partition.log.logEnd));
     }
     let found: string | undefined;
     for (const [partition, detector] of this.#blocked) {
@@ -125,7 +126,9 @@ export class StallMonitor {
   /** Catches a single creation that stalls while others complete. */
   #checkEachCreation(): boolean {
     const { creating, partitions } = this.#options;
-    const ids = new Map([...creating()].filter((id) => partitions.get(id) === undefined).map((id) => [partitionKey(id), id]));
+    const ids = new Map(
+      [...creating()].filter((id) => partitions.get(id) === undefined).map((id) => [partitionKey(id), id]),
+    );
     for (const key of ids.keys()) if (!this.#creating.has(key)) this.#creating.set(key, new StallDetector(0));
     let isAnyStalled = false;
     for (const [key, detector] of this.#creating) {

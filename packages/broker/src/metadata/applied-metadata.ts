@@ -56,7 +56,10 @@ export class AppliedMetadata {
     if (!this.#isApplying) void this.#follow();
   }
 
-  /** Resolves when everything up to `index` is applied, also to the logs. @throws the signal's reason when it aborts. */
+  /**
+   * Resolves when everything up to `index` is applied, also to the logs.
+   * @throws the signal's reason when it aborts.
+   */
   waitApplied(index: number, signal: AbortSignal): Promise<void> {
     return index <= this.#settledIndex() ? Promise.resolve() : this.#wait(index, true, signal);
   }

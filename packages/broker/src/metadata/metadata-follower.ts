@@ -32,7 +32,11 @@ export interface MetadataFollowerOptions {
 type Voter = BrokerCluster["voters"][number];
 
 /** Resolves when `signal` aborts. */
-export async function followMetadata(options: MetadataFollowerOptions, listener: MetadataListener, signal: AbortSignal): Promise<void> {
+export async function followMetadata(
+  options: MetadataFollowerOptions,
+  listener: MetadataListener,
+  signal: AbortSignal,
+): Promise<void> {
   const { clock, entropy, logger, controllers } = options;
   const backoff = new Backoff(entropy, backoffMsMin, backoffMsMax, shorteningJitter);
   let backoffs = 0;
@@ -51,7 +55,12 @@ export async function followMetadata(options: MetadataFollowerOptions, listener:
 }
 
 /** Resolves with the reason when the stream has ended. */
-async function followOne(options: MetadataFollowerOptions, voter: Voter, listener: MetadataListener, signal: AbortSignal): Promise<string> {
+async function followOne(
+  options: MetadataFollowerOptions,
+  voter: Voter,
+  listener: MetadataListener,
+  signal: AbortSignal,
+): Promise<string> {
   const connection = options.connect(voter.address, voter.nodeId);
   const ended = Promise.withResolvers<void>();
   let reason: ClusterError | undefined;
@@ -104,14 +113,20 @@ async function detectStall(
       leaderlessSinceMs = undefined;
       await sleep(clock, stallMsMax, streamClosed);
       if (replay.isReplaying || replay.received > received || replay.index >= index) continue;
-      return new ClusterError("REQUEST_TIMED_OUT", `the controller sent nothing for ${stallMsMax} ms, and ${index} entries are committed`);
+      return new ClusterError(
+        "REQUEST_TIMED_OUT",
+        `the controller sent nothing for ${stallMsMax} ms, and ${index} entries are committed`,
+      );
     } catch (error) {
       if (streamClosed.aborted) return undefined;
       // Either there is no leader and no commit to miss, or this controller's voter list is stale.
       const { message } = failureOf(error);
       leaderlessSinceMs ??= clock.monotonicMs();
       if (clock.monotonicMs() - leaderlessSinceMs >= leaderlessMsMax)
-        return new ClusterError("NOT_CONTROLLER", `no known controller has been active for ${leaderlessMsMax} ms: ${message}`);
+        return new ClusterError(
+          "NOT_CONTROLLER",
+          `no known controller has been active for ${leaderlessMsMax} ms: ${message}`,
+        );
     }
   }
 }

@@ -79,7 +79,8 @@ export class MetadataReplay implements PeerStreamEvents<MetadataUpdate> {
     for (let update = this.#waiting.shift(); update !== undefined; update = this.#waiting.shift()) {
       this.#waitingBytes -= update.records.length + messageBytes;
       const before = this.#imageBefore(update);
-      if (before === undefined) return this.#reject(`a ${update.kind} of index ${update.index} does not follow index ${this.index}`);
+      if (before === undefined)
+        return this.#reject(`a ${update.kind} of index ${update.index} does not follow index ${this.index}`);
       try {
         const image = await this.#replay(before, update, slicer);
         if (this.#isClosed) return;

@@ -25,7 +25,8 @@ export class QuorumWatch {
   /** @returns whether the image may be applied. */
   accepts({ quorumId }: MetadataImage): boolean {
     this.#quorumId ??= quorumId;
-    if (quorumId !== undefined && quorumId !== this.#quorumId) this.#orphan(`quorum ${quorumId} has replaced ${this.#quorumId}`);
+    if (quorumId !== undefined && quorumId !== this.#quorumId)
+      this.#orphan(`quorum ${quorumId} has replaced ${this.#quorumId}`);
     return this.#failure === undefined;
   }
 

@@ -13,7 +13,9 @@ export const leadershipDoubtMsMax = 10_000;
  * signal's reason.
  */
 export function readBarrier({ clock, link, metadata }: BrokerContext, signal: AbortSignal): Promise<void> {
-  return attempt(clock, leadershipDoubtMsMax, signal, async (within) => metadata.waitImage(await link.committedIndex(within), within));
+  return attempt(clock, leadershipDoubtMsMax, signal, async (within) =>
+    metadata.waitImage(await link.committedIndex(within), within),
+  );
 }
 
 /**
@@ -26,6 +28,9 @@ export async function awaitCurrentMetadata(context: BrokerContext, signal: Abort
     return undefined;
   } catch (error) {
     if (signal.aborted) throw error;
-    return { code: "OFFSET_NOT_AVAILABLE", message: `no controller says whether this broker still leads: ${failureOf(error).message}` };
+    return {
+      code: "OFFSET_NOT_AVAILABLE",
+      message: `no controller says whether this broker still leads: ${failureOf(error).message}`,
+    };
   }
 }

@@ -12,7 +12,10 @@ const done: Outcome<void> = { kind: "ok", value: undefined };
 /** @throws {ClusterError} INVALID_REQUEST if the request is too large. */
 export async function acknowledge(registry: QueueRegistry, request: AcknowledgeRequest): Promise<Outcome<void>[]> {
   const { groupId, memberId, acknowledgements } = request;
-  const offsets = acknowledgements.reduce((sum, { firstOffset, lastOffset }) => sum + Math.max(0, lastOffset - firstOffset) + 1, 0);
+  const offsets = acknowledgements.reduce(
+    (sum, { firstOffset, lastOffset }) => sum + Math.max(0, lastOffset - firstOffset) + 1,
+    0,
+  );
   if (acknowledgements.length > acknowledgementsMax || offsets > acknowledgedOffsetsMax) {
     const limit = `${acknowledgementsMax} ranges with ${acknowledgedOffsetsMax} offsets`;
     throw new ClusterError("INVALID_REQUEST", `a request may acknowledge at most ${limit}`);
@@ -35,9 +38,12 @@ export async function acknowledge(registry: QueueRegistry, request: AcknowledgeR
     };
     const failures = await apply().catch((error) => {
       const { code, message } = failureOf(error);
-      return positions.map((): Failure => ({ code: code === "GROUP_ID_NOT_FOUND" ? "INVALID_RECORD_STATE" : code, message }));
+      return positions.map(
+        (): Failure => ({ code: code === "GROUP_ID_NOT_FOUND" ? "INVALID_RECORD_STATE" : code, message }),
+      );
     });
-    for (const [at, failure] of failures.entries()) outcomes[positions[at]!] = failure === undefined ? done : failed(failure);
+    for (const [at, failure] of failures.entries())
+      outcomes[positions[at]!] = failure === undefined ? done : failed(failure);
   };
   await Promise.all([...byPartition.values()].map(acknowledgeAll));
   return outcomes;
@@ -45,10 +51,12 @@ export async function acknowledge(registry: QueueRegistry, request: AcknowledgeR
 
 function check({ source }: LoadedQueue, { firstOffset, lastOffset, action }: Acknowledgement): Failure | undefined {
   const invalid = (message: string): Failure => ({ code: "INVALID_REQUEST", message });
-  if (!(firstOffset >= 0 && firstOffset <= lastOffset)) return invalid(`offsets ${firstOffset} to ${lastOffset} are not a range`);
+  if (!(firstOffset >= 0 && firstOffset <= lastOffset))
+    return invalid(`offsets ${firstOffset} to ${lastOffset} are not a range`);
   if (action.kind !== "release" || action.delayMs === undefined) return undefined;
   const { delayMs } = action;
-  if (!(delayMs >= 0 && delayMs <= Number.MAX_SAFE_INTEGER)) return invalid(`the delay is ${delayMs} ms; it must be 0 or more`);
+  if (!(delayMs >= 0 && delayMs <= Number.MAX_SAFE_INTEGER))
+    return invalid(`the delay is ${delayMs} ms; it must be 0 or more`);
   if (delayMs <= source.retentionMs) return undefined;
   return invalid(`the delay of ${delayMs} ms exceeds the topic's retention of ${source.retentionMs} ms`);
 }

@@ -37,7 +37,9 @@ export class Acquirer {
       const chosenMs = await this.#choose(request, claims, deadlineMs, signal);
       await Promise.all(claims.map(commit));
       // Settings arrive with a write. Jobs chosen under older ones could violate a new share.order.
-      const isOutdated = claims.some(({ queue, settings }) => settings !== undefined && settings !== queue!.jobs.settings);
+      const isOutdated = claims.some(
+        ({ queue, settings }) => settings !== undefined && settings !== queue!.jobs.settings,
+      );
       if (signal.aborted || isOutdated || (!isRetry && claims.some(({ error }) => isStale(error)))) {
         for (const claim of claims) this.#giveBack(request.memberId, claim);
         signal.throwIfAborted();
@@ -59,7 +61,12 @@ export class Acquirer {
   }
 
   /** Returns once a partition has yielded a job, a suspect or an error. @returns a time before the first lock. */
-  async #choose(request: AcquireRequest, claims: readonly Claim[], deadlineMs: number, signal: AbortSignal): Promise<number> {
+  async #choose(
+    request: AcquireRequest,
+    claims: readonly Claim[],
+    deadlineMs: number,
+    signal: AbortSignal,
+  ): Promise<number> {
     const records = Math.min(request.maxRecords, acquireRecordsMax);
     const queues = claims.flatMap(({ queue }) => queue ?? []);
     for (;;) {
@@ -71,7 +78,8 @@ export class Acquirer {
       await takeShares(request.memberId, claims, allowance);
       if (allowance.taken > 0) await takeShares(request.memberId, claims, allowance);
       const isOver = claims.length === 0 || this.#clock.monotonicMs() >= deadlineMs;
-      if (allowance.taken > 0 || isOver || claims.some(({ error, hasSuspects }) => error !== undefined || hasSuspects)) return startMs;
+      if (allowance.taken > 0 || isOver || claims.some(({ error, hasSuspects }) => error !== undefined || hasSuspects))
+        return startMs;
       for (const queue of queues) queue.changed();
       await (queues.some((queue) => queue.hasWork) ? turn(this.#clock) : this.#wait(queues, deadlineMs, signal));
     }
@@ -95,7 +103,8 @@ export class Acquirer {
   #giveBack(memberId: string, { queue, taken }: Claim): void {
     if (queue === undefined || queue.place.signal.aborted || taken.length === 0) return;
     const now = instant(this.#clock);
-    for (const range of rangesOf(taken)) queue.jobs.acknowledge(memberId, { ...range, action: { kind: "return" } }, now);
+    for (const range of rangesOf(taken))
+      queue.jobs.acknowledge(memberId, { ...range, action: { kind: "return" } }, now);
     queue.commit().catch(failureOf);
   }
 
@@ -111,7 +120,9 @@ export class Acquirer {
 
 /** Offers each partition with work an equal share, beginning with the one that was served longest ago. */
 async function takeShares(memberId: string, claims: readonly Claim[], allowance: Allowance): Promise<void> {
-  const open = claims.filter(({ queue, error }) => error === undefined && (queue!.place.signal.aborted || queue!.hasWork));
+  const open = claims.filter(
+    ({ queue, error }) => error === undefined && (queue!.place.signal.aborted || queue!.hasWork),
+  );
   open.sort((one, other) => one.queue!.lastServedMs - other.queue!.lastServedMs);
   for (const [at, claim] of open.entries()) {
     if (allowance.records <= 0) return;

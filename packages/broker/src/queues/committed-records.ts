@@ -65,10 +65,17 @@ export async function readCommittedRecords(
   if (read.kind === "out-of-range") return nothing;
   if (read.kind === "damaged") {
     if (leadership.replicas.length > 1) throw new ClusterError("KAFKA_STORAGE_ERROR", read.error.message);
-    return { ...nothing, nextOffset: Math.min(read.resumeAt, leadership.lastStableOffset), corruption: read.error.message };
+    return {
+      ...nothing,
+      nextOffset: Math.min(read.resumeAt, leadership.lastStableOffset),
+      corruption: read.error.message,
+    };
   }
   const filter = new CommittedFilter(read.aborted);
-  const steps = decodeChunks(read.chunks, filter, new RecordReader(compression), { ...nothing, bytes: read.byteLength });
+  const steps = decodeChunks(read.chunks, filter, new RecordReader(compression), {
+    ...nothing,
+    bytes: read.byteLength,
+  });
   return clock === undefined ? runAtOnce(steps) : runInSteps(clock, steps);
 }
 
@@ -82,7 +89,9 @@ function* decodeChunks(
   const result = { ...start, records: [] as JobRecord[] };
   for (const chunk of chunks) {
     for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) {
-      const decoded = filter.drops(chunk, at) ? undefined : yield* decode(reader, chunk, at, start.nextOffset, result.records);
+      const decoded = filter.drops(chunk, at)
+        ? undefined
+        : yield* decode(reader, chunk, at, start.nextOffset, result.records);
       result.bytes += decoded?.bytes ?? 0;
       result.nextOffset = decoded?.resumeAt ?? lastOffsetOf(chunk, at) + 1;
       result.leaderEpoch = leaderEpochOf(chunk, at);
@@ -99,7 +108,13 @@ interface Decoded {
   resumeAt: number | undefined;
 }
 
-function* decode(reader: RecordReader, chunk: Uint8Array, at: number, from: number, records: JobRecord[]): Steps<Decoded> {
+function* decode(
+  reader: RecordReader,
+  chunk: Uint8Array,
+  at: number,
+  from: number,
+  records: JobRecord[],
+): Steps<Decoded> {
   const decoded: Decoded = { bytes: 0, resumeAt: undefined };
   const lastOffset = lastOffsetOf(chunk, at);
   let nextOffset = Math.max(from, baseOffsetOf(chunk, at));
@@ -113,7 +128,15 @@ function* decode(reader: RecordReader, chunk: Uint8Array, at: number, from: numb
     return decoded.resumeAt !== undefined;
   };
   const addUnreadable = (offset: number, problem: string) =>
-    add({ offset, timestamp: maxTimestampOf(chunk, at), key: null, value: noBytes, headers: [], headerCount: 0, problem });
+    add({
+      offset,
+      timestamp: maxTimestampOf(chunk, at),
+      key: null,
+      value: noBytes,
+      headers: [],
+      headerCount: 0,
+      problem,
+    });
   const addCurrent = () => {
     const { offset, timestamp, headerCount } = reader;
     if (offset < from) return false;

@@ -22,7 +22,10 @@ export class DeadLetters {
   readonly #jobs: JobQueue;
   readonly #source: QueueSource;
   readonly #commit: () => Promise<void>;
-  /** By offset, the limit that a job's dead letter exceeded even compressed. Compressing it on every retry would be costly. */
+  /**
+   * By offset, the limit that a job's dead letter exceeded even compressed. Compressing it on every
+   * retry would be costly.
+   */
   readonly #oversized = new Map<number, string>();
   #isRunning = false;
   /** Since the last success. */
@@ -30,7 +33,13 @@ export class DeadLetters {
   #nextWarningMs = Number.NEGATIVE_INFINITY;
 
   /** @param commit stores the queue's state and refreshes its settings. */
-  constructor(context: QueueContext, place: QueuePlace, jobs: JobQueue, source: QueueSource, commit: () => Promise<void>) {
+  constructor(
+    context: QueueContext,
+    place: QueuePlace,
+    jobs: JobQueue,
+    source: QueueSource,
+    commit: () => Promise<void>,
+  ) {
     this.#context = context;
     this.#place = place;
     this.#jobs = jobs;
@@ -90,13 +99,21 @@ export class DeadLetters {
   async #build(dead: readonly DeadJob[], bytesMax: number): Promise<{ builder: BatchBuilder; offsets: number[] }> {
     const { clock, compression } = this.#context.broker;
     const { groupId: group, partition } = this.#place;
-    const builder = new BatchBuilder({ bytesTarget: Math.min(batchBytesTarget, bytesMax), bytesMax: decompressedBytesMax }, compression);
+    const builder = new BatchBuilder(
+      { bytesTarget: Math.min(batchBytesTarget, bytesMax), bytesMax: decompressedBytesMax },
+      compression,
+    );
     const offsets: number[] = [];
     for (const job of dead) {
       const record = await this.#recordOf(job.offset);
       if (record === undefined) continue;
       const origin = { topic: partition.topicName, partition: partition.id.partition, group };
-      const headers = deadLetterHeaders(record, { ...origin, attempts: job.deliveryCount, error: job.cause, stack: job.stack });
+      const headers = deadLetterHeaders(record, {
+        ...origin,
+        attempts: job.deliveryCount,
+        error: job.cause,
+        stack: job.stack,
+      });
       if (headers === undefined) this.#drop([job], "the dead-letter topics form a loop");
       else if (this.#append(builder, clock.wallMs(), record, headers)) offsets.push(job.offset);
       else break;
@@ -113,10 +130,18 @@ export class DeadLetters {
       if (batch.length <= bytesMax) return batch;
       this.#oversized.set(offset, limit);
     }
-    throw new ClusterError("MESSAGE_TOO_LARGE", `the dead letter of offset ${offset} exceeds the dead-letter topic's max.message.bytes`);
+    throw new ClusterError(
+      "MESSAGE_TOO_LARGE",
+      `the dead letter of offset ${offset} exceeds the dead-letter topic's max.message.bytes`,
+    );
   }
 
-  #append(builder: BatchBuilder, nowMs: number, record: LogRecord, headers: Parameters<BatchBuilder["append"]>[3]): boolean {
+  #append(
+    builder: BatchBuilder,
+    nowMs: number,
+    record: LogRecord,
+    headers: Parameters<BatchBuilder["append"]>[3],
+  ): boolean {
     try {
       return builder.append(nowMs, record.key, record.value, headers);
     } catch (error) {

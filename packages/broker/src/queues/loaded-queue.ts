@@ -183,7 +183,8 @@ export class LoadedQueue {
     const { highWatermark, lastStableOffset } = place.leadership;
     const heldBack = Math.max(0, highWatermark - Math.max(lastStableOffset, jobs.head.readOffset));
     if (heldBack === 0) this.#heldAt = undefined;
-    else if (this.#heldAt?.offset !== lastStableOffset) this.#heldAt = { offset: lastStableOffset, sinceMs: now.monotonicMs };
+    else if (this.#heldAt?.offset !== lastStableOffset)
+      this.#heldAt = { offset: lastStableOffset, sinceMs: now.monotonicMs };
     const heldBackMs = Math.floor(now.monotonicMs - (this.#heldAt?.sinceMs ?? now.monotonicMs));
     const counted = jobs.status(highWatermark, now);
     const status = { ...counted, heldBack, oldestAgeMs: Math.max(counted.oldestAgeMs, heldBackMs) };
@@ -203,14 +204,20 @@ export class LoadedQueue {
   async peek(from: number, limit: number): Promise<JobSummary[]> {
     this.advance();
     const tracked = this.jobs.peek(from, limit);
-    return [...tracked, ...(await this.source.peekUnread(Math.max(from, this.jobs.head.readOffset), limit - tracked.length))];
+    return [
+      ...tracked,
+      ...(await this.source.peekUnread(Math.max(from, this.jobs.head.readOffset), limit - tracked.length)),
+    ];
   }
 
   /** An offset below the log start means the log start. @throws {ClusterError} OFFSET_OUT_OF_RANGE */
   reset(to: number | "latest"): Offset {
     const { partition, leadership } = this.place;
     if (to !== "latest" && to > leadership.highWatermark) {
-      throw new ClusterError("OFFSET_OUT_OF_RANGE", `offset ${to} is beyond the end of the partition, ${leadership.highWatermark}`);
+      throw new ClusterError(
+        "OFFSET_OUT_OF_RANGE",
+        `offset ${to} is beyond the end of the partition, ${leadership.highWatermark}`,
+      );
     }
     const offset = Math.max(to === "latest" ? leadership.lastStableOffset : to, partition.log.logStart);
     this.jobs.reset(offset, leadership.leaderEpoch);
@@ -230,7 +237,10 @@ export class LoadedQueue {
       do {
         const blocks = changes.splice(0, takeBlocks(changes, writeBytesMax).length);
         this.#configure(
-          await this.#context.writes.write({ groupId, id: partition.id, stateEpoch: this.#options.stateEpoch, blocks }, signal),
+          await this.#context.writes.write(
+            { groupId, id: partition.id, stateEpoch: this.#options.stateEpoch, blocks },
+            signal,
+          ),
         );
       } while (changes.length > 0);
     } catch (error) {
@@ -240,7 +250,8 @@ export class LoadedQueue {
   }
 
   #configure(config: QueueConfig): void {
-    if (config.size === this.#config.size && [...config].every(([key, value]) => this.#config.get(key) === value)) return;
+    if (config.size === this.#config.size && [...config].every(([key, value]) => this.#config.get(key) === value))
+      return;
     this.#config = config;
     this.jobs.configure(parseQueueConfig(config));
     this.changed();

@@ -32,19 +32,28 @@ export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, reg
 
   async function requireTopic(groupId: string, signal: AbortSignal): Promise<void> {
     validateGroupId(groupId);
-    if (!(await hasTopic(signal))) throw new ClusterError("GROUP_ID_NOT_FOUND", `queue group ${groupId} does not exist`);
+    if (!(await hasTopic(signal)))
+      throw new ClusterError("GROUP_ID_NOT_FOUND", `queue group ${groupId} does not exist`);
   }
 
-  function forward<T>(groupId: string, signal: AbortSignal, call: (peer: QueuePeerApi, signal: AbortSignal) => Promise<T>): Promise<T> {
+  function forward<T>(
+    groupId: string,
+    signal: AbortSignal,
+    call: (peer: QueuePeerApi, signal: AbortSignal) => Promise<T>,
+  ): Promise<T> {
     return router.toShard(router.shardOf(groupId), signal, call);
   }
 
   async function listQueues(after: string, signal: AbortSignal): Promise<QueuePage> {
     const shards = (await hasTopic(signal)) ? [...host.topic!.partitions.keys()] : [];
-    const list = (shard: number) => router.toShard(shard, signal, (peer, within) => peer.listShardQueues(shard, after, within));
+    const list = (shard: number) =>
+      router.toShard(shard, signal, (peer, within) => peer.listShardQueues(shard, after, within));
     const pages = await Promise.all(shards.map(list));
     const all = pages.flatMap(({ queues }) => queues).sort((one, other) => (one.groupId < other.groupId ? -1 : 1));
-    return { queues: all.slice(0, queuesPerPageMax), more: all.length > queuesPerPageMax || pages.some(({ more }) => more) };
+    return {
+      queues: all.slice(0, queuesPerPageMax),
+      more: all.length > queuesPerPageMax || pages.some(({ more }) => more),
+    };
   }
 
   return {
@@ -53,7 +62,10 @@ export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, reg
       validateMember(request);
       const { maxRecords, maxBytes, maxWaitMs, partitions } = request;
       if (!(Number.isInteger(maxRecords) && maxRecords >= 0 && maxBytes >= 0 && maxWaitMs >= 0)) {
-        throw new ClusterError("INVALID_REQUEST", "maxRecords, maxBytes and maxWaitMs must be whole numbers, 0 or more");
+        throw new ClusterError(
+          "INVALID_REQUEST",
+          "maxRecords, maxBytes and maxWaitMs must be whole numbers, 0 or more",
+        );
       }
       if (new Set(partitions.map(partitionKey)).size < partitions.length) {
         throw new ClusterError("INVALID_REQUEST", "the request lists a partition twice");
@@ -74,7 +86,9 @@ export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, reg
     },
     async peekQueue(groupId, id, from, limit, signal) {
       await requireTopic(groupId, signal);
-      return registry.use(groupId, id, undefined, (queue) => queue.peek(from, Math.max(0, Math.min(limit, peekJobsMax))));
+      return registry.use(groupId, id, undefined, (queue) =>
+        queue.peek(from, Math.max(0, Math.min(limit, peekJobsMax))),
+      );
     },
     async resetQueue(groupId, id, to, signal) {
       validateGroupId(groupId);
@@ -89,7 +103,9 @@ export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, reg
     },
     async describeQueueConfig(groupId, signal) {
       validateGroupId(groupId);
-      return (await hasTopic(signal)) ? forward(groupId, signal, (peer, within) => peer.describeQueueConfig(groupId, within)) : new Map();
+      return (await hasTopic(signal))
+        ? forward(groupId, signal, (peer, within) => peer.describeQueueConfig(groupId, within))
+        : new Map();
     },
     async alterQueueConfig(change, signal) {
       validateGroupId(change.groupId);
@@ -112,7 +128,9 @@ export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, reg
       for (let after = "", more = host.topic !== undefined; more; ) {
         const page = await listQueues(after, signal);
         local.push(
-          ...page.queues.filter(({ groupId }) => partitions?.get(partitionForId(groupId, partitions.size))?.leader === broker.nodeId),
+          ...page.queues.filter(
+            ({ groupId }) => partitions?.get(partitionForId(groupId, partitions.size))?.leader === broker.nodeId,
+          ),
         );
         after = page.queues.at(-1)?.groupId ?? after;
         more = page.more && page.queues.length > 0;
@@ -125,6 +143,9 @@ export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, reg
 function validateMember({ groupId, memberId }: { readonly groupId: string; readonly memberId: string }): void {
   validateGroupId(groupId);
   if (memberId.length === 0 || memberId.length > queueMemberIdLengthMax) {
-    throw new ClusterError("INVALID_REQUEST", `a member id has 1 to ${queueMemberIdLengthMax} characters, not ${memberId.length}`);
+    throw new ClusterError(
+      "INVALID_REQUEST",
+      `a member id has 1 to ${queueMemberIdLengthMax} characters, not ${memberId.length}`,
+    );
   }
 }

@@ -58,10 +58,21 @@ export class QueueMonitor {
           .sort((one, other) => other.value - one.value),
       );
     gauge("varve_queue_depth", "Unfinished jobs of a queue group in a topic.", ({ depth }) => depth);
-    gauge("varve_queue_oldest_age_seconds", "How long the oldest unfinished job has been due.", ({ oldestAgeMs }) => oldestAgeMs / 1_000);
+    gauge(
+      "varve_queue_oldest_age_seconds",
+      "How long the oldest unfinished job has been due.",
+      ({ oldestAgeMs }) => oldestAgeMs / 1_000,
+    );
     metrics.gauge(
-      { name: "varve_queue_overdue_bytes", help: "Size of the partitions that keep expired records for unfinished jobs." },
-      () => [...new Set([...retention.holds()].map(({ partition }) => partition))].reduce((sum, { log }) => sum + log.byteLength, 0),
+      {
+        name: "varve_queue_overdue_bytes",
+        help: "Size of the partitions that keep expired records for unfinished jobs.",
+      },
+      () =>
+        [...new Set([...retention.holds()].map(({ partition }) => partition))].reduce(
+          (sum, { log }) => sum + log.byteLength,
+          0,
+        ),
     );
     for (;;) {
       await sleep(broker.clock, refreshIntervalMs, signal);
@@ -100,11 +111,16 @@ export class QueueMonitor {
     }
     for (const kind of healthKinds) {
       for (const { labels, problems } of this.#all()) {
-        yield* problems.filter((problem) => problem.kind === kind).map((problem) => finding(problem, labels.group, labels.topic));
+        yield* problems
+          .filter((problem) => problem.kind === kind)
+          .map((problem) => finding(problem, labels.group, labels.topic));
       }
     }
-    const largestFirst = [...retention.holds()].sort((one, other) => other.partition.log.byteLength - one.partition.log.byteLength);
-    for (const { groupId, partition } of largestFirst) yield finding(overdueProblem(groupId, partition), groupId, partition.topicName);
+    const largestFirst = [...retention.holds()].sort(
+      (one, other) => other.partition.log.byteLength - one.partition.log.byteLength,
+    );
+    for (const { groupId, partition } of largestFirst)
+      yield finding(overdueProblem(groupId, partition), groupId, partition.topicName);
   }
 
   #all(): TopicReport[] {
@@ -138,19 +154,26 @@ export class QueueMonitor {
       else polled.push(queue);
     }
     while (polled.length > 0) {
-      await Promise.all(polled.splice(0, concurrentGroups).map(async (queue) => next.set(queue.groupId, await this.#poll(queue))));
+      await Promise.all(
+        polled.splice(0, concurrentGroups).map(async (queue) => next.set(queue.groupId, await this.#poll(queue))),
+      );
     }
     this.#reports = next;
   }
 
   #wasEmpty({ groupId, topicIds }: StoredQueue): boolean {
     const reports = this.#reports.get(groupId);
-    return reports?.length === topicIds.length && reports.every(({ depth, problems }) => depth === 0 && problems.length === 0);
+    return (
+      reports?.length === topicIds.length &&
+      reports.every(({ depth, problems }) => depth === 0 && problems.length === 0)
+    );
   }
 
   #partitionsOf({ topicIds }: StoredQueue): PartitionId[] {
     const { topics } = this.#context.broker.metadata.image;
-    return topicIds.flatMap((topicId) => [...(topics.get(topicId)?.partitions.keys() ?? [])].map((partition) => ({ topicId, partition })));
+    return topicIds.flatMap((topicId) =>
+      [...(topics.get(topicId)?.partitions.keys() ?? [])].map((partition) => ({ topicId, partition })),
+    );
   }
 
   async #poll(queue: StoredQueue): Promise<TopicReport[]> {
@@ -166,7 +189,9 @@ export class QueueMonitor {
       if (status.kind === "ok") {
         report.depth += status.value.depth;
         report.oldestAgeMs = Math.max(report.oldestAgeMs, status.value.oldestAgeMs);
-        report.problems.push(...status.value.problems.filter(({ kind }) => !report.problems.some((known) => known.kind === kind)));
+        report.problems.push(
+          ...status.value.problems.filter(({ kind }) => !report.problems.some((known) => known.kind === kind)),
+        );
       } else if (status.failure.code !== "GROUP_ID_NOT_FOUND") {
         report.depth = Number.NaN;
       }

@@ -36,7 +36,10 @@ export function queuePeerApi(
     async queueHeartbeat(request) {
       const { groupId, topicNames } = request;
       const shard = shardOf(groupId);
-      const missingTopic = missingDeadLetterTopic(context, shard.configOf(groupId).get("errors.deadletterqueue.topic.name"));
+      const missingTopic = missingDeadLetterTopic(
+        context,
+        shard.configOf(groupId).get("errors.deadletterqueue.topic.name"),
+      );
       return { ...shard.heartbeat(request), problems: monitor.problemsOf(groupId, topicNames), missingTopic };
     },
     describeQueueConfig: async (groupId, signal) => (await confirmed(shardOf(groupId), signal)).config(groupId),
@@ -45,20 +48,23 @@ export function queuePeerApi(
       const { config, members, topicIds } = await (await confirmed(shardOf(groupId), signal)).describe(groupId);
       return { groupId, config, members, partitions: await queueStatuses(context, { groupId, topicIds }, signal) };
     },
-    deleteQueue: async (groupId, topicIds, signal) => (await confirmed(shardOf(groupId), signal)).delete(groupId, topicIds),
+    deleteQueue: async (groupId, topicIds, signal) =>
+      (await confirmed(shardOf(groupId), signal)).delete(groupId, topicIds),
     listShardQueues: async (partition, after) => host.shard(partition).list(after),
     queueReaders: async (shard, id, signal) => (await confirmed(host.shard(shard), signal)).readers(id),
 
     async loadQueueState(query, signal) {
       const shard = shardOf(query.groupId);
       // The leader may have learned of a new partition before this broker.
-      if (!broker.metadata.image.topics.get(query.id.topicId)?.partitions.has(query.id.partition)) await confirmed(shard, signal);
+      if (!broker.metadata.image.topics.get(query.id.topicId)?.partitions.has(query.id.partition))
+        await confirmed(shard, signal);
       return shard.loadState(query).catch(async (error) => {
         if (!(error instanceof ClusterError) || error.code !== "GROUP_ID_NOT_FOUND") throw error;
         return (await confirmed(shard, signal)).loadState(query);
       });
     },
-    writeQueueState: (writes) => Promise.all(writes.map((write) => outcomeOf((async () => shardOf(write.groupId).writeState(write))()))),
+    writeQueueState: (writes) =>
+      Promise.all(writes.map((write) => outcomeOf((async () => shardOf(write.groupId).writeState(write))()))),
 
     queueStatus: (groupId, partitions) =>
       Promise.all(partitions.map((id) => outcomeOf(registry.use(groupId, id, undefined, (queue) => queue.status())))),

@@ -10,7 +10,10 @@ import type { QueueContext, QueuePlace } from "./queue-context.ts";
 export interface QueueCondition {
   readonly place: QueuePlace;
   readonly jobs: JobQueue;
-  readonly status: Pick<QueuePartitionStatus, "startOffset" | "depth" | "oldestAgeMs" | "heldBack" | "locked" | "delayed">;
+  readonly status: Pick<
+    QueuePartitionStatus,
+    "startOffset" | "depth" | "oldestAgeMs" | "heldBack" | "locked" | "delayed"
+  >;
   /** Why the last dead letter could not be stored. */
   readonly deadLetterFailure: string | undefined;
   /** How long the same open transaction has been seen to hold back records. */
@@ -59,7 +62,11 @@ export function* queueProblems(context: QueueContext, condition: QueueCondition)
     };
   }
   const { failures, history } = jobs;
-  if (failures !== undefined && failures.count >= failuresMin && now.monotonicMs - failures.lastAtMs < failuresReportedMs) {
+  if (
+    failures !== undefined &&
+    failures.count >= failuresMin &&
+    now.monotonicMs - failures.lastAtMs < failuresReportedMs
+  ) {
     yield {
       kind: "failing-jobs",
       what: `the last ${failures.count} deliveries of queue ${groupId} in ${where} failed`,
@@ -108,12 +115,16 @@ function* deadLetterProblem(
   }
 }
 
-function* retentionRisk({ retention }: QueueContext, { place: { groupId, partition }, status }: QueueCondition): Iterable<QueueProblem> {
+function* retentionRisk(
+  { retention }: QueueContext,
+  { place: { groupId, partition }, status }: QueueCondition,
+): Iterable<QueueProblem> {
   const { config, log, topicName, id } = partition;
   if (status.depth === 0 || !config["cleanup.policy"].includes("delete")) return;
   // Assumes records of equal size.
   const bytes = (log.byteLength * (log.logEnd - status.startOffset)) / Math.max(1, log.logEnd - log.logStart);
-  const isNear = (key: "retention.bytes" | "retention.ms", used: number) => config[key] >= 0 && used >= warningShare * config[key];
+  const isNear = (key: "retention.bytes" | "retention.ms", used: number) =>
+    config[key] >= 0 && used >= warningShare * config[key];
   const isOld = !retention.protects(partition) && isNear("retention.ms", status.oldestAgeMs);
   const key = isNear("retention.bytes", bytes) ? "retention.bytes" : isOld ? "retention.ms" : undefined;
   if (key === undefined) return;

@@ -65,18 +65,26 @@ export class QueueRegistry {
     const key = `${partitionKey(id)} ${groupId}`;
     const entry = this.#entries.get(key) ?? this.#open(key, groupId, id, from);
     try {
-      const queue = entry.queue ?? (await attempt(broker.clock, queueLoadWaitMsMax, new AbortController().signal, () => entry.loading));
+      const queue =
+        entry.queue ??
+        (await attempt(broker.clock, queueLoadWaitMsMax, new AbortController().signal, () => entry.loading));
       queue.markUsed();
       return queue;
     } catch (error) {
       const { code } = failureOf(error);
-      if (code === "GROUP_ID_NOT_FOUND" && entry.from === undefined && from !== undefined) return this.get(groupId, id, from);
+      if (code === "GROUP_ID_NOT_FOUND" && entry.from === undefined && from !== undefined)
+        return this.get(groupId, id, from);
       throw code === "REQUEST_TIMED_OUT" ? unavailable({ message: "it is still loading" }) : error;
     }
   }
 
   /** Runs `work` and commits. Runs it once more if the loaded state proves stale, as after a deletion. */
-  async use<T>(groupId: string, id: PartitionId, from: QueueStart | undefined, work: (queue: LoadedQueue) => T | Promise<T>): Promise<T> {
+  async use<T>(
+    groupId: string,
+    id: PartitionId,
+    from: QueueStart | undefined,
+    work: (queue: LoadedQueue) => T | Promise<T>,
+  ): Promise<T> {
     const once = async () => {
       const queue = await this.get(groupId, id, from);
       const result = await work(queue);
@@ -91,7 +99,8 @@ export class QueueRegistry {
     const led = broker.partitions.led(id, undefined);
     if (led.kind === "failed") throw errorOf(led.failure);
     const { partition, leadership } = led;
-    if (isInternal(broker.metadata.image, partition.topicName)) throw errorOf(internalTopicFailure(partition.topicName));
+    if (isInternal(broker.metadata.image, partition.topicName))
+      throw errorOf(internalTopicFailure(partition.topicName));
     const lifetime = new AbortController();
     const logger = this.#context.logger.with({ group: groupId, topic: partition.topicName, partition: id.partition });
     const place: QueuePlace = { groupId, partition, leadership, logger, signal: lifetime.signal };
@@ -104,7 +113,8 @@ export class QueueRegistry {
       if (group.size === 0) this.#byGroup.delete(groupId);
       lifetime.abort(this.#unloadError(place, failureOf(reason), entry.queue !== undefined));
     };
-    const ended = () => unload(new ClusterError("NOT_LEADER_OR_FOLLOWER", `broker ${broker.nodeId} no longer leads the partition`));
+    const ended = () =>
+      unload(new ClusterError("NOT_LEADER_OR_FOLLOWER", `broker ${broker.nodeId} no longer leads the partition`));
     const stopListening = leadership.listen({ appended() {}, watermarksMoved() {}, ended });
     const loading = this.#load(place, from, unload).then(
       (queue) => (entry.queue = queue),
@@ -135,14 +145,22 @@ export class QueueRegistry {
   }
 
   #isThrottled(shard: number): boolean {
-    return this.#throttledUntilMs.has(shard) && this.#context.broker.clock.monotonicMs() < this.#throttledUntilMs.get(shard)!;
+    return (
+      this.#throttledUntilMs.has(shard) && this.#context.broker.clock.monotonicMs() < this.#throttledUntilMs.get(shard)!
+    );
   }
 
-  async #load(place: QueuePlace, from: QueueStart | undefined, unload: (reason: unknown) => void): Promise<LoadedQueue> {
+  async #load(
+    place: QueuePlace,
+    from: QueueStart | undefined,
+    unload: (reason: unknown) => void,
+  ): Promise<LoadedQueue> {
     const { router, broker } = this.#context;
     const { groupId, partition, leadership, signal } = place;
     // A new leader's high watermark can trail jobs that its predecessor delivered.
-    const failure = await new Promise<Failure | undefined>((resolve) => leadership.whenCommitted(leadership.epochStart, resolve));
+    const failure = await new Promise<Failure | undefined>((resolve) =>
+      leadership.whenCommitted(leadership.epochStart, resolve),
+    );
     if (failure !== undefined) throw errorOf(failure);
     const shard = router.shardOf(groupId);
     const query = { groupId, id: partition.id, leaderEpoch: leadership.leaderEpoch, create: from !== undefined };
@@ -174,8 +192,15 @@ export class QueueRegistry {
   }
 }
 
-function startsAtEarliest({ jobs }: LoadedQueue, { config, isAddedPartition }: QueueStatePage, from: QueueStart | undefined): boolean {
-  return isAddedPartition || (config.has("share.auto.offset.reset") ? jobs.settings["share.auto.offset.reset"] : from) !== "latest";
+function startsAtEarliest(
+  { jobs }: LoadedQueue,
+  { config, isAddedPartition }: QueueStatePage,
+  from: QueueStart | undefined,
+): boolean {
+  return (
+    isAddedPartition ||
+    (config.has("share.auto.offset.reset") ? jobs.settings["share.auto.offset.reset"] : from) !== "latest"
+  );
 }
 
 /** After an unclean election, offsets that the group has read may hold other records. They are new jobs. */
@@ -184,7 +209,10 @@ function followTruncation({ jobs, place: { partition, leadership, logger } }: Lo
   const { log } = partition;
   const end = Math.min(log.endOfEpoch(readEpoch)?.endOffset ?? log.logStart, log.logEnd);
   if (Math.max(end, log.logStart) >= readOffset) return undefined;
-  logger.warn("the log was truncated below a queue's read position; reading again from there", { readOffset, truncatedTo: end });
+  logger.warn("the log was truncated below a queue's read position; reading again from there", {
+    readOffset,
+    truncatedTo: end,
+  });
   jobs.truncate(end, leadership.leaderEpoch);
   return `the log was truncated to offset ${end}`;
 }

@@ -38,7 +38,8 @@ export class QueueRouter {
   /** @throws {ClusterError} NOT_COORDINATOR if this broker does not know the queue topic yet. */
   shardOf(groupId: string): number {
     const { topic } = this;
-    if (topic === undefined) throw new ClusterError("NOT_COORDINATOR", `broker ${this.#context.nodeId} does not know ${queueTopicName}`);
+    if (topic === undefined)
+      throw new ClusterError("NOT_COORDINATOR", `broker ${this.#context.nodeId} does not know ${queueTopicName}`);
     return partitionForId(groupId, topic.partitions.size);
   }
 
@@ -58,7 +59,9 @@ export class QueueRouter {
     const { clock, peers, nodeId: localId } = this.#context;
     // Many calls can share `signal`, and Node 20 warns of more than 10 listeners.
     const own = AbortSignal.any(signal === undefined ? [] : [signal]);
-    return attempt(clock, callTimeoutMs, own, (within) => call(nodeId === localId ? this.#local() : peers.node(nodeId).queues, within));
+    return attempt(clock, callTimeoutMs, own, (within) =>
+      call(nodeId === localId ? this.#local() : peers.node(nodeId).queues, within),
+    );
   }
 
   /** One attempt. Without a known leader, the local call reports why. */
@@ -78,7 +81,11 @@ export class QueueRouter {
   }
 
   /** @throws {ClusterError} COORDINATOR_NOT_AVAILABLE for any failure to reach a coordinator. */
-  async retrying<T>(isTransient: (failure: Failure) => boolean, signal: AbortSignal, work: () => Promise<T>): Promise<T> {
+  async retrying<T>(
+    isTransient: (failure: Failure) => boolean,
+    signal: AbortSignal,
+    work: () => Promise<T>,
+  ): Promise<T> {
     const { clock } = this.#context;
     const deadlineMs = clock.monotonicMs() + queueLoadWaitMsMax;
     for (let backoffMs = firstBackoffMs; ; backoffMs = Math.min(2 * backoffMs, backoffMsMax)) {
@@ -87,7 +94,8 @@ export class QueueRouter {
       } catch (error) {
         signal.throwIfAborted();
         const failure = failureOf(error);
-        if (!isTransient(failure) || clock.monotonicMs() >= deadlineMs) throw isUnreachable(failure) ? unavailable(failure) : error;
+        if (!isTransient(failure) || clock.monotonicMs() >= deadlineMs)
+          throw isUnreachable(failure) ? unavailable(failure) : error;
       }
       await sleep(clock, backoffMs, signal);
     }
@@ -95,7 +103,10 @@ export class QueueRouter {
 }
 
 function isUnreachable(failure: Failure): boolean {
-  return isCoordinatorMoving(failure) || ["NETWORK_EXCEPTION", "REQUEST_TIMED_OUT", "BROKER_NOT_AVAILABLE"].includes(failure.code);
+  return (
+    isCoordinatorMoving(failure) ||
+    ["NETWORK_EXCEPTION", "REQUEST_TIMED_OUT", "BROKER_NOT_AVAILABLE"].includes(failure.code)
+  );
 }
 
 export function unavailable({ message }: Pick<Failure, "message">): ClusterError {

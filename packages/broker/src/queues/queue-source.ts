@@ -36,7 +36,9 @@ export class QueueSource {
   /** Infinity if the topic does not delete by age. */
   get retentionMs(): number {
     const { config } = this.#place.partition;
-    return config["cleanup.policy"].includes("delete") && config["retention.ms"] >= 0 ? config["retention.ms"] : Number.POSITIVE_INFINITY;
+    return config["cleanup.policy"].includes("delete") && config["retention.ms"] >= 0
+      ? config["retention.ms"]
+      : Number.POSITIVE_INFINITY;
   }
 
   cached(offset: number): LogRecord | undefined {
@@ -47,7 +49,11 @@ export class QueueSource {
   followLogStart(): void {
     const { partition, leadership } = this.#place;
     const { logStart } = partition.log;
-    this.reportLoss(this.#jobs.dropBelow(logStart, leadership.leaderEpoch), "deleted", `the log now starts at offset ${logStart}`);
+    this.reportLoss(
+      this.#jobs.dropBelow(logStart, leadership.leaderEpoch),
+      "deleted",
+      `the log now starts at offset ${logStart}`,
+    );
   }
 
   reportLoss(jobs: number, cause: LossCause, reason: string): void {
@@ -87,7 +93,11 @@ export class QueueSource {
       );
       if (nextOffset <= offset || records[0]?.offset === offset) return;
       const gone = this.#jobs.finishRange(offset, records[0]?.offset ?? nextOffset);
-      this.reportLoss(gone, corruption === undefined ? "compacted" : "corrupt", corruption ?? `offset ${offset} has no record`);
+      this.reportLoss(
+        gone,
+        corruption === undefined ? "compacted" : "corrupt",
+        corruption ?? `offset ${offset} has no record`,
+      );
     });
   }
 
@@ -112,11 +122,16 @@ export class QueueSource {
 
   #toJob(record: JobRecord): NewJob {
     const { broker, retention } = this.#context;
-    const keptMs = retention.protects(this.#place.partition) ? Math.max(delayMsMax, this.retentionMs) : this.retentionMs;
+    const keptMs = retention.protects(this.#place.partition)
+      ? Math.max(delayMsMax, this.retentionMs)
+      : this.retentionMs;
     const job = toJob(record, keptMs, broker.clock.wallMs());
     if (record.problem !== undefined) return { ...job, cause: `the record cannot be read: ${record.problem}` };
     if (record.headerCount > jobHeadersMax) {
-      return { ...job, cause: `the record has ${record.headerCount} headers, which are left out here; the limit is ${jobHeadersMax}` };
+      return {
+        ...job,
+        cause: `the record has ${record.headerCount} headers, which are left out here; the limit is ${jobHeadersMax}`,
+      };
     }
     if (recordBytes(record) <= jobBytesMax) return job;
     return { ...job, isDelayed: false, cause: `the record exceeds ${jobBytesMax} bytes when it is decompressed` };

@@ -64,8 +64,12 @@ export function createQueues(broker: BrokerContext, logger: Logger, metrics: Met
     api: queueApi(context, host, registry),
     peerApi,
     start(metadata) {
-      const help = "Unix time at which the next delayed job is due or a lock may expire, in the queues loaded here. 0 if there is none.";
-      metrics.gauge({ name: "varve_queue_next_deadline_timestamp_seconds", help }, () => (registry.nextDeadlineMs ?? 0) / 1_000);
+      const help =
+        "Unix time at which the next delayed job is due or a lock may expire, in the queues loaded here. 0 if there is none.";
+      metrics.gauge(
+        { name: "varve_queue_next_deadline_timestamp_seconds", help },
+        () => (registry.nextDeadlineMs ?? 0) / 1_000,
+      );
       host.start(metadata);
       monitor.run(metrics).catch(failureOf);
     },

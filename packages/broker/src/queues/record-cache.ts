@@ -55,7 +55,12 @@ export class RecordCache {
   add(records: readonly LogRecord[], bytes: number): void {
     const missing = records.filter(({ offset }) => !this.#entries.has(offset));
     if (missing.length === 0) return;
-    const page: Page = { entries: this.#entries, offsets: missing.map(({ offset }) => offset), bytes, unfinished: missing.length };
+    const page: Page = {
+      entries: this.#entries,
+      offsets: missing.map(({ offset }) => offset),
+      bytes,
+      unfinished: missing.length,
+    };
     this.#budget.add(page);
     for (const record of missing) this.#entries.set(record.offset, { record, page });
   }

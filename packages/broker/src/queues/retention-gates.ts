@@ -36,7 +36,9 @@ export class RetentionGates {
   get failure(): Failure | undefined {
     const { clock, settings } = this.#broker;
     const ageMsMax = retryAfterMs + 2 * settings["log.retention.check.interval.ms"];
-    return this.#outage !== undefined && clock.monotonicMs() - this.#outage.atMs < ageMsMax ? this.#outage.failure : undefined;
+    return this.#outage !== undefined && clock.monotonicMs() - this.#outage.atMs < ageMsMax
+      ? this.#outage.failure
+      : undefined;
   }
 
   /** Whether retention by age waits for the partition's queues. */

@@ -38,7 +38,9 @@ export class StateWrites {
       const call = this.#callTo(this.#router.coordinatorOf(this.#router.shardOf(write.groupId)));
       const at = call.writes.push(write) - 1;
       for (const { bytes } of write.blocks) call.bytes += blockCost(bytes);
-      const outcome = (await call.outcomes.promise)[at] ?? failed({ code: "NETWORK_EXCEPTION", message: "the response is incomplete" });
+      const outcome =
+        (await call.outcomes.promise)[at] ??
+        failed({ code: "NETWORK_EXCEPTION", message: "the response is incomplete" });
       if (outcome.kind === "failed") throw new ClusterError(outcome.failure.code, outcome.failure.message);
       return outcome.value;
     });

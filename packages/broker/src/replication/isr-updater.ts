@@ -3,7 +3,14 @@
 
 import type { InSyncChange, Outcome } from "@varve/api";
 import { ClusterError, failureOf, type NodeId, type PartitionId } from "@varve/model";
-import { type IsrProposal, type IsrResponse, type Leadership, lagChecks, type Partition, PartitionMap } from "@varve/partition";
+import {
+  type IsrProposal,
+  type IsrResponse,
+  type Leadership,
+  lagChecks,
+  type Partition,
+  PartitionMap,
+} from "@varve/partition";
 import { type Clock, type Counter, type Logger, sleep, type Timer } from "@varve/runtime";
 
 /** Partitions in one request. */

@@ -93,7 +93,8 @@ export class LeaderLink {
     const hasLasted = clock.monotonicMs() - this.#openedMs > reopenMsMax;
     this.#failures = hasLasted ? 0 : this.#failures + 1;
     const delayMs = Math.min(reopenMsMax, reopenMsMin * 2 ** Math.min(this.#failures, 10));
-    if (this.#failures <= 1) logger.info("replication stream closed", { leader, code: error?.code, reason: error?.message });
+    if (this.#failures <= 1)
+      logger.info("replication stream closed", { leader, code: error?.code, reason: error?.message });
     this.#reopening = clock.setTimer(delayMs, () => this.#open());
   }
 }

@@ -57,12 +57,18 @@ export class Replication {
       clock,
       logger,
       lagTimeMaxMs,
-      changes: metrics.counter({ name: "varve_in_sync_changes_total", help: "Accepted ISR changes requested by this broker." }),
+      changes: metrics.counter({
+        name: "varve_in_sync_changes_total",
+        help: "Accepted ISR changes requested by this broker.",
+      }),
       incarnationOf: (node) => (node === nodeId ? incarnation : this.#image?.brokers.get(node)?.incarnation),
       alterInSync,
     });
     metrics.gauge(
-      { name: "varve_under_replicated_partitions", help: "Partitions led by this broker with a replica outside the ISR." },
+      {
+        name: "varve_under_replicated_partitions",
+        help: "Partitions led by this broker with a replica outside the ISR.",
+      },
       () => this.#isrUpdater.underReplicated,
     );
   }
@@ -116,7 +122,9 @@ export class Replication {
     const mismatch = this.#checkIncarnation(from.nodeId, from.incarnation);
     if (mismatch !== undefined) throw mismatch;
     // A follower has one stream, so any earlier one belongs to a dead connection.
-    this.#served.get(from.nodeId)?.stream.close(new ClusterError("NETWORK_EXCEPTION", `broker ${from.nodeId} has opened another stream`));
+    this.#served
+      .get(from.nodeId)
+      ?.stream.close(new ClusterError("NETWORK_EXCEPTION", `broker ${from.nodeId} has opened another stream`));
     const served = new LeaderStream({
       follower: from,
       stream,
@@ -132,7 +140,8 @@ export class Replication {
     this.#isClosed = true;
     this.#isrUpdater.close();
     for (const link of this.#links.values()) link.close();
-    for (const { stream } of this.#served.values()) stream.close(new ClusterError("BROKER_NOT_AVAILABLE", "the broker shuts down"));
+    for (const { stream } of this.#served.values())
+      stream.close(new ClusterError("BROKER_NOT_AVAILABLE", "the broker shuts down"));
   }
 
   /**

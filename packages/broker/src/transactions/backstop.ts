@@ -45,7 +45,12 @@ export async function runBackstop(options: BackstopOptions, signal: AbortSignal)
   }
 }
 
-async function check({ context, peers }: BackstopOptions, partition: number, suspects: Suspect[], signal: AbortSignal): Promise<void> {
+async function check(
+  { context, peers }: BackstopOptions,
+  partition: number,
+  suspects: Suspect[],
+  signal: AbortSignal,
+): Promise<void> {
   const stateOf = () => stateTopicOf(context.metadata.image, transactionTopicName)?.partitions.get(partition);
   if (stateOf() === undefined) {
     // An operator has deleted the transaction topic.
@@ -55,8 +60,11 @@ async function check({ context, peers }: BackstopOptions, partition: number, sus
   }
   for (let from = 0; from < suspects.length; from += checksPerRequestMax) {
     const open = suspects.slice(from, from + checksPerRequestMax).map((suspect) => suspect.open);
-    const outcomes = await peers.call(stateOf()?.leader, open, (api, items, within) => api.checkTransactions(items, within));
-    for (const [at, outcome] of outcomes.entries()) if (outcome.kind === "ok" && !outcome.value) suspects[from + at]!.abort();
+    const outcomes = await peers.call(stateOf()?.leader, open, (api, items, within) =>
+      api.checkTransactions(items, within),
+    );
+    for (const [at, outcome] of outcomes.entries())
+      if (outcome.kind === "ok" && !outcome.value) suspects[from + at]!.abort();
   }
 }
 
@@ -68,7 +76,12 @@ async function openInPartitions({ context, guards, markers }: BackstopOptions): 
     if (led.kind === "failed") continue;
     const { id, log } = partition;
     guards.sweep(partition, led.leadership);
-    for (const { id: producerId, epoch: producerEpoch, transactionStart: start, lastSequences } of log.openTransactions()) {
+    for (const {
+      id: producerId,
+      epoch: producerEpoch,
+      transactionStart: start,
+      lastSequences,
+    } of log.openTransactions()) {
       const lastSequence = lastSequences.at(-1);
       // With protocol 1, a later transaction may have joined this one since the coordinator responded.
       const isUnchanged = () => {
@@ -89,7 +102,9 @@ function openInGroups({ context, groups, onOrphan }: BackstopOptions): Suspect[]
   return groups.loaded().flatMap(([partition, { transactions }]) =>
     transactions.open().map(({ producerId, producerEpoch, transactionNumber }): Suspect => {
       const abort = () => {
-        const isOpen = transactions.open().some((open) => open.producerId === producerId && open.transactionNumber === transactionNumber);
+        const isOpen = transactions
+          .open()
+          .some((open) => open.producerId === producerId && open.transactionNumber === transactionNumber);
         if (!isOpen) return;
         const aborted = transactions.end({ producerId, transactionNumber, outcome: "abort" });
         void aborted.then(() => onOrphan(`${offsetsTopicName}-${partition}`, producerId), failureOf);

@@ -32,7 +32,8 @@ export class MarkerSender {
   /** As `TransactionShardOptions.writeMarkers`. */
   async send({ partitions, ...order }: MarkerOrder, coordinatorEpoch: number, signal: AbortSignal): Promise<void> {
     const { clock, metadata } = this.#context;
-    const stateOf = ({ topicId, partition }: PartitionId) => metadata.image.topics.get(topicId)?.partitions.get(partition);
+    const stateOf = ({ topicId, partition }: PartitionId) =>
+      metadata.image.topics.get(topicId)?.partitions.get(partition);
     let remaining = partitions;
     for (let retries = 0; remaining.length > 0; retries += 1) {
       if (retries > 0) await sleep(clock, Math.min(backoffMsMin * 2 ** (retries - 1), backoffMsMax), signal);

@@ -35,7 +35,10 @@ export class MarkerWriter {
 
   /** As `TransactionPeerApi.writeMarkers`. */
   write(markers: readonly TransactionMarker[]): Promise<Outcome<void>[]> {
-    const failure: Failure = { code: "REQUEST_TIMED_OUT", message: `the marker did not commit within ${markerCommitMsMax} ms` };
+    const failure: Failure = {
+      code: "REQUEST_TIMED_OUT",
+      message: `the marker did not commit within ${markerCommitMsMax} ms`,
+    };
     const outcomes = markers.map((): Outcome<void> => ({ kind: "failed", failure }));
     const waits: { cancel(): void }[] = [];
     return new Promise((resolve) => {
@@ -69,10 +72,21 @@ export class MarkerWriter {
     partition.whenWritable(markerBytes, () => {
       const led = partition.led(undefined);
       const producer = partition.log.producer(producerId);
-      if (led.kind === "failed" || led.leadership !== leadership || producer === undefined || producer.transactionStart < 0) return;
+      if (
+        led.kind === "failed" ||
+        led.leadership !== leadership ||
+        producer === undefined ||
+        producer.transactionStart < 0
+      )
+        return;
       if (!isOrphan()) return;
       const { epoch: producerEpoch, coordinatorEpoch } = producer;
-      const marker = { outcome: "ABORT", producerId, producerEpoch, coordinatorEpoch: Math.max(0, coordinatorEpoch) } as const;
+      const marker = {
+        outcome: "ABORT",
+        producerId,
+        producerEpoch,
+        coordinatorEpoch: Math.max(0, coordinatorEpoch),
+      } as const;
       if (this.#append(leadership, marker) !== undefined) return;
       const guard = this.#guards.of(leadership, producerId);
       if (guard.verified?.producerEpoch === producerEpoch) guard.verified = undefined;
@@ -90,13 +104,16 @@ export class MarkerWriter {
     const admission = partition.whenWritable(markerBytes, () => {
       const current = partition.led(marker.leaderEpoch);
       if (current.kind === "failed") return done(current.failure);
-      const failure = this.#appendOnce(partition, current.leadership, marker) ?? this.#unsyncedAbort(partition, current.leadership, marker);
+      const failure =
+        this.#appendOnce(partition, current.leadership, marker) ??
+        this.#unsyncedAbort(partition, current.leadership, marker);
       if (failure !== undefined) return done(failure);
       const wait = current.leadership.whenCommitted(partition.log.logEnd, done);
       if (wait !== undefined) waits.push(wait);
     });
     if (admission.kind === "waits") waits.push(admission);
-    if (admission.kind === "refused") done({ code: "THROTTLING_QUOTA_EXCEEDED", message: "too many writes are waiting for the disk" });
+    if (admission.kind === "refused")
+      done({ code: "THROTTLING_QUOTA_EXCEEDED", message: "too many writes are waiting for the disk" });
   }
 
   /**
@@ -106,7 +123,8 @@ export class MarkerWriter {
   #appendOnce(partition: Partition, leadership: Leadership, marker: TransactionMarker): Failure | undefined {
     const { producerId, producerEpoch, coordinatorEpoch, transactionNumber } = marker;
     const guard = this.#guards.of(leadership, producerId);
-    const isObsolete = !isAfter(marker, guard.ended) || (guard.verified !== undefined && isAfter(guard.verified, marker));
+    const isObsolete =
+      !isAfter(marker, guard.ended) || (guard.verified !== undefined && isAfter(guard.verified, marker));
     if (isObsolete) return undefined;
     // A marker's epoch is at most one above its transaction's, so an older one has lost its own marker.
     const producer = partition.log.producer(producerId);
@@ -124,8 +142,13 @@ export class MarkerWriter {
    * epoch (protocol 1), the aborted records would then commit with its next transaction, and nothing
    * could tell. The coordinator therefore retries such a marker until the ISR has fsynced it.
    */
-  #unsyncedAbort({ config, log }: Partition, leadership: Leadership, { outcome, producerId }: TransactionMarker): Failure | undefined {
-    if (outcome !== "abort" || config.durability !== "replicated" || !log.producer(producerId)?.lastSequences.length) return undefined;
+  #unsyncedAbort(
+    { config, log }: Partition,
+    leadership: Leadership,
+    { outcome, producerId }: TransactionMarker,
+  ): Failure | undefined {
+    if (outcome !== "abort" || config.durability !== "replicated" || !log.producer(producerId)?.lastSequences.length)
+      return undefined;
     const { ended } = this.#guards.of(leadership, producerId);
     if (ended === undefined || (leadership.durableEnd ?? 0) >= ended.endOffset) return undefined;
     return { code: "NOT_ENOUGH_REPLICAS_AFTER_APPEND", message: "the abort marker is not fsynced yet" };
@@ -134,7 +157,11 @@ export class MarkerWriter {
   #append(leadership: Leadership, marker: EndTransactionMarker): Failure | undefined {
     const { clock, compression } = this.#context;
     const timestampMs = clock.wallMs();
-    const batch = buildEndTransactionMarker(marker, { baseOffset: 0, leaderEpoch: leadership.leaderEpoch, timestampMs }, compression);
+    const batch = buildEndTransactionMarker(
+      marker,
+      { baseOffset: 0, leaderEpoch: leadership.leaderEpoch, timestampMs },
+      compression,
+    );
     const result = leadership.append(batch, timestampMs, "state");
     return result.kind === "refused" ? result.failure : undefined;
   }

@@ -8,14 +8,20 @@ import { readBarrier } from "../metadata/read-barrier.ts";
 import type { MarkerWriter } from "./marker-writer.ts";
 import { shardOf, type TransactionCoordinator } from "./transaction-coordinator.ts";
 
-export function transactionPeerApi(context: BrokerContext, coordinator: TransactionCoordinator, markers: MarkerWriter): TransactionPeerApi {
+export function transactionPeerApi(
+  context: BrokerContext,
+  coordinator: TransactionCoordinator,
+  markers: MarkerWriter,
+): TransactionPeerApi {
   return {
     verifyTransactions: (requests, signal) =>
       outcomesOf(requests, async (request) => {
         const shard = await shardOf(context.clock, coordinator, request.transactionalId, signal);
         // A log remembers the coordinator epoch of its last marker; a group shard does not.
         const { image } = context.metadata;
-        const isLog = request.partitions.every(({ topicId }) => image.topics.has(topicId) && topicId !== offsetsTopicOf(image)?.topicId);
+        const isLog = request.partitions.every(
+          ({ topicId }) => image.topics.has(topicId) && topicId !== offsetsTopicOf(image)?.topicId,
+        );
         return shard.verify(request, isLog);
       }),
     writeMarkers: (batch) => markers.write(batch),
@@ -33,7 +39,10 @@ export function transactionPeerApi(context: BrokerContext, coordinator: Transact
   };
 }
 
-function outcomesOf<Item, Value>(items: readonly Item[], handle: (item: Item) => Promise<Value>): Promise<Outcome<Value>[]> {
+function outcomesOf<Item, Value>(
+  items: readonly Item[],
+  handle: (item: Item) => Promise<Value>,
+): Promise<Outcome<Value>[]> {
   return Promise.all(
     items.map((item) =>
       handle(item).then(

@@ -22,7 +22,10 @@ export interface ProducerGuard {
 const unconfirmedGuardsMax = 100;
 
 export function isAfter(one: TransactionStamp, other: TransactionStamp | undefined): boolean {
-  return other === undefined || (one.coordinatorEpoch - other.coordinatorEpoch || one.transactionNumber - other.transactionNumber) > 0;
+  return (
+    other === undefined ||
+    (one.coordinatorEpoch - other.coordinatorEpoch || one.transactionNumber - other.transactionNumber) > 0
+  );
 }
 
 export class ProducerGuards {
@@ -52,7 +55,8 @@ export class ProducerGuards {
   sweep({ log }: Partition, leadership: Leadership): void {
     const guards = this.#guards.get(leadership);
     for (const [producerId, guard] of guards ?? []) {
-      const isInUse = guard.isRecent || guard.queue !== undefined || (log.producer(producerId)?.transactionStart ?? -1) >= 0;
+      const isInUse =
+        guard.isRecent || guard.queue !== undefined || (log.producer(producerId)?.transactionStart ?? -1) >= 0;
       if (!isInUse) guards?.delete(producerId);
       guard.isRecent = false;
     }

@@ -29,9 +29,13 @@ export interface TransactionApiOptions {
 }
 
 /** @param listener selects which of a broker's addresses these clients can reach. */
-export function transactionApi({ context, coordinator, groups, peers }: TransactionApiOptions, listener: ListenerId): BrokerTransactionApi {
+export function transactionApi(
+  { context, coordinator, groups, peers }: TransactionApiOptions,
+  listener: ListenerId,
+): BrokerTransactionApi {
   const { clock, metadata } = context;
-  const exists = ({ topicId, partition }: PartitionId) => metadata.image.topics.get(topicId)?.partitions.has(partition) === true;
+  const exists = ({ topicId, partition }: PartitionId) =>
+    metadata.image.topics.get(topicId)?.partitions.has(partition) === true;
 
   /** Closes the shards of a deposed coordinator, and shows topics that were created a moment ago. */
   async function refreshMetadata(signal: AbortSignal): Promise<void> {
@@ -48,7 +52,8 @@ export function transactionApi({ context, coordinator, groups, peers }: Transact
     validateTransactionalId(transactionalId);
     validateGroupId(groupId);
     const { topic } = groups;
-    if (topic === undefined) throw new ClusterError("NOT_COORDINATOR", `broker ${context.nodeId} does not know ${offsetsTopicName}`);
+    if (topic === undefined)
+      throw new ClusterError("NOT_COORDINATOR", `broker ${context.nodeId} does not know ${offsetsTopicName}`);
     const id = { topicId: topic.topicId, partition: partitionForId(groupId, topic.partitions.size) };
     const verify = async () => {
       const outcome = await peers.verify({ transactionalId, producerId, producerEpoch, protocol, partitions: [id] });
@@ -68,7 +73,8 @@ export function transactionApi({ context, coordinator, groups, peers }: Transact
       const canStoreKey = metadata.image.featureLevel >= featureLevels.producerKeys;
       return shard.init(canStoreKey ? request : { ...request, producerKey: undefined }, signal);
     },
-    endTransaction: async (request, signal) => (await shardOf(clock, coordinator, request.transactionalId, signal)).end(request),
+    endTransaction: async (request, signal) =>
+      (await shardOf(clock, coordinator, request.transactionalId, signal)).end(request),
     abortTransaction: async (transactionalId, signal) =>
       (await shardOf(clock, coordinator, transactionalId, signal)).abort(transactionalId),
 
@@ -78,7 +84,10 @@ export function transactionApi({ context, coordinator, groups, peers }: Transact
       for (const id of partitions) {
         const name = metadata.image.topics.get(id.topicId)?.name;
         if (!exists(id))
-          throw new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", `there is no partition ${name ?? id.topicId}-${id.partition}`);
+          throw new ClusterError(
+            "UNKNOWN_TOPIC_OR_PARTITION",
+            `there is no partition ${name ?? id.topicId}-${id.partition}`,
+          );
         rejectInternal(metadata.image, name!);
       }
       return shard.addPartitions(producer, partitions);
@@ -95,7 +104,9 @@ export function transactionApi({ context, coordinator, groups, peers }: Transact
       return shard.commitOffsets(request, transaction);
     },
     async commitNamedOffsetsInTransaction(producer, sender, offsets, signal) {
-      const areKnown = offsets.every(({ topicName, partition }) => topicByName(metadata.image, topicName)?.partitions.has(partition));
+      const areKnown = offsets.every(({ topicName, partition }) =>
+        topicByName(metadata.image, topicName)?.partitions.has(partition),
+      );
       if (!areKnown) await refreshMetadata(signal);
       const [shard, transaction] = await groupTarget(producer, sender.groupId, signal);
       return shard.commitNamedOffsets(sender, offsets, transaction);

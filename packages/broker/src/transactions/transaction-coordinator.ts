@@ -1,7 +1,13 @@
 // Sets up the transaction coordinator: its topic, shards and metrics.
 
 import { partitionForId, TransactionShard } from "@varve/coordinators";
-import { ClusterError, failureOf, transactionalProducerId, transactionTopicName, validateTransactionalId } from "@varve/model";
+import {
+  ClusterError,
+  failureOf,
+  transactionalProducerId,
+  transactionTopicName,
+  validateTransactionalId,
+} from "@varve/model";
 import type { Clock, Logger, Metrics } from "@varve/runtime";
 import { attempt } from "../attempt.ts";
 import type { BrokerContext } from "../context.ts";
@@ -28,7 +34,10 @@ export function transactionCoordinator(
     help: "Transactions that this broker completed as their coordinator, by outcome.",
     labels: ["outcome"],
   });
-  const timeouts = metrics.counter({ name: "varve_transaction_timeouts_total", help: "Transactions aborted because they timed out." });
+  const timeouts = metrics.counter({
+    name: "varve_transaction_timeouts_total",
+    help: "Transactions aborted because they timed out.",
+  });
   const evictions = metrics.counter({
     name: "varve_transactional_ids_evicted_total",
     help: "Idle transactional ids that were evicted from a full partition of the transaction topic.",
@@ -38,7 +47,10 @@ export function transactionCoordinator(
     try {
       return await attempt(clock, allocationMsMax, closeSignal, () => producerIds.next());
     } catch (error) {
-      throw new ClusterError("COORDINATOR_NOT_AVAILABLE", `the coordinator cannot get a producer id: ${failureOf(error).message}`);
+      throw new ClusterError(
+        "COORDINATOR_NOT_AVAILABLE",
+        `the coordinator cannot get a producer id: ${failureOf(error).message}`,
+      );
     }
   }
 
@@ -75,8 +87,9 @@ export function transactionCoordinator(
     { name: "varve_open_transactions", help: "Incomplete transactions that this broker coordinates." },
     () => startTimesMs().length,
   );
-  metrics.gauge({ name: "varve_oldest_transaction_age_seconds", help: "Age of the oldest incomplete transaction, or 0." }, () =>
-    startTimesMs().reduce((age, startMs) => Math.max(age, (clock.wallMs() - startMs) / 1_000), 0),
+  metrics.gauge(
+    { name: "varve_oldest_transaction_age_seconds", help: "Age of the oldest incomplete transaction, or 0." },
+    () => startTimesMs().reduce((age, startMs) => Math.max(age, (clock.wallMs() - startMs) / 1_000), 0),
   );
   context.health.add(() => {
     const nowMs = clock.wallMs();
@@ -84,7 +97,10 @@ export function transactionCoordinator(
     return transactionFindings(incomplete, nowMs);
   });
   metrics.gauge(
-    { name: "varve_transactional_ids_fill_ratio", help: "Transactional ids in this broker's fullest shard, as a fraction of the limit." },
+    {
+      name: "varve_transactional_ids_fill_ratio",
+      help: "Transactional ids in this broker's fullest shard, as a fraction of the limit.",
+    },
     () => Math.max(0, ...host.shards().map((shard) => shard.fillRatio)),
   );
   return host;
@@ -99,6 +115,7 @@ export function shardOf(
 ): Promise<TransactionShard> {
   validateTransactionalId(transactionalId);
   const { topic } = coordinator;
-  if (topic === undefined) throw new ClusterError("NOT_COORDINATOR", `this broker does not know ${transactionTopicName}`);
+  if (topic === undefined)
+    throw new ClusterError("NOT_COORDINATOR", `this broker does not know ${transactionTopicName}`);
   return loadedShard(clock, coordinator, partitionForId(transactionalId, topic.partitions.size), signal);
 }

@@ -35,7 +35,11 @@ export class TransactionPeers {
   async call<Item, Value>(
     nodeId: NodeId | undefined,
     items: readonly Item[],
-    method: (api: TransactionPeerApi, items: readonly Item[], signal: AbortSignal) => Promise<readonly Outcome<Value>[]>,
+    method: (
+      api: TransactionPeerApi,
+      items: readonly Item[],
+      signal: AbortSignal,
+    ) => Promise<readonly Outcome<Value>[]>,
   ): Promise<readonly Outcome<Value>[]> {
     const { clock, peers } = this.#context;
     try {
@@ -43,7 +47,10 @@ export class TransactionPeers {
       const api = nodeId === this.#context.nodeId ? this.#local() : peers.node(nodeId).transactions;
       const outcomes = await attempt(clock, peerCallMsMax, this.#closeSignal, (signal) => method(api, items, signal));
       if (outcomes.length === items.length) return outcomes;
-      throw new ClusterError("UNKNOWN_SERVER_ERROR", `broker ${nodeId} sent ${outcomes.length} outcomes for ${items.length} items`);
+      throw new ClusterError(
+        "UNKNOWN_SERVER_ERROR",
+        `broker ${nodeId} sent ${outcomes.length} outcomes for ${items.length} items`,
+      );
     } catch (error) {
       const failure = failureOf(error);
       return items.map(() => ({ kind: "failed", failure }));
@@ -54,7 +61,9 @@ export class TransactionPeers {
   async verify(request: VerifyRequest): Promise<Outcome<TransactionStamp>> {
     const partitions = stateTopicOf(this.#context.metadata.image, transactionTopicName)?.partitions;
     const leader = partitions?.get(partitionForId(request.transactionalId, partitions.size))?.leader;
-    const outcome = (await this.call(leader, [request], (api, items, signal) => api.verifyTransactions(items, signal)))[0]!;
+    const outcome = (
+      await this.call(leader, [request], (api, items, signal) => api.verifyTransactions(items, signal))
+    )[0]!;
     if (outcome.kind === "ok" || verdicts.includes(outcome.failure.code)) return outcome;
     const message = `the transaction coordinator did not verify the write: ${outcome.failure.message}`;
     return { kind: "failed", failure: { code: "COORDINATOR_NOT_AVAILABLE", message } };

@@ -25,7 +25,12 @@ export interface Transactions {
   close(): void;
 }
 
-export function createTransactions(context: BrokerContext, groups: GroupCoordinator, logger: Logger, metrics: Metrics): Transactions {
+export function createTransactions(
+  context: BrokerContext,
+  groups: GroupCoordinator,
+  logger: Logger,
+  metrics: Metrics,
+): Transactions {
   const lifetime = new AbortController();
   const orphans = metrics.counter({
     name: "varve_orphaned_transactions_total",
@@ -41,7 +46,13 @@ export function createTransactions(context: BrokerContext, groups: GroupCoordina
   const guards = new ProducerGuards();
   const markers = new MarkerWriter(context, groups, guards, onOrphan);
   const peers: TransactionPeers = new TransactionPeers(context, () => peerApi, lifetime.signal);
-  const coordinator = transactionCoordinator(context, new MarkerSender(context, peers), logger, metrics, lifetime.signal);
+  const coordinator = transactionCoordinator(
+    context,
+    new MarkerSender(context, peers),
+    logger,
+    metrics,
+    lifetime.signal,
+  );
   const peerApi = transactionPeerApi(context, coordinator, markers);
   return {
     api: (listener) => transactionApi({ context, coordinator, groups, peers }, listener),

@@ -37,15 +37,20 @@ export class WriteGate {
     const producerEpoch = producerEpochOf(batches[0]!.batch, 0);
     const { transactionalId, protocol } = transaction;
     const unverified = new Set(
-      batches.filter(({ partition, leadership }) => !this.#isVerified(partition, leadership, transactionalId, producerId, producerEpoch)),
+      batches.filter(
+        ({ partition, leadership }) =>
+          !this.#isVerified(partition, leadership, transactionalId, producerId, producerEpoch),
+      ),
     );
     const partitions = [...unverified].map(({ partition }) => partition.id);
-    const verification = unverified.size > 0 && this.#peers.verify({ transactionalId, protocol, producerId, producerEpoch, partitions });
+    const verification =
+      unverified.size > 0 && this.#peers.verify({ transactionalId, protocol, producerId, producerEpoch, partitions });
     for (const gated of batches) {
       const guard = this.#guards.of(gated.leadership, producerId);
       if (verification && unverified.has(gated)) {
         const sequence = baseSequenceOf(gated.batch, 0);
-        if (guard.first?.producerEpoch !== producerEpoch || sequence < guard.first.sequence) guard.first = { producerEpoch, sequence };
+        if (guard.first?.producerEpoch !== producerEpoch || sequence < guard.first.sequence)
+          guard.first = { producerEpoch, sequence };
         enqueue(guard, verification, (outcome) => gated.proceed(this.#accept(gated, guard, transactionalId, outcome)));
       } else if (guard.queue === undefined) {
         gated.proceed(undefined);
@@ -56,30 +61,59 @@ export class WriteGate {
   }
 
   /** Call just before the append: a marker or an election may have voided the verification. */
-  check(partition: Partition, leadership: Leadership, transaction: TransactionalWrite, batch: Uint8Array): Failure | undefined {
+  check(
+    partition: Partition,
+    leadership: Leadership,
+    transaction: TransactionalWrite,
+    batch: Uint8Array,
+  ): Failure | undefined {
     const producerId = producerIdOf(batch, 0);
     if (!this.#isVerified(partition, leadership, transaction.transactionalId, producerId, producerEpochOf(batch, 0))) {
-      return { code: retryCode, message: "the transaction or its coordinator changed while the write was being verified" };
+      return {
+        code: retryCode,
+        message: "the transaction or its coordinator changed while the write was being verified",
+      };
     }
     if (partition.log.producer(producerId) !== undefined) return undefined;
     // The log lets an unknown producer start anywhere, but an earlier batch may have failed verification.
     const expected = transaction.protocol === 2 ? 0 : this.#guards.of(leadership, producerId).first?.sequence;
     const sequence = baseSequenceOf(batch, 0);
     if (expected === undefined || sequence <= expected) return undefined;
-    return { code: "OUT_OF_ORDER_SEQUENCE_NUMBER", message: `producer ${producerId} sends sequence ${sequence} before ${expected}` };
+    return {
+      code: "OUT_OF_ORDER_SEQUENCE_NUMBER",
+      message: `producer ${producerId} sends sequence ${sequence} before ${expected}`,
+    };
   }
 
-  #isVerified({ log }: Partition, leadership: Leadership, transactionalId: string, producerId: number, producerEpoch: number): boolean {
+  #isVerified(
+    { log }: Partition,
+    leadership: Leadership,
+    transactionalId: string,
+    producerId: number,
+    producerEpoch: number,
+  ): boolean {
     const { verified, ended } = this.#guards.of(leadership, producerId);
-    if (verified?.producerEpoch !== producerEpoch || verified.transactionalId !== transactionalId || !isAfter(verified, ended))
+    if (
+      verified?.producerEpoch !== producerEpoch ||
+      verified.transactionalId !== transactionalId ||
+      !isAfter(verified, ended)
+    )
       return false;
     const producer = log.producer(producerId);
     if (producer === undefined) return true;
     // A marker from a later coordinator shows that the verification came from a deposed one.
-    return verified.coordinatorEpoch >= producer.coordinatorEpoch && (producer.transactionStart < 0 || producer.epoch >= producerEpoch);
+    return (
+      verified.coordinatorEpoch >= producer.coordinatorEpoch &&
+      (producer.transactionStart < 0 || producer.epoch >= producerEpoch)
+    );
   }
 
-  #accept(gated: GatedBatch, guard: ProducerGuard, transactionalId: string, outcome: Outcome<TransactionStamp>): Failure | undefined {
+  #accept(
+    gated: GatedBatch,
+    guard: ProducerGuard,
+    transactionalId: string,
+    outcome: Outcome<TransactionStamp>,
+  ): Failure | undefined {
     const { partition, leadership, batch } = gated;
     const producerId = producerIdOf(batch, 0);
     if (outcome.kind === "failed") {
@@ -87,7 +121,12 @@ export class WriteGate {
       const { code, message } = outcome.failure;
       // Kafka clients expect neither of these codes in a Produce response.
       return {
-        code: code === "COORDINATOR_NOT_AVAILABLE" ? retryCode : code === "PRODUCER_FENCED" ? "INVALID_PRODUCER_EPOCH" : code,
+        code:
+          code === "COORDINATOR_NOT_AVAILABLE"
+            ? retryCode
+            : code === "PRODUCER_FENCED"
+              ? "INVALID_PRODUCER_EPOCH"
+              : code,
         message,
       };
     }

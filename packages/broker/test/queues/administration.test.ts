@@ -5,7 +5,14 @@ import { orders, ordersPartition, signal, topicRecords } from "../broker-rig.ts"
 import { FakeController } from "../fake-controller.ts";
 import { newEpoch, withQueues } from "./queue-rig.ts";
 
-const member = { groupId: "g", memberId: "a", clientId: "c", clientHost: "h", topicNames: ["orders", "missing"], isLeaving: false };
+const member = {
+  groupId: "g",
+  memberId: "a",
+  clientId: "c",
+  clientHost: "h",
+  topicNames: ["orders", "missing"],
+  isLeaving: false,
+};
 
 test("depth and age are exported without a worker, also after a change of leader", () =>
   withQueues(async (rig) => {
@@ -17,7 +24,9 @@ test("depth and age are exported without a worker, also after a change of leader
     expect(rig.metrics.value("varve_queue_depth", labels)).toBe(3);
     expect(rig.metrics.value("varve_queue_oldest_age_seconds", labels)).toBeGreaterThan(25);
     const { partitions } = await rig.api.describeQueue("g", signal);
-    expect(partitions).toMatchObject([{ topicName: "orders", status: { value: { startOffset: 0, depth: 3, delayed: 1, locked: 0 } } }]);
+    expect(partitions).toMatchObject([
+      { topicName: "orders", status: { value: { startOffset: 0, depth: 3, delayed: 1, locked: 0 } } },
+    ]);
   }));
 
 test("a purge voids locks, and a reset delivers finished jobs again", () =>
@@ -27,7 +36,9 @@ test("a purge voids locks, and a reset delivers finished jobs again", () =>
     await rig.ack(1);
     expect(await rig.api.resetQueue("g", ordersPartition, "latest", signal)).toBe(2);
     expect([await rig.ack(0), await rig.values()]).toEqual(["INVALID_RECORD_STATE", []]);
-    await expect(rig.api.resetQueue("g", ordersPartition, 3, signal)).rejects.toMatchObject({ code: "OFFSET_OUT_OF_RANGE" });
+    await expect(rig.api.resetQueue("g", ordersPartition, 3, signal)).rejects.toMatchObject({
+      code: "OFFSET_OUT_OF_RANGE",
+    });
     await rig.api.resetQueue("g", ordersPartition, 1, signal);
     expect(await rig.states()).toEqual(["1 ready"]);
     expect(await rig.acquire()).toMatchObject([{ value: "2", count: 1 }]);
@@ -58,7 +69,9 @@ test("deleting a topic ends its long polls and frees its state", () =>
     await rig.commit({ kind: "remove-topic", topicId: orders });
     expect(await poll).toBe("NOT_LEADER_OR_FOLLOWER");
     const write = { groupId: "h", id: ordersPartition, stateEpoch, blocks: [] };
-    expect(await rig.broker.queuePeerApi.writeQueueState([write], signal)).toMatchObject([{ failure: { code: "FENCED_STATE_EPOCH" } }]);
+    expect(await rig.broker.queuePeerApi.writeQueueState([write], signal)).toMatchObject([
+      { failure: { code: "FENCED_STATE_EPOCH" } },
+    ]);
     expect((await rig.api.describeQueue("g", signal)).partitions).toEqual([]);
   }));
 

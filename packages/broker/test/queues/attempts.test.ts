@@ -12,24 +12,26 @@ test.each([
   [3, [100, 100, 1]],
   [1, [100, 1]],
   [7, [100, 100, 64, 8, 1, 1, 1]],
-])("with %i attempts, a job that kills its workers has fewer and fewer neighbours, and alone is dead-lettered", (limit, expected) =>
-  withQueues(async (rig) => {
-    await rig.configure({ ...settings, "share.delivery.count.limit": limit });
-    await rig.send(numbers(100));
-    const crashes = [];
-    const done = [];
-    for (let jobs = await rig.acquire(); jobs.length > 0; jobs = await rig.acquire()) {
-      if (jobs.some(({ offset }) => offset === 20)) {
-        crashes.push(jobs.length);
-        await rig.sleep(1_100);
-      } else {
-        for (const { offset } of jobs) done.push(await rig.ack(offset));
+])(
+  "with %i attempts, a job that kills its workers has fewer and fewer neighbours, and alone is dead-lettered",
+  (limit, expected) =>
+    withQueues(async (rig) => {
+      await rig.configure({ ...settings, "share.delivery.count.limit": limit });
+      await rig.send(numbers(100));
+      const crashes = [];
+      const done = [];
+      for (let jobs = await rig.acquire(); jobs.length > 0; jobs = await rig.acquire()) {
+        if (jobs.some(({ offset }) => offset === 20)) {
+          crashes.push(jobs.length);
+          await rig.sleep(1_100);
+        } else {
+          for (const { offset } of jobs) done.push(await rig.ack(offset));
+        }
       }
-    }
-    expect(crashes).toEqual(expected);
-    expect(done).toEqual(new Array(99).fill(undefined));
-    expect((await rig.deadLetters()).map(({ value }) => value)).toEqual(["20"]);
-  }),
+      expect(crashes).toEqual(expected);
+      expect(done).toEqual(new Array(99).fill(undefined));
+      expect((await rig.deadLetters()).map(({ value }) => value)).toEqual(["20"]);
+    }),
 );
 
 test("a suspect is withheld from a worker that would run it beside others", () =>
@@ -38,14 +40,20 @@ test("a suspect is withheld from a worker that would run it beside others", () =
     await rig.send(numbers(2));
     const request = { groupId: "g", memberId: "a", partitions: [{ topicId: orders, partition: 0 }], from: "earliest" };
     const acquire = async (concurrency) =>
-      (await rig.api.acquire({ ...request, maxRecords: 9, maxBytes: 1e6, maxWaitMs: 60_000, concurrency }, signal))[0].value;
+      (await rig.api.acquire({ ...request, maxRecords: 9, maxBytes: 1e6, maxWaitMs: 60_000, concurrency }, signal))[0]
+        .value;
     // However few its attempts, a job takes all steps, so that one crash does not make a worker serial.
     for (const concurrency of [100, 100, 64, 8]) {
-      expect(await acquire(concurrency)).toMatchObject({ ranges: [{ firstOffset: 0, lastOffset: 1 }], hasSuspects: false });
+      expect(await acquire(concurrency)).toMatchObject({
+        ranges: [{ firstOffset: 0, lastOffset: 1 }],
+        hasSuspects: false,
+      });
       await rig.sleep(1_100);
     }
     expect(await acquire(2)).toMatchObject({ ranges: [], hasSuspects: true });
-    expect((await rig.api.describeQueue("g", signal)).partitions[0].status.value.problems).toMatchObject([{ kind: "suspects" }]);
+    expect((await rig.api.describeQueue("g", signal)).partitions[0].status.value.problems).toMatchObject([
+      { kind: "suspects" },
+    ]);
     expect(await acquire(1)).toMatchObject({ ranges: [{ firstOffset: 0, lastOffset: 0 }], hasSuspects: true });
   }));
 

@@ -11,7 +11,10 @@ test("each job goes to one worker, with its offset and headers, also from a comp
   withQueues(async (rig) => {
     await rig.send(["x".repeat(500), { value: "y", headers: { trace: "7" } }, "z"], { codec: "gzip" });
     expect(await rig.acquire({ maxBytes: 1 })).toMatchObject([{ offset: 0, count: 1 }]);
-    expect(await rig.acquire({ memberId: "b" })).toMatchObject([{ offset: 1, value: "y", headers: { trace: "7" } }, { offset: 2 }]);
+    expect(await rig.acquire({ memberId: "b" })).toMatchObject([
+      { offset: 1, value: "y", headers: { trace: "7" } },
+      { offset: 2 },
+    ]);
     expect(await rig.ack(1)).toBe("INVALID_RECORD_STATE");
     expect(await rig.ack(1, "accept", { memberId: "b" })).toBeUndefined();
     expect(await rig.states()).toEqual(["0 locked", "2 locked"]);
@@ -21,7 +24,11 @@ test("each job goes to one worker, with its offset and headers, also from a comp
 test("a delayed job blocks no later one, and wakes a waiting worker when it is due", () =>
   withQueues(async (rig) => {
     const dueMs = rig.clock.wallMs() + 20_000;
-    await rig.send([{ value: "late", headers: { "varve.deliver.at": dueMs } }, "now", { headers: { "varve.queue.group": "other" } }]);
+    await rig.send([
+      { value: "late", headers: { "varve.deliver.at": dueMs } },
+      "now",
+      { headers: { "varve.queue.group": "other" } },
+    ]);
     expect(await rig.values()).toEqual(["now"]);
     expect(await rig.values({ maxWaitMs: 25_000 })).toEqual(["late"]);
     expect(rig.clock.wallMs() - dueMs).toSatisfy((lateMs) => lateMs >= 0 && lateMs < 100);
@@ -33,12 +40,18 @@ test("only committed records are jobs", () =>
     const write = (value, baseSequence) => {
       const builder = new BatchBuilder({ bytesTarget: 1_000, bytesMax: 1_000 }, nodeCompression);
       builder.append(rig.clock.wallMs(), null, value);
-      return rig.appendUnchecked(builder.finish({ producer: { id: producerId, epoch: 0, baseSequence }, isTransactional: true }));
+      return rig.appendUnchecked(
+        builder.finish({ producer: { id: producerId, epoch: 0, baseSequence }, isTransactional: true }),
+      );
     };
     const end = (outcome) => {
       const place = { baseOffset: 0, leaderEpoch: 0, timestampMs: rig.clock.wallMs() };
       return rig.appendUnchecked(
-        buildEndTransactionMarker({ outcome, producerId, producerEpoch: 0, coordinatorEpoch: 0 }, place, nodeCompression),
+        buildEndTransactionMarker(
+          { outcome, producerId, producerEpoch: 0, coordinatorEpoch: 0 },
+          place,
+          nodeCompression,
+        ),
       );
     };
     await write("aborted", 0);
@@ -70,7 +83,8 @@ test("partitions share a request, and take turns in requests for one job", () =>
   withQueues(
     async (rig) => {
       for (const partition of [0, 1]) await rig.send(Array(10).fill("job"), { partition });
-      const partitionsOf = async (maxRecords) => (await rig.acquire({ partitions: [0, 1, 2], maxRecords })).map((job) => job.partition);
+      const partitionsOf = async (maxRecords) =>
+        (await rig.acquire({ partitions: [0, 1, 2], maxRecords })).map((job) => job.partition);
       expect([...(await partitionsOf(1)), ...(await partitionsOf(1))]).toEqual([0, 1]);
       expect(await partitionsOf(6)).toEqual([0, 0, 0, 1, 1, 1]);
     },
@@ -145,7 +159,10 @@ test("a leader whose successor has loaded the state delivers and confirms nothin
   withQueues(async (rig) => {
     await rig.send(["1", "2"]);
     await rig.acquire({ maxRecords: 1 });
-    await rig.broker.queuePeerApi.loadQueueState({ groupId: "g", id: ordersPartition, leaderEpoch: 1, create: true }, signal);
+    await rig.broker.queuePeerApi.loadQueueState(
+      { groupId: "g", id: ordersPartition, leaderEpoch: 1, create: true },
+      signal,
+    );
     expect(await rig.ack(0, "renew")).toBe("COORDINATOR_NOT_AVAILABLE");
     await expect(rig.acquire()).rejects.toMatchObject({ code: "NOT_LEADER_OR_FOLLOWER" });
   }));

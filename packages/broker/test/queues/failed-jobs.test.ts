@@ -13,7 +13,11 @@ const lostTotal = (rig, cause) => rig.metrics.value("varve_queue_lost_jobs_total
 
 test("rejected, exhausted and malformed jobs become dead letters with their causes", () =>
   withQueues(async (rig) => {
-    await rig.configure({ [deadLetterTopic]: "dlq", "share.delivery.count.limit": 1, "share.record.lock.duration.ms": 1_000 });
+    await rig.configure({
+      [deadLetterTopic]: "dlq",
+      "share.delivery.count.limit": 1,
+      "share.record.lock.duration.ms": 1_000,
+    });
     await rig.send([{ value: "malformed", headers: { "varve.deliver.at": "soon" } }, "rejected", "expired"]);
     await rig.acquire();
     await rig.ack(1, "reject", { cause: "no such user" });
@@ -22,12 +26,18 @@ test("rejected, exhausted and malformed jobs become dead letters with their caus
     expect(await rig.values()).toEqual(["expired"]);
     await rig.sleep(2_000);
     const letters = await rig.deadLetters();
-    expect(letters.map(({ value, headers }) => [value, headers["varve.dlq.attempts"], headers["varve.dlq.error"]])).toEqual([
+    expect(
+      letters.map(({ value, headers }) => [value, headers["varve.dlq.attempts"], headers["varve.dlq.error"]]),
+    ).toEqual([
       ["malformed", "0", 'varve.deliver.at is "soon", not a Unix time in ms'],
       ["rejected", "1", "no such user"],
       ["expired", "2", "the job's lock expired"],
     ]);
-    expect(letters[1].headers).toMatchObject({ "varve.dlq.topic": "orders", "varve.dlq.offset": "1", "varve.dlq.group": "g" });
+    expect(letters[1].headers).toMatchObject({
+      "varve.dlq.topic": "orders",
+      "varve.dlq.offset": "1",
+      "varve.dlq.group": "g",
+    });
     expect([await rig.states(), jobsTotal(rig, "dead-lettered"), jobsTotal(rig, "expired")]).toEqual([[], 3, 2]);
   }));
 
@@ -91,7 +101,9 @@ test("a batch whose records do not parse is dead-lettered, with the reason", () 
     expect([await rig.values(), lostTotal(rig, "corrupt")]).toEqual([["before", "after"], 0]);
     await rig.sleep(1_000);
     const errors = (await rig.deadLetters()).map(({ headers }) => headers["varve.dlq.error"]);
-    expect(errors).toEqual(new Array(2).fill(expect.stringMatching(/cannot be read: the batch at offsets 1 to 2: record 1 of 2/)));
+    expect(errors).toEqual(
+      new Array(2).fill(expect.stringMatching(/cannot be read: the batch at offsets 1 to 2: record 1 of 2/)),
+    );
   }));
 
 test("after an unclean election, new records at offsets that were finished are delivered", () =>

@@ -16,11 +16,13 @@ function compressed(codec: Codec, sizes: readonly number[], timestampMs: number)
   return builder.finish({ codec, uncompressedBytesMax: 0 });
 }
 
-test.each(["gzip", "snappy", "lz4", "zstd"] as const)("a queue delivers a batch however well %s compresses it", (codec) =>
-  withQueues(async (rig) => {
-    await rig.sendBatch(compressed(codec, [2_000_000, 1], rig.clock.wallMs()));
-    expect((await rig.values({ maxBytes: 3e6 })).map(({ length }) => length)).toEqual([2_000_000, 1]);
-  }),
+test.each(["gzip", "snappy", "lz4", "zstd"] as const)(
+  "a queue delivers a batch however well %s compresses it",
+  (codec) =>
+    withQueues(async (rig) => {
+      await rig.sendBatch(compressed(codec, [2_000_000, 1], rig.clock.wallMs()));
+      expect((await rig.values({ maxBytes: 3e6 })).map(({ length }) => length)).toEqual([2_000_000, 1]);
+    }),
 );
 
 test("a stored batch above the produce limit is read in bounded parts, and an unreadable record is dead-lettered", () =>
@@ -64,6 +66,7 @@ test("a batch of very many records is decoded in parts, and each is delivered on
     expect(first.nextOffset).toBeLessThan(count);
     expect(first.records.length).toBe(first.nextOffset);
     const offsets: number[] = [];
-    for (let round = 0; round < 6; round += 1) offsets.push(...(await rig.acquire({ maxRecords: 10_000 })).map(({ offset }) => offset));
+    for (let round = 0; round < 6; round += 1)
+      offsets.push(...(await rig.acquire({ maxRecords: 10_000 })).map(({ offset }) => offset));
     expect([offsets.length, offsets.every((offset, at) => offset === at)]).toEqual([count, true]);
   }));

@@ -21,7 +21,8 @@ export function controllerWith(partitions = 1): FakeController {
 
 function recordsOf(bytes) {
   const records = [];
-  for (let at = 0; at < bytes.length; at += batchSize(bytes, at)) records.push(...readRecords(bytes, at, nodeCompression));
+  for (let at = 0; at < bytes.length; at += batchSize(bytes, at))
+    records.push(...readRecords(bytes, at, nodeCompression));
   return records.map(({ offset, value, headers }) => ({
     offset,
     value: String(Buffer.from(value)),
@@ -77,8 +78,13 @@ class QueueRig {
     const outcomes = await this.api.acquire({ ...defaults, ...request, partitions: ids }, callSignal);
     return outcomes.flatMap(({ failure, value }, at) => {
       if (failure !== undefined) throw failure;
-      const countOf = (offset) => value.ranges.find((range) => range.firstOffset <= offset && offset <= range.lastOffset).deliveryCount;
-      return recordsOf(value.batches).map((record) => ({ ...record, partition: partitions[at], count: countOf(record.offset) }));
+      const countOf = (offset) =>
+        value.ranges.find((range) => range.firstOffset <= offset && offset <= range.lastOffset).deliveryCount;
+      return recordsOf(value.batches).map((record) => ({
+        ...record,
+        partition: partitions[at],
+        count: countOf(record.offset),
+      }));
     });
   }
 
@@ -94,7 +100,10 @@ class QueueRig {
       lastOffset,
       action: { kind, cause: "", ...action },
     };
-    const [outcome] = await this.api.acknowledge({ groupId: "g", memberId, acknowledgements: [acknowledgement] }, signal);
+    const [outcome] = await this.api.acknowledge(
+      { groupId: "g", memberId, acknowledgements: [acknowledgement] },
+      signal,
+    );
     return outcome.failure?.code;
   }
 

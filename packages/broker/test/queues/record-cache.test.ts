@@ -14,5 +14,10 @@ test("the oldest read of any partition is evicted first, and finished reads cost
   other.add([{ offset: 1 }], half);
   expect(one.get(1)).toEqual({ offset: 1 });
   other.add([{ offset: 2 }], half);
-  expect([one.get(0), one.get(1), other.get(1), other.get(2)]).toEqual([undefined, undefined, { offset: 1 }, { offset: 2 }]);
+  expect([one.get(0), one.get(1), other.get(1), other.get(2)]).toEqual([
+    undefined,
+    undefined,
+    { offset: 1 },
+    { offset: 2 },
+  ]);
 });

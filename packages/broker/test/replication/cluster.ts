@@ -19,7 +19,15 @@ import { Partition } from "@varve/partition";
 import { BatchBuilder } from "@varve/record";
 import { sleep } from "@varve/runtime";
 import { nodeCompression } from "@varve/runtime/node";
-import { createWorld, noFaults, type Random, type SimNode, type SimPorts, type World, type WorldFaults } from "@varve/sim";
+import {
+  createWorld,
+  noFaults,
+  type Random,
+  type SimNode,
+  type SimPorts,
+  type World,
+  type WorldFaults,
+} from "@varve/sim";
 import { outcomeAfterRetry } from "../../src/controller-link/controller-link.ts";
 import { Partitions } from "../../src/partitions.ts";
 import { Replication } from "../../src/replication/replication.ts";
@@ -171,8 +179,8 @@ export class ReplicaCluster {
   }
 
   /**
-   * Whether a broker's power may go: with `durability=replicated`, as many replicas as `min.insync.replicas` less one may lose what was
-   * acknowledged.
+   * Whether a broker's power may go: with `durability=replicated`, as many replicas as
+   * `min.insync.replicas` less one may lose what was acknowledged.
    */
   get maySparePower(): boolean {
     if (this.config.durability === "fsync") return true;
@@ -217,7 +225,10 @@ export class ReplicaCluster {
     return turn.kind !== "refused";
   }
 
-  /** Deletes committed records from the start on, as a client may, also from the middle of a batch. @returns whether there were any. */
+  /**
+   * Deletes committed records from the start on, as a client may, also from the middle of a batch.
+   * @returns whether there were any.
+   */
   trim(id: NodeId, number: number): boolean {
     const partition = this.partition(id, number);
     const led = partition?.led(undefined);
@@ -258,7 +269,8 @@ export class ReplicaCluster {
   #batch(valueBytes: number): Uint8Array {
     const builder = new BatchBuilder({ bytesTarget: 10_000, bytesMax: 10_000 }, nodeCompression);
     this.#marks += 1;
-    for (let record = this.#marks % 3; record >= 0; record -= 1) builder.append(1_000, String(this.#marks), new Uint8Array(valueBytes));
+    for (let record = this.#marks % 3; record >= 0; record -= 1)
+      builder.append(1_000, String(this.#marks), new Uint8Array(valueBytes));
     return builder.finish();
   }
 
@@ -338,7 +350,8 @@ export class ReplicaCluster {
     const hear = () => {
       const news = isAtOnce ? instance.latest! : image;
       // The broker may have received this image together with later ones.
-      if (instance.image === undefined || this.#versions.get(news)! > this.#versions.get(instance.image)!) this.#apply(instance, news);
+      if (instance.image === undefined || this.#versions.get(news)! > this.#versions.get(instance.image)!)
+        this.#apply(instance, news);
     };
     instance.news.put(hear, Math.max(deafMs, this.delayMs()));
   }
@@ -353,8 +366,10 @@ export class ReplicaCluster {
     for (const [number, state] of topic.partitions) {
       const isNews = before?.topics.get(topicId)?.partitions.get(number) !== state;
       const { leader } = state;
-      const isElsewhere = leader !== undefined && before?.brokers.get(leader)?.incarnation !== image.brokers.get(leader)?.incarnation;
-      if (isNews || isElsewhere) instance.replication.assign(instance.partitions.get(partitionId(topicId, number))!, state, image);
+      const isElsewhere =
+        leader !== undefined && before?.brokers.get(leader)?.incarnation !== image.brokers.get(leader)?.incarnation;
+      if (isNews || isElsewhere)
+        instance.replication.assign(instance.partitions.get(partitionId(topicId, number))!, state, image);
     }
   }
 
@@ -382,7 +397,11 @@ export class ReplicaCluster {
   }
 
   /** The request may be delayed, and its response lost. */
-  #askOnce(id: NodeId, ports: SimPorts, changes: readonly InSyncChange[]): Promise<ReturnType<ScriptedController["alterInSync"]>> {
+  #askOnce(
+    id: NodeId,
+    ports: SimPorts,
+    changes: readonly InSyncChange[],
+  ): Promise<ReturnType<ScriptedController["alterInSync"]>> {
     return new Promise((resolve, reject) => {
       const isLost = this.random.chance(this.lossOfRequests);
       const fate = isLost ? this.random.pick(["never comes", "comes late", "is not answered"] as const) : "is answered";

@@ -32,12 +32,22 @@ export class ScriptedController {
   /** The initial image: no broker is registered, and all replicas are empty and in the ISR. */
   begin(brokers: readonly NodeId[], partitions: number): void {
     const records: MetadataRecord[] = [{ kind: "topic", topicId: this.#topicId, name: "orders" }];
-    for (const key of ["durability", "segment.bytes", "min.insync.replicas"] as const) records.push(this.#setting(key, this.#config[key]));
-    for (const id of brokers) records.push(brokerRecord({ brokerId: id, incarnation: "", startedClean: true }, id, true));
+    for (const key of ["durability", "segment.bytes", "min.insync.replicas"] as const)
+      records.push(this.#setting(key, this.#config[key]));
+    for (const id of brokers)
+      records.push(brokerRecord({ brokerId: id, incarnation: "", startedClean: true }, id, true));
     for (let partition = 0; partition < partitions; partition += 1) {
       const replicas = brokers.map((_, at) => brokers[(at + partition) % brokers.length]!);
       const sets = { replicas, inSyncReplicas: [], eligibleReplicas: replicas, targetReplicas: [] };
-      records.push({ kind: "partition", topicId: this.#topicId, partition, ...sets, leader: undefined, leaderEpoch: 0, partitionEpoch: 0 });
+      records.push({
+        kind: "partition",
+        topicId: this.#topicId,
+        partition,
+        ...sets,
+        leader: undefined,
+        leaderEpoch: 0,
+        partitionEpoch: 0,
+      });
     }
     this.image = replayAll(emptyImage, records);
   }
@@ -55,10 +65,13 @@ export class ScriptedController {
     const isLossy = !startedClean && this.#config.durability === "replicated";
     this.#replay([brokerRecord(registration, this.image.lastBrokerEpoch + 1, false)]);
     this.#changeAll((state) => {
-      const eligibleReplicas = isLossy ? state.eligibleReplicas.filter((node) => node !== brokerId) : state.eligibleReplicas;
+      const eligibleReplicas = isLossy
+        ? state.eligibleReplicas.filter((node) => node !== brokerId)
+        : state.eligibleReplicas;
       const others = state.inSyncReplicas.filter((node) => node !== brokerId);
       // A replica that may have lost data yields to one that has not.
-      const isLast = others.length === 0 && state.inSyncReplicas.length > 0 && !(isLossy && eligibleReplicas.length > 0);
+      const isLast =
+        others.length === 0 && state.inSyncReplicas.length > 0 && !(isLossy && eligibleReplicas.length > 0);
       const left = isLast ? state : this.#withInSync({ ...state, eligibleReplicas }, others, isLossy ? [brokerId] : []);
       // A former leader can lead again only in a new epoch.
       return this.#elect({ ...left, leader: left.leader === brokerId ? undefined : left.leader });
@@ -102,7 +115,10 @@ export class ScriptedController {
     });
   }
 
-  alterInSync(broker: NodeId, changes: readonly InSyncChange[]): readonly Outcome<{ readonly partitionEpoch: number }>[] {
+  alterInSync(
+    broker: NodeId,
+    changes: readonly InSyncChange[],
+  ): readonly Outcome<{ readonly partitionEpoch: number }>[] {
     const outcomes = changes.map((change): Outcome<{ readonly partitionEpoch: number }> => {
       const failure = this.#rejectionOf(broker, change);
       if (failure !== undefined) return { kind: "failed", failure };
@@ -131,7 +147,9 @@ export class ScriptedController {
     const needed = Math.min(this.#inSyncMin, state.replicas.length);
     const holders = [...new Set([...state.eligibleReplicas, ...state.inSyncReplicas])];
     const eligibleReplicas =
-      inSyncReplicas.length >= needed ? [] : holders.filter((node) => !inSyncReplicas.includes(node) && !lossy.includes(node));
+      inSyncReplicas.length >= needed
+        ? []
+        : holders.filter((node) => !inSyncReplicas.includes(node) && !lossy.includes(node));
     return { ...state, inSyncReplicas, eligibleReplicas };
   }
 
@@ -141,8 +159,11 @@ export class ScriptedController {
     const inSync = replicas.find((node) => inSyncReplicas.includes(node) && !this.isFenced(node));
     if (inSync !== undefined) return { ...state, leader: inSync, leaderEpoch: leaderEpoch + 1 };
     const eligible =
-      inSyncReplicas.length > 0 ? undefined : replicas.find((node) => eligibleReplicas.includes(node) && !this.isFenced(node));
-    if (eligible === undefined) return leader === undefined ? state : { ...state, leader: undefined, leaderEpoch: leaderEpoch + 1 };
+      inSyncReplicas.length > 0
+        ? undefined
+        : replicas.find((node) => eligibleReplicas.includes(node) && !this.isFenced(node));
+    if (eligible === undefined)
+      return leader === undefined ? state : { ...state, leader: undefined, leaderEpoch: leaderEpoch + 1 };
     return { ...this.#withInSync(state, [eligible]), leader: eligible, leaderEpoch: leaderEpoch + 1 };
   }
 
@@ -175,8 +196,22 @@ export class ScriptedController {
 }
 
 function brokerRecord({ brokerId, incarnation }: Registration, epoch: number, isFenced: boolean): MetadataRecord {
-  const place = { addresses: [`broker-${brokerId}:7070`], clusterAddress: `broker-${brokerId}:7071`, rack: "", host: "" };
-  return { kind: "broker", brokerId, incarnation, epoch, ...place, directoryId: `directory-${brokerId}`, isFenced, isDraining: false };
+  const place = {
+    addresses: [`broker-${brokerId}:7070`],
+    clusterAddress: `broker-${brokerId}:7071`,
+    rack: "",
+    host: "",
+  };
+  return {
+    kind: "broker",
+    brokerId,
+    incarnation,
+    epoch,
+    ...place,
+    directoryId: `directory-${brokerId}`,
+    isFenced,
+    isDraining: false,
+  };
 }
 
 export function partitionId(topicId: TopicId, partition: number): PartitionId {

@@ -130,7 +130,8 @@ function act(cluster: ReplicaCluster, random: Random, fault: Fault): boolean {
     case "return": {
       const { leader } = controller.state(number);
       if (leader === undefined || leader === id) return false;
-      // Another broker leads briefly. The others learn of it only afterwards, and it is the last to learn that it was deposed.
+      // Another broker leads briefly. The others learn of it only afterwards, and it is the last to
+      // learn that it was deposed.
       const rest = ids.filter((node) => node !== leader && node !== id);
       for (const node of rest) cluster.deafen(node, random.integer(1, 500));
       controller.move(number, id);
@@ -201,7 +202,10 @@ function act(cluster: ReplicaCluster, random: Random, fault: Fault): boolean {
   }
 }
 
-/** Once all brokers run, are connected and have healthy disks, each holds every acknowledged record and writes succeed. */
+/**
+ * Once all brokers run, are connected and have healthy disks, each holds every acknowledged record
+ * and writes succeed.
+ */
 async function heal(cluster: ReplicaCluster): Promise<void> {
   const { controller, ids, wires, witnesses, world } = cluster;
   world.setFaults(noFaults);
@@ -215,7 +219,8 @@ async function heal(cluster: ReplicaCluster): Promise<void> {
   await world.runUntil(() => cluster.isWhole, healedWithinMs);
   for (const number of witnesses.keys()) {
     const before = cluster.acknowledged;
-    if (!cluster.write(controller.state(number).leader!, number)) throw new Error(`partition ${number} takes no writes when all is healed`);
+    if (!cluster.write(controller.state(number).leader!, number))
+      throw new Error(`partition ${number} takes no writes when all is healed`);
     await world.runUntil(() => cluster.acknowledged > before, healedWithinMs);
   }
   await world.runUntil(() => cluster.isWhole, healedWithinMs);

@@ -12,7 +12,14 @@ type Response = readonly Outcome<{ readonly partitionEpoch: number }>[];
 /** A stub for a log without writes. */
 function idleLog(partition: number) {
   const end = toOffset(0);
-  const ends = { logStart: end, logEnd: end, durableEnd: end, byteLength: 0, latestEpoch: undefined, offline: undefined };
+  const ends = {
+    logStart: end,
+    logEnd: end,
+    durableEnd: end,
+    byteLength: 0,
+    latestEpoch: undefined,
+    offline: undefined,
+  };
   return {
     id: { topicId: toTopicId("AAAAAAAAAAAAAAAAAAAAAQ"), partition },
     ...ends,
@@ -44,7 +51,8 @@ function asking(count: number, response: (changes: readonly InSyncChange[], sign
     const partition = new Partition("orders", idleLog(number), defaults(topicConfigTable));
     partition.lead({ leader: 1, leaderEpoch: 3, partitionEpoch: 7, replicas: [1, 2], inSyncReplicas: [1] });
     const led = partition.led(undefined);
-    if (led.kind === "leader") led.leadership.updateFollowerState(2, "heard", { logEnd: toOffset(0), durableEnd: toOffset(0) });
+    if (led.kind === "leader")
+      led.leadership.updateFollowerState(2, "heard", { logEnd: toOffset(0), durableEnd: toOffset(0) });
     return partition;
   });
   return { world, changes, partitions, requests };

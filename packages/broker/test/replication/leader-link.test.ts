@@ -11,7 +11,8 @@ function linking() {
   const turn = () => new Promise<void>((done) => setImmediate(done));
   const world = createWorld({ seed: 1, turn, compression: {} as never });
   const { clock, logger } = world.node("broker").ports;
-  const opened: { readonly address: string; readonly events: PeerStreamEvents<LeaderMessage>; isClosed: boolean }[] = [];
+  const opened: { readonly address: string; readonly events: PeerStreamEvents<LeaderMessage>; isClosed: boolean }[] =
+    [];
   const connect = ((address: string) => ({
     openReplication: (events: PeerStreamEvents<LeaderMessage>) => {
       const stream = { address, events, isClosed: false };

@@ -1,5 +1,6 @@
-// Random histories of replicas from the command line: `node packages/broker/test/replication/main.ts HISTORIES [FIRST]`. It ends with 1 at the
-// first that breaks an invariant, and names its seed.
+// Random histories of replicas from the command line: `node
+// packages/broker/test/replication/main.ts HISTORIES [FIRST]`. It ends with 1 at the first that
+// breaks an invariant, and names its seed.
 
 import { runHistory } from "./history.ts";
 

@@ -11,7 +11,10 @@ import { runScenario, scenarios } from "./scenarios.ts";
 
 const seeds = 40;
 
-async function withCluster(options: Partial<ClusterOptions>, script: (cluster: ReplicaCluster) => Promise<void>): Promise<void> {
+async function withCluster(
+  options: Partial<ClusterOptions>,
+  script: (cluster: ReplicaCluster) => Promise<void>,
+): Promise<void> {
   const cluster = new ReplicaCluster({ seed: 1, brokers: 3, partitions: 1, ...options });
   using _ = cluster.world;
   await cluster.startAll();
@@ -40,7 +43,8 @@ async function acknowledge(cluster: ReplicaCluster, count: number): Promise<void
 test("acked records are on every disk, and followers learn the high watermark", () =>
   withCluster({}, async (cluster) => {
     await acknowledge(cluster, 20);
-    for (const { partition } of cluster.witnesses[0]!.copies.values()) expect(partition.log.durableEnd).toBe(partition.log.logEnd);
+    for (const { partition } of cluster.witnesses[0]!.copies.values())
+      expect(partition.log.durableEnd).toBe(partition.log.logEnd);
     await cluster.world.runUntil(() => cluster.isWhole, 1_000);
   }));
 

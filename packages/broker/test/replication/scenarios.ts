@@ -8,7 +8,11 @@ import { ReplicaCluster } from "./cluster.ts";
 type Scenario = (cluster: ReplicaCluster, leader: number, follower: number) => Promise<void>;
 
 export const scenarios = {
-  async "a restarted leader does not reuse its epoch on metadata from before its registration"(cluster, leader, follower) {
+  async "a restarted leader does not reuse its epoch on metadata from before its registration"(
+    cluster,
+    leader,
+    follower,
+  ) {
     const { world } = cluster;
     // Any three consecutive batches hold six records, so the writes of both incarnations line up.
     const writeSixRecords = () => {
@@ -30,7 +34,11 @@ export const scenarios = {
     writeSixRecords();
   },
 
-  async "commits wait for a follower whose ISR expansion was applied, although the retry failed"(cluster, leader, follower) {
+  async "commits wait for a follower whose ISR expansion was applied, although the retry failed"(
+    cluster,
+    leader,
+    follower,
+  ) {
     const { controller, wires, world } = cluster;
     const isInSync = () => controller.state(0).inSyncReplicas.includes(follower);
     wires.cut(leader, follower);

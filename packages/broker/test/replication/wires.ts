@@ -1,6 +1,13 @@
 // Simulated replication streams: ordered, delayed and flow-controlled, with one-sided failures.
 
-import type { ConnectPeer, FollowerMessage, LeaderMessage, PeerIdentity, PeerStream, PeerStreamEvents } from "@varve/api";
+import type {
+  ConnectPeer,
+  FollowerMessage,
+  LeaderMessage,
+  PeerIdentity,
+  PeerStream,
+  PeerStreamEvents,
+} from "@varve/api";
 import { ClusterError, type NodeId } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 
@@ -167,7 +174,11 @@ export class Wires {
   }
 }
 
-function sender<Sent, Received>(receiver: Side<Sent>, own: Side<Received>, pack: (message: Sent) => Sent): PeerStream<Sent> {
+function sender<Sent, Received>(
+  receiver: Side<Sent>,
+  own: Side<Received>,
+  pack: (message: Sent) => Sent,
+): PeerStream<Sent> {
   let isFull = false;
   return {
     send(message) {

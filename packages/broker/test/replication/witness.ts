@@ -113,7 +113,8 @@ export class Witness {
     // The ack is sent in the same call that advances the high watermark.
     this.check(undefined);
     const found = this.#committed.find(({ base }) => base === batch.base);
-    if (found === undefined || !isSame(found, batch)) throw this.#violation(`${show(batch)} was acknowledged, ${show(found)} is committed`);
+    if (found === undefined || !isSame(found, batch))
+      throw this.#violation(`${show(batch)} was acknowledged, ${show(found)} is committed`);
   }
 
   /** Records an acknowledged deletion. */
@@ -126,7 +127,8 @@ export class Witness {
     for (const copy of this.copies.values()) copy.settle();
     for (const copy of this.copies.values()) if (copy.partition.role === "leader") this.#commit(copy);
     // Committed records are identical on all replicas and never change.
-    for (const copy of this.copies.values()) this.#compare(copy, copy.partition.highWatermark, "knows it to be committed");
+    for (const copy of this.copies.values())
+      this.#compare(copy, copy.partition.highWatermark, "knows it to be committed");
     // Every electable replica has all committed records.
     for (const broker of state === undefined ? [] : [...state.inSyncReplicas, ...state.eligibleReplicas]) {
       const copy = this.copies.get(broker);
@@ -142,7 +144,9 @@ export class Witness {
     const { highWatermark } = leader.partition;
     if (highWatermark <= this.committedEnd) return;
     if (leader.end < highWatermark)
-      throw this.#violation(`${leader.broker} leads with a high watermark of ${highWatermark} and a log that ends at ${leader.end}`);
+      throw this.#violation(
+        `${leader.broker} leads with a high watermark of ${highWatermark} and a log that ends at ${leader.end}`,
+      );
     const first = leader.batches.findIndex(({ base }) => base >= this.committedEnd);
     for (const batch of leader.batches.slice(first)) if (batch.end <= highWatermark) this.#committed.push(batch);
   }
@@ -181,5 +185,7 @@ function isSame(one: Batch, other: Batch): boolean {
 }
 
 function show(batch: Batch | undefined): string {
-  return batch === undefined ? "nothing" : `[${batch.base}, ${batch.end}) of epoch ${batch.epoch} (${batch.crc.toString(16)})`;
+  return batch === undefined
+    ? "nothing"
+    : `[${batch.base}, ${batch.end}) of epoch ${batch.epoch} (${batch.crc.toString(16)})`;
 }

@@ -39,7 +39,9 @@ export function parseOperations(text: string): readonly AclOperation[] {
   const operations = text.split(",").map((word) => {
     const operation = aclOperations.find((known) => plain(known) === plain(word));
     if (operation !== undefined) return operation;
-    throw new UsageError([`${JSON.stringify(word)} is not an operation; after the user, give some of ${aclOperations.join(", ")}`]);
+    throw new UsageError([
+      `${JSON.stringify(word)} is not an operation; after the user, give some of ${aclOperations.join(", ")}`,
+    ]);
   });
   return [...new Set(operations)];
 }
@@ -47,10 +49,14 @@ export function parseOperations(text: string): readonly AclOperation[] {
 /** @throws {UsageError} */
 export function parseHost(text: string): string {
   if (text === "*" || canonicalIp(text) !== undefined) return text;
-  throw new UsageError([`--host must be one IP address, not ${JSON.stringify(text)}; names and ranges are not supported`]);
+  throw new UsageError([
+    `--host must be one IP address, not ${JSON.stringify(text)}; names and ranges are not supported`,
+  ]);
 }
 
-export function patternsOf(flags: FlagValues<typeof resourceFlags> & Partial<FlagValues<typeof prefixFlags>>): readonly Pattern[] {
+export function patternsOf(
+  flags: FlagValues<typeof resourceFlags> & Partial<FlagValues<typeof prefixFlags>>,
+): readonly Pattern[] {
   const named = (resourceType: AclResourceType, patternType: Acl["patternType"], names: readonly string[] = []) =>
     names.map((resourceName) => ({ resourceType, resourceName, patternType }));
   // Unlike a group id, a topic name cannot contain a comma.

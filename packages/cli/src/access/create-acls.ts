@@ -15,8 +15,12 @@ export async function runCreateAcls(permission: Acl["permission"], invocation: I
   const user = userOf(acls[0]!.principal)!;
   const created = !flags["dry-run"];
   await withCluster(invocation, async ({ admin: { security } }) => {
-    const isKnown = user === "*" || user === anonymousUser || (await security.listUsers({ signal })).some(({ name }) => name === user);
-    if (!isKnown) warnings.add(`there is no user ${user} with a password; that is expected only for a certificate or a token`);
+    const isKnown =
+      user === "*" ||
+      user === anonymousUser ||
+      (await security.listUsers({ signal })).some(({ name }) => name === user);
+    if (!isKnown)
+      warnings.add(`there is no user ${user} with a password; that is expected only for a certificate or a token`);
     if (created) await security.createAcls(acls, { signal });
   });
   if (flags.format === "json") output.json({ acls, created, warnings: [...warnings] });
@@ -31,7 +35,11 @@ export async function runCreateAcls(permission: Acl["permission"], invocation: I
  * At least one ACL.
  * @throws {UsageError}
  */
-function aclsOf(permission: Acl["permission"], { args, flags }: Invocation<RuleFlags>, warnings: Set<string>): readonly Acl[] {
+function aclsOf(
+  permission: Acl["permission"],
+  { args, flags }: Invocation<RuleFlags>,
+  warnings: Set<string>,
+): readonly Acl[] {
   const principal = parsePrincipal(args[0]!);
   const listed = args[1] === undefined ? [] : parseOperations(args[1]);
   if (listed.length === 0 && !flags.producer && !flags.consumer)
@@ -57,13 +65,16 @@ function aclsOf(permission: Acl["permission"], { args, flags }: Invocation<RuleF
     if (flags.producer && (type === "topic" || type === "transactional-id")) operations.push("write");
     if (flags.consumer && (type === "topic" || type === "group")) operations.push("read");
     if (listed.length === 0 && operations.length === 0) warnings.add(`no operation is given for the ${type}; skipped`);
-    return operations.flatMap((operation) => hosts.map((host) => ({ principal, host, permission, operation, ...pattern })));
+    return operations.flatMap((operation) =>
+      hosts.map((host) => ({ principal, host, permission, operation, ...pattern })),
+    );
   });
   if (acls.length === 0) throw new UsageError([...warnings].map((warning) => warning.replace(/; skipped$/, "")));
   const problems = new Set(acls.flatMap((acl) => aclProblem(acl) ?? []));
   if (problems.size > 0) throw new UsageError([...problems]);
   for (const warning of patterns.flatMap((pattern) => nameWarningOf(pattern) ?? [])) warnings.add(warning);
-  if (flags.consumer && permission === "allow" && !has("group")) warnings.add("a consumer in a group also needs --group or --group-prefix");
+  if (flags.consumer && permission === "allow" && !has("group"))
+    warnings.add("a consumer in a group also needs --group or --group-prefix");
   return distinctAcls(acls);
 }
 

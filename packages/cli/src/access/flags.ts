@@ -5,7 +5,12 @@ import type { connectionFlags, formatFlags, timeoutFlags } from "../definition/f
 export type AdminFlags = typeof formatFlags & typeof connectionFlags & typeof timeoutFlags;
 
 export const newPasswordFlags = {
-  "new-password-file": { kind: "text", value: "file", isPath: true, about: "The new password; - is standard input. Without it, a prompt" },
+  "new-password-file": {
+    kind: "text",
+    value: "file",
+    isPath: true,
+    about: "The new password; - is standard input. Without it, a prompt",
+  },
   generate: { kind: "switch", about: "Generate the new password and print it to standard output" },
 } as const;
 
@@ -22,8 +27,18 @@ export const resourceFlags = {
 } as const;
 
 export const prefixFlags = {
-  "topic-prefix": { kind: "text", value: "text", many: true, about: "The topics whose names start with this; may be repeated" },
-  "group-prefix": { kind: "text", value: "text", many: true, about: "The groups whose ids start with this; may be repeated" },
+  "topic-prefix": {
+    kind: "text",
+    value: "text",
+    many: true,
+    about: "The topics whose names start with this; may be repeated",
+  },
+  "group-prefix": {
+    kind: "text",
+    value: "text",
+    many: true,
+    about: "The groups whose ids start with this; may be repeated",
+  },
   "transactional-id-prefix": {
     kind: "text",
     value: "text",

@@ -27,7 +27,8 @@ export async function runSetPassword(action: "created" | "changed", invocation: 
       const cause = new ClusterError("DUPLICATE_RESOURCE", `user ${printable(name)} already exists`);
       throw new CommandError("failed", cause.message, { cause, help: "`varve user passwd` changes the password." });
     }
-    if (!exists && action === "changed") throw new ClusterError("RESOURCE_NOT_FOUND", `user ${printable(name)} does not exist`);
+    if (!exists && action === "changed")
+      throw new ClusterError("RESOURCE_NOT_FOUND", `user ${printable(name)} does not exist`);
     const password = given ?? (await askNewPassword(name, signal));
     await (exists ? security.setPassword(name, password, { signal }) : security.createUser(name, password, { signal }));
     return { password, isOwn: caller.user === name };
@@ -43,7 +44,8 @@ export async function runSetPassword(action: "created" | "changed", invocation: 
   await output.flush();
   if (flags.generate) say(`${done}; the password cannot be shown again`);
   if (isOwn) say("varve: this is your own user; update the password files and profiles that hold the old password");
-  else if (action === "created") say(`Grant access next, as in: varve acl allow ${printable(shellWord(name))} read,write --topic orders`);
+  else if (action === "created")
+    say(`Grant access next, as in: varve acl allow ${printable(shellWord(name))} read,write --topic orders`);
   return 0;
 }
 
@@ -55,9 +57,11 @@ async function givenPassword({ flags, say, signal }: PasswordInvocation): Promis
   if (file === undefined && process.stderr.isTTY !== true) throw noTerminal();
   // Typing into standard input would echo the password.
   if (file === undefined || (file === "-" && process.stdin.isTTY)) return undefined;
-  const password = file === "-" ? await readSecret("standard input", process.stdin, signal) : await readSecretFile(file, signal);
+  const password =
+    file === "-" ? await readSecret("standard input", process.stdin, signal) : await readSecretFile(file, signal);
   if (/[\r\n]/.test(password)) throw new UsageError(["the new password has more than one line"]);
-  if (password.trim() !== password) say("varve: warning: the new password starts or ends with a space, which is part of it");
+  if (password.trim() !== password)
+    say("varve: warning: the new password starts or ends with a space, which is part of it");
   return password;
 }
 

@@ -24,7 +24,10 @@ export function figuresOf({ valueBytes }: Workload, { seconds, records, latencyM
   };
   if (latencyMicros === undefined) return totals;
   const { p50, p90, p99, p999, max } = latencyMicros;
-  return { ...totals, latencyMs: { p50: p50 / 1_000, p90: p90 / 1_000, p99: p99 / 1_000, p999: p999 / 1_000, max: max / 1_000 } };
+  return {
+    ...totals,
+    latencyMs: { p50: p50 / 1_000, p90: p90 / 1_000, p99: p99 / 1_000, p999: p999 / 1_000, max: max / 1_000 },
+  };
 }
 
 export function progressLine(phase: string, figures: Figures): string {
@@ -38,10 +41,14 @@ export function resultText({ mode, rate, acks }: Workload, figures: Figures): st
   const lines = [`Throughput: ${throughput(figures)} (${counted(records, "record")} in ${seconds.toFixed(1)} s)`];
   if (latencyMs !== undefined) {
     const label = mode === "e2e" ? "End-to-end" : acks === "none" ? "Send" : "Ack";
-    const percentiles = Object.entries(latencyMs).map(([name, ms]) => `${name === "p999" ? "p99.9" : name} ${duration(ms)}`);
+    const percentiles = Object.entries(latencyMs).map(
+      ([name, ms]) => `${name === "p999" ? "p99.9" : name} ${duration(ms)}`,
+    );
     lines.push(`${label} latency: ${percentiles.join(", ")}`);
-    if (rate === undefined) lines.push("At full speed, latency is mostly queueing. Use --rate to measure it at a fixed load.");
-    else if (records + 1 < sustainedShare * rate * seconds) lines.push(`--rate ${rate} was not sustained; latency includes the backlog.`);
+    if (rate === undefined)
+      lines.push("At full speed, latency is mostly queueing. Use --rate to measure it at a fixed load.");
+    else if (records + 1 < sustainedShare * rate * seconds)
+      lines.push(`--rate ${rate} was not sustained; latency includes the backlog.`);
   }
   return lines.join("\n");
 }

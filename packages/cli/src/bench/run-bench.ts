@@ -17,7 +17,10 @@ const managedSettings = ["segment.bytes", "cleanup.policy", "retention.bytes", "
 export async function runBench(mode: Workload["mode"], invocation: Invocation<WriteFlags>): Promise<number> {
   // A static import would put the load generator in the chunk that every command loads.
   const { Benchmark, diskBytesMin, withTemporaryTopic } = await import("../load/index.ts");
-  const [{ memoryFlags }, { setFlagsFromString }] = await Promise.all([import("@varve/runtime/node"), import("node:v8")]);
+  const [{ memoryFlags }, { setFlagsFromString }] = await Promise.all([
+    import("@varve/runtime/node"),
+    import("node:v8"),
+  ]);
   // Otherwise this process's garbage collection would limit the load.
   for (const flag of memoryFlags) setFlagsFromString(flag);
   const { flags, output, say, signal } = invocation;
@@ -32,7 +35,8 @@ export async function runBench(mode: Workload["mode"], invocation: Invocation<Wr
     const { phase } = progress;
     const figures = figuresOf(workload, progress);
     if (redraws) redraw(progressLine(phase, figures));
-    else if (!flags.quiet) say(isText ? progressLine(phase, figures) : JSON.stringify({ progress: { phase, ...figures } }));
+    else if (!flags.quiet)
+      say(isText ? progressLine(phase, figures) : JSON.stringify({ progress: { phase, ...figures } }));
   }
 
   function onLeftBehind(topic: string, { message }: Error): void {
@@ -44,8 +48,11 @@ export async function runBench(mode: Workload["mode"], invocation: Invocation<Wr
   await withCluster(invocation, ({ admin }) =>
     withTemporaryTopic(admin, workload, onLeftBehind, async ({ name: topic, replicationFactor }) => {
       const layout = `${counted(flags.partitions, "partition")}, replication factor ${replicationFactor}`;
-      if (isText && !flags.quiet) say(`${topic}: ${layout}, ${counted(flags.clients, "client")}, values of ${sized(flags.size)}`);
-      const running = withClients(invocation, (clients) => new Benchmark({ clients, topic, workload, signal, onProgress }).run());
+      if (isText && !flags.quiet)
+        say(`${topic}: ${layout}, ${counted(flags.clients, "client")}, values of ${sized(flags.size)}`);
+      const running = withClients(invocation, (clients) =>
+        new Benchmark({ clients, topic, workload, signal, onProgress }).run(),
+      );
       const figures = figuresOf(workload, await running.finally(() => redraw("")));
       if (isText) output.print(resultText(workload, figures));
       else output.json({ workload: { ...workload, replicationFactor, clients: flags.clients }, ...figures });
@@ -87,7 +94,9 @@ function validate({ topicConfig, diskBytes }: Workload, diskBytesMin: number): v
     .filter((key) => key in topicConfig)
     .map((key) => `--config cannot set ${key}; --disk limits the topic's size`);
   if (diskBytes < diskBytesMin) {
-    problems.push(`--disk must be at least ${Math.ceil(diskBytesMin / 2 ** 20)}MiB with these --partitions, --size and --batch-bytes`);
+    problems.push(
+      `--disk must be at least ${Math.ceil(diskBytesMin / 2 ** 20)}MiB with these --partitions, --size and --batch-bytes`,
+    );
   }
   if (problems.length > 0) throw new UsageError(problems);
 }

@@ -36,7 +36,9 @@ export function nodeFiles(directory: string, nodeId: number): PairFiles {
 
 /** Percent-encodes the name, so that it cannot leave the directory or collide with another. */
 export function clientFiles(directory: string, user: string): PairFiles {
-  const name = user.replaceAll(/[^\w.@-]/gu, (character) => Buffer.from(character).toString("hex").replaceAll(/../g, "%$&"));
+  const name = user.replaceAll(/[^\w.@-]/gu, (character) =>
+    Buffer.from(character).toString("hex").replaceAll(/../g, "%$&"),
+  );
   if (name.length <= fileNameCharactersMax) return pairFiles(directory, `client-${name}`);
   const hash = createHash("sha256").update(user).digest("hex").slice(0, 16);
   return pairFiles(directory, `client-${name.slice(0, fileNameCharactersMax)}-${hash}`);
@@ -78,9 +80,14 @@ export async function writeCertificate(
       help: `\`${init}\` creates one; --dir names another directory.`,
     });
   }
-  const authority = { cert: await readPemFile(certFile, "certificate", signal), key: await readPemFile(keyFile, "private key", signal) };
+  const authority = {
+    cert: await readPemFile(certFile, "certificate", signal),
+    key: await readPemFile(keyFile, "private key", signal),
+  };
   const unusable = (reason: string) =>
-    new CommandError("failed", `cannot sign with ${certFile}: ${reason}`, { help: `\`${init} --force\` replaces the CA.` });
+    new CommandError("failed", `cannot sign with ${certFile}: ${reason}`, {
+      help: `\`${init} --force\` replaces the CA.`,
+    });
   const { issueCertificate } = await import("@varve/security/node");
   let pair: CertificatePair;
   const wanted = validityOf(days);

@@ -3,7 +3,13 @@
 import type { formatFlags } from "../definition/flag-tables.ts";
 
 export const directoryFlags = {
-  dir: { kind: "text", value: "directory", isPath: true, default: "certs", about: "The directory of the CA and its certificates" },
+  dir: {
+    kind: "text",
+    value: "directory",
+    isPath: true,
+    default: "certs",
+    about: "The directory of the CA and its certificates",
+  },
 } as const;
 
 export const initFlags = {

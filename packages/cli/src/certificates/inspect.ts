@@ -23,7 +23,9 @@ export interface CertificateDescription {
 export async function readCertificates(path: string, signal: AbortSignal): Promise<readonly X509Certificate[]> {
   const text = await readPemFile(path, "certificate", signal);
   try {
-    return (text.match(/-----BEGIN CERTIFICATE-----[^-]*(?:-----END CERTIFICATE-----)?/g) ?? [text]).map((pem) => new X509Certificate(pem));
+    return (text.match(/-----BEGIN CERTIFICATE-----[^-]*(?:-----END CERTIFICATE-----)?/g) ?? [text]).map(
+      (pem) => new X509Certificate(pem),
+    );
   } catch {
     throw new UsageError([`${path} holds a corrupt certificate`]);
   }
@@ -47,5 +49,7 @@ export function describeCertificate(certificate: X509Certificate): CertificateDe
 }
 
 export function isSignedBy(certificate: X509Certificate, authorities: readonly X509Certificate[]): boolean {
-  return authorities.some((authority) => certificate.issuer === authority.subject && certificate.verify(authority.publicKey));
+  return authorities.some(
+    (authority) => certificate.issuer === authority.subject && certificate.verify(authority.publicKey),
+  );
 }

@@ -10,7 +10,8 @@ import type { Target } from "./target.ts";
 export function withConnectionAdvice(error: unknown, target: Target, credentials: Credentials): unknown {
   if (!(error instanceof ClusterError)) return error;
   const { code, name, message } = error;
-  const advised = (help: string) => new CommandError(exitOf(code), message, { cause: error, help: `${help}${profileNote(target)}` });
+  const advised = (help: string) =>
+    new CommandError(exitOf(code), message, { cause: error, help: `${help}${profileNote(target)}` });
   if (code === "NETWORK_EXCEPTION" && target.profile !== undefined) return advised("Is a broker running there?");
   if (code === "UNSUPPORTED_SASL_MECHANISM") return advised(mechanismAdvice(target));
   if (code !== "SASL_AUTHENTICATION_FAILED") return error;
@@ -35,7 +36,8 @@ function loginAdvice({ user, tlsCert }: Target, { auth }: Credentials): string {
     if (tlsCert !== undefined) return "The broker's tls.client.ca.file must hold the CA that signed --tls-cert.";
     return "Log in with --user, --token-file, --tls-cert or --profile.";
   }
-  if (auth.password === undefined) return "Check that the token has not expired, and has the issuer and audience that the broker expects.";
+  if (auth.password === undefined)
+    return "Check that the token has not expired, and has the issuer and audience that the broker expects.";
   const hasSpace = /^\s|\s$|\n/.test(auth.password);
   return `Check the password of ${user}.${hasSpace ? " The one given has surrounding spaces or several lines, which count." : ""}`;
 }

@@ -8,7 +8,11 @@ import { type Credentials, loadCredentials } from "./credentials.ts";
 import { resolveTarget, type Target, type TargetContext } from "./target.ts";
 
 interface ConnectionContext extends TargetContext {
-  readonly flags: TargetContext["flags"] & { readonly timeout: number; readonly format?: string; readonly quiet?: boolean };
+  readonly flags: TargetContext["flags"] & {
+    readonly timeout: number;
+    readonly format?: string;
+    readonly quiet?: boolean;
+  };
   /** Set by `produce` and `consume`, which report every outage as text unless --quiet is given. */
   readonly isStreaming?: boolean;
 }
@@ -43,20 +47,29 @@ async function withConnection<T>(
   // With --format json, scripts parse the standard error of other commands as JSON.
   const mayWarn = isStreaming || flags.format !== "json" || process.stderr.isTTY === true;
   const warn = () =>
-    mayWarn && say(`varve: no response from ${bootstrap} yet; still trying. Is a broker running there? A Kafka port does not work here.`);
+    mayWarn &&
+    say(
+      `varve: no response from ${bootstrap} yet; still trying. Is a broker running there? A Kafka port does not work here.`,
+    );
   const slow = setTimeout(warn, slowConnectMs);
   let isConnected = false;
   const onUnreachable = (address: string) => {
     if (isStreaming && isConnected && !flags.quiet)
-      say(`varve: cannot reach ${printable(address)}; retrying. Is that broker down, or its advertised.listener wrong?`);
+      say(
+        `varve: cannot reach ${printable(address)}; retrying. Is that broker down, or its advertised.listener wrong?`,
+      );
   };
   const onWarning = (message: string) => {
     if (mayWarn && isConnected) say(`varve: ${printable(message)}`);
   };
   const requestTimeoutMs = Math.min(flags.timeout, requestMsMax);
-  const varve = await connect(bootstrap, { ...credentials, requestTimeoutMs, signal, onUnreachable, onWarning }).finally(() =>
-    clearTimeout(slow),
-  );
+  const varve = await connect(bootstrap, {
+    ...credentials,
+    requestTimeoutMs,
+    signal,
+    onUnreachable,
+    onWarning,
+  }).finally(() => clearTimeout(slow));
   isConnected = true;
   try {
     return await work(varve);

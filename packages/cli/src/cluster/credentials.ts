@@ -17,7 +17,10 @@ export async function loadCredentials(settings: Settings, signal: AbortSignal): 
   return { ...(tls && { tls }), ...(auth && { auth }) };
 }
 
-export async function loadTls({ tls, tlsCa, tlsCert, tlsKey, tlsServerName }: Settings, signal: AbortSignal): Promise<Credentials["tls"]> {
+export async function loadTls(
+  { tls, tlsCa, tlsCert, tlsKey, tlsServerName }: Settings,
+  signal: AbortSignal,
+): Promise<Credentials["tls"]> {
   if (!tls) return undefined;
   return {
     ...(tlsCa && { ca: await readPemFile(tlsCa, "certificate", signal) }),
@@ -37,7 +40,10 @@ async function loadAuth(settings: Settings, signal: AbortSignal): Promise<Creden
   }
   if (token !== undefined) return { token: token.trim() };
   if (user === undefined) return undefined;
-  const secret = passwordFile === undefined ? (password ?? (await askPassword(user, signal))) : await readSecretFile(passwordFile, signal);
+  const secret =
+    passwordFile === undefined
+      ? (password ?? (await askPassword(user, signal)))
+      : await readSecretFile(passwordFile, signal);
   return { username: user, password: secret, ...(mechanism && { mechanism }) };
 }
 

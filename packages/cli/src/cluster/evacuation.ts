@@ -23,7 +23,8 @@ export function planEvacuation(
 ): EvacuationPlan {
   const candidates = brokers.filter((broker) => broker.id !== from && isEligible(broker));
   const replicaCounts = new Map(brokers.map(({ id }) => [id, 0]));
-  for (const partition of partitions) for (const id of replicasOf(partition)) replicaCounts.set(id, (replicaCounts.get(id) ?? 0) + 1);
+  for (const partition of partitions)
+    for (const id of replicasOf(partition)) replicaCounts.set(id, (replicaCounts.get(id) ?? 0) + 1);
   const moves: PartitionMove[] = [];
   const stuck: TopicPartitionDescription[] = [];
   for (const partition of partitions) {
@@ -34,7 +35,9 @@ export function planEvacuation(
       .filter((broker) => !others.includes(broker))
       .sort(
         (a, b) =>
-          colocationPenalty(a, others) - colocationPenalty(b, others) || replicaCounts.get(a.id)! - replicaCounts.get(b.id)! || a.id - b.id,
+          colocationPenalty(a, others) - colocationPenalty(b, others) ||
+          replicaCounts.get(a.id)! - replicaCounts.get(b.id)! ||
+          a.id - b.id,
       );
     if (destination === undefined) {
       stuck.push(partition);

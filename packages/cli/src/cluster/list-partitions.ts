@@ -21,10 +21,13 @@ export async function listPartitions(
 ): Promise<readonly TopicPartitionDescription[]> {
   const listed = topic === undefined ? await admin.listTopics({ signal }) : [];
   // Internal topics are not listed, but their replicas must be moved and verified like any others.
-  const names = [...new Set([...listed.map(({ name }) => name), ...(topic === undefined ? internalTopicNames : [topic])])];
+  const names = [
+    ...new Set([...listed.map(({ name }) => name), ...(topic === undefined ? internalTopicNames : [topic])]),
+  ];
   const found: TopicPartitionDescription[] = [];
   for (const outcome of await inChunks(names, topicsPerCall, (chunk) => admin.describeTopics(chunk, { signal }))) {
-    if (outcome.kind === "ok") for (const partition of outcome.value.partitions) found.push({ topic: outcome.value.name, ...partition });
+    if (outcome.kind === "ok")
+      for (const partition of outcome.value.partitions) found.push({ topic: outcome.value.name, ...partition });
     else if (topic !== undefined) throw new ClusterError(outcome.failure.code, outcome.failure.message);
   }
   return found;

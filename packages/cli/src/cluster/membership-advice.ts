@@ -9,7 +9,8 @@ import type { ClusterHealth } from "@varve/client";
 export function missingControllers({ controllers }: Pick<ClusterHealth, "controllers">): string | undefined {
   const down = controllers.filter(({ isUp }) => !isUp).map(({ id }) => id);
   if (down.length === 0) return undefined;
-  if (down.length > 1) return `controllers ${down.join(", ")} are down; restart them, or remove them with \`varve cluster remove NODE\``;
+  if (down.length > 1)
+    return `controllers ${down.join(", ")} are down; restart them, or remove them with \`varve cluster remove NODE\``;
   return `controller ${down[0]} is down; restart it, or remove it with \`varve cluster remove ${down[0]}\``;
 }
 
@@ -19,7 +20,10 @@ export function addControllerAdvice(health: Pick<ClusterHealth, "controllers">):
   return missingControllers(health) ?? "`varve cluster nodes` shows the controllers.";
 }
 
-export function removeNodeAdvice(nodeId: number, { brokers, controllers }: Pick<ClusterHealth, "brokers" | "controllers">): string {
+export function removeNodeAdvice(
+  nodeId: number,
+  { brokers, controllers }: Pick<ClusterHealth, "brokers" | "controllers">,
+): string {
   const isOnly = (nodes: readonly { readonly id: number }[]) => nodes.length === 1 && nodes[0]!.id === nodeId;
   if (isOnly(brokers) || isOnly(controllers)) return "The only broker or controller cannot be removed.";
   if (brokers.some(({ id }) => id === nodeId))

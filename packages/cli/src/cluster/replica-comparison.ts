@@ -33,13 +33,23 @@ export async function compareReplicas(
   signal: AbortSignal,
 ): Promise<Comparison> {
   if (leader === undefined)
-    throw new ClusterError("LEADER_NOT_AVAILABLE", `${topic}-${partition} has no leader, so its high watermark is unknown`);
+    throw new ClusterError(
+      "LEADER_NOT_AVAILABLE",
+      `${topic}-${partition} has no leader, so its high watermark is unknown`,
+    );
   const options = { partitions: [partition], signal };
-  const [[first], [end]] = await Promise.all([admin.listOffsets(topic, "earliest", options), admin.listOffsets(topic, "latest", options)]);
+  const [[first], [end]] = await Promise.all([
+    admin.listOffsets(topic, "earliest", options),
+    admin.listOffsets(topic, "latest", options),
+  ]);
   const [start, below] = [first!.offset!, end!.offset!];
   const verdicts = new Map<number, ReplicaVerdict>([leader, ...replicas].map((nodeId) => [nodeId, { kind: "same" }]));
   const fetchChecksum = (nodeId: number, from: Offset, until: Offset) => {
-    return checksumOrVerdict(() => admin.checksumRecords(nodeId, { topic, partition, from, below: until }, { signal }), from, until);
+    return checksumOrVerdict(
+      () => admin.checksumRecords(nodeId, { topic, partition, from, below: until }, { signal }),
+      from,
+      until,
+    );
   };
   let bytes = 0;
   if (start === below) {
@@ -63,15 +73,24 @@ export async function compareReplicas(
     const compare = async (nodeId: number) => {
       const response = await fetchChecksum(nodeId, from, nextOffset);
       if (!("checksum" in response)) verdicts.set(nodeId, response);
-      else if (response.cleanedOffset !== cleanedOffset) verdicts.set(nodeId, { kind: "incomplete", why: "compaction is in progress" });
+      else if (response.cleanedOffset !== cleanedOffset)
+        verdicts.set(nodeId, { kind: "incomplete", why: "compaction is in progress" });
       else if (response.nextOffset < nextOffset) verdicts.set(nodeId, missing(response.nextOffset));
-      else if (response.checksum !== checksum) verdicts.set(nodeId, { kind: "differs", from, below: nextOffset, why: "checksum mismatch" });
+      else if (response.checksum !== checksum)
+        verdicts.set(nodeId, { kind: "differs", from, below: nextOffset, why: "checksum mismatch" });
     };
     await Promise.all(remaining.map(compare));
     bytes += byteLength;
     from = nextOffset;
   }
-  return { topic, partition, from: start, below, bytes, replicas: replicas.map((nodeId) => ({ nodeId, verdict: verdicts.get(nodeId)! })) };
+  return {
+    topic,
+    partition,
+    from: start,
+    below,
+    bytes,
+    replicas: replicas.map((nodeId) => ({ nodeId, verdict: verdicts.get(nodeId)! })),
+  };
 }
 
 /** A replica's checksum starting at `from`, or the verdict that explains why it has none. */

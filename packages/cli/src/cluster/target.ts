@@ -32,7 +32,8 @@ export function resolveTarget(context: TargetContext): Target {
   const file = readProfiles(environment);
   const name = flags.profile ?? file.current;
   const profile = name === undefined ? undefined : findProfile(file, name);
-  const isElsewhere = profile !== undefined && sources.has("bootstrap") && !isSubset(flags.bootstrap, profile.bootstrap);
+  const isElsewhere =
+    profile !== undefined && sources.has("bootstrap") && !isSubset(flags.bootstrap, profile.bootstrap);
   // An exported VARVE_PROFILE is as easy to forget as the current profile.
   const isExplicit = sources.get("profile") === "flag" || sources.get("profile") === sources.get("bootstrap");
   if (profile === undefined || (isElsewhere && !isExplicit))
@@ -47,7 +48,8 @@ export function settingsFrom(
   { flags, sources }: Pick<TargetContext, "sources"> & { readonly flags: Omit<TargetContext["flags"], "profile"> },
   source: "flag" | "environment",
 ): Settings {
-  const read = <Name extends keyof typeof flags>(name: Name) => (sources.get(name) === source ? flags[name] : undefined);
+  const read = <Name extends keyof typeof flags>(name: Name) =>
+    sources.get(name) === source ? flags[name] : undefined;
   return {
     tls: read("tls"),
     tlsCa: read("tls-ca"),
@@ -71,10 +73,12 @@ export function merge(given: readonly Settings[], profile: Settings): Settings {
   const keepsCertificate = !hasCertificate && !hasLogin;
   const tlsLayers = [
     ...given,
-    ...(first(given, "tls") === false ? [] : [keepsCertificate ? profile : { ...profile, tlsCert: undefined, tlsKey: undefined }]),
+    ...(first(given, "tls") === false
+      ? []
+      : [keepsCertificate ? profile : { ...profile, tlsCert: undefined, tlsKey: undefined }]),
   ];
-  const [tlsCa, tlsCert, tlsKey, tlsServerName] = (["tlsCa", "tlsCert", "tlsKey", "tlsServerName"] as const).map((key) =>
-    first(tlsLayers, key),
+  const [tlsCa, tlsCert, tlsKey, tlsServerName] = (["tlsCa", "tlsCert", "tlsKey", "tlsServerName"] as const).map(
+    (key) => first(tlsLayers, key),
   );
   if ((tlsCert === undefined) !== (tlsKey === undefined)) throw new UsageError(["give both --tls-cert and --tls-key"]);
   const tls = first(tlsLayers, "tls") === true || (tlsCa ?? tlsCert ?? tlsServerName) !== undefined;

@@ -3,7 +3,11 @@
 import { type Admin, ClusterError, type ConfigEntry } from "@varve/client";
 
 /** Undefined if the user lacks describe-configs, which read and write do not imply. */
-export async function visibleConfig(admin: Admin, topic: string, signal: AbortSignal): Promise<readonly ConfigEntry[] | undefined> {
+export async function visibleConfig(
+  admin: Admin,
+  topic: string,
+  signal: AbortSignal,
+): Promise<readonly ConfigEntry[] | undefined> {
   try {
     return await admin.describeConfigs(topic, { signal });
   } catch (error) {

@@ -15,11 +15,14 @@ const reasons = {
   "default-deny": "no ACL allows it",
 } as const;
 
-export async function run(invocation: Invocation<AdminFlags & typeof resourceFlags & typeof testFlags>): Promise<number> {
+export async function run(
+  invocation: Invocation<AdminFlags & typeof resourceFlags & typeof testFlags>,
+): Promise<number> {
   const { args, flags, output, say, signal } = invocation;
   const user = parseUser(args[0]!, [anonymousUser]);
   const operations = parseOperations(args[1]!);
-  if (operations.includes("all")) throw new UsageError(["no request needs the operation all; name those to test, as in read,write"]);
+  if (operations.includes("all"))
+    throw new UsageError(["no request needs the operation all; name those to test, as in read,write"]);
   const from = flags.host === undefined ? {} : { host: parseHost(flags.host) };
   const queries = patternsOf(flags).flatMap(({ resourceType: type, resourceName: name }) =>
     operations.map((operation) => ({ user, ...from, operation, resource: { type, name } })),
@@ -39,11 +42,14 @@ export async function run(invocation: Invocation<AdminFlags & typeof resourceFla
     for (const result of results) {
       const why = result.reason === "acl" ? `by the ACL: ${describeAcl(result.acl)}` : reasons[result.reason];
       output.print(
-        printable(`${result.allowed ? "allowed" : "denied"}: ${user} ${result.operation} on ${describeResource(result.resource)}; ${why}`),
+        printable(
+          `${result.allowed ? "allowed" : "denied"}: ${user} ${result.operation} on ${describeResource(result.resource)}; ${why}`,
+        ),
       );
     }
     await output.flush();
-    if (accessControl === "permissive") say("varve: access.control is permissive, so denials are logged but not yet enforced");
+    if (accessControl === "permissive")
+      say("varve: access.control is permissive, so denials are logged but not yet enforced");
   }
   return exitCodes[results.every(({ allowed }) => allowed) ? "ok" : "conditionNotMet"].code;
 }

@@ -5,5 +5,8 @@ import { runBench } from "../bench/run-bench.ts";
 import type { Invocation } from "../definition/command.ts";
 
 export function run(invocation: Invocation<ReadFlags>): Promise<number> {
-  return runBench("consume", { ...invocation, flags: { ...invocation.flags, rate: undefined, acks: "all", linger: 5 } });
+  return runBench("consume", {
+    ...invocation,
+    flags: { ...invocation.flags, rate: undefined, acks: "all", linger: 5 },
+  });
 }

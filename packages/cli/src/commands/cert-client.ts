@@ -11,7 +11,8 @@ import { shellWord } from "../terminal/shell-word.ts";
 export async function run(invocation: Invocation<IssueFlags>): Promise<number> {
   const { args, flags, signal } = invocation;
   const user = parseUser(args[0]!);
-  if (!flags.force) rejectExisting(clientFiles(flags.dir, user), "--force issues a new one. The old one stays valid until it expires.");
+  if (!flags.force)
+    rejectExisting(clientFiles(flags.dir, user), "--force issues a new one. The old one stays valid until it expires.");
   const written = await writeCertificate(flags.dir, { kind: "client", user }, flags.days, signal);
   const caFile = authorityFiles(flags.dir).certFile;
   printWritten(invocation, written, { user, caFile }, [

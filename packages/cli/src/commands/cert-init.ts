@@ -13,7 +13,10 @@ export async function run(invocation: Invocation<DirectoryFlags & typeof initFla
   if (!force) rejectExisting(files, "--force replaces the CA, after which every certificate must be issued again.");
   const isReplaced = existsSync(files.certFile);
   const written = await writeAuthority(dir, days);
-  if (isReplaced) invocation.say("varve: warning: the CA was replaced; issue every certificate again, and give clients the new ca.crt");
+  if (isReplaced)
+    invocation.say(
+      "varve: warning: the CA was replaced; issue every certificate again, and give clients the new ca.crt",
+    );
   const dirFlag = dir === directoryFlags.dir.default ? "" : ` --dir ${shellWord(dir)}`;
   printWritten(invocation, written, {}, [
     "Nodes and clients need only ca.crt. Keep ca.key private: it can issue a certificate for any node or user.",

@@ -10,7 +10,13 @@ import { exitCodes } from "../process/exit-codes.ts";
 import { CommandError } from "../process/failure.ts";
 import { counted, printable, table } from "../terminal/table.ts";
 
-export async function run({ args, flags, output, say, signal }: Invocation<DirectoryFlags & typeof statusFlags>): Promise<number> {
+export async function run({
+  args,
+  flags,
+  output,
+  say,
+  signal,
+}: Invocation<DirectoryFlags & typeof statusFlags>): Promise<number> {
   const files = args.length > 0 ? args : certificatesIn(flags.dir);
   const caFile = authorityFiles(flags.dir).certFile;
   const authorities = existsSync(caFile) ? await readCertificates(caFile, signal) : undefined;
@@ -36,13 +42,17 @@ export async function run({ args, flags, output, say, signal }: Invocation<Direc
       const signed = signedByCa === null ? "-" : signedByCa ? "yes" : "no";
       return [file, kind, subject, nodeId ?? "-", hosts.join(",") || "-", dateOf(expires), daysLeft, signed, status];
     });
-    output.print(table(["FILE", "KIND", "SUBJECT", "NODE", "HOSTS", "EXPIRES", "DAYS", "SIGNED BY CA", "STATUS"], cells));
+    output.print(
+      table(["FILE", "KIND", "SUBJECT", "NODE", "HOSTS", "EXPIRES", "DAYS", "SIGNED BY CA", "STATUS"], cells),
+    );
   }
   await output.flush();
   const failing = rows.filter(({ status }) => status !== "ok");
   if (failing.length === 0) return exitCodes.ok.code;
   const names = printable([...new Set(failing.map(({ file }) => file))].join(", "));
-  say(`varve: ${counted(failing.length, "certificate")} to renew, in ${names}; repeat the \`varve cert\` command with --force`);
+  say(
+    `varve: ${counted(failing.length, "certificate")} to renew, in ${names}; repeat the \`varve cert\` command with --force`,
+  );
   return exitCodes.conditionNotMet.code;
 }
 

@@ -17,12 +17,14 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   const isDraining = !flags.undo;
   const led = await withCluster(invocation, async (varve) => {
     await varve.admin.setDraining(nodeId, isDraining, { signal });
-    const listLed = async () => (await listPartitions(varve, undefined, signal)).filter(({ leader }) => leader === nodeId);
+    const listLed = async () =>
+      (await listPartitions(varve, undefined, signal)).filter(({ leader }) => leader === nodeId);
     return pollUntil(listLed, ({ length }) => !isDraining || length === 0, { timeoutMs: flags.timeout, signal });
   });
   const leads = led.length;
   if (flags.format === "json") output.json({ nodeId, isDraining, leads });
-  else if (!isDraining) output.print(`node ${nodeId} may lead again; \`varve partition elect\` restores the preferred leaders`);
+  else if (!isDraining)
+    output.print(`node ${nodeId} may lead again; \`varve partition elect\` restores the preferred leaders`);
   else if (leads === 0) output.print(`node ${nodeId} leads no partitions and can be stopped`);
   if (!isDraining || leads === 0) return exitCodes.ok.code;
   const advice = led.some(({ replicas }) => replicas.length === 1)

@@ -12,16 +12,25 @@ type Flags = typeof formatFlags & typeof connectionFlags & typeof timeoutFlags &
 export async function run(invocation: Invocation<Flags>): Promise<number> {
   const { flags, output, signal } = invocation;
   const health = await withCluster(invocation, ({ admin }) => {
-    const isDone = (seen: Awaited<ReturnType<typeof admin.describeHealth>>) => !flags.wait || healthProblems(seen).length === 0;
+    const isDone = (seen: Awaited<ReturnType<typeof admin.describeHealth>>) =>
+      !flags.wait || healthProblems(seen).length === 0;
     return pollUntil(() => admin.describeHealth({ signal }), isDone, { timeoutMs: flags.timeout, signal });
   });
   const problems = healthProblems(health);
   const warnings = healthWarnings(health);
   if (flags.format === "json") {
-    output.json({ isHealthy: problems.length === 0, problems, warnings, ...health, controllerId: health.controllerId ?? null });
+    output.json({
+      isHealthy: problems.length === 0,
+      problems,
+      warnings,
+      ...health,
+      controllerId: health.controllerId ?? null,
+    });
   } else {
     if (problems.length === 0)
-      output.print(`healthy: ${counted(health.brokers.length, "broker")}, ${counted(health.partitionCount, "partition")}, all in sync`);
+      output.print(
+        `healthy: ${counted(health.brokers.length, "broker")}, ${counted(health.partitionCount, "partition")}, all in sync`,
+      );
     for (const { what, next } of problems) output.print(`- ${what}\n  ${next}`);
     for (const { what, next } of warnings) output.print(`- warning: ${what}\n  ${next}`);
   }

@@ -6,7 +6,9 @@ import { withCluster } from "../cluster/connection.ts";
 import type { Invocation } from "../definition/command.ts";
 import type { connectionFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
 
-export async function run(invocation: Invocation<typeof formatFlags & typeof connectionFlags & typeof timeoutFlags>): Promise<number> {
+export async function run(
+  invocation: Invocation<typeof formatFlags & typeof connectionFlags & typeof timeoutFlags>,
+): Promise<number> {
   const { flags, output, signal } = invocation;
   const [health, topics] = await withCluster(invocation, ({ admin }) =>
     Promise.all([admin.describeHealth({ signal }), admin.listTopics({ signal })]),
@@ -22,7 +24,9 @@ export async function run(invocation: Invocation<typeof formatFlags & typeof con
   output.print(`cluster     ${clusterId}`);
   output.print(`controller  ${controllerId === undefined ? "none is active" : `node ${controllerId}`}`);
   output.print(`brokers     ${up} of ${brokers.length} up`);
-  output.print(`topics      ${topics.length}, with ${partitionCount} ${partitionCount === 1 ? "partition" : "partitions"}`);
+  output.print(
+    `topics      ${topics.length}, with ${partitionCount} ${partitionCount === 1 ? "partition" : "partitions"}`,
+  );
   output.print(`features    level ${featureLevel}`);
   output.print(`health      ${problems === 0 ? "healthy" : "`varve cluster health` says what is wrong"}`);
   return 0;

@@ -6,7 +6,9 @@ import type { Invocation } from "../definition/command.ts";
 import type { connectionFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
 import { table } from "../terminal/table.ts";
 
-export async function run(invocation: Invocation<typeof formatFlags & typeof connectionFlags & typeof timeoutFlags>): Promise<number> {
+export async function run(
+  invocation: Invocation<typeof formatFlags & typeof connectionFlags & typeof timeoutFlags>,
+): Promise<number> {
   const { flags, output, signal } = invocation;
   const [{ brokers, controllers, controllerId }, partitions] = await withCluster(invocation, (varve) =>
     Promise.all([varve.admin.describeHealth({ signal }), listPartitions(varve, undefined, signal)]),
@@ -38,10 +40,20 @@ export async function run(invocation: Invocation<typeof formatFlags & typeof con
   });
   if (flags.format === "json") output.json(nodes);
   else {
-    const rows = nodes.map(({ nodeId, address, state, isController, isActiveController, leads, replicas, rack, host }) => {
-      const counts = address === null ? ["", ""] : [leads, replicas];
-      return [nodeId, address ?? "", state, isActiveController ? "active" : isController ? "yes" : "", ...counts, rack, host];
-    });
+    const rows = nodes.map(
+      ({ nodeId, address, state, isController, isActiveController, leads, replicas, rack, host }) => {
+        const counts = address === null ? ["", ""] : [leads, replicas];
+        return [
+          nodeId,
+          address ?? "",
+          state,
+          isActiveController ? "active" : isController ? "yes" : "",
+          ...counts,
+          rack,
+          host,
+        ];
+      },
+    );
     output.print(table(["NODE", "ADDRESS", "STATE", "CONTROLLER", "LEADS", "REPLICAS", "RACK", "HOST"], rows));
   }
   return 0;

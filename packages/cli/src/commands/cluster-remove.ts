@@ -9,7 +9,9 @@ import { parseNodeId } from "../parsing/ids.ts";
 import { exitOf } from "../process/exit-codes.ts";
 import { CommandError } from "../process/failure.ts";
 
-export async function run(invocation: Invocation<typeof formatFlags & typeof connectionFlags & typeof timeoutFlags>): Promise<number> {
+export async function run(
+  invocation: Invocation<typeof formatFlags & typeof connectionFlags & typeof timeoutFlags>,
+): Promise<number> {
   const { args, flags, output, signal } = invocation;
   const nodeId = parseNodeId(args[0]!);
   await withCluster(invocation, async ({ admin }) => {

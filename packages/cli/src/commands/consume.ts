@@ -15,7 +15,8 @@ export async function run(invocation: Invocation<ConsumeFlags>): Promise<number>
   if (group !== undefined && partition.length > 0)
     throw new UsageError(["--partition cannot be combined with --group, which assigns the partitions"]);
   const range = parseRange(flags, Date.now());
-  const filter = flags.where === undefined ? undefined : await (await import("@varve/replay")).compileFilter(flags.where);
+  const filter =
+    flags.where === undefined ? undefined : await (await import("@varve/replay")).compileFilter(flags.where);
   const printer = new TopicPrinter(invocation, topic, filter);
   const { totals } = printer;
   return withCluster({ ...invocation, isStreaming: true }, async (varve) => {
@@ -23,12 +24,14 @@ export async function run(invocation: Invocation<ConsumeFlags>): Promise<number>
     const passes = await planPasses(varve, topic, range, flags, signal);
     if (group !== undefined && range.from !== "earliest" && !quiet) {
       const offsets = await varve.admin.groups.offsets(group, { topics: [topic], signal });
-      if (offsets.length > 0) say(`varve: the committed offsets of group ${group} override --from; \`varve group seek\` moves them`);
+      if (offsets.length > 0)
+        say(`varve: the committed offsets of group ${group} override --from; \`varve group seek\` moves them`);
     }
     const progress = new Progress(!quiet && !output.isTerminal, () => totals);
     try {
       for (const pass of passes) await printer.print(varve, pass);
-      if (group !== undefined && printer.everAssigned.size < partitions.length) await printer.printAbandoned(varve, group, passes.at(-1)!);
+      if (group !== undefined && printer.everAssigned.size < partitions.length)
+        await printer.printAbandoned(varve, group, passes.at(-1)!);
     } finally {
       progress.end();
       await output.flush();
@@ -40,7 +43,9 @@ export async function run(invocation: Invocation<ConsumeFlags>): Promise<number>
       await sayHeld(invocation, varve, range.partitions ?? partitions.map((item) => item.partition), range.until);
     if (quiet) return 0;
     if (totals.scanned === 0 && flags.until !== undefined && group === undefined) {
-      say(`varve: no records lie between ${flags.from} and ${flags.until}: ${await describeLog(varve, topic, range.partitions, signal)}`);
+      say(
+        `varve: no records lie between ${flags.from} and ${flags.until}: ${await describeLog(varve, topic, range.partitions, signal)}`,
+      );
     }
     say(`${progress.describe(totals)}${filter === undefined ? "" : `, out of ${grouped(totals.scanned)} read`}`);
     return 0;
@@ -61,9 +66,13 @@ async function sayHeld(
         ? await admin.listOffsets(args[0]!, until, { partitions: indexes, isolation: "read-uncommitted", signal })
         : [];
     const endOf = (partition: number) =>
-      typeof until === "object" && "offset" in until ? until.offset : ends.find((end) => end.partition === partition)?.offset;
+      typeof until === "object" && "offset" in until
+        ? until.offset
+        : ends.find((end) => end.partition === partition)?.offset;
     const held = await admin.transactions.heldPartitions(partitions, { signal });
-    for (const note of heldPartitionNotes(held.filter(({ partition, stableEnd }) => stableEnd < (endOf(partition) ?? Infinity))))
+    for (const note of heldPartitionNotes(
+      held.filter(({ partition, stableEnd }) => stableEnd < (endOf(partition) ?? Infinity)),
+    ))
       say(`varve: later records were left out: ${printable(note)}`);
   } catch (error) {
     if (!(error instanceof ClusterError)) throw error;

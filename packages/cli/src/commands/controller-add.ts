@@ -9,7 +9,9 @@ import type { connectionFlags, formatFlags, timeoutFlags } from "../definition/f
 import { exitCodes, exitOf } from "../process/exit-codes.ts";
 import { CommandError } from "../process/failure.ts";
 
-export async function run(invocation: Invocation<typeof formatFlags & typeof connectionFlags & typeof timeoutFlags>): Promise<number> {
+export async function run(
+  invocation: Invocation<typeof formatFlags & typeof connectionFlags & typeof timeoutFlags>,
+): Promise<number> {
   const { args, flags, output, say, signal } = invocation;
   const { nodeId, address } = parseVoter(args[0]!);
   const isVoter = ({ controllers }: ClusterHealth) => controllers.some(({ id }) => id === nodeId);

@@ -4,7 +4,11 @@ import { takeDown } from "@varve/local-cluster";
 import type { Invocation } from "../definition/command.ts";
 import type { dataDirFlags, formatFlags } from "../definition/flag-tables.ts";
 
-export async function run({ flags, output, say }: Invocation<typeof formatFlags & typeof dataDirFlags>): Promise<number> {
+export async function run({
+  flags,
+  output,
+  say,
+}: Invocation<typeof formatFlags & typeof dataDirFlags>): Promise<number> {
   const folder = flags["data-dir"];
   const { layout, wasUp, lock } = await takeDown(folder, say);
   await lock.release();

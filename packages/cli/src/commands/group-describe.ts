@@ -10,7 +10,8 @@ export async function run(invocation: Invocation<GroupFlags>): Promise<number> {
   const { args, flags, output, signal } = invocation;
   const [{ groupId, state, groupEpoch, assignor, classicProtocolType, members }, offsets] = await withCluster(
     invocation,
-    ({ admin: { groups } }) => Promise.all([groups.describe(args[0]!, { signal }), groups.offsets(args[0]!, { signal })]),
+    ({ admin: { groups } }) =>
+      Promise.all([groups.describe(args[0]!, { signal }), groups.offsets(args[0]!, { signal })]),
   );
   if (flags.format === "json") {
     output.json({ groupId, state, groupEpoch, assignor, classicProtocolType, members, offsets });
@@ -18,13 +19,23 @@ export async function run(invocation: Invocation<GroupFlags>): Promise<number> {
   }
   const protocol = classicProtocolType === undefined ? "" : `, classic ${classicProtocolType} protocol`;
   output.print(
-    printable(`${groupId}  ${state}, ${counted(members.length, "member")}, epoch ${groupEpoch}, ${assignor || "no"} assignor${protocol}`),
+    printable(
+      `${groupId}  ${state}, ${counted(members.length, "member")}, epoch ${groupEpoch}, ${assignor || "no"} assignor${protocol}`,
+    ),
   );
   if (members.length > 0) {
     const rows = members.map(({ memberId, memberEpoch, settings, assigned, revoking }) => {
       const { clientId, instanceId = "-", topicNames, topicPattern } = settings;
       const subscription = [...topicNames, ...(topicPattern === undefined ? [] : [`/${topicPattern}/`])].join(",");
-      return [memberId, clientId || "-", instanceId, memberEpoch, subscription, assignmentText(assigned), assignmentText(revoking)];
+      return [
+        memberId,
+        clientId || "-",
+        instanceId,
+        memberEpoch,
+        subscription,
+        assignmentText(assigned),
+        assignmentText(revoking),
+      ];
     });
     output.print(`\n${table(["MEMBER", "CLIENT", "INSTANCE", "EPOCH", "SUBSCRIPTION", "ASSIGNED", "REVOKING"], rows)}`);
   }

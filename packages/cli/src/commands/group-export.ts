@@ -14,7 +14,9 @@ export async function run(invocation: Invocation<GroupFlags & typeof topicFlags>
   const missing = topics?.find((name) => !offsets.some(({ topic }) => topic === name));
   if (offsets.length === 0 || missing !== undefined) {
     const message = `group ${groupId} has no committed offsets${missing === undefined ? "" : ` for topic ${missing}`}`;
-    throw new CommandError("notFound", message, { help: "`varve group ls` lists the groups, and `varve group desc` their offsets." });
+    throw new CommandError("notFound", message, {
+      help: "`varve group ls` lists the groups, and `varve group desc` their offsets.",
+    });
   }
   if (flags.format === "json") output.json(offsets);
   else for (const { topic, partition, offset } of offsets) output.print(`${topic} ${partition} ${offset}`);

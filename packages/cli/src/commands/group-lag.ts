@@ -29,7 +29,11 @@ export function run(invocation: Invocation<GroupFlags & typeof lagFlags>): Promi
 }
 
 function lagJson(group: GroupLag): object {
-  const partitions = group.partitions.map((item) => ({ ...item, committed: item.committed ?? null, memberId: item.memberId ?? null }));
+  const partitions = group.partitions.map((item) => ({
+    ...item,
+    committed: item.committed ?? null,
+    memberId: item.memberId ?? null,
+  }));
   return { ...group, partitions, held: group.held.map((item) => ({ ...item, transaction: item.transaction ?? null })) };
 }
 

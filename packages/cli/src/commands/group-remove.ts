@@ -36,9 +36,15 @@ async function remove({ groups }: Admin, groupId: string, { flags, signal }: Inv
   const topics = flags.topic.length === 0 ? undefined : flags.topic;
   const deleted = flags.yes && !flags["dry-run"];
   try {
-    const [{ members }, offsets] = await Promise.all([groups.describe(groupId, { signal }), groups.offsets(groupId, { topics, signal })]);
+    const [{ members }, offsets] = await Promise.all([
+      groups.describe(groupId, { signal }),
+      groups.offsets(groupId, { topics, signal }),
+    ]);
     if (topics === undefined && members.length > 0) throw activeGroupError(groupId, members.length);
-    if (deleted) await (topics === undefined ? groups.delete(groupId, { signal }) : groups.deleteOffsets(groupId, topics, { signal }));
+    if (deleted)
+      await (topics === undefined
+        ? groups.delete(groupId, { signal })
+        : groups.deleteOffsets(groupId, topics, { signal }));
     return { groupId, deleted, offsetCount: offsets.length };
   } catch (error) {
     if (!(error instanceof ClusterError)) throw error;
@@ -50,5 +56,7 @@ function lineOf({ groupId, deleted, offsetCount, error }: Result, topics: readon
   if (error !== undefined) return `${groupId}: ${error.message} (${error.code})`;
   const offsets = counted(offsetCount, "committed offset");
   const verb = deleted ? "deleted" : "would be deleted";
-  return topics.length === 0 ? `${groupId} ${verb} with ${offsets}` : `${groupId}: ${offsets} of ${topics.join(", ")} ${verb}`;
+  return topics.length === 0
+    ? `${groupId} ${verb} with ${offsets}`
+    : `${groupId}: ${offsets} of ${topics.join(", ")} ${verb}`;
 }

@@ -25,6 +25,8 @@ async function targetOf({ flags: { to, shift }, signal, environment, say }: Invo
     throw new UsageError([`--to ${to} is ambiguous; use --shift ${to} for offsets, or a unit for a time, as in -2h`]);
   if (to.startsWith("group:")) return { group: to.slice("group:".length) };
   if (to.startsWith("file:"))
-    return { offsets: await readOffsetsFile(parsePath("--to file:", to.slice("file:".length), { environment, say }), signal) };
+    return {
+      offsets: await readOffsetsFile(parsePath("--to file:", to.slice("file:".length), { environment, say }), signal),
+    };
   return parsePosition("--to", to, Date.now());
 }

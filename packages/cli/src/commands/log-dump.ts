@@ -47,7 +47,8 @@ export async function run({ args, flags, output, say, signal }: Invocation<Flags
       left -= 1;
       const { batch, records } = describe(segment, step.value, flags.records);
       if (batch.problem !== null) problems += 1;
-      const texts = flags.format === "json" ? jsonTexts(batch, flags.records ? records : undefined) : lineTexts(batch, records);
+      const texts =
+        flags.format === "json" ? jsonTexts(batch, flags.records ? records : undefined) : lineTexts(batch, records);
       for (const text of texts) {
         output.write(Buffer.from(text));
         if (output.isFull) await output.ready();
@@ -77,7 +78,10 @@ function describe(
     return { batch, records };
   } catch (error) {
     if (!(error instanceof ClusterError)) throw error;
-    return { batch: { ...place, baseOffset: header.baseOffset, lastOffset: header.lastOffset, problem: error.message }, records };
+    return {
+      batch: { ...place, baseOffset: header.baseOffset, lastOffset: header.lastOffset, problem: error.message },
+      records,
+    };
   }
 }
 
@@ -114,7 +118,8 @@ function checkRecords(bytes: Uint8Array, { attributes }: BatchHeader): void {
 function* readableRecords(bytes: Uint8Array, { attributes }: BatchHeader): Generator<Fields> {
   try {
     if (isControl(attributes)) {
-      for (const { type, offset, timestamp } of readControlBatch(bytes, 0, nodeCompression)) yield { offset, timestamp, control: type };
+      for (const { type, offset, timestamp } of readControlBatch(bytes, 0, nodeCompression))
+        yield { offset, timestamp, control: type };
       return;
     }
     for (const { offset, timestamp, key, value, headers } of readRecords(bytes, 0, nodeCompression)) {
@@ -146,6 +151,9 @@ function* lineTexts(batch: Fields, records: Iterable<Fields>): Generator<string>
 function lineOf(fields: Fields): string {
   return Object.entries(fields)
     .filter(([, value]) => value !== null || "offset" in fields)
-    .map(([name, value]) => `${name}: ${typeof value === "string" && name !== "key" && name !== "value" ? value : JSON.stringify(value)}`)
+    .map(
+      ([name, value]) =>
+        `${name}: ${typeof value === "string" && name !== "key" && name !== "value" ? value : JSON.stringify(value)}`,
+    )
     .join(" ");
 }

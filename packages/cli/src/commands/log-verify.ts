@@ -12,15 +12,21 @@ export async function run({ args, flags, output, say, signal }: Invocation<typeo
   const { segments, problems, tornTail } = await checkSegments(await findSegments(path), signal);
   if (flags.format === "json") output.json({ path, segments, problems, tornTail: tornTail ?? null });
   else {
-    output.print(table(["SEGMENT", "BATCHES", "RECORDS", "FIRST", "LAST", "BYTES", "INDEX", "TIME INDEX"], segments.map(cells)));
-    for (const { file, position, message } of problems) output.print(`DAMAGED  ${file} at byte ${position}: ${message}`);
-    if (tornTail !== undefined) output.print(`torn     ${tornTail.file}: ${tornTail.message}; the broker truncates it at its next start`);
+    output.print(
+      table(["SEGMENT", "BATCHES", "RECORDS", "FIRST", "LAST", "BYTES", "INDEX", "TIME INDEX"], segments.map(cells)),
+    );
+    for (const { file, position, message } of problems)
+      output.print(`DAMAGED  ${file} at byte ${position}: ${message}`);
+    if (tornTail !== undefined)
+      output.print(`torn     ${tornTail.file}: ${tornTail.message}; the broker truncates it at its next start`);
   }
   if (problems.length === 0) {
     if (flags.format === "text") output.print(tornTail === undefined ? "intact" : "intact up to the torn tail");
     return exitCodes.ok.code;
   }
-  say(`varve: ${problems.length} ${problems.length === 1 ? "problem" : "problems"} in ${path}; docs/operations.md says what to do`);
+  say(
+    `varve: ${problems.length} ${problems.length === 1 ? "problem" : "problems"} in ${path}; docs/operations.md says what to do`,
+  );
   return exitCodes.failed.code;
 }
 

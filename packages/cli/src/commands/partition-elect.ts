@@ -36,7 +36,9 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
         results: selected.map(({ topic, partition, leader }): Result => ({ topic, partition, leader: leader ?? null })),
         isDone: false,
       };
-    const outcomes = await inChunks(selected, partitionsPerCall, (chunk) => varve.admin.electLeaders(chunk, kind, { signal }));
+    const outcomes = await inChunks(selected, partitionsPerCall, (chunk) =>
+      varve.admin.electLeaders(chunk, kind, { signal }),
+    );
     const results = outcomes.map((outcome, at): Result => {
       const { topic, partition, leader } = selected[at]!;
       if (outcome.kind === "ok") return { topic, partition, leader: outcome.value.leader };
@@ -47,11 +49,17 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   if (flags.format === "json") output.json(results);
   else for (const result of results) output.print(lineOf(result, isDone));
   if (results.length === 0) {
-    say(flags.unclean ? "every partition has a leader; nothing to do" : "every partition is led by its preferred replica; nothing to do");
+    say(
+      flags.unclean
+        ? "every partition has a leader; nothing to do"
+        : "every partition is led by its preferred replica; nothing to do",
+    );
     return exitCodes.ok.code;
   }
   if (!isDone) {
-    say("varve: nothing was changed. An unclean election can permanently lose acknowledged records; add --yes to accept that");
+    say(
+      "varve: nothing was changed. An unclean election can permanently lose acknowledged records; add --yes to accept that",
+    );
     return exitCodes.conditionNotMet.code;
   }
   const failed = results.flatMap(({ error }) => error ?? []);

@@ -19,7 +19,8 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   const { args, flags } = invocation;
   const [topic, partition] = args;
   if (flags.from !== undefined) {
-    if (topic !== undefined || flags.cancel) throw new UsageError(["--from cannot be combined with a topic, a partition or --cancel"]);
+    if (topic !== undefined || flags.cancel)
+      throw new UsageError(["--from cannot be combined with a topic, a partition or --cancel"]);
     return evacuate(invocation, flags.from);
   }
   if (topic === undefined || partition === undefined) throw new UsageError(["give a topic and a partition, or --from"]);
@@ -33,7 +34,8 @@ async function moveOne(invocation: Invocation<Flags>, topic: string, partition: 
   const found = await withCluster(invocation, async (varve) => {
     const poll = async () => {
       const described = (await listPartitions(varve, topic, signal)).find((one) => one.partition === partition);
-      if (described === undefined) throw new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", `topic ${topic} has no partition ${partition}`);
+      if (described === undefined)
+        throw new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", `topic ${topic} has no partition ${partition}`);
       return described;
     };
     await poll();
@@ -41,13 +43,16 @@ async function moveOne(invocation: Invocation<Flags>, topic: string, partition: 
     if (outcome?.kind === "failed") throw new ClusterError(outcome.failure.code, outcome.failure.message);
     const isDone = ({ replicas, inSyncReplicas }: Awaited<ReturnType<typeof poll>>) =>
       !flags.wait ||
-      (inSyncReplicas.length === replicas.length && (flags.cancel || String([...replicas].sort()) === String([...to].sort())));
+      (inSyncReplicas.length === replicas.length &&
+        (flags.cancel || String([...replicas].sort()) === String([...to].sort())));
     return { described: await pollUntil(poll, isDone, { timeoutMs: flags.timeout, signal }), isDone };
   });
   const { replicas, inSyncReplicas, leader } = found.described;
   if (flags.format === "json") output.json({ topic, partition, leader: leader ?? null, replicas, inSyncReplicas });
   else
-    output.print(`${topic}-${partition} is on ${replicas.join(", ")}, in sync on ${inSyncReplicas.join(", ")}, led by ${leader ?? "none"}`);
+    output.print(
+      `${topic}-${partition} is on ${replicas.join(", ")}, in sync on ${inSyncReplicas.join(", ")}, led by ${leader ?? "none"}`,
+    );
   if (found.isDone(found.described)) return exitCodes.ok.code;
   say(`varve: the reassignment is still running; \`varve partition ls ${topic}\` shows its progress`);
   return exitCodes.conditionNotMet.code;
@@ -58,9 +63,12 @@ async function evacuate(invocation: Invocation<Flags>, nodeId: number): Promise<
   const to = flags.to === undefined ? undefined : parseNodeIds(flags.to);
   const { moves, failures, left } = await withCluster(invocation, async (varve) => {
     const moves = await planMoves(varve, nodeId, to, signal);
-    const outcomes = await inChunks(moves, partitionsPerCall, (chunk) => varve.admin.reassignPartitions(chunk, { signal }));
+    const outcomes = await inChunks(moves, partitionsPerCall, (chunk) =>
+      varve.admin.reassignPartitions(chunk, { signal }),
+    );
     const failures = outcomes.flatMap((outcome) => (outcome.kind === "failed" ? [outcome.failure] : []));
-    const poll = async () => (await listPartitions(varve, undefined, signal)).filter(({ replicas }) => replicas.includes(nodeId)).length;
+    const poll = async () =>
+      (await listPartitions(varve, undefined, signal)).filter(({ replicas }) => replicas.includes(nodeId)).length;
     const isDone = (count: number) => !flags.wait || count <= failures.length;
     return { moves, failures, left: await pollUntil(poll, isDone, { timeoutMs: flags.timeout, signal }) };
   });
@@ -85,8 +93,12 @@ async function planMoves(
   to: readonly number[] | undefined,
   signal: AbortSignal,
 ): Promise<readonly PartitionMove[]> {
-  const [{ brokers }, partitions] = await Promise.all([varve.admin.describeHealth({ signal }), listPartitions(varve, undefined, signal)]);
-  if (!brokers.some(({ id }) => id === nodeId)) throw new ClusterError("BROKER_ID_NOT_REGISTERED", `no broker ${nodeId} is registered`);
+  const [{ brokers }, partitions] = await Promise.all([
+    varve.admin.describeHealth({ signal }),
+    listPartitions(varve, undefined, signal),
+  ]);
+  if (!brokers.some(({ id }) => id === nodeId))
+    throw new ClusterError("BROKER_ID_NOT_REGISTERED", `no broker ${nodeId} is registered`);
   const { moves, stuck } = planEvacuation(nodeId, partitions, brokers, ({ id, isFenced, isDraining }) => {
     return !isFenced && !isDraining && (to === undefined || to.includes(id));
   });

@@ -37,8 +37,11 @@ function linesOf({ topic, partition, from, below, bytes, replicas }: Comparison)
   const lines = [`${topic}-${partition}  offsets ${from} to ${below}, ${sized(bytes)}: the same on ${same.join(", ")}`];
   for (const { nodeId, verdict } of replicas) {
     if (verdict.kind === "differs")
-      lines.push(`DIFFERS  ${topic}-${partition} on node ${nodeId}, offsets ${verdict.from} to ${verdict.below}: ${verdict.why}`);
-    if (verdict.kind === "incomplete") lines.push(`not compared  ${topic}-${partition} on node ${nodeId}: ${verdict.why}`);
+      lines.push(
+        `DIFFERS  ${topic}-${partition} on node ${nodeId}, offsets ${verdict.from} to ${verdict.below}: ${verdict.why}`,
+      );
+    if (verdict.kind === "incomplete")
+      lines.push(`not compared  ${topic}-${partition} on node ${nodeId}: ${verdict.why}`);
   }
   return lines;
 }

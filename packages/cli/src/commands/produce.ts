@@ -33,9 +33,13 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   const token = withoutCheck(flags.resume ?? "1", flags);
   const remainder = parseResume(token);
   if (token === flags.resume && token !== "1" && (flags["skip-lines"] > 0 || flags.columns !== undefined))
-    say(`varve: warning: --resume ${token} counts records after --skip-lines and --columns; rows are lost if the earlier run had others`);
-  if (flags.repartition && flags.partition !== undefined) throw new UsageError(["give either --repartition or --partition"]);
-  if (flags.input.startsWith("json") && flags["key-separator"] !== undefined) say("varve: warning: JSON input ignores --key-separator");
+    say(
+      `varve: warning: --resume ${token} counts records after --skip-lines and --columns; rows are lost if the earlier run had others`,
+    );
+  if (flags.repartition && flags.partition !== undefined)
+    throw new UsageError(["give either --repartition or --partition"]);
+  if (flags.input.startsWith("json") && flags["key-separator"] !== undefined)
+    say("varve: warning: JSON input ignores --key-separator");
   if (file !== "-") await rejectDirectory(file);
   const open = () => (file === "-" ? process.stdin : createReadStream(file, { highWaterMark: chunkBytes }));
 
@@ -52,27 +56,44 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
     const resume = signal.aborted || problem !== undefined ? tracker.token() : null;
     if (!flags.quiet) say(`${progress.describe(outcome)}${outcome.where()}`);
     for (const warning of warnings.describe(flags.quiet)) say(`varve: warning: ${warning}`);
-    if (resume === null && records > 0 && warnings.suggestsFlags) say("       The records are stored; another run stores them again.");
+    if (resume === null && records > 0 && warnings.suggestsFlags)
+      say("       The records are stored; another run stores them again.");
     if (flags.format === "json") {
       const seconds = Number(progress.seconds.toFixed(3));
       const error = signal.aborted ? null : (problem ?? null);
       // Scripts may calculate with a `resume` that is a number, so the check has a field of its own.
       const tokens = { resume, checkedResume: resume === null ? null : withCheck(resume, flags) };
-      output.json({ topic, records, bytes, seconds, failed, unknown, error, partitions, ...tokens, warnings: warnings.describe(false) });
+      output.json({
+        topic,
+        records,
+        bytes,
+        seconds,
+        failed,
+        unknown,
+        error,
+        partitions,
+        ...tokens,
+        warnings: warnings.describe(false),
+      });
     }
     return resume === null ? exitCodes.ok.code : reportStop(outcome, resume, invocation);
   });
 }
 
 /** @returns the exit code. */
-function reportStop({ records, failed, unknown, problem }: Outcome, resume: string, { flags, say, signal }: Invocation<Flags>): number {
+function reportStop(
+  { records, failed, unknown, problem }: Outcome,
+  resume: string,
+  { flags, say, signal }: Invocation<Flags>,
+): number {
   const cause = signal.aborted ? undefined : problem;
   if (cause === undefined) say(`varve: interrupted; ${records} records are stored, ${failed} more were under way`);
   else
     say(
       `varve: line ${cause.line}: ${printable(cause.message)}\n       ${records} records are stored, ${failed} failed, and reading stopped.`,
     );
-  if (unknown > 0) say(`       ${unknown} got no response and may be stored too; sending them again can duplicate them.`);
+  if (unknown > 0)
+    say(`       ${unknown} got no response and may be stored too; sending them again can duplicate them.`);
   if (flags.acks === "none") say("       With --acks none, a record counts as stored once it is sent.");
   const steps = `${cause === undefined ? "" : "fix the cause and "}repeat the command`;
   if (resume !== "1") say(`       To continue, ${steps} on the whole input with --resume ${withCheck(resume, flags)}`);
@@ -86,6 +107,7 @@ function reportStop({ records, failed, unknown, problem }: Outcome, resume: stri
 /** @throws {UsageError} */
 function parseHeaders(texts: readonly string[]): Headers {
   const invalid = texts.filter((text) => !/^[^=]+=/.test(text));
-  if (invalid.length > 0) throw new UsageError(invalid.map((text) => `--header is name=value, as in tenant=a, not "${text}"`));
+  if (invalid.length > 0)
+    throw new UsageError(invalid.map((text) => `--header is name=value, as in tenant=a, not "${text}"`));
   return texts.map((text) => [text.slice(0, text.indexOf("=")), text.slice(text.indexOf("=") + 1)] as const);
 }

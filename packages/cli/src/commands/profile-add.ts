@@ -14,7 +14,8 @@ import { type Profile, readProfiles, withProfile, writeProfiles } from "../profi
 export async function run(invocation: Invocation<AddFlags>): Promise<number> {
   const { args, flags, environment, output } = invocation;
   const name = args[0]!;
-  if (!/^\w[\w.-]{0,63}$/.test(name)) throw new UsageError(["a profile name has up to 64 letters, digits, dots, dashes and underscores"]);
+  if (!/^\w[\w.-]{0,63}$/.test(name))
+    throw new UsageError(["a profile name has up to 64 letters, digits, dots, dashes and underscores"]);
   if (!flags.force && readProfiles(environment).byName.has(name))
     throw new CommandError("failed", `profile ${name} already exists`, { help: "--force replaces it." });
   const profile = await profileOf(invocation);
@@ -22,7 +23,10 @@ export async function run(invocation: Invocation<AddFlags>): Promise<number> {
   const added = withProfile(readProfiles(environment), name, profile);
   const profiles = flags.use ? { ...added, current: name } : added;
   await writeProfiles(profiles);
-  const usage = profiles.current === name ? "it is the current profile" : `use it with --profile ${name}, or \`varve profile use ${name}\``;
+  const usage =
+    profiles.current === name
+      ? "it is the current profile"
+      : `use it with --profile ${name}, or \`varve profile use ${name}\``;
   if (flags.format === "json") output.json(describeProfile(profiles, name));
   else output.print(`saved profile ${name} for ${profile.bootstrap} in ${profiles.path}; ${usage}`);
   return 0;
@@ -37,16 +41,23 @@ async function profileOf(invocation: Invocation<AddFlags>): Promise<Profile> {
   if (flags["save-password"] && (user === undefined || settings.passwordFile !== undefined))
     throw new UsageError(["--save-password needs --user, and no --password-file"]);
   const files = Object.fromEntries(
-    (["tlsCa", "tlsCert", "tlsKey", "passwordFile", "tokenFile"] as const).map((key) => [key, settings[key] && lastingPath(settings[key])]),
+    (["tlsCa", "tlsCert", "tlsKey", "passwordFile", "tokenFile"] as const).map((key) => [
+      key,
+      settings[key] && lastingPath(settings[key]),
+    ]),
   );
   await loadTls(settings, signal);
-  for (const path of [settings.passwordFile, settings.tokenFile]) if (path !== undefined) await readSecretFile(path, signal);
-  const password = flags["save-password"] ? environment.get("VARVE_PASSWORD") || (await askPassword(user!, signal)) : undefined;
+  for (const path of [settings.passwordFile, settings.tokenFile])
+    if (path !== undefined) await readSecretFile(path, signal);
+  const password = flags["save-password"]
+    ? environment.get("VARVE_PASSWORD") || (await askPassword(user!, signal))
+    : undefined;
   return { bootstrap: flags.bootstrap, ...settings, ...files, password };
 }
 
 /** Symbolic links stay, since a mounted secret is rotated by changing its link. */
 function lastingPath(path: string): string {
-  if (!statSync(path).isFile()) throw new UsageError([`${path} is not a regular file, so a profile cannot read it later`]);
+  if (!statSync(path).isFile())
+    throw new UsageError([`${path} is not a regular file, so a profile cannot read it later`]);
   return resolve(path);
 }

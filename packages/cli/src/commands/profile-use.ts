@@ -5,13 +5,21 @@ import type { formatFlags } from "../definition/flag-tables.ts";
 import type { useFlags } from "../profiles/flags.ts";
 import { findProfile, readProfiles, writeProfiles } from "../profiles/profile-file.ts";
 
-export async function run({ args, flags, environment, output }: Invocation<typeof formatFlags & typeof useFlags>): Promise<number> {
+export async function run({
+  args,
+  flags,
+  environment,
+  output,
+}: Invocation<typeof formatFlags & typeof useFlags>): Promise<number> {
   const [name] = args;
   if (flags.none === (name !== undefined)) throw new UsageError(["give either a profile name or --none"]);
   const profiles = readProfiles(environment);
   const profile = name === undefined ? undefined : findProfile(profiles, name);
   if (name !== profiles.current) await writeProfiles({ ...profiles, current: name });
   if (flags.format === "json") output.json({ current: name ?? null });
-  else output.print(profile === undefined ? "no profile is current" : `the current profile is ${name}, for ${profile.bootstrap}`);
+  else
+    output.print(
+      profile === undefined ? "no profile is current" : `the current profile is ${name}, for ${profile.bootstrap}`,
+    );
   return 0;
 }

@@ -20,7 +20,9 @@ async function show(invocation: Invocation<Flags>): Promise<number> {
     // Only describing tells a queue without settings from a mistyped id.
     return Object.keys(stored).length > 0 ? stored : (await queues.describe(groupId, { signal })).config;
   });
-  const defaults = Object.fromEntries(Object.entries(queueConfigTable).map(([key, property]) => [key, printValue(property.default)]));
+  const defaults = Object.fromEntries(
+    Object.entries(queueConfigTable).map(([key, property]) => [key, printValue(property.default)]),
+  );
   const entries = Object.entries({ ...defaults, ...config }).map(([key, value]) => ({
     key,
     value,
@@ -42,8 +44,14 @@ async function change(invocation: Invocation<Flags>): Promise<number> {
     await queues.configure(groupId, { set, unset }, { validateOnly: isDryRun, signal });
     return !hadSettings && !listed.some((queue) => queue.groupId === groupId);
   });
-  const changes = [...Object.entries(set).map(([key, value]) => `${key}=${value}`), ...unset.map((key) => `${key} at its default`)];
+  const changes = [
+    ...Object.entries(set).map(([key, value]) => `${key}=${value}`),
+    ...unset.map((key) => `${key} at its default`),
+  ];
   if (flags.format === "json") output.json({ groupId: args[0], changed: !isDryRun, isNew, set, unset });
-  else output.print(printable(`${isNew ? "the new queue " : ""}${args[0]} ${isDryRun ? "could have" : "has"} ${changes.join(", ")}`));
+  else
+    output.print(
+      printable(`${isNew ? "the new queue " : ""}${args[0]} ${isDryRun ? "could have" : "has"} ${changes.join(", ")}`),
+    );
   return 0;
 }

@@ -14,22 +14,34 @@ export async function run(invocation: Invocation<QueueFlags>): Promise<number> {
   const { queue, held } = await withQueue(invocation, async (queues, groupId, { transactions }) => {
     const queue = await queues.describe(groupId, { signal });
     const behind = queue.partitions.filter(({ status }) => status !== undefined && status.heldBack > 0);
-    return { queue, held: behind.length === 0 ? [] : await transactions.heldPartitions(behind, { signal }).catch(() => []) };
+    return {
+      queue,
+      held: behind.length === 0 ? [] : await transactions.heldPartitions(behind, { signal }).catch(() => []),
+    };
   });
   const failed = queue.partitions.filter(({ error }) => error !== undefined);
   if (flags.format === "json") output.json({ ...queue, depth: totalOf(queue.partitions, "depth"), held });
   else {
     print(queue, [...heldPartitionNotes(held), ...notesOn(queue, held.length > 0)], output);
     await output.flush();
-    for (const { topic, partition, error } of failed) say(printable(`varve: ${topic}-${partition} is not counted: ${error!.message}`));
+    for (const { topic, partition, error } of failed)
+      say(printable(`varve: ${topic}-${partition} is not counted: ${error!.message}`));
   }
   return exitCodes[failed.length === 0 ? "ok" : "partial"].code;
 }
 
 function print({ groupId, config, members, partitions }: QueueDetails, notes: readonly string[], output: Output): void {
   const states = `${grouped(totalOf(partitions, "locked"))} locked, ${grouped(totalOf(partitions, "delayed"))} delayed`;
-  output.print(printable(`${groupId}  ${counted(totalOf(partitions, "depth"), "job")} (${states}), ${counted(members.length, "worker")}`));
-  const endings = { deadLettered: "dead-lettered", dropped: "dropped without a dead letter", removed: "removed unfinished" } as const;
+  output.print(
+    printable(
+      `${groupId}  ${counted(totalOf(partitions, "depth"), "job")} (${states}), ${counted(members.length, "worker")}`,
+    ),
+  );
+  const endings = {
+    deadLettered: "dead-lettered",
+    dropped: "dropped without a dead letter",
+    removed: "removed unfinished",
+  } as const;
   const ended = Object.entries(endings).flatMap(([field, label]) => {
     const jobs = totalOf(partitions, field as keyof typeof endings);
     return jobs === 0 ? [] : `${grouped(jobs)} ${label}`;
@@ -49,7 +61,12 @@ function print({ groupId, config, members, partitions }: QueueDetails, notes: re
   );
   section(
     ["WORKER", "CLIENT", "HOST", "TOPICS"],
-    members.map(({ memberId, clientId, clientHost, topicNames }) => [memberId, clientId || "-", clientHost, topicNames.join(",")]),
+    members.map(({ memberId, clientId, clientHost, topicNames }) => [
+      memberId,
+      clientId || "-",
+      clientHost,
+      topicNames.join(","),
+    ]),
   );
   section(["SETTING", "VALUE"], Object.entries(config).sort());
 }
@@ -64,5 +81,7 @@ function notesOn({ partitions }: QueueDetails, hasNamedTransactions: boolean): s
     return `${alike[0]!.what}${others > 0 ? ` (and likewise in ${counted(others, "other partition")})` : ""}; ${alike[0]!.next}`;
   });
   const failing = partitions.find(({ status }) => status?.lastError);
-  return failing === undefined ? notes : [...notes, `last error in ${failing.topic}-${failing.partition}: ${failing.status!.lastError}`];
+  return failing === undefined
+    ? notes
+    : [...notes, `last error in ${failing.topic}-${failing.partition}: ${failing.status!.lastError}`];
 }

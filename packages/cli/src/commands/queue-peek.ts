@@ -18,7 +18,9 @@ export async function run(invocation: Invocation<QueueFlags & typeof peekFlags &
   if (flags.format === "json") output.json(jobs.map(jsonOf));
   else if (jobs.length === 0) say(flags.dead ? "no dead letters" : "no unfinished jobs; --dead shows the dead letters");
   else if (flags.dead)
-    output.print(table(["TOPIC", "PARTITION", "OFFSET", "DELIVERIES", "ERROR", "KEY", "VALUE"], jobs.map(deadLetterRow)));
+    output.print(
+      table(["TOPIC", "PARTITION", "OFFSET", "DELIVERIES", "ERROR", "KEY", "VALUE"], jobs.map(deadLetterRow)),
+    );
   else output.print(table(["TOPIC", "PARTITION", "OFFSET", "DELIVERIES", "STATE", "KEY", "VALUE"], jobs.map(jobRow)));
   return 0;
 }
@@ -29,7 +31,15 @@ function jsonOf({ record, ...job }: PeekedJob): object {
 
 function jobRow({ record, state, deliveryCount, dueTimeMs }: PeekedJob): readonly (string | number)[] {
   const status = dueTimeMs === undefined ? state : `${state} for ${age(dueTimeMs - Date.now())}`;
-  return [record.topic, record.partition, record.offset, deliveryCount, status, cell(record.keyText()), cell(record.text())];
+  return [
+    record.topic,
+    record.partition,
+    record.offset,
+    deliveryCount,
+    status,
+    cell(record.keyText()),
+    cell(record.text()),
+  ];
 }
 
 /** Shows where the job came from, not where its dead letter is. */

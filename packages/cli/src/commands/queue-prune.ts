@@ -7,7 +7,9 @@ import type { pruneFlags, QueueFlags } from "../queue/flags.ts";
 import { exitOfPlan, isApproved } from "../terminal/plan.ts";
 import { counted, table } from "../terminal/table.ts";
 
-export async function run(invocation: Invocation<QueueFlags & typeof pruneFlags & typeof changeFlags>): Promise<number> {
+export async function run(
+  invocation: Invocation<QueueFlags & typeof pruneFlags & typeof changeFlags>,
+): Promise<number> {
   const { flags, output, signal } = invocation;
   const dryRun = !isApproved(flags);
   const options = { prefix: flags.prefix, idleMs: flags.idle, withJobs: flags["with-jobs"], dryRun, signal };
@@ -18,6 +20,7 @@ export async function run(invocation: Invocation<QueueFlags & typeof pruneFlags 
     if (rows.length > 0) output.print(table(["QUEUE", "JOBS", "EMPTY TOPIC"], rows));
     output.print(`${dryRun ? "would delete" : "deleted"} ${counted(queues.length, "queue")}`);
   }
-  const advice = "nothing was deleted; add --yes to delete. A new worker of such a queue may then get finished jobs again";
+  const advice =
+    "nothing was deleted; add --yes to delete. A new worker of such a queue may then get finished jobs again";
   return queues.length === 0 ? 0 : exitOfPlan(invocation, advice);
 }

@@ -7,7 +7,9 @@ import { totalOf, withQueue } from "../queue/with-queue.ts";
 import { exitOfPlan, isApproved } from "../terminal/plan.ts";
 import { counted, printable } from "../terminal/table.ts";
 
-export async function run(invocation: Invocation<QueueFlags & typeof scopeFlags & typeof changeFlags>): Promise<number> {
+export async function run(
+  invocation: Invocation<QueueFlags & typeof scopeFlags & typeof changeFlags>,
+): Promise<number> {
   const { args, flags, output, signal } = invocation;
   const scope = { ...scopeOf(flags), signal };
   const purged = isApproved(flags);

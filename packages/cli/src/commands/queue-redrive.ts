@@ -7,7 +7,9 @@ import { withQueue } from "../queue/with-queue.ts";
 import { exitOfPlan, isApproved } from "../terminal/plan.ts";
 import { counted, printable } from "../terminal/table.ts";
 
-export async function run(invocation: Invocation<QueueFlags & typeof redriveFlags & typeof changeFlags>): Promise<number> {
+export async function run(
+  invocation: Invocation<QueueFlags & typeof redriveFlags & typeof changeFlags>,
+): Promise<number> {
   const { args, flags, output, signal } = invocation;
   const dryRun = !isApproved(flags);
   const options = { limit: flags.count, skipOrphans: flags["skip-orphans"], dryRun, signal };

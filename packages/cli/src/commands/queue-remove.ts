@@ -8,7 +8,9 @@ import { totalOf, withQueue } from "../queue/with-queue.ts";
 import { exitOfPlan, isApproved } from "../terminal/plan.ts";
 import { counted, printable } from "../terminal/table.ts";
 
-export async function run(invocation: Invocation<QueueFlags & typeof topicFlags & typeof changeFlags>): Promise<number> {
+export async function run(
+  invocation: Invocation<QueueFlags & typeof topicFlags & typeof changeFlags>,
+): Promise<number> {
   const { args, flags, output, signal } = invocation;
   const { topics } = scopeOf(flags);
   const deleted = isApproved(flags);
@@ -22,6 +24,12 @@ export async function run(invocation: Invocation<QueueFlags & typeof topicFlags 
   });
   const what = topics === undefined ? args[0] : `${args[0]}: the progress in ${topics.join(", ")}`;
   if (flags.format === "json") output.json({ groupId: args[0], deleted, topics, depth });
-  else output.print(printable(`${what} ${deleted ? "deleted" : "would be deleted"} with ${counted(depth, "unfinished job")}`));
-  return exitOfPlan(invocation, "nothing was deleted; add --yes to delete. A new worker may then get finished jobs again");
+  else
+    output.print(
+      printable(`${what} ${deleted ? "deleted" : "would be deleted"} with ${counted(depth, "unfinished job")}`),
+    );
+  return exitOfPlan(
+    invocation,
+    "nothing was deleted; add --yes to delete. A new worker may then get finished jobs again",
+  );
 }

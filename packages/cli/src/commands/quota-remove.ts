@@ -15,7 +15,9 @@ export async function run(invocation: Invocation<AdminFlags & typeof quotaRemove
   const given = quotaFlagNames.filter((name) => flags[name]);
   const removed = await withCluster(invocation, async ({ admin: { security } }) => {
     const values = (await security.listQuotas({ signal })).find((quota) => quota.user === user)?.values ?? {};
-    const names = (given.length > 0 ? given : quotaFlagNames).filter((name) => values[quotaKeyByFlag[name]] !== undefined);
+    const names = (given.length > 0 ? given : quotaFlagNames).filter(
+      (name) => values[quotaKeyByFlag[name]] !== undefined,
+    );
     if (names.length === 0)
       throw new CommandError("notFound", `${owner} has no ${given.join(" or ") || "limits"}`, {
         help: "`varve quota ls` lists the quotas.",

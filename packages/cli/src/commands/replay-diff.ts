@@ -8,7 +8,9 @@ import type { diffFlags, reportFlags, SelectionFlags } from "../replay/flags.ts"
 import { printReport } from "../replay/print.ts";
 import { parseBound, selectionOf } from "../replay/spec.ts";
 
-export async function run(invocation: Invocation<SelectionFlags & typeof diffFlags & typeof reportFlags>): Promise<number> {
+export async function run(
+  invocation: Invocation<SelectionFlags & typeof diffFlags & typeof reportFlags>,
+): Promise<number> {
   const { args, flags, signal } = invocation;
   const source = selectionOf(invocation);
   const target = {
@@ -18,7 +20,10 @@ export async function run(invocation: Invocation<SelectionFlags & typeof diffFla
     until: targetBound("--target-until", flags["target-until"], source.until),
   };
   const options = { timestamps: flags.timestamps, limit: flags.limit, signal };
-  return printReport(invocation, await withCluster(invocation, (varve) => diffTopics(varve, source, target, options)).catch(rethrow));
+  return printReport(
+    invocation,
+    await withCluster(invocation, (varve) => diffTopics(varve, source, target, options)).catch(rethrow),
+  );
 }
 
 /** A time means the same in both topics; an offset or a group's position does not. */

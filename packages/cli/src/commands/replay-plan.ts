@@ -11,6 +11,9 @@ import { specOf } from "../replay/spec.ts";
 
 export async function run(invocation: Invocation<PlanFlags>): Promise<number> {
   const spec = await specOf(invocation);
-  printPlan(invocation, await withCluster(invocation, (varve) => planReplay(varve, spec, { signal: invocation.signal })).catch(rethrow));
+  printPlan(
+    invocation,
+    await withCluster(invocation, (varve) => planReplay(varve, spec, { signal: invocation.signal })).catch(rethrow),
+  );
   return exitCodes.ok.code;
 }

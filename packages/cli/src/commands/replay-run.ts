@@ -36,7 +36,11 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   return exitCodes.ok.code;
 }
 
-async function runWithProgress({ flags, output, say, signal }: Invocation<Flags>, varve: Varve, spec: ReplaySpec): Promise<ReplayResult> {
+async function runWithProgress(
+  { flags, output, say, signal }: Invocation<Flags>,
+  varve: Varve,
+  spec: ReplaySpec,
+): Promise<ReplayResult> {
   const isText = flags.format === "text";
   const isShown = !flags.quiet && !("output" in spec.to && output.isTerminal);
   const redraws = isShown && isText && process.stderr.isTTY === true;
@@ -68,7 +72,8 @@ async function runWithProgress({ flags, output, say, signal }: Invocation<Flags>
 
 function resultLine({ plan, written, bytes, filtered, expired }: ReplayResult): string {
   const records = counted(written, "record");
-  if (plan.status === "finished") return `Nothing written: this replay already finished with ${records}. --restart runs it again.`;
+  if (plan.status === "finished")
+    return `Nothing written: this replay already finished with ${records}. --restart runs it again.`;
   const parts = [`Replayed ${records} (${sized(bytes)}) to ${plan.target}`];
   if (filtered > 0) parts.push(`${grouped(filtered)} filtered out`);
   if (expired > 0) parts.push(`${grouped(expired)} expired`);

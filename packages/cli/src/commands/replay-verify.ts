@@ -8,10 +8,16 @@ import type { checkpointFlags, reportFlags, SelectionFlags } from "../replay/fla
 import { printReport } from "../replay/print.ts";
 import { selectionOf, stateDirectoryOf } from "../replay/spec.ts";
 
-export async function run(invocation: Invocation<SelectionFlags & typeof checkpointFlags & typeof reportFlags>): Promise<number> {
+export async function run(
+  invocation: Invocation<SelectionFlags & typeof checkpointFlags & typeof reportFlags>,
+): Promise<number> {
   const { flags, signal } = invocation;
   const { "to-topic": topic, limit } = flags;
-  if (topic === undefined) throw new UsageError(["--to-topic is required: give the same range, filter and target as for the run"]);
+  if (topic === undefined)
+    throw new UsageError(["--to-topic is required: give the same range, filter and target as for the run"]);
   const spec = { ...selectionOf(invocation), to: { topic }, stateDirectory: stateDirectoryOf(invocation) };
-  return printReport(invocation, await withCluster(invocation, (varve) => verifyReplay(varve, spec, { limit, signal })).catch(rethrow));
+  return printReport(
+    invocation,
+    await withCluster(invocation, (varve) => verifyReplay(varve, spec, { limit, signal })).catch(rethrow),
+  );
 }

@@ -17,11 +17,16 @@ export async function run({ flags, output, say, environment, signal }: Invocatio
   const folder = flags["data-dir"];
   const existing = readLayout(folder);
   const shouldDelete =
-    flags.yes || existing === undefined || (await isConfirmed(`Delete the cluster in ${folder} with all its topics?`, process, signal));
+    flags.yes ||
+    existing === undefined ||
+    (await isConfirmed(`Delete the cluster in ${folder} with all its topics?`, process, signal));
   if (!shouldDelete) {
     const what = { folder, clusterId: existing.clusterId, nodes: existing.nodes.length, deleted: false };
     if (flags.format === "json") output.json(what);
-    else output.print(`the cluster in ${folder} would be stopped and deleted with all its topics (id ${existing.clusterId})`);
+    else
+      output.print(
+        `the cluster in ${folder} would be stopped and deleted with all its topics (id ${existing.clusterId})`,
+      );
     say("varve: nothing was deleted; add --yes to delete");
     return exitCodes.conditionNotMet.code;
   }
@@ -31,7 +36,9 @@ export async function run({ flags, output, say, environment, signal }: Invocatio
   for (const { nodeId } of nodes) rmSync(nodeFolder(folder, nodeId), { recursive: true, force: true });
   if (layout.isSecure) {
     rmSync(securityFilesOf(folder).directory, { recursive: true, force: true });
-    await removeLocalProfile(folder, environment).catch(({ message }: Error) => say(`varve: warning: no profile was removed: ${message}`));
+    await removeLocalProfile(folder, environment).catch(({ message }: Error) =>
+      say(`varve: warning: no profile was removed: ${message}`),
+    );
   }
   rmSync(join(folder, logFile), { force: true });
   removeLayout(folder);

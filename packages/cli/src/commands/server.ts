@@ -37,11 +37,18 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
     const { address, addresses, kafkaAddresses, httpAddress, gatewayAddress, clusterId } = server;
     const scheme = config["tls.cert.file"] === "" ? "http" : "https";
     if (flags["ready-url-file"] !== undefined && httpAddress !== undefined)
-      await writeFile(flags["ready-url-file"], `${scheme}://${connectable(httpAddress)}/readyz\n`).catch((error: Error) =>
-        say(`varve: warning: cannot write --ready-url-file: ${error.message}`),
+      await writeFile(flags["ready-url-file"], `${scheme}://${connectable(httpAddress)}/readyz\n`).catch(
+        (error: Error) => say(`varve: warning: cannot write --ready-url-file: ${error.message}`),
       );
     if (flags.format === "json")
-      output.json({ address, kafkaAddress: kafkaAddresses[0], httpAddress, gatewayAddress, clusterId, nodeId: config["node.id"] });
+      output.json({
+        address,
+        kafkaAddress: kafkaAddresses[0],
+        httpAddress,
+        gatewayAddress,
+        clusterId,
+        nodeId: config["node.id"],
+      });
     else {
       // A controller-only node has no client listener.
       const what = addresses.length === 0 ? "controls the cluster" : `listens on ${addresses.join(", ")}`;
@@ -96,8 +103,14 @@ async function loadConfig(invocation: Invocation<Flags>): Promise<ServerConfig> 
   const { flags, environment, say } = invocation;
   const name = flags.config;
   const file =
-    name === undefined ? {} : { file: { name, values: await (await import("../parsing/settings-file.ts")).readSettingsFile(name) } };
-  const loaded = loadServerConfig({ ...file, environment: withoutFlagVariables(environment), flags: settingsOf(flags) });
+    name === undefined
+      ? {}
+      : { file: { name, values: await (await import("../parsing/settings-file.ts")).readSettingsFile(name) } };
+  const loaded = loadServerConfig({
+    ...file,
+    environment: withoutFlagVariables(environment),
+    flags: settingsOf(flags),
+  });
   if (loaded.kind === "problems") throw new UsageError(loaded.problems);
   const { config, sourceOf, warnings } = loaded;
   for (const warning of warnings) say(`varve: warning: ${warning}`);
@@ -113,7 +126,9 @@ async function loadConfig(invocation: Invocation<Flags>): Promise<ServerConfig> 
     !existsSync(join(imageDir, identityFile))
   )
     return { ...config, "data.dir": dataDir };
-  say(`varve: warning: data.dir in ${name} is ignored, because ${imageDir} already holds a node's data; move that to ${dataDir}`);
+  say(
+    `varve: warning: data.dir in ${name} is ignored, because ${imageDir} already holds a node's data; move that to ${dataDir}`,
+  );
   return { ...config, "data.dir": imageDir };
 }
 
@@ -135,7 +150,9 @@ function isDirectoryProblem({ kind, isOfDirectory, cause }: DiskError): boolean 
 }
 
 function isAddressProblem(error: Error): boolean {
-  return /EADDRINUSE|EADDRNOTAVAIL|EACCES|ENOTFOUND|No address added/.test(`${"code" in error ? String(error.code) : ""} ${error.message}`);
+  return /EADDRINUSE|EADDRNOTAVAIL|EACCES|ENOTFOUND|No address added/.test(
+    `${"code" in error ? String(error.code) : ""} ${error.message}`,
+  );
 }
 
 function aborted(signal: AbortSignal): Promise<void> {

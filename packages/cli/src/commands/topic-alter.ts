@@ -13,10 +13,15 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   const set = parseTopicSettings("--set", flags.set);
   const { unset, "dry-run": isDryRun } = flags;
   if (flags.set.length + unset.length === 0) throw new UsageError(["give --set or --unset"]);
-  await withCluster(invocation, ({ admin }) => admin.alterConfigs(name, { set, unset }, { validateOnly: isDryRun, signal }));
+  await withCluster(invocation, ({ admin }) =>
+    admin.alterConfigs(name, { set, unset }, { validateOnly: isDryRun, signal }),
+  );
   if (flags.format === "json") output.json({ name, changed: !isDryRun, set, unset });
   else {
-    const changes = [...Object.entries(set).map(([key, value]) => `${key}=${value}`), ...unset.map((key) => `${key} at its default`)];
+    const changes = [
+      ...Object.entries(set).map(([key, value]) => `${key}=${value}`),
+      ...unset.map((key) => `${key} at its default`),
+    ];
     output.print(`${name} ${isDryRun ? "could have" : "has"} ${changes.join(", ")}`);
   }
   return 0;

@@ -21,7 +21,13 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
       const alreadyExists = error instanceof ClusterError && error.code === "TOPIC_ALREADY_EXISTS";
       if (!alreadyExists || !flags["if-not-exists"]) throw error;
       const { topicId, partitions } = await admin.describeTopic(name, { signal });
-      return { created: false, name, topicId, partitionCount: partitions.length, replicationFactor: partitions[0]?.replicas.length ?? 0 };
+      return {
+        created: false,
+        name,
+        topicId,
+        partitionCount: partitions.length,
+        replicationFactor: partitions[0]?.replicas.length ?? 0,
+      };
     }
   });
   const { created, topicId, partitionCount, replicationFactor } = topic;

@@ -7,7 +7,9 @@ import type { Invocation } from "../definition/command.ts";
 import type { connectionFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
 import { grouped, table } from "../terminal/table.ts";
 
-export async function run(invocation: Invocation<typeof formatFlags & typeof connectionFlags & typeof timeoutFlags>): Promise<number> {
+export async function run(
+  invocation: Invocation<typeof formatFlags & typeof connectionFlags & typeof timeoutFlags>,
+): Promise<number> {
   const { args, flags, output, signal } = invocation;
   const name = args[0]!;
   const topic = await withCluster(invocation, async ({ admin }) => {
@@ -22,7 +24,13 @@ export async function run(invocation: Invocation<typeof formatFlags & typeof con
       topicId,
       partitions: partitions.map((partition) => withOffsets(partition, starts, ends)),
       settings:
-        settings?.map(({ key, value, isSet, defaultValue, about }) => ({ key, value, isSet, default: defaultValue, about })) ?? null,
+        settings?.map(({ key, value, isSet, defaultValue, about }) => ({
+          key,
+          value,
+          isSet,
+          default: defaultValue,
+          about,
+        })) ?? null,
     };
   });
   if (flags.format === "json") {
@@ -30,9 +38,19 @@ export async function run(invocation: Invocation<typeof formatFlags & typeof con
     return 0;
   }
   const records = topic.partitions.reduce((sum, { start, end }) => sum + (end ?? 0) - (start ?? 0), 0);
-  output.print(`${name}  id ${topic.topicId}, ${topic.partitions.length} partitions, ${grouped(records)} offsets in use\n`);
+  output.print(
+    `${name}  id ${topic.topicId}, ${topic.partitions.length} partitions, ${grouped(records)} offsets in use\n`,
+  );
   const rows = topic.partitions.map(({ partition, leader, leaderEpoch, replicas, inSyncReplicas, start, end }) => {
-    return [partition, leader ?? "none", leaderEpoch, replicas.join(","), inSyncReplicas.join(","), start ?? "?", end ?? "?"];
+    return [
+      partition,
+      leader ?? "none",
+      leaderEpoch,
+      replicas.join(","),
+      inSyncReplicas.join(","),
+      start ?? "?",
+      end ?? "?",
+    ];
   });
   output.print(table(["PARTITION", "LEADER", "EPOCH", "REPLICAS", "IN SYNC", "START", "END"], rows));
   if (topic.settings === null) {
@@ -60,6 +78,7 @@ function withOffsets(
   starts: readonly PartitionOffset[],
   ends: readonly PartitionOffset[],
 ): DescribedPartition {
-  const at = (offsets: readonly PartitionOffset[]) => offsets.find((entry) => entry.partition === partition.partition)?.offset;
+  const at = (offsets: readonly PartitionOffset[]) =>
+    offsets.find((entry) => entry.partition === partition.partition)?.offset;
   return { ...partition, start: at(starts), end: at(ends) };
 }

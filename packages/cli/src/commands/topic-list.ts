@@ -5,7 +5,9 @@ import type { Invocation } from "../definition/command.ts";
 import type { connectionFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
 import { table } from "../terminal/table.ts";
 
-export async function run(invocation: Invocation<typeof formatFlags & typeof connectionFlags & typeof timeoutFlags>): Promise<number> {
+export async function run(
+  invocation: Invocation<typeof formatFlags & typeof connectionFlags & typeof timeoutFlags>,
+): Promise<number> {
   const { flags, output, say, signal } = invocation;
   const topics = await withCluster(invocation, ({ admin }) => admin.listTopics({ signal }));
   const rows = topics.map(({ name, topicId, partitionCount: partitions, replicationFactor }) => ({

@@ -20,8 +20,9 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   const { args, flags, output, say, signal } = invocation;
   const shouldDelete = flags.yes && !flags["dry-run"];
   const names = [...new Set(args)];
-  const outcomes: readonly Outcome<Pick<TopicDescription, "name" | "topicId">>[] = await withCluster(invocation, ({ admin }) =>
-    shouldDelete ? admin.deleteTopics(names, { signal }) : admin.describeTopics(names, { signal }),
+  const outcomes: readonly Outcome<Pick<TopicDescription, "name" | "topicId">>[] = await withCluster(
+    invocation,
+    ({ admin }) => (shouldDelete ? admin.deleteTopics(names, { signal }) : admin.describeTopics(names, { signal })),
   );
   const results = outcomes.map((outcome, at): Result => {
     if (outcome.kind === "ok") return { name: names[at]!, topicId: outcome.value.topicId, deleted: shouldDelete };

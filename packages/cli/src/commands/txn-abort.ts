@@ -12,7 +12,8 @@ export async function run(invocation: Invocation<TransactionFlags & typeof abort
   const transactionalId = args[0]!;
   // An operator who may abort the transaction need not be allowed to describe it.
   const { wasOpen, action } = await withCluster(invocation, async ({ admin: { transactions } }) => {
-    if (isApproved(flags)) return { wasOpen: await transactions.abort(transactionalId, { signal }), action: "aborted its transaction" };
+    if (isApproved(flags))
+      return { wasOpen: await transactions.abort(transactionalId, { signal }), action: "aborted its transaction" };
     const { state, startTimeMs = Date.now(), partitions } = await transactions.describe(transactionalId, { signal });
     const detail = `open for ${age(Date.now() - startTimeMs)} in ${counted(partitions.length, "partition")}`;
     return { wasOpen: state === "Ongoing", action: `would abort its transaction, ${detail}` };

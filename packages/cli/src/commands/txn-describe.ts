@@ -15,7 +15,11 @@ export async function run(invocation: Invocation<TransactionFlags>): Promise<num
   }
   const { transactionalId, state, producerId, producerEpoch, timeoutMs, startTimeMs, partitions } = transaction;
   const open = startTimeMs === undefined ? "" : ` for ${age(Date.now() - startTimeMs)}`;
-  output.print(printable(`${transactionalId}  ${state}${open}, timeout ${age(timeoutMs)}, producer ${producerId}, epoch ${producerEpoch}`));
+  output.print(
+    printable(
+      `${transactionalId}  ${state}${open}, timeout ${age(timeoutMs)}, producer ${producerId}, epoch ${producerEpoch}`,
+    ),
+  );
   const rows = partitions.map(({ topicName, partition }) => [topicName, partition]);
   if (rows.length > 0) output.print(`\n${table(["TOPIC", "PARTITION"], rows)}`);
   return 0;

@@ -12,7 +12,8 @@ export async function run(invocation: Invocation<TransactionFlags & typeof listF
   const nowMs = Date.now();
   const ageMsMin = flags["older-than"] ?? (flags.open ? 0 : undefined);
   const listed = all.filter(
-    ({ startTimeMs }) => ageMsMin === undefined || (startTimeMs !== undefined && Math.max(0, nowMs - startTimeMs) >= ageMsMin),
+    ({ startTimeMs }) =>
+      ageMsMin === undefined || (startTimeMs !== undefined && Math.max(0, nowMs - startTimeMs) >= ageMsMin),
   );
   const rows = listed.map(({ transactionalId, state, producerId, startTimeMs }) => [
     transactionalId,

@@ -68,7 +68,12 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
     say,
   });
   const { supervisor, layout } = cluster;
-  lines = new NodeLines(layout, isTerminal && process.env.NO_COLOR === undefined, withLogSizeLimit(folder, say), isTerminal);
+  lines = new NodeLines(
+    layout,
+    isTerminal && process.env.NO_COLOR === undefined,
+    withLogSizeLimit(folder, say),
+    isTerminal,
+  );
   // Leave no node running after a second Ctrl-C or a crash.
   process.once("exit", () => supervisor.killAll());
   try {
@@ -85,13 +90,18 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   } finally {
     await cluster.stop(stopMsMax);
   }
-  if (!signal.aborted) throw new CommandError("failed", "every node is down; see their output above, then run `varve up` again");
+  if (!signal.aborted)
+    throw new CommandError("failed", "every node is down; see their output above, then run `varve up` again");
   say("varve: stopped; everything is synced");
   return 0;
 }
 
 /** Warns if the printed settings with the admin's password would not work. */
-async function checkedReport(cluster: LocalCluster, environment: ReadonlyMap<string, string>, signal: AbortSignal): Promise<ClusterReport> {
+async function checkedReport(
+  cluster: LocalCluster,
+  environment: ReadonlyMap<string, string>,
+  signal: AbortSignal,
+): Promise<ClusterReport> {
   const { folder, layout, supervisor, security, bootstrap } = cluster;
   const report = reportOf(folder, layout, supervisor);
   if (security === undefined) return report;

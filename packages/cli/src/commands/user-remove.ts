@@ -19,13 +19,16 @@ export async function run(invocation: Invocation<AdminFlags & typeof removeFlags
       security.listUsers({ signal }),
       security.listAcls({ principal: principalOf(name) }, { signal }),
     ]);
-    if (!users.some((user) => user.name === name)) throw new ClusterError("RESOURCE_NOT_FOUND", `user ${printable(name)} does not exist`);
+    if (!users.some((user) => user.name === name))
+      throw new ClusterError("RESOURCE_NOT_FOUND", `user ${printable(name)} does not exist`);
     if (deleted) await security.deleteUser(name, { signal });
     return { aclCount: acls.length, isCaller: caller.user === name };
   });
   if (flags.format === "json") output.json({ name, deleted, aclCount, isCaller });
   else {
-    output.print(printable(`user ${name} ${deleted ? "deleted" : "would be deleted"}${isCaller ? "; this is your own user" : ""}`));
+    output.print(
+      printable(`user ${name} ${deleted ? "deleted" : "would be deleted"}${isCaller ? "; this is your own user" : ""}`),
+    );
     await output.flush();
     const kept = `${counted(aclCount, "ACL")} for this name ${aclCount === 1 ? "is" : "are"} kept for a certificate, a token or a new user`;
     if (aclCount > 0) say(printable(`varve: ${kept}; see \`varve acl rm ${shellWord(name)}\``));

@@ -11,6 +11,9 @@ export async function run(invocation: Invocation<AdminFlags>): Promise<number> {
   const { user, mechanism, isSuperUser, accessControl } = caller;
   const login = mechanism === "none" ? "not logged in" : `logged in by ${mechanism}`;
   if (flags.format === "json") output.json(caller);
-  else output.print(printable(`${user}${isSuperUser ? " (super user)" : ""}, ${login}; access.control is ${accessControl}`));
+  else
+    output.print(
+      printable(`${user}${isSuperUser ? " (super user)" : ""}, ${login}; access.control is ${accessControl}`),
+    );
   return 0;
 }

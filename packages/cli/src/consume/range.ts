@@ -31,7 +31,9 @@ export function parseRange(flags: FlagValues<ConsumeFlags>, nowMs: number): Rang
   if (flags.until === undefined) return { partitions, from, until: flags.follow ? "never" : "end" };
   const until = parsePosition("--until", flags.until, nowMs);
   if (until === "earliest") throw new UsageError(["--until start ends before it begins"]);
-  const isReversed = [offsetOf, timeOf].some((numberOf) => (numberOf(from) ?? -Infinity) > (numberOf(until) ?? Infinity));
+  const isReversed = [offsetOf, timeOf].some(
+    (numberOf) => (numberOf(from) ?? -Infinity) > (numberOf(until) ?? Infinity),
+  );
   if (isReversed) throw new UsageError([`the range is empty: --until ${flags.until} is before --from ${flags.from}`]);
   return { partitions, from, until: until === "latest" ? "end" : until };
 }
@@ -45,7 +47,8 @@ export async function planPasses(
   signal: AbortSignal,
 ): Promise<readonly Pass[]> {
   const { partitions } = range;
-  const listEnds = (isolation: Isolation) => varve.admin.listOffsets(topic, "latest", { partitions, isolation, signal });
+  const listEnds = (isolation: Isolation) =>
+    varve.admin.listOffsets(topic, "latest", { partitions, isolation, signal });
   const fromOffset = offsetOf(range.from);
   if (fromOffset !== undefined && (await listEnds("read-uncommitted")).every(({ offset }) => offset! < fromOffset)) {
     throw new ClusterError(
@@ -55,11 +58,14 @@ export async function planPasses(
   }
   const stopAtMs = timeOf(range.until);
   // A future time has no offset yet: follow until then, and read the remaining backlog afterwards.
-  if (flags.follow && stopAtMs !== undefined && stopAtMs > Date.now()) return [{ ...range, until: "never", stopAtMs }, range];
+  if (flags.follow && stopAtMs !== undefined && stopAtMs > Date.now())
+    return [{ ...range, until: "never", stopAtMs }, range];
   const belowOffset = offsetOf(range.until);
   if (flags.follow || belowOffset === undefined) return [range];
   // A consumer would wait for an offset past the end, so shorter partitions stop at their end.
-  const { short, long } = Object.groupBy(await listEnds(flags.isolation), ({ offset }) => (offset! < belowOffset ? "short" : "long"));
+  const { short, long } = Object.groupBy(await listEnds(flags.isolation), ({ offset }) =>
+    offset! < belowOffset ? "short" : "long",
+  );
   if (short === undefined) return [range];
   const toEnd: Pass = { ...range, until: "end", belowOffset };
   if (long === undefined || flags.group !== undefined) return [toEnd];
@@ -70,9 +76,15 @@ export async function planPasses(
 }
 
 /** `orders starts at offset 3 and ends at 5`, over the selected partitions. */
-export async function describeLog({ admin }: Varve, topic: string, partitions: Range["partitions"], signal: AbortSignal): Promise<string> {
+export async function describeLog(
+  { admin }: Varve,
+  topic: string,
+  partitions: Range["partitions"],
+  signal: AbortSignal,
+): Promise<string> {
   const options = { partitions, signal };
-  const list = async (position: "earliest" | "latest") => (await admin.listOffsets(topic, position, options)).map(({ offset }) => offset!);
+  const list = async (position: "earliest" | "latest") =>
+    (await admin.listOffsets(topic, position, options)).map(({ offset }) => offset!);
   const name = partitions === undefined ? topic : `${topic}-${partitions.join(",")}`;
   return `${name} starts at offset ${Math.min(...(await list("earliest")))} and ends at ${Math.max(...(await list("latest")))}`;
 }

@@ -2,7 +2,14 @@
 // after the operating system has accepted every record before it.
 
 import process from "node:process";
-import { ClusterError, type ConsumedBatch, type Consumer, type ConsumerOptions, GroupConsumer, type Varve } from "@varve/client";
+import {
+  ClusterError,
+  type ConsumedBatch,
+  type Consumer,
+  type ConsumerOptions,
+  GroupConsumer,
+  type Varve,
+} from "@varve/client";
 import type { RecordFilter } from "@varve/replay";
 import { pollUntil } from "../cluster/polling.ts";
 import type { Invocation } from "../definition/command.ts";
@@ -54,7 +61,8 @@ export class TopicPrinter {
       if (flags.follow || consumer instanceof GroupConsumer) await output.flush();
       if (output.isFull) await output.ready();
       // Leaving the loop does not commit the current batch.
-      if (consumer instanceof GroupConsumer && (this.#hasEnough || skipsRecords(pass))) await this.#commit(consumer, batch, next);
+      if (consumer instanceof GroupConsumer && (this.#hasEnough || skipsRecords(pass)))
+        await this.#commit(consumer, batch, next);
       if (this.#hasEnough) break;
     }
   }
@@ -79,7 +87,8 @@ export class TopicPrinter {
     });
     if (count === 0) return;
     if (!hasMembers) await this.print(varve, pass);
-    else if (!flags.quiet) say(`varve: other members of group ${group} have yet to finish ${counted(count, "partition")}`);
+    else if (!flags.quiet)
+      say(`varve: other members of group ${group} have yet to finish ${counted(count, "partition")}`);
   }
 
   get #hasEnough(): boolean {
@@ -108,7 +117,8 @@ export class TopicPrinter {
         onAssigned: (assigned) => {
           for (const { partition } of assigned) this.everAssigned.add(partition);
         },
-        onReset: (reset) => say(`varve: ${topic}-${reset.partition} no longer has offset ${reset.from}; continuing at ${reset.to}`),
+        onReset: (reset) =>
+          say(`varve: ${topic}-${reset.partition} no longer has offset ${reset.from}; continuing at ${reset.to}`),
       });
     }
     if (this.#resumeAt !== undefined) {
@@ -132,7 +142,8 @@ export class TopicPrinter {
       consumer.close();
     };
     // Polled, since a timer neither follows the wall clock nor reaches past 24 days.
-    const stop = stopAtMs === undefined ? undefined : setInterval(() => Date.now() >= stopAtMs && consumer.close(), stopCheckMs);
+    const stop =
+      stopAtMs === undefined ? undefined : setInterval(() => Date.now() >= stopAtMs && consumer.close(), stopCheckMs);
     let idle = follow ? undefined : setTimeout(giveUp, timeout);
     try {
       for await (const batch of consumer.batches()) {

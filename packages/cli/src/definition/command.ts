@@ -54,7 +54,13 @@ interface Definition<F extends FlagTable> extends Omit<Command, "flags" | "load"
 }
 
 /** Defines a command, type-checking its flags against its implementation. */
-export function command<F extends FlagTable>({ load, path, arguments: args = [], shared = [], ...rest }: Definition<F>): Command {
+export function command<F extends FlagTable>({
+  load,
+  path,
+  arguments: args = [],
+  shared = [],
+  ...rest
+}: Definition<F>): Command {
   return {
     ...rest,
     path: path.split(" ") as [string, ...string[]],

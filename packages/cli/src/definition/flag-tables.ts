@@ -18,7 +18,12 @@ export const connectionFlags = {
     default: "127.0.0.1:7070",
     about: "Brokers to connect to; one is enough",
   },
-  profile: { kind: "text", value: "name", isConnection: true, about: "A saved profile to use instead of the current one" },
+  profile: {
+    kind: "text",
+    value: "name",
+    isConnection: true,
+    about: "A saved profile to use instead of the current one",
+  },
   tls: { kind: "switch", isConnection: true, about: "Use TLS; implied by every --tls-* flag" },
   "tls-ca": {
     kind: "text",
@@ -27,9 +32,20 @@ export const connectionFlags = {
     isConnection: true,
     about: "PEM file of the CAs to trust instead of the public ones",
   },
-  "tls-cert": { kind: "text", value: "file", isPath: true, isConnection: true, about: "PEM client certificate to log in with" },
+  "tls-cert": {
+    kind: "text",
+    value: "file",
+    isPath: true,
+    isConnection: true,
+    about: "PEM client certificate to log in with",
+  },
   "tls-key": { kind: "text", value: "file", isPath: true, isConnection: true, about: "PEM private key of --tls-cert" },
-  "tls-server-name": { kind: "text", value: "name", isConnection: true, about: "The name to expect in the brokers' certificates" },
+  "tls-server-name": {
+    kind: "text",
+    value: "name",
+    isConnection: true,
+    about: "The name to expect in the brokers' certificates",
+  },
   user: { kind: "text", value: "name", isConnection: true, about: "The user to log in as" },
   "password-file": {
     kind: "text",
@@ -56,7 +72,14 @@ connectionFlags satisfies FlagTable;
 
 /** For admin commands. */
 export const timeoutFlags = {
-  timeout: { kind: "ms", value: "duration", min: 1, max: 86_400_000, default: 10_000, about: "How long to wait for a response" },
+  timeout: {
+    kind: "ms",
+    value: "duration",
+    min: 1,
+    max: 86_400_000,
+    default: 10_000,
+    about: "How long to wait for a response",
+  },
 } as const;
 timeoutFlags satisfies FlagTable;
 
@@ -68,19 +91,29 @@ export const serverFlags = {
     isPath: true,
     about: "A YAML or JSON file of settings, with keys such as node.id",
   },
-  pretty: { kind: "switch", about: "Write readable log lines instead of JSON, even if standard error is not a terminal" },
+  pretty: {
+    kind: "switch",
+    about: "Write readable log lines instead of JSON, even if standard error is not a terminal",
+  },
   "ready-url-file": {
     kind: "text",
     value: "file",
     isPath: true,
-    about: "Write the URL of /readyz to this file once the node has started, for a health check that cannot see its settings",
+    about:
+      "Write the URL of /readyz to this file once the node has started, for a health check that cannot see its settings",
   },
 } as const;
 serverFlags satisfies FlagTable;
 
 /** For the local cluster commands. */
 export const dataDirFlags = {
-  "data-dir": { kind: "text", value: "directory", isPath: true, default: ".data", about: "The cluster's data directory" },
+  "data-dir": {
+    kind: "text",
+    value: "directory",
+    isPath: true,
+    default: ".data",
+    about: "The cluster's data directory",
+  },
 } as const;
 dataDirFlags satisfies FlagTable;
 
@@ -94,12 +127,20 @@ export const upFlags = {
     about: "Number of brokers; defaults to that of the existing cluster, or 3",
   },
   "roles-apart": { kind: "switch", about: "Run controllers as separate processes" },
-  port: { kind: "count", value: "n", min: 0, max: 65_535, default: 7070, about: "First port to try; 0 picks random free ports" },
+  port: {
+    kind: "count",
+    value: "n",
+    min: 0,
+    max: 65_535,
+    default: 7070,
+    about: "First port to try; 0 picks random free ports",
+  },
   "kafka-port": {
     kind: "text",
     value: "n|auto|off",
     default: "auto",
-    about: "First port to try for Kafka clients; 0 picks random ones; auto is the last choice, or else 9092 (0 with --port 0)",
+    about:
+      "First port to try for Kafka clients; 0 picks random ones; auto is the last choice, or else 9092 (0 with --port 0)",
   },
   "gateway-port": {
     kind: "text",
@@ -107,7 +148,10 @@ export const upFlags = {
     default: "auto",
     about: "First port to try for the HTTP API and the console; as --kafka-port, but from 8080",
   },
-  secure: { kind: "switch", about: "Use TLS, logins and ACLs, with generated certificates and an admin; later starts stay secure" },
+  secure: {
+    kind: "switch",
+    about: "Use TLS, logins and ACLs, with generated certificates and an admin; later starts stay secure",
+  },
   detach: { kind: "switch", about: "Run in the background until varve down" },
 } as const;
 upFlags satisfies FlagTable;
@@ -162,15 +206,33 @@ export const topicCreateFlags = {
     about: "Partition count; defaults to the broker's num.partitions",
   },
   "replication-factor": { kind: "count", short: "r", value: "n", min: 1, max: 32_767, about: "Replicas per partition" },
-  config: { kind: "text", short: "c", value: "key=value", many: true, about: "A topic setting, as in -c retention.ms=7d; may be repeated" },
+  config: {
+    kind: "text",
+    short: "c",
+    value: "key=value",
+    many: true,
+    about: "A topic setting, as in -c retention.ms=7d; may be repeated",
+  },
   "if-not-exists": { kind: "switch", about: "Succeed if the topic already exists" },
   "dry-run": { kind: "switch", about: "Validate without creating the topic" },
 } as const;
 topicCreateFlags satisfies FlagTable;
 
 export const topicAlterFlags = {
-  set: { kind: "text", short: "s", value: "key=value", many: true, about: "A topic setting, as in --set retention.ms=1d; may be repeated" },
-  unset: { kind: "text", short: "u", value: "key", many: true, about: "A topic setting to reset to its default; may be repeated" },
+  set: {
+    kind: "text",
+    short: "s",
+    value: "key=value",
+    many: true,
+    about: "A topic setting, as in --set retention.ms=1d; may be repeated",
+  },
+  unset: {
+    kind: "text",
+    short: "u",
+    value: "key",
+    many: true,
+    about: "A topic setting to reset to its default; may be repeated",
+  },
   "dry-run": { kind: "switch", about: "Validate without changing anything" },
 } as const;
 topicAlterFlags satisfies FlagTable;
@@ -187,9 +249,14 @@ export const produceFlags = {
     short: "i",
     choices: ["text", "exact", "json", "json-value", "csv"],
     default: "text",
-    about: "Lines, lines with every byte kept, JSON values or envelopes as consume writes them, JSON values only, or CSV rows",
+    about:
+      "Lines, lines with every byte kept, JSON values or envelopes as consume writes them, JSON values only, or CSV rows",
   },
-  encoding: { kind: "text", value: "name", about: "Convert input without a byte order mark from this encoding, such as windows-1252" },
+  encoding: {
+    kind: "text",
+    value: "name",
+    about: "Convert input without a byte order mark from this encoding, such as windows-1252",
+  },
   "skip-lines": {
     kind: "count",
     value: "n",
@@ -199,7 +266,11 @@ export const produceFlags = {
     about: "Ignore the first lines, such as a title",
   },
   "key-column": { kind: "text", value: "name", about: "The CSV column or top-level JSON field that holds the key" },
-  "value-column": { kind: "text", value: "name", about: "The CSV column that holds the value; by default, the row as a JSON object" },
+  "value-column": {
+    kind: "text",
+    value: "name",
+    about: "The CSV column that holds the value; by default, the row as a JSON object",
+  },
   columns: { kind: "text", value: "name,…", about: "The column names of CSV that has no header" },
   delimiter: { kind: "text", value: "text", about: "The CSV delimiter; comma, semicolon, tab and pipe are detected" },
   "literal-quotes": { kind: "switch", about: "Read quotes in CSV as ordinary text, as tab-separated files often need" },
@@ -210,7 +281,13 @@ export const produceFlags = {
     value: "text",
     about: "Split each line into key and value at this text; a line without it has no key. \\t is a tab",
   },
-  header: { kind: "text", short: "H", value: "name=value", many: true, about: "A header of every record; may be repeated" },
+  header: {
+    kind: "text",
+    short: "H",
+    value: "name=value",
+    many: true,
+    about: "A header of every record; may be repeated",
+  },
   partition: {
     kind: "count",
     short: "p",
@@ -227,11 +304,39 @@ export const produceFlags = {
     about: "Queues deliver each record this much later, as in 10m; other consumers see it at once",
   },
   repartition: { kind: "switch", about: "Ignore the partitions in JSON envelopes and place records by key" },
-  resume: { kind: "text", value: "token", about: "Skip what a failed or interrupted run has stored; that run prints the token" },
-  acks: { kind: "choice", choices: ["all", "leader", "none"], default: "all", about: "Which replicas must acknowledge a record" },
-  compression: { kind: "choice", choices: ["none", "gzip", "snappy", "lz4", "zstd"], default: "none", about: "Compression codec" },
-  linger: { kind: "ms", value: "duration", min: 0, max: 60_000, default: 5, about: "How long a batch waits for more records" },
-  "batch-bytes": { kind: "bytes", value: "size", min: 1_024, max: 4_194_304, default: 131_072, about: "Target batch size" },
+  resume: {
+    kind: "text",
+    value: "token",
+    about: "Skip what a failed or interrupted run has stored; that run prints the token",
+  },
+  acks: {
+    kind: "choice",
+    choices: ["all", "leader", "none"],
+    default: "all",
+    about: "Which replicas must acknowledge a record",
+  },
+  compression: {
+    kind: "choice",
+    choices: ["none", "gzip", "snappy", "lz4", "zstd"],
+    default: "none",
+    about: "Compression codec",
+  },
+  linger: {
+    kind: "ms",
+    value: "duration",
+    min: 0,
+    max: 60_000,
+    default: 5,
+    about: "How long a batch waits for more records",
+  },
+  "batch-bytes": {
+    kind: "bytes",
+    value: "size",
+    min: 1_024,
+    max: 4_194_304,
+    default: 131_072,
+    about: "Target batch size",
+  },
   "line-bytes-max": {
     kind: "bytes",
     value: "size",
@@ -274,13 +379,15 @@ export const consumeFlags = {
     short: "o",
     value: "position",
     default: "start",
-    about: "Where to begin: start, end, @offset, a time as in 2026-05-01T12:00:00 (UTC without a zone), or how long ago as in -2h",
+    about:
+      "Where to begin: start, end, @offset, a time as in 2026-05-01T12:00:00 (UTC without a zone), or how long ago as in -2h",
   },
   until: {
     kind: "text",
     short: "u",
     value: "position",
-    about: "Stop before this position, by default the current end. A time stands for the first record at or after it and is not a filter",
+    about:
+      "Stop before this position, by default the current end. A time stands for the first record at or after it and is not a filter",
   },
   group: {
     kind: "text",
@@ -288,9 +395,21 @@ export const consumeFlags = {
     value: "id",
     about: "Join this consumer group and commit what was written; committed offsets override --from",
   },
-  where: { kind: "text", short: "w", value: "expression", about: "Only records that match this CEL expression, as in 'value.total > 100'" },
+  where: {
+    kind: "text",
+    short: "w",
+    value: "expression",
+    about: "Only records that match this CEL expression, as in 'value.total > 100'",
+  },
   follow: { kind: "switch", short: "f", about: "Wait for new records instead of stopping at the end" },
-  count: { kind: "count", short: "n", value: "n", min: 1, max: 9_007_199_254_740_991, about: "Stop after this many records" },
+  count: {
+    kind: "count",
+    short: "n",
+    value: "n",
+    min: 1,
+    max: 9_007_199_254_740_991,
+    about: "Stop after this many records",
+  },
   partition: { kind: "text", short: "p", value: "n,…", many: true, about: "Only these partitions; may be repeated" },
   timeout: {
     kind: "ms",
@@ -300,7 +419,12 @@ export const consumeFlags = {
     default: 30_000,
     about: "Without --follow: give up after this long without a record",
   },
-  "key-separator": { kind: "text", short: "K", value: "text", about: "Print each key and this separator before its value; \\t is a tab" },
+  "key-separator": {
+    kind: "text",
+    short: "K",
+    value: "text",
+    about: "Print each key and this separator before its value; \\t is a tab",
+  },
   "skip-damaged": { kind: "switch", about: "Skip corrupt records and report them" },
   quiet: { kind: "switch", short: "q", about: "Print no progress or summary" },
 } as const;
@@ -316,6 +440,13 @@ export const dumpFlags = {
     max: 9_007_199_254_740_991,
     about: "Start at the batch that contains this offset",
   },
-  count: { kind: "count", short: "n", value: "n", min: 1, max: 9_007_199_254_740_991, about: "Stop after this many batches" },
+  count: {
+    kind: "count",
+    short: "n",
+    value: "n",
+    min: 1,
+    max: 9_007_199_254_740_991,
+    about: "Stop after this many batches",
+  },
 } as const;
 dumpFlags satisfies FlagTable;

@@ -84,7 +84,8 @@ export function defaultOf(flag: Flag): unknown {
 
 /** The flag as the help shows it: `-p, --partition <n>`. */
 export function usageOf(name: string, flag: Flag): string {
-  const value = flag.kind === "switch" ? "" : flag.kind === "choice" ? ` <${flag.choices.join("|")}>` : ` <${flag.value}>`;
+  const value =
+    flag.kind === "switch" ? "" : flag.kind === "choice" ? ` <${flag.choices.join("|")}>` : ` <${flag.value}>`;
   return `${flag.short === undefined ? "" : `-${flag.short}, `}--${name}${value}`;
 }
 

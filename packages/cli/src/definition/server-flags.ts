@@ -3,11 +3,22 @@
 import { type Property, printValue, serverConfigTable } from "@varve/model";
 import type { Flag } from "./flags.ts";
 
-const placeholders = { boolean: "true|false", text: "text", list: "a,b", bytes: "size", ms: "duration", count: "n", ratio: "n" } as const;
+const placeholders = {
+  boolean: "true|false",
+  text: "text",
+  list: "a,b",
+  bytes: "size",
+  ms: "duration",
+  count: "n",
+  ratio: "n",
+} as const;
 
 /** Keyed by flag name, such as `node-id`. */
 export const serverSettingFlags: Readonly<Record<string, Flag & { readonly setting: string }>> = Object.fromEntries(
-  Object.entries(serverConfigTable).map(([key, property]) => [key.replaceAll(".", "-"), { setting: key, ...flagOf(property) }]),
+  Object.entries(serverConfigTable).map(([key, property]) => [
+    key.replaceAll(".", "-"),
+    { setting: key, ...flagOf(property) },
+  ]),
 );
 
 function flagOf(property: Property): Flag {

@@ -203,7 +203,10 @@ export const tree: readonly Command[] = [
   command({
     path: "produce",
     about: "Store lines, JSON or CSV as records, from a file or a pipe",
-    arguments: [topic, { usage: "[file]", isPath: true, about: "The input, plain or gzip; standard input if omitted or -" }],
+    arguments: [
+      topic,
+      { usage: "[file]", isPath: true, about: "The input, plain or gzip; standard input if omitted or -" },
+    ],
     flags: { ...formatFlags, ...connectionFlags, ...tables.produceFlags },
     shared,
     example: "produce orders orders.csv --input csv --key-column customer",

@@ -34,7 +34,11 @@ export async function readSecretFile(path: string, signal: AbortSignal): Promise
 }
 
 /** @throws {UsageError} if the file holds no PEM block of that kind, or an encrypted key. */
-export async function readPemFile(path: string, kind: "certificate" | "private key", signal: AbortSignal): Promise<string> {
+export async function readPemFile(
+  path: string,
+  kind: "certificate" | "private key",
+  signal: AbortSignal,
+): Promise<string> {
   const text = await readSecretFile(path, signal).catch((error: unknown) => {
     if (error instanceof UsageError) return "";
     throw error;

@@ -69,7 +69,11 @@ export const groupCommands: readonly Command[] = [
     about: "Commit offsets from a file for a group that has no members",
     arguments: [
       group,
-      { usage: "<file>", isPath: true, about: "Output of group export, or CSV of topic, partition and offset; - is standard input" },
+      {
+        usage: "<file>",
+        isPath: true,
+        about: "Output of group export, or CSV of topic, partition and offset; - is standard input",
+      },
     ],
     flags: { ...flags, ...topicFlags, ...changeFlags },
     shared,

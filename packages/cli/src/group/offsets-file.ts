@@ -40,7 +40,8 @@ export function parseOffsets(name: string, bytes: Uint8Array): readonly SeekOffs
     const offset = toOffset(entry);
     const key = `${offset.topic}-${offset.partition}`;
     if (offsets.has(key)) throw invalid(entry[0], `${key} is listed twice`);
-    if (offsets.set(key, offset).size > commitOffsetsMax) throw invalid(name, `an offsets file has at most ${commitOffsetsMax} entries`);
+    if (offsets.set(key, offset).size > commitOffsetsMax)
+      throw invalid(name, `an offsets file has at most ${commitOffsetsMax} entries`);
   }
   if (offsets.size === 0) throw invalid(name, "there are no offsets in it");
   return [...offsets.values()];
@@ -91,7 +92,12 @@ function toOffset([where, { topic, partition, offset, metadata }]: Entry): SeekO
     throw invalid(where, `the topic must be a topic name, not ${quote(topic)}`);
   const text = metadata ?? "";
   if (typeof text !== "string") throw invalid(where, `the metadata must be a string, not ${quote(text)}`);
-  return { topic, partition: toInteger(where, "partition", partition), offset: toInteger(where, "offset", offset), metadata: text };
+  return {
+    topic,
+    partition: toInteger(where, "partition", partition),
+    offset: toInteger(where, "offset", offset),
+    metadata: text,
+  };
 }
 
 function toInteger(where: string, field: string, value: unknown): number {

@@ -7,7 +7,11 @@ import { exitCodes } from "../process/exit-codes.ts";
 import { counted, table } from "../terminal/table.ts";
 import type { ChangeFlags } from "./flags.ts";
 
-export async function runSeek(invocation: Invocation<ChangeFlags>, to: SeekTarget, partitions?: readonly number[]): Promise<number> {
+export async function runSeek(
+  invocation: Invocation<ChangeFlags>,
+  to: SeekTarget,
+  partitions?: readonly number[],
+): Promise<number> {
   const { args, flags, output, say, signal } = invocation;
   const groupId = args[0]!;
   const applied = flags.yes && !flags["dry-run"];
@@ -16,7 +20,11 @@ export async function runSeek(invocation: Invocation<ChangeFlags>, to: SeekTarge
     applied ? groups.seek(groupId, to, options) : groups.planSeek(groupId, to, options),
   );
   if (flags.format === "json") {
-    output.json({ ...plan, applied, partitions: plan.partitions.map((item) => ({ ...item, committed: item.committed ?? null })) });
+    output.json({
+      ...plan,
+      applied,
+      partitions: plan.partitions.map((item) => ({ ...item, committed: item.committed ?? null })),
+    });
   } else {
     output.print(planText(plan, applied));
   }
@@ -48,5 +56,7 @@ function planText({ groupId, isNewGroup, partitions }: SeekPlan, applied: boolea
 function effect({ committed, requested, offset, start }: PartitionSeek): string {
   const distance = offset - Math.max(start, committed ?? offset);
   const move = distance === 0 ? "none" : `${distance < 0 ? "rereads" : "skips"} ${Math.abs(distance)}`;
-  return requested === offset ? move : `${move} (${requested} is ${requested < offset ? "before the start" : "past the end"})`;
+  return requested === offset
+    ? move
+    : `${move} (${requested} is ${requested < offset ? "before the start" : "past the end"})`;
 }

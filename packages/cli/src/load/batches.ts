@@ -4,7 +4,12 @@ import type { Compression } from "@varve/model";
 import { BatchBuilder, batchHeaderBytes } from "@varve/record";
 
 /** A batch of keyless records with values of `valueBytes` and the timestamp `nowMs`. */
-export function batchOfRecords(recordCount: number, valueBytes: number, nowMs: number, compression: Compression): Uint8Array {
+export function batchOfRecords(
+  recordCount: number,
+  valueBytes: number,
+  nowMs: number,
+  compression: Compression,
+): Uint8Array {
   return build(new Array<number>(recordCount).fill(valueBytes), nowMs, compression);
 }
 
@@ -14,7 +19,12 @@ const recordOverheadBytesMax = 24;
  * A batch of exactly `sizeBytes`, with values of about `valueBytes`.
  * @throws {RangeError} if impossible.
  */
-export function batchOfSize(sizeBytes: number, valueBytes: number, nowMs: number, compression: Compression): Uint8Array {
+export function batchOfSize(
+  sizeBytes: number,
+  valueBytes: number,
+  nowMs: number,
+  compression: Compression,
+): Uint8Array {
   const count = Math.max(1, Math.floor((sizeBytes - batchHeaderBytes) / (valueBytes + recordOverheadBytesMax)));
   const values = new Array<number>(count).fill(valueBytes);
   // Pad the last value to fit. Its length varint may grow too, so this can take several steps.

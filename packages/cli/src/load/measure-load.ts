@@ -58,14 +58,26 @@ export async function measureLoad(
   counts.latencies.clear();
   const { ops, bytes, records } = counts;
   const serverCpuSeconds = () => serverPids.reduce((sum, pid) => sum + cpuSeconds(pid), 0);
-  const before = { ops, bytes, records, server: serverCpuSeconds(), client: cpuSeconds(process.pid), atMs: performance.now() };
+  const before = {
+    ops,
+    bytes,
+    records,
+    server: serverCpuSeconds(),
+    client: cpuSeconds(process.pid),
+    atMs: performance.now(),
+  };
   if (bytesMax === undefined) await delay(seconds * 1_000);
   else while (counts.bytes < bytesMax && performance.now() < before.atMs + seconds * 1_000) await delay(pollMs);
   const counted = (performance.now() - before.atMs) / 1_000;
-  const done = { ops: counts.ops - before.ops, bytes: counts.bytes - before.bytes, records: counts.records - before.records };
+  const done = {
+    ops: counts.ops - before.ops,
+    bytes: counts.bytes - before.bytes,
+    records: counts.records - before.records,
+  };
   const server = serverCpuSeconds() - before.server;
   const client = cpuSeconds(process.pid) - before.client;
-  if (counts.failures > 0) throw new Error(`${counts.failures} operations failed, the first with: ${counts.firstFailure}`);
+  if (counts.failures > 0)
+    throw new Error(`${counts.failures} operations failed, the first with: ${counts.firstFailure}`);
   if (done.ops === 0) throw new Error(`no operation was done in ${counted.toFixed(1)} s`);
   return {
     seconds: counted,

@@ -83,5 +83,9 @@ export function machineTicks(): MachineTicks {
   // cpu  user nice system idle iowait irq softirq steal guest guest_nice; a guest's time is part of user time.
   const [, ...fields] = readFileSync("/proc/stat", "utf8").split("\n", 1)[0]?.split(/\s+/) ?? [];
   const ticks = fields.slice(0, 8).map(Number);
-  return { all: ticks.reduce((sum, value) => sum + value, 0), idle: (ticks[3] ?? 0) + (ticks[4] ?? 0), steal: ticks[7] ?? 0 };
+  return {
+    all: ticks.reduce((sum, value) => sum + value, 0),
+    idle: (ticks[3] ?? 0) + (ticks[4] ?? 0),
+    steal: ticks[7] ?? 0,
+  };
 }

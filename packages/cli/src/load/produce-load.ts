@@ -43,7 +43,11 @@ export class ProduceLoad {
     this.#options = options;
     this.#counts = counts;
     const { acks, timeoutMs, batch } = options;
-    this.#requests = options.partitions.map((id) => ({ acks, timeoutMs, entries: [{ id, leaderEpoch: undefined, batch }] }));
+    this.#requests = options.partitions.map((id) => ({
+      acks,
+      timeoutMs,
+      entries: [{ id, leaderEpoch: undefined, batch }],
+    }));
   }
 
   start(): void {

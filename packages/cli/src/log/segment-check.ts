@@ -62,7 +62,8 @@ class SegmentChecker {
     let [batches, records, bytes] = [0, 0, 0];
     let firstOffset: number | undefined;
     let newestMs = Number.NEGATIVE_INFINITY;
-    if (baseOffset <= this.#lastOffset) report(0, `its base offset is ${baseOffset}, but the previous segment ends at ${this.#lastOffset}`);
+    if (baseOffset <= this.#lastOffset)
+      report(0, `its base offset is ${baseOffset}, but the previous segment ends at ${this.#lastOffset}`);
     const stream = readSegment(segment);
     for (let step = await stream.next(); ; step = await stream.next()) {
       signal.throwIfAborted();
@@ -83,7 +84,8 @@ class SegmentChecker {
       }
       const header = readBatchHeader(batch);
       const lowest = Math.max(this.#lastOffset + 1, baseOffset);
-      if (header.baseOffset < lowest) report(position, `its first offset is ${header.baseOffset}, expected at least ${lowest}`);
+      if (header.baseOffset < lowest)
+        report(position, `its first offset is ${header.baseOffset}, expected at least ${lowest}`);
       if (header.leaderEpoch < this.#leaderEpoch)
         report(position, `its leader epoch is ${header.leaderEpoch}, expected at least ${this.#leaderEpoch}`);
       this.#lastOffset = Math.max(this.#lastOffset, header.lastOffset);
@@ -140,7 +142,11 @@ class IndexCheck {
   readonly #problems: Problem[];
   #entry = 0;
 
-  static async open(segment: SegmentFile, suffix: "index" | "timeindex", problems: Problem[]): Promise<IndexCheck | undefined> {
+  static async open(
+    segment: SegmentFile,
+    suffix: "index" | "timeindex",
+    problems: Problem[],
+  ): Promise<IndexCheck | undefined> {
     try {
       return new IndexCheck(segment, suffix, await readFile(segment.path.replace(/\.log$/, `.${suffix}`)), problems);
     } catch (error) {
@@ -156,7 +162,8 @@ class IndexCheck {
     this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
     this.#problems = problems;
     // Kafka preallocates the active segment's index with zeros.
-    const isZero = (entry: number) => bytes.subarray(entry * this.#entryBytes, (entry + 1) * this.#entryBytes).every((byte) => byte === 0);
+    const isZero = (entry: number) =>
+      bytes.subarray(entry * this.#entryBytes, (entry + 1) * this.#entryBytes).every((byte) => byte === 0);
     let count = Math.floor(bytes.length / this.#entryBytes);
     while (count > 0 && isZero(count - 1)) count -= 1;
     this.count = count;

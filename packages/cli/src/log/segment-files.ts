@@ -37,7 +37,10 @@ export async function findSegments(path: string): Promise<readonly SegmentFile[]
   });
   if (segments.length > 0) return segments;
   const hint = "segments are named for their first offset, as in 00000000000000000000.log";
-  throw new CommandError("notFound", isDirectory ? `${path}: no segment files found; ${hint}` : `${path}: not a segment file; ${hint}`);
+  throw new CommandError(
+    "notFound",
+    isDirectory ? `${path}: no segment files found; ${hint}` : `${path}: not a segment file; ${hint}`,
+  );
 }
 
 const cleanerCheckpoint = "cleaner-checkpoint";
@@ -78,14 +81,20 @@ async function* readBatches(file: FileHandle, size: number): AsyncGenerator<Foun
     const window = buffer.subarray(0, bytesRead);
     const found: FoundBatch[] = [];
     const start = position;
-    const end = walkBatches(window, (at, sizeBytes) => found.push({ position: start + at, bytes: window.subarray(at, at + sizeBytes) }));
+    const end = walkBatches(window, (at, sizeBytes) =>
+      found.push({ position: start + at, bytes: window.subarray(at, at + sizeBytes) }),
+    );
     yield* found;
     position += end.at;
     wantedBytes = windowBytes;
     if (end.kind === "damaged") return { kind: "damaged", position, message: atByte(end.message, position) };
     if (end.kind === "end" || end.at > 0) continue;
     if (position + window.length >= size)
-      return { kind: "torn", position, message: `the batch at byte ${position} is incomplete: only ${size - position} bytes are present` };
+      return {
+        kind: "torn",
+        position,
+        message: `the batch at byte ${position} is incomplete: only ${size - position} bytes are present`,
+      };
     const batchBytes = window.length < batchHeaderBytes ? windowBytes : batchSize(window, 0);
     if (batchBytes > batchBytesMax)
       return { kind: "damaged", position, message: `the batch at byte ${position} claims ${batchBytes} bytes` };

@@ -24,7 +24,8 @@ export function parsePath(source: string, text: string, { environment, say }: Pa
     say(`varve: warning: ${source} is not expanded, because a path literally named ${text} exists`);
     return text;
   }
-  if (/^~[\w.-]+\//.test(text)) throw new UsageError([`${source}: ~user is not expanded; write the full path of ${text}`]);
+  if (/^~[\w.-]+\//.test(text))
+    throw new UsageError([`${source}: ~user is not expanded; write the full path of ${text}`]);
   return text.replaceAll(reference, (_, bare?: string, braced?: string) => {
     const name = bare ?? braced ?? "HOME";
     const value = environment.get(name) || (name === "HOME" ? homedir() : "");

@@ -40,7 +40,8 @@ export async function readSettingsFile(path: string): Promise<ReadonlyMap<string
     if (values.has(key)) throw invalid(pair.key, `${excerpt(key)} is set twice`);
     const node = resolve(pair.value);
     // An unknown key needs no value, so aliases cannot multiply a long list.
-    const items = isSeq(node) && (Object.hasOwn(serverConfigTable, key) || node === pair.value) ? node.items.map(resolve) : [node];
+    const items =
+      isSeq(node) && (Object.hasOwn(serverConfigTable, key) || node === pair.value) ? node.items.map(resolve) : [node];
     if (node === null || (isScalar(node) && node.value === null)) values.set(key, "");
     else if (!items.every((item) => isScalar(item))) values.set(key, {});
     else values.set(key, isSeq(node) ? items.map((item) => settingValue(key, item)) : settingValue(key, items[0]!));
@@ -78,8 +79,13 @@ function rejectLongMap(path: string, text: string): void {
 
 function parsePairs(path: string, text: string): readonly Pair[] {
   // The library's check for repeated keys takes quadratic time.
-  const { contents, errors, warnings } = parseDocument(text, { schema: "core", uniqueKeys: false, prettyErrors: false });
-  if (warnings[0] !== undefined) process.emitWarning(`${path}, line ${lineAt(text, warnings[0].pos[0])}: ${warnings[0].message}`);
+  const { contents, errors, warnings } = parseDocument(text, {
+    schema: "core",
+    uniqueKeys: false,
+    prettyErrors: false,
+  });
+  if (warnings[0] !== undefined)
+    process.emitWarning(`${path}, line ${lineAt(text, warnings[0].pos[0])}: ${warnings[0].message}`);
   const [error] = errors;
   if (error === undefined && isMap(contents)) return contents.items;
   if (error === undefined && (contents === null || (isScalar(contents) && contents.value === null))) return [];

@@ -3,8 +3,13 @@
 import { UsageError } from "../definition/command.ts";
 
 /** @throws {UsageError} listing every malformed pair. */
-export function parseTopicSettings(flag: string, pairs: readonly string[], example = "retention.ms=7d"): Readonly<Record<string, string>> {
+export function parseTopicSettings(
+  flag: string,
+  pairs: readonly string[],
+  example = "retention.ms=7d",
+): Readonly<Record<string, string>> {
   const invalid = pairs.filter((pair) => !/^[^=]+=/.test(pair));
-  if (invalid.length > 0) throw new UsageError(invalid.map((pair) => `${flag} must be key=value, as in ${example}, not "${pair}"`));
+  if (invalid.length > 0)
+    throw new UsageError(invalid.map((pair) => `${flag} must be key=value, as in ${example}, not "${pair}"`));
   return Object.fromEntries(pairs.map((pair) => [pair.slice(0, pair.indexOf("=")), pair.slice(pair.indexOf("=") + 1)]));
 }

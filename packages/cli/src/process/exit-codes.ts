@@ -12,7 +12,8 @@ export const exitCodes = {
   partial: { code: 6, about: "Partial success; the output says what failed." },
   conditionNotMet: {
     code: 7,
-    about: "A condition was not met, such as an unhealthy cluster, lag above --max, or a destructive command without --yes.",
+    about:
+      "A condition was not met, such as an unhealthy cluster, lag above --max, or a destructive command without --yes.",
   },
   interrupted: { code: 130, about: "Interrupted." },
 } as const;

@@ -73,9 +73,15 @@ export function failureOf(error: unknown, command: string): Failure | undefined 
   }
   if (error instanceof CommandError || isLocalClusterError(error)) {
     const { exit, message, help, cause } = error;
-    return { exitCode: exitCodes[exit].code, code: cause instanceof ClusterError ? cause.code : undefined, message, help };
+    return {
+      exitCode: exitCodes[exit].code,
+      code: cause instanceof ClusterError ? cause.code : undefined,
+      message,
+      help,
+    };
   }
-  const system = error instanceof Error && "code" in error && "path" in error ? systemMessages[String(error.code)] : undefined;
+  const system =
+    error instanceof Error && "code" in error && "path" in error ? systemMessages[String(error.code)] : undefined;
   if (system === undefined) return undefined;
   const [exit, problem] = system;
   return {
@@ -92,7 +98,11 @@ export function adviseOnDenials(codes: readonly ErrorCode[], say: (line: string)
 }
 
 /** The exit code of a command in which some of `total` items failed. Also advises on denials. */
-export function exitOfItems(failures: readonly { readonly code: ErrorCode }[], total: number, say: (line: string) => void): number {
+export function exitOfItems(
+  failures: readonly { readonly code: ErrorCode }[],
+  total: number,
+  say: (line: string) => void,
+): number {
   const codes = failures.map(({ code }) => code);
   adviseOnDenials(codes, say);
   return exitCodes[codes.length < total ? "partial" : exitOf(codes[0]!)].code;
@@ -107,5 +117,7 @@ export function failureText({ code, message, help }: Failure): string {
 /** Always has a code and help: where the failure has none, those of its exit code, such as NOT_FOUND. */
 export function failureJson({ exitCode, code, message, help }: Failure): string {
   const [exit, { about }] = Object.entries(exitCodes).find(([, row]) => row.code === exitCode)!;
-  return JSON.stringify({ error: { code: code ?? exit.replaceAll(/[A-Z]/g, "_$&").toUpperCase(), message, help: help ?? about } });
+  return JSON.stringify({
+    error: { code: code ?? exit.replaceAll(/[A-Z]/g, "_$&").toUpperCase(), message, help: help ?? about },
+  });
 }

@@ -3,7 +3,15 @@
 
 import { type Command as CommanderCommand, CommanderError, Option, Command as Program } from "commander";
 import { type Command, flagVariable, type Invocation, UsageError } from "../definition/command.ts";
-import { defaultOf, type Flag, type FlagTable, parseFlag, type RawValue, usageOf, variableOf } from "../definition/flags.ts";
+import {
+  defaultOf,
+  type Flag,
+  type FlagTable,
+  parseFlag,
+  type RawValue,
+  usageOf,
+  variableOf,
+} from "../definition/flags.ts";
 import { groups, tree } from "../definition/tree.ts";
 import { type PathContext, parsePath } from "../parsing/paths.ts";
 import type { Output } from "../terminal/output.ts";
@@ -52,7 +60,8 @@ function build(commands: readonly Command[], { sayRaw, output }: ProcessContext,
   const settings = {
     writeOut: (text: string) => output.print(text.trimEnd()),
     writeErr: sayRaw,
-    outputError: (text: string, write: (text: string) => void) => write(withoutValues(text).replace(/^error: /, "varve: ")),
+    outputError: (text: string, write: (text: string) => void) =>
+      write(withoutValues(text).replace(/^error: /, "varve: ")),
   };
   program
     .description("Run, use and administer Varve, a distributed append-only log.")
@@ -96,7 +105,9 @@ function addCommand(parent: Program, name: string, command: Command, action: Act
   for (const [flagName, flag] of Object.entries(command.flags)) {
     const defaultValue = defaultOf(flag);
     const showsDefault =
-      defaultValue !== undefined && defaultValue !== false && !(Array.isArray(defaultValue) && defaultValue.length === 0);
+      defaultValue !== undefined &&
+      defaultValue !== false &&
+      !(Array.isArray(defaultValue) && defaultValue.length === 0);
     const about = `${flag.about} (${showsDefault ? `default ${String(defaultValue)}, ` : ""}env ${flagVariable(command, flagName)})`;
     const option = new Option(usageOf(flagName, flag), about);
     if (flag.kind !== "switch") option.argParser((text: string, all: string[] = []) => [...all, text]);
@@ -126,7 +137,9 @@ function rejectSecrets(command: Command, raw: Readonly<Record<string, unknown>>)
   const name = secretNames(command).find((secret) => raw[camelCase(secret)] !== undefined);
   if (name === undefined) return;
   const variable = name === "new-password" ? "" : ` or set ${variableOf(name)}`;
-  throw new UsageError([`there is no --${name}, because other processes can read a command line; use --${name}-file${variable}`]);
+  throw new UsageError([
+    `there is no --${name}, because other processes can read a command line; use --${name}-file${variable}`,
+  ]);
 }
 
 async function invoke(
@@ -145,7 +158,9 @@ async function invoke(
     isJson = flags.format === "json";
     const runCommand = await command.load();
     return await runCommand({
-      args: args.map((text, at) => (command.arguments[at]?.isPath ? parsePath("the path", text, { environment, say }) : text)),
+      args: args.map((text, at) =>
+        command.arguments[at]?.isPath ? parsePath("the path", text, { environment, say }) : text,
+      ),
       flags: flags as Invocation<FlagTable>["flags"],
       sources,
       output,
@@ -196,7 +211,12 @@ function readFlags(command: Command, raw: Readonly<Record<string, unknown>>, con
 }
 
 /** A flag with a single value takes the last one, so that a command line can override an alias. */
-function mergeRepeats(name: string, flag: Flag, raw: RawValue | undefined, say: (line: string) => void): RawValue | undefined {
+function mergeRepeats(
+  name: string,
+  flag: Flag,
+  raw: RawValue | undefined,
+  say: (line: string) => void,
+): RawValue | undefined {
   if (typeof raw !== "object" || (flag.kind === "text" && flag.many)) return raw;
   if (flag.isList) return raw.join(",");
   if (new Set(raw).size > 1) say(`varve: warning: --${name} is given ${raw.length} times; only the last value counts`);

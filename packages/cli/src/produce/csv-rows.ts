@@ -64,7 +64,8 @@ export async function* readRows(source: Source, { delimiter, hasQuoting }: Diale
         cells: cells.map((cell) => toUtf8(cell, line)),
         isSplitByGuess: candidates.length > 1 && cells.length > 1,
         mayBeSeveral:
-          lineCount > 1 && raw.split(/[\r\n]+/).every((text) => text === "" || text.split(rawDelimiter).length === cells.length),
+          lineCount > 1 &&
+          raw.split(/[\r\n]+/).every((text) => text === "" || text.split(rawDelimiter).length === cells.length),
       });
       rowStart = bytes;
       line += lineCount;

@@ -58,7 +58,10 @@ function rejectTitle(rows: readonly Row[]): void {
   if (width > 1 && cells.length !== rows[at + 1]?.cells.length) return;
   const title = `if the lines before it are a title, --skip-lines ${line - 1} skips them`;
   const otherwise = width === 1 ? "--delimiter sets the delimiter" : "otherwise correct the row";
-  throw new InputError(line, `the row has ${counted(cells.length, "field")} and those before it have ${width}; ${title}; ${otherwise}`);
+  throw new InputError(
+    line,
+    `the row has ${counted(cells.length, "field")} and those before it have ${width}; ${title}; ${otherwise}`,
+  );
 }
 
 class Header {
@@ -70,7 +73,8 @@ class Header {
 
   constructor(cells: readonly string[], line: number | undefined, { keyColumn, valueColumn }: CsvOptions) {
     const names = cells.slice(0, widthOf(cells)).map((cell) => cell.trim());
-    const invalid = (problem: string) => new InputError(line, `the header ${excerpt(names.join(", "))} ${problem}; ${headerHint}`);
+    const invalid = (problem: string) =>
+      new InputError(line, `the header ${excerpt(names.join(", "))} ${problem}; ${headerHint}`);
     const seen = new Set<string>();
     for (const name of names) {
       if (seen.has(name)) throw invalid(`has two columns named ${excerpt(name)}`);
@@ -100,13 +104,16 @@ class Header {
     const problem = isSplitByGuess
       ? "the row has a comma, semicolon, tab or pipe and the first row has none"
       : `the row has ${counted(cells.length, "field")} and the header ${excerpt(this.#names.join(", "))} has ${this.#names.length}`;
-    const rowHint = isSplitByGuess ? "quote the cell, or name another delimiter with --delimiter" : "correct or delete the row";
+    const rowHint = isSplitByGuess
+      ? "quote the cell, or name another delimiter with --delimiter"
+      : "correct or delete the row";
     return new InputError(line, `${problem}; ${isAfterRecords ? rowHint : headerHint}`);
   }
 
   /** Only the blank line after it tells a title from the header of a single column. */
   warnOfGap(first: Row, warnings: Warnings): void {
-    if (this.#names.length === 1 && this.#line !== undefined && first.line > this.#line + 1) warnings.add("titleHeader", this.#line);
+    if (this.#names.length === 1 && this.#line !== undefined && first.line > this.#line + 1)
+      warnings.add("titleHeader", this.#line);
   }
 
   toRecord({ cells, line, inputBytes, mayBeSeveral }: Row, warnings: Warnings): InputRecord {
@@ -116,7 +123,12 @@ class Header {
     if (cells.some((cell) => cell !== cell.trim())) warnings.add("paddedCell", line);
     const mayBeUnits = line - 1 === this.#line && cells[0] === "" && !cells.some((cell) => /\d/.test(cell));
     if (mayBeUnits || /^(grand |sub)?totals?:?$/i.test(cells[0]!)) warnings.add("notData", line);
-    return { line, inputBytes, key: key || undefined, value: this.#valueAt === undefined ? this.#toJson(cells) : cells[this.#valueAt]! };
+    return {
+      line,
+      inputBytes,
+      key: key || undefined,
+      value: this.#valueAt === undefined ? this.#toJson(cells) : cells[this.#valueAt]!,
+    };
   }
 
   /** Built as text, because an object would move numeric names to the front. */

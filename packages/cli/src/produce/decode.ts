@@ -54,7 +54,10 @@ export async function* skipLines(chunks: Chunks, count: number): Chunks {
  * Reads ahead until `isEnough`, by default one line, so that a live pipe is not held up.
  * @returns those bytes, and the whole stream with them as its first chunk.
  */
-export async function peek(chunks: Chunks, isEnough = (head: Buffer): boolean => head.includes(lineFeed)): Promise<[Buffer, Chunks]> {
+export async function peek(
+  chunks: Chunks,
+  isEnough = (head: Buffer): boolean => head.includes(lineFeed),
+): Promise<[Buffer, Chunks]> {
   const iterator = chunks[Symbol.asyncIterator]();
   let head = Buffer.alloc(0);
   while (head.length < headBytesMax && !isEnough(head)) {
@@ -75,7 +78,9 @@ async function* gunzip(chunks: Chunks): Chunks {
     yield* pipeline(chunks, createGunzip({ chunkSize: headBytesMax }), () => {});
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
-    throw String(code).startsWith("Z_") ? new InputError(undefined, `the gzip data is truncated or corrupt: ${message}`) : error;
+    throw String(code).startsWith("Z_")
+      ? new InputError(undefined, `the gzip data is truncated or corrupt: ${message}`)
+      : error;
   }
 }
 

@@ -10,7 +10,9 @@ export interface JsonText {
   readonly bytes: Buffer;
 }
 
-const [lineFeed, quote, comma, backslash, openBracket, closeBracket, openBrace, closeBrace] = [10, 34, 44, 92, 91, 93, 123, 125];
+const [lineFeed, quote, comma, backslash, openBracket, closeBracket, openBrace, closeBrace] = [
+  10, 34, 44, 92, 91, 93, 123, 125,
+];
 const linesOfArrays = "more input follows the JSON array; if each line is a value, use -i text";
 /** The array's elements are stored by then, and another format would number the records differently. */
 const afterArray = "more input follows the JSON array; move it into the array";

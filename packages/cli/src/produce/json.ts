@@ -3,7 +3,16 @@
 
 import { isUtf8 } from "node:buffer";
 import { failureOf } from "@varve/model";
-import { compact, type EnvelopeField, excerpt, isEnvelope, membersOf, readEnvelope, toEnvelopeField, toKey } from "@varve/record";
+import {
+  compact,
+  type EnvelopeField,
+  excerpt,
+  isEnvelope,
+  membersOf,
+  readEnvelope,
+  toEnvelopeField,
+  toKey,
+} from "@varve/record";
 import { type Field, InputError, type InputRecord, type InputRecords, notUtf8, type Source } from "./input-record.ts";
 import { JsonSplitter, type JsonText } from "./json-splitter.ts";
 import { indexOfName } from "./names.ts";
@@ -19,7 +28,11 @@ export interface JsonOptions {
 
 const plainHint = "the input began with envelopes; -i json-value stores any JSON whole";
 
-export async function* readJson(source: Source, { isPlain, keyColumn, ignoresPartition }: JsonOptions, warnings: Warnings): InputRecords {
+export async function* readJson(
+  source: Source,
+  { isPlain, keyColumn, ignoresPartition }: JsonOptions,
+  warnings: Warnings,
+): InputRecords {
   let hasEnvelopes = isPlain ? false : undefined;
 
   function* toRecords(texts: Iterable<JsonText>): Iterable<InputRecord> {
@@ -34,8 +47,14 @@ export async function* readJson(source: Source, { isPlain, keyColumn, ignoresPar
         yield atLine(line, () => fromEnvelope(json, line, bytes.length));
         continue;
       }
-      if (!isPlain && parsed instanceof Object && ("value" in parsed || "key" in parsed)) warnings.add("notEnvelope", line);
-      yield { line, inputBytes: bytes.length, key: keyColumn === undefined ? undefined : keyMember(json, keyColumn, line), value: json };
+      if (!isPlain && parsed instanceof Object && ("value" in parsed || "key" in parsed))
+        warnings.add("notEnvelope", line);
+      yield {
+        line,
+        inputBytes: bytes.length,
+        key: keyColumn === undefined ? undefined : keyMember(json, keyColumn, line),
+        value: json,
+      };
     }
   }
 
@@ -82,7 +101,9 @@ function keyMember(json: string, keyColumn: string, line: number): Field {
 
 /** The first release parsed and printed keys that are not strings, apart from long integers. */
 function wasNormalized(source: string | undefined, key: Field | undefined): boolean {
-  return typeof key === "string" && source?.[0] !== '"' && !/\d{16}/.test(key) && key !== JSON.stringify(JSON.parse(key));
+  return (
+    typeof key === "string" && source?.[0] !== '"' && !/\d{16}/.test(key) && key !== JSON.stringify(JSON.parse(key))
+  );
 }
 
 function atLine<Result>(line: number, convert: () => Result): Result {

@@ -47,7 +47,13 @@ export class Outcome {
     if (this.problem !== undefined && this.problem.line <= line) return;
     const code = error instanceof ClusterError ? error.code : undefined;
     const message = code === undefined ? error.message : `${error.message} (${code})`;
-    this.problem = { line, code, message, isOutcomeKnown, exitCode: exitCodes[code === undefined ? "failed" : exitOf(code)].code };
+    this.problem = {
+      line,
+      code,
+      message,
+      isOutcomeKnown,
+      exitCode: exitCodes[code === undefined ? "failed" : exitOf(code)].code,
+    };
   }
 
   /** ` to partition 0, offsets 0 to 999` */

@@ -26,14 +26,20 @@ const formatsOfFlag: readonly (readonly [keyof ProduceFlags, readonly ProduceFla
  * @param undeclared the input's path, or `-`, if the user named no format.
  * @throws {UsageError}
  */
-export function readerFor(flags: ProduceFlags, warnings: Warnings, undeclared?: string): (bytes: AsyncIterable<Buffer>) => InputRecords {
+export function readerFor(
+  flags: ProduceFlags,
+  warnings: Warnings,
+  undeclared?: string,
+): (bytes: AsyncIterable<Buffer>) => InputRecords {
   const { input, "key-column": keyColumn, "skip-lines": skipped } = flags;
   const misplaced = formatsOfFlag.filter(
     ([name, formats]) => flags[name] !== undefined && flags[name] !== false && !formats.includes(input),
   );
-  if (misplaced.length > 0) throw new UsageError(misplaced.map(([name, formats]) => `--${name} needs --input ${formats.join(" or ")}`));
+  if (misplaced.length > 0)
+    throw new UsageError(misplaced.map(([name, formats]) => `--${name} needs --input ${formats.join(" or ")}`));
   const separator = flags["key-separator"] === undefined ? undefined : separatorBytes(flags["key-separator"]);
-  if (separator !== undefined && input === "csv") throw new UsageError(["-i csv takes --key-column and --delimiter, not --key-separator"]);
+  if (separator !== undefined && input === "csv")
+    throw new UsageError(["-i csv takes --key-column and --delimiter, not --key-separator"]);
   if (flags.delimiter === "") throw new UsageError(["--delimiter is empty"]);
   const encoding = flags.encoding === undefined ? undefined : parseEncoding(flags.encoding);
 
@@ -49,10 +55,18 @@ export function readerFor(flags: ProduceFlags, warnings: Warnings, undeclared?: 
     } else if (isExact || input === "text") {
       const extension = /\.(jsonl?|ndjson|[ct]sv)(?:\.gz)?$/i.exec(undeclared ?? "")?.[1];
       if (extension !== undefined) warnings.add(/json/i.test(extension) ? "jsonAsText" : "csvAsText", source.firstLine);
-      yield* readText(source, { isExact, isDefault: undeclared !== undefined && extension === undefined, separator }, warnings);
+      yield* readText(
+        source,
+        { isExact, isDefault: undeclared !== undefined && extension === undefined, separator },
+        warnings,
+      );
     } else {
       const ignoresPartition = flags.repartition || flags.partition !== undefined;
-      yield* readJson(source, { isPlain: input === "json-value" || keyColumn !== undefined, keyColumn, ignoresPartition }, warnings);
+      yield* readJson(
+        source,
+        { isPlain: input === "json-value" || keyColumn !== undefined, keyColumn, ignoresPartition },
+        warnings,
+      );
     }
   };
 }
@@ -61,6 +75,8 @@ function parseEncoding(label: string): string {
   try {
     return new TextDecoder(label).encoding;
   } catch {
-    throw new UsageError([`--encoding is a name such as windows-1252, utf-16le or shift_jis, not ${JSON.stringify(label)}`]);
+    throw new UsageError([
+      `--encoding is a name such as windows-1252, utf-16le or shift_jis, not ${JSON.stringify(label)}`,
+    ]);
   }
 }

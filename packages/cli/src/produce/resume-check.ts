@@ -8,7 +8,16 @@ import type { ProduceFlags } from "./reader.ts";
 /** With the format, these decide which record has which number. */
 const numberingFlags = ["skip-lines", "columns", "literal-quotes"] as const;
 /** These decide a record's partition, which matters to a token that names partitions or keyless records. */
-const placementFlags = ["input", "encoding", "delimiter", "key", "key-column", "key-separator", "partition", "repartition"] as const;
+const placementFlags = [
+  "input",
+  "encoding",
+  "delimiter",
+  "key",
+  "key-column",
+  "key-separator",
+  "partition",
+  "repartition",
+] as const;
 
 export function withCheck(token: string, flags: ProduceFlags): string {
   const format = flags.input === "json-value" ? "json" : flags.input;

@@ -29,7 +29,8 @@ export function parseResume(token: string): Remainder {
     throw new UsageError([
       `--resume takes the token that a failed produce printed, or a record number from 1, not ${JSON.stringify(token)}`,
     ]);
-  const pairs = (pattern: RegExp) => [...token.matchAll(pattern)].map(([, one, other]): Range => [Number(one), Number(other)]);
+  const pairs = (pattern: RegExp) =>
+    [...token.matchAll(pattern)].map(([, one, other]): Range => [Number(one), Number(other)]);
   return {
     from: Number.parseInt(token, 10),
     fromByPartition: new Map(pairs(/p(\d+):(\d+)/g)),
@@ -53,7 +54,9 @@ export class ResumeTracker {
     if ((wanted.partitionCount ?? partitionCount) !== partitionCount) {
       const from = wanted.keyless.length > 0 ? 1 : Math.min(...wanted.fromByPartition.values());
       const advice = `--resume ${from} loses nothing, but stores some records twice`;
-      throw new UsageError([`the token is for ${wanted.partitionCount} partitions and the topic has ${partitionCount}; ${advice}`]);
+      throw new UsageError([
+        `the token is for ${wanted.partitionCount} partitions and the topic has ${partitionCount}; ${advice}`,
+      ]);
     }
     this.#wanted = wanted;
     this.#partitionCount = partitionCount;
@@ -87,7 +90,8 @@ export class ResumeTracker {
   failed({ number, partition, keylessNumber }: Ticket): void {
     this.#lowestFailed = Math.min(this.#lowestFailed, number);
     const range = this.#failedKeyless.at(-1);
-    if (partition !== undefined) this.#firstFailed.set(partition, Math.min(number, this.#firstFailed.get(partition) ?? number));
+    if (partition !== undefined)
+      this.#firstFailed.set(partition, Math.min(number, this.#firstFailed.get(partition) ?? number));
     else if (range?.[1] === keylessNumber - 1) range[1] = keylessNumber;
     else this.#failedKeyless.push([keylessNumber, keylessNumber]);
   }
@@ -100,7 +104,9 @@ export class ResumeTracker {
     const unreached = [...fromByPartition]
       .map(([partition, first]): Range => [partition, Math.max(first, unread)])
       .filter(([, first]) => first < from);
-    const partitions = [...new Map([...unreached, ...this.#firstFailed])].map(([partition, first]) => `p${partition}:${first}`);
+    const partitions = [...new Map([...unreached, ...this.#firstFailed])].map(
+      ([partition, first]) => `p${partition}:${first}`,
+    );
     if (partitions.length > 0) partitions.push(`of${this.#partitionCount}`);
     const ranges = merge([
       ...this.#failedKeyless,

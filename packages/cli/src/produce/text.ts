@@ -47,7 +47,8 @@ export async function* readText(
   function toRecord(bytes: Buffer, isClean: boolean): InputRecord {
     line += 1;
     const text = isExact ? bytes : strip(bytes, isClean);
-    if (isDefault && line === firstLine && jsonStart.test(text.toString("latin1", 0, 512))) warnings.add("jsonAsText", line);
+    if (isDefault && line === firstLine && jsonStart.test(text.toString("latin1", 0, 512)))
+      warnings.add("jsonAsText", line);
     const at = needle === undefined ? -1 : text.indexOf(needle);
     if (at < 0) {
       if (needle !== undefined && text.length > 0) warnings.add("noSeparator", line);

@@ -33,7 +33,8 @@ export class TopicRules {
     this.partitionCount = partitionCount;
     this.#rules = new RecordRules(config, Date.now);
     this.#usesCreateTime = config["message.timestamp.type"] === "CreateTime";
-    this.#retentionMs = config["cleanup.policy"].includes("delete") && config["retention.ms"] >= 0 ? config["retention.ms"] : Infinity;
+    this.#retentionMs =
+      config["cleanup.policy"].includes("delete") && config["retention.ms"] >= 0 ? config["retention.ms"] : Infinity;
   }
 
   /** @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION. */

@@ -3,8 +3,10 @@
 import { counted } from "../terminal/table.ts";
 
 const messages = {
-  jsonAsText: "the input looks like JSON, but each line is stored as text; -i json reads JSON, and -i text confirms lines",
-  csvAsText: "the input looks like CSV, but each line is stored as text, even a header; -i csv reads CSV, and -i text confirms lines",
+  jsonAsText:
+    "the input looks like JSON, but each line is stored as text; -i json reads JSON, and -i text confirms lines",
+  csvAsText:
+    "the input looks like CSV, but each line is stored as text, even a header; -i csv reads CSV, and -i text confirms lines",
   noSeparator: "no key separator, so the whole line is the value",
   quoted: "--key-separator does not interpret quotes; -i csv does",
   notUtf8: "not UTF-8, stored unchanged; --encoding converts text",
@@ -13,15 +15,19 @@ const messages = {
   emptyKey: "the key column is empty, so the record has no key of its own",
   paddedCell: "a cell starts or ends with white space, which is kept",
   notData: "stored as a record, although it looks like a row of units or totals",
-  numericHeader: "taken as the header and not stored, although it holds a number; --columns reads a file without a header",
+  numericHeader:
+    "taken as the header and not stored, although it holds a number; --columns reads a file without a header",
   titleHeader: "taken as the header although it looks like a title or a comment; --skip-lines skips those",
-  swallowedRows: "a quoted cell spans lines that look like rows, and they are stored as one record; --literal-quotes reads quotes as text",
+  swallowedRows:
+    "a quoted cell spans lines that look like rows, and they are stored as one record; --literal-quotes reads quotes as text",
   repeatedHeader: "a repetition of the header is skipped",
-  notEnvelope: 'stored whole despite its "key" or "value", because the first record is not an envelope; -i json-value confirms that',
+  notEnvelope:
+    'stored whole despite its "key" or "value", because the first record is not an envelope; -i json-value confirms that',
   droppedField:
     'the envelope\'s "topic" or "offset" is not stored, and it does not look like an export; -i json-value stores whole objects',
   noValue: 'the envelope has no "value", so null is stored; -i json-value stores whole objects',
-  keySpelling: "the key is stored as written (1.0 is not 1); earlier versions normalized it and may have chosen another partition",
+  keySpelling:
+    "the key is stored as written (1.0 is not 1); earlier versions normalized it and may have chosen another partition",
   seconds: "the timestamp is in 1970, older than any usual retention; timestamps are milliseconds, not seconds",
   expired: "the timestamp is older than the topic's retention.ms, so the record may be deleted at the next check",
 } as const;

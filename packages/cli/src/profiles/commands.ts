@@ -6,7 +6,9 @@ import { type AddFlags, addFlags, useFlags } from "./flags.ts";
 
 /** These get variables of their own, so that an exported VARVE_USER is not saved by accident. */
 const savedFlags = Object.fromEntries(
-  Object.entries(connectionFlags).flatMap(([name, flag]) => (name === "profile" ? [] : [[name, { ...flag, isConnection: false }]])),
+  Object.entries(connectionFlags).flatMap(([name, flag]) =>
+    name === "profile" ? [] : [[name, { ...flag, isConnection: false }]],
+  ),
 );
 const shared = ["format"];
 const name = { usage: "<name>", about: "The profile name" };

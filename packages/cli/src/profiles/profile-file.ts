@@ -45,7 +45,9 @@ export function readProfiles(environment: Environment): Profiles {
   const text = path === undefined ? undefined : readIfReachable(path);
   if (text === undefined || text.trim() === "") return { path, current: undefined, byName: new Map() };
   const invalid = (problem: string) =>
-    new CommandError("failed", `${path} ${problem}`, { help: "Repair or delete the file; VARVE_PROFILES_FILE names another." });
+    new CommandError("failed", `${path} ${problem}`, {
+      help: "Repair or delete the file; VARVE_PROFILES_FILE names another.",
+    });
   let content: { version?: unknown; current?: unknown; profiles?: Record<string, Profile> } | null;
   try {
     content = JSON.parse(text.trim());
@@ -55,7 +57,8 @@ export function readProfiles(environment: Environment): Profiles {
   }
   if (content?.version !== version) throw invalid("is not a profiles file of this version of varve");
   const byName = new Map(Object.entries(content.profiles ?? {}));
-  for (const [name, profile] of byName) if (!isProfile(profile)) throw invalid(`has an invalid profile ${JSON.stringify(name)}`);
+  for (const [name, profile] of byName)
+    if (!isProfile(profile)) throw invalid(`has an invalid profile ${JSON.stringify(name)}`);
   return { path, current: typeof content.current === "string" ? content.current : undefined, byName };
 }
 
@@ -63,7 +66,9 @@ export function readProfiles(environment: Environment): Profiles {
 export async function writeProfiles({ path, current, byName }: Profiles): Promise<void> {
   if (path === undefined) throw new UsageError(["there is no home directory for profiles; set VARVE_PROFILES_FILE"]);
   const { writeFiles } = await import("../files/write-files.ts");
-  writeFiles([{ path, text: `${JSON.stringify({ version, current, profiles: Object.fromEntries(byName) }, undefined, 2)}\n` }]);
+  writeFiles([
+    { path, text: `${JSON.stringify({ version, current, profiles: Object.fromEntries(byName) }, undefined, 2)}\n` },
+  ]);
 }
 
 export function withProfile(profiles: Profiles, name: string, profile: Profile): Profiles {
@@ -71,14 +76,19 @@ export function withProfile(profiles: Profiles, name: string, profile: Profile):
 }
 
 export function withoutProfile({ path, current, byName }: Profiles, name: string): Profiles {
-  return { path, current: current === name ? undefined : current, byName: new Map([...byName].filter(([other]) => other !== name)) };
+  return {
+    path,
+    current: current === name ? undefined : current,
+    byName: new Map([...byName].filter(([other]) => other !== name)),
+  };
 }
 
 /** @throws {CommandError} */
 export function findProfile({ byName }: Profiles, name: string): Profile {
   const profile = byName.get(name);
   if (profile !== undefined) return profile;
-  const help = byName.size === 0 ? "`varve profile add` saves one." : `The profiles are ${[...byName.keys()].sort().join(", ")}.`;
+  const help =
+    byName.size === 0 ? "`varve profile add` saves one." : `The profiles are ${[...byName.keys()].sort().join(", ")}.`;
   throw new CommandError("notFound", `there is no profile ${JSON.stringify(name)}`, { help });
 }
 

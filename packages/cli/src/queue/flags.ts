@@ -10,16 +10,29 @@ export const topicFlags = {
 } as const;
 
 const partitionFlags = {
-  partition: { kind: "count", short: "p", value: "n", min: 0, max: 2_147_483_647, about: "Only this partition of each topic" },
+  partition: {
+    kind: "count",
+    short: "p",
+    value: "n",
+    min: 0,
+    max: 2_147_483_647,
+    about: "Only this partition of each topic",
+  },
 } as const;
 
 export const scopeFlags: typeof topicFlags & typeof partitionFlags = { ...topicFlags, ...partitionFlags };
 
-export function scopeOf({ topic, partition }: Pick<FlagValues<typeof scopeFlags>, "topic"> & Partial<FlagValues<typeof scopeFlags>>): {
+export function scopeOf({
+  topic,
+  partition,
+}: Pick<FlagValues<typeof scopeFlags>, "topic"> & Partial<FlagValues<typeof scopeFlags>>): {
   readonly topics: readonly string[] | undefined;
   readonly partitions: readonly number[] | undefined;
 } {
-  return { topics: topic.length === 0 ? undefined : topic, partitions: partition === undefined ? undefined : [partition] };
+  return {
+    topics: topic.length === 0 ? undefined : topic,
+    partitions: partition === undefined ? undefined : [partition],
+  };
 }
 
 export const peekFlags = {

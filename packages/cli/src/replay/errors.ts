@@ -17,7 +17,9 @@ const outcomes: Readonly<Record<ReplayErrorKind, readonly [exit: Exit, help?: st
 
 export function rethrow(error: unknown): never {
   if (error instanceof DiskError) {
-    throw new CommandError("failed", error.message, { help: "--state-dir and a target file must be writable and have free space." });
+    throw new CommandError("failed", error.message, {
+      help: "--state-dir and a target file must be writable and have free space.",
+    });
   }
   if (!(error instanceof ReplayError)) throw error;
   const [exit, help] = outcomes[error.kind];

@@ -6,7 +6,16 @@ import type { formatFlags } from "../definition/flag-tables.ts";
 import { exitCodes } from "../process/exit-codes.ts";
 import { counted, grouped, sized, table } from "../terminal/table.ts";
 
-export function planSummary({ source, target, total, remaining, status, guarantee, checkpoint, notes }: ReplayPlan): string {
+export function planSummary({
+  source,
+  target,
+  total,
+  remaining,
+  status,
+  guarantee,
+  checkpoint,
+  notes,
+}: ReplayPlan): string {
   const state = {
     new: "",
     unfinished: `; resumes with ${grouped(remaining)} left`,
@@ -45,8 +54,15 @@ export function printReport({ flags, output }: Invocation<typeof formatFlags>, r
 function reportLines(report: DiffReport): readonly string[] {
   const { equal, sourceRecords, targetRecords, differences } = report;
   if (equal) return [`No differences in ${counted(sourceRecords, "record")}.`];
-  const counts = (["missing", "extra", "changed", "reordered"] as const).map((kind) => `${grouped(report[kind])} ${kind}`);
-  const rows = differences.map(({ kind, source, target, key }) => [kind, located(source), located(target), JSON.stringify(key)]);
+  const counts = (["missing", "extra", "changed", "reordered"] as const).map(
+    (kind) => `${grouped(report[kind])} ${kind}`,
+  );
+  const rows = differences.map(({ kind, source, target, key }) => [
+    kind,
+    located(source),
+    located(target),
+    JSON.stringify(key),
+  ]);
   return [
     ...(rows.length === 0 ? [] : [table(["KIND", "SOURCE", "TARGET", "KEY"], rows), ""]),
     `${counts.join(", ")} (${counted(sourceRecords, "source record")}, ${counted(targetRecords, "target record")})`,

@@ -33,7 +33,10 @@ export function selectionOf({ args, flags }: Invocation<SelectionFlags>): Select
 }
 
 export function stateDirectoryOf({ flags, environment }: Invocation<typeof checkpointFlags>): string {
-  return flags["state-dir"] ?? join(environment.get("XDG_STATE_HOME") || join(homedir(), ".local", "state"), "varve", "replay");
+  return (
+    flags["state-dir"] ??
+    join(environment.get("XDG_STATE_HOME") || join(homedir(), ".local", "state"), "varve", "replay")
+  );
 }
 
 export async function specOf(invocation: Invocation<PlanFlags>): Promise<ReplaySpec> {

@@ -8,7 +8,10 @@ import { CommandError } from "../process/failure.ts";
  * @returns one answer per question, or undefined if there is no terminal.
  * @throws {CommandError} on Ctrl-C, Ctrl-D or abort.
  */
-export async function promptPasswords(questions: readonly string[], signal: AbortSignal): Promise<readonly string[] | undefined> {
+export async function promptPasswords(
+  questions: readonly string[],
+  signal: AbortSignal,
+): Promise<readonly string[] | undefined> {
   const descriptor = openTerminal();
   if (descriptor === undefined) return undefined;
   const [{ createInterface }, { ReadStream }] = await Promise.all([import("node:readline"), import("node:tty")]);

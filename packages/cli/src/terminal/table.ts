@@ -15,7 +15,10 @@ export function table(heads: readonly string[], rows: readonly (readonly (string
 
 /** Escapes control characters, so that text chosen by a client cannot drive the terminal. */
 export function printable(text: string): string {
-  return text.replaceAll(/[\p{Cc}\p{Bidi_Control}]/gu, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`);
+  return text.replaceAll(
+    /[\p{Cc}\p{Bidi_Control}]/gu,
+    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`,
+  );
 }
 
 /** `1 member`, `2 members` */

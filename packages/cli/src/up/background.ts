@@ -20,7 +20,11 @@ const tailLines = 20;
  * Resolves when the cluster is up. On abort, rejects once the supervisor has exited.
  * @throws {CommandError} with the end of the log if startup fails.
  */
-export async function startInBackground(directory: string, say: (line: string) => void, signal: AbortSignal): Promise<ClusterReport> {
+export async function startInBackground(
+  directory: string,
+  say: (line: string) => void,
+  signal: AbortSignal,
+): Promise<ClusterReport> {
   mkdirSync(directory, { recursive: true });
   // Fail before truncating the log of a running cluster.
   await (await claimDirectory(directory)).release();

@@ -10,12 +10,18 @@ type Environment = ReadonlyMap<string, string>;
  * The profile logs in with the admin's certificate, so it survives a password change.
  * @returns its name: `local`, or `local-2` and so on if that is taken.
  */
-export async function saveLocalProfile(directory: string, bootstrap: string, environment: Environment): Promise<string> {
+export async function saveLocalProfile(
+  directory: string,
+  bootstrap: string,
+  environment: Environment,
+): Promise<string> {
   const profiles = readProfiles(environment);
   const dataDir = realpathSync(directory);
   const { caFile, certFile, keyFile } = securityFilesOf(dataDir);
   const name = nameOf(profiles, dataDir) ?? freeName(profiles);
-  await writeProfiles(withProfile(profiles, name, { bootstrap, tls: true, tlsCa: caFile, tlsCert: certFile, tlsKey: keyFile, dataDir }));
+  await writeProfiles(
+    withProfile(profiles, name, { bootstrap, tls: true, tlsCa: caFile, tlsCert: certFile, tlsKey: keyFile, dataDir }),
+  );
   return name;
 }
 
@@ -44,6 +50,7 @@ function freeName({ byName, current }: Profiles): string {
     const name = number === 1 ? "local" : `local-${number}`;
     const profile = byName.get(name);
     if (profile === undefined) return name;
-    if (name !== current && profile.dataDir !== undefined && !existsSync(securityFilesOf(profile.dataDir).directory)) return name;
+    if (name !== current && profile.dataDir !== undefined && !existsSync(securityFilesOf(profile.dataDir).directory))
+      return name;
   }
 }

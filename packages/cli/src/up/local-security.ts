@@ -1,6 +1,12 @@
 // How clients reach a secure local cluster: its files, its profile and the SDK's options.
 
-import { bootstrapOf, type LocalLayout, type LocalSecurity, type SecurityFiles, securityFilesOf } from "@varve/local-cluster";
+import {
+  bootstrapOf,
+  type LocalLayout,
+  type LocalSecurity,
+  type SecurityFiles,
+  securityFilesOf,
+} from "@varve/local-cluster";
 import { ClusterError } from "@varve/model";
 import { type Credentials, loadCredentials } from "../cluster/credentials.ts";
 import { failureOf } from "../process/failure.ts";
@@ -24,7 +30,10 @@ export async function openSecurity(
 }
 
 /** Logs in with the admin's certificate. */
-export function adminCredentials({ caFile, certFile, keyFile }: SecurityFiles, signal: AbortSignal): Promise<Credentials> {
+export function adminCredentials(
+  { caFile, certFile, keyFile }: SecurityFiles,
+  signal: AbortSignal,
+): Promise<Credentials> {
   return loadCredentials({ tls: true, tlsCa: caFile, tlsCert: certFile, tlsKey: keyFile }, signal);
 }
 

@@ -50,7 +50,9 @@ export class NodeLines {
         const { end, next, pid } = event;
         const what = pid === undefined ? "did not start" : `process ${pid} ended ${describeExit(end)}`;
         if (next === undefined) return what;
-        return next.kind === "again" ? `${what}; restarting in ${next.pauseMs / 1000} s` : `${what}, and stays down: ${next.why}`;
+        return next.kind === "again"
+          ? `${what}; restarting in ${next.pauseMs / 1000} s`
+          : `${what}, and stays down: ${next.why}`;
       }
     }
   }

@@ -1,7 +1,14 @@
 // The report that `varve up` prints once the cluster is up: addresses and commands to try.
 
 import type { LocalSecurity, Supervisor } from "@varve/local-cluster";
-import { addressOf, adminFlags, bootstrapOf, gatewayUrlOf, kafkaBootstrapOf, type LocalLayout } from "@varve/local-cluster";
+import {
+  addressOf,
+  adminFlags,
+  bootstrapOf,
+  gatewayUrlOf,
+  kafkaBootstrapOf,
+  type LocalLayout,
+} from "@varve/local-cluster";
 import type { NodeId } from "@varve/model";
 import { connectionFlags } from "../definition/flag-tables.ts";
 import { shellWord } from "../terminal/shell-word.ts";
@@ -62,7 +69,8 @@ export function reachingFlags(
 ): string {
   const address = ` --bootstrap ${bootstrap.split(",")[0]}`;
   if (security === undefined) {
-    const isDefault = bootstrap.split(",").includes(connectionFlags.bootstrap.default) && !hasDefaultProfile(environment);
+    const isDefault =
+      bootstrap.split(",").includes(connectionFlags.bootstrap.default) && !hasDefaultProfile(environment);
     return isDefault ? "" : address;
   }
   if (security.profile === null) return `${address} ${adminFlags(security).map(shellWord).join(" ")}`;
@@ -96,7 +104,11 @@ export function curlExample(gatewayUrl: string, topic: string, security: LocalSe
   return `curl${login} ${gatewayUrl}/v1/topics/${topic}/records -d '{"key":"c42","value":{"total":19.90}}'`;
 }
 
-function securityLines({ bootstrap, kafkaBootstrap }: ClusterReport, security: LocalSecurity, to: string): readonly string[] {
+function securityLines(
+  { bootstrap, kafkaBootstrap }: ClusterReport,
+  security: LocalSecurity,
+  to: string,
+): readonly string[] {
   const { user, caFile, passwordFile, kcatConfigFile, javaPropertiesFile, profile } = security;
   const read = (path: string) => `readFileSync(${JSON.stringify(path)}, "utf8")`;
   const kafka = [

@@ -6,7 +6,14 @@ import { existsSync, readFileSync, rmSync } from "node:fs";
 import type { SecurityFiles } from "@varve/local-cluster";
 import { kafkaBootstrapOf, type LocalLayout } from "@varve/local-cluster";
 import { generatePassword } from "../access/generate-password.ts";
-import { authorityFiles, dayMs, nodeFiles, type PairFiles, writeAuthority, writeCertificate } from "../certificates/directory.ts";
+import {
+  authorityFiles,
+  dayMs,
+  nodeFiles,
+  type PairFiles,
+  writeAuthority,
+  writeCertificate,
+} from "../certificates/directory.ts";
 import { isSignedBy, readCertificates } from "../certificates/inspect.ts";
 import { readSecretFile } from "../files/read-secret.ts";
 import { writeFiles } from "../files/write-files.ts";
@@ -24,7 +31,8 @@ export async function prepareSecurity(files: SecurityFiles, layout: LocalLayout)
   const { signal } = new AbortController();
   const warnings: string[] = [];
   if ((await usableCertificate(authorityFiles(directory), signal)) === undefined) {
-    if (existsSync(caFile)) warnings.push("the CA was expiring or unusable and is replaced; issue your own client certificates again");
+    if (existsSync(caFile))
+      warnings.push("the CA was expiring or unusable and is replaced; issue your own client certificates again");
     await writeAuthority(directory, authorityDays);
   }
   const authorities = await readCertificates(caFile, signal);
@@ -34,7 +42,8 @@ export async function prepareSecurity(files: SecurityFiles, layout: LocalLayout)
   ];
   for (const [pair, request] of wanted) {
     const current = await usableCertificate(pair, signal);
-    if (current === undefined || !isSignedBy(current, authorities)) await writeCertificate(directory, request, certificateDays, signal);
+    if (current === undefined || !isSignedBy(current, authorities))
+      await writeCertificate(directory, request, certificateDays, signal);
   }
   if (!existsSync(passwordFile)) writeFiles([{ path: passwordFile, text: generatePassword() }]);
   writeKafkaSettings(files, kafkaBootstrapOf(layout), await readSecretFile(passwordFile, signal));
@@ -42,10 +51,15 @@ export async function prepareSecurity(files: SecurityFiles, layout: LocalLayout)
 }
 
 /** Undefined if the pair is missing, corrupt, mismatched or due for renewal. */
-async function usableCertificate({ certFile, keyFile }: PairFiles, signal: AbortSignal): Promise<X509Certificate | undefined> {
+async function usableCertificate(
+  { certFile, keyFile }: PairFiles,
+  signal: AbortSignal,
+): Promise<X509Certificate | undefined> {
   try {
     const certificate = (await readCertificates(certFile, signal))[0]!;
-    const isCurrent = Date.parse(certificate.validFrom) <= Date.now() && Date.parse(certificate.validTo) > Date.now() + renewalDays * dayMs;
+    const isCurrent =
+      Date.parse(certificate.validFrom) <= Date.now() &&
+      Date.parse(certificate.validTo) > Date.now() + renewalDays * dayMs;
     return isCurrent && certificate.checkPrivateKey(createPrivateKey(readFileSync(keyFile))) ? certificate : undefined;
   } catch (error) {
     // Another user's files may be fine, and must not be replaced.
@@ -64,7 +78,12 @@ function writeKafkaSettings(files: SecurityFiles, bootstrap: string | undefined,
   const common = { "bootstrap.servers": bootstrap, "security.protocol": "SASL_SSL", "sasl.mechanism": "SCRAM-SHA-256" };
   const kcat = { ...common, "sasl.username": user, "sasl.password": password, "ssl.ca.location": caFile };
   const login = `org.apache.kafka.common.security.scram.ScramLoginModule required username="${user}" password=${JSON.stringify(password)};`;
-  const java = { ...common, "sasl.jaas.config": login, "ssl.truststore.type": "PEM", "ssl.truststore.location": caFile };
+  const java = {
+    ...common,
+    "sasl.jaas.config": login,
+    "ssl.truststore.type": "PEM",
+    "ssl.truststore.location": caFile,
+  };
   const lines = (settings: object) =>
     Object.entries(settings)
       .map(([key, value]) => `${key}=${value}\n`)
@@ -77,5 +96,7 @@ function writeKafkaSettings(files: SecurityFiles, bootstrap: string | undefined,
 
 /** Java reads a properties file as Latin-1 with backslash escapes. */
 function escapeProperties(text: string): string {
-  return text.replaceAll("\\", "\\\\").replaceAll(/[\u007f-\uffff]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
+  return text
+    .replaceAll("\\", "\\\\")
+    .replaceAll(/[\u007f-\uffff]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
 }

@@ -112,9 +112,13 @@ export class Admin {
   }
 
   /** @returns one outcome per topic, in request order. */
-  async createTopics(topics: readonly TopicSpec[], options: CreateTopicOptions = {}): Promise<readonly Outcome<TopicSummary>[]> {
+  async createTopics(
+    topics: readonly TopicSpec[],
+    options: CreateTopicOptions = {},
+  ): Promise<readonly Outcome<TopicSummary>[]> {
     for (const topic of topics) {
-      if (typeof topic === "string") throw new ClusterError("INVALID_CONFIG", `a topic to create is an object, as in { name: "${topic}" }`);
+      if (typeof topic === "string")
+        throw new ClusterError("INVALID_CONFIG", `a topic to create is an object, as in { name: "${topic}" }`);
       this.#context.unknownOptions.check("createTopic", topic);
     }
     const newTopics: readonly NewTopic[] = topics.map(({ name, partitions, replicationFactor, config }) => ({
@@ -134,20 +138,30 @@ export class Admin {
     for (const { name } of topics) this.#context.metadata.invalidate(name);
     const existing = topics.filter((topic, at) => {
       const outcome = outcomes[at]!;
-      return (topic.ifNotExists ?? ifNotExists) && outcome.kind === "failed" && outcome.failure.code === "TOPIC_ALREADY_EXISTS";
+      return (
+        (topic.ifNotExists ?? ifNotExists) &&
+        outcome.kind === "failed" &&
+        outcome.failure.code === "TOPIC_ALREADY_EXISTS"
+      );
     });
     if (existing.length === 0) return outcomes;
     const summaries = await this.#summarize(existing, signal);
     return outcomes.map((outcome, at) => summaries.get(topics[at]!) ?? outcome);
   }
 
-  async #summarize(topics: readonly TopicSpec[], signal: AbortSignal | undefined): Promise<Map<TopicSpec, Outcome<TopicSummary>>> {
+  async #summarize(
+    topics: readonly TopicSpec[],
+    signal: AbortSignal | undefined,
+  ): Promise<Map<TopicSpec, Outcome<TopicSummary>>> {
     const names = topics.map(({ name }) => name);
     // A topic that another client has just created may not have reached this client's broker yet.
     await Promise.allSettled(names.map((name) => this.#context.metadata.resolve(name, signal)));
     const described = await this.describeTopics(names, { signal });
     return new Map(
-      described.map((outcome, at) => [topics[at]!, outcome.kind === "ok" ? { kind: "ok", value: summaryOf(outcome.value) } : outcome]),
+      described.map((outcome, at) => [
+        topics[at]!,
+        outcome.kind === "ok" ? { kind: "ok", value: summaryOf(outcome.value) } : outcome,
+      ]),
     );
   }
 
@@ -187,7 +201,11 @@ export class Admin {
   /** Returns a topic's settings. */
   describeConfigs(topic: string, options: CallOptions = {}): Promise<readonly ConfigEntry[]> {
     const what = `describing the configuration of ${topic}`;
-    return this.#context.brokers.lookUp(what, ({ admin }, signal) => admin.describeConfigs(topic, signal), options.signal);
+    return this.#context.brokers.lookUp(
+      what,
+      ({ admin }, signal) => admin.describeConfigs(topic, signal),
+      options.signal,
+    );
   }
 
   /** Sets or resets the given topic settings, and leaves the others unchanged. */
@@ -204,7 +222,11 @@ export class Admin {
    * Deletes the oldest records of partitions.
    * @returns the new log start offsets, in request order.
    */
-  async deleteRecords(topic: string, records: readonly RecordsBefore[], options: CallOptions = {}): Promise<readonly Offset[]> {
+  async deleteRecords(
+    topic: string,
+    records: readonly RecordsBefore[],
+    options: CallOptions = {},
+  ): Promise<readonly Offset[]> {
     for (const entry of records) this.#context.unknownOptions.check("deleteRecords", entry);
     // Resolved before the first attempt, so that a delayed attempt cannot delete newer records.
     const unbounded = records
@@ -216,14 +238,21 @@ export class Admin {
       entryOf: ({ before }, id) => ({ id, before }),
       call: ({ admin }, entries, signal) => admin.deleteRecords(entries, signal),
     };
-    const items = records.map(({ partition, before }) => ({ topic, partition, before: before ?? ends.next().value?.offset }));
+    const items = records.map(({ partition, before }) => ({
+      topic,
+      partition,
+      before: before ?? ends.next().value?.offset,
+    }));
     records.forEach((entry, at) => {
       // Ignoring a misnamed `before` would delete records that the caller means to keep.
       const misnamed = Object.entries(entry).find(
         ([key, value]) => /offset|before/i.test(key) && Number(value) >= 0 && Number(value) < items[at]!.before!,
       );
       if (entry.before !== undefined || misnamed === undefined) return;
-      throw new ClusterError("INVALID_CONFIG", `deleteRecords: unknown option "${misnamed[0]}"; use before. Nothing was deleted`);
+      throw new ClusterError(
+        "INVALID_CONFIG",
+        `deleteRecords: unknown option "${misnamed[0]}"; use before. Nothing was deleted`,
+      );
     });
     return callLeaders(this.#context, operation, items, options.signal);
   }
@@ -237,12 +266,17 @@ export class Admin {
   async listOffsets(
     topic: string,
     place: Exclude<LogPlaceInput, { readonly offset: number } | `@${number}`>,
-    options: CallOptions & { readonly partitions?: readonly number[] | undefined; readonly isolation?: Isolation | undefined } = {},
+    options: CallOptions & {
+      readonly partitions?: readonly number[] | undefined;
+      readonly isolation?: Isolation | undefined;
+    } = {},
   ): Promise<readonly PartitionOffset[]> {
     const position = resolvePlace(this.#context, "the position", place);
     if (typeof position === "object" && "offset" in position)
       throw new ClusterError("INVALID_CONFIG", "listOffsets takes the start, the end or a time, not an offset");
-    const partitions = options.partitions ?? [...(await this.#context.metadata.resolveFresh(topic, options.signal)).partitions.keys()];
+    const partitions = options.partitions ?? [
+      ...(await this.#context.metadata.resolveFresh(topic, options.signal)).partitions.keys(),
+    ];
     return listPositions(
       this.#context,
       partitions.map((partition) => ({ topic, partition, position, isolation: options.isolation })),
@@ -252,7 +286,11 @@ export class Admin {
 
   /** Reports broker liveness and unhealthy partitions, as seen by one broker. */
   describeHealth(options: CallOptions = {}): Promise<ClusterHealth> {
-    return this.#context.brokers.lookUp("describing cluster health", ({ admin }, signal) => admin.describeHealth(signal), options.signal);
+    return this.#context.brokers.lookUp(
+      "describing cluster health",
+      ({ admin }, signal) => admin.describeHealth(signal),
+      options.signal,
+    );
   }
 
   /**
@@ -283,7 +321,10 @@ export class Admin {
    * replicas are in sync.
    * @returns one outcome per move, in request order.
    */
-  async reassignPartitions(moves: readonly PartitionMove[], options: CallOptions = {}): Promise<readonly Outcome<void>[]> {
+  async reassignPartitions(
+    moves: readonly PartitionMove[],
+    options: CallOptions = {},
+  ): Promise<readonly Outcome<void>[]> {
     const ids = await this.#idsOf(moves, options.signal);
     const changes = moves.map(({ replicas }, at) => ({ id: ids[at]!, replicas }));
     const reassign = ({ admin }: Connection, signal: AbortSignal) => admin.reassignPartitions(changes, signal);
@@ -296,7 +337,11 @@ export class Admin {
    * @throws {ClusterError} BROKER_NOT_AVAILABLE if the broker is unknown.
    */
   setDraining(brokerId: NodeId, isDraining: boolean, options: CallOptions = {}): Promise<void> {
-    return this.#callBroker(brokerId, ({ admin }, signal) => admin.setDraining(brokerId, isDraining, signal), options.signal);
+    return this.#callBroker(
+      brokerId,
+      ({ admin }, signal) => admin.setDraining(brokerId, isDraining, signal),
+      options.signal,
+    );
   }
 
   /**
@@ -330,7 +375,8 @@ export class Admin {
   async checksumRecords(brokerId: NodeId, range: ReplicaOffsets, options: CallOptions = {}): Promise<RangeChecksum> {
     const [id] = await this.#idsOf([range], options.signal);
     const { from, below } = range;
-    const checksum = ({ admin }: Connection, signal: AbortSignal) => admin.checksumRecords(brokerId, { id: id!, from, below }, signal);
+    const checksum = ({ admin }: Connection, signal: AbortSignal) =>
+      admin.checksumRecords(brokerId, { id: id!, from, below }, signal);
     return this.#callBroker(brokerId, checksum, options.signal);
   }
 
@@ -341,13 +387,17 @@ export class Admin {
   ): Promise<T> {
     const { brokers, ports, requestTimeoutMs } = this.#context;
     const address = brokers.addressOf(brokerId);
-    if (address === undefined) throw new ClusterError("BROKER_NOT_AVAILABLE", `the cluster has no broker ${brokerId}, or it is down`);
+    if (address === undefined)
+      throw new ClusterError("BROKER_NOT_AVAILABLE", `the cluster has no broker ${brokerId}, or it is down`);
     return withDeadline(ports.clock, requestTimeoutMs, `calling broker ${brokerId}`, signal, (within) =>
       brokers.call(address, (connection) => call(connection, within)),
     );
   }
 
-  async #idsOf(partitions: readonly TopicPartition[], signal: AbortSignal | undefined): Promise<readonly PartitionId[]> {
+  async #idsOf(
+    partitions: readonly TopicPartition[],
+    signal: AbortSignal | undefined,
+  ): Promise<readonly PartitionId[]> {
     const ids: PartitionId[] = [];
     for (const { topic, partition } of partitions)
       ids.push({ topicId: (await this.#context.metadata.resolve(topic, signal)).topicId, partition });

@@ -8,7 +8,12 @@ import { Admin } from "./admin.ts";
 import type { TopicSpec } from "./admin-options.ts";
 
 /** @param need starts the error for a user who may not see the topic. */
-export async function createTopicIfMissing(context: ClientContext, spec: TopicSpec, need: string, signal: AbortSignal): Promise<void> {
+export async function createTopicIfMissing(
+  context: ClientContext,
+  spec: TopicSpec,
+  need: string,
+  signal: AbortSignal,
+): Promise<void> {
   const admin = new Admin(context);
   const [described] = await admin.describeTopics([spec.name], { signal });
   if (described!.kind === "ok") return;

@@ -16,7 +16,10 @@ export function healthProblems(health: ClusterHealth): readonly HealthProblem[] 
   const problems: HealthProblem[] = [];
   const add = (what: string, next: string) => problems.push({ what, next });
   if (controllerId === undefined)
-    add("no controller is active: metadata changes and leader elections are blocked", "start controllers until a majority is up");
+    add(
+      "no controller is active: metadata changes and leader elections are blocked",
+      "start controllers until a majority is up",
+    );
   const unreachable = controllers.filter(({ isUp }) => !isUp);
   if (unreachable.length > 0)
     add(`${named("controller", unreachable)} down`, "start it; metadata changes need a majority of the controllers");
@@ -34,7 +37,10 @@ export function healthProblems(health: ClusterHealth): readonly HealthProblem[] 
     );
   problems.push(...findingsOf(health, "problem"));
   if (underReplicated.count > 0)
-    add(`${partitions(underReplicated)} replicas that are not in sync`, "they catch up automatically once their brokers are up");
+    add(
+      `${partitions(underReplicated)} replicas that are not in sync`,
+      "they catch up automatically once their brokers are up",
+    );
   return problems;
 }
 

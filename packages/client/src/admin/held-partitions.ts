@@ -54,7 +54,12 @@ export async function heldPartitions(
   const ends = await endsOf(partitions, "read-uncommitted");
   const stableEnds = await endsOf(partitions, "read-committed");
   const held = partitions
-    .map((item) => ({ topic: item.topic, partition: item.partition, stableEnd: stableEnds.get(keyOf(item))!, end: ends.get(keyOf(item))! }))
+    .map((item) => ({
+      topic: item.topic,
+      partition: item.partition,
+      stableEnd: stableEnds.get(keyOf(item))!,
+      end: ends.get(keyOf(item))!,
+    }))
     .filter(({ stableEnd, end }) => stableEnd < end);
   if (held.length === 0) return [];
   const holders = await findHolders(context, transactions, new Set(held.map(keyOf)), signal);
@@ -75,9 +80,13 @@ async function findHolders(
   const holders = new Map<string, HoldingTransaction>();
   const search = async (signal: AbortSignal) => {
     const listed = await transactions.list({ signal });
-    const open = listed.filter(({ startTimeMs }) => startTimeMs !== undefined).sort((a, b) => a.startTimeMs! - b.startTimeMs!);
+    const open = listed
+      .filter(({ startTimeMs }) => startTimeMs !== undefined)
+      .sort((a, b) => a.startTimeMs! - b.startTimeMs!);
     for (let at = 0; at < open.length && holders.size < keys.size; at += describedAtOnceMax) {
-      const page = open.slice(at, at + describedAtOnceMax).map(({ transactionalId }) => transactions.describe(transactionalId, { signal }));
+      const page = open
+        .slice(at, at + describedAtOnceMax)
+        .map(({ transactionalId }) => transactions.describe(transactionalId, { signal }));
       for (const { transactionalId, startTimeMs, timeoutMs, partitions } of await Promise.all(page)) {
         if (startTimeMs === undefined) continue;
         for (const { topicName: topic, partition } of partitions) {
@@ -89,7 +98,13 @@ async function findHolders(
     }
   };
   try {
-    await withDeadline(clock, lookupMsMax, "finding open transactions", AbortSignal.any([outer ?? brokers.signal]), search);
+    await withDeadline(
+      clock,
+      lookupMsMax,
+      "finding open transactions",
+      AbortSignal.any([outer ?? brokers.signal]),
+      search,
+    );
   } catch (error) {
     if (outer?.aborted || !(error instanceof ClusterError)) throw error;
   }

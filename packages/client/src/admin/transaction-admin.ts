@@ -37,7 +37,12 @@ export class TransactionAdmin {
   /** The id's producer and its latest transaction. @throws {ClusterError} TRANSACTIONAL_ID_NOT_FOUND */
   describe(id: string, options: CallOptions = {}): Promise<TransactionDescription> {
     const what = `describing transactional id ${id}`;
-    return this.#coordinators.callBroker(id, what, ({ transactions }, signal) => transactions.describeTransaction(id, signal), options);
+    return this.#coordinators.callBroker(
+      id,
+      what,
+      ({ transactions }, signal) => transactions.describeTransaction(id, signal),
+      options,
+    );
   }
 
   /**
@@ -55,6 +60,11 @@ export class TransactionAdmin {
    */
   abort(id: string, options: CallOptions = {}): Promise<boolean> {
     const what = `aborting the transaction of ${id}`;
-    return this.#coordinators.callBroker(id, what, ({ transactions }, signal) => transactions.abortTransaction(id, signal), options);
+    return this.#coordinators.callBroker(
+      id,
+      what,
+      ({ transactions }, signal) => transactions.abortTransaction(id, signal),
+      options,
+    );
   }
 }

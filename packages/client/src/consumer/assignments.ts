@@ -58,12 +58,16 @@ export async function assign(
     if (requested === undefined && until === "never") followed.push(topic);
     for (const partition of requested ?? known.keys()) partitions.push({ topic, partition, place: from });
   }
-  if (partitions.length === 0) throw new ClusterError("INVALID_REQUEST", "consume() needs at least one topic or partition");
+  if (partitions.length === 0)
+    throw new ClusterError("INVALID_REQUEST", "consume() needs at least one topic or partition");
   return { partitions, followed };
 }
 
 /** Groups partitions by their cached leader. */
-export function byLeader<Item extends TopicPartition>({ metadata }: ClientContext, items: readonly Item[]): Iterable<readonly Item[]> {
+export function byLeader<Item extends TopicPartition>(
+  { metadata }: ClientContext,
+  items: readonly Item[],
+): Iterable<readonly Item[]> {
   const groups = new Map<NodeId | undefined, Item[]>();
   for (const item of items) {
     const topic = metadata.get(item.topic);
@@ -76,12 +80,19 @@ export function byLeader<Item extends TopicPartition>({ metadata }: ClientContex
 }
 
 /** @throws {ClusterError} INVALID_REQUEST unless exactly one item matches. */
-export function findPartition<Item extends TopicPartition>(items: readonly Item[], partition: number | TopicPartition): Item {
+export function findPartition<Item extends TopicPartition>(
+  items: readonly Item[],
+  partition: number | TopicPartition,
+): Item {
   const isThis = (item: Item) =>
-    typeof partition === "number" ? item.partition === partition : item.partition === partition.partition && item.topic === partition.topic;
+    typeof partition === "number"
+      ? item.partition === partition
+      : item.partition === partition.partition && item.topic === partition.topic;
   const found = items.filter(isThis);
   if (found.length === 1) return found[0]!;
-  const what = typeof partition === "number" ? `partition ${partition}` : `partition ${partition.topic}-${partition.partition}`;
-  const why = found.length === 0 ? "is not assigned to this consumer" : "is ambiguous between topics; pass { topic, partition }";
+  const what =
+    typeof partition === "number" ? `partition ${partition}` : `partition ${partition.topic}-${partition.partition}`;
+  const why =
+    found.length === 0 ? "is not assigned to this consumer" : "is ambiguous between topics; pass { topic, partition }";
   throw new ClusterError("INVALID_REQUEST", `${what} ${why}`);
 }

@@ -1,7 +1,14 @@
 // Verifies the batches fetched for one partition, up to the first corrupt one.
 
 import type { Compression, Offset } from "@varve/model";
-import { baseOffsetOf, batchHeaderBytes, batchSize, checkStoredBatch, lastOffsetOf, leaderEpochOf } from "@varve/record";
+import {
+  baseOffsetOf,
+  batchHeaderBytes,
+  batchSize,
+  checkStoredBatch,
+  lastOffsetOf,
+  leaderEpochOf,
+} from "@varve/record";
 
 export interface CheckedBatches {
   /** The leading batches that are complete and match their checksums. */
@@ -19,7 +26,12 @@ export interface CheckedBatches {
  * @param from the fetch offset.
  * @param readableEnd where to resume if the extent of the corruption is unknown.
  */
-export function checkBatches(bytes: Uint8Array, from: Offset, readableEnd: Offset, compression: Compression): CheckedBatches {
+export function checkBatches(
+  bytes: Uint8Array,
+  from: Offset,
+  readableEnd: Offset,
+  compression: Compression,
+): CheckedBatches {
   let at = 0;
   let nextOffset = from;
   let leaderEpoch: number | undefined;
@@ -27,7 +39,12 @@ export function checkBatches(bytes: Uint8Array, from: Offset, readableEnd: Offse
     const failure = checkStoredBatch(bytes, at, compression);
     if (failure !== undefined) {
       const resumeAt = offsetAfterCorruption(bytes, at, nextOffset, readableEnd, compression);
-      return { bytes: bytes.subarray(0, at), nextOffset, leaderEpoch, corruption: { message: failure.message, resumeAt } };
+      return {
+        bytes: bytes.subarray(0, at),
+        nextOffset,
+        leaderEpoch,
+        corruption: { message: failure.message, resumeAt },
+      };
     }
     nextOffset = Math.max(nextOffset, lastOffsetOf(bytes, at) + 1) as Offset;
     leaderEpoch = leaderEpochOf(bytes, at);
@@ -44,14 +61,22 @@ export function epochAt(bytes: Uint8Array, offset: Offset): number | undefined {
 }
 
 /** The batch at `at` is corrupt, so the next batch's base offset is trusted over its last offset. */
-function offsetAfterCorruption(bytes: Uint8Array, at: number, from: Offset, readableEnd: Offset, compression: Compression): Offset {
+function offsetAfterCorruption(
+  bytes: Uint8Array,
+  at: number,
+  from: Offset,
+  readableEnd: Offset,
+  compression: Compression,
+): Offset {
   if (bytes.length - at >= batchHeaderBytes) {
     const nextAt = at + batchSize(bytes, at);
-    const isNextValid = nextAt > at && nextAt < bytes.length && checkStoredBatch(bytes, nextAt, compression) === undefined;
+    const isNextValid =
+      nextAt > at && nextAt < bytes.length && checkStoredBatch(bytes, nextAt, compression) === undefined;
     const baseOffset = isNextValid ? baseOffsetOf(bytes, nextAt) : -1;
     if (baseOffset > from && baseOffset <= readableEnd) return baseOffset as Offset;
     const lastOffset = lastOffsetOf(bytes, at);
-    if (Number.isSafeInteger(lastOffset) && lastOffset >= from && lastOffset < readableEnd) return (lastOffset + 1) as Offset;
+    if (Number.isSafeInteger(lastOffset) && lastOffset >= from && lastOffset < readableEnd)
+      return (lastOffset + 1) as Offset;
   }
   return Math.max(from + 1, readableEnd) as Offset;
 }

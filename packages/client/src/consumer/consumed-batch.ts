@@ -140,7 +140,16 @@ export class ConsumedBatch implements Iterable<ConsumerRecord> {
         const { offset, timestamp, key, value } = cursor.reader;
         return {
           done: false,
-          value: new ConsumerRecord(topic, partition, offset as Offset, timestamp, key, value, cursor.headers(), cursor.leaderEpoch),
+          value: new ConsumerRecord(
+            topic,
+            partition,
+            offset as Offset,
+            timestamp,
+            key,
+            value,
+            cursor.headers(),
+            cursor.leaderEpoch,
+          ),
         };
       },
     };
@@ -221,10 +230,15 @@ class RecordCursor {
         }
       } catch (error) {
         // A codec that this process cannot load is not corruption.
-        if (!(error instanceof ClusterError) || (error.code === "UNSUPPORTED_COMPRESSION_TYPE" && this.#hasKnownCodec())) throw error;
+        if (
+          !(error instanceof ClusterError) ||
+          (error.code === "UNSUPPORTED_COMPRESSION_TYPE" && this.#hasKnownCodec())
+        )
+          throw error;
         if (error instanceof OversizedRecordError) {
           this.#first = error.offset + 1;
-          if (error.offset >= from && error.offset < nextOffset) this.#reportCorruption(error, error.offset, error.offset);
+          if (error.offset >= from && error.offset < nextOffset)
+            this.#reportCorruption(error, error.offset, error.offset);
           continue;
         }
         this.#reportCorruption(error, Math.max(from, this.#first), lastOffsetOf(this.#fields.bytes, this.#at));

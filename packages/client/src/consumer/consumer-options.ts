@@ -51,5 +51,8 @@ export interface ConsumerOptions {
 /** @throws {ClusterError} INVALID_CONFIG for an unknown level. */
 export function isolationOf({ isolation = "read-committed" }: ConsumerOptions): Isolation {
   if (isolation === "read-committed" || isolation === "read-uncommitted") return isolation;
-  throw new ClusterError("INVALID_CONFIG", `isolation is ${describeValue(isolation)}; expected "read-committed" or "read-uncommitted"`);
+  throw new ClusterError(
+    "INVALID_CONFIG",
+    `isolation is ${describeValue(isolation)}; expected "read-committed" or "read-uncommitted"`,
+  );
 }

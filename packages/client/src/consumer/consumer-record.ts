@@ -86,7 +86,12 @@ export class ConsumerRecord {
   static {
     // What `console.log` shows in Node.
     Object.defineProperty(ConsumerRecord.prototype, Symbol.for("nodejs.util.inspect.custom"), {
-      value(this: ConsumerRecord, depth: number, options: object, inspect: (value: unknown, options: object) => string): string {
+      value(
+        this: ConsumerRecord,
+        depth: number,
+        options: object,
+        inspect: (value: unknown, options: object) => string,
+      ): string {
         const { name } = this.constructor;
         if (depth < 0) return `[${name}]`;
         return `${name} ${inspect(

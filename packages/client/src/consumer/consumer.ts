@@ -27,7 +27,9 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
     onClosed: (consumer: Consumer) => void,
   ) {
     this.#context = context;
-    this.#reader = new PartitionReader(context, typeof what === "string" ? [what] : what, options, () => onClosed(this));
+    this.#reader = new PartitionReader(context, typeof what === "string" ? [what] : what, options, () =>
+      onClosed(this),
+    );
   }
 
   /**
@@ -75,7 +77,8 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
    */
   position(partition: number | TopicPartition): Offset {
     const { hasStarted, name, next } = this.#position(partition);
-    if (!hasStarted) throw new ClusterError("INVALID_REQUEST", `${name}: the start offset is not known yet; await ready()`);
+    if (!hasStarted)
+      throw new ClusterError("INVALID_REQUEST", `${name}: the start offset is not known yet; await ready()`);
     return next;
   }
 
@@ -99,7 +102,11 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
    * Moves the partition's position. Resolves when the target offset is known.
    * @param options the signal aborts the wait, not the seek.
    */
-  async seek(partition: number | TopicPartition, place: LogPlaceInput | number, options: CallOptions = {}): Promise<void> {
+  async seek(
+    partition: number | TopicPartition,
+    place: LogPlaceInput | number,
+    options: CallOptions = {},
+  ): Promise<void> {
     const arrived = this.#reader.seek(this.#position(partition), resolveSeek(this.#context, place));
     await abandonable(arrived, options.signal);
   }

@@ -18,7 +18,9 @@ interface BatchDelivery {
 }
 
 /** A batch, or the error that stopped a partition. An error is that partition's last delivery. */
-export type Delivery = BatchDelivery | { readonly kind: "error"; readonly position: PartitionPosition; readonly error: ClusterError };
+export type Delivery =
+  | BatchDelivery
+  | { readonly kind: "error"; readonly position: PartitionPosition; readonly error: ClusterError };
 
 export type Ending = { readonly kind: "done" } | { readonly kind: "failed"; readonly error: unknown };
 

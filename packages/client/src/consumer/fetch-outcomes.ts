@@ -50,7 +50,13 @@ export class FetchOutcomes {
   }
 
   /** @param entry the request. It starts before `position.fetchFrom` when checking for truncation. */
-  handle(position: PartitionPosition, entry: FetchEntry, result: FetchResult, held: ResponseLease, nowMs: number): void {
+  handle(
+    position: PartitionPosition,
+    entry: FetchEntry,
+    result: FetchResult,
+    held: ResponseLease,
+    nowMs: number,
+  ): void {
     const isValidating = entry.from < position.fetchFrom;
     if (result.kind === "failed") {
       if (isValidating && affectsOnlyValidation(result, entry)) position.validatedEpoch = entry.leaderEpoch;
@@ -59,7 +65,8 @@ export class FetchOutcomes {
     }
     position.retry.reset();
     position.highWatermark = result.highWatermark;
-    position.readableEnd = (this.#isolation === "read-committed" ? result.lastStableOffset : undefined) ?? result.highWatermark;
+    position.readableEnd =
+      (this.#isolation === "read-committed" ? result.lastStableOffset : undefined) ?? result.highWatermark;
     position.logStart = result.logStart;
     if (result.byteLength === 0) return;
     const { fetchFrom } = position;
@@ -85,7 +92,12 @@ export class FetchOutcomes {
    * logs match up to it. Otherwise the consumer would miss the records that replaced truncated
    * ones.
    */
-  #validatePosition(position: PartitionPosition, entry: FetchEntry, { bytes }: CheckedBatches, range: LogRange): boolean {
+  #validatePosition(
+    position: PartitionPosition,
+    entry: FetchEntry,
+    { bytes }: CheckedBatches,
+    range: LogRange,
+  ): boolean {
     const leaderEpoch = epochAt(bytes, entry.from);
     // If compaction, deletion or corruption removed the record, assume that the logs match.
     if (leaderEpoch === undefined || leaderEpoch === position.lastFetched?.leaderEpoch) {
@@ -107,7 +119,8 @@ export class FetchOutcomes {
     const { code, message } = failure;
     const error = new ClusterError(code, `${position.name}: ${message}`);
     if (code === "OFFSET_OUT_OF_RANGE") this.#owner.outOfRange(position, failure, result);
-    else if (code === "CORRUPT_MESSAGE") this.#owner.corrupt(position, message, resumeAt ?? ((position.fetchFrom + 1) as Offset));
+    else if (code === "CORRUPT_MESSAGE")
+      this.#owner.corrupt(position, message, resumeAt ?? ((position.fetchFrom + 1) as Offset));
     else if (isTransient(error) || code === "UNKNOWN_SERVER_ERROR") {
       // Retried indefinitely, with backoff.
       position.retry.backOff(nowMs);
@@ -118,7 +131,10 @@ export class FetchOutcomes {
 
 /** Whether the failure concerns only the record that was refetched to check for truncation. */
 function affectsOnlyValidation({ failure, logStart }: FetchResult & { kind: "failed" }, { from }: FetchEntry): boolean {
-  return failure.code === "CORRUPT_MESSAGE" || (failure.code === "OFFSET_OUT_OF_RANGE" && logStart !== undefined && logStart > from);
+  return (
+    failure.code === "CORRUPT_MESSAGE" ||
+    (failure.code === "OFFSET_OUT_OF_RANGE" && logStart !== undefined && logStart > from)
+  );
 }
 
 function concat(chunks: readonly Uint8Array[]): Uint8Array {

@@ -12,7 +12,10 @@ export class FetchWaits {
   readonly #context: ClientContext;
   readonly #isolation: Isolation;
   /** Only for partitions that make no progress. A seek or a pause starts another generation. */
-  readonly #stalled = new WeakMap<PartitionPosition, { readonly wait: Wait; readonly generation: number; readonly heldAt?: Offset }>();
+  readonly #stalled = new WeakMap<
+    PartitionPosition,
+    { readonly wait: Wait; readonly generation: number; readonly heldAt?: Offset }
+  >();
 
   constructor(context: ClientContext, isolation: Isolation) {
     this.#context = context;
@@ -25,8 +28,13 @@ export class FetchWaits {
     if (result.kind === "failed") return this.#report(position, result.failure);
     const isHeld = this.#isolation === "read-committed" && fetchFrom >= readableEnd! && fetchFrom < highWatermark!;
     if (!isHeld) return void this.#stalled.delete(position);
-    const explain = async () => heldPartitionNotes(await new TransactionAdmin(this.#context).heldPartitions([{ topic, partition }]))[0];
-    this.#report(position, { code: "open-transaction", message: `an open transaction holds back ${position.name}`, explain }, readableEnd);
+    const explain = async () =>
+      heldPartitionNotes(await new TransactionAdmin(this.#context).heldPartitions([{ topic, partition }]))[0];
+    this.#report(
+      position,
+      { code: "open-transaction", message: `an open transaction holds back ${position.name}`, explain },
+      readableEnd,
+    );
   }
 
   /** The partition needs records, and its leader is unknown, unreachable or silent. */
@@ -39,7 +47,10 @@ export class FetchWaits {
       position,
       leader === undefined
         ? { code: "LEADER_NOT_AVAILABLE", message: `${position.name} has no leader; ${advice}` }
-        : { code: "NETWORK_EXCEPTION", message: `broker ${leader}, the leader of ${position.name}, does not respond; ${advice}` },
+        : {
+            code: "NETWORK_EXCEPTION",
+            message: `broker ${leader}, the leader of ${position.name}, does not respond; ${advice}`,
+          },
     );
   }
 

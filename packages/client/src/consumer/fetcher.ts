@@ -141,7 +141,8 @@ export class Fetcher {
   #refreshMetadata(position: PartitionPosition, nowMs: number): void {
     const { topic, retry, fetching } = position;
     // A partition that is paused or has a full buffer is not waiting.
-    if (fetching !== undefined || position.wantsFetch(nowMs, this.#settings.partitionMaxBytes)) this.#waits.onSuspectLeader(position);
+    if (fetching !== undefined || position.wantsFetch(nowMs, this.#settings.partitionMaxBytes))
+      this.#waits.onSuspectLeader(position);
     void this.#context.metadata.refresh(topic, nowMs - (retry.suspectSinceMs ?? nowMs));
   }
 
@@ -165,7 +166,9 @@ export class Fetcher {
   }
 
   /** @returns undefined if the leader is unknown. */
-  #prepareFetch(position: PartitionPosition): { readonly leader: string; readonly requested: PartitionFetch } | undefined {
+  #prepareFetch(
+    position: PartitionPosition,
+  ): { readonly leader: string; readonly requested: PartitionFetch } | undefined {
     const topic = this.#context.metadata.get(position.topic);
     const partition = topic?.kind === "known" ? topic.partitions[position.partition] : undefined;
     if (topic?.kind !== "known" || partition?.leader === undefined) return undefined;

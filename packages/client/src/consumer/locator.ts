@@ -72,13 +72,25 @@ async function attempt(
   return offsets.map((offset, at) => ({ offset, topicId: after[at]! }));
 }
 
-function topicIds(context: ClientContext, items: readonly TopicPartition[], signal: AbortSignal): Promise<readonly TopicId[]> {
+function topicIds(
+  context: ClientContext,
+  items: readonly TopicPartition[],
+  signal: AbortSignal,
+): Promise<readonly TopicId[]> {
   return Promise.all(items.map(async (item) => (await knownTopic(context, item, signal)).topicId));
 }
 
-async function offsetsOf(context: ClientContext, items: readonly PlacedPartition[], signal: AbortSignal): Promise<readonly Offset[]> {
+async function offsetsOf(
+  context: ClientContext,
+  items: readonly PlacedPartition[],
+  signal: AbortSignal,
+): Promise<readonly Offset[]> {
   const offsets = new Map<PlacedPartition, Offset>();
-  const lookups: (TopicPartition & { readonly item: PlacedPartition; readonly position: Position; readonly isolation: Isolation })[] = [];
+  const lookups: (TopicPartition & {
+    readonly item: PlacedPartition;
+    readonly position: Position;
+    readonly isolation: Isolation;
+  })[] = [];
   for (const item of items) {
     const { place, topic, partition, isolation = "read-committed" } = item;
     if (typeof place === "object" && "offset" in place) offsets.set(item, place.offset as Offset);
@@ -86,7 +98,9 @@ async function offsetsOf(context: ClientContext, items: readonly PlacedPartition
   }
   // List the end offsets first, so that falling back to them skips no record produced during the
   // timestamp lookup.
-  const timed = lookups.filter(({ position }) => typeof position === "object").map((entry) => ({ ...entry, position: "latest" }) as const);
+  const timed = lookups
+    .filter(({ position }) => typeof position === "object")
+    .map((entry) => ({ ...entry, position: "latest" }) as const);
   const ends = await listPositions(context, timed, signal);
   ends.forEach(({ offset }, at) => {
     offsets.set(timed[at]!.item, offset!);

@@ -203,9 +203,19 @@ export class PartitionReader implements BatchSource {
   }
 
   async #start(what: readonly (string | ResolvedAssignment)[]): Promise<void> {
-    const { partitions, followed } = await assign(this.#context, this.#backoff, what, this.#options, this.#ending.signal);
+    const { partitions, followed } = await assign(
+      this.#context,
+      this.#backoff,
+      what,
+      this.#options,
+      this.#ending.signal,
+    );
     const starts = partitions.map(
-      (item): Start => ({ ...item, isolation: this.#isolation, position: this.#newPosition(item.topic, item.partition) }),
+      (item): Start => ({
+        ...item,
+        isolation: this.#isolation,
+        position: this.#newPosition(item.topic, item.partition),
+      }),
     );
     this.#followed = followed;
     // Start each leader's partitions separately, so that one unavailable leader blocks no others.
@@ -238,7 +248,12 @@ export class PartitionReader implements BatchSource {
     this.#fetcher.schedule();
   }
 
-  #fetched(position: PartitionPosition, batches: CheckedBatches, held: ResponseLease, aborted?: readonly AbortedTransaction[]): void {
+  #fetched(
+    position: PartitionPosition,
+    batches: CheckedBatches,
+    held: ResponseLease,
+    aborted?: readonly AbortedTransaction[],
+  ): void {
     const { topic, partition, fetchFrom, end, highWatermark, logStart } = position;
     const nextOffset = end === undefined ? batches.nextOffset : (Math.min(batches.nextOffset, end) as Offset);
     const batch = new ConsumedBatch({
@@ -279,7 +294,11 @@ export class PartitionReader implements BatchSource {
   #skipTo(position: PartitionPosition, nextOffset: Offset): void {
     // An empty batch moves the group's offset, in order behind the records that are still queued.
     if (this.#group !== undefined)
-      this.#fetched(position, { bytes: new Uint8Array(), nextOffset, leaderEpoch: undefined, corruption: undefined }, noLease);
+      this.#fetched(
+        position,
+        { bytes: new Uint8Array(), nextOffset, leaderEpoch: undefined, corruption: undefined },
+        noLease,
+      );
     position.fetchFrom = nextOffset;
     this.#checkDone();
   }
@@ -304,7 +323,8 @@ export class PartitionReader implements BatchSource {
     const latest = await this.#locate(position, "latest", "read-uncommitted");
     if (latest === undefined) return;
     position.state = "reading";
-    if (latest.offset < fetchFrom && latest.topicId === topicId) this.#resetOrStop(position, failure, { highWatermark: latest.offset });
+    if (latest.offset < fetchFrom && latest.topicId === topicId)
+      this.#resetOrStop(position, failure, { highWatermark: latest.offset });
     this.#fetcher.schedule();
   }
 
@@ -327,7 +347,8 @@ export class PartitionReader implements BatchSource {
     const latest = this.#isolation === "read-uncommitted" ? highWatermark : undefined;
     const offset = onOutOfRange === "earliest" ? logStart : latest;
     if (offset !== undefined) this.#resetTo(position, offset);
-    else void this.#locateAndReset(position, onOutOfRange).catch((error: unknown) => this.#end({ kind: "failed", error }));
+    else
+      void this.#locateAndReset(position, onOutOfRange).catch((error: unknown) => this.#end({ kind: "failed", error }));
   }
 
   async #locateAndReset(position: PartitionPosition, place: Place): Promise<void> {
@@ -373,7 +394,8 @@ export class PartitionReader implements BatchSource {
       if (topic?.kind !== "known") continue;
       this.#fetcher.onMetadata(topic);
       if (this.#group !== undefined) continue;
-      for (const position of read) if (position.topicId !== undefined && position.topicId !== topic.topicId) this.#recreated(position);
+      for (const position of read)
+        if (position.topicId !== undefined && position.topicId !== topic.topicId) this.#recreated(position);
       if (this.#followed.includes(name)) this.#addPartitions(name, topic.partitions.length, read);
     }
     this.#fetcher.schedule();
@@ -388,7 +410,10 @@ export class PartitionReader implements BatchSource {
     if (onOutOfRange === "throw" || until !== "never") {
       this.#stop(
         position,
-        new ClusterError("UNKNOWN_TOPIC_ID", `${position.name}: the topic was deleted and created again; seek to read the new one`),
+        new ClusterError(
+          "UNKNOWN_TOPIC_ID",
+          `${position.name}: the topic was deleted and created again; seek to read the new one`,
+        ),
       );
       return;
     }
@@ -400,7 +425,9 @@ export class PartitionReader implements BatchSource {
     const known = new Set(read.map(({ partition }) => partition));
     for (let partition = 0; partition < count; partition += 1) {
       if (known.has(partition)) continue;
-      void this.#relocate(this.#newPosition(topic, partition), "earliest").catch((error: unknown) => this.#end({ kind: "failed", error }));
+      void this.#relocate(this.#newPosition(topic, partition), "earliest").catch((error: unknown) =>
+        this.#end({ kind: "failed", error }),
+      );
     }
   }
 
@@ -421,7 +448,12 @@ export class PartitionReader implements BatchSource {
   async #locate(position: PartitionPosition, place: Place, isolation = this.#isolation): Promise<Located | undefined> {
     position.state = "locating";
     const { generation, topic, partition } = position;
-    const [located] = await locate(this.#context, this.#backoff, [{ topic, partition, place, isolation }], this.#ending.signal);
+    const [located] = await locate(
+      this.#context,
+      this.#backoff,
+      [{ topic, partition, place, isolation }],
+      this.#ending.signal,
+    );
     return position.generation === generation ? located : undefined;
   }
 
@@ -435,7 +467,12 @@ export class PartitionReader implements BatchSource {
 
   /** Whether every partition has been delivered up to its end offset. */
   get #isDone(): boolean {
-    return this.#group === undefined && this.#queue.isEmpty && this.positions.length > 0 && this.positions.every(({ isAtEnd }) => isAtEnd);
+    return (
+      this.#group === undefined &&
+      this.#queue.isEmpty &&
+      this.positions.length > 0 &&
+      this.positions.every(({ isAtEnd }) => isAtEnd)
+    );
   }
 
   #checkDone(): void {

@@ -27,7 +27,12 @@ export function resolveRange<Options extends Pick<ConsumerOptions, "from" | "unt
  * @throws {ClusterError} INVALID_CONFIG for a malformed position.
  * @throws {RangeError} for an invalid offset.
  */
-export function resolvePlace(context: ClientContext, name: string, input: LogPlaceInput, words: string = startForms): Place {
+export function resolvePlace(
+  context: ClientContext,
+  name: string,
+  input: LogPlaceInput,
+  words: string = startForms,
+): Place {
   const place = resolveLogPlace(input, context.ports.clock.wallMs());
   if (place === "earliest" || place === "latest") return place;
   const isObject = typeof place === "object" && place !== null;
@@ -37,7 +42,8 @@ export function resolvePlace(context: ClientContext, name: string, input: LogPla
     return { offset: toOffset(place.offset) };
   }
   if (isObject && Number.isSafeInteger(place.timestamp)) return place;
-  const [field, value] = (isObject && Object.entries(place).find(([key]) => key === "timestamp" || key === "agoMs")) || [];
+  const [field, value] =
+    (isObject && Object.entries(place).find(([key]) => key === "timestamp" || key === "agoMs")) || [];
   const given = field === undefined ? describeValue(place) : `{ ${field}: ${describeValue(value)} }`;
   throw new ClusterError("INVALID_CONFIG", `${name} is ${given}; expected ${words}, ${otherForms}`);
 }
@@ -50,6 +56,7 @@ export function resolveSeek(context: ClientContext, input: LogPlaceInput | numbe
 function resolveUntil(context: ClientContext, input: LogPlaceInput | "never"): Until {
   if (input === "never") return input;
   const place = resolvePlace(context, "until", input, '"never", "end" or "latest"');
-  if (place === "earliest") throw new ClusterError("INVALID_CONFIG", `until is "${input}", before which there is nothing to read`);
+  if (place === "earliest")
+    throw new ClusterError("INVALID_CONFIG", `until is "${input}", before which there is nothing to read`);
   return place === "latest" ? "end" : place;
 }

@@ -84,7 +84,11 @@ export class PartitionPosition {
 
   /** False if the next fetch from this epoch's leader must check for truncation. */
   isValidatedIn(leaderEpoch: number): boolean {
-    return this.lastFetched === undefined || this.lastFetched.offset + 1 !== this.fetchFrom || this.validatedEpoch === leaderEpoch;
+    return (
+      this.lastFetched === undefined ||
+      this.lastFetched.offset + 1 !== this.fetchFrom ||
+      this.validatedEpoch === leaderEpoch
+    );
   }
 
   /** Moves both the consumed and the fetch offset. The caller frees buffered batches. */

@@ -65,7 +65,8 @@ export class RecordStream implements AsyncIterableIterator<ConsumerRecord> {
   }
 
   return(): Promise<IteratorResult<ConsumerRecord, undefined>> {
-    if (this.#batch !== undefined && this.#last !== undefined) this.#source.markConsumed(this.#batch, this.#last.offset + 1);
+    if (this.#batch !== undefined && this.#last !== undefined)
+      this.#source.markConsumed(this.#batch, this.#last.offset + 1);
     this.#source.close();
     return Promise.resolve({ done: true, value: undefined });
   }

@@ -14,7 +14,9 @@ export function describeFailure(thrown: unknown): string | undefined {
   }
   // Each gets a share, so that a deep stack does not crowd out the root cause.
   const lengthMax = Math.floor(deadLetterStackLengthMax / chain.length) - 1;
-  const parts = chain.map((error, at) => `${at === 0 ? "" : "Caused by: "}${stackOf(error, lengthMax)}`.slice(0, lengthMax));
+  const parts = chain.map((error, at) =>
+    `${at === 0 ? "" : "Caused by: "}${stackOf(error, lengthMax)}`.slice(0, lengthMax),
+  );
   return parts.join("\n").toWellFormed();
 }
 

@@ -102,10 +102,17 @@ export class HandlerError extends Error {
   readonly topic: string;
   readonly partition: number;
   readonly offset: Offset;
-  /** The `code` of `cause`, if it has one. Release 0.2 ended a pipeline with the handler's own error, and callers test its code. */
+  /**
+   * The `code` of `cause`, if it has one. Release 0.2 ended a pipeline with the handler's own
+   * error, and callers test its code.
+   */
   declare readonly code?: unknown;
 
-  constructor({ topic, partition, offset }: Pick<HandlerError, "topic" | "partition" | "offset">, problem: string, cause: unknown) {
+  constructor(
+    { topic, partition, offset }: Pick<HandlerError, "topic" | "partition" | "offset">,
+    problem: string,
+    cause: unknown,
+  ) {
     super(`${topic}-${partition} offset ${offset}: ${problem}: ${toFailure(cause).message}`, { cause });
     this.topic = topic;
     this.partition = partition;

@@ -4,7 +4,9 @@ import type { AssignedTopic } from "@varve/api";
 
 /** `orders[0-2,5] refunds[1]`, or `-` for none. */
 export function assignmentText(topics: readonly AssignedTopic[]): string {
-  return topics.map(({ topicName, partitions }) => `${topicName || "(deleted)"}[${ranges(partitions)}]`).join(" ") || "-";
+  return (
+    topics.map(({ topicName, partitions }) => `${topicName || "(deleted)"}[${ranges(partitions)}]`).join(" ") || "-"
+  );
 }
 
 function ranges(partitions: readonly number[]): string {

@@ -64,7 +64,8 @@ export class GroupAdmin {
       leaderEpoch: undefined,
       metadata,
     }));
-    const commit: CoordinatorCall<unknown> = (groups, signal) => groups.commitOffsets({ groupId, member: undefined, offsets }, signal);
+    const commit: CoordinatorCall<unknown> = (groups, signal) =>
+      groups.commitOffsets({ groupId, member: undefined, offsets }, signal);
     await this.#context.coordinators.call(groupId, `seeking group ${groupId}`, commit, options);
   }
 
@@ -77,13 +78,21 @@ export class GroupAdmin {
 
   /** Deletes a group and its offsets. @throws {ClusterError} GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP */
   delete(groupId: string, options: CallOptions = {}): Promise<void> {
-    return this.#delete(groupId, `deleting group ${groupId}`, (groups, signal) => groups.deleteGroup(groupId, signal), options);
+    return this.#delete(
+      groupId,
+      `deleting group ${groupId}`,
+      (groups, signal) => groups.deleteGroup(groupId, signal),
+      options,
+    );
   }
 
   /** @throws {ClusterError} GROUP_ID_NOT_FOUND, GROUP_SUBSCRIBED_TO_TOPIC, UNKNOWN_TOPIC_OR_PARTITION */
   async deleteOffsets(groupId: string, topics: readonly string[], options: CallOptions = {}): Promise<void> {
     const described = await describeTopics(this.#context, topics, "throw", options.signal);
-    const named = described.map(({ topicId, partitions }) => ({ topicId, partitions: partitions.map(({ partition }) => partition) }));
+    const named = described.map(({ topicId, partitions }) => ({
+      topicId,
+      partitions: partitions.map(({ partition }) => partition),
+    }));
     await this.#delete(
       groupId,
       `deleting offsets of group ${groupId}`,

@@ -32,16 +32,26 @@ export interface GroupLag {
   readonly partitions: readonly PartitionLag[];
   /** The partitions with lag in which an open transaction holds back read-committed members. */
   readonly held: readonly HeldPartition[];
-  /** Sentences on why the lag cannot shrink and on records that are or will be skipped, with advice. They contain text chosen by clients. */
+  /**
+   * Sentences on why the lag cannot shrink and on records that are or will be skipped, with advice.
+   * They contain text chosen by clients.
+   */
   readonly notes: readonly string[];
 }
 
 export interface LagOptions extends CallOptions {
-  /** False skips the requests that look for open transactions and health warnings, and leaves `held` empty. Default true. */
+  /**
+   * False skips the requests that look for open transactions and health warnings, and leaves `held`
+   * empty. Default true.
+   */
   readonly findHeld?: boolean | undefined;
 }
 
-export async function groupLag(context: ClientContext, groupId: string, { signal, findHeld = true }: LagOptions): Promise<GroupLag> {
+export async function groupLag(
+  context: ClientContext,
+  groupId: string,
+  { signal, findHeld = true }: LagOptions,
+): Promise<GroupLag> {
   const [{ state, members, writeProblem }, offsets] = await Promise.all([
     describeGroup(context, groupId, signal),
     fetchOffsets(context, groupId, signal),
@@ -63,8 +73,16 @@ export async function groupLag(context: ClientContext, groupId: string, { signal
   const behind = partitions.filter(({ lag }) => lag > 0);
   const [held, warnings] =
     findHeld && behind.length > 0
-      ? await Promise.all([new TransactionAdmin(context).heldPartitions(behind, { signal }), healthNotes(context, groupId, signal)])
+      ? await Promise.all([
+          new TransactionAdmin(context).heldPartitions(behind, { signal }),
+          healthNotes(context, groupId, signal),
+        ])
       : [[], []];
-  const notes = [...writeProblemNotes(writeProblem), ...heldPartitionNotes(held), ...warnings, ...deletedRecordNotes(partitions)];
+  const notes = [
+    ...writeProblemNotes(writeProblem),
+    ...heldPartitionNotes(held),
+    ...warnings,
+    ...deletedRecordNotes(partitions),
+  ];
   return { groupId, state, lag: partitions.reduce((sum, { lag }) => sum + lag, 0), partitions, held, notes };
 }

@@ -39,7 +39,11 @@ export async function describeTopics(
   const topics: TopicDescription[] = [];
   for (let at = 0; at < references.length; at += entriesMax) {
     const page = references.slice(at, at + entriesMax);
-    for (const outcome of await brokers.lookUp("describing topics", ({ admin }, within) => admin.describeTopics(page, within), signal)) {
+    for (const outcome of await brokers.lookUp(
+      "describing topics",
+      ({ admin }, within) => admin.describeTopics(page, within),
+      signal,
+    )) {
       if (outcome.kind === "ok") topics.push(outcome.value);
       else if (ifMissing === "throw" || outcome.failure.code !== "UNKNOWN_TOPIC_OR_PARTITION") {
         throw new ClusterError(outcome.failure.code, outcome.failure.message);
@@ -50,7 +54,9 @@ export async function describeTopics(
 }
 
 export function partitionsOf(topics: readonly TopicDescription[]): readonly IdentifiedPartition[] {
-  return topics.flatMap(({ name, topicId, partitions }) => partitions.map(({ partition }) => ({ topic: name, topicId, partition })));
+  return topics.flatMap(({ name, topicId, partitions }) =>
+    partitions.map(({ partition }) => ({ topic: name, topicId, partition })),
+  );
 }
 
 export async function rangesOf(

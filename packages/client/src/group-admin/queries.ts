@@ -21,7 +21,12 @@ export function describeGroup(
   groupId: string,
   signal: AbortSignal | undefined,
 ): Promise<GroupDescription> {
-  return coordinators.call(groupId, `describing group ${groupId}`, (groups, within) => groups.describeGroup(groupId, within), { signal });
+  return coordinators.call(
+    groupId,
+    `describing group ${groupId}`,
+    (groups, within) => groups.describeGroup(groupId, within),
+    { signal },
+  );
 }
 
 /** A rejection handler that turns a missing group into undefined. */
@@ -35,7 +40,12 @@ export async function fetchOffsets(
   signal: AbortSignal | undefined,
 ): Promise<readonly GroupOffset[]> {
   const what = `fetching the offsets of group ${groupId}`;
-  const offsets = await coordinators.call(groupId, what, (groups, within) => groups.fetchOffsets(groupId, undefined, within), { signal });
+  const offsets = await coordinators.call(
+    groupId,
+    what,
+    (groups, within) => groups.fetchOffsets(groupId, undefined, within),
+    { signal },
+  );
   return offsets
     .map(({ id, topicName, ...committed }) => ({ topic: topicName, partition: id.partition, ...committed }))
     .sort((a, b) => compareText(a.topic, b.topic) || a.partition - b.partition);

@@ -43,7 +43,12 @@ export interface SeekPlan {
   readonly partitions: readonly PartitionSeek[];
 }
 
-export async function planSeek(context: ClientContext, groupId: string, to: SeekTarget, options: SeekOptions): Promise<SeekPlan> {
+export async function planSeek(
+  context: ClientContext,
+  groupId: string,
+  to: SeekTarget,
+  options: SeekOptions,
+): Promise<SeekPlan> {
   const { signal } = options;
   validateSeekTarget(to);
   const [group, committed] = await Promise.all([
@@ -53,10 +58,15 @@ export async function planSeek(context: ClientContext, groupId: string, to: Seek
   const listed = await listedOffsets(context, to, committed, signal);
   const topics = options.topics ?? (listed ?? committed).map(({ topic }) => topic);
   if (topics.length === 0 && listed === undefined) {
-    if (group === undefined) throw new ClusterError("GROUP_ID_NOT_FOUND", `group ${groupId} does not exist; name a topic to create it`);
+    if (group === undefined)
+      throw new ClusterError("GROUP_ID_NOT_FOUND", `group ${groupId} does not exist; name a topic to create it`);
     throw new ClusterError("INVALID_CONFIG", `no topic of group ${groupId} is selected; name the topics to seek`);
   }
-  const selected = select(partitionsOf(await describeTopics(context, topics, "throw", signal)), listed, options.partitions);
+  const selected = select(
+    partitionsOf(await describeTopics(context, topics, "throw", signal)),
+    listed,
+    options.partitions,
+  );
   const ranges = await rangesOf(context, selected, signal);
   const targets = byPartition(listed ?? (await positionOffsets(context, to, ranges, signal)));
   const commits = byPartition(committed);
@@ -64,7 +74,13 @@ export async function planSeek(context: ClientContext, groupId: string, to: Seek
     const { offset: requested, metadata = "" } = targets.get(keyOf(range))!;
     const offset = Math.min(range.end, Math.max(range.start, requested)) as Offset;
     // Metadata describes one position, so it does not follow a clamped offset.
-    return { ...range, committed: commits.get(keyOf(range))?.offset, requested, offset, metadata: offset === requested ? metadata : "" };
+    return {
+      ...range,
+      committed: commits.get(keyOf(range))?.offset,
+      requested,
+      offset,
+      metadata: offset === requested ? metadata : "",
+    };
   });
   rejectPastEnd(to, partitions);
   return { groupId, isNewGroup: group === undefined, memberCount: group?.members.length ?? 0, partitions };
@@ -80,12 +96,14 @@ async function listedOffsets(
   if (typeof to === "string") return undefined;
   if ("offsets" in to) return to.offsets;
   if ("shift" in to) {
-    if (committed.length === 0) throw new ClusterError("GROUP_ID_NOT_FOUND", "the group has no committed offsets to shift");
+    if (committed.length === 0)
+      throw new ClusterError("GROUP_ID_NOT_FOUND", "the group has no committed offsets to shift");
     return committed.map(({ topic, partition, offset }) => ({ topic, partition, offset: offset + to.shift }));
   }
   if (!("group" in to)) return undefined;
   const offsets = await fetchOffsets(context, to.group, signal);
-  if (offsets.length === 0) throw new ClusterError("GROUP_ID_NOT_FOUND", `group ${to.group} has no committed offsets to copy`);
+  if (offsets.length === 0)
+    throw new ClusterError("GROUP_ID_NOT_FOUND", `group ${to.group} has no committed offsets to copy`);
   return offsets;
 }
 
@@ -124,11 +142,13 @@ function select(
   for (const item of wanted) {
     if (!existing.has(keyOf(item)))
       throw new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", `topic ${item.topic} has no partition ${item.partition}`);
-    if (!available.has(keyOf(item))) throw new ClusterError("INVALID_CONFIG", `the seek target has no offset for ${keyOf(item)}`);
+    if (!available.has(keyOf(item)))
+      throw new ClusterError("INVALID_CONFIG", `the seek target has no offset for ${keyOf(item)}`);
   }
   const covered = new Set(wanted.map(({ topic }) => topic));
   const uncovered = [...topics].find((topic) => !covered.has(topic));
-  if (uncovered !== undefined) throw new ClusterError("INVALID_CONFIG", `the seek target has no offsets for topic ${uncovered}`);
+  if (uncovered !== undefined)
+    throw new ClusterError("INVALID_CONFIG", `the seek target has no offsets for topic ${uncovered}`);
   if (wanted.length === 0 || wanted.length > commitOffsetsMax) {
     throw new ClusterError("INVALID_CONFIG", `a seek moves 1 to ${commitOffsetsMax} partitions, not ${wanted.length}`);
   }
@@ -145,6 +165,9 @@ function rejectPastEnd(to: SeekTarget, partitions: readonly PartitionSeek[]): vo
   if (past.length === 0 || typeof to === "string") return;
   if ("offsets" in to || ("offset" in to && past.length === partitions.length)) {
     const { requested, start, end } = past[0]!;
-    throw new ClusterError("OFFSET_OUT_OF_RANGE", `offset ${requested} is past the end of ${keyOf(past[0]!)} (start ${start}, end ${end})`);
+    throw new ClusterError(
+      "OFFSET_OUT_OF_RANGE",
+      `offset ${requested} is past the end of ${keyOf(past[0]!)} (start ${start}, end ${end})`,
+    );
   }
 }

@@ -35,7 +35,8 @@ export function validateSeekTarget(to: SeekTarget): void {
 }
 
 function unknownTarget(): ClusterError {
-  const targets = '"earliest", "latest", { offset }, { timestamp }, { agoMs }, text such as "-2h", { shift }, { group } or { offsets }';
+  const targets =
+    '"earliest", "latest", { offset }, { timestamp }, { agoMs }, text such as "-2h", { shift }, { group } or { offsets }';
   return new ClusterError("INVALID_CONFIG", `a seek target is one of ${targets}`);
 }
 

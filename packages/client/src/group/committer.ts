@@ -74,7 +74,8 @@ export class Committer {
     for (const partition of this.#queued) partition.uncommitted = undefined;
     this.#queued.clear();
     const rejections: Rejections = new Map();
-    for (let at = 0; at < entries.length; at += offsetsPerRequest) await this.#send(entries.slice(at, at + offsetsPerRequest), rejections);
+    for (let at = 0; at < entries.length; at += offsetsPerRequest)
+      await this.#send(entries.slice(at, at + offsetsPerRequest), rejections);
     return rejections;
   }
 
@@ -86,7 +87,9 @@ export class Committer {
       sequence: this.nextSequence(),
       offsets: entries.map(([{ id }, checkpoint]) => ({ id, ...checkpoint })),
     };
-    const outcomes = await this.#session.call("committing offsets", (groups, signal) => groups.commitOffsets(request, signal));
+    const outcomes = await this.#session.call("committing offsets", (groups, signal) =>
+      groups.commitOffsets(request, signal),
+    );
     const acked = entries.flatMap(([owned, checkpoint], at) => {
       const outcome = outcomes[at]!;
       if (outcome.kind === "ok") return [{ topic: owned.topic, partition: owned.partition, ...checkpoint }];

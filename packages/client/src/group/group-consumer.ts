@@ -86,13 +86,20 @@ export class GroupConsumer implements AsyncIterable<ConsumerRecord>, AsyncDispos
    * @throws {ClusterError} STALE_MEMBER_EPOCH or UNKNOWN_MEMBER_ID if a partition is no longer
    * assigned to this member; OFFSET_METADATA_TOO_LARGE.
    */
-  async commit(what?: Committable | readonly Committable[], { metadata = "", signal }: CommitOptions = {}): Promise<void> {
+  async commit(
+    what?: Committable | readonly Committable[],
+    { metadata = "", signal }: CommitOptions = {},
+  ): Promise<void> {
     signal?.throwIfAborted();
     if (typeof metadata !== "string") throw new ClusterError("INVALID_REQUEST", "offset metadata must be a string");
     if (new TextEncoder().encode(metadata).length > offsetMetadataBytesMax)
-      throw new ClusterError("OFFSET_METADATA_TOO_LARGE", `offset metadata is limited to ${offsetMetadataBytesMax} bytes`);
+      throw new ClusterError(
+        "OFFSET_METADATA_TOO_LARGE",
+        `offset metadata is limited to ${offsetMetadataBytesMax} bytes`,
+      );
     const { ownership, options } = this.#member;
-    if (options.commit === "before") throw new ClusterError("INVALID_REQUEST", 'commit() cannot be combined with commit: "before"');
+    if (options.commit === "before")
+      throw new ClusterError("INVALID_REQUEST", 'commit() cannot be combined with commit: "before"');
     ownership?.session.signal.throwIfAborted();
     const commits = [what ?? this.#finished].flat().map((item) => {
       const partition = ownership?.get(item);
@@ -100,7 +107,8 @@ export class GroupConsumer implements AsyncIterable<ConsumerRecord>, AsyncDispos
       return { partition, checkpoint: { offset: offsetToCommit(item), leaderEpoch: item.leaderEpoch, metadata } };
     });
     for (const { partition, checkpoint } of commits) partition.store(checkpoint);
-    if (ownership !== undefined) await abandonable(ownership.committer.commit(commits.map(({ partition }) => partition)), signal);
+    if (ownership !== undefined)
+      await abandonable(ownership.committer.commit(commits.map(({ partition }) => partition)), signal);
   }
 
   /**
@@ -122,7 +130,11 @@ export class GroupConsumer implements AsyncIterable<ConsumerRecord>, AsyncDispos
   }
 
   /** Continues an assigned partition at `place`, which is committed like any other progress. */
-  async seek(partition: number | TopicPartition, place: LogPlaceInput | number, options: CallOptions = {}): Promise<void> {
+  async seek(
+    partition: number | TopicPartition,
+    place: LogPlaceInput | number,
+    options: CallOptions = {},
+  ): Promise<void> {
     const target = resolveSeek(this.#member.context, place);
     const owned = findPartition(this.#member.partitions, partition);
     await abandonable(this.#member.ownership!.seek(owned, target), options.signal);
@@ -155,7 +167,8 @@ export class GroupConsumer implements AsyncIterable<ConsumerRecord>, AsyncDispos
   }
 
   #loop<Item extends ConsumerRecord | ConsumedBatch>(granularity: Granularity<Item>): GroupLoop<Item> {
-    if (this.#hasLoop) throw new ClusterError("INVALID_REQUEST", "a group consumer can be iterated only once; call consume() again");
+    if (this.#hasLoop)
+      throw new ClusterError("INVALID_REQUEST", "a group consumer can be iterated only once; call consume() again");
     this.#hasLoop = true;
     return new GroupLoop(this.#member, granularity);
   }
@@ -163,7 +176,9 @@ export class GroupConsumer implements AsyncIterable<ConsumerRecord>, AsyncDispos
   #setPaused(named: readonly (number | TopicPartition)[], isPaused: boolean): void {
     const { partitions, reader } = this.#member;
     if (named.length === 0) this.#member.isPaused = isPaused;
-    for (const owned of named.length === 0 ? partitions : named.map((partition) => findPartition(partitions, partition))) {
+    for (const owned of named.length === 0
+      ? partitions
+      : named.map((partition) => findPartition(partitions, partition))) {
       owned.isPaused = isPaused;
       if (owned.position === undefined) continue;
       if (isPaused) reader.pause(owned.position);

@@ -74,7 +74,10 @@ export class GroupLoop<Item extends ConsumerRecord | ConsumedBatch> implements A
     // A second call would finish an item that the first caller has not even received.
     if (this.#isWaiting)
       return Promise.reject(
-        new ClusterError("INVALID_REQUEST", "next() is already pending on this group consumer; use run() for concurrency"),
+        new ClusterError(
+          "INVALID_REQUEST",
+          "next() is already pending on this group consumer; use run() for concurrency",
+        ),
       );
     this.#putDown(true);
     const value = this.#poll();

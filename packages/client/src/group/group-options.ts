@@ -60,7 +60,9 @@ export interface GroupOptions extends Omit<ConsumerOptions, "partitions"> {
   /** Runs instead of `onRevoked` if the member was fenced. It can no longer commit. */
   readonly onLost?: RebalanceCallback | undefined;
   /** The coordinator has acked these offsets. */
-  readonly onCommitted?: ((offsets: readonly (TopicPartition & Checkpoint)[], member: MemberIdentity) => void) | undefined;
+  readonly onCommitted?:
+    | ((offsets: readonly (TopicPartition & Checkpoint)[], member: MemberIdentity) => void)
+    | undefined;
   /** The log does not hold offset `from`, and reading continues at `to`. */
   readonly onReset?: ((reset: TopicPartition & { readonly from: Offset; readonly to: Offset }) => void) | undefined;
 }
@@ -77,9 +79,14 @@ export interface GroupConsumerOptions extends GroupOptions {
 export type GroupTimeouts = Values<typeof groupBounds>;
 
 /** @throws {ClusterError} INVALID_CONFIG, INVALID_GROUP_ID, INVALID_TOPIC_EXCEPTION. */
-export function memberSettings(topics: Subscription, options: GroupConsumerOptions, timeouts: GroupTimeouts): MemberSettings {
+export function memberSettings(
+  topics: Subscription,
+  options: GroupConsumerOptions,
+  timeouts: GroupTimeouts,
+): MemberSettings {
   const { group, assignor, instanceId, clientId = "varve" } = options;
-  if (typeof group !== "string") throw new ClusterError("INVALID_CONFIG", "the group option must be the name of a consumer group");
+  if (typeof group !== "string")
+    throw new ClusterError("INVALID_CONFIG", "the group option must be the name of a consumer group");
   validateGroupId(group);
   checkChoice("assignor", assignor, ["uniform", "range"]);
   checkChoice("commit", options.commit, ["after", "before", "manual"]);
@@ -88,7 +95,8 @@ export function memberSettings(topics: Subscription, options: GroupConsumerOptio
   const topicNames = isPattern ? [] : [...new Set([topics].flat())];
   if (topicNames.some((name) => typeof name !== "string") || (options as ConsumerOptions).partitions !== undefined)
     throw new ClusterError("INVALID_CONFIG", "a group assigns partitions itself; give it topic names or one RegExp");
-  if (!isPattern && topicNames.length === 0) throw new ClusterError("INVALID_CONFIG", "a group consumer needs at least one topic");
+  if (!isPattern && topicNames.length === 0)
+    throw new ClusterError("INVALID_CONFIG", "a group consumer needs at least one topic");
   for (const name of topicNames) validateTopicName(name);
   const { sessionTimeoutMs, disconnectTimeoutMs, processingTimeoutMs, closeTimeoutMs } = timeouts;
   return {
@@ -108,5 +116,8 @@ export function memberSettings(topics: Subscription, options: GroupConsumerOptio
 /** @throws {ClusterError} INVALID_CONFIG if `value` is given and is none of `choices`. */
 export function checkChoice(name: string, value: string | undefined, choices: readonly string[]): void {
   if (value === undefined || choices.includes(value)) return;
-  throw new ClusterError("INVALID_CONFIG", `${name} is ${JSON.stringify(value)}; expected one of: ${choices.join(", ")}`);
+  throw new ClusterError(
+    "INVALID_CONFIG",
+    `${name} is ${JSON.stringify(value)}; expected one of: ${choices.join(", ")}`,
+  );
 }

@@ -67,10 +67,13 @@ export class Member implements OwnershipHost {
     this.settings = memberSettings(topics, options, this.timeouts);
     const control: GroupControl = {
       reset: ({ topic, partition, fetchFrom: from }, to) => {
-        if (options.onReset !== undefined) return void this.notify(() => options.onReset?.({ topic, partition, from, to }));
+        if (options.onReset !== undefined)
+          return void this.notify(() => options.onReset?.({ topic, partition, from, to }));
         if (to <= from) return;
         const what = `group ${options.group} skips ${to - from} unread record${to - from === 1 ? "" : "s"} of ${topic}-${partition}`;
-        context.warn(`${what}: offset ${from} was deleted, so it continues at ${to}; raise the topic's retention, or pass onReset`);
+        context.warn(
+          `${what}: offset ${from} was deleted, so it continues at ${to}; raise the topic's retention, or pass onReset`,
+        );
       },
     };
     this.reader = new PartitionReader(context, control, { ...this.options, signal: undefined }, () => {});
@@ -140,7 +143,9 @@ export class Member implements OwnershipHost {
     if (this.closing.aborted) return;
     const reason = new DOMException("the consumer is closed", "AbortError");
     this.#closing.abort(reason);
-    this.#closeTimer = this.context.ports.clock.setTimer(this.timeouts.closeTimeoutMs, () => this.#abandoned.abort(reason));
+    this.#closeTimer = this.context.ports.clock.setTimer(this.timeouts.closeTimeoutMs, () =>
+      this.#abandoned.abort(reason),
+    );
     void this.ownership?.stop();
     this.reader.close();
   }
@@ -168,7 +173,9 @@ export class Member implements OwnershipHost {
       signal?.throwIfAborted();
       // The coordinator accepts unknown topics, so a mistyped name would wait silently forever.
       await Promise.all(
-        this.settings.topicNames.map((name) => retryIndefinitely(context, backoff, closing, () => context.metadata.resolve(name, closing))),
+        this.settings.topicNames.map((name) =>
+          retryIndefinitely(context, backoff, closing, () => context.metadata.resolve(name, closing)),
+        ),
       );
       await prepare?.(closing);
       while (!closing.aborted) {
@@ -198,7 +205,9 @@ export class Member implements OwnershipHost {
     const isStuck = this.#failure?.error instanceof ProcessingTimeoutError;
     const reason = isStuck ? "processingTimeoutMs exceeded" : this.#leaveReason;
     try {
-      await withGrace(this.context.ports.clock, this.closing, leaveMs, "leaving", (signal) => session.leave(reason, !isStuck, signal));
+      await withGrace(this.context.ports.clock, this.closing, leaveMs, "leaving", (signal) =>
+        session.leave(reason, !isStuck, signal),
+      );
     } catch (error) {
       if (!(error instanceof ClusterError)) throw error;
     }

@@ -106,7 +106,9 @@ export class Ownership {
     const { groupId, identity } = this.session;
     const isAtEnd = () => this.partitions.every((partition) => partition.isAtEnd);
     if (identity.memberEpoch <= 0 || !isAtEnd()) return false;
-    const { members } = await this.session.call("describing the group", (groups, signal) => groups.describeGroup(groupId, signal));
+    const { members } = await this.session.call("describing the group", (groups, signal) =>
+      groups.describeGroup(groupId, signal),
+    );
     const target = members.find(({ memberId }) => memberId === identity.memberId)?.target;
     const isHeld = ({ topicId, partitions }: AssignedTopic) =>
       partitions.every((partition) => this.#held.has(partitionKey({ topicId, partition })));
@@ -162,7 +164,10 @@ export class Ownership {
     await this.#callBack("onAssigned", partitions);
     for (const partition of partitions) partition.endWork();
     const located = (partition: OwnedPartition, end: Offset | undefined) => this.#read(partition, end);
-    await findStartPositions({ context, options, session: this.session, committer: this.committer, located }, partitions);
+    await findStartPositions(
+      { context, options, session: this.session, committer: this.committer, located },
+      partitions,
+    );
   }
 
   #read(partition: OwnedPartition, end: Offset | undefined): void {
@@ -191,8 +196,12 @@ export class Ownership {
     const { clock } = context.ports;
     await abandonable(Promise.all(partitions.map((partition) => partition.idle())), abandoned).catch(() => {});
     // Members that start together must not move "latest" forward by passing partitions around.
-    const started = Promise.all(partitions.filter(({ next }) => next === undefined).map((partition) => partition.started));
-    await withDeadline(clock, startGraceMs, "starting", abandoned, (signal) => abandonable(started, signal)).catch(() => {});
+    const started = Promise.all(
+      partitions.filter(({ next }) => next === undefined).map((partition) => partition.started),
+    );
+    await withDeadline(clock, startGraceMs, "starting", abandoned, (signal) => abandonable(started, signal)).catch(
+      () => {},
+    );
     await this.#callBack(
       "onRevoked",
       partitions.filter((partition) => this.#announced.delete(partition)),
@@ -205,7 +214,9 @@ export class Ownership {
       this.#byName.delete(partition.name);
     }
     try {
-      await withGrace(clock, closing, finalCommitMs, `the final commit of group ${options.group}`, () => this.committer.flush());
+      await withGrace(clock, closing, finalCommitMs, `the final commit of group ${options.group}`, () =>
+        this.committer.flush(),
+      );
     } catch (error) {
       if (closing.aborted) this.#host.fail(error);
     }

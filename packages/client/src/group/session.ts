@@ -24,7 +24,11 @@ import type { HeartbeatLease } from "./heartbeat-connections.ts";
 
 /** A heartbeat response this late suggests a stalled coordinator. */
 const overdueMsMax = 2_000;
-const fencingCodes: ReadonlySet<ErrorCode> = new Set(["UNKNOWN_MEMBER_ID", "FENCED_MEMBER_EPOCH", "STALE_MEMBER_EPOCH"]);
+const fencingCodes: ReadonlySet<ErrorCode> = new Set([
+  "UNKNOWN_MEMBER_ID",
+  "FENCED_MEMBER_EPOCH",
+  "STALE_MEMBER_EPOCH",
+]);
 
 export interface SessionOwner {
   /** Every partition that the member may still process or commit. */
@@ -65,7 +69,11 @@ export class Session {
   constructor(context: ClientContext, groupId: string, settings: MemberSettings, owner: SessionOwner) {
     const { clock, entropy } = context.ports;
     this.groupId = groupId;
-    this.backoff = new Backoff(entropy, context.retryBackoffMs, Math.min(context.retryBackoffMsMax, settings.sessionTimeoutMs / 10));
+    this.backoff = new Backoff(
+      entropy,
+      context.retryBackoffMs,
+      Math.min(context.retryBackoffMsMax, settings.sessionTimeoutMs / 10),
+    );
     this.#context = context;
     this.#settings = settings;
     this.#owner = owner;
@@ -97,7 +105,10 @@ export class Session {
     if (this.#expiresMs === undefined || this.signal.aborted) return;
     if (this.#context.ports.clock.monotonicMs() < this.#expiresMs) return this.#expiry.at(this.#expiresMs);
     this.end(
-      new ClusterError("UNKNOWN_MEMBER_ID", `group ${this.groupId}: no heartbeat succeeded for ${this.#settings.sessionTimeoutMs} ms`),
+      new ClusterError(
+        "UNKNOWN_MEMBER_ID",
+        `group ${this.groupId}: no heartbeat succeeded for ${this.#settings.sessionTimeoutMs} ms`,
+      ),
     );
   }
 

@@ -37,7 +37,9 @@ export async function findStartPositions(start: StartContext, partitions: readon
   }
   // An offline leader or a deleted topic must not hold up the other partitions.
   const byTopic = [...Map.groupBy(partitions, ({ id }) => id.topicId).values()];
-  await Promise.all(byTopic.flatMap((ofTopic) => [...byLeader(context, ofTopic)]).map((together) => locateWithRetry(start, together)));
+  await Promise.all(
+    byTopic.flatMap((ofTopic) => [...byLeader(context, ofTopic)]).map((together) => locateWithRetry(start, together)),
+  );
 }
 
 async function locateWithRetry(start: StartContext, partitions: readonly OwnedPartition[]): Promise<void> {
@@ -80,8 +82,12 @@ async function lookUp(
   if (partitions.length === 0) return [];
   const { topic, id } = partitions[0]!;
   const items = partitions.map((owned) => ({ topic, partition: owned.partition, place: placeOf(owned), isolation }));
-  const located = await withDeadline(context.ports.clock, context.requestTimeoutMs, "listing offsets", session.signal, (signal) =>
-    locate(context, session.backoff, items, signal),
+  const located = await withDeadline(
+    context.ports.clock,
+    context.requestTimeoutMs,
+    "listing offsets",
+    session.signal,
+    (signal) => locate(context, session.backoff, items, signal),
   );
   if (located.every(({ topicId }) => topicId === id.topicId)) return located.map(({ offset }) => offset);
   void context.metadata.refresh(topic);

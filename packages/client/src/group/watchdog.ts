@@ -8,7 +8,9 @@ export class Watchdog {
   #deadlineMs = Number.POSITIVE_INFINITY;
 
   constructor(clock: Clock, expired: () => void) {
-    this.#alarm = new Alarm(clock, () => (clock.monotonicMs() < this.#deadlineMs ? this.#alarm.at(this.#deadlineMs) : expired()));
+    this.#alarm = new Alarm(clock, () =>
+      clock.monotonicMs() < this.#deadlineMs ? this.#alarm.at(this.#deadlineMs) : expired(),
+    );
   }
 
   /** @param deadlineMs Monotonic. */

@@ -112,7 +112,10 @@ export class MetadataCache {
 
   /** Whether to stop waiting for a missing topic. */
   isGone(topic: MissingTopic): boolean {
-    return topic.failure.code !== "UNKNOWN_TOPIC_OR_PARTITION" || topic.fetchedAtMs - topic.sinceMs >= this.#options.unknownTopicMs;
+    return (
+      topic.failure.code !== "UNKNOWN_TOPIC_OR_PARTITION" ||
+      topic.fetchedAtMs - topic.sinceMs >= this.#options.unknownTopicMs
+    );
   }
 
   /**
@@ -141,7 +144,8 @@ export class MetadataCache {
       const topic = this.get(name);
       if (topic?.kind === "known") return topic;
       if (lookups > 0 && isAccessError(this.#lastError)) throw this.#lastError;
-      if (topic?.kind === "missing" && lookups > 0 && this.isGone(topic)) throw new ClusterError(topic.failure.code, topic.failure.message);
+      if (topic?.kind === "missing" && lookups > 0 && this.isGone(topic))
+        throw new ClusterError(topic.failure.code, topic.failure.message);
       const waitedMs = clock.monotonicMs() - sinceMs;
       const hasFailed = topic === undefined && lookups > 0 && this.#lastError !== undefined;
       if (hasFailed && (waitedMs >= requestTimeoutMs || !isTransient(this.#lastError))) throw this.#lastError;
@@ -175,7 +179,8 @@ export class MetadataCache {
     this.#pending = undefined;
     const requested = [...names];
     try {
-      for (let at = 0; at < requested.length; at += topicsPerLookUpMax) await this.#fetch(requested.slice(at, at + topicsPerLookUpMax));
+      for (let at = 0; at < requested.length; at += topicsPerLookUpMax)
+        await this.#fetch(requested.slice(at, at + topicsPerLookUpMax));
       this.#lastError = undefined;
     } catch (error) {
       this.#lastError = error;
@@ -191,12 +196,21 @@ export class MetadataCache {
     const { brokers, clock, unknownTopicMs } = this.#options;
     const references = names.map((name) => ({ name }));
     const lookUp: BrokerCall<readonly Outcome<TopicDescription>[]> = async ({ address, admin }, signal) => {
-      const [cluster, outcomes] = await Promise.all([admin.describeCluster(signal), admin.describeTopics(references, signal)]);
+      const [cluster, outcomes] = await Promise.all([
+        admin.describeCluster(signal),
+        admin.describeTopics(references, signal),
+      ]);
       brokers.updateCluster(cluster, address);
       return outcomes;
     };
     const send = (signal: AbortSignal) => brokers.callAny(lookUp, signal, this.#possiblyStale);
-    const { address, value } = await withDeadline(clock, brokers.attemptMsMax, "looking up topics", brokers.signal, send);
+    const { address, value } = await withDeadline(
+      clock,
+      brokers.attemptMsMax,
+      "looking up topics",
+      brokers.signal,
+      send,
+    );
     const nowMs = clock.monotonicMs();
     // Must exceed the interval at which a missing topic is polled.
     const missingResetMs = Math.max(unknownTopicMs, 2 * lookupBackoffMsMax);

@@ -50,12 +50,22 @@ export function mergeTopic(
   if (response.kind === "failed") {
     const isStillMissing = known?.kind === "missing" && nowMs - known.fetchedAtMs < missingResetMs;
     const sinceMs = isStillMissing ? known.sinceMs : nowMs;
-    return { topic: { kind: "missing", failure: response.failure, sinceMs, fetchedAtMs: nowMs }, hasChanged: !isStillMissing };
+    return {
+      topic: { kind: "missing", failure: response.failure, sinceMs, fetchedAtMs: nowMs },
+      hasChanged: !isStillMissing,
+    };
   }
   const { topicId, partitions: described } = response.value;
   const before = known?.kind === "known" && known.topicId === topicId ? known.partitions : [];
   const partitions = newestOf(before, described);
-  const topic: TopicMetadata = { kind: "known", name, topicId, partitions, fetchedAtMs: nowMs, contradiction: undefined };
+  const topic: TopicMetadata = {
+    kind: "known",
+    name,
+    topicId,
+    partitions,
+    fetchedAtMs: nowMs,
+    contradiction: undefined,
+  };
   return { topic, hasChanged: partitions !== before };
 }
 
@@ -69,13 +79,19 @@ function contradictionOf(
 }
 
 /** @returns `known` itself if the response has nothing newer. A topic never loses partitions. */
-function newestOf(known: readonly PartitionMetadata[], described: TopicDescription["partitions"]): readonly PartitionMetadata[] {
-  const isNew = described.length > known.length || described.some((reported, partition) => isNewer(reported, known[partition]!));
+function newestOf(
+  known: readonly PartitionMetadata[],
+  described: TopicDescription["partitions"],
+): readonly PartitionMetadata[] {
+  const isNew =
+    described.length > known.length || described.some((reported, partition) => isNewer(reported, known[partition]!));
   if (!isNew) return known;
   const added = described.slice(known.length).map(({ leader, leaderEpoch }) => ({ leader, leaderEpoch }));
   const kept = known.map((before, partition) => {
     const reported = described[partition];
-    return reported !== undefined && isNewer(reported, before) ? { leader: reported.leader, leaderEpoch: reported.leaderEpoch } : before;
+    return reported !== undefined && isNewer(reported, before)
+      ? { leader: reported.leader, leaderEpoch: reported.leaderEpoch }
+      : before;
   });
   return [...kept, ...added];
 }

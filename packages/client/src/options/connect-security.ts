@@ -10,12 +10,15 @@ const passwordMechanisms: readonly string[] = ["SCRAM-SHA-256", "SCRAM-SHA-512",
 /** @throws {ClusterError} INVALID_CONFIG. */
 export function parseTls(tls: ConnectOptions["tls"]): ClientTls | undefined {
   if (tls === undefined || tls === false) return undefined;
-  if (tls !== true && !isObject(tls)) throw invalid("tls must be true, false or an object with ca, cert, key or serverName");
+  if (tls !== true && !isObject(tls))
+    throw invalid("tls must be true, false or an object with ca, cert, key or serverName");
   const options: TlsOptions = tls === true ? {} : tls;
   const [ca, cert, key] = [authoritiesOf(options), pemOf(options.cert, "cert"), pemOf(options.key, "key")];
   const material = { ca, cert, key, passphrase: passphraseOf(options, key) };
-  if (material.cert !== undefined && material.key === undefined) throw invalid("tls.cert needs tls.key, the certificate's private key");
-  if (material.key !== undefined && material.cert === undefined) throw invalid("tls.key needs tls.cert, the client certificate");
+  if (material.cert !== undefined && material.key === undefined)
+    throw invalid("tls.cert needs tls.key, the certificate's private key");
+  if (material.key !== undefined && material.cert === undefined)
+    throw invalid("tls.key needs tls.cert, the client certificate");
   const { serverName } = options;
   if (serverName !== undefined && !isText(serverName)) throw invalid("tls.serverName must be a host name");
   return { material: () => material, serverName };
@@ -25,18 +28,23 @@ export function parseTls(tls: ConnectOptions["tls"]): ClientTls | undefined {
  * @returns the source of each login's credentials.
  * @throws {ClusterError} INVALID_CONFIG.
  */
-export function parseAuth(auth: AuthOptions | undefined, hasTls: boolean): (() => Credentials | Promise<Credentials>) | undefined {
+export function parseAuth(
+  auth: AuthOptions | undefined,
+  hasTls: boolean,
+): (() => Credentials | Promise<Credentials>) | undefined {
   if (auth === undefined) return undefined;
   if (!isObject(auth)) throw invalid("auth must be { username, password } or { token }");
   const { username, password, mechanism = "SCRAM-SHA-256", token } = auth;
   if (token !== undefined) {
-    if (username !== undefined || password !== undefined) throw invalid("auth takes either username and password, or token");
+    if (username !== undefined || password !== undefined)
+      throw invalid("auth takes either username and password, or token");
     if (!hasTls) throw invalid("auth.token needs the tls option: without it, the token would be sent in the clear");
     return tokenSource(token);
   }
   if (!isText(username)) throw invalid("auth needs a username and a password, or a token");
   if (!isText(password)) throw invalid("auth.password must be a non-empty string");
-  if (!passwordMechanisms.includes(mechanism)) throw invalid(`auth.mechanism must be one of ${passwordMechanisms.join(", ")}`);
+  if (!passwordMechanisms.includes(mechanism))
+    throw invalid(`auth.mechanism must be one of ${passwordMechanisms.join(", ")}`);
   if (mechanism === "PLAIN" && !hasTls) {
     throw invalid("the PLAIN mechanism needs the tls option: without it, the password would be sent in the clear");
   }
@@ -44,7 +52,8 @@ export function parseAuth(auth: AuthOptions | undefined, hasTls: boolean): (() =
 }
 
 function tokenSource(token: TokenAuth["token"]): () => Promise<Credentials> {
-  if (typeof token !== "function" && !isToken(token)) throw invalid("auth.token must be a JWT, or a function that returns one");
+  if (typeof token !== "function" && !isToken(token))
+    throw invalid("auth.token must be a JWT, or a function that returns one");
   return async () => {
     const text = typeof token === "function" ? await token() : token;
     if (!isToken(text)) throw invalid("it did not return a JWT as a string");
@@ -63,7 +72,8 @@ function pemOf(given: unknown, name: string): string | undefined {
   if (given === undefined) return undefined;
   const text = given instanceof Uint8Array ? new TextDecoder().decode(given) : given;
   if (typeof text !== "string") throw invalid(`tls.${name} must be PEM text, as a string or bytes`);
-  if (!text.includes("-----BEGIN ")) throw invalid(`tls.${name} is not PEM text; pass the file's contents, not its path`);
+  if (!text.includes("-----BEGIN "))
+    throw invalid(`tls.${name} is not PEM text; pass the file's contents, not its path`);
   const label = name === "key" ? "PRIVATE KEY" : "CERTIFICATE";
   if (!text.includes(`${label}-----`)) throw invalid(`tls.${name} holds no ${label.toLowerCase()}`);
   return text;

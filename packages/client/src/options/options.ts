@@ -34,7 +34,12 @@ export const connectBounds = {
     max: 600_000,
     about: "How long to wait for an unknown topic or partition to appear before failing.",
   },
-  retryBackoffMs: { default: 20, min: 1, max: 60_000, about: "Delay before the first retry; it doubles up to retryBackoffMsMax, ± 20 %." },
+  retryBackoffMs: {
+    default: 20,
+    min: 1,
+    max: 60_000,
+    about: "Delay before the first retry; it doubles up to retryBackoffMsMax, ± 20 %.",
+  },
   retryBackoffMsMax: { default: 1_000, min: 1, max: 600_000, about: "Longest delay between two retries." },
 } as const;
 connectBounds satisfies BoundsTable;
@@ -99,8 +104,18 @@ export const producerBounds = {
 producerBounds satisfies BoundsTable;
 
 export const consumerBounds = {
-  maxWaitMs: { default: 500, min: 0, max: 60_000, about: "How long a broker may wait for minBytes before it responds." },
-  minBytes: { default: 1, min: 0, max: 6_291_456, about: "A broker responds to a fetch as soon as this many bytes are available." },
+  maxWaitMs: {
+    default: 500,
+    min: 0,
+    max: 60_000,
+    about: "How long a broker may wait for minBytes before it responds.",
+  },
+  minBytes: {
+    default: 1,
+    min: 0,
+    max: 6_291_456,
+    about: "A broker responds to a fetch as soon as this many bytes are available.",
+  },
   maxBytes: {
     default: 4_194_304,
     min: 1,
@@ -130,8 +145,18 @@ export const groupBounds = {
     max: sessionTimeoutMsMax as number,
     about: "A dynamic member loses its partitions this long after its connection closes, unless it reconnects.",
   },
-  processingTimeoutMs: { default: 300_000, min: 1, max: 86_400_000, about: "Time limit for one loop body, handler call or callback." },
-  commitIntervalMs: { default: 1_000, min: 0, max: 600_000, about: "Finished records are committed in the background after this delay." },
+  processingTimeoutMs: {
+    default: 300_000,
+    min: 1,
+    max: 86_400_000,
+    about: "Time limit for one loop body, handler call or callback.",
+  },
+  commitIntervalMs: {
+    default: 1_000,
+    min: 0,
+    max: 600_000,
+    about: "Finished records are committed in the background after this delay.",
+  },
   closeTimeoutMs: { default: 30_000, min: 0, max: 3_600_000, about: "How long closing waits for records in progress." },
 } as const;
 groupBounds satisfies BoundsTable;
@@ -149,7 +174,12 @@ runBounds satisfies BoundsTable;
 
 export const retryBounds = {
   attempts: { default: 3, min: 1, max: 1_000_000_000, about: "Handler calls for one record, including the first." },
-  backoffMs: { default: 200, min: 0, max: 3_600_000, about: "Delay before the first retry; it doubles each time, ± 20 %." },
+  backoffMs: {
+    default: 200,
+    min: 0,
+    max: 3_600_000,
+    about: "Delay before the first retry; it doubles each time, ± 20 %.",
+  },
   backoffMsMax: { default: 30_000, min: 0, max: 3_600_000, about: "Longest delay between two attempts." },
 } as const;
 retryBounds satisfies BoundsTable;

@@ -19,7 +19,12 @@ import {
   workBounds,
 } from "../queue/index.ts";
 import type { RetryOptions, RunOptions } from "../run/run-options.ts";
-import { type PipelineOptions, pipelineOptionNames, type TransactionOptions, transactionOptionNames } from "../transaction/options.ts";
+import {
+  type PipelineOptions,
+  pipelineOptionNames,
+  type TransactionOptions,
+  transactionOptionNames,
+} from "../transaction/options.ts";
 import type { VarveSendOptions } from "../varve.ts";
 import type { CallOptions } from "./call-options.ts";
 import type { AuthOptions, ConnectOptions, TlsOptions } from "./connect-options.ts";
@@ -56,13 +61,19 @@ function names<Name extends string>(...list: Name[]): Record<Name, unknown> {
   return Object.fromEntries(list.map((name) => [name, true])) as Record<Name, unknown>;
 }
 
-const reading = { ...names("from", "until", "group", "signal", "isolation", "onOutOfRange", "onDamaged"), ...consumerBounds };
+const reading = {
+  ...names("from", "until", "group", "signal", "isolation", "onOutOfRange", "onDamaged"),
+  ...consumerBounds,
+};
 const member = {
   ...reading,
   ...groupBounds,
   ...names("assignor", "instanceId", "clientId", "onAssigned", "onRevoked", "onLost", "onCommitted", "onReset"),
 };
-const worker = { ...workBounds, ...names("group", "from", "lockMs", "orderBy", "retry", "deadLetter", "signal", "onError", "clientId") };
+const worker = {
+  ...workBounds,
+  ...names("group", "from", "lockMs", "orderBy", "retry", "deadLetter", "signal", "onError", "clientId"),
+};
 
 const known: { readonly [Place in OptionPlace]: Record<keyof OptionsByPlace[Place], unknown> } = {
   connect: { ...names("signal", "ports", "onUnreachable", "onWarning", "tls", "auth"), ...connectBounds },
@@ -127,13 +138,15 @@ export class UnknownOptions implements OptionChecker {
 
   /** Warns once for each place and name. */
   check(place: OptionPlace, given: object | undefined): void {
-    if (typeof given === "string") return this.warnOnce(`${place}: ${describeValue(given)} is ignored; options are an object`);
+    if (typeof given === "string")
+      return this.warnOnce(`${place}: ${describeValue(given)} is ignored; options are an object`);
     for (const name in given) {
       if (name in known[place] || (given as Record<string, unknown>)[name] === undefined) continue;
       // A consumed record may be sent on as it is.
       if (place === "record" && "offset" in given) return;
       const problem = `${place}: unknown ${place === "reply" ? "field" : "option"} ${JSON.stringify(name)} is ignored`;
-      if (this.#isNew(problem)) this.#warn(`${problem}; ${place === "reply" ? replyAdvice : advice(name, Object.keys(known[place]))}`);
+      if (this.#isNew(problem))
+        this.#warn(`${problem}; ${place === "reply" ? replyAdvice : advice(name, Object.keys(known[place]))}`);
     }
   }
 

@@ -126,7 +126,13 @@ export class Accumulator implements QueueOwner {
    * @throws {ClusterError} INVALID_RECORD, INVALID_TOPIC_EXCEPTION, MESSAGE_TOO_LARGE,
    * INVALID_TIMESTAMP, POLICY_VIOLATION. The record is then not added.
    */
-  add(topicName: string, record: ProducerRecord, settled: Settled | undefined, generation: number, deadlineMs?: number): void {
+  add(
+    topicName: string,
+    record: ProducerRecord,
+    settled: Settled | undefined,
+    generation: number,
+    deadlineMs?: number,
+  ): void {
     const topic = this.#topics.get(topicName) ?? this.#newTopic(topicName);
     const { key = null, value } = record;
     checkFields(key, value);
@@ -137,7 +143,8 @@ export class Accumulator implements QueueOwner {
     const ticket = ticketOf(topic.recordCount++, record.partition !== undefined);
     const mustWait = this.#options.queue.stopOnError && topic.held.length > 0;
     const partition = mustWait ? undefined : this.#partitionOf(topic, record.partition, key, value);
-    if (partition === undefined) this.#hold(topic, copyOf(record), headers, timestamp, settled, generation, deadlineMs, ticket);
+    if (partition === undefined)
+      this.#hold(topic, copyOf(record), headers, timestamp, settled, generation, deadlineMs, ticket);
     else this.#append(topic, partition, timestamp, key, value, headers, settled, generation, deadlineMs, ticket);
   }
 
@@ -177,7 +184,8 @@ export class Accumulator implements QueueOwner {
       const late = topic.held.filter(({ deadlineMs }) => deadlineMs <= nowMs);
       if (late.length > 0) {
         const why = this.#options.metadata.lastError;
-        const last = why instanceof ClusterError ? `; the last metadata lookup failed with ${why.code}: ${why.message}` : "";
+        const last =
+          why instanceof ClusterError ? `; the last metadata lookup failed with ${why.code}: ${why.message}` : "";
         topic.held = topic.held.filter(({ deadlineMs }) => deadlineMs > nowMs);
         const what = topic.metadata === undefined ? "topic" : "a partition of topic";
         const message = `${what} ${topic.name} was not found in ${this.#options.deliveryTimeoutMs} ms${last}`;
@@ -240,7 +248,10 @@ export class Accumulator implements QueueOwner {
     validateTopicName(name);
     const { entropy, batchBytes, metadata } = this.#options;
     if (this.#topics.size >= producerTopicsMax) {
-      throw new ClusterError("POLICY_VIOLATION", `topic ${name}: one producer writes to ${producerTopicsMax} topics at most`);
+      throw new ClusterError(
+        "POLICY_VIOLATION",
+        `topic ${name}: one producer writes to ${producerTopicsMax} topics at most`,
+      );
     }
     const known = metadata.get(name);
     const topic: Topic = {
@@ -327,10 +338,12 @@ export class Accumulator implements QueueOwner {
     if (isAccessError(lastError)) {
       this.#failHeld(topic, topic.held.splice(0), lastError);
       // These queues wait for a new leader, which the client cannot learn of.
-      for (const queue of topic.queues) if (queue?.isLeaderSuspect && queue.inFlightSinceMs === undefined) queue.deny(lastError);
+      for (const queue of topic.queues)
+        if (queue?.isLeaderSuspect && queue.inFlightSinceMs === undefined) queue.deny(lastError);
     } else if (found?.kind === "known") {
       const before = topic.placedBy;
-      if (before?.topicId !== found.topicId && before?.partitions.length !== found.partitions.length) this.#repartition(topic, found);
+      if (before?.topicId !== found.topicId && before?.partitions.length !== found.partitions.length)
+        this.#repartition(topic, found);
       topic.metadata = found;
       topic.placedBy = found;
       this.#placeHeld(topic, found);
@@ -359,7 +372,12 @@ export class Accumulator implements QueueOwner {
         const { generation, createdMs: sinceMs, deadlineMs, inDoubtTopicIds } = batch;
         for (const { timestamp, key, value, headers, settled, ticket } of recordsOf(batch, options.compression)) {
           const pairs = headers.map((header) => [header.key, header.value] as const);
-          const record = { key, value, headers: pairs, partition: namesPartition(ticket) ? queue.partition : undefined };
+          const record = {
+            key,
+            value,
+            headers: pairs,
+            partition: namesPartition(ticket) ? queue.partition : undefined,
+          };
           const bytes = recordBytesBound(key, value, headers);
           held.push({ record, timestamp, settled, generation, bytes, sinceMs, deadlineMs, inDoubtTopicIds, ticket });
           this.flushes.enter(generation);
@@ -394,7 +412,8 @@ export class Accumulator implements QueueOwner {
       partition >= partitions.length && (sinceMs > waitingSinceMs || metadata.lastError !== undefined);
     const { stopOnError } = this.#options.queue;
     const held: HeldRecord[] = [];
-    for (const one of topic.held.splice(0)) (isAwaited(one) || (stopOnError && topic.held.length > 0) ? topic.held : held).push(one);
+    for (const one of topic.held.splice(0))
+      (isAwaited(one) || (stopOnError && topic.held.length > 0) ? topic.held : held).push(one);
     let skipped: DeliveryError | undefined;
     for (const { record, timestamp, settled, generation, bytes, deadlineMs, inDoubtTopicIds, ticket } of held) {
       const { key = null, value } = record;
@@ -406,7 +425,8 @@ export class Accumulator implements QueueOwner {
         if (partition === undefined) throw noPartition(topic.name, record.partition);
         this.#append(topic, partition, timestamp, key, value, headers, settled, generation, deadlineMs, ticket);
         const batch = topic.queues[partition]!.lastBatch!;
-        if (inDoubtTopicIds !== undefined) batch.inDoubtTopicIds = [...new Set([...(batch.inDoubtTopicIds ?? []), ...inDoubtTopicIds])];
+        if (inDoubtTopicIds !== undefined)
+          batch.inDoubtTopicIds = [...new Set([...(batch.inDoubtTopicIds ?? []), ...inDoubtTopicIds])];
       } catch (error) {
         if (!(error instanceof ClusterError)) throw error;
         if (stopOnError) skipped ??= skippedError(topic.name, undefined, error);

@@ -12,7 +12,11 @@ const lostShareMax = 0.1;
  * @param deadlineMs set for a record that has waited. A new record is dated to the batch's
  * creation, and `intakeEndMs` bounds the error.
  */
-export function endsTooSoon(batch: PendingBatch, deadlineMs: number | undefined, { deliveryTimeoutMs }: QueueOptions): boolean {
+export function endsTooSoon(
+  batch: PendingBatch,
+  deadlineMs: number | undefined,
+  { deliveryTimeoutMs }: QueueOptions,
+): boolean {
   return (deadlineMs ?? batch.createdMs + deliveryTimeoutMs) - batch.deadlineMs > deliveryTimeoutMs * lostShareMax;
 }
 
@@ -22,5 +26,8 @@ export function endsTooSoon(batch: PendingBatch, deadlineMs: number | undefined,
  */
 export function intakeEndMs(batch: PendingBatch | undefined, options: QueueOptions): number {
   if (batch?.builder === undefined || endsTooSoon(batch, undefined, options)) return Number.POSITIVE_INFINITY;
-  return Math.max(batch.deadlineMs - options.deliveryTimeoutMs * (1 - lostShareMax), batch.createdMs + options.lingerMs);
+  return Math.max(
+    batch.deadlineMs - options.deliveryTimeoutMs * (1 - lostShareMax),
+    batch.createdMs + options.lingerMs,
+  );
 }

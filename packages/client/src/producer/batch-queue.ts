@@ -14,7 +14,14 @@ import { isNotAppended, isSequenceGap, SequenceRun } from "./idempotence.ts";
 import { type Attempt, type BatchSequence, PendingBatch, type Settled } from "./pending-batch.ts";
 import type { QueueOptions, QueueOwner } from "./queue-owner.ts";
 import { blamesRecords, sizeLimitOf } from "./rejections.ts";
-import { type AppendResult, deliveryError, noEpochFailure, notifyStored, skippedError, timeoutFailure } from "./settlement.ts";
+import {
+  type AppendResult,
+  deliveryError,
+  noEpochFailure,
+  notifyStored,
+  skippedError,
+  timeoutFailure,
+} from "./settlement.ts";
 
 /** After this long without an ack, only one batch is sent: the broker may have expired the producer. */
 export const quietMsMax = 60_000;
@@ -88,8 +95,14 @@ export class BatchQueue {
     let batch = this.#waiting.at(-1);
     let builder = batch?.builder;
     let isNew = false;
-    const needsNewBatch = batch === undefined || batch.generation < generation || endsTooSoon(batch, deadlineMs, this.#options);
-    if (batch === undefined || builder === undefined || needsNewBatch || !builder.append(timestamp, key, value, headers)) {
+    const needsNewBatch =
+      batch === undefined || batch.generation < generation || endsTooSoon(batch, deadlineMs, this.#options);
+    if (
+      batch === undefined ||
+      builder === undefined ||
+      needsNewBatch ||
+      !builder.append(timestamp, key, value, headers)
+    ) {
       batch = this.#open(generation, deadlineMs);
       builder = batch.builder!;
       try {
@@ -135,7 +148,12 @@ export class BatchQueue {
    * @param attempt identifies this send in `onResponse` and `lost`.
    * @param producer undefined if the producer is not idempotent.
    */
-  next(nowMs: number, topicId: TopicId, attempt: Attempt, producer: ProducerIdentity | undefined): PendingBatch | undefined {
+  next(
+    nowMs: number,
+    topicId: TopicId,
+    attempt: Attempt,
+    producer: ProducerIdentity | undefined,
+  ): PendingBatch | undefined {
     if (nowMs < this.#retry.retryAtMs) return undefined;
     if (this.#options.isTransactional && this.#run?.isOutdated(producer!)) this.#run = this.#confirmedOn = undefined;
     if (this.#run !== undefined && this.#run.topicId !== topicId) this.#changeTopicId(this.#run.topicId, topicId);
@@ -166,10 +184,15 @@ export class BatchQueue {
     const { retryAtMs } = this.#retry;
     const sentMs = this.inFlightSinceMs;
     if (open !== undefined && isDoomed(open)) return nowMs;
-    let wakeMs = Math.min(this.#deadlineMs(first), this.#deadlineMs(open ?? first), intakeEndMs(this.lastBatch, this.#options));
+    let wakeMs = Math.min(
+      this.#deadlineMs(first),
+      this.#deadlineMs(open ?? first),
+      intakeEndMs(this.lastBatch, this.#options),
+    );
     if (retryAtMs > nowMs) wakeMs = Math.min(wakeMs, retryAtMs);
     if (sentMs !== undefined) wakeMs = Math.min(wakeMs, (sentMs + silentMsMax > nowMs ? sentMs : nowMs) + silentMsMax);
-    if (open !== undefined && !this.#isDue(open, nowMs)) wakeMs = Math.min(wakeMs, open.createdMs + this.#options.lingerMs);
+    if (open !== undefined && !this.#isDue(open, nowMs))
+      wakeMs = Math.min(wakeMs, open.createdMs + this.#options.lingerMs);
     return wakeMs;
   }
 
@@ -226,7 +249,10 @@ export class BatchQueue {
   leaderChanged(nowMs: number): void {
     this.#retry.reset();
     this.#confirmedOn = undefined;
-    const failure: Failure = { code: "NOT_LEADER_OR_FOLLOWER", message: "the leader changed before the batch was acknowledged" };
+    const failure: Failure = {
+      code: "NOT_LEADER_OR_FOLLOWER",
+      message: "the leader changed before the batch was acknowledged",
+    };
     for (const batch of this.#sent.filter(({ state }) => state === "in-flight")) {
       // The batch may have failed along with an earlier one in this loop.
       if (!this.#endAttempt(batch, batch.attempt)) continue;
@@ -317,7 +343,9 @@ export class BatchQueue {
 
   #isDue(batch: PendingBatch, nowMs: number): boolean {
     const isClosed = batch.builder === undefined || this.#waiting.length > 1;
-    return isClosed || batch.generation < this.#options.generation() || nowMs >= batch.createdMs + this.#options.lingerMs;
+    return (
+      isClosed || batch.generation < this.#options.generation() || nowMs >= batch.createdMs + this.#options.lingerMs
+    );
   }
 
   /**
@@ -372,8 +400,12 @@ export class BatchQueue {
 
   /** A topic wrongly thought deleted may hold these batches under discarded sequence numbers. */
   #failInDoubt(to: TopicId): void {
-    const failure: Failure = { code: "UNKNOWN_TOPIC_ID", message: "stale metadata changed the topic id before the batch was acknowledged" };
-    for (const batch of this.#waiting.filter(({ inDoubtTopicIds }) => inDoubtTopicIds?.includes(to))) this.#fail(batch, failure);
+    const failure: Failure = {
+      code: "UNKNOWN_TOPIC_ID",
+      message: "stale metadata changed the topic id before the batch was acknowledged",
+    };
+    for (const batch of this.#waiting.filter(({ inDoubtTopicIds }) => inDoubtTopicIds?.includes(to)))
+      this.#fail(batch, failure);
   }
 
   #onError(nowMs: number, batch: PendingBatch, failure: Failure): void {
@@ -475,11 +507,13 @@ export class BatchQueue {
     if (batch.state === "settled") return;
     if (this.#options.stopOnError && batch.stoppedBy === undefined) {
       this.#stoppedBy ??= failure;
-      for (const other of [...this.#sent, ...this.#waiting]) if (other.ordinal > batch.ordinal) other.stoppedBy ??= failure;
+      for (const other of [...this.#sent, ...this.#waiting])
+        if (other.ordinal > batch.ordinal) other.stoppedBy ??= failure;
     }
     const isInFlight = batch.state === "in-flight";
     const wasNumbered = this.#sent.includes(batch);
-    const outcome: DeliveryOutcome = batch.isInDoubt || isInFlight || batch.inDoubtTopicIds !== undefined ? "unknown" : "refused";
+    const outcome: DeliveryOutcome =
+      batch.isInDoubt || isInFlight || batch.inDoubtTopicIds !== undefined ? "unknown" : "refused";
     if (isInFlight) this.#inFlight -= 1;
     if (wasNumbered) {
       this.#run!.abandon(batch, outcome === "refused");

@@ -71,18 +71,35 @@ export class BatchSplitter {
     }
     const failure = { code: rejection.code, message: rule.message };
     if (this.#options.stopOnError) {
-      return [{ records: records.slice(0, first) }, { records: [records[first]!], failure }, { records: records.slice(first + 1) }];
+      return [
+        { records: records.slice(0, first) },
+        { records: [records[first]!], failure },
+        { records: records.slice(first + 1) },
+      ];
     }
-    return [{ records: records.filter((record) => !rule.isBrokenBy(record)) }, { records: records.filter(rule.isBrokenBy), failure }];
+    return [
+      { records: records.filter((record) => !rule.isBrokenBy(record)) },
+      { records: records.filter(rule.isBrokenBy), failure },
+    ];
   }
 
   #pack({ records, failure }: Group, original: PendingBatch): PendingBatch[] {
     const { codec, compression } = this.#options;
-    const builder = new BatchBuilder({ bytesTarget: this.#bytesMax(original), bytesMax: Number.POSITIVE_INFINITY }, compression);
+    const builder = new BatchBuilder(
+      { bytesTarget: this.#bytesMax(original), bytesMax: Number.POSITIVE_INFINITY },
+      compression,
+    );
     const uncompressedBytesMax = this.#limit?.allowsAnyRatio === true ? this.#bytesMax(original) : undefined;
     const parts: PendingBatch[] = [];
     for (let at = 0; at < records.length; ) {
-      const part = new PendingBatch(original.ordinal, original.createdMs, original.deadlineMs, builder, 0, original.generation);
+      const part = new PendingBatch(
+        original.ordinal,
+        original.createdMs,
+        original.deadlineMs,
+        builder,
+        0,
+        original.generation,
+      );
       for (; at < records.length; at += 1) {
         const { timestamp, key, value, headers, settled, ticket } = records[at]!;
         if (!builder.append(timestamp, key, value, headers)) break;
@@ -91,7 +108,8 @@ export class BatchSplitter {
       part.seal(undefined, codec, compression, this.#options.isTransactional, uncompressedBytesMax);
       part.chargedBytes = part.sizeBytes;
       part.inDoubtTopicIds = original.inDoubtTopicIds;
-      part.failure = failure ?? (this.mustRebuild(part) ? oversizedRecord(part.bytes!, this.#limit!, codec) : undefined);
+      part.failure =
+        failure ?? (this.mustRebuild(part) ? oversizedRecord(part.bytes!, this.#limit!, codec) : undefined);
       parts.push(part);
     }
     return parts;

@@ -47,7 +47,11 @@ export class BufferWaiters {
   waitToSend(send: WaitingSend): void {
     if (this.#sends.size >= this.#sendsMax) {
       const message = `topic ${send.topic}: the buffer is full, and ${this.#sendsMax} sends are already waiting; await some of them`;
-      throw new DeliveryError("THROTTLING_QUOTA_EXCEEDED", message, { topic: send.topic, partition: undefined, outcome: "refused" });
+      throw new DeliveryError("THROTTLING_QUOTA_EXCEEDED", message, {
+        topic: send.topic,
+        partition: undefined,
+        outcome: "refused",
+      });
     }
     this.#sends.add(send);
   }

@@ -18,7 +18,10 @@ export class BuilderPool {
   readonly #arrays: Uint8Array[] = [];
   readonly #grown: Uint8Array[] = [];
   #grownBytes = 0;
-  readonly #spares: SpareBuffers = { take: (bytesMin) => this.#takeArray(bytesMin), recycle: (bytes) => this.recycle(bytes) };
+  readonly #spares: SpareBuffers = {
+    take: (bytesMin) => this.#takeArray(bytesMin),
+    recycle: (bytes) => this.recycle(bytes),
+  };
 
   constructor(limits: BatchLimits, compression: Compression) {
     this.#limits = limits;
@@ -53,7 +56,11 @@ export class BuilderPool {
 
   /** The memory that an open batch occupies, within a factor of two. A recycled buffer may be mostly unused. */
   heldBytes(builder: BatchBuilder): number {
-    return Math.max(this.#firstArrayBytes, builder.sizeBytes, Math.min(builder.capacityBytes, this.#limits.bytesTarget) >> 1);
+    return Math.max(
+      this.#firstArrayBytes,
+      builder.sizeBytes,
+      Math.min(builder.capacityBytes, this.#limits.bytesTarget) >> 1,
+    );
   }
 
   #takeArray(bytesMin: number): Uint8Array | undefined {

@@ -69,6 +69,8 @@ export class StickyPartition {
     const all = Array.from({ length: partitionCount }, (_, partition) => partition);
     const available = all.filter((partition) => partition !== this.#partition && isAvailable(partition));
     if (available.length > 0) return available[this.#entropy.u32() % available.length]!;
-    return this.#partition !== undefined && this.#partition < partitionCount ? this.#partition : this.#entropy.u32() % partitionCount;
+    return this.#partition !== undefined && this.#partition < partitionCount
+      ? this.#partition
+      : this.#entropy.u32() % partitionCount;
   }
 }

@@ -89,7 +89,14 @@ export class PendingBatch {
   #builder: BatchBuilder | undefined;
   #bytes: Uint8Array | undefined;
 
-  constructor(ordinal: number, createdMs: number, deadlineMs: number, builder: BatchBuilder, chargedBytes: number, generation: number) {
+  constructor(
+    ordinal: number,
+    createdMs: number,
+    deadlineMs: number,
+    builder: BatchBuilder,
+    chargedBytes: number,
+    generation: number,
+  ) {
     this.ordinal = ordinal;
     this.createdMs = createdMs;
     this.deadlineMs = deadlineMs;
@@ -136,7 +143,11 @@ export class PendingBatch {
     isTransactional: boolean,
     uncompressedBytesMax?: number,
   ): BatchBuilder | undefined {
-    const producer: BatchProducer | undefined = number && { id: number.id, epoch: number.epoch, baseSequence: number.sequence };
+    const producer: BatchProducer | undefined = number && {
+      id: number.id,
+      epoch: number.epoch,
+      baseSequence: number.sequence,
+    };
     this.number = number;
     const builder = this.#builder;
     if (builder !== undefined) {

@@ -83,5 +83,8 @@ export class ProducerId {
 /** A broker gives an id to any user who may write to a topic, so that is the permission to ask for. */
 function denialOf(error: ClusterError): Failure | undefined {
   if (error.code !== "CLUSTER_AUTHORIZATION_FAILED") return isAccessError(error) ? error : undefined;
-  return { code: "TOPIC_AUTHORIZATION_FAILED", message: "the user lacks the write permission on this topic, and on every other" };
+  return {
+    code: "TOPIC_AUTHORIZATION_FAILED",
+    message: "the user lacks the write permission on this topic, and on every other",
+  };
 }

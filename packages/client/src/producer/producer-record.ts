@@ -5,7 +5,9 @@ import type { HeaderField, RecordField } from "@varve/record";
 import { describeValue } from "../errors/describe-value.ts";
 
 /** Headers as an object, or as pairs if a key repeats. Order is preserved. */
-export type HeadersInput = readonly (readonly [key: string, value: RecordField])[] | Readonly<Record<string, RecordField>>;
+export type HeadersInput =
+  | readonly (readonly [key: string, value: RecordField])[]
+  | Readonly<Record<string, RecordField>>;
 
 export interface ProducerRecord {
   /** Records with the same key go to the same partition, in send order. */
@@ -21,7 +23,8 @@ export interface ProducerRecord {
 
 /** @throws {ClusterError} INVALID_RECORD if an untyped caller passed something else, such as the bare value. */
 export function checkIsRecord(record: unknown): void {
-  if (typeof record === "object" && record !== null && !Array.isArray(record) && !(record instanceof Uint8Array)) return;
+  if (typeof record === "object" && record !== null && !Array.isArray(record) && !(record instanceof Uint8Array))
+    return;
   const call = 'pass the topic and then one object, as in send("orders", { value: "text" })';
   throw new ClusterError("INVALID_RECORD", `the record is ${describeValue(record)}; ${call}`);
 }
@@ -35,7 +38,10 @@ export function checkFields(key: unknown, value: unknown): void {
 /** @throws {ClusterError} INVALID_REQUEST for a bad partition, INVALID_TIMESTAMP for a bad timestamp. */
 export function checkNumbers({ partition, timestamp }: ProducerRecord): void {
   if (partition !== undefined && !(Number.isSafeInteger(partition) && partition >= 0)) {
-    throw new ClusterError("INVALID_REQUEST", `partition is ${describeValue(partition)}; it must be a whole number, 0 or more`);
+    throw new ClusterError(
+      "INVALID_REQUEST",
+      `partition is ${describeValue(partition)}; it must be a whole number, 0 or more`,
+    );
   }
   if (!Number.isSafeInteger(timestamp ?? 0)) {
     const expected = "a whole number of milliseconds, as from Date.now()";

@@ -43,7 +43,8 @@ export class Producer implements AsyncDisposable {
 
   /**
    * Made by `varve.producer`.
-   * @param recordBytesMax replaces `batchBytesMax` for copies of stored records, which compression may have let exceed its range.
+   * @param recordBytesMax replaces `batchBytesMax` for copies of stored records, which compression
+   * may have let exceed its range.
    * @throws {ClusterError} INVALID_CONFIG.
    */
   constructor(
@@ -57,7 +58,8 @@ export class Producer implements AsyncDisposable {
     const { extendOnProgress = options.deliveryTimeoutMs === undefined } = options;
     context.unknownOptions.check("producer", options);
     checkChoices(acks, codec, idempotent);
-    if (stopOnError && acks === "none") throw new ClusterError("INVALID_CONFIG", "stopOnError needs acks leader or all");
+    if (stopOnError && acks === "none")
+      throw new ClusterError("INVALID_CONFIG", "stopOnError needs acks leader or all");
     const settings = withDefaults(producerBounds, options);
     if (settings.batchBytes > settings.batchBytesMax) {
       throw new ClusterError(
@@ -78,8 +80,12 @@ export class Producer implements AsyncDisposable {
     this.#onClosed = onClosed;
     this.#waiters = new BufferWaiters(settings.waitingSendsMax);
     const backoff = new Backoff(entropy, retryBackoffMs, retryBackoffMsMax);
-    const builders = new BuilderPool({ bytesTarget: settings.batchBytes, bytesMax: recordBytesMax ?? settings.batchBytesMax }, compression);
-    const { lingerMs, deliveryTimeoutMs, inFlightMax, bufferBytes, batchBytes, requestTimeoutMs, requestBytes } = settings;
+    const builders = new BuilderPool(
+      { bytesTarget: settings.batchBytes, bytesMax: recordBytesMax ?? settings.batchBytesMax },
+      compression,
+    );
+    const { lingerMs, deliveryTimeoutMs, inFlightMax, bufferBytes, batchBytes, requestTimeoutMs, requestBytes } =
+      settings;
     const now = () => clock.monotonicMs();
     const generation = () => this.#accumulator.flushes.generation;
     const progressed = () => {
@@ -221,16 +227,25 @@ export class Producer implements AsyncDisposable {
   post(topic: string, record: ProducerRecord, settled?: Settled): boolean {
     this.#assertOpen();
     if (settled && typeof settled !== "function")
-      throw new ClusterError("INVALID_CONFIG", "post takes a callback as its third argument; for options such as delayMs, use send");
+      throw new ClusterError(
+        "INVALID_CONFIG",
+        "post takes a callback as its third argument; for options such as delayMs, use send",
+      );
     const accumulator = this.#accumulator;
     if (!accumulator.hasSpace || this.#waiters.hasSends) {
-      throw new ClusterError("THROTTLING_QUOTA_EXCEEDED", `topic ${topic}: the buffer is full; await ready() when post() returns false`);
+      throw new ClusterError(
+        "THROTTLING_QUOTA_EXCEEDED",
+        `topic ${topic}: the buffer is full; await ready() when post() returns false`,
+      );
     }
     this.#add(topic, record, settled, accumulator.flushes.generation);
     return accumulator.hasSpace;
   }
 
-  /** Resolves when `post` may be called. @throws {ClusterError} when the producer is closed meanwhile; the signal's reason. */
+  /**
+   * Resolves when `post` may be called.
+   * @throws {ClusterError} when the producer is closed meanwhile; the signal's reason.
+   */
   async ready(options: WaitOptions = {}): Promise<void> {
     this.#assertOpen();
     options.signal?.throwIfAborted();
@@ -364,7 +379,10 @@ export class Producer implements AsyncDisposable {
   /** Fails all pending and future records. */
   #fail(failure: Failure): void {
     if (this.#state.kind === "failed") return;
-    this.#state = { kind: "failed", error: new ClusterError(failure.code, `the producer has failed: ${failure.message}`) };
+    this.#state = {
+      kind: "failed",
+      error: new ClusterError(failure.code, `the producer has failed: ${failure.message}`),
+    };
     this.#end(failure.message, failure.code);
     // With an unreported failure, stay registered so that `Varve.close` throws it.
     if (this.#unreported === undefined) this.#onClosed(this);
@@ -391,9 +409,14 @@ export class Producer implements AsyncDisposable {
 }
 
 function checkChoices(acks: Acks, codec: Codec, idempotent: boolean | undefined): void {
-  if (!["none", "leader", "all"].includes(acks)) throw new ClusterError("INVALID_CONFIG", `acks is ${acks}; expected none, leader or all`);
-  if (!codecs.includes(codec)) throw new ClusterError("INVALID_CONFIG", `compression is ${codec}; expected one of ${codecs.join(", ")}`);
+  if (!["none", "leader", "all"].includes(acks))
+    throw new ClusterError("INVALID_CONFIG", `acks is ${acks}; expected none, leader or all`);
+  if (!codecs.includes(codec))
+    throw new ClusterError("INVALID_CONFIG", `compression is ${codec}; expected one of ${codecs.join(", ")}`);
   if (acks === "none" && idempotent === true) {
-    throw new ClusterError("INVALID_CONFIG", "an idempotent producer needs acks; set acks to leader or all, or idempotent to false");
+    throw new ClusterError(
+      "INVALID_CONFIG",
+      "an idempotent producer needs acks; set acks to leader or all, or idempotent to false",
+    );
   }
 }

@@ -30,7 +30,11 @@ export class RawClient {
 
   /** Allocates a producer id that no other client has. */
   initProducerId(signal?: AbortSignal): Promise<ProducerIdentity> {
-    return this.#context.brokers.lookUp("allocating a producer id", ({ admin }, within) => admin.initProducerId(within), signal);
+    return this.#context.brokers.lookUp(
+      "allocating a producer id",
+      ({ admin }, within) => admin.initProducerId(within),
+      signal,
+    );
   }
 
   /**
@@ -42,20 +46,31 @@ export class RawClient {
     const operation: LeaderCall<RawBatch, ProduceEntry, Offset> = {
       what: `writing to ${batches[0]?.topic}`,
       uploadMs: Math.floor(batches.reduce((bytes, { batch }) => bytes + batch.length, 0) / uploadBytesPerMsMin),
-      entryOf: ({ topicId, partition, batch }, _id, leaderEpoch) => ({ id: { topicId, partition }, leaderEpoch, batch }),
+      entryOf: ({ topicId, partition, batch }, _id, leaderEpoch) => ({
+        id: { topicId, partition },
+        leaderEpoch,
+        batch,
+      }),
       call: ({ address }, entries, within) => this.#produce(address, entries, within),
     };
     return callLeaders(this.#context, operation, batches, signal);
   }
 
-  async #produce(address: string, entries: readonly ProduceEntry[], signal: AbortSignal): Promise<readonly Outcome<Offset>[]> {
+  async #produce(
+    address: string,
+    entries: readonly ProduceEntry[],
+    signal: AbortSignal,
+  ): Promise<readonly Outcome<Offset>[]> {
     signal.throwIfAborted();
     const { brokers } = this.#context;
     const stream = brokers.openProduce(address, { ready: () => {}, closed: () => {} });
     const response = new Promise<readonly Outcome<Offset>[]>((resolve, reject) => {
       stream.send({ acks: "all", timeoutMs: Math.ceil(brokers.attemptMsMax), entries }, (results) => {
         if (results instanceof ClusterError) reject(results);
-        else resolve(results.map((result) => (result.kind === "stored" ? { kind: "ok", value: result.baseOffset } : result)));
+        else
+          resolve(
+            results.map((result) => (result.kind === "stored" ? { kind: "ok", value: result.baseOffset } : result)),
+          );
       });
     });
     try {

@@ -36,7 +36,10 @@ export function sizeLimitOf({ details }: Failure): SizeLimit | undefined {
 
 export function recordRuleOf({ code, details }: Failure): RecordRule | undefined {
   if (details?.reason === "cleanup.policy") {
-    return { isBrokenBy: ({ key }) => key === null, message: "the record has no key; a topic with cleanup.policy=compact requires one" };
+    return {
+      isBrokenBy: ({ key }) => key === null,
+      message: "the record has no key; a topic with cleanup.policy=compact requires one",
+    };
   }
   const { reason, limit, nowMs } = details ?? {};
   if (code !== "INVALID_TIMESTAMP" || limit === undefined || nowMs === undefined) return undefined;

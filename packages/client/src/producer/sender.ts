@@ -172,14 +172,16 @@ export class Sender {
     if (sinceMs === undefined) return;
     void this.#options.metadata.refresh(queue.topic, nowMs - sinceMs);
     const { inFlightSinceMs } = queue;
-    if (leader !== undefined && inFlightSinceMs !== undefined) this.#routes.get(leader)?.stream.onOverdue(inFlightSinceMs);
+    if (leader !== undefined && inFlightSinceMs !== undefined)
+      this.#routes.get(leader)?.stream.onOverdue(inFlightSinceMs);
   }
 
   #route(address: string, nowMs: number): Route {
     const known = this.#routes.get(address);
     if (known !== undefined) return known;
     // Prune idle routes, since brokers may change addresses.
-    for (const [other, { queues, stream }] of this.#routes) if (queues.size === 0 && stream.isIdle(nowMs)) this.#routes.delete(other);
+    for (const [other, { queues, stream }] of this.#routes)
+      if (queues.size === 0 && stream.isIdle(nowMs)) this.#routes.delete(other);
     const { backoff, brokers, clock } = this.#options;
     const now = () => clock.monotonicMs();
     const route: Route = {
@@ -227,7 +229,9 @@ export class Sender {
           this.wake(queue);
           continue;
         }
-        const batch = this.#limits.prepare(queue, acks !== "none") ? queue.next(nowMs, destination.topicId, request, producer) : undefined;
+        const batch = this.#limits.prepare(queue, acks !== "none")
+          ? queue.next(nowMs, destination.topicId, request, producer)
+          : undefined;
         if (batch === undefined) {
           this.#track(queue, nowMs);
           continue;
@@ -266,7 +270,10 @@ export class Sender {
     if (queues.size === 0) return;
     this.#alarm.at(stream.retryAtMs);
     for (const queue of queues) {
-      const isNew = queue.unreachable(nowMs, { code: "NETWORK_EXCEPTION", message: `${stream.address} cannot be reached` });
+      const isNew = queue.unreachable(nowMs, {
+        code: "NETWORK_EXCEPTION",
+        message: `${stream.address} cannot be reached`,
+      });
       if (isNew) this.wake(queue);
     }
   }
@@ -292,7 +299,8 @@ export class Sender {
 
   #onAlarm(): void {
     const nowMs = this.#options.clock.monotonicMs();
-    for (const { stream } of this.#routes.values()) if ((stream.current?.uploadMsMax ?? 0) > longUploadMs) this.#options.onUploading();
+    for (const { stream } of this.#routes.values())
+      if ((stream.current?.uploadMsMax ?? 0) > longUploadMs) this.#options.onUploading();
     for (const queue of this.#active) {
       queue.expire(nowMs);
       this.wake(queue);

@@ -12,7 +12,11 @@ export interface PartitionName {
 /** Undefined if the batch's offset is unknown. */
 export type AppendResult = { readonly baseOffset: Offset; readonly appendTimeMs: number | undefined } | undefined;
 
-export function notifyStored(waiters: readonly Waiter[], { topic, partition }: PartitionName, stored: AppendResult): void {
+export function notifyStored(
+  waiters: readonly Waiter[],
+  { topic, partition }: PartitionName,
+  stored: AppendResult,
+): void {
   for (const { index, timestamp, settled } of waiters) {
     const receipt: Receipt = {
       topic,
@@ -51,8 +55,14 @@ export function unplacedError(topic: string, cause: Failure): DeliveryError {
 /** The failure of a partition that cannot continue without a new producer epoch. */
 export function noEpochFailure({ topic, partition }: PartitionName, isTransactional: boolean): Failure {
   return isTransactional
-    ? { code: "TRANSACTION_ABORTABLE", message: `${topic}-${partition}: the transaction's earlier records may be missing from the log` }
-    : { code: "INVALID_PRODUCER_EPOCH", message: `${topic}-${partition}: producer epochs are exhausted; create a new producer` };
+    ? {
+        code: "TRANSACTION_ABORTABLE",
+        message: `${topic}-${partition}: the transaction's earlier records may be missing from the log`,
+      }
+    : {
+        code: "INVALID_PRODUCER_EPOCH",
+        message: `${topic}-${partition}: producer epochs are exhausted; create a new producer`,
+      };
 }
 
 const noResponseCodes: ReadonlySet<ErrorCode> = new Set(["NETWORK_EXCEPTION", "REQUEST_TIMED_OUT"]);
@@ -65,6 +75,7 @@ export function timeoutFailure(timeoutMs: number, lastFailure: Failure | undefin
   const late = `not acknowledged in ${timeoutMs} ms`;
   if (lastFailure === undefined) return { code: "REQUEST_TIMED_OUT", message: late };
   const { code, message } = lastFailure;
-  if (noResponseCodes.has(code)) return { code: "REQUEST_TIMED_OUT", message: `${late}; the last attempt ended with ${code}: ${message}` };
+  if (noResponseCodes.has(code))
+    return { code: "REQUEST_TIMED_OUT", message: `${late}; the last attempt ended with ${code}: ${message}` };
   return { code, message: `${late}: ${message}` };
 }

@@ -17,7 +17,10 @@ export class TopicLimits {
   readonly #clock: Clock;
   readonly #brokers: Brokers;
   readonly #onLookUp: () => void;
-  readonly #known = new Map<string, { readonly limit: SizeLimit | undefined; readonly asOfMs: number; readonly isDenied: boolean }>();
+  readonly #known = new Map<
+    string,
+    { readonly limit: SizeLimit | undefined; readonly asOfMs: number; readonly isDenied: boolean }
+  >();
   readonly #pending = new Set<string>();
   /** Stays true, since a cluster's feature level never falls. */
   #allowsAnyRatio = false;
@@ -36,7 +39,8 @@ export class TopicLimits {
     if (known?.isDenied && batch.createdMs - known.asOfMs <= deniedRefreshMs) return true;
     const isOver = batch.sizeBytes > (known?.limit?.bytes ?? sharedBatchBytesMax);
     if (known === undefined || batch.createdMs - known.asOfMs > (isOver ? 0 : refreshMs)) {
-      if (!this.#pending.has(queue.topic)) void this.#lookUp(queue.topic, queue.splitter.isCompressing ? batch.sizeBytes : 0);
+      if (!this.#pending.has(queue.topic))
+        void this.#lookUp(queue.topic, queue.splitter.isCompressing ? batch.sizeBytes : 0);
       if (known === undefined || isOver) return false;
     }
     queue.splitter.setLimit(known.limit, known.asOfMs);
@@ -50,11 +54,21 @@ export class TopicLimits {
     let isDenied = false;
     this.#pending.add(topic);
     try {
-      const config = await this.#brokers.lookUp(`describing ${topic}`, ({ admin }, signal) => admin.describeConfigs(topic, signal));
-      const limits = config.filter(({ key }) => sizeKeys.includes(key)).map(({ key, value }) => ({ key, bytes: Number(value) }));
+      const config = await this.#brokers.lookUp(`describing ${topic}`, ({ admin }, signal) =>
+        admin.describeConfigs(topic, signal),
+      );
+      const limits = config
+        .filter(({ key }) => sizeKeys.includes(key))
+        .map(({ key, value }) => ({ key, bytes: Number(value) }));
       limit = limits.sort((one, other) => one.bytes - other.bytes)[0];
-      if (limit !== undefined && compressibleBytes > Math.max(limit.bytes, sharedBatchBytesMax) && !this.#allowsAnyRatio) {
-        const health = await this.#brokers.lookUp("reading the feature level", ({ admin }, signal) => admin.describeHealth(signal));
+      if (
+        limit !== undefined &&
+        compressibleBytes > Math.max(limit.bytes, sharedBatchBytesMax) &&
+        !this.#allowsAnyRatio
+      ) {
+        const health = await this.#brokers.lookUp("reading the feature level", ({ admin }, signal) =>
+          admin.describeHealth(signal),
+        );
         this.#allowsAnyRatio = (health.featureLevel ?? 0) >= featureLevels.anyCompressionRatio;
       }
     } catch (error) {

@@ -32,8 +32,16 @@ export interface QueueScope extends CallOptions {
   readonly partitions?: readonly number[] | undefined;
 }
 
-export async function describeQueue({ brokers }: ClientContext, groupId: string, signal: AbortSignal | undefined): Promise<QueueDetails> {
-  const queue = await brokers.lookUp(`describing queue ${groupId}`, ({ queues }, within) => queues.describeQueue(groupId, within), signal);
+export async function describeQueue(
+  { brokers }: ClientContext,
+  groupId: string,
+  signal: AbortSignal | undefined,
+): Promise<QueueDetails> {
+  const queue = await brokers.lookUp(
+    `describing queue ${groupId}`,
+    ({ queues }, within) => queues.describeQueue(groupId, within),
+    signal,
+  );
   const partitions = queue.partitions.map(({ id, topicName, status }) => ({
     topic: topicName,
     ...id,
@@ -45,11 +53,18 @@ export async function describeQueue({ brokers }: ClientContext, groupId: string,
 }
 
 /** @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION if the scope names something that the queue does not read. */
-export function partitionsIn({ groupId, partitions: all }: QueueDetails, { topics, partitions }: QueueScope): readonly QueuePartition[] {
-  const selected = all.filter(({ topic, partition }) => (topics?.includes(topic) ?? true) && (partitions?.includes(partition) ?? true));
+export function partitionsIn(
+  { groupId, partitions: all }: QueueDetails,
+  { topics, partitions }: QueueScope,
+): readonly QueuePartition[] {
+  const selected = all.filter(
+    ({ topic, partition }) => (topics?.includes(topic) ?? true) && (partitions?.includes(partition) ?? true),
+  );
   const read = [...new Set(all.map(({ topic }) => topic))];
-  const unknown = (what: string) => new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", `queue ${groupId} does not read ${what}`);
-  for (const topic of topics ?? []) if (!read.includes(topic)) throw unknown(`topic ${topic}; it reads ${read.join(", ") || "no topic"}`);
+  const unknown = (what: string) =>
+    new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", `queue ${groupId} does not read ${what}`);
+  for (const topic of topics ?? [])
+    if (!read.includes(topic)) throw unknown(`topic ${topic}; it reads ${read.join(", ") || "no topic"}`);
   for (const wanted of partitions ?? [])
     if (!selected.some(({ partition }) => partition === wanted)) throw unknown(`a partition ${wanted}`);
   return selected;

@@ -57,7 +57,12 @@ export class PeekedJobs {
 }
 
 /** Partition by partition, lowest offset first. */
-export async function peekJobs(context: ClientContext, queue: QueueDetails, found: PeekedJobs, scope: QueueScope): Promise<void> {
+export async function peekJobs(
+  context: ClientContext,
+  queue: QueueDetails,
+  found: PeekedJobs,
+  scope: QueueScope,
+): Promise<void> {
   for (const partition of partitionsIn(queue, scope)) {
     if (found.free === 0) break;
     if (partition.error === undefined && (partition.status?.depth ?? 0) === 0) continue;
@@ -66,14 +71,25 @@ export async function peekJobs(context: ClientContext, queue: QueueDetails, foun
   }
 }
 
-export async function peekDeadLetters(context: ClientContext, queue: QueueDetails, found: PeekedJobs, scope: QueueScope): Promise<void> {
+export async function peekDeadLetters(
+  context: ClientContext,
+  queue: QueueDetails,
+  found: PeekedJobs,
+  scope: QueueScope,
+): Promise<void> {
   const { consumer } = await DeadLetters.open(context, queue, scope.signal);
   for await (const record of consumer) {
     if (originOf(record, "group") !== queue.groupId) continue;
     if (scope.topics?.includes(originOf(record, "topic") ?? "") === false) continue;
     if (scope.partitions?.includes(Number(originOf(record, "partition"))) === false) continue;
     const deliveryCount = Number(originOf(record, "attempts")) || 0;
-    found.add({ record: detached(record), state: "dead-lettered", deliveryCount, dueTimeMs: undefined, error: originOf(record, "error") });
+    found.add({
+      record: detached(record),
+      state: "dead-lettered",
+      deliveryCount,
+      dueTimeMs: undefined,
+      error: originOf(record, "error"),
+    });
     if (found.free === 0) break;
   }
 }
@@ -88,7 +104,9 @@ async function summariesOf(
   const operation: LeaderCall<TopicPartition, PartitionId, readonly JobSummary[]> = {
     what: `peeking at queue ${groupId}`,
     entryOf: (_, id) => id,
-    call: async ({ queues }, [id], within) => [{ kind: "ok", value: await queues.peekQueue(groupId, id!, offsetZero, limit, within) }],
+    call: async ({ queues }, [id], within) => [
+      { kind: "ok", value: await queues.peekQueue(groupId, id!, offsetZero, limit, within) },
+    ],
   };
   try {
     return (await callLeaders(context, operation, [partition], signal))[0]!;
@@ -108,12 +126,23 @@ async function addRecords(
 ): Promise<void> {
   const byOffset = new Map<Offset, JobSummary>(summaries.map((summary) => [summary.offset, summary]));
   const from = { offset: summaries[0]!.offset };
-  const consumer = new Consumer(context, [{ topic, partition, from }], { until: "end", onOutOfRange: "earliest", signal }, () => {});
+  const consumer = new Consumer(
+    context,
+    [{ topic, partition, from }],
+    { until: "end", onOutOfRange: "earliest", signal },
+    () => {},
+  );
   for await (const { records, nextOffset } of consumer.batches()) {
     for (const record of records) {
       const job = byOffset.get(record.offset);
       if (job === undefined) continue;
-      found.add({ record, state: job.state, deliveryCount: job.deliveryCount, dueTimeMs: job.dueTimeMs, error: undefined });
+      found.add({
+        record,
+        state: job.state,
+        deliveryCount: job.deliveryCount,
+        dueTimeMs: job.dueTimeMs,
+        error: undefined,
+      });
       if (found.free === 0) return;
     }
     const next = summaries.find(({ offset }) => offset >= nextOffset);
@@ -124,7 +153,16 @@ async function addRecords(
 }
 
 /** A copy, since each record would otherwise keep its whole fetch response in memory. */
-function detached({ topic, partition, offset, timestamp, key, value, headers, leaderEpoch }: ConsumerRecord): ConsumerRecord {
+function detached({
+  topic,
+  partition,
+  offset,
+  timestamp,
+  key,
+  value,
+  headers,
+  leaderEpoch,
+}: ConsumerRecord): ConsumerRecord {
   const copy = (bytes: Uint8Array | null) => bytes && new Uint8Array(bytes);
   const copiedHeaders = headers.map((header) => ({ key: header.key, value: copy(header.value) }));
   return new ConsumerRecord(topic, partition, offset, timestamp, copy(key), copy(value), copiedHeaders, leaderEpoch);

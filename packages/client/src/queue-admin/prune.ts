@@ -38,7 +38,9 @@ export async function prune(
   options: PruneOptions & { idleMs: number },
 ): Promise<PrunedQueue[]> {
   const { prefix = "", dryRun = false, signal } = options;
-  const queues = await inParallel(targets.groupIds, (groupId) => unlessChanged(describeQueue(context, groupId, signal)));
+  const queues = await inParallel(targets.groupIds, (groupId) =>
+    unlessChanged(describeQueue(context, groupId, signal)),
+  );
   const topicUsers = Map.groupBy(queues.flatMap(topicsOf), (name) => name);
   const unused = queues.filter((queue) => queue.groupId.startsWith(prefix) && isUnused(queue, options));
   return inParallel(unused, async (queue) => {
@@ -56,8 +58,15 @@ export async function prune(
 /** A queue that reads no topic has no idle time, and may have been prepared for its workers. It takes `idleMs` 0. */
 function isUnused(queue: QueueDetails, { idleMs, withJobs }: PruneOptions & { idleMs: number }): boolean {
   const { members, partitions } = queue;
-  const isIdle = partitions.every(({ status, error }) => error === undefined && (status === undefined || status.idleMs >= idleMs));
-  return members.length === 0 && (partitions.length > 0 || idleMs === 0) && isIdle && (withJobs === true || depthOf(queue) === 0);
+  const isIdle = partitions.every(
+    ({ status, error }) => error === undefined && (status === undefined || status.idleMs >= idleMs),
+  );
+  return (
+    members.length === 0 &&
+    (partitions.length > 0 || idleMs === 0) &&
+    isIdle &&
+    (withJobs === true || depthOf(queue) === 0)
+  );
 }
 
 function depthOf({ partitions }: QueueDetails): number {

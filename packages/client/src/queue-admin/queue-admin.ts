@@ -22,11 +22,23 @@ export interface PurgedPartition extends TopicPartition {
 
 const peekBounds = {
   limit: { default: 10, min: 1, max: peekedJobsMax, about: "Jobs to return." },
-  maxBytes: { default: Number.MAX_SAFE_INTEGER, min: 1, max: Number.MAX_SAFE_INTEGER, about: "Bytes of jobs to return." },
+  maxBytes: {
+    default: Number.MAX_SAFE_INTEGER,
+    min: 1,
+    max: Number.MAX_SAFE_INTEGER,
+    about: "Bytes of jobs to return.",
+  },
 };
-const redriveBounds = { limit: { default: Number.MAX_SAFE_INTEGER, min: 1, max: Number.MAX_SAFE_INTEGER, about: "Jobs to put back." } };
+const redriveBounds = {
+  limit: { default: Number.MAX_SAFE_INTEGER, min: 1, max: Number.MAX_SAFE_INTEGER, about: "Jobs to put back." },
+};
 const pruneBounds = {
-  idleMs: { default: 86_400_000, min: 0, max: Number.MAX_SAFE_INTEGER, about: "How long a queue must have been unused." },
+  idleMs: {
+    default: 86_400_000,
+    min: 0,
+    max: Number.MAX_SAFE_INTEGER,
+    about: "How long a queue must have been unused.",
+  },
 };
 const parallelResetsMax = 16;
 
@@ -54,7 +66,11 @@ export class QueueAdmin {
     const listed: QueueSummary[] = [];
     for (let more = true; more; ) {
       const after = listed.at(-1)?.groupId ?? "";
-      const page = await this.#context.brokers.lookUp("listing queues", ({ queues }, within) => queues.listQueues(after, within), signal);
+      const page = await this.#context.brokers.lookUp(
+        "listing queues",
+        ({ queues }, within) => queues.listQueues(after, within),
+        signal,
+      );
       listed.push(...page.queues);
       more = page.more && page.queues.length > 0;
     }
@@ -71,11 +87,18 @@ export class QueueAdmin {
   async config(groupId: string, { signal }: CallOptions = {}): Promise<Readonly<Record<string, string>>> {
     const what = `reading the settings of queue ${groupId}`;
     return Object.fromEntries(
-      await this.#context.brokers.lookUp(what, ({ queues }, within) => queues.describeQueueConfig(groupId, within), signal),
+      await this.#context.brokers.lookUp(
+        what,
+        ({ queues }, within) => queues.describeQueueConfig(groupId, within),
+        signal,
+      ),
     );
   }
 
-  /** Creates the queue, and a dead-letter topic that `changes` names, if needed. @throws {ClusterError} INVALID_CONFIG */
+  /**
+   * Creates the queue, and a dead-letter topic that `changes` names, if needed.
+   * @throws {ClusterError} INVALID_CONFIG
+   */
   async configure(groupId: string, changes: ConfigChanges, options: ChangeOptions = {}): Promise<void> {
     const { brokers, unknownOptions } = this.#context;
     unknownOptions.check("alterConfigs", changes);
@@ -185,7 +208,11 @@ export class QueueAdmin {
 }
 
 /** An error rather than a warning: without its misspelt `topics` or `dryRun`, a call would do more than was meant. */
-function rejectUnknown<Options extends CallOptions>(call: string, options: Options, known: readonly (keyof Options & string)[]): void {
+function rejectUnknown<Options extends CallOptions>(
+  call: string,
+  options: Options,
+  known: readonly (keyof Options & string)[],
+): void {
   const valid: readonly string[] = [...known, "signal"];
   const unknown = Object.entries(options).find(([name, value]) => value !== undefined && !valid.includes(name));
   if (unknown !== undefined)

@@ -36,7 +36,11 @@ export interface RedriveResult {
   readonly more: boolean;
 }
 
-export async function redrive(context: ClientContext, queue: QueueDetails, options: RedriveOptions): Promise<RedriveResult> {
+export async function redrive(
+  context: ClientContext,
+  queue: QueueDetails,
+  options: RedriveOptions,
+): Promise<RedriveResult> {
   const { limit = Number.POSITIVE_INFINITY, dryRun = false, skipOrphans = false, signal } = options;
   const { groupId } = queue;
   // Headers are not proof of origin, so they must not direct the caller's writes to any other topic.
@@ -44,7 +48,13 @@ export async function redrive(context: ClientContext, queue: QueueDetails, optio
   const partitions = new Set(queue.partitions.map(keyOf));
   const letters = await DeadLetters.open(context, queue, signal);
   // A job may have fitted its topic only compressed, or only without the headers that a redrive adds.
-  const producer = new Producer(context, { compression: "gzip", stopOnError: true }, () => {}, undefined, decompressedBytesMax);
+  const producer = new Producer(
+    context,
+    { compression: "gzip", stopOnError: true },
+    () => {},
+    undefined,
+    decompressedBytesMax,
+  );
   const result = { deadLetterTopic: letters.topic, redriven: 0, skipped: 0, orphans: 0, more: false };
 
   /** @returns the first record that is left for a later redrive. */
@@ -87,12 +97,17 @@ export async function redrive(context: ClientContext, queue: QueueDetails, optio
 
 /** A new job, due at once, that the topic's other queues, groups and pipelines skip. */
 function jobOf({ key, value, headers }: ConsumerRecord, topicId: TopicId, groupId: string): ProducerRecord {
-  const kept = headers.filter((header) => !isQueueHeader(header.key)).map((header) => [header.key, header.value] as const);
+  const kept = headers
+    .filter((header) => !isQueueHeader(header.key))
+    .map((header) => [header.key, header.value] as const);
   return { key, value, headers: [...kept, ...redriveHeaders({ key, value }, topicId, groupId)] };
 }
 
 function orphanError(groupId: string, letter: ConsumerRecord): ClusterError {
   const origin = JSON.stringify((originOf(letter, "topic") ?? "").slice(0, 255));
   const problem = `offset ${letter.offset} of ${keyOf(letter)} came from topic ${origin}, which queue ${groupId} does not read or you may not see`;
-  return new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", `${problem}; skipOrphans (--skip-orphans) passes over such dead letters`);
+  return new ClusterError(
+    "UNKNOWN_TOPIC_OR_PARTITION",
+    `${problem}; skipOrphans (--skip-orphans) passes over such dead letters`,
+  );
 }

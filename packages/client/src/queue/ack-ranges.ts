@@ -35,7 +35,13 @@ export function rangesOf(acks: readonly PendingAck[]): readonly AckRange[] {
 export function acknowledgementOf(range: AckRange): Acknowledgement {
   const { lease, action } = range[0]!;
   const { grant, job, deliveryCount } = lease;
-  return { id: grant.partition.id, firstOffset: job.offset, lastOffset: range.at(-1)!.lease.job.offset, action, deliveryCount };
+  return {
+    id: grant.partition.id,
+    firstOffset: job.offset,
+    lastOffset: range.at(-1)!.lease.job.offset,
+    action,
+    deliveryCount,
+  };
 }
 
 function continues(last: PendingAck, next: PendingAck): boolean {

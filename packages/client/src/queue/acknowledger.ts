@@ -22,7 +22,10 @@ export interface AcknowledgerOptions {
   readonly onSettled: () => void;
 }
 
-const noLeader: Failure = { code: "LEADER_NOT_AVAILABLE", message: "the partition's leader was unavailable until requestTimeoutMs" };
+const noLeader: Failure = {
+  code: "LEADER_NOT_AVAILABLE",
+  message: "the partition's leader was unavailable until requestTimeoutMs",
+};
 const topicDeleted: Failure = { code: "INVALID_RECORD_STATE", message: "the topic was deleted" };
 const workerClosed: Failure = { code: "INVALID_REQUEST", message: "the worker is closed" };
 

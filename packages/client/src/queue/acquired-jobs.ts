@@ -24,7 +24,10 @@ export function forEachJob(
       while (next < ranges.length && ranges[next]!.lastOffset < offset) next += 1;
       const range = ranges[next];
       if (range === undefined || offset < range.firstOffset) continue;
-      visit(new ConsumerRecord(topic, partition, offset, timestamp, key, value, reader.headers(), leaderEpoch), range.deliveryCount);
+      visit(
+        new ConsumerRecord(topic, partition, offset, timestamp, key, value, reader.headers(), leaderEpoch),
+        range.deliveryCount,
+      );
     }
   }
 }

@@ -84,7 +84,11 @@ export class Acquirer implements TurnTaker {
 
   get isUnsettled(): boolean {
     const { acks, leases } = this.#options;
-    return [...this.#sources.values()].some(({ request }) => request !== undefined) || acks.unsettled > 0 || leases.holdsSuspects;
+    return (
+      [...this.#sources.values()].some(({ request }) => request !== undefined) ||
+      acks.unsettled > 0 ||
+      leases.holdsSuspects
+    );
   }
 
   get holdsJobs(): boolean {
@@ -123,14 +127,22 @@ export class Acquirer implements TurnTaker {
       const partitions = byLeader.get(leader)!;
       const share = Math.ceil(Math.max(wanted, ahead) / (source.hasBacklog ? backlogged : sources.length));
       // Waiting until half a share is free keeps the batches large.
-      const count = source.hasBacklog ? (free * 2 >= Math.min(share, ahead) ? Math.min(share, free) : 0) : Math.min(share, wanted);
+      const count = source.hasBacklog
+        ? free * 2 >= Math.min(share, ahead)
+          ? Math.min(share, free)
+          : 0
+        : Math.min(share, wanted);
       const isPositioned = partitions.every((partition) => partition.isPositioned);
       if (count <= 0 && isPositioned) continue;
       const maxRecords = Math.min(Math.max(1, count), acquireRecordsMax);
       const reserved = source.hasBacklog ? maxRecords : 0;
       const maxWaitMs = source.hasBacklog || !isPositioned ? 0 : longPollMs;
       free -= reserved;
-      source.request = { sentAtMs: nowMs, reserved, done: this.#acquire(leader, source, partitions, maxRecords, maxWaitMs) };
+      source.request = {
+        sentAtMs: nowMs,
+        reserved,
+        done: this.#acquire(leader, source, partitions, maxRecords, maxWaitMs),
+      };
       if (reserved > 0) this.#alarm.at(nowMs + silentMsMax);
       this.#sources.delete(leader);
       this.#sources.set(leader, source);
@@ -154,7 +166,11 @@ export class Acquirer implements TurnTaker {
     }
     if (buffer.wanted > 0 && (nowMs >= focus.drainUntilMs || !takers.some(({ holdsJobs }) => holdsJobs))) {
       const source = this.#sources.get(leader)!;
-      source.request = { sentAtMs: nowMs, reserved: 0, done: this.#acquire(leader, source, [partition], concurrency, 0) };
+      source.request = {
+        sentAtMs: nowMs,
+        reserved: 0,
+        done: this.#acquire(leader, source, [partition], concurrency, 0),
+      };
     }
     return true;
   }
@@ -170,7 +186,10 @@ export class Acquirer implements TurnTaker {
     for (const partition of this.#options.partitions.all) {
       const { leader, acquireRetry } = partition;
       if (leader === undefined) {
-        this.#waiting(partition, { code: "LEADER_NOT_AVAILABLE", message: `${partition.topic}-${partition.partition} has no leader` });
+        this.#waiting(partition, {
+          code: "LEADER_NOT_AVAILABLE",
+          message: `${partition.topic}-${partition.partition} has no leader`,
+        });
         continue;
       }
       if (nowMs < acquireRetry.retryAtMs) this.#alarm.at(acquireRetry.retryAtMs);
@@ -192,7 +211,13 @@ export class Acquirer implements TurnTaker {
     return reserved;
   }
 
-  async #acquire(leader: NodeId, source: Source, led: readonly QueuePartition[], maxRecords: number, maxWaitMs: number): Promise<void> {
+  async #acquire(
+    leader: NodeId,
+    source: Source,
+    led: readonly QueuePartition[],
+    maxRecords: number,
+    maxWaitMs: number,
+  ): Promise<void> {
     const { context, groupId, memberId, from, partitions } = this.#options;
     source.rotation = source.rotation + entriesPerCallMax < led.length ? source.rotation + entriesPerCallMax : 0;
     const asked = led.slice(source.rotation, source.rotation + entriesPerCallMax);
@@ -209,7 +234,10 @@ export class Acquirer implements TurnTaker {
       waitMs: maxWaitMs + throttleMsMax,
       send: (queues, signal) => queues.acquire(request, signal),
     });
-    const received = outcomes.reduce((sum, outcome, at) => sum + this.#onOutcome(asked[at]!, outcome, sentAtMs, isFocused), 0);
+    const received = outcomes.reduce(
+      (sum, outcome, at) => sum + this.#onOutcome(asked[at]!, outcome, sentAtMs, isFocused),
+      0,
+    );
     const suspected = asked[outcomes.findIndex((outcome) => outcome.kind === "ok" && outcome.value.hasSuspects)];
     if (isFocused && suspected === undefined) this.#endFocus();
     if (suspected !== undefined && this.#focus === undefined) {
@@ -248,7 +276,8 @@ export class Acquirer implements TurnTaker {
   #waiting(partition: QueuePartition, cause: WaitCause): void {
     const { context, groupId } = this.#options;
     const wait =
-      this.#waits.get(partition) ?? context.waits.track(`a worker of queue ${groupId} is waiting for jobs of ${partition.topic}`);
+      this.#waits.get(partition) ??
+      context.waits.track(`a worker of queue ${groupId} is waiting for jobs of ${partition.topic}`);
     this.#waits.set(partition, wait);
     wait.retrying(cause);
   }

@@ -39,11 +39,20 @@ export class Delays {
     this.#context = context;
   }
 
-  /** @returns a copy of the record. @throws {ClusterError} INVALID_REQUEST if retention could delete it before it is due. */
-  async apply(topic: string, record: ProducerRecord, options: DelayOptions, signal: AbortSignal | undefined): Promise<ProducerRecord> {
+  /**
+   * @returns a copy of the record.
+   * @throws {ClusterError} INVALID_REQUEST if retention could delete it before it is due.
+   */
+  async apply(
+    topic: string,
+    record: ProducerRecord,
+    options: DelayOptions,
+    signal: AbortSignal | undefined,
+  ): Promise<ProducerRecord> {
     const nowMs = this.#context.ports.clock.wallMs();
     const dueMs = dueTimeOf(options, nowMs);
-    if (dueMs > 0 && dueMs < plausibleTimeMsMin && nowMs >= plausibleTimeMsMin) this.#context.unknownOptions.warnOnce(implausibleTime);
+    if (dueMs > 0 && dueMs < plausibleTimeMsMin && nowMs >= plausibleTimeMsMin)
+      this.#context.unknownOptions.warnOnce(implausibleTime);
     const delayed = withHeaders(record, { [queueHeaders.deliverAt]: String(dueMs) });
     // Retention counts from the record's timestamp.
     const ageMs = dueMs - Math.min(nowMs, record.timestamp ?? nowMs);
@@ -51,14 +60,18 @@ export class Delays {
     if (ageMs >= retentionMs) retentionMs = await abandonable(this.#retentionMs(topic, true), signal);
     if (ageMs < retentionMs) return delayed;
     const problem = `the record is due after ${ageMs} ms, but topic ${topic} has retention.ms=${retentionMs}`;
-    const clock = options.deliverAt === undefined ? "" : ` (deliverAt is ${dueMs}, and the client's clock shows ${nowMs})`;
+    const clock =
+      options.deliverAt === undefined ? "" : ` (deliverAt is ${dueMs}, and the client's clock shows ${nowMs})`;
     throw new ClusterError("INVALID_REQUEST", `${problem}; shorten the delay or raise the retention${clock}`);
   }
 
   #retentionMs(topic: string, isFresh: boolean): Promise<number> {
     const { clock } = this.#context.ports;
     const known = this.#retentions.get(topic);
-    if (known !== undefined && (isFresh ? known.expiresAtMs === Number.POSITIVE_INFINITY : clock.monotonicMs() < known.expiresAtMs))
+    if (
+      known !== undefined &&
+      (isFresh ? known.expiresAtMs === Number.POSITIVE_INFINITY : clock.monotonicMs() < known.expiresAtMs)
+    )
       return known.ms;
     const keep = (forMs: number, ms: number) => {
       retention.expiresAtMs = clock.monotonicMs() + forMs;
@@ -82,7 +95,9 @@ export class Delays {
   async #lookUp(topic: string): Promise<number> {
     const { brokers, metadata } = this.#context;
     await metadata.resolve(topic, brokers.signal);
-    const config = await brokers.lookUp(`describing ${topic}`, ({ admin }, signal) => admin.describeConfigs(topic, signal));
+    const config = await brokers.lookUp(`describing ${topic}`, ({ admin }, signal) =>
+      admin.describeConfigs(topic, signal),
+    );
     const setting = (name: string) => config.find(({ key }) => key === name)?.value;
     const retentionMs = Number(setting("retention.ms"));
     return retentionMs >= 0 && setting("cleanup.policy")?.includes("delete") ? retentionMs : Number.POSITIVE_INFINITY;
@@ -90,7 +105,8 @@ export class Delays {
 }
 
 function dueTimeOf({ delayMs, deliverAt }: DelayOptions, nowMs: number): number {
-  if ((delayMs === undefined) === (deliverAt === undefined)) throw new ClusterError("INVALID_CONFIG", "give either delayMs or deliverAt");
+  if ((delayMs === undefined) === (deliverAt === undefined))
+    throw new ClusterError("INVALID_CONFIG", "give either delayMs or deliverAt");
   if (delayMs !== undefined) return checkDelayMs("delayMs", delayMs) + nowMs;
   return checkDelayMs("deliverAt", isDate(deliverAt) ? deliverAt.getTime() : deliverAt!);
 }
@@ -101,5 +117,8 @@ const timeMsMax = 8_640_000_000_000_000;
 /** @returns the value, rounded up so that no job is early. @throws {ClusterError} INVALID_CONFIG */
 export function checkDelayMs(name: string, value: number): number {
   if (typeof value === "number" && value >= 0 && value <= timeMsMax) return Math.ceil(value);
-  throw new ClusterError("INVALID_CONFIG", `${name} is ${describeValue(value)}; it must be a number of milliseconds, 0 or more`);
+  throw new ClusterError(
+    "INVALID_CONFIG",
+    `${name} is ${describeValue(value)}; it must be a number of milliseconds, 0 or more`,
+  );
 }

@@ -1,6 +1,13 @@
 // Translates the options of `work` that are group settings, and stores those that differ.
 
-import { ClusterError, parseQueueConfig, type QueueConfigKey, queueConfigTable, toFailure, topicNameProblem } from "@varve/model";
+import {
+  ClusterError,
+  parseQueueConfig,
+  type QueueConfigKey,
+  queueConfigTable,
+  toFailure,
+  topicNameProblem,
+} from "@varve/model";
 import type { ClientContext } from "../client-context.ts";
 import { checkChoice } from "../group/group-options.ts";
 import { withDefaults } from "../options/options.ts";
@@ -43,10 +50,12 @@ export class GroupSettings {
       ["backoffMsMax", "share.retry.backoff.max.ms", retry.backoffMsMax],
     ] as const;
     for (const [name, key, value] of numbers) {
-      if (value !== undefined) this.#given.set(key, String(withDefaults({ [name]: queueConfigTable[key] }, { [name]: value })[name]));
+      if (value !== undefined)
+        this.#given.set(key, String(withDefaults({ [name]: queueConfigTable[key] }, { [name]: value })[name]));
     }
     if (orderBy !== undefined) this.#given.set("share.order", orderBy);
-    if (deadLetter !== undefined) this.#given.set(deadLetterKey, deadLetter === false ? "" : this.#deadLetterTopic(deadLetter).name);
+    if (deadLetter !== undefined)
+      this.#given.set(deadLetterKey, deadLetter === false ? "" : this.#deadLetterTopic(deadLetter).name);
   }
 
   /** Writes nothing if the group already has these settings, so that a worker needs only read permissions. */
@@ -55,7 +64,8 @@ export class GroupSettings {
     const groupId = this.#group;
     const stored = await brokers.retry(
       `describing queue ${groupId}`,
-      async (within) => (await brokers.callAny(({ queues }, each) => queues.describeQueueConfig(groupId, each), within)).value,
+      async (within) =>
+        (await brokers.callAny(({ queues }, each) => queues.describeQueueConfig(groupId, each), within)).value,
       signal,
       0,
       wait,
@@ -71,15 +81,23 @@ export class GroupSettings {
       const deadLetter = set.get(deadLetterKey) ?? "";
       if (deadLetter !== "") await this.#deadLetterTopic(deadLetter).createIfMissing(signal);
       const change = { groupId, set, unset: [], validateOnly: false };
-      await brokers.change(`configuring queue ${groupId}`, ({ queues }, within) => queues.alterQueueConfig(change, within), signal);
+      await brokers.change(
+        `configuring queue ${groupId}`,
+        ({ queues }, within) => queues.alterQueueConfig(change, within),
+        signal,
+      );
     } catch (error) {
       const { code, message } = toFailure(error);
       if (isTransient(error)) wait?.retrying({ code, message });
       if (!code.endsWith("_AUTHORIZATION_FAILED")) throw error;
       const settings = [...set].map(([key, text]) => `${key}=${text}`).join(", ");
-      throw new ClusterError(code, `queue ${groupId} needs ${settings}, which an administrator can set in advance: ${message}`, {
-        cause: error,
-      });
+      throw new ClusterError(
+        code,
+        `queue ${groupId} needs ${settings}, which an administrator can set in advance: ${message}`,
+        {
+          cause: error,
+        },
+      );
     }
   }
 

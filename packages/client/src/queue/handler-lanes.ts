@@ -10,7 +10,9 @@ import type { JobHandler, QueueRun } from "./work-options.ts";
 const accept: JobAction = { kind: "accept" };
 
 export function runHandlers(worker: QueueWorker, handler: JobHandler): QueueRun {
-  const lanes = Array.from({ length: worker.limits.concurrency }, () => runLane(worker, handler).catch((error) => worker.fail(error)));
+  const lanes = Array.from({ length: worker.limits.concurrency }, () =>
+    runLane(worker, handler).catch((error) => worker.fail(error)),
+  );
   worker.handlers = Promise.all(lanes);
   // A promise of its own, so that a failure that the application ignores is an unhandled rejection.
   const run = worker.closed.then();

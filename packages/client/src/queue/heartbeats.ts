@@ -32,7 +32,9 @@ export async function sendHeartbeats({ context, member, closing, ended, onRespon
   while (!closing.aborted) {
     const response = await send(false);
     if (!closing.aborted) onResponse(response);
-    await sleep(context.ports.clock, Math.max(intervalMsMin, response?.heartbeatIntervalMs ?? retryMs), closing).catch(() => {});
+    await sleep(context.ports.clock, Math.max(intervalMsMin, response?.heartbeatIntervalMs ?? retryMs), closing).catch(
+      () => {},
+    );
   }
   await send(true);
 }

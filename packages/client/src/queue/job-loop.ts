@@ -28,7 +28,8 @@ export class JobLoop implements JobStream {
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<Job, void> {
-    if (this.#hasLoop) throw new ClusterError("INVALID_REQUEST", "a worker supports one loop; call work again for another");
+    if (this.#hasLoop)
+      throw new ClusterError("INVALID_REQUEST", "a worker supports one loop; call work again for another");
     this.#hasLoop = true;
     const worker = this.#worker;
     const { buffer, leases, slicer, limits, closing } = worker;
@@ -39,7 +40,8 @@ export class JobLoop implements JobStream {
         const startMs = clock.monotonicMs();
         if (!worker.start(lease, startMs)) continue;
         yield lease.job;
-        while (leases.running >= limits.concurrency && !closing.aborted) await abandonable(leases.nextFinished(), closing).catch(() => {});
+        while (leases.running >= limits.concurrency && !closing.aborted)
+          await abandonable(leases.nextFinished(), closing).catch(() => {});
         buffer.measure(clock.monotonicMs() - startMs);
       }
       // After `close`, the application may still be working on its jobs.

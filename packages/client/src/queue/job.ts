@@ -27,7 +27,16 @@ export class Job extends ConsumerRecord {
   readonly #lock: JobLock;
 
   constructor(record: ConsumerRecord, lock: JobLock) {
-    super(record.topic, record.partition, record.offset, record.timestamp, record.key, record.value, record.headers, record.leaderEpoch);
+    super(
+      record.topic,
+      record.partition,
+      record.offset,
+      record.timestamp,
+      record.key,
+      record.value,
+      record.headers,
+      record.leaderEpoch,
+    );
     this.deliveryCount = lock.deliveryCount;
     this.#lock = lock;
   }
@@ -37,7 +46,10 @@ export class Job extends ConsumerRecord {
     return this.#lock.signal;
   }
 
-  /** Finishes the job. It may be repeated, and still counts after the lock has expired, unless another worker has the job. */
+  /**
+   * Finishes the job. It may be repeated, and still counts after the lock has expired, unless
+   * another worker has the job.
+   */
   accept(): Promise<void> {
     return this.#lock.acknowledge({ kind: "accept" });
   }
@@ -72,8 +84,16 @@ export class AckError extends ClusterError {
   /** `refused`: nothing changed. `unknown`: the ack may have taken effect. */
   readonly outcome: DeliveryOutcome;
 
-  constructor(code: ErrorCode, problem: string, outcome: DeliveryOutcome, { topic, partition, offset }: ConsumerRecord) {
-    super(code, `${topic}-${partition} offset ${offset}: ${outcome === "unknown" ? "the ack may or may not be stored: " : ""}${problem}`);
+  constructor(
+    code: ErrorCode,
+    problem: string,
+    outcome: DeliveryOutcome,
+    { topic, partition, offset }: ConsumerRecord,
+  ) {
+    super(
+      code,
+      `${topic}-${partition} offset ${offset}: ${outcome === "unknown" ? "the ack may or may not be stored: " : ""}${problem}`,
+    );
     this.topic = topic;
     this.partition = partition;
     this.offset = offset;

@@ -85,6 +85,8 @@ export class Lease implements JobLock {
   }
 
   acknowledge(action: JobAction): Promise<void> {
-    return new Promise((resolve, reject) => this.#owner.finish(this, action, (error) => (error === undefined ? resolve() : reject(error))));
+    return new Promise((resolve, reject) =>
+      this.#owner.finish(this, action, (error) => (error === undefined ? resolve() : reject(error))),
+    );
   }
 }

@@ -92,7 +92,8 @@ export class Leases implements LeaseOwner {
   }
 
   finish(lease: Lease, given: JobAction, done: AckCallback): void {
-    const action: JobAction = lease.isInterrupted && given.kind === "release" && given.delayMs === undefined ? { kind: "return" } : given;
+    const action: JobAction =
+      lease.isInterrupted && given.kind === "release" && given.delayMs === undefined ? { kind: "return" } : given;
     if (lease.state === "finished" && !(lease.isAccepted && action.kind === "accept")) {
       return done(new AckError("INVALID_RECORD_STATE", "already acknowledged", "refused", lease.job));
     }
@@ -195,12 +196,18 @@ export class Leases implements LeaseOwner {
     for (const lease of this.#accepting) this.#watchAccept(lease, nowMs);
     for (const lease of this.#held) {
       const isBlocked = lease.state === "running" && this.#checkBlocked(lease, nowMs);
-      if (!lease.isRenewing && !lease.isLost && nowMs >= lease.lockedAtMs + lease.grant.lockMs * renewFromShare) this.#renew(lease, nowMs);
+      if (!lease.isRenewing && !lease.isLost && nowMs >= lease.lockedAtMs + lease.grant.lockMs * renewFromShare)
+        this.#renew(lease, nowMs);
       // Renewals go on, because the lock may have survived: a new leader restarts it.
       if (!lease.isAborted && nowMs >= lease.trustedUntilMs) {
         // A job that blocks its own renewals must not be given back for free each time.
         lease.isInterrupted = !isBlocked;
-        lease.abort(new ClusterError("REQUEST_TIMED_OUT", `${lease.name}: the lock was not renewed in time, and may have expired`));
+        lease.abort(
+          new ClusterError(
+            "REQUEST_TIMED_OUT",
+            `${lease.name}: the lock was not renewed in time, and may have expired`,
+          ),
+        );
       }
       if (nowMs >= lease.timeoutAtMs) this.#timeOut(lease, nowMs);
       if (lease.state !== "finished") this.#schedule(lease);
@@ -209,16 +216,20 @@ export class Leases implements LeaseOwner {
 
   #renew(lease: Lease, nowMs: number): void {
     lease.isRenewing = true;
-    this.#options.acks.add(lease, { kind: "renew", isLeaving: this.#isLeaving && !lease.hasTimedOut }, (error, sentAtMs = nowMs) => {
-      lease.isRenewing = false;
-      if (lease.state === "finished") return;
-      if (error === undefined) lease.lockedAtMs = sentAtMs;
-      else if (!error.retriable) {
-        lease.isLost = true;
-        lease.abort(error);
-      }
-      this.#schedule(lease);
-    });
+    this.#options.acks.add(
+      lease,
+      { kind: "renew", isLeaving: this.#isLeaving && !lease.hasTimedOut },
+      (error, sentAtMs = nowMs) => {
+        lease.isRenewing = false;
+        if (lease.state === "finished") return;
+        if (error === undefined) lease.lockedAtMs = sentAtMs;
+        else if (!error.retriable) {
+          lease.isLost = true;
+          lease.abort(error);
+        }
+        this.#schedule(lease);
+      },
+    );
   }
 
   #timeOut(lease: Lease, nowMs: number): void {

@@ -99,10 +99,18 @@ export class QueuePartitions {
     const context = this.#context;
     const { brokers, ports } = context;
     const address = brokers.addressOf(leader);
-    if (address === undefined) throw new ClusterError("LEADER_NOT_AVAILABLE", `the address of broker ${leader} is unknown`);
+    if (address === undefined)
+      throw new ClusterError("LEADER_NOT_AVAILABLE", `the address of broker ${leader} is unknown`);
     const routed = partitions.map((item) => ({ item, id: item.id, leaderEpoch: item.leaderEpoch }));
-    return withDeadline(ports.clock, brokers.attemptMsMax + waitMs, `calling broker ${leader}`, this.#ended.signal, (within) =>
-      whileLeaderUnchanged(context, routed, within, (signal) => brokers.poll(address, waitMs, ({ queues }) => send(queues, signal))),
+    return withDeadline(
+      ports.clock,
+      brokers.attemptMsMax + waitMs,
+      `calling broker ${leader}`,
+      this.#ended.signal,
+      (within) =>
+        whileLeaderUnchanged(context, routed, within, (signal) =>
+          brokers.poll(address, waitMs, ({ queues }) => send(queues, signal)),
+        ),
     );
   }
 
@@ -159,6 +167,15 @@ export class QueuePartitions {
 
   #newPartition(topic: string, id: PartitionId): QueuePartition {
     const retries = { acquireRetry: new RetryState(this.#backoff), ackRetry: new RetryState(this.#backoff) };
-    return { topic, partition: id.partition, id, leader: undefined, leaderEpoch: -1, isPositioned: false, isDeleted: false, ...retries };
+    return {
+      topic,
+      partition: id.partition,
+      id,
+      leader: undefined,
+      leaderEpoch: -1,
+      isPositioned: false,
+      isDeleted: false,
+      ...retries,
+    };
   }
 }

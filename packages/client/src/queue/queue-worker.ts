@@ -76,7 +76,8 @@ export class QueueWorker {
   constructor({ context, topics, options, workers, turns, isLoop, newGroup, prepare }: QueueWorkerOptions) {
     const { clock, entropy } = context.ports;
     const { group: groupId, from: start = "earliest" } = options;
-    if (typeof groupId !== "string") throw new ClusterError("INVALID_CONFIG", "the group option must be the name of a share group");
+    if (typeof groupId !== "string")
+      throw new ClusterError("INVALID_CONFIG", "the group option must be the name of a share group");
     validateGroupId(groupId);
     checkChoice("from", start, ["earliest", "latest", "start", "end"]);
     const from = start === "latest" || start === "end" ? "latest" : "earliest";
@@ -154,7 +155,9 @@ export class QueueWorker {
     if (this.closing.aborted) return;
     const reason = new DOMException("the worker is closed", "AbortError");
     this.#closing.abort(reason);
-    this.#closeTimer = this.context.ports.clock.setTimer(this.limits.closeTimeoutMs, () => this.#abandoned.abort(reason));
+    this.#closeTimer = this.context.ports.clock.setTimer(this.limits.closeTimeoutMs, () =>
+      this.#abandoned.abort(reason),
+    );
     void this.#acquirer.stop();
     this.buffer.close();
     this.leases.leave();
@@ -181,7 +184,8 @@ export class QueueWorker {
     const { context, closing } = this;
     const { signal } = this.options;
     const abort = () => this.fail(signal?.reason);
-    const retry = (step: () => Promise<unknown>) => retryIndefinitely(context, this.#backoff, closing, () => step().then(() => true));
+    const retry = (step: () => Promise<unknown>) =>
+      retryIndefinitely(context, this.#backoff, closing, () => step().then(() => true));
     let heartbeats: Promise<void> | undefined;
     signal?.addEventListener("abort", abort, { once: true });
     try {
@@ -228,9 +232,9 @@ export class QueueWorker {
     const { clock } = this.context.ports;
     const { leases } = this;
     const abandoned = this.#abandoned.signal;
-    const leaving = withGrace(clock, this.closing, leaveMs, "leaving", () => Promise.all([this.#acquirer.stop(), heartbeats])).catch(
-      () => {},
-    );
+    const leaving = withGrace(clock, this.closing, leaveMs, "leaving", () =>
+      Promise.all([this.#acquirer.stop(), heartbeats]),
+    ).catch(() => {});
     const jobsEnded = async (signal: AbortSignal) => {
       while (leases.running > 0) await abandonable(leases.nextFinished(), signal);
     };
@@ -245,7 +249,9 @@ export class QueueWorker {
     }
     leases.dispose();
     // The last acquire responses may add jobs to return.
-    await withGrace(clock, abandoned, leaveMs, "acknowledging", () => leaving.then(() => this.#acks.drained())).catch(() => {});
+    await withGrace(clock, abandoned, leaveMs, "acknowledging", () => leaving.then(() => this.#acks.drained())).catch(
+      () => {},
+    );
     this.#ended.abort();
     this.#partitions.dispose();
     this.#acks.dispose();

@@ -37,10 +37,23 @@ export class Queues {
   }
 
   /** @throws {ClusterError} for invalid options. */
-  work(topics: string | readonly string[], options: WorkOptions, handler: JobHandler | undefined): QueueRun | JobStream {
+  work(
+    topics: string | readonly string[],
+    options: WorkOptions,
+    handler: JobHandler | undefined,
+  ): QueueRun | JobStream {
     if (typeof options !== "object" || options === null || (handler !== undefined && typeof handler !== "function"))
-      throw new ClusterError("INVALID_CONFIG", "work takes topics, options with a group, and optionally a handler function");
-    const shared = { context: this.#context, topics, workers: this.workers, turns: this.#turns, newGroup: newWorkGroup };
+      throw new ClusterError(
+        "INVALID_CONFIG",
+        "work takes topics, options with a group, and optionally a handler function",
+      );
+    const shared = {
+      context: this.#context,
+      topics,
+      workers: this.workers,
+      turns: this.#turns,
+      newGroup: newWorkGroup,
+    };
     if (handler !== undefined) return runHandlers(new QueueWorker({ ...shared, options, isLoop: false }), handler);
     const { concurrency = loopConcurrency } = options;
     return new JobLoop(new QueueWorker({ ...shared, options: { ...options, concurrency }, isLoop: true }));

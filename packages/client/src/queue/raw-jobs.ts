@@ -2,7 +2,15 @@
 // so any client can acknowledge a job that another took. Nothing renews the locks.
 
 import type { AcquiredJobs, AcquireRequest, JobAction, Outcome, QueueStart } from "@varve/api";
-import { ClusterError, type Failure, type NodeId, type Offset, type PartitionId, toFailure, uuidToText } from "@varve/model";
+import {
+  ClusterError,
+  type Failure,
+  type NodeId,
+  type Offset,
+  type PartitionId,
+  toFailure,
+  uuidToText,
+} from "@varve/model";
 import { sleep } from "@varve/runtime";
 import type { ClientContext } from "../client-context.ts";
 import type { ConsumerRecord } from "../consumer/consumer-record.ts";
@@ -11,7 +19,13 @@ import type { IdentifiedPartition } from "../group-admin/partition-ranges.ts";
 import type { CallOptions } from "../options/call-options.ts";
 import { withDeadline } from "../retries/deadline.ts";
 import { isTransient } from "../routing/brokers.ts";
-import { callLeaders, entriesPerCallMax, type LeaderCall, type TopicPartition, whileLeaderUnchanged } from "../routing/leader-calls.ts";
+import {
+  callLeaders,
+  entriesPerCallMax,
+  type LeaderCall,
+  type TopicPartition,
+  whileLeaderUnchanged,
+} from "../routing/leader-calls.ts";
 import { forEachJob } from "./acquired-jobs.ts";
 import { acquireBytesMax, throttleMsMax } from "./acquirer.ts";
 import { GroupSettings, newWorkGroup } from "./group-settings.ts";
@@ -44,7 +58,11 @@ type AckFailure = Failure & { readonly outcome: DeliveryOutcome };
 /** The partitions of one request. */
 interface Source {
   readonly leader: NodeId | undefined;
-  readonly partitions: readonly { readonly item: TopicPartition; readonly id: PartitionId; readonly leaderEpoch: number }[];
+  readonly partitions: readonly {
+    readonly item: TopicPartition;
+    readonly id: PartitionId;
+    readonly leaderEpoch: number;
+  }[];
 }
 
 /** Leaders are asked one at a time, because cancelling a long poll could strand the jobs in its response. */
@@ -76,7 +94,8 @@ export class RawJobs {
     await new GroupSettings(this.#context, [topic], { group: groupId }, newWorkGroup).store(signal);
     const memberId = uuidToText(ports.entropy.bytes(16));
     const startMs = clock.monotonicMs();
-    const leftMs = (durationMs: number) => (stopWaiting?.aborted ? 0 : Math.max(0, Math.ceil(startMs + durationMs - clock.monotonicMs())));
+    const leftMs = (durationMs: number) =>
+      stopWaiting?.aborted ? 0 : Math.max(0, Math.ceil(startMs + durationMs - clock.monotonicMs()));
     const jobs: TakenJob[] = [];
     let maxBytes = acquireBytesMax;
     let hasResponse = false;
@@ -85,11 +104,13 @@ export class RawJobs {
       let failure: ClusterError | undefined;
       for (const source of sources) {
         if (jobs.length === limit || maxBytes <= 0) break;
-        const maxWaitMs = round === 0 || jobs.length > 0 ? 0 : Math.min(leftMs(waitMs), sources.length > 1 ? turnMs : soleLeaderTurnMs);
+        const maxWaitMs =
+          round === 0 || jobs.length > 0 ? 0 : Math.min(leftMs(waitMs), sources.length > 1 ? turnMs : soleLeaderTurnMs);
         const request = { groupId, memberId, from, maxRecords: limit - jobs.length, maxBytes, maxWaitMs };
         for (const [at, outcome] of (await this.#acquire(source, request, signal)).entries()) {
           if (outcome.kind === "failed") {
-            if (failure === undefined || isTransient(failure)) failure = new ClusterError(outcome.failure.code, outcome.failure.message);
+            if (failure === undefined || isTransient(failure))
+              failure = new ClusterError(outcome.failure.code, outcome.failure.message);
             continue;
           }
           const { item, id } = source.partitions[at]!;
@@ -157,7 +178,9 @@ export class RawJobs {
         for (const job of some) if (!results.has(job)) fail(job, toFailure(error), isTransient(error) ? 0 : 1);
       }
     };
-    await Promise.all([...Map.groupBy(jobs, ({ topic, topicId, memberId }) => `${topic} ${topicId} ${memberId}`).values()].map(send));
+    await Promise.all(
+      [...Map.groupBy(jobs, ({ topic, topicId, memberId }) => `${topic} ${topicId} ${memberId}`).values()].map(send),
+    );
     return jobs.map((job) => results.get(job));
   }
 
@@ -193,11 +216,17 @@ export class RawJobs {
     try {
       const address = leader === undefined ? undefined : brokers.addressOf(leader);
       const { topic, partition } = partitions[0]!.item;
-      if (address === undefined) throw new ClusterError("LEADER_NOT_AVAILABLE", `${topic}-${partition} has no known leader`);
-      return await withDeadline(ports.clock, brokers.attemptMsMax + waitMs, `calling broker ${leader}`, signal, (within) =>
-        whileLeaderUnchanged(context, partitions, within, (unchanged) =>
-          brokers.poll(address, waitMs, ({ queues }) => queues.acquire(request, unchanged)),
-        ),
+      if (address === undefined)
+        throw new ClusterError("LEADER_NOT_AVAILABLE", `${topic}-${partition} has no known leader`);
+      return await withDeadline(
+        ports.clock,
+        brokers.attemptMsMax + waitMs,
+        `calling broker ${leader}`,
+        signal,
+        (within) =>
+          whileLeaderUnchanged(context, partitions, within, (unchanged) =>
+            brokers.poll(address, waitMs, ({ queues }) => queues.acquire(request, unchanged)),
+          ),
       );
     } catch (error) {
       return [{ kind: "failed", failure: toFailure(error) }];

@@ -19,7 +19,12 @@ export const requestHeaders = {
 export const requestIdLengthMax = 64;
 
 export const requestBounds = {
-  timeoutMs: { default: 30_000, min: 1, max: 3_600_000, about: "Time limit for a request, from the call to the reply." },
+  timeoutMs: {
+    default: 30_000,
+    min: 1,
+    max: 3_600_000,
+    about: "Time limit for a request, from the call to the reply.",
+  },
 } as const;
 requestBounds satisfies BoundsTable;
 
@@ -36,7 +41,12 @@ export function serveGroupOf(topic: string): string {
   return `serve.${topic}`;
 }
 
-export function createReplyTopic(context: ClientContext, topic: string, permission: "read" | "write", signal: AbortSignal): Promise<void> {
+export function createReplyTopic(
+  context: ClientContext,
+  topic: string,
+  permission: "read" | "write",
+  signal: AbortSignal,
+): Promise<void> {
   const spec = {
     name: replyTopicOf(topic),
     config: { "retention.ms": requestBounds.timeoutMs.max, "segment.ms": requestBounds.timeoutMs.max },

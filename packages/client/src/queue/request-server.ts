@@ -51,7 +51,8 @@ export class RequestServer {
     if (id === "" || id.length > requestIdLengthMax || deadline === undefined || partition === undefined)
       return job.reject("the record is not a request: a header is missing or malformed");
     if (deadline <= clock.wallMs()) return;
-    if (!(await this.#hasPartition(partition, job.signal))) return job.reject(`${this.#replyTopic} has no partition ${partition}`);
+    if (!(await this.#hasPartition(partition, job.signal)))
+      return job.reject(`${this.#replyTopic} has no partition ${partition}`);
     const timeoutMs = Math.min(deadline - clock.wallMs(), requestBounds.timeoutMs.max);
     if (timeoutMs <= 0) return;
     await withDeadline(clock, timeoutMs, `request ${id}`, job.signal, async (signal) => {

@@ -47,9 +47,15 @@ export class Requester {
     options.signal?.throwIfAborted();
     if (this.#isClosed) throw closedError();
     if (this.#pending >= pendingRequestsMax)
-      throw new ClusterError("THROTTLING_QUOTA_EXCEEDED", `${pendingRequestsMax} requests are already waiting for a reply`);
+      throw new ClusterError(
+        "THROTTLING_QUOTA_EXCEEDED",
+        `${pendingRequestsMax} requests are already waiting for a reply`,
+      );
     const id = uuidToText(entropy.bytes(16));
-    const request = withHeaders(record, { [requestHeaders.id]: id, [requestHeaders.deadline]: String(clock.wallMs() + timeoutMs) });
+    const request = withHeaders(record, {
+      [requestHeaders.id]: id,
+      [requestHeaders.deadline]: String(clock.wallMs() + timeoutMs),
+    });
     const reader = this.#readerOf(topic);
     const reply = reader.expect(id);
     this.#pending += 1;
@@ -58,7 +64,11 @@ export class Requester {
     try {
       const response = await withDeadline(clock, timeoutMs, `request to ${topic}`, options.signal, async (signal) => {
         const partition = await abandonable(reader.partition, signal);
-        const sent = this.#send(topic, withHeaders(request, { [requestHeaders.replyPartition]: String(partition) }), signal);
+        const sent = this.#send(
+          topic,
+          withHeaders(request, { [requestHeaders.replyPartition]: String(partition) }),
+          signal,
+        );
         const replyAfterAck = sent.then(() => {
           isStored = true;
           return reply;
@@ -70,7 +80,13 @@ export class Requester {
       if (error !== undefined) throw new RemoteError(error);
       return response;
     } catch (error) {
-      if (!isStored || options.signal?.aborted || !(error instanceof ClusterError) || error.code !== "REQUEST_TIMED_OUT") throw error;
+      if (
+        !isStored ||
+        options.signal?.aborted ||
+        !(error instanceof ClusterError) ||
+        error.code !== "REQUEST_TIMED_OUT"
+      )
+        throw error;
       throw new ClusterError(error.code, `${error.message}; ${reader.probe.finding}`);
     } finally {
       probing.cancel();
@@ -160,7 +176,16 @@ class ReplyReader {
 }
 
 /** A copy that does not keep the whole fetch response in memory. */
-function detached({ topic, partition, offset, timestamp, key, value, headers, leaderEpoch }: ConsumerRecord): ConsumerRecord {
+function detached({
+  topic,
+  partition,
+  offset,
+  timestamp,
+  key,
+  value,
+  headers,
+  leaderEpoch,
+}: ConsumerRecord): ConsumerRecord {
   const copy = (field: Uint8Array | null) => field && new Uint8Array(field);
   const copied = headers.map((header) => ({ key: header.key, value: copy(header.value) }));
   return new ConsumerRecord(topic, partition, offset, timestamp, copy(key), copy(value), copied, leaderEpoch);

@@ -51,7 +51,9 @@ export class ServerProbe {
     const options = { signal: this.#signal };
     const isServing = async (groupId: string) => {
       try {
-        return (await queues.describe(groupId, options)).members.some(({ topicNames }) => topicNames.includes(this.#topic));
+        return (await queues.describe(groupId, options)).members.some(({ topicNames }) =>
+          topicNames.includes(this.#topic),
+        );
       } catch (error) {
         if (error instanceof ClusterError && error.code === "GROUP_ID_NOT_FOUND") return false;
         throw error;

@@ -6,15 +6,28 @@ import type { Job } from "./job.ts";
 
 export const workBounds = {
   concurrency: { default: 1, min: 1, max: 10_000, about: "Jobs in progress at once." },
-  prefetch: { default: 500, min: 0, max: 10_000, about: "The most jobs that are locked before a handler is free for them." },
-  processingTimeoutMs: { default: 300_000, min: 1, max: 86_400_000, about: "A job's signal aborts when it has run this long." },
+  prefetch: {
+    default: 500,
+    min: 0,
+    max: 10_000,
+    about: "The most jobs that are locked before a handler is free for them.",
+  },
+  processingTimeoutMs: {
+    default: 300_000,
+    min: 1,
+    max: 86_400_000,
+    about: "A job's signal aborts when it has run this long.",
+  },
   closeTimeoutMs: { default: 30_000, min: 0, max: 3_600_000, about: "How long closing waits for jobs in progress." },
 } as const;
 workBounds satisfies BoundsTable;
 
 /** These are settings of the group, so they apply to all its workers. */
 export interface JobRetryOptions {
-  /** Attempts at one job, including the first. A delivery that a shutdown or another job cut short is none. Default 5. */
+  /**
+   * Attempts at one job, including the first. A delivery that a shutdown or another job cut short
+   * is none. Default 5.
+   */
   readonly attempts?: number | undefined;
   /** Delay before the first retry; it doubles each time. Default 1,000 for a new group. */
   readonly backoffMs?: number | undefined;
@@ -44,7 +57,10 @@ export interface WorkOptions {
   readonly deadLetter?: string | false | undefined;
   /** Aborts the jobs' signals and closes the worker, which then throws the signal's reason. */
   readonly signal?: AbortSignal | undefined;
-  /** Called when the handler throws, and with an `AckError` when an automatic ack fails. Without it, the first failure is a process warning. */
+  /**
+   * Called when the handler throws, and with an `AckError` when an automatic ack fails. Without it,
+   * the first failure is a process warning.
+   */
   readonly onError?: ((error: unknown, job: Job) => void) | undefined;
   /** Names the worker in `varve queue desc`. */
   readonly clientId?: string | undefined;

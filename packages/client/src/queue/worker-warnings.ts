@@ -22,8 +22,13 @@ export class WorkerWarnings {
   /** For a worker without `onError`. */
   jobFailed({ name }: Lease, error: unknown): void {
     const advice = "Later failures are reported only to the onError option.";
-    if (error instanceof AckError) this.#once("ack", () => `an ack failed, so its job may run again: ${error.message}. ${advice}`);
-    else this.#once("handler", () => `the handler failed on ${name}. ${advice}\n${describeFailure(error) ?? toFailure(error).message}`);
+    if (error instanceof AckError)
+      this.#once("ack", () => `an ack failed, so its job may run again: ${error.message}. ${advice}`);
+    else
+      this.#once(
+        "handler",
+        () => `the handler failed on ${name}. ${advice}\n${describeFailure(error) ?? toFailure(error).message}`,
+      );
   }
 
   blocked({ name, grant }: Lease, blockedMs: number): void {
@@ -37,23 +42,33 @@ export class WorkerWarnings {
 
   returnedAfterTimeout({ name }: Lease): void {
     const advice = "to have it retried, call job.signal.throwIfAborted()";
-    this.#once("timeout", () => `the handler returned after processingTimeoutMs had aborted ${name}, which accepts the job; ${advice}`);
+    this.#once(
+      "timeout",
+      () => `the handler returned after processingTimeoutMs had aborted ${name}, which accepts the job; ${advice}`,
+    );
   }
 
   abandoned(jobs: number): void {
     const effect = "they return to the queue when their locks expire";
-    this.#once("abandoned", () => `the worker closed while ${jobs} of its jobs were still running and ignored job.signal; ${effect}`);
+    this.#once(
+      "abandoned",
+      () => `the worker closed while ${jobs} of its jobs were still running and ignored job.signal; ${effect}`,
+    );
   }
 
   isolating({ topic, partition }: QueuePartition): void {
     const cause = `jobs of ${topic}-${partition} have outlived their workers`;
-    this.#once("isolating", () => `${cause}, so this worker runs fewer jobs at a time until they are done or one is found to blame`);
+    this.#once(
+      "isolating",
+      () => `${cause}, so this worker runs fewer jobs at a time until they are done or one is found to blame`,
+    );
   }
 
   /** What the coordinator reports now. */
   problems(problems: readonly QueueProblem[]): void {
     const byKind = new Map(problems.map((problem) => [problem.kind, problem]));
-    for (const [kind, { what, next }] of byKind) if (!this.#problemKinds.has(kind)) this.#context.warn(`${what}; ${next}`);
+    for (const [kind, { what, next }] of byKind)
+      if (!this.#problemKinds.has(kind)) this.#context.warn(`${what}; ${next}`);
     this.#problemKinds = new Set(byKind.keys());
   }
 

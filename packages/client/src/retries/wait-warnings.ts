@@ -5,7 +5,10 @@ import type { Clock } from "@varve/runtime";
 
 /** How long one cause must last before it is reported. */
 export const waitWarningMs = 5_000;
-/** The same for the errors of an ordinary failover, which can take a controller election and a broker session timeout. */
+/**
+ * The same for the errors of an ordinary failover, which can take a controller election and a
+ * broker session timeout.
+ */
 export const failoverWarningMs = 20_000;
 /** An outage is over when no wait has reported its cause for this long. */
 export const outageGapMs = 30_000;
@@ -84,7 +87,10 @@ export class WaitWarnings {
   /** @returns whether the subject is new to the outage, and among its first few. */
   #joinOutage(key: string, subject: string, subjectsMax: number, nowMs: number): boolean {
     const known = this.#outages.get(key);
-    const outage = known !== undefined && nowMs - known.lastMs < outageGapMs ? known : { subjects: new Set<string>(), lastMs: nowMs };
+    const outage =
+      known !== undefined && nowMs - known.lastMs < outageGapMs
+        ? known
+        : { subjects: new Set<string>(), lastMs: nowMs };
     this.#outages.set(key, outage);
     outage.lastMs = nowMs;
     if (outage.subjects.has(subject) || outage.subjects.size >= subjectsMax) return false;

@@ -4,7 +4,13 @@
 import type { ClusterDescription } from "@varve/api";
 import { ClusterError, type ErrorCode, type NodeId } from "@varve/model";
 import { Backoff, type Clock, type Entropy, sleep } from "@varve/runtime";
-import { type FetchCall, type FetchCallEvents, isAccessError, type ProduceCall, type ProduceCallEvents } from "@varve/transport-grpc";
+import {
+  type FetchCall,
+  type FetchCallEvents,
+  isAccessError,
+  type ProduceCall,
+  type ProduceCallEvents,
+} from "@varve/transport-grpc";
 import { ChangeError } from "../errors/errors.ts";
 import { HeartbeatConnections } from "../group/heartbeat-connections.ts";
 import { ClusterView } from "../metadata/cluster-view.ts";
@@ -147,7 +153,10 @@ export class Brokers {
   updateCluster(cluster: ClusterDescription, address: string): void {
     if (!this.#view.isSameCluster(cluster)) {
       if (this.#options.bootstrap.includes(address)) this.#sawOtherCluster = true;
-      throw new ClusterError("INCONSISTENT_CLUSTER_ID", `${address} now belongs to another cluster, ${cluster.clusterId}`);
+      throw new ClusterError(
+        "INCONSISTENT_CLUSTER_ID",
+        `${address} now belongs to another cluster, ${cluster.clusterId}`,
+      );
     }
     this.#view.merge(cluster);
     const addresses = new Set(this.#addresses);
@@ -169,11 +178,15 @@ export class Brokers {
     const { clock } = this.#options;
     const addresses = this.#inOrder(clock.monotonicMs(), recentlyTried);
     this.#sawOtherCluster = false;
-    const callAny = (address: string, within: AbortSignal) => this.call(address, (connection) => lookUp(connection, within));
+    const callAny = (address: string, within: AbortSignal) =>
+      this.call(address, (connection) => lookUp(connection, within));
     const onUnresponsive = (address: string) => this.#unresponsive.set(address, clock.monotonicMs());
     try {
       const prefersTlsError = this.clusterId === undefined;
-      const response = await hedgedRequest({ clock, addresses, send: callAny, prefersTlsError, onUnresponsive }, signal);
+      const response = await hedgedRequest(
+        { clock, addresses, send: callAny, prefersTlsError, onUnresponsive },
+        signal,
+      );
       this.#unresponsive.delete(response.address);
       if (this.#unresponsive.has(this.#preferred)) this.#preferred = response.address;
       return response;
@@ -277,7 +290,11 @@ export class Brokers {
     await this.#connections.close();
   }
 
-  #findLiveBroker(what: string, signal: AbortSignal | undefined, wait?: Wait): Promise<BrokerResponse<ClusterDescription>> {
+  #findLiveBroker(
+    what: string,
+    signal: AbortSignal | undefined,
+    wait?: Wait,
+  ): Promise<BrokerResponse<ClusterDescription>> {
     const describe: BrokerCall<ClusterDescription> = async ({ address, admin }, within) => {
       const cluster = await admin.describeCluster(within);
       this.updateCluster(cluster, address);
@@ -293,7 +310,8 @@ export class Brokers {
 
   #inOrder(nowMs: number, recentlyTried: ReadonlySet<string>): readonly string[] {
     const known = this.#addresses;
-    const isResponsive = (address: string) => nowMs - (this.#unresponsive.get(address) ?? Number.NEGATIVE_INFINITY) >= unresponsiveMs;
+    const isResponsive = (address: string) =>
+      nowMs - (this.#unresponsive.get(address) ?? Number.NEGATIVE_INFINITY) >= unresponsiveMs;
     const untried = [this.#preferred, ...known].filter((address) => !recentlyTried.has(address));
     const inOrder = [...new Set([...untried, ...recentlyTried])].filter((address) => known.includes(address));
     return [...inOrder.filter(isResponsive), ...inOrder.filter((address) => !isResponsive(address))];
@@ -305,7 +323,11 @@ export class Brokers {
 }
 
 /** A change that fails with one of these may still have taken effect. */
-const unknownOutcomeCodes: ReadonlySet<ErrorCode> = new Set(["NETWORK_EXCEPTION", "REQUEST_TIMED_OUT", "UNKNOWN_SERVER_ERROR"]);
+const unknownOutcomeCodes: ReadonlySet<ErrorCode> = new Set([
+  "NETWORK_EXCEPTION",
+  "REQUEST_TIMED_OUT",
+  "UNKNOWN_SERVER_ERROR",
+]);
 
 /** Wraps an error that must not be retried, even if its code is retriable. */
 export class FinalError extends Error {

@@ -27,7 +27,16 @@ const resumeGraceMs = 200;
 
 export type Connection = Pick<
   GrpcCaller,
-  "address" | "admin" | "groups" | "transactions" | "queues" | "security" | "receivedBytes" | "openProduce" | "openFetch" | "close"
+  | "address"
+  | "admin"
+  | "groups"
+  | "transactions"
+  | "queues"
+  | "security"
+  | "receivedBytes"
+  | "openProduce"
+  | "openFetch"
+  | "close"
 >;
 
 type StreamEvents = ProduceCallEvents & FetchCallEvents;
@@ -72,7 +81,8 @@ export class Connections {
     const pooled = this.#acquire(
       address,
       "control",
-      ({ busySinceMs, calls, receivedMs }) => calls === 0 || sinceMs - Math.max(busySinceMs, receivedMs) < probeTimeoutMs,
+      ({ busySinceMs, calls, receivedMs }) =>
+        calls === 0 || sinceMs - Math.max(busySinceMs, receivedMs) < probeTimeoutMs,
     );
     return this.#run(pooled, 0, work);
   }
@@ -107,7 +117,9 @@ export class Connections {
   }
 
   openFetch(address: string, events: FetchCallEvents, windowBytes: number): FetchCall {
-    return this.#open(address, "fetch", events, ({ connection }, wrapped) => connection.openFetch(wrapped, windowBytes));
+    return this.#open(address, "fetch", events, ({ connection }, wrapped) =>
+      connection.openFetch(wrapped, windowBytes),
+    );
   }
 
   onResponse(stream: object): void {
@@ -145,7 +157,8 @@ export class Connections {
     const quietMs = this.#clock.monotonicMs() - Math.max(sinceMs, pooled.receivedMs);
     if (quietMs < overdueMs || pooled.isProbing || this.#closing.aborted) return;
     // A broker is silent while it receives a large request.
-    for (const [{ uploadMsMax = 0 }, carrier] of this.#byStream) if (carrier === pooled && quietMs < uploadMsMax) return;
+    for (const [{ uploadMsMax = 0 }, carrier] of this.#byStream)
+      if (carrier === pooled && quietMs < uploadMsMax) return;
     pooled.isProbing = true;
     void this.#probe(pooled).finally(() => {
       pooled.isProbing = false;
@@ -209,7 +222,9 @@ export class Connections {
   #acquire(address: string, role: Role, fits: (pooled: PooledConnection) => boolean): PooledConnection {
     this.#closing.throwIfAborted();
     const pool = this.#pools.get(address) ?? [];
-    const known = pool.find((pooled) => (pooled.role === role || (role === "control" && pooled.role !== "poll")) && fits(pooled));
+    const known = pool.find(
+      (pooled) => (pooled.role === role || (role === "control" && pooled.role !== "poll")) && fits(pooled),
+    );
     if (known !== undefined) return known;
     const pooled: PooledConnection = {
       connection: this.#dial(address, role !== "control"),

@@ -69,7 +69,9 @@ export function hedgedRequest<T>(
       hedgeTimer?.cancel();
       signal.removeEventListener("abort", abort);
       complete();
-      others.abort(signal.aborted ? signal.reason : new ClusterError("INVALID_REQUEST", "another broker responded first"));
+      others.abort(
+        signal.aborted ? signal.reason : new ClusterError("INVALID_REQUEST", "another broker responded first"),
+      );
     };
     const abort = () => settle(() => reject(signal.reason));
     const sendNext = () => {
@@ -88,7 +90,8 @@ export function hedgedRequest<T>(
           inFlight -= 1;
           const isTls = error instanceof TlsError;
           if (!isBrokerUnavailable(error) && !isThrottled(error) && !isTls) return settle(() => reject(error));
-          if (failure === undefined || isTls === prefersTlsError || isTls === failure instanceof TlsError) failure = error;
+          if (failure === undefined || isTls === prefersTlsError || isTls === failure instanceof TlsError)
+            failure = error;
           if (isAccessError(error)) deniedBy.add(address);
           if (addresses.every((other) => deniedBy.has(other))) return settle(() => reject(error));
           onUnresponsive(address);

@@ -27,7 +27,11 @@ export interface LeaderCall<Item extends TopicPartition, Entry, Value> {
   readonly uploadMs?: number;
   readonly entryOf: (item: Item, id: PartitionId, leaderEpoch: number) => Entry;
   /** Must be idempotent. */
-  readonly call: (connection: Connection, entries: readonly Entry[], signal: AbortSignal) => Promise<readonly Outcome<Value>[]>;
+  readonly call: (
+    connection: Connection,
+    entries: readonly Entry[],
+    signal: AbortSignal,
+  ) => Promise<readonly Outcome<Value>[]>;
 }
 
 /**
@@ -91,7 +95,11 @@ async function byLeader<Item extends TopicPartition>(
  * @throws {FinalError} for UNKNOWN_TOPIC_OR_PARTITION or persistent lookup errors; the last
  * lookup's error; the signal's reason.
  */
-export async function knownTopic(context: ClientContext, item: TopicPartition, signal: AbortSignal): Promise<TopicMetadata> {
+export async function knownTopic(
+  context: ClientContext,
+  item: TopicPartition,
+  signal: AbortSignal,
+): Promise<TopicMetadata> {
   const { metadata } = context;
   const { topic, partition } = item;
   try {
@@ -121,7 +129,8 @@ async function callOne<Item extends TopicPartition, Entry, Value>(
   let failed: ClusterError | undefined;
   try {
     const address = brokers.addressOf(leader);
-    if (address === undefined) throw new ClusterError("LEADER_NOT_AVAILABLE", `the address of broker ${leader} is unknown`);
+    if (address === undefined)
+      throw new ClusterError("LEADER_NOT_AVAILABLE", `the address of broker ${leader} is unknown`);
     const outcomes = await whileLeaderUnchanged(context, routed, signal, (within) =>
       brokers.call(address, (connection) => operation.call(connection, entries, within)),
     );
@@ -134,7 +143,8 @@ async function callOne<Item extends TopicPartition, Entry, Value>(
     failed = error;
   }
   if (failed === undefined) return;
-  if (isStaleMetadataError(failed.code)) await abandonable(Promise.all(topicsOf(routed).map((topic) => metadata.refresh(topic))), signal);
+  if (isStaleMetadataError(failed.code))
+    await abandonable(Promise.all(topicsOf(routed).map((topic) => metadata.refresh(topic))), signal);
   throw failed;
 }
 

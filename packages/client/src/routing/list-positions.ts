@@ -29,13 +29,25 @@ export async function listPositions(
 ): Promise<readonly PartitionOffset[]> {
   const operation: LeaderCall<(typeof items)[number], ListOffsetsEntry, ListedOffset> = {
     what: "listing offsets",
-    entryOf: ({ position, isolation }, id, leaderEpoch) => ({ id, leaderEpoch, isolation, position: apiPosition(position) }),
+    entryOf: ({ position, isolation }, id, leaderEpoch) => ({
+      id,
+      leaderEpoch,
+      isolation,
+      position: apiPosition(position),
+    }),
     call: ({ admin }, entries, within) => admin.listOffsets(entries, within),
   };
   const listed = await callLeaders(context, operation, items, signal);
   return listed.map(({ offset, timestampMs, leaderEpoch, recordsEnd }, at) => {
     const { topic, partition } = items[at]!;
-    return { topic, partition, offset, timestamp: timestampMs, leaderEpoch, ...(recordsEnd !== undefined && { recordsEnd }) };
+    return {
+      topic,
+      partition,
+      offset,
+      timestamp: timestampMs,
+      leaderEpoch,
+      ...(recordsEnd !== undefined && { recordsEnd }),
+    };
   });
 }
 

@@ -12,7 +12,12 @@ export interface ShardListing<Item> {
   /** It does not exist until its feature is first used. */
   readonly topic: string;
   idOf(item: Item): string;
-  page(connection: Connection, partition: number, after: string, signal: AbortSignal): Promise<{ items: readonly Item[]; more: boolean }>;
+  page(
+    connection: Connection,
+    partition: number,
+    after: string,
+    signal: AbortSignal,
+  ): Promise<{ items: readonly Item[]; more: boolean }>;
 }
 
 /** Sorted by id. Fails instead of omitting the items of an unavailable coordinator. */
@@ -31,7 +36,9 @@ export async function listShards<Item>(
       return outcomes;
     },
   };
-  return (await callLeaders(context, operation, partitions, signal)).flat().sort((a, b) => (listing.idOf(a) < listing.idOf(b) ? -1 : 1));
+  return (await callLeaders(context, operation, partitions, signal))
+    .flat()
+    .sort((a, b) => (listing.idOf(a) < listing.idOf(b) ? -1 : 1));
 }
 
 async function listShard<Item>(
@@ -43,12 +50,21 @@ async function listShard<Item>(
   const items: Item[] = [];
   try {
     for (;;) {
-      const page = await listing.page(connection, partition, items.length === 0 ? "" : listing.idOf(items.at(-1)!), signal);
+      const page = await listing.page(
+        connection,
+        partition,
+        items.length === 0 ? "" : listing.idOf(items.at(-1)!),
+        signal,
+      );
       items.push(...page.items);
       if (!page.more || page.items.length === 0) return { kind: "ok", value: items };
     }
   } catch (error) {
-    if (!(error instanceof ClusterError) || (error.code !== "NOT_COORDINATOR" && error.code !== "COORDINATOR_NOT_AVAILABLE")) throw error;
+    if (
+      !(error instanceof ClusterError) ||
+      (error.code !== "NOT_COORDINATOR" && error.code !== "COORDINATOR_NOT_AVAILABLE")
+    )
+      throw error;
     // This code makes `callLeaders` refresh the partition's leader.
     return { kind: "failed", failure: { code: "NOT_LEADER_OR_FOLLOWER", message: error.message } };
   }

@@ -21,12 +21,15 @@ export function startRun(
   handler: RecordHandler,
   members: Set<Member>,
 ): GroupRun {
-  if (typeof handler !== "function") throw new ClusterError("INVALID_CONFIG", "run takes topics, options and a handler function");
+  if (typeof handler !== "function")
+    throw new ClusterError("INVALID_CONFIG", "run takes topics, options and a handler function");
   checkChoice("orderBy", options.orderBy, ["partition", "key"]);
   checkChoice("commit", (options as GroupConsumerOptions).commit, ["after"]);
   const limits = withDefaults(runBounds, options);
   const policy = new FailurePolicy(context, options.group, topics, options);
-  const member = new Member(context, topics, options, members, async (signal) => policy.deadLetters?.createIfMissing(signal));
+  const member = new Member(context, topics, options, members, async (signal) =>
+    policy.deadLetters?.createIfMissing(signal),
+  );
   return toGroupRun(member, new Dispatcher({ member, options, handler, policy }, limits).run());
 }
 

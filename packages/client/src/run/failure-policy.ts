@@ -23,7 +23,8 @@ export class FailurePolicy {
   /** @throws {ClusterError} For invalid options. */
   constructor(context: ClientContext, group: string, topics: Subscription, options: FailureOptions) {
     const { deadLetter, retry = {} } = options;
-    if (typeof retry !== "object") throw new ClusterError("INVALID_CONFIG", "retry must be an object, such as { attempts: 5 }");
+    if (typeof retry !== "object")
+      throw new ClusterError("INVALID_CONFIG", "retry must be an object, such as { attempts: 5 }");
     context.unknownOptions.check("retry", retry);
     const isEndless = retry.attempts === Number.POSITIVE_INFINITY;
     const { attempts, backoffMs, backoffMsMax } = withDefaults(
@@ -48,7 +49,9 @@ export class FailurePolicy {
     if (this.#hasWarned) return;
     this.#hasWarned = true;
     const what = `the handler of group ${member.options.group} failed at ${record.topic}-${record.partition} offset ${record.offset}`;
-    member.context.warn(`${what}; pass onError to see every failure: ${describeFailure(error) ?? toFailure(error).message}`);
+    member.context.warn(
+      `${what}; pass onError to see every failure: ${describeFailure(error) ?? toFailure(error).message}`,
+    );
   }
 
   /** Warns once that a handler finished its record by returning after its time limit, perhaps with the work undone. */
@@ -56,13 +59,16 @@ export class FailurePolicy {
     if (this.#hasWarnedOfLateReturn) return;
     this.#hasWarnedOfLateReturn = true;
     const what = `the handler of group ${member.options.group} returned after processingTimeoutMs at ${topic}-${partition} offset ${offset}`;
-    member.context.warn(`${what}, so the record counts as finished; to have it retried, call signal.throwIfAborted() instead of returning`);
+    member.context.warn(
+      `${what}, so the record counts as finished; to have it retried, call signal.throwIfAborted() instead of returning`,
+    );
   }
 
   /** @throws {HandlerError} if there is neither another attempt nor a dead-letter topic. */
   nextStep(error: unknown, record: ConsumerRecord, attempt: number): "retry" | "dead-letter" {
     if (attempt < this.#attempts && this.#options.retry?.when?.(error) !== false) return "retry";
-    if (this.deadLetters === undefined) throw new HandlerError(record, `the handler failed on attempt ${attempt}`, error);
+    if (this.deadLetters === undefined)
+      throw new HandlerError(record, `the handler failed on attempt ${attempt}`, error);
     return "dead-letter";
   }
 }

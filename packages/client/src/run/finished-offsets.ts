@@ -24,7 +24,9 @@ export function encodeFinished(committed: number, finished: FinishedOffsets): st
     digits.push(digit);
   }
   while (digits.at(-1) === 0) digits.pop();
-  return digits.length === 0 ? "" : `finished:${committed}:${finished.leaderEpoch}:${digits.map((digit) => digit.toString(16)).join("")}`;
+  return digits.length === 0
+    ? ""
+    : `finished:${committed}:${finished.leaderEpoch}:${digits.map((digit) => digit.toString(16)).join("")}`;
 }
 
 /** @returns Undefined for other metadata, and if the offset was moved since it was written. */

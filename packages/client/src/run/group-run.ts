@@ -5,7 +5,11 @@ import type { CallOptions } from "../options/call-options.ts";
 import type { GroupRun } from "./run-options.ts";
 
 /** @param explain may replace the error that ends the run. */
-export function toGroupRun(member: Member, done: Promise<void>, explain: (error: unknown) => unknown = (error) => error): GroupRun {
+export function toGroupRun(
+  member: Member,
+  done: Promise<void>,
+  explain: (error: unknown) => unknown = (error) => error,
+): GroupRun {
   const run = done.catch((error: unknown) => Promise.reject(explain(error)));
   const ready = async ({ signal }: CallOptions = {}) => {
     try {

@@ -157,7 +157,16 @@ export class PartitionQueue {
 }
 
 /** Copies a record that has to wait, so that it does not keep its whole batch in memory. */
-function detach({ topic, partition, offset, timestamp, key, value, headers, leaderEpoch }: ConsumerRecord): ConsumerRecord {
+function detach({
+  topic,
+  partition,
+  offset,
+  timestamp,
+  key,
+  value,
+  headers,
+  leaderEpoch,
+}: ConsumerRecord): ConsumerRecord {
   const copy = (bytes: Uint8Array | null) => bytes && new Uint8Array(bytes);
   const ownHeaders = headers.map((header) => ({ key: header.key, value: copy(header.value) }));
   return new ConsumerRecord(topic, partition, offset, timestamp, copy(key), copy(value), ownHeaders, leaderEpoch);

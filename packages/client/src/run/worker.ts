@@ -88,7 +88,9 @@ export class Worker {
         await policy.deadLetters!.send(record, error, attempt);
         return true;
       }
-      await sleep(clock, policy.backoff.delayMs(attempt), AbortSignal.any([partition.signal, member.closing])).catch(() => {});
+      await sleep(clock, policy.backoff.delayMs(attempt), AbortSignal.any([partition.signal, member.closing])).catch(
+        () => {},
+      );
     }
   }
 

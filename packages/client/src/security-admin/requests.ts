@@ -49,7 +49,15 @@ export interface AccessTest {
 /** `null` removes a value. Absent keys are left unchanged. */
 export type QuotaChanges = { readonly [Key in QuotaKey]?: number | null | undefined };
 
-const aclFields: readonly (keyof Acl)[] = ["principal", "operation", "resourceType", "resourceName", "patternType", "permission", "host"];
+const aclFields: readonly (keyof Acl)[] = [
+  "principal",
+  "operation",
+  "resourceType",
+  "resourceName",
+  "patternType",
+  "permission",
+  "host",
+];
 
 /** @throws {ClusterError} UNACCEPTABLE_CREDENTIAL */
 export function checkUserName(name: string): void {
@@ -93,7 +101,10 @@ export function accessQueryOf(test: AccessTest): AccessQuery {
 
 export function quotaChangeOf(user: string, changes: QuotaChanges): QuotaChange {
   checkFields("setQuota", changes, quotaKeys);
-  rejectProblem("setQuota", typeof user === "string" ? labelProblem("the user name", user, userNameBytesMax) : "the user must be a string");
+  rejectProblem(
+    "setQuota",
+    typeof user === "string" ? labelProblem("the user name", user, userNameBytesMax) : "the user must be a string",
+  );
   const set: { [Key in QuotaKey]?: number } = {};
   for (const key of quotaKeys) {
     const value = changes[key];
@@ -112,7 +123,8 @@ function checkFields(what: string, given: unknown, fields: readonly string[]): v
   // An array, a Map or a promise has no fields, so as a filter it would select every ACL.
   if (Object.prototype.toString.call(given) !== "[object Object]") rejectProblem(what, "expected an object");
   const unknown = Object.keys(given as object).find((field) => !fields.includes(field));
-  if (unknown !== undefined) rejectProblem(what, `unknown field ${JSON.stringify(unknown)}; the fields are ${fields.join(", ")}`);
+  if (unknown !== undefined)
+    rejectProblem(what, `unknown field ${JSON.stringify(unknown)}; the fields are ${fields.join(", ")}`);
 }
 
 function checkStrings(what: string, given: object): void {

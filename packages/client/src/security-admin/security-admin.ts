@@ -1,6 +1,14 @@
 // `varve.admin.security`: manages users, ACLs and quotas.
 
-import type { AccessDecision, CallerDescription, Outcome, Quota, SecurityApi, UserChange, UserDescription } from "@varve/api";
+import type {
+  AccessDecision,
+  CallerDescription,
+  Outcome,
+  Quota,
+  SecurityApi,
+  UserChange,
+  UserDescription,
+} from "@varve/api";
 import { type Acl, type AclFilter, ClusterError, scramMechanisms } from "@varve/model";
 import { deriveCredential } from "@varve/security";
 import { entriesMax } from "@varve/transport-grpc";
@@ -74,7 +82,10 @@ export class SecurityAdmin {
   async createAcls(specs: readonly AclSpec[], options: CallOptions = {}): Promise<void> {
     if (!Array.isArray(specs)) throw new ClusterError("INVALID_REQUEST", "createAcls takes an array of ACLs");
     const given = specs.map((spec, at) => aclOf(spec, specs.length === 1 ? "ACL" : `ACL ${at + 1} of ${specs.length}`));
-    const acls = [...given.filter(({ permission }) => permission === "deny"), ...given.filter(({ permission }) => permission === "allow")];
+    const acls = [
+      ...given.filter(({ permission }) => permission === "deny"),
+      ...given.filter(({ permission }) => permission === "allow"),
+    ];
     let created = 0;
     try {
       for (let at = 0; at < acls.length; at += entriesMax) {
@@ -86,7 +97,9 @@ export class SecurityAdmin {
     } catch (error) {
       if (created === 0 || !(error instanceof ClusterError)) throw error;
       // `refused` would claim that nothing changed.
-      throw new ChangeError(error.code, `${error.message} (after ${created} of ${acls.length} ACLs)`, "unknown", { cause: error });
+      throw new ChangeError(error.code, `${error.message} (after ${created} of ${acls.length} ACLs)`, "unknown", {
+        cause: error,
+      });
     } finally {
       if (created > 0) await syncBrokers(this.#context, options.signal);
     }
@@ -119,7 +132,11 @@ export class SecurityAdmin {
    */
   async setQuota(user: string, changes: QuotaChanges, options: CallOptions = {}): Promise<void> {
     const change = quotaChangeOf(user, changes);
-    await this.#changeOne(`changing the quota of ${user}`, (api, signal) => api.alterQuotas([change], false, signal), options);
+    await this.#changeOne(
+      `changing the quota of ${user}`,
+      (api, signal) => api.alterQuotas([change], false, signal),
+      options,
+    );
   }
 
   /** Sorted by user. */
@@ -132,12 +149,20 @@ export class SecurityAdmin {
     return this.#lookUp("describing the caller", (api, signal) => api.describeCaller(signal), options);
   }
 
-  async #storePassword(what: string, user: Pick<UserChange, "name" | "requires">, password: string, options: CallOptions): Promise<void> {
+  async #storePassword(
+    what: string,
+    user: Pick<UserChange, "name" | "requires">,
+    password: string,
+    options: CallOptions,
+  ): Promise<void> {
     checkUserName(user.name);
     checkPassword(password);
     const { hashing, entropy } = this.#context.ports;
-    if (hashing === undefined) throw new ClusterError("INVALID_CONFIG", `${what}: the ports given to connect() lack hashing`);
-    const set = await Promise.all(scramMechanisms.map((mechanism) => deriveCredential({ hashing, entropy }, mechanism, password)));
+    if (hashing === undefined)
+      throw new ClusterError("INVALID_CONFIG", `${what}: the ports given to connect() lack hashing`);
+    const set = await Promise.all(
+      scramMechanisms.map((mechanism) => deriveCredential({ hashing, entropy }, mechanism, password)),
+    );
     await this.#changeOne(what, (api, signal) => api.alterUsers([{ ...user, set, remove: [] }], signal), options);
   }
 

@@ -18,7 +18,9 @@ export async function syncBrokers(context: ClientContext, signal: AbortSignal | 
     await withDeadline(ports.clock, Math.min(syncAccessMsMax, requestTimeoutMs), what, signal, async (within) => {
       const cluster = await brokers.describeCluster(what, within);
       const addresses = cluster.brokers.map(({ id, address }) => brokers.addressOf(id) ?? address);
-      await Promise.allSettled(addresses.map((address) => brokers.call(address, ({ security }) => security.syncAccess(within))));
+      await Promise.allSettled(
+        addresses.map((address) => brokers.call(address, ({ security }) => security.syncAccess(within))),
+      );
     });
   } catch (error) {
     if (!signal?.aborted && !(error instanceof ClusterError)) throw error;

@@ -20,7 +20,10 @@ export class CommitUnknownError extends Error {
   readonly transactionalId: string;
 
   constructor(transactionalId: string, cause: unknown) {
-    super(`transaction ${transactionalId} may have committed; check before you repeat it: ${toFailure(cause).message}`, { cause });
+    super(
+      `transaction ${transactionalId} may have committed; check before you repeat it: ${toFailure(cause).message}`,
+      { cause },
+    );
     this.transactionalId = transactionalId;
   }
 }

@@ -54,7 +54,11 @@ export class StagedOutput {
     return wasStaging;
   }
 
-  #send(topic: string, records: ProducerRecord | readonly ProducerRecord[], options: DelayOptions | undefined): Promise<void> {
+  #send(
+    topic: string,
+    records: ProducerRecord | readonly ProducerRecord[],
+    options: DelayOptions | undefined,
+  ): Promise<void> {
     if (this.#state === "discarded") return hasSpace;
     if (this.#state === "staging") {
       if (!this.view.signal.aborted && this.#stage(topic, records, options)) return hasSpace;
@@ -64,7 +68,11 @@ export class StagedOutput {
   }
 
   /** @returns false if the records do not fit, or are invalid, which the transaction then reports. */
-  #stage(topic: string, records: ProducerRecord | readonly ProducerRecord[], options: DelayOptions | undefined): boolean {
+  #stage(
+    topic: string,
+    records: ProducerRecord | readonly ProducerRecord[],
+    options: DelayOptions | undefined,
+  ): boolean {
     const copies: ProducerRecord[] = [];
     try {
       for (const record of [records].flat()) {

@@ -37,8 +37,16 @@ export class OpenTransaction implements Transaction {
 
   send(topic: string, record: ProducerRecord, options?: DelayOptions): Promise<Receipt>;
   send(topic: string, records: readonly ProducerRecord[], options?: DelayOptions): Promise<readonly Receipt[]>;
-  send(topic: string, records: ProducerRecord | readonly ProducerRecord[], options?: DelayOptions): Promise<Receipt | readonly Receipt[]>;
-  send(topic: string, records: ProducerRecord | readonly ProducerRecord[], options?: DelayOptions): Promise<Receipt | readonly Receipt[]> {
+  send(
+    topic: string,
+    records: ProducerRecord | readonly ProducerRecord[],
+    options?: DelayOptions,
+  ): Promise<Receipt | readonly Receipt[]>;
+  send(
+    topic: string,
+    records: ProducerRecord | readonly ProducerRecord[],
+    options?: DelayOptions,
+  ): Promise<Receipt | readonly Receipt[]> {
     if (this.#state !== "open") return this.#rejected();
     const producer = this.#producer;
     // The coordinator rejects the commit of a transaction without writes.
@@ -119,6 +127,9 @@ export class OpenTransaction implements Transaction {
 
   #whyClosed(): unknown {
     if (this.#state === "failed") return this.signal.reason;
-    return new ClusterError("INVALID_TXN_STATE", "the transaction has ended; send every record before its function returns");
+    return new ClusterError(
+      "INVALID_TXN_STATE",
+      "the transaction has ended; send every record before its function returns",
+    );
   }
 }

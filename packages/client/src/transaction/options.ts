@@ -19,7 +19,11 @@ export interface Transaction {
    */
   send(topic: string, record: ProducerRecord, options?: DelayOptions): Promise<Receipt>;
   send(topic: string, records: readonly ProducerRecord[], options?: DelayOptions): Promise<readonly Receipt[]>;
-  send(topic: string, records: ProducerRecord | readonly ProducerRecord[], options?: DelayOptions): Promise<Receipt | readonly Receipt[]>;
+  send(
+    topic: string,
+    records: ProducerRecord | readonly ProducerRecord[],
+    options?: DelayOptions,
+  ): Promise<Receipt | readonly Receipt[]>;
   /**
    * As `Producer.post`: buffers a record without creating a promise.
    * @returns false if the buffer is now full; await `ready` before posting again.
@@ -101,7 +105,8 @@ export const transactionBounds = {
     default: 60_000,
     min: 100,
     max: 86_400_000,
-    about: "A transaction that has not begun to commit after this long aborts. At most the broker's transaction.max.timeout.ms.",
+    about:
+      "A transaction that has not begun to commit after this long aborts. At most the broker's transaction.max.timeout.ms.",
   },
 } as const;
 transactionBounds satisfies BoundsTable;
@@ -113,7 +118,12 @@ export const pipelineBounds = {
     max: 86_400_000,
     about: "Limits one transaction, and so how long a crashed instance blocks readers.",
   },
-  commitIntervalMs: { default: 100, min: 0, max: 600_000, about: "How long a transaction takes in records; at most half of timeoutMs." },
+  commitIntervalMs: {
+    default: 100,
+    min: 0,
+    max: 600_000,
+    about: "How long a transaction takes in records; at most half of timeoutMs.",
+  },
   commitRecordsMax: { default: 100_000, min: 1, max: 1_000_000_000, about: "Input records in one transaction." },
 } as const;
 pipelineBounds satisfies BoundsTable;

@@ -99,11 +99,19 @@ export class PipelineAttempts {
     this.afterAbort = "end";
     const next = this.#policy.nextStep(error, record, attempts);
     this.afterAbort = isClean ? undefined : "rewind";
-    const retryAtMs = this.#member.context.ports.clock.monotonicMs() + (next === "retry" ? this.#policy.backoff.delayMs(attempts) : 0);
+    const retryAtMs =
+      this.#member.context.ports.clock.monotonicMs() + (next === "retry" ? this.#policy.backoff.delayMs(attempts) : 0);
     const ofPartition = this.#failed.get(partition) ?? new Map<number, FailedRecord>();
-    ofPartition.set(record.offset, { attempts, error, next, retryAtMs, hasAborted: !isClean || earlier?.hasAborted === true });
+    ofPartition.set(record.offset, {
+      attempts,
+      error,
+      next,
+      retryAtMs,
+      hasAborted: !isClean || earlier?.hasAborted === true,
+    });
     this.#failed.set(partition, ofPartition);
-    if (!isClean) throw new HandlerError(record, `attempt ${attempts} failed after part of its output was written`, error);
+    if (!isClean)
+      throw new HandlerError(record, `attempt ${attempts} failed after part of its output was written`, error);
   }
 
   #deadLetter(record: ConsumerRecord, { error, attempts }: FailedRecord): void {

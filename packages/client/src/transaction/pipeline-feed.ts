@@ -43,7 +43,12 @@ export class PipelineFeed {
       const taken = await this.#member.take(signal);
       if (taken === undefined) return false;
       if (!this.#member.reader.isCurrent(taken.batch)) continue;
-      this.#open = { ...taken, records: taken.batch[Symbol.iterator](), seekCount: taken.partition.seekCount, unfinished: undefined };
+      this.#open = {
+        ...taken,
+        records: taken.batch[Symbol.iterator](),
+        seekCount: taken.partition.seekCount,
+        unfinished: undefined,
+      };
     }
     return true;
   }
@@ -107,7 +112,11 @@ export class PipelineFeed {
   }
 
   /** @returns "exhausted" if the batch has no record left, and "backoff" if its next record is not due. */
-  async #handleNext(open: OpenBatch, inputs: PipelineInputs, nowMs: number): Promise<AttemptResult | "exhausted" | "backoff"> {
+  async #handleNext(
+    open: OpenBatch,
+    inputs: PipelineInputs,
+    nowMs: number,
+  ): Promise<AttemptResult | "exhausted" | "backoff"> {
     const progress = inputs.add(open.partition);
     open.unfinished ??= open.records.next().value as ConsumerRecord | undefined;
     const record = open.unfinished;

@@ -71,7 +71,8 @@ export class PipelineInputs {
         transactions.commitOffsetsInTransaction(sender, request, within);
       const outcomes = await context.coordinators.callBroker(groupId, "committing offsets", commit, { signal });
       for (const [index, outcome] of outcomes.entries()) {
-        if (outcome.kind !== "ok") throw new ClusterError(outcome.failure.code, `${some[index]![0].name}: ${outcome.failure.message}`);
+        if (outcome.kind !== "ok")
+          throw new ClusterError(outcome.failure.code, `${some[index]![0].name}: ${outcome.failure.message}`);
       }
     }
   }
@@ -88,7 +89,9 @@ export class PipelineInputs {
 
   /** Moves the partitions back to where the transaction began. */
   async rewind(): Promise<void> {
-    await Promise.all([...this.#progress.keys()].map((partition) => this.#ownership.seek(partition, { offset: partition.next! })));
+    await Promise.all(
+      [...this.#progress.keys()].map((partition) => this.#ownership.seek(partition, { offset: partition.next! })),
+    );
   }
 
   /** After an unknown outcome. The coordinator responds only once the transaction has ended. */

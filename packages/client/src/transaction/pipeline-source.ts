@@ -8,7 +8,8 @@ import type { Subscription } from "../group/group-options.ts";
 import { hasCode } from "./errors.ts";
 import type { PipelineOptions } from "./options.ts";
 
-export const pipelineUsage = 'pipeline takes options such as { id: "billing", topics: "orders", from: "earliest" }, and a handler function';
+export const pipelineUsage =
+  'pipeline takes options such as { id: "billing", topics: "orders", from: "earliest" }, and a handler function';
 
 /** @throws {ClusterError} INVALID_CONFIG */
 export function sourceOf(
@@ -17,11 +18,13 @@ export function sourceOf(
 ): { readonly topics: Subscription; readonly from: Place } {
   const startPlace = resolvePlace(context, "start", start ?? "earliest");
   if (topics === undefined) {
-    if (typeof from === "string" || from instanceof RegExp || Array.isArray(from)) return { topics: from, from: startPlace };
+    if (typeof from === "string" || from instanceof RegExp || Array.isArray(from))
+      return { topics: from, from: startPlace };
     throw new ClusterError("INVALID_CONFIG", pipelineUsage);
   }
   if (from === undefined) return { topics, from: startPlace };
-  if (start !== undefined) throw new ClusterError("INVALID_CONFIG", "with topics, from and start mean the same; give only from");
+  if (start !== undefined)
+    throw new ClusterError("INVALID_CONFIG", "with topics, from and start mean the same; give only from");
   return { topics, from: resolvePlace(context, "from", from as LogPlaceInput) };
 }
 
@@ -30,5 +33,7 @@ export function explainMissingTopic({ topics, from }: PipelineOptions, error: un
   const isPosition = topics === undefined && typeof from === "string" && "place" in parseLogPlace("from", from, 0);
   if (!isPosition || !hasCode(error, "UNKNOWN_TOPIC_OR_PARTITION")) return error;
   const advice = `without the topics option, from names the input topic; write { topics: "orders", from: "${from}" }`;
-  return new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", `${(error as ClusterError).message}; ${advice}`, { cause: error });
+  return new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", `${(error as ClusterError).message}; ${advice}`, {
+    cause: error,
+  });
 }

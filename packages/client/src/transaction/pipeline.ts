@@ -40,15 +40,23 @@ export function startPipeline(
 }
 
 function checkOptions(options: PipelineOptions, handler: PipelineHandler): Limits {
-  if (typeof handler !== "function" || typeof options?.id !== "string") throw new ClusterError("INVALID_CONFIG", pipelineUsage);
+  if (typeof handler !== "function" || typeof options?.id !== "string")
+    throw new ClusterError("INVALID_CONFIG", pipelineUsage);
   if (options.id.length > pipelineIdLengthMax) {
-    throw new ClusterError("INVALID_CONFIG", `a pipeline's id has at most ${pipelineIdLengthMax} characters, not ${options.id.length}`);
+    throw new ClusterError(
+      "INVALID_CONFIG",
+      `a pipeline's id has at most ${pipelineIdLengthMax} characters, not ${options.id.length}`,
+    );
   }
   checkChoice("compression", options.compression, codecs);
   const { timeoutMs } = withDefaults(pipelineBounds, options);
-  const commitIntervalMs = options.commitIntervalMs ?? Math.min(pipelineBounds.commitIntervalMs.default, Math.floor(timeoutMs / 2));
+  const commitIntervalMs =
+    options.commitIntervalMs ?? Math.min(pipelineBounds.commitIntervalMs.default, Math.floor(timeoutMs / 2));
   if (commitIntervalMs > timeoutMs / 2) {
-    throw new ClusterError("INVALID_CONFIG", `commitIntervalMs is ${commitIntervalMs}; it must be at most half of timeoutMs, ${timeoutMs}`);
+    throw new ClusterError(
+      "INVALID_CONFIG",
+      `commitIntervalMs is ${commitIntervalMs}; it must be at most half of timeoutMs, ${timeoutMs}`,
+    );
   }
   return withDefaults(pipelineBounds, { ...options, commitIntervalMs });
 }
@@ -67,7 +75,13 @@ class PipelineRunner {
   #failures = 0;
   #handlerTimeouts = 0;
 
-  constructor(context: TransactionContext, options: PipelineOptions, limits: Limits, handler: PipelineHandler, members: Set<Member>) {
+  constructor(
+    context: TransactionContext,
+    options: PipelineOptions,
+    limits: Limits,
+    handler: PipelineHandler,
+    members: Set<Member>,
+  ) {
     const { topics, from } = sourceOf(context, options);
     const { deadLetter, retry = deadLetter === undefined ? { attempts: 1 } : {}, onError } = options;
     const policy = new FailurePolicy(context, options.id, topics, { retry, deadLetter, onError });
@@ -76,10 +90,18 @@ class PipelineRunner {
     this.#limits = limits;
     this.#backoff = new Backoff(context.ports.entropy, context.retryBackoffMs, context.retryBackoffMsMax);
     this.#producer = this.#newProducer();
-    this.member = new Member(context, topics, { ...options, group: options.id, from, commit: "manual" }, members, async (signal) => {
-      await policy.deadLetters?.createIfMissing(signal);
-      await retryIndefinitely(context, this.#backoff, signal, () => this.#producer.initialize(limits.timeoutMs, signal));
-    });
+    this.member = new Member(
+      context,
+      topics,
+      { ...options, group: options.id, from, commit: "manual" },
+      members,
+      async (signal) => {
+        await policy.deadLetters?.createIfMissing(signal);
+        await retryIndefinitely(context, this.#backoff, signal, () =>
+          this.#producer.initialize(limits.timeoutMs, signal),
+        );
+      },
+    );
     this.#attempts = new PipelineAttempts(this.member, handler, policy);
     this.#feed = new PipelineFeed(this.member, this.#attempts, limits);
   }
@@ -94,7 +116,8 @@ class PipelineRunner {
         if (!member.abandoned.aborted) member.fail(error);
       }
       inputs.release();
-      if (this.#failures > 0) await sleep(this.#context.ports.clock, this.#backoff.delayMs(this.#failures), member.closing).catch(() => {});
+      if (this.#failures > 0)
+        await sleep(this.#context.ports.clock, this.#backoff.delayMs(this.#failures), member.closing).catch(() => {});
       await this.#feed.awaitBackoff();
     }
     this.#producer.release();
@@ -141,7 +164,11 @@ class PipelineRunner {
         abandonable(returned, signal),
       );
     } catch {
-      throw new HandlerError(record, "the handler did not return within closeTimeoutMs after its transaction aborted", cause);
+      throw new HandlerError(
+        record,
+        "the handler did not return within closeTimeoutMs after its transaction aborted",
+        cause,
+      );
     }
   }
 

@@ -102,7 +102,9 @@ export class TransactionalId {
   /** Never throws: if the abort fails, the next `begin` or the timeout ends the transaction. */
   async abort(signal: AbortSignal): Promise<void> {
     if (this.#fenced !== undefined) return;
-    await this.#call("aborting", (transactions, within) => this.#end(transactions, "abort", within), signal).catch(() => {});
+    await this.#call("aborting", (transactions, within) => this.#end(transactions, "abort", within), signal).catch(
+      () => {},
+    );
   }
 
   #init(timeoutMs: number, signal: AbortSignal): Promise<ProducerIdentity> {
@@ -113,7 +115,10 @@ export class TransactionalId {
   }
 
   #end(transactions: TransactionApi, outcome: TransactionOutcome, signal: AbortSignal): Promise<ProducerIdentity> {
-    return transactions.endTransaction({ transactionalId: this.name, ...this.#identity!, outcome, protocol: 2 }, signal);
+    return transactions.endTransaction(
+      { transactionalId: this.name, ...this.#identity!, outcome, protocol: 2 },
+      signal,
+    );
   }
 
   /** @param work returns the next identity. */
@@ -125,14 +130,23 @@ export class TransactionalId {
     const { ports, transactionCoordinators } = this.#context;
     const what = `${verb} transaction ${this.name}`;
     try {
-      this.#identity = await transactionCoordinators.callBroker(this.name, what, ({ transactions }, within) => work(transactions, within), {
-        signal,
-      });
+      this.#identity = await transactionCoordinators.callBroker(
+        this.name,
+        what,
+        ({ transactions }, within) => work(transactions, within),
+        {
+          signal,
+        },
+      );
       this.#unused = { timeoutMs: this.#timeoutMs, sinceMs: ports.clock.monotonicMs() };
       return this.#identity;
     } catch (error) {
       if (signal.aborted || !hasCode(error, "PRODUCER_FENCED")) throw error;
-      this.#fenced = new ClusterError("PRODUCER_FENCED", `another producer has taken over transactional id ${this.name}`, { cause: error });
+      this.#fenced = new ClusterError(
+        "PRODUCER_FENCED",
+        `another producer has taken over transactional id ${this.name}`,
+        { cause: error },
+      );
       throw this.#fenced;
     }
   }

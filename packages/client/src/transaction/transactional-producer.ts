@@ -101,7 +101,9 @@ export class TransactionalProducer {
       stopped.reject(reason);
     };
     const onAbort = () => stop(signal.reason);
-    const timer = this.#context.ports.clock.setTimer(timeoutMs, () => stop(new TransactionTimeoutError(this.#id.name, timeoutMs)));
+    const timer = this.#context.ports.clock.setTimer(timeoutMs, () =>
+      stop(new TransactionTimeoutError(this.#id.name, timeoutMs)),
+    );
     signal.addEventListener("abort", onAbort, { once: true });
     try {
       const result = await Promise.race([stopped.promise, (async () => plan.body(tx))()]);
@@ -127,7 +129,9 @@ export class TransactionalProducer {
   async #abort(cause: unknown, signal: AbortSignal): Promise<unknown> {
     if (!this.#id.isUsed) return cause;
     this.release();
-    this.#aborting = withDeadline(this.#context.ports.clock, abortMs, "aborting", undefined, (within) => this.#id.abort(within));
+    this.#aborting = withDeadline(this.#context.ports.clock, abortMs, "aborting", undefined, (within) =>
+      this.#id.abort(within),
+    );
     await abandonable(this.#aborting, signal).catch(() => {});
     // A partition leader cannot tell a timeout from a successor; only the coordinator can.
     if (!hasCode(cause, "INVALID_PRODUCER_EPOCH")) return cause;

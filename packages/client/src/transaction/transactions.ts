@@ -52,12 +52,15 @@ export class Transactions {
 
   async run<T>(body: TransactionBody<T>, options: TransactionOptions): Promise<T> {
     if (this.#isClosed) throw closedError();
-    if (typeof body !== "function") throw new ClusterError("INVALID_CONFIG", "transaction takes a function, and then its options");
+    if (typeof body !== "function")
+      throw new ClusterError("INVALID_CONFIG", "transaction takes a function, and then its options");
     const { id, compression = "none" } = options;
     checkChoice("compression", compression, codecs);
     const { timeoutMs } = withDefaults(transactionBounds, options);
     // A derived signal keeps the listeners of many waiting calls off the shared ones.
-    const signal = AbortSignal.any(options.signal === undefined ? [this.#abandoned.signal] : [this.#abandoned.signal, options.signal]);
+    const signal = AbortSignal.any(
+      options.signal === undefined ? [this.#abandoned.signal] : [this.#abandoned.signal, options.signal],
+    );
     signal.throwIfAborted();
     const plan = { timeoutMs, compression, signal, body };
     return this.#track(id === undefined ? this.#runPooled(plan) : this.#runNamed(id, plan));
@@ -94,7 +97,8 @@ export class Transactions {
 
   #runPooled<T>(plan: TransactionPlan<T>): Promise<T> {
     return this.#poolTurns.run(async () => {
-      const producer = this.#pool.pop() ?? new TransactionalProducer(this.#context, generatedId(this.#context, "varve"));
+      const producer =
+        this.#pool.pop() ?? new TransactionalProducer(this.#context, generatedId(this.#context, "varve"));
       try {
         return await this.#runOn(producer, plan);
       } finally {

@@ -2,7 +2,14 @@
 // validate against record-rules.ts, so an unreadable record is never written.
 
 import type { TopicId } from "@varve/model";
-import { ClusterError, InvariantError, requireFeatureLevel, supportedFeatureLevels, uuidFromText, uuidToText } from "@varve/model";
+import {
+  ClusterError,
+  InvariantError,
+  requireFeatureLevel,
+  supportedFeatureLevels,
+  uuidFromText,
+  uuidToText,
+} from "@varve/model";
 import type { contract } from "@varve/proto";
 import { decodeMetadataRecord, encodeMetadataRecord } from "@varve/proto";
 import type { MetadataRecord, PartitionChangeRecord, PartitionRecord } from "./record.ts";
@@ -30,7 +37,9 @@ export function decodeRecord(bytes: Uint8Array): MetadataRecord {
     record = fromMessage(decodeMetadataRecord(bytes));
   } catch (error) {
     if (error instanceof ClusterError && error.code === "UNSUPPORTED_VERSION") throw error;
-    throw new InvariantError(`metadata record: ${error instanceof Error ? error.message : String(error)}`, { cause: error });
+    throw new InvariantError(`metadata record: ${error instanceof Error ? error.message : String(error)}`, {
+      cause: error,
+    });
   }
   const problem = recordProblem(record);
   if (problem !== undefined) throw new InvariantError(`${record.kind} record: ${problem}`);
@@ -42,7 +51,12 @@ function toMessage(record: MetadataRecord): contract.MetadataRecordInput {
     case "cluster":
       return { cluster: { clusterId: record.clusterId } };
     case "feature-level":
-      return { featureLevel: { level: record.level, quorumId: record.quorumId === undefined ? undefined : uuidFromText(record.quorumId) } };
+      return {
+        featureLevel: {
+          level: record.level,
+          quorumId: record.quorumId === undefined ? undefined : uuidFromText(record.quorumId),
+        },
+      };
     case "broker": {
       const { incarnation, directoryId, isFenced, isDraining, addresses } = record;
       const ids = { incarnation: uuidFromText(incarnation), directoryId: uuidFromText(directoryId) };
@@ -83,7 +97,11 @@ function toMessage(record: MetadataRecord): contract.MetadataRecordInput {
   }
 }
 
-function partitionMessage({ topicId, leader, ...state }: PartitionRecord | PartitionChangeRecord): contract.PartitionRecordInput {
+function partitionMessage({
+  topicId,
+  leader,
+  ...state
+}: PartitionRecord | PartitionChangeRecord): contract.PartitionRecordInput {
   return { ...state, topicId: uuidFromText(topicId), leaderId: leader };
 }
 
@@ -95,7 +113,8 @@ function fromMessage(message: contract.MetadataRecord): MetadataRecord {
     return { kind: "feature-level", level, quorumId: quorumId.length === 0 ? undefined : uuidToText(quorumId) };
   }
   if (message.broker != null) {
-    const { brokerId, incarnation, epoch, addresses, clusterAddress, rack, host, directoryId, fenced, draining } = message.broker;
+    const { brokerId, incarnation, epoch, addresses, clusterAddress, rack, host, directoryId, fenced, draining } =
+      message.broker;
     const ids = { incarnation: uuidToText(incarnation), directoryId: uuidToText(directoryId) };
     const { listeners, generation } = message.broker;
     const location = { addresses, ...(listeners.length === 0 ? {} : { listeners }), clusterAddress, rack, host };
@@ -103,7 +122,8 @@ function fromMessage(message: contract.MetadataRecord): MetadataRecord {
     return { kind: "broker", brokerId, ...ids, epoch, ...location, ...state };
   }
   if (message.removeBroker != null) return { kind: "remove-broker", brokerId: message.removeBroker.brokerId };
-  if (message.brokerEpochs != null) return { kind: "broker-epochs", lastBrokerEpoch: message.brokerEpochs.lastBrokerEpoch };
+  if (message.brokerEpochs != null)
+    return { kind: "broker-epochs", lastBrokerEpoch: message.brokerEpochs.lastBrokerEpoch };
   if (message.controllers != null) return { kind: "controllers", controllers: message.controllers.controllers };
   if (message.topic != null) {
     const { topicId: id, name, relaxedUntilEpoch } = message.topic;
@@ -113,7 +133,11 @@ function fromMessage(message: contract.MetadataRecord): MetadataRecord {
   if (message.partitionChange != null) return { kind: "partition-change", ...partitionOf(message.partitionChange) };
   if (message.removeTopic != null) return { kind: "remove-topic", topicId: topicId(message.removeTopic.topicId) };
   if (message.removedTopic != null) {
-    return { kind: "removed-topic", topicId: topicId(message.removedTopic.topicId), holders: message.removedTopic.holders };
+    return {
+      kind: "removed-topic",
+      topicId: topicId(message.removedTopic.topicId),
+      holders: message.removedTopic.holders,
+    };
   }
   if (message.topicConfig != null) {
     const { topicId: id, key, value } = message.topicConfig;
@@ -122,11 +146,15 @@ function fromMessage(message: contract.MetadataRecord): MetadataRecord {
   if (message.producerIds != null) return { kind: "producer-ids", nextProducerId: message.producerIds.nextProducerId };
   const security = securityRecordOf(message);
   if (security !== undefined) return security;
-  throw new ClusterError("UNSUPPORTED_VERSION", "the metadata log holds a record of a kind that this version does not know");
+  throw new ClusterError(
+    "UNSUPPORTED_VERSION",
+    "the metadata log holds a record of a kind that this version does not know",
+  );
 }
 
 function partitionOf(message: contract.PartitionRecord): Omit<PartitionRecord, "kind"> {
-  const { partition, replicas, inSyncReplicas, eligibleReplicas, targetReplicas, leaderEpoch, partitionEpoch } = message;
+  const { partition, replicas, inSyncReplicas, eligibleReplicas, targetReplicas, leaderEpoch, partitionEpoch } =
+    message;
   const { addingReplicas, lostReplicas } = message;
   return {
     topicId: topicId(message.topicId),

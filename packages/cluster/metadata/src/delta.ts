@@ -45,7 +45,9 @@ function topicDelta(before: TopicImage, after: TopicImage): TopicDelta {
     before,
     after,
     configChanged: after.configTexts.changesSince(before.configTexts).next().done !== true,
-    partitions: [...after.partitions.changesSince(before.partitions)].filter((change) => !isSame(change, samePartition)),
+    partitions: [...after.partitions.changesSince(before.partitions)].filter(
+      (change) => !isSame(change, samePartition),
+    ),
   };
 }
 

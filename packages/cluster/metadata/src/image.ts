@@ -146,11 +146,17 @@ export function topicConfigOf(image: MetadataImage, topicId: TopicId): TopicConf
  * smaller. Adding replicas do not count, or a single-replica partition would stall until its
  * reassignment completed.
  */
-export function effectiveMinInSync(minInSyncReplicas: number, state: Pick<PartitionState, "replicas" | "addingReplicas">): number {
+export function effectiveMinInSync(
+  minInSyncReplicas: number,
+  state: Pick<PartitionState, "replicas" | "addingReplicas">,
+): number {
   return Math.min(minInSyncReplicas, state.replicas.length - (state.addingReplicas?.length ?? 0));
 }
 
-/** Kafka reports metrics under names in which `.` and `_` are the same, so two topics that differ only there collide. */
+/**
+ * Kafka reports metrics under names in which `.` and `_` are the same, so two topics that differ
+ * only there collide.
+ */
 export function unifiedName(name: string): string {
   return name.replaceAll(".", "_");
 }

@@ -52,12 +52,14 @@ export function* decodeRecords(list: Uint8Array): Generator<MetadataRecord> {
     let length = 0;
     for (let shift = 0; ; shift += 7) {
       const byte = list[at];
-      if (byte === undefined || shift > 28) throw new InvariantError(`metadata records: no length at byte ${at} of ${list.length}`);
+      if (byte === undefined || shift > 28)
+        throw new InvariantError(`metadata records: no length at byte ${at} of ${list.length}`);
       at += 1;
       length += (byte & 0x7f) * 2 ** shift;
       if (byte < 0x80) break;
     }
-    if (length > list.length - at) throw new InvariantError(`metadata records: ${length} bytes at byte ${at} of ${list.length}`);
+    if (length > list.length - at)
+      throw new InvariantError(`metadata records: ${length} bytes at byte ${at} of ${list.length}`);
     yield decodeRecord(list.subarray(at, at + length));
     at += length;
   }

@@ -12,7 +12,14 @@ import {
   uuidFromText,
   validateTopicName,
 } from "@varve/model";
-import type { BrokerRecord, ControllersRecord, MetadataRecord, PartitionChangeRecord, PartitionRecord, PartitionState } from "./record.ts";
+import type {
+  BrokerRecord,
+  ControllersRecord,
+  MetadataRecord,
+  PartitionChangeRecord,
+  PartitionRecord,
+  PartitionState,
+} from "./record.ts";
 import { credentialsProblem, quotaProblem } from "./security-rules.ts";
 
 /** Fits the longest DNS name, a colon and a port. */
@@ -78,7 +85,15 @@ export function recordProblem(record: MetadataRecord): string | undefined {
 
 /** Why a partition's replica sets are inconsistent, or undefined. */
 export function replicaSetsProblem(state: PartitionState): string | undefined {
-  const { replicas, inSyncReplicas, eligibleReplicas, targetReplicas, addingReplicas = noNodes, lostReplicas = noNodes, leader } = state;
+  const {
+    replicas,
+    inSyncReplicas,
+    eligibleReplicas,
+    targetReplicas,
+    addingReplicas = noNodes,
+    lostReplicas = noNodes,
+    leader,
+  } = state;
   if (replicas.length === 0) return "replicas are empty";
   const problem =
     subsetProblem("in_sync_replicas", inSyncReplicas, "replicas", replicas) ??
@@ -94,7 +109,8 @@ export function replicaSetsProblem(state: PartitionState): string | undefined {
 
 /** Why a broker's named listeners are invalid, or undefined. */
 export function listenersProblem(listeners: readonly NamedListener[]): string | undefined {
-  if (listeners.length > namedListenersMax) return `listeners has ${listeners.length} entries, the limit is ${namedListenersMax}`;
+  if (listeners.length > namedListenersMax)
+    return `listeners has ${listeners.length} entries, the limit is ${namedListenersMax}`;
   for (const [at, { name, protocol, security, address }] of listeners.entries()) {
     if (![name, protocol, security].every((word) => listenerWord.test(word))) {
       return `a listener's name, protocol and security must match ${listenerWord}`;
@@ -107,7 +123,15 @@ export function listenersProblem(listeners: readonly NamedListener[]): string | 
   return undefined;
 }
 
-function brokerProblem({ brokerId, epoch, addresses, listeners = [], clusterAddress, rack, host }: BrokerRecord): string | undefined {
+function brokerProblem({
+  brokerId,
+  epoch,
+  addresses,
+  listeners = [],
+  clusterAddress,
+  rack,
+  host,
+}: BrokerRecord): string | undefined {
   if (addresses.length < 1 || addresses.length > brokerAddressesMax) {
     return `addresses must have 1 to ${brokerAddressesMax} entries, not ${addresses.length}`;
   }
@@ -153,7 +177,12 @@ function partitionProblem(record: PartitionRecord | PartitionChangeRecord): stri
   );
 }
 
-function subsetProblem(field: string, some: readonly NodeId[], whole: string, all: readonly NodeId[]): string | undefined {
+function subsetProblem(
+  field: string,
+  some: readonly NodeId[],
+  whole: string,
+  all: readonly NodeId[],
+): string | undefined {
   for (const node of some) if (!all.includes(node)) return `${field} ${node} is not among ${whole} ${all}`;
   return undefined;
 }

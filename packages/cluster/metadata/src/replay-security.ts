@@ -29,7 +29,10 @@ export function replaySecurity(image: MetadataImage, record: SecurityRecord): Me
     }
     case "quota": {
       const { user, values } = record;
-      return { ...image, quotas: quotaKeys.some((key) => values[key] !== undefined) ? quotas.set(user, values) : quotas.delete(user) };
+      return {
+        ...image,
+        quotas: quotaKeys.some((key) => values[key] !== undefined) ? quotas.set(user, values) : quotas.delete(user),
+      };
     }
   }
 }

@@ -82,7 +82,8 @@ function replayBroker(image: MetadataImage, { kind: _, brokerId, ...state }: Bro
   const { epoch, incarnation } = state;
   const before = image.brokers.get(brokerId);
   const isRegistration = before?.epoch !== epoch;
-  if (isRegistration) invariant(epoch > image.lastBrokerEpoch, `broker ${brokerId}: epoch ${epoch} follows ${image.lastBrokerEpoch}`);
+  if (isRegistration)
+    invariant(epoch > image.lastBrokerEpoch, `broker ${brokerId}: epoch ${epoch} follows ${image.lastBrokerEpoch}`);
   else invariant(before.incarnation === incarnation, `broker ${brokerId}: two incarnations in epoch ${epoch}`);
   return {
     ...image,
@@ -135,7 +136,10 @@ function replayPartition(image: MetadataImage, record: PartitionRecord): Metadat
     throw new InvariantError(`${topic.name}: partition ${record.partition} follows ${topic.partitions.size}`);
   }
   const partitions = topic.partitions.set(record.partition, stateOf(record));
-  const counts = { partitionCount: image.partitionCount + 1, replicaCount: image.replicaCount + record.replicas.length };
+  const counts = {
+    partitionCount: image.partitionCount + 1,
+    replicaCount: image.replicaCount + record.replicas.length,
+  };
   return { ...withTopic(image, { ...topic, partitions }), ...counts };
 }
 
@@ -157,12 +161,18 @@ function formerReplicasAfter(
   { partition, replicas }: PartitionChangeRecord,
 ): TopicImage["formerReplicas"] {
   if (sameNodes(before.replicas, replicas)) return formerReplicas;
-  const former = [...(formerReplicas.get(partition) ?? noNodes), ...before.replicas].filter((node) => !replicas.includes(node));
+  const former = [...(formerReplicas.get(partition) ?? noNodes), ...before.replicas].filter(
+    (node) => !replicas.includes(node),
+  );
   return former.length === 0 ? formerReplicas.delete(partition) : formerReplicas.set(partition, former.sort(ascending));
 }
 
-function changeProblem(before: PartitionImage, { leader, leaderEpoch, partitionEpoch }: PartitionChangeRecord): string | undefined {
-  if (partitionEpoch !== before.partitionEpoch + 1) return `partition epoch ${partitionEpoch} follows ${before.partitionEpoch}`;
+function changeProblem(
+  before: PartitionImage,
+  { leader, leaderEpoch, partitionEpoch }: PartitionChangeRecord,
+): string | undefined {
+  if (partitionEpoch !== before.partitionEpoch + 1)
+    return `partition epoch ${partitionEpoch} follows ${before.partitionEpoch}`;
   if (leaderEpoch < before.leaderEpoch) return `its leader epoch falls from ${before.leaderEpoch} to ${leaderEpoch}`;
   if (leader === before.leader || leader === undefined || leaderEpoch > before.leaderEpoch) return undefined;
   return `leader ${leader} follows ${before.leader} in one epoch`;
@@ -214,7 +224,11 @@ function replayRemovedTopic(image: MetadataImage, { topicId, holders }: RemovedT
   return { ...image, removedTopics: withHolders(image, topicId, holders) };
 }
 
-function withHolders({ removedTopics }: MetadataImage, topicId: TopicId, holders: readonly NodeId[]): MetadataImage["removedTopics"] {
+function withHolders(
+  { removedTopics }: MetadataImage,
+  topicId: TopicId,
+  holders: readonly NodeId[],
+): MetadataImage["removedTopics"] {
   return holders.length === 0 ? removedTopics.delete(topicId) : removedTopics.set(topicId, holders);
 }
 

@@ -6,7 +6,13 @@ import type { contract } from "@varve/proto";
 import type { QuotaRecord, SecurityRecord, UserRecord } from "./record.ts";
 
 /** Undefined for a record of any other kind. */
-export function securityRecordOf({ user, removeUser, acl, removeAcl, quota }: contract.MetadataRecord): SecurityRecord | undefined {
+export function securityRecordOf({
+  user,
+  removeUser,
+  acl,
+  removeAcl,
+  quota,
+}: contract.MetadataRecord): SecurityRecord | undefined {
   if (user != null) return userRecordOf(user);
   if (removeUser != null) return { kind: "remove-user", name: removeUser.name };
   if (acl != null) return { kind: "acl", acl: acl as Acl };

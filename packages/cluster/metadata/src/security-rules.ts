@@ -38,7 +38,8 @@ export function aclFilterProblem(filter: AclFilter): string | undefined {
   for (const field of ["permission", "operation", "resourceType", "patternType"] as const) {
     const choices: readonly string[] = filterChoices[field];
     const value = filter[field];
-    if (value !== undefined && !choices.includes(value)) return `the filter's ${field} must be one of ${choices.join(", ")}`;
+    if (value !== undefined && !choices.includes(value))
+      return `the filter's ${field} must be one of ${choices.join(", ")}`;
   }
   return undefined;
 }

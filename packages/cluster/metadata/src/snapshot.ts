@@ -8,7 +8,8 @@ import type { MetadataRecord } from "./record.ts";
 export function* snapshotRecords(image: MetadataImage): Generator<MetadataRecord> {
   if (image.clusterId !== undefined) yield { kind: "cluster", clusterId: image.clusterId };
   // Before the records that need it, so that an older node stops here.
-  if (image.featureLevel > featureLevels.base) yield { kind: "feature-level", level: image.featureLevel, quorumId: image.quorumId };
+  if (image.featureLevel > featureLevels.base)
+    yield { kind: "feature-level", level: image.featureLevel, quorumId: image.quorumId };
   if (image.nextProducerId > 0) yield { kind: "producer-ids", nextProducerId: image.nextProducerId };
   if (image.controllers.length > 0) yield { kind: "controllers", controllers: image.controllers };
   const brokers = [...image.brokers.values()].sort((some, other) => some.epoch - other.epoch);

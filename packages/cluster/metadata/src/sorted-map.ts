@@ -92,7 +92,10 @@ export class SortedMap<K extends string | number, V> {
       const joined = { keys: keys.concat(next.keys), values: values.concat(next.values) };
       return new SortedMap(this.size - 1, this.runs.toSpliced(index, 2, joined));
     }
-    return new SortedMap(this.size - 1, keys.length === 0 ? this.runs.toSpliced(index, 1) : this.runs.with(index, { keys, values }));
+    return new SortedMap(
+      this.size - 1,
+      keys.length === 0 ? this.runs.toSpliced(index, 1) : this.runs.with(index, { keys, values }),
+    );
   }
 
   /** Maps every value, dropping keys mapped to undefined. Shares unchanged runs. O(size). */
@@ -108,7 +111,8 @@ export class SortedMap<K extends string | number, V> {
   }
 
   *[Symbol.iterator](): Generator<readonly [K, V]> {
-    for (const { keys, values } of this.runs) for (let at = 0; at < keys.length; at += 1) yield [keys[at]!, values[at]!];
+    for (const { keys, values } of this.runs)
+      for (let at = 0; at < keys.length; at += 1) yield [keys[at]!, values[at]!];
   }
 
   *keys(): Generator<K> {

@@ -4,7 +4,14 @@ import { ClusterError, InvariantError } from "@varve/model";
 import { encodeMetadataRecord } from "@varve/proto";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { decodeRecord, decodeRecords, encodeRecord, encodeRecords, type MetadataRecord, RecordListWriter } from "../src/index.ts";
+import {
+  decodeRecord,
+  decodeRecords,
+  encodeRecord,
+  encodeRecords,
+  type MetadataRecord,
+  RecordListWriter,
+} from "../src/index.ts";
 import { brokerRecord, histories, partitionState, topicIdOf, uuidOf } from "./random-records.ts";
 
 const id = new Uint8Array(16).fill(7);
@@ -21,7 +28,12 @@ test("every kind of record round-trips, with ids as text", () => {
       kind: "partition",
       topicId: topicIdOf(3),
       partition: 2 ** 31 - 1,
-      ...partitionState([2, 0, 1, 3], { inSyncReplicas: [0, 2], targetReplicas: [3, 0], addingReplicas: [3], leaderEpoch: 5 }),
+      ...partitionState([2, 0, 1, 3], {
+        inSyncReplicas: [0, 2],
+        targetReplicas: [3, 0],
+        addingReplicas: [3],
+        leaderEpoch: 5,
+      }),
     },
     {
       kind: "partition-change",
@@ -65,7 +77,15 @@ test("record lists concatenate, and take resets the writer", () => {
 });
 
 const broker = { brokerId: 1, incarnation: id, epoch: 1, addresses: ["a:1"], directoryId: id };
-const partition = { topicId: id, partition: 0, replicas: [1, 2], inSyncReplicas: [1], leaderId: 1, leaderEpoch: 0, partitionEpoch: 0 };
+const partition = {
+  topicId: id,
+  partition: 0,
+  replicas: [1, 2],
+  inSyncReplicas: [1],
+  leaderId: 1,
+  leaderEpoch: 0,
+  partitionEpoch: 0,
+};
 
 test.each([
   ["a cluster id that is no UUID", { cluster: { clusterId: "orders" } }, "cluster_id"],
@@ -74,9 +94,17 @@ test.each([
   ["broker epoch 0", { broker: { ...broker, epoch: 0 } }, "epoch"],
   ["an epoch over 2^53", { broker: { ...broker, epoch: 2 ** 60 } }, "epoch"],
   ["a broker without addresses", { broker: { ...broker, addresses: [] } }, "addresses must have 1 to 8 entries, not 0"],
-  ["nine listeners", { broker: { ...broker, addresses: Array(9).fill("a:1") } }, "addresses must have 1 to 8 entries, not 9"],
+  [
+    "nine listeners",
+    { broker: { ...broker, addresses: Array(9).fill("a:1") } },
+    "addresses must have 1 to 8 entries, not 9",
+  ],
   ["an address of 300 characters", { broker: { ...broker, addresses: ["a".repeat(300)] } }, "addresses has 300"],
-  ["an address for nodes of 300 characters", { broker: { ...broker, clusterAddress: "a".repeat(300) } }, "cluster_address"],
+  [
+    "an address for nodes of 300 characters",
+    { broker: { ...broker, clusterAddress: "a".repeat(300) } },
+    "cluster_address",
+  ],
   ["a rack of 256 characters", { broker: { ...broker, rack: "r".repeat(256) } }, "rack"],
   ["a host of 256 characters", { broker: { ...broker, host: "h".repeat(256) } }, "host"],
   ["a directory without an id", { broker: { ...broker, directoryId: new Uint8Array() } }, "16 bytes"],
@@ -91,12 +119,36 @@ test.each([
   ["a leader that is not in sync", { partition: { ...partition, leaderId: 2 } }, "leader_id 2"],
   ["a negative leader epoch", { partition: { ...partition, leaderEpoch: -1 } }, "leader_epoch"],
   ["a changed partition without replicas", { partitionChange: { ...partition, replicas: [] } }, "replicas are empty"],
-  ["a stranger that is eligible", { partition: { ...partition, eligibleReplicas: [3] } }, "eligible_replicas 3 is not among replicas"],
-  ["a replica in sync that is eligible too", { partition: { ...partition, eligibleReplicas: [1] } }, "eligible_replicas 1 is in sync"],
-  ["a target that is no replica", { partition: { ...partition, targetReplicas: [3] } }, "target_replicas 3 is not among replicas"],
-  ["a lost replica that is none", { partition: { ...partition, lostReplicas: [9] } }, "lost_replicas 9 is not among replicas"],
-  ["an added replica that is no target", { partition: { ...partition, addingReplicas: [2] } }, "adding_replicas 2 is not among target"],
-  ["a configuration value of 5,000 characters", { topicConfig: { topicId: id, key: "k", value: "v".repeat(5000) } }, "value"],
+  [
+    "a stranger that is eligible",
+    { partition: { ...partition, eligibleReplicas: [3] } },
+    "eligible_replicas 3 is not among replicas",
+  ],
+  [
+    "a replica in sync that is eligible too",
+    { partition: { ...partition, eligibleReplicas: [1] } },
+    "eligible_replicas 1 is in sync",
+  ],
+  [
+    "a target that is no replica",
+    { partition: { ...partition, targetReplicas: [3] } },
+    "target_replicas 3 is not among replicas",
+  ],
+  [
+    "a lost replica that is none",
+    { partition: { ...partition, lostReplicas: [9] } },
+    "lost_replicas 9 is not among replicas",
+  ],
+  [
+    "an added replica that is no target",
+    { partition: { ...partition, addingReplicas: [2] } },
+    "adding_replicas 2 is not among target",
+  ],
+  [
+    "a configuration value of 5,000 characters",
+    { topicConfig: { topicId: id, key: "k", value: "v".repeat(5000) } },
+    "value",
+  ],
   ["a holder named twice", { removedTopic: { topicId: id, holders: [1, 1] } }, "twice"],
   ["next producer id 0", { producerIds: { nextProducerId: 0 } }, "next_producer_id"],
 ] as const)("rejects %s", (_, message, named) => {
@@ -139,7 +191,10 @@ test("truncated or mutated bytes yield records or an error", () => {
       try {
         for (const record of decodeRecords(corrupt)) encodeRecord(record);
       } catch (error) {
-        if (!(error instanceof InvariantError || (error instanceof ClusterError && error.code === "UNSUPPORTED_VERSION"))) throw error;
+        if (
+          !(error instanceof InvariantError || (error instanceof ClusterError && error.code === "UNSUPPORTED_VERSION"))
+        )
+          throw error;
       }
     }),
     { numRuns: 300 },

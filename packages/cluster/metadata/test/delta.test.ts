@@ -3,7 +3,14 @@
 import type { TopicId } from "@varve/model";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { deltaBetween, emptyImage, type MetadataImage, type PartitionImage, replayAll, snapshotRecords } from "../src/index.ts";
+import {
+  deltaBetween,
+  emptyImage,
+  type MetadataImage,
+  type PartitionImage,
+  replayAll,
+  snapshotRecords,
+} from "../src/index.ts";
 import { brokerRecord, histories, partitionState, topicIdOf } from "./random-records.ts";
 
 const partition = (topic: number, number: number) =>
@@ -47,7 +54,9 @@ test("a changed topic names its new and changed partitions, and whether its conf
     { kind: "topic-config", topicId: topicIdOf(3), key: "retention.ms", value: "1" },
   ]);
   const { topicsChanged } = deltaBetween(before, after);
-  expect(topicsChanged.map(({ after: { name }, configChanged, partitions }) => ({ name, configChanged, partitions }))).toEqual([
+  expect(
+    topicsChanged.map(({ after: { name }, configChanged, partitions }) => ({ name, configChanged, partitions })),
+  ).toEqual([
     {
       name: "payments",
       configChanged: false,
@@ -99,7 +108,8 @@ class Follower {
   }
 }
 
-const plain = (image: MetadataImage) => new Map([...image.topics].map(([topicId, { partitions }]) => [topicId, new Map(partitions)]));
+const plain = (image: MetadataImage) =>
+  new Map([...image.topics].map(([topicId, { partitions }]) => [topicId, new Map(partitions)]));
 
 test("applying the deltas of any split of a history yields the image's partitions", () => {
   fc.assert(

@@ -49,26 +49,36 @@ export function partitionState(replicas: readonly number[], rest: Partial<Partit
 const draw = fc.record({ what: fc.nat(7), which: fc.nat(30), how: fc.nat(1000) });
 
 /** Records, each valid after those before it. */
-export const histories: fc.Arbitrary<readonly MetadataRecord[]> = fc.array(draw, { maxLength: 120, size: "max" }).map((draws) => {
-  const records: MetadataRecord[] = [];
-  let image = emptyImage;
-  for (const { what, which, how } of draws) {
-    const record = next(image, topicIdOf(records.length), what, which, how);
-    if (record === undefined) continue;
-    records.push(record);
-    image = replay(image, record);
-  }
-  return records;
-});
+export const histories: fc.Arbitrary<readonly MetadataRecord[]> = fc
+  .array(draw, { maxLength: 120, size: "max" })
+  .map((draws) => {
+    const records: MetadataRecord[] = [];
+    let image = emptyImage;
+    for (const { what, which, how } of draws) {
+      const record = next(image, topicIdOf(records.length), what, which, how);
+      if (record === undefined) continue;
+      records.push(record);
+      image = replay(image, record);
+    }
+    return records;
+  });
 
-function next(image: MetadataImage, freshId: TopicId, what: number, which: number, how: number): MetadataRecord | undefined {
+function next(
+  image: MetadataImage,
+  freshId: TopicId,
+  what: number,
+  which: number,
+  how: number,
+): MetadataRecord | undefined {
   if (image.clusterId === undefined) return { kind: "cluster", clusterId: uuidOf(how) };
   const [removed] = image.removedTopics;
   if (what === 6 && how % 2 === 0 && removed !== undefined) {
     return { kind: "removed-topic", topicId: removed[0], holders: removed[1].slice(1) };
   }
   if (what === 7 && how % 10 === 0) {
-    const controllers = [1, 2, 3, 4].filter((id) => id !== 1 + (which % 4)).map((nodeId) => ({ nodeId, address: `10.0.0.${nodeId}:7071` }));
+    const controllers = [1, 2, 3, 4]
+      .filter((id) => id !== 1 + (which % 4))
+      .map((nodeId) => ({ nodeId, address: `10.0.0.${nodeId}:7071` }));
     return { kind: "controllers", controllers };
   }
   const topics = [...image.topics.values()];
@@ -80,7 +90,8 @@ function next(image: MetadataImage, freshId: TopicId, what: number, which: numbe
     return { kind: "broker", brokerId, ...state, isFenced: how % 2 === 0, isDraining: how % 5 === 0 };
   }
   if (what === 0) {
-    const domains = how % 2 === 0 ? {} : { rack: `r${which % 3}`, host: `h${which}`, clusterAddress: `10.0.0.${which}:7071` };
+    const domains =
+      how % 2 === 0 ? {} : { rack: `r${which % 3}`, host: `h${which}`, clusterAddress: `10.0.0.${which}:7071` };
     return brokerRecord(brokerId, image.lastBrokerEpoch + 1 + (how % 3), { incarnation: uuidOf(how), ...domains });
   }
   if (what === 7) return broker === undefined ? undefined : { kind: "remove-broker", brokerId };
@@ -100,11 +111,18 @@ function next(image: MetadataImage, freshId: TopicId, what: number, which: numbe
   if (what === 3 && partition !== undefined) {
     const { replicas } = partition;
     const epochs = { leaderEpoch: partition.leaderEpoch + 1, partitionEpoch: partition.partitionEpoch + 1 };
-    return { kind: "partition-change", topicId, partition: how % partitions.size, ...changed(replicas, how), ...epochs };
+    return {
+      kind: "partition-change",
+      topicId,
+      partition: how % partitions.size,
+      ...changed(replicas, how),
+      ...epochs,
+    };
   }
   if (what === 4) return { kind: "remove-topic", topicId };
   if (what === 5) {
-    if (how % 5 === 0) return { kind: "topic-config", topicId, key: "durability", value: how % 2 === 0 ? "replicated" : undefined };
+    if (how % 5 === 0)
+      return { kind: "topic-config", topicId, key: "durability", value: how % 2 === 0 ? "replicated" : undefined };
     const value = how % 4 === 0 ? undefined : String(1000 + how);
     return { kind: "topic-config", topicId, key: how % 2 === 0 ? "retention.ms" : "segment.ms", value };
   }
@@ -116,10 +134,17 @@ function changed(replicas: readonly number[], how: number): PartitionState {
   const [first, ...rest] = replicas;
   const added = Math.max(...replicas) + 1;
   const lost = how % 8 === 0 && rest.length > 0 ? { lostReplicas: rest } : {};
-  if (how % 4 === 0) return partitionState(replicas, { inSyncReplicas: [], eligibleReplicas: [first!], leader: undefined, ...lost });
+  if (how % 4 === 0)
+    return partitionState(replicas, { inSyncReplicas: [], eligibleReplicas: [first!], leader: undefined, ...lost });
   if (how % 4 === 1) return partitionState(replicas, { inSyncReplicas: [first!], eligibleReplicas: rest });
   if (how % 4 === 2) {
-    return partitionState([...replicas, added], { inSyncReplicas: replicas, targetReplicas: [added, first!], addingReplicas: [added] });
+    return partitionState([...replicas, added], {
+      inSyncReplicas: replicas,
+      targetReplicas: [added, first!],
+      addingReplicas: [added],
+    });
   }
-  return how % 8 === 3 && rest.length > 0 ? partitionState(rest) : partitionState(replicas, { leader: replicas.at(-1) });
+  return how % 8 === 3 && rest.length > 0
+    ? partitionState(rest)
+    : partitionState(replicas, { leader: replicas.at(-1) });
 }

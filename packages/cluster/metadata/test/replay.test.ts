@@ -22,7 +22,13 @@ const orders = topicIdOf(1);
 const state0 = partitionState([1, 2], { leaderEpoch: 3, partitionEpoch: 4 });
 const partition0 = { kind: "partition", topicId: orders, partition: 0, ...state0 } as const;
 /** Broker 1 leaves, 2 leads. */
-const state1 = partitionState([1, 2], { inSyncReplicas: [2], eligibleReplicas: [1], leader: 2, leaderEpoch: 4, partitionEpoch: 5 });
+const state1 = partitionState([1, 2], {
+  inSyncReplicas: [2],
+  eligibleReplicas: [1],
+  leader: 2,
+  leaderEpoch: 4,
+  partitionEpoch: 5,
+});
 const change = { kind: "partition-change", topicId: orders, partition: 0, ...state1 } as const;
 const base: readonly MetadataRecord[] = [
   { kind: "cluster", clusterId: uuidOf(99) },
@@ -73,7 +79,9 @@ test("min ISR is capped at the replica count, excluding adding replicas", () => 
 
 test("removing a topic frees its name, partitions and collision entry", () => {
   const after = replay(image, { kind: "remove-topic", topicId: orders });
-  expect([after.topics.size, after.topicIds.size, after.collidingNames.size, after.partitionCount]).toEqual([0, 0, 0, 0]);
+  expect([after.topics.size, after.topicIds.size, after.collidingNames.size, after.partitionCount]).toEqual([
+    0, 0, 0, 0,
+  ]);
 });
 
 test("topic configs override the defaults until unset", () => {
@@ -155,7 +163,9 @@ test("after any history the counts and the index of names agree with the topics"
       const states = topics.flatMap(({ partitions }) => [...partitions.values()]);
       expect(made.partitionCount).toBe(states.length);
       expect(made.replicaCount).toBe(states.reduce((sum, { replicas }) => sum + replicas.length, 0));
-      expect([...made.topicIds].map(([name, id]) => made.topics.get(id)?.name === name)).toEqual(topics.map(() => true));
+      expect([...made.topicIds].map(([name, id]) => made.topics.get(id)?.name === name)).toEqual(
+        topics.map(() => true),
+      );
       for (const { partitions } of topics) expect([...partitions.keys()]).toEqual([...Array(partitions.size).keys()]);
     }),
     { numRuns: 100 },

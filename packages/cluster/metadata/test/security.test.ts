@@ -19,7 +19,13 @@ import {
 import { uuidOf } from "./random-records.ts";
 
 const key = (fill: number) => new Uint8Array(32).fill(fill);
-const credential: ScramCredential = { mechanism: "SCRAM-SHA-256", salt: key(1), iterations: 4_096, storedKey: key(2), serverKey: key(3) };
+const credential: ScramCredential = {
+  mechanism: "SCRAM-SHA-256",
+  salt: key(1),
+  iterations: 4_096,
+  storedKey: key(2),
+  serverKey: key(3),
+};
 const alice: User = { name: "alice", userId: uuidOf(1), credentials: [credential] };
 const acl: Acl = {
   principal: "User:alice",
@@ -48,10 +54,13 @@ test.each([...additions, ...removals])("a $kind record round-trips, and is rejec
   expect(() => replay({ ...image, featureLevel: 2 }, record)).toThrow("at feature level 2");
 });
 
-test.each(["\ufeffalice", "\ufeff".repeat(80), "é😀".repeat(40), "__proto__"])("the name %j is decoded as it was written", (name) => {
-  const record = { kind: "user", user: { ...alice, name } } as const;
-  expect(decodeRecord(encodeRecord(record))).toEqual(record);
-});
+test.each(["\ufeffalice", "\ufeff".repeat(80), "é😀".repeat(40), "__proto__"])(
+  "the name %j is decoded as it was written",
+  (name) => {
+    const record = { kind: "user", user: { ...alice, name } } as const;
+    expect(decodeRecord(encodeRecord(record))).toEqual(record);
+  },
+);
 
 test("decoded keys do not share memory with the log entry", () => {
   const bytes = encodeRecord({ kind: "user", user: alice });
@@ -63,7 +72,9 @@ test("decoded keys do not share memory with the log entry", () => {
 test("records add and remove users, ACLs and quotas", () => {
   expect([...image.users]).toEqual([["alice", alice]]);
   expect([...image.acls]).toEqual([[aclKey(acl), acl]]);
-  expect(replay(image, { kind: "quota", user: "*", values: { connections: 5 } }).quotas.get("*")).toEqual({ connections: 5 });
+  expect(replay(image, { kind: "quota", user: "*", values: { connections: 5 } }).quotas.get("*")).toEqual({
+    connections: 5,
+  });
   expect(replayAll(image, removals)).toEqual(level3);
 });
 
@@ -94,8 +105,11 @@ test.each<[string, MetadataRecord]>([
   expect(recordProblem(record)).toContain(problem);
 });
 
-test.each(["permission", "operation", "resourceType", "patternType"])("a stored ACL with an unknown %s is not decoded", (field) => {
-  for (const value of ["", "other"]) {
-    expect(() => decodeRecord(encodeMetadataRecord({ acl: { ...acl, [field]: value } }))).toThrow(InvariantError);
-  }
-});
+test.each(["permission", "operation", "resourceType", "patternType"])(
+  "a stored ACL with an unknown %s is not decoded",
+  (field) => {
+    for (const value of ["", "other"]) {
+      expect(() => decodeRecord(encodeMetadataRecord({ acl: { ...acl, [field]: value } }))).toThrow(InvariantError);
+    }
+  },
+);

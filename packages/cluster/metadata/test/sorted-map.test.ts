@@ -5,9 +5,16 @@ import { expect, test } from "vitest";
 import { type Change, SortedMap } from "../src/index.ts";
 
 /** Few enough keys that sets and deletes meet, enough of them for several runs. */
-const steps = fc.array(fc.tuple(fc.constantFrom("set", "set", "set", "delete"), fc.nat(600), fc.nat(3)), { maxLength: 900, size: "max" });
+const steps = fc.array(fc.tuple(fc.constantFrom("set", "set", "set", "delete"), fc.nat(600), fc.nat(3)), {
+  maxLength: 900,
+  size: "max",
+});
 
-function apply(map: SortedMap<number, number>, plain: Map<number, number>, history: readonly [string, number, number][]) {
+function apply(
+  map: SortedMap<number, number>,
+  plain: Map<number, number>,
+  history: readonly [string, number, number][],
+) {
   let state = map;
   for (const [what, key, value] of history) {
     if (what === "set") {
@@ -116,6 +123,8 @@ test("one change among 10,000 keys is found without visiting the others", () => 
       },
     });
   }
-  expect([...after.changesSince(before)]).toEqual([{ kind: "changed", key: 5000, before: { key: 5000 }, after: { key: -1 } }]);
+  expect([...after.changesSince(before)]).toEqual([
+    { kind: "changed", key: 5000, before: { key: 5000 }, after: { key: -1 } },
+  ]);
   expect(read.length).toBeLessThan(1000);
 });

@@ -31,7 +31,8 @@ export type Comparison =
 export function comparePosition(leader: ComparedLog, { lastEpoch, logEnd }: FollowerPosition): Comparison {
   const { logStart } = leader;
   if (logEnd < logStart) return { kind: "out-of-range", logStart };
-  if (lastEpoch === undefined) return logEnd <= leader.logEnd ? { kind: "matches" } : { kind: "out-of-range", logStart };
+  if (lastEpoch === undefined)
+    return logEnd <= leader.logEnd ? { kind: "matches" } : { kind: "out-of-range", logStart };
   const end = leader.endOfEpoch(lastEpoch);
   if (end === undefined) return { kind: "diverging", epoch: undefined, endOffset: logStart };
   // One leader wrote an epoch's batches in order, so a matching last batch implies a matching

@@ -36,6 +36,9 @@ export function desiredIsr(view: IsrView): readonly NodeId[] {
  * Whether a follower has all committed records. Reaching the high watermark is not enough, because
  * a new leader's may trail its predecessor's.
  */
-export function mayJoin({ highWatermark, epochStart }: Pick<IsrView, "highWatermark" | "epochStart">, end: Offset | undefined): boolean {
+export function mayJoin(
+  { highWatermark, epochStart }: Pick<IsrView, "highWatermark" | "epochStart">,
+  end: Offset | undefined,
+): boolean {
   return end !== undefined && end >= highWatermark && end >= epochStart;
 }

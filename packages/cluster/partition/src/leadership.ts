@@ -187,7 +187,8 @@ export class Leadership {
     invariant(this.#resigned === undefined, () => `an append in epoch ${this.leaderEpoch} after the leadership ended`);
     const result = this.#log.appendAsLeader(batch, this.leaderEpoch, nowMs, writeClass);
     if (result.kind !== "appended") return result;
-    for (const listener of this.#listeners) listener.appended(batch, result.baseOffset, (result.lastOffset + 1) as Offset);
+    for (const listener of this.#listeners)
+      listener.appended(batch, result.baseOffset, (result.lastOffset + 1) as Offset);
     if (this.#config.durability === "replicated") this.#advanceHighWatermark();
     return result;
   }
@@ -298,7 +299,9 @@ export class Leadership {
       inSyncReplicas: committed,
       securedEndOf: (follower) => {
         const report = this.#reports.get(follower);
-        const counts = report !== undefined && (committed.includes(follower) || (this.#isCandidate(report) && !fenced.includes(follower)));
+        const counts =
+          report !== undefined &&
+          (committed.includes(follower) || (this.#isCandidate(report) && !fenced.includes(follower)));
         return counts ? securedEnd(report, this.#config.durability) : undefined;
       },
       highWatermark: this.#highWatermark,
@@ -348,7 +351,8 @@ export class Leadership {
     if (this.#resigned !== undefined) return;
     const followers = this.#state.replicas.filter((node) => node !== this.#state.leader);
     const next = summarizeCleaning(this.#log.cleaning, followers, this.#reports);
-    if (next?.targetOffset === this.#cleaning?.targetOffset && next?.cleanedByAll === this.#cleaning?.cleanedByAll) return;
+    if (next?.targetOffset === this.#cleaning?.targetOffset && next?.cleanedByAll === this.#cleaning?.cleanedByAll)
+      return;
     this.#cleaning = next;
     this.#log.noteReplicaCleaning(next);
     for (const listener of this.#listeners) listener.watermarksMoved();
@@ -386,7 +390,8 @@ export class Leadership {
     if ((this.#resigned ?? this.#tooFewInSync) !== undefined) return;
     const secured = leastSecuredEnd(this.#log, this.#isrReports, this.#config.durability);
     // During a change to `replicated`, a process crash still loses what the log has not fsynced.
-    const next = secured !== undefined && this.#log.isJournaled ? (Math.min(secured, this.#log.durableEnd) as Offset) : secured;
+    const next =
+      secured !== undefined && this.#log.isJournaled ? (Math.min(secured, this.#log.durableEnd) as Offset) : secured;
     if (next === undefined || next <= this.#highWatermark) return;
     this.#highWatermark = next;
     if (this.#config.durability === "fsync" && next > this.#fsyncRequiredEnd) this.#fsyncRequiredEnd = next;

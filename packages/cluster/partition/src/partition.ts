@@ -125,12 +125,20 @@ export class Partition {
   follow(state: FollowerState): Followership | undefined {
     if (this.#closed !== undefined) return undefined;
     const before = this.#role;
-    const isSame = before.kind === "follower" && before.followership.leader === state.leader && state.leaderEpoch === this.#leaderEpoch;
+    const isSame =
+      before.kind === "follower" &&
+      before.followership.leader === state.leader &&
+      state.leaderEpoch === this.#leaderEpoch;
     if (isSame) return before.followership;
     this.#transitionTo(idle, state.leaderEpoch);
     this.#replica.startEpoch();
     // The log has a single durability listener, so the old role must end first.
-    const followership = new Followership(this.#replica, state, this.#config, internalTopicNames.includes(this.topicName));
+    const followership = new Followership(
+      this.#replica,
+      state,
+      this.#config,
+      internalTopicNames.includes(this.topicName),
+    );
     this.#role = { kind: "follower", followership };
     return followership;
   }
@@ -152,7 +160,10 @@ export class Partition {
     const { leadership } = this.#role;
     if (leaderEpoch === undefined || leaderEpoch === leadership.leaderEpoch) return this.#role;
     const code = leaderEpoch < leadership.leaderEpoch ? "FENCED_LEADER_EPOCH" : "UNKNOWN_LEADER_EPOCH";
-    return { kind: "failed", failure: this.#failure(code, `requested leader epoch ${leaderEpoch}, current is ${leadership.leaderEpoch}`) };
+    return {
+      kind: "failed",
+      failure: this.#failure(code, `requested leader epoch ${leaderEpoch}, current is ${leadership.leaderEpoch}`),
+    };
   }
 
   /**
@@ -183,7 +194,11 @@ export class Partition {
   }
 
   /** Reads batches below the last stable offset, and reports which of them were aborted. */
-  readCommitted(leadership: Leadership, from: Offset, bytesMax: number): CommittedReadResult | Promise<CommittedReadResult> {
+  readCommitted(
+    leadership: Leadership,
+    from: Offset,
+    bytesMax: number,
+  ): CommittedReadResult | Promise<CommittedReadResult> {
     return this.log.readCommitted(from, bytesMax, leadership.lastStableOffset);
   }
 
@@ -246,7 +261,9 @@ export class Partition {
       return;
     }
     this.#replica.startEpoch();
-    const leadership = new Leadership(this.log, role.state, this.#config, this.#replica.highWatermark, () => this.#wakeReaders());
+    const leadership = new Leadership(this.log, role.state, this.#config, this.#replica.highWatermark, () =>
+      this.#wakeReaders(),
+    );
     this.#role = { kind: "leader", leadership };
     this.#wakeReaders();
   }

@@ -18,5 +18,7 @@ export function summarizeCleaning(
   const offsets = followers.map((node) => reports.get(node)?.cleanedOffset ?? 0);
   for (const { isReplicating, cleanedOffset } of reports.values()) if (isReplicating) offsets.push(cleanedOffset);
   const targetOffset = Math.max(leader.targetOffset, ...offsets) as Offset;
-  return targetOffset === 0 ? undefined : { targetOffset, cleanedByAll: Math.min(leader.cleanedOffset, ...offsets) as Offset };
+  return targetOffset === 0
+    ? undefined
+    : { targetOffset, cleanedByAll: Math.min(leader.cleanedOffset, ...offsets) as Offset };
 }

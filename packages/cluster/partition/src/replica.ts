@@ -44,7 +44,8 @@ export class Replica {
    */
   deleteBelow(start: Offset, backoff: RetryBackoff): Promise<void> | undefined {
     if (start > this.#leaderLogStart) this.#leaderLogStart = start;
-    if (this.#targetLogStart > this.log.logStart && this.log.offline === undefined) this.#deleting ??= this.#delete(backoff);
+    if (this.#targetLogStart > this.log.logStart && this.log.offline === undefined)
+      this.#deleting ??= this.#delete(backoff);
     return this.#deleting;
   }
 

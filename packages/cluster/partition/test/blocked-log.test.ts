@@ -34,7 +34,9 @@ test("a partition is blocked by its log or by a pending truncation", async () =>
   let isRefused = true;
   log.truncateTo = async (end) =>
     isRefused ? Promise.reject(new ClusterError("KAFKA_STORAGE_ERROR", "not now")) : truncateTo.call(log, end);
-  const cut = orders.follow({ leader: 2, leaderEpoch: 5 })!.truncate({ kind: "truncate", end: toOffset(1) }, () => Promise.resolve());
+  const cut = orders
+    .follow({ leader: 2, leaderEpoch: 5 })!
+    .truncate({ kind: "truncate", end: toOffset(1) }, () => Promise.resolve());
   orders.lead({ ...alone, leaderEpoch: 6 });
   expect([orders.role, orders.isBlocked]).toEqual(["idle", true]);
   isRefused = false;

@@ -21,8 +21,16 @@ describe("a position", () => {
   });
 
   test("in an epoch that the leader never had is told of the largest one below, also when the leader's log is longer", () => {
-    expect(comparePosition(log(1, 4, 4, 4), positionOf(log(1, 3)))).toEqual({ kind: "diverging", epoch: 1, endOffset: 1 });
-    expect(comparePosition(log(4, 4, 4, 4), positionOf(log(1, 3)))).toEqual({ kind: "diverging", epoch: undefined, endOffset: 0 });
+    expect(comparePosition(log(1, 4, 4, 4), positionOf(log(1, 3)))).toEqual({
+      kind: "diverging",
+      epoch: 1,
+      endOffset: 1,
+    });
+    expect(comparePosition(log(4, 4, 4, 4), positionOf(log(1, 3)))).toEqual({
+      kind: "diverging",
+      epoch: undefined,
+      endOffset: 0,
+    });
   });
 
   test("below the leader's start, or of an empty log beyond its end, begins again at the leader's start", async () => {

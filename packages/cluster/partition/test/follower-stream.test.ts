@@ -33,7 +33,11 @@ function copying(count = 1, ...epochs: readonly number[]) {
   }
   const hear = (...entries: LeaderEntry[]) => events!.message({ entries });
   /** The positions of all are said in their order, each with the next generation. */
-  const subject = (number: number, generation = number + 1, leaderEpoch = 5) => ({ id: held[number]!.log.id, leaderEpoch, generation });
+  const subject = (number: number, generation = number + 1, leaderEpoch = 5) => ({
+    id: held[number]!.log.id,
+    leaderEpoch,
+    generation,
+  });
   /** Batches of epoch 5 from `base` on. */
   const batches = (
     number: number,
@@ -50,7 +54,19 @@ function copying(count = 1, ...epochs: readonly number[]) {
     const marks = { highWatermark: toOffset(highWatermark), logStart: toOffset(logStart) };
     return { kind: "batches", ...subject(number, generation, leaderEpoch), ...marks, chunks, byteLength };
   };
-  return { held, log: held[0]!.log, partition: held[0]!.partition, sent, stream, ends, hear, subject, batches, pass, ports };
+  return {
+    held,
+    log: held[0]!.log,
+    partition: held[0]!.partition,
+    sent,
+    stream,
+    ends,
+    hear,
+    subject,
+    batches,
+    pass,
+    ports,
+  };
 }
 
 /** Granted once a burst has shown the link to be fast. */
@@ -115,7 +131,9 @@ test("a log that ends below the leader's start is reset to it", async () => {
   hear({ kind: "out-of-range", ...subject(0), logStart: toOffset(40) });
   await pass();
   expect([log.logStart, log.logEnd]).toEqual([40, 40]);
-  expect(sent.take()).toMatchObject([{ entries: [{ kind: "position", generation: 2, lastEpoch: undefined, logEnd: 40 }] }]);
+  expect(sent.take()).toMatchObject([
+    { entries: [{ kind: "position", generation: 2, lastEpoch: undefined, logEnd: 40 }] },
+  ]);
 });
 
 test("a partly deleted first batch is appended, then the log start matches the leader's", async () => {
@@ -199,7 +217,9 @@ describe("a log under backpressure", () => {
     await pass(capacityWaitMsMax - 100);
     expect(sent.take()).toEqual([restOfWindow]);
     await pass(200);
-    expect(sent.take()).toEqual([{ entries: [{ kind: "leave", ...subject(0) }], creditBytes: held.kind === "batches" && held.byteLength }]);
+    expect(sent.take()).toEqual([
+      { entries: [{ kind: "leave", ...subject(0) }], creditBytes: held.kind === "batches" && held.byteLength },
+    ]);
     log.full = undefined;
     relieve();
     await pass();
@@ -210,7 +230,10 @@ describe("a log under backpressure", () => {
     const { log, sent, hear, batches, pass } = copying();
     await pass();
     log.full = new Promise(() => {});
-    hear(batches(0, 0, 4, { bytes: replicationWindowBytes / 4 }), batches(0, 4, 1, { bytes: replicationOverdraftBytesMax }));
+    hear(
+      batches(0, 0, 4, { bytes: replicationWindowBytes / 4 }),
+      batches(0, 4, 1, { bytes: replicationOverdraftBytesMax }),
+    );
     expect(sent.end).toBeUndefined();
     hear(batches(0, 5, 1));
     expect(sent.end).toMatchObject({ code: "INVALID_REQUEST", message: expect.stringContaining("without credit") });

@@ -37,12 +37,23 @@ function served(count = 1) {
     leaderEpoch,
     generation,
   });
-  const position = (number: number, end: number, lastEpoch: number | undefined, generation = 1, leaderEpoch = 5): FollowerEntry => {
+  const position = (
+    number: number,
+    end: number,
+    lastEpoch: number | undefined,
+    generation = 1,
+    leaderEpoch = 5,
+  ): FollowerEntry => {
     const ends = { logEnd: toOffset(end), durableEnd: toOffset(end) };
     return { kind: "position", ...at(number, generation, leaderEpoch), lastEpoch, ...ends };
   };
   const progress = (number: number, end: number, generation = 1, leaderEpoch = 5): FollowerEntry => {
-    return { kind: "progress", ...at(number, generation, leaderEpoch), logEnd: toOffset(end), durableEnd: toOffset(end) };
+    return {
+      kind: "progress",
+      ...at(number, generation, leaderEpoch),
+      logEnd: toOffset(end),
+      durableEnd: toOffset(end),
+    };
   };
   const say = (creditBytes: number, ...entries: FollowerEntry[]) => stream.message({ entries, creditBytes });
   const append = (number: number, bytes = batchBytes) => {
@@ -54,7 +65,8 @@ function served(count = 1) {
 
 /** What was sent of batches, message by message: partition and number of bytes. */
 function bytesOf(messages: readonly LeaderMessage[]): readonly (readonly string[])[] {
-  const text = (entry: LeaderEntry) => `${entry.id.partition}: ${entry.kind === "batches" ? entry.byteLength : entry.kind}`;
+  const text = (entry: LeaderEntry) =>
+    `${entry.id.partition}: ${entry.kind === "batches" ? entry.byteLength : entry.kind}`;
   return messages.map(({ entries }) => entries.map(text));
 }
 
@@ -136,7 +148,11 @@ describe("batches", () => {
     append(1, 2 * replicationMessageBytesMax);
     append(0);
     await pass();
-    expect(bytesOf(sent.take())).toEqual([[`0: ${batchBytes}`], [`1: ${2 * replicationMessageBytesMax}`], [`0: ${batchBytes}`]]);
+    expect(bytesOf(sent.take())).toEqual([
+      [`0: ${batchBytes}`],
+      [`1: ${2 * replicationMessageBytesMax}`],
+      [`0: ${batchBytes}`],
+    ]);
   });
 
   test("on disk are read with bounded concurrency and block no other partition", async () => {
@@ -199,7 +215,9 @@ describe("batches", () => {
     sent.take();
     say(replicationCreditBytesMax, ...held.slice(0, last).map((_, number) => position(number, 0, undefined)));
     await pass();
-    const sizes = sent.take().flatMap(({ entries }) => entries.map((entry) => (entry.kind === "batches" ? entry.byteLength : 0)));
+    const sizes = sent
+      .take()
+      .flatMap(({ entries }) => entries.map((entry) => (entry.kind === "batches" ? entry.byteLength : 0)));
     expect(sizes.filter((bytes) => bytes > 0)).toEqual([large, large]);
   });
 
@@ -271,7 +289,8 @@ describe("a position", () => {
   });
 
   test("in another epoch than the leader's is rejected", async () => {
-    const code = async (epoch: number) => (await responseTo(({ say, position }) => say(10_000, position(0, 3, 4, 1, epoch))))[0];
+    const code = async (epoch: number) =>
+      (await responseTo(({ say, position }) => say(10_000, position(0, 3, 4, 1, epoch))))[0];
     expect(await code(4)).toMatchObject({ kind: "refused", leaderEpoch: 4, failure: { code: "FENCED_LEADER_EPOCH" } });
     expect(await code(6)).toMatchObject({ kind: "refused", leaderEpoch: 6, failure: { code: "UNKNOWN_LEADER_EPOCH" } });
   });
@@ -288,7 +307,9 @@ describe("a position", () => {
     sent.take();
     held[0]!.partition.follow({ leader: 2, leaderEpoch: 6 });
     await pass();
-    expect(sent.take()).toMatchObject([{ entries: [{ kind: "refused", leaderEpoch: 5, failure: { code: "NOT_LEADER_OR_FOLLOWER" } }] }]);
+    expect(sent.take()).toMatchObject([
+      { entries: [{ kind: "refused", leaderEpoch: 5, failure: { code: "NOT_LEADER_OR_FOLLOWER" } }] },
+    ]);
   });
 
   test("repeated without reading the responses closes the stream", () => {

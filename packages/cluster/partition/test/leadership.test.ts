@@ -13,9 +13,18 @@ const three: LeaderState = { ...alone, replicas: [1, 2, 3], inSyncReplicas: [1, 
 function led(overrides: Partial<TopicConfig> = {}, state = alone, log = new LogInMemory(), highWatermark = 0) {
   const advances: number[] = [];
   const advanced = () => advances.push(leadership.highWatermark);
-  const leadership: Leadership = new Leadership(log, state, { ...config, ...overrides }, toOffset(highWatermark), advanced);
+  const leadership: Leadership = new Leadership(
+    log,
+    state,
+    { ...config, ...overrides },
+    toOffset(highWatermark),
+    advanced,
+  );
   const hear = (follower: number, durableEnd: number, logEnd = durableEnd, incarnation = "first") =>
-    leadership.updateFollowerState(follower, incarnation, { logEnd: toOffset(logEnd), durableEnd: toOffset(durableEnd) });
+    leadership.updateFollowerState(follower, incarnation, {
+      logEnd: toOffset(logEnd),
+      durableEnd: toOffset(durableEnd),
+    });
   return { log, leadership, advances, hear };
 }
 
@@ -198,7 +207,11 @@ describe("with followers", () => {
     const responses: string[] = [];
     const done = (failure: Failure | undefined) => responses.push(failure?.code ?? "deleted");
     const hear = (follower: number, logStart: number) =>
-      leadership.updateFollowerState(follower, "first", { logEnd: toOffset(3), durableEnd: toOffset(3), logStart: toOffset(logStart) });
+      leadership.updateFollowerState(follower, "first", {
+        logEnd: toOffset(3),
+        durableEnd: toOffset(3),
+        logStart: toOffset(logStart),
+      });
     await log.raiseLogStart(toOffset(2));
     leadership.whenDeleted(toOffset(2), done);
     hear(2, 2);

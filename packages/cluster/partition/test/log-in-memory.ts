@@ -65,7 +65,8 @@ export class LogInMemory implements PartitionLog {
 
   appendAsFollower(batches: Uint8Array): void {
     for (let at = 0; at < batches.length; at += batchSize(batches, at)) {
-      if (baseOffsetOf(batches, at) !== this.logEnd) throw new Error(`${baseOffsetOf(batches, at)} does not continue at ${this.logEnd}`);
+      if (baseOffsetOf(batches, at) !== this.logEnd)
+        throw new Error(`${baseOffsetOf(batches, at)} does not continue at ${this.logEnd}`);
       this.#batches.push(batches.subarray(at, at + batchSize(batches, at)));
     }
   }

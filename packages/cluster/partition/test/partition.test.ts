@@ -118,7 +118,8 @@ describe("a partition", () => {
   test("rejects appends when the queue is full", () => {
     const { log, partition: orders } = partition();
     log.full = new Promise(() => {});
-    for (let count = 0; count < waitingAppendsMax; count += 1) expect(orders.whenWritable(1, () => {}).kind).toBe("waits");
+    for (let count = 0; count < waitingAppendsMax; count += 1)
+      expect(orders.whenWritable(1, () => {}).kind).toBe("waits");
     expect(orders.whenWritable(1, () => {}).kind).toBe("refused");
   });
 
@@ -128,7 +129,8 @@ describe("a partition", () => {
     const heard: string[] = [];
     orders.onChange(() => heard.push("reader"));
     const role = orders.led(5);
-    if (role.kind === "leader") role.leadership.whenCommitted(toOffset(1), (failure) => heard.push(failure?.code ?? "committed"));
+    if (role.kind === "leader")
+      role.leadership.whenCommitted(toOffset(1), (failure) => heard.push(failure?.code ?? "committed"));
     orders.close({ code: "UNKNOWN_TOPIC_ID", message: "deleted" });
     expect(heard).toEqual(["UNKNOWN_TOPIC_ID", "reader"]);
     expect(orders.led(undefined)).toMatchObject({ failure: { code: "UNKNOWN_TOPIC_ID" } });

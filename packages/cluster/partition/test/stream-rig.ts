@@ -19,7 +19,11 @@ export interface Stage {
 
 export function stage(): Stage {
   const turn = () => new Promise<void>((done) => setImmediate(done));
-  const world = createWorld({ seed: 1, turn, compression: { crc32c: missing, compress: missing, decompress: missing } });
+  const world = createWorld({
+    seed: 1,
+    turn,
+    compression: { crc32c: missing, compress: missing, decompress: missing },
+  });
   const { ports } = world.node("broker");
   return { world, ports, pass: (ms = 1) => world.runFor(ms) };
 }

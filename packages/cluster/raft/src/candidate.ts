@@ -27,7 +27,9 @@ export function mayCampaign({ id, log, isVoter, lostEnd, inquiry }: RaftState): 
   // This node may have acknowledged entries that it no longer has.
   if (lostEnd !== undefined || inquiry !== undefined) return false;
   if (isVoter) return true;
-  return log.configurationIndex > log.commitIndex && log.configurationAt(log.configurationIndex - 1).voters.includes(id);
+  return (
+    log.configurationIndex > log.commitIndex && log.configurationAt(log.configurationIndex - 1).voters.includes(id)
+  );
 }
 
 /**
@@ -35,13 +37,16 @@ export function mayCampaign({ id, log, isVoter, lostEnd, inquiry }: RaftState): 
  * still hear from the leader grant no pre-votes.
  */
 export function forgetLeader(state: RaftState, leader: NodeId): void {
-  if (state.role.kind === "follower" && state.role.leader === leader) state.role = { kind: "follower", leader: undefined };
+  if (state.role.kind === "follower" && state.role.leader === leader)
+    state.role = { kind: "follower", leader: undefined };
 }
 
 /** Starts a pre-vote. The term is unchanged, so a node that cannot win disrupts no other. */
 export function preCampaign(state: RaftState): void {
   const role = become(state, "pre-candidate");
-  requestVotes(state, (to, lastIndex, lastTerm) => state.send(to, { kind: "pre-vote-request", lastIndex, lastTerm }, state.term + 1));
+  requestVotes(state, (to, lastIndex, lastTerm) =>
+    state.send(to, { kind: "pre-vote-request", lastIndex, lastTerm }, state.term + 1),
+  );
   tallyVotes(state, role);
 }
 
@@ -50,7 +55,9 @@ export function campaign(state: RaftState, isTransfer: boolean): void {
   state.enterTerm(state.term + 1);
   state.vote = state.id;
   const role = become(state, "candidate");
-  requestVotes(state, (to, lastIndex, lastTerm) => state.send(to, { kind: "vote-request", lastIndex, lastTerm, isTransfer }));
+  requestVotes(state, (to, lastIndex, lastTerm) =>
+    state.send(to, { kind: "vote-request", lastIndex, lastTerm, isTransfer }),
+  );
   tallyVotes(state, role);
 }
 
@@ -125,7 +132,10 @@ function tallyVotes(state: RaftState, role: CandidateRole): void {
 }
 
 /** The election restriction (Raft 5.4.1), extended to entries this node acknowledged and then lost. */
-export function isUpToDate({ log, lostEnd }: RaftState, candidate: { readonly lastIndex: number; readonly lastTerm: number }): boolean {
+export function isUpToDate(
+  { log, lostEnd }: RaftState,
+  candidate: { readonly lastIndex: number; readonly lastTerm: number },
+): boolean {
   const end = lostEnd ?? { index: log.lastIndex, term: log.lastTerm };
   return isAtLeastAsUpToDate({ index: candidate.lastIndex, term: candidate.lastTerm }, end);
 }

@@ -50,7 +50,10 @@ export function decodeMessage(bytes: Uint8Array): Message {
   const reader = new RaftReader(bytes);
   const version = reader.uint8();
   if (version !== formatVersion)
-    throw new ClusterError("UNSUPPORTED_VERSION", `unsupported Raft message version ${version}; this node supports ${formatVersion}`);
+    throw new ClusterError(
+      "UNSUPPORTED_VERSION",
+      `unsupported Raft message version ${version}; this node supports ${formatVersion}`,
+    );
   const kind = messageKinds[reader.uint8()];
   if (kind === undefined) throw new ClusterError("INVALID_REQUEST", "unknown kind of Raft message");
   const envelope = { from: reader.uint32(), to: reader.uint32(), term: reader.uint64() };
@@ -213,7 +216,10 @@ function readSnapshot(reader: RaftReader): Snapshot {
   return { index, term, configuration, parts };
 }
 
-/** Voters and learners, each: count u32, then u32 for each; addresses: count u32, then u32 and UTF-8 with its length u32 for each. */
+/**
+ * Voters and learners, each: count u32, then u32 for each; addresses: count u32, then u32 and UTF-8
+ * with its length u32 for each.
+ */
 function writeConfiguration(writer: RaftWriter, { voters, learners, addresses = new Map() }: Configuration): void {
   for (const nodes of [voters, learners]) {
     writer.int32(nodes.length);
@@ -236,9 +242,12 @@ function readConfiguration(reader: RaftReader, how: "whole" | "perhaps without a
   const node = (): NodeId => reader.uint32();
   const [voters, learners] = [readList(node), readList(node)];
   const all = [...voters, ...learners];
-  if (new Set(all).size < all.length) throw new ClusterError("INVALID_REQUEST", `members ${all.join(", ")}: a node is listed twice`);
+  if (new Set(all).size < all.length)
+    throw new ClusterError("INVALID_REQUEST", `members ${all.join(", ")}: a node is listed twice`);
   // Entries written before membership changes were supported have no addresses.
   const addresses =
-    how !== "whole" && reader.remaining === 0 ? [] : readList(() => [node(), new TextDecoder().decode(reader.bytes())] as const);
+    how !== "whole" && reader.remaining === 0
+      ? []
+      : readList(() => [node(), new TextDecoder().decode(reader.bytes())] as const);
   return addresses.length === 0 ? { voters, learners } : { voters, learners, addresses: new Map(addresses) };
 }

@@ -22,7 +22,10 @@ export type ConfigurationChange =
   | { readonly kind: "remove"; readonly node: NodeId };
 
 /** @returns why the change is invalid for this configuration, or undefined. */
-export function changeProblem({ voters, learners }: Configuration, { kind, node }: ConfigurationChange): string | undefined {
+export function changeProblem(
+  { voters, learners }: Configuration,
+  { kind, node }: ConfigurationChange,
+): string | undefined {
   switch (kind) {
     case "add-learner":
       return voters.includes(node) || learners.includes(node) ? `node ${node} is already a member` : undefined;

@@ -12,7 +12,10 @@ export function followLeader(state: RaftState, { from, term }: Envelope): void {
   else state.becomeFollower(term, from);
 }
 
-export function onAppend(state: RaftState, { from, prevIndex, prevTerm, entries, commitIndex }: MessageOf<"append">): void {
+export function onAppend(
+  state: RaftState,
+  { from, prevIndex, prevTerm, entries, commitIndex }: MessageOf<"append">,
+): void {
   const result = state.log.match(prevIndex, prevTerm, entries);
   if (result.kind === "rejected") {
     const { hintIndex, hintTerm } = result;

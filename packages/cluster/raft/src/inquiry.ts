@@ -16,7 +16,14 @@ const roundTimeoutsMax = 3;
 
 /** No request is sent until a tick or a peer's connection triggers it. */
 export function newInquiry(random: (bound: number) => number, hasLost: boolean): Inquiry {
-  return { context: random(contextBound), responses: new Map(), activeSenders: new Set(), elapsedTicks: 0, roundTicks: 0, hasLost };
+  return {
+    context: random(contextBound),
+    responses: new Map(),
+    activeSenders: new Set(),
+    elapsedTicks: 0,
+    roundTicks: 0,
+    hasLost,
+  };
 }
 
 /**
@@ -64,7 +71,15 @@ export function onStateRequest(state: RaftState, { from, context }: MessageOf<"s
   const isLeader = state.role.kind === "leader";
   const before = configurationIndex > commitIndex ? [log.configurationAt(configurationIndex - 1)] : [];
   const configurations = [configuration, ...before];
-  state.send(from, { kind: "state-response", context, lastIndex, lastTerm, isLeader, hasLost: hasLost(state), configurations });
+  state.send(from, {
+    kind: "state-response",
+    context,
+    lastIndex,
+    lastTerm,
+    isLeader,
+    hasLost: hasLost(state),
+    configurations,
+  });
 }
 
 /**
@@ -74,7 +89,8 @@ export function onStateRequest(state: RaftState, { from, context }: MessageOf<"s
 export function recordActiveSender({ activeSenders }: Inquiry, message: Message): void {
   const { kind, from } = message;
   const isLeader = kind === "append" || kind === "heartbeat" || kind === "snapshot";
-  if (isLeader || ((kind === "pre-vote-request" || kind === "vote-request") && message.lastIndex > 0)) activeSenders.add(from);
+  if (isLeader || ((kind === "pre-vote-request" || kind === "vote-request") && message.lastIndex > 0))
+    activeSenders.add(from);
 }
 
 export function onStateResponse(state: RaftState, inquiry: Inquiry, message: MessageOf<"state-response">): void {
@@ -101,10 +117,16 @@ export function onStateResponse(state: RaftState, inquiry: Inquiry, message: Mes
  * A member needs responses from all members the leader lists, since it may have voted for any of
  * them. A non-member needs only a majority, to prove that the leader is not stale.
  */
-function hasEnoughResponses(state: RaftState, responses: Inquiry["responses"], configurations: readonly Configuration[]): boolean {
+function hasEnoughResponses(
+  state: RaftState,
+  responses: Inquiry["responses"],
+  configurations: readonly Configuration[],
+): boolean {
   const isMember = configurations.some((one) => membersOf(one).includes(state.id));
   if (isMember) return othersIn(state, configurations).every((node) => responses.has(node));
-  return configurations.every(({ voters }) => voters.filter((voter) => responses.has(voter)).length >= majority(voters.length));
+  return configurations.every(
+    ({ voters }) => voters.filter((voter) => responses.has(voter)).length >= majority(voters.length),
+  );
 }
 
 /**
@@ -135,7 +157,10 @@ function query(state: RaftState, inquiry: Inquiry, nodes: readonly NodeId[]): vo
 
 /** Members of the local and the reported configurations, plus active senders. */
 function peersToQuery(state: RaftState, { responses, activeSenders }: Inquiry): readonly NodeId[] {
-  const known = othersIn(state, [state.log.configuration, ...[...responses.values()].flatMap(({ configurations }) => configurations)]);
+  const known = othersIn(state, [
+    state.log.configuration,
+    ...[...responses.values()].flatMap(({ configurations }) => configurations),
+  ]);
   return [...new Set([...known, ...activeSenders])];
 }
 

@@ -57,7 +57,11 @@ export function tickLeader(state: RaftState, role: LeaderRole): void {
   if (role.heartbeatElapsed >= state.options.heartbeatTicks) sendHeartbeats(state, role);
 }
 
-export function onHeartbeatResponse(state: RaftState, role: LeaderRole, message: MessageOf<"heartbeat-response">): void {
+export function onHeartbeatResponse(
+  state: RaftState,
+  role: LeaderRole,
+  message: MessageOf<"heartbeat-response">,
+): void {
   const progress = role.progress.get(message.from);
   if (progress === undefined) return;
   progress.onHeartbeatResponse();
@@ -82,7 +86,9 @@ export function stepDownIfRemoved(state: RaftState, role: LeaderRole): void {
 /** Whether a majority responded since the last check. Resets the activity flags. */
 function checkQuorum(state: RaftState, role: LeaderRole): boolean {
   const { voters } = state.log.configuration;
-  const activeCount = voters.filter((voter) => voter === state.id || role.progress.get(voter)?.isActive === true).length;
+  const activeCount = voters.filter(
+    (voter) => voter === state.id || role.progress.get(voter)?.isActive === true,
+  ).length;
   for (const progress of role.progress.values()) progress.resetActivity();
   return activeCount >= majority(voters.length);
 }

@@ -34,7 +34,11 @@ export function proposeChange(state: RaftState, role: LeaderRole, change: Config
  * voters to have the current configuration. Removing only takes votes away, often of a node that is
  * down, so a majority suffices.
  */
-function recoverabilityProblem({ id, log }: RaftState, { progress }: LeaderRole, change: ConfigurationChange): string | undefined {
+function recoverabilityProblem(
+  { id, log }: RaftState,
+  { progress }: LeaderRole,
+  change: ConfigurationChange,
+): string | undefined {
   const { voters } = log.configuration;
   const isRemoval = change.kind === "remove";
   const staying = isRemoval ? voters.filter((voter) => voter !== change.node) : voters;

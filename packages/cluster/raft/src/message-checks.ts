@@ -10,7 +10,8 @@ export function messageProblem(message: Message, ownTerm: number): string | unde
   for (const [name, value] of Object.entries(message)) {
     if (typeof value === "number" && !(Number.isSafeInteger(value) && value >= 0)) return `its ${name} is ${value}`;
   }
-  if (message.term > ownTerm + termsAheadMax) return `its term is ${message.term}, too far ahead of local term ${ownTerm}`;
+  if (message.term > ownTerm + termsAheadMax)
+    return `its term is ${message.term}, too far ahead of local term ${ownTerm}`;
   if (message.kind === "append") return problemOfAppend(message);
   if (message.kind !== "snapshot") return undefined;
   const { index, term, configuration } = message.snapshot;
@@ -20,10 +21,16 @@ export function messageProblem(message: Message, ownTerm: number): string | unde
   return configuration.voters.length === 0 ? "its snapshot has no voters" : undefined;
 }
 
-function problemOfAppend({ term, prevIndex, prevTerm, entries }: Extract<Message, { readonly kind: "append" }>): string | undefined {
+function problemOfAppend({
+  term,
+  prevIndex,
+  prevTerm,
+  entries,
+}: Extract<Message, { readonly kind: "append" }>): string | undefined {
   let lastTerm = prevTerm;
   for (const [at, entry] of entries.entries()) {
-    if (entry.index !== prevIndex + 1 + at) return `entry ${entry.index} is out of order; expected ${prevIndex + 1 + at}`;
+    if (entry.index !== prevIndex + 1 + at)
+      return `entry ${entry.index} is out of order; expected ${prevIndex + 1 + at}`;
     if (!Number.isSafeInteger(entry.term) || entry.term < lastTerm)
       return `entry ${entry.index} is of term ${entry.term}, but follows term ${lastTerm}`;
     lastTerm = entry.term;

@@ -17,7 +17,12 @@ export type MessageBody =
   | { readonly kind: "pre-vote-request"; readonly lastIndex: number; readonly lastTerm: number }
   | { readonly kind: "pre-vote-response"; readonly granted: boolean }
   /** RequestVote. `isTransfer` marks a leadership transfer, which overrides the leader lease. */
-  | { readonly kind: "vote-request"; readonly lastIndex: number; readonly lastTerm: number; readonly isTransfer: boolean }
+  | {
+      readonly kind: "vote-request";
+      readonly lastIndex: number;
+      readonly lastTerm: number;
+      readonly isTransfer: boolean;
+    }
   | { readonly kind: "vote-response"; readonly granted: boolean }
   | {
       readonly kind: "append";
@@ -29,7 +34,12 @@ export type MessageBody =
   /** The sender's log durably matches the leader's up to `matchIndex`. */
   | { readonly kind: "append-accepted"; readonly matchIndex: number }
   /** The logs differ at `prevIndex`. The hint is the last entry that may still match. */
-  | { readonly kind: "append-rejected"; readonly prevIndex: number; readonly hintIndex: number; readonly hintTerm: number }
+  | {
+      readonly kind: "append-rejected";
+      readonly prevIndex: number;
+      readonly hintIndex: number;
+      readonly hintTerm: number;
+    }
   /** `round` numbers the heartbeats that confirm pending reads. */
   | { readonly kind: "heartbeat"; readonly commitIndex: number; readonly round: number }
   | { readonly kind: "heartbeat-response"; readonly round: number }

@@ -41,7 +41,9 @@ export class Progress {
     const mode = this.#mode;
     if (mode.kind === "probe") return mode.isWaiting;
     if (mode.kind === "snapshot") return true;
-    return mode.inFlight.length >= this.#limits.inFlightMessagesMax || mode.inFlightBytes >= this.#limits.inFlightBytesMax;
+    return (
+      mode.inFlight.length >= this.#limits.inFlightMessagesMax || mode.inFlightBytes >= this.#limits.inFlightBytesMax
+    );
   }
 
   /**
@@ -71,7 +73,8 @@ export class Progress {
     if (hasAdvanced) this.matchIndex = matchIndex;
     const mode = this.#mode;
     if (mode.kind === "replicate") {
-      while (mode.inFlight.length > 0 && mode.inFlight[0]!.lastIndex <= matchIndex) mode.inFlightBytes -= mode.inFlight.shift()!.bytes;
+      while (mode.inFlight.length > 0 && mode.inFlight[0]!.lastIndex <= matchIndex)
+        mode.inFlightBytes -= mode.inFlight.shift()!.bytes;
     } else if (mode.kind === "probe" || this.matchIndex >= mode.index || this.matchIndex + 1 >= firstIndex) {
       // A delayed append can catch the follower up before the snapshot arrives. The next entries
       // may also have been compacted meanwhile.

@@ -38,7 +38,10 @@ export class RaftLog {
     this.#entries = [...entries];
     this.#configurations = [{ index: snapshot.index, configuration: snapshot.configuration }];
     for (const [at, entry] of entries.entries()) {
-      invariant(entry.index === snapshot.index + 1 + at, `entry ${entry.index} follows ${snapshot.index + at}: the log has a gap`);
+      invariant(
+        entry.index === snapshot.index + 1 + at,
+        `entry ${entry.index} follows ${snapshot.index + at}: the log has a gap`,
+      );
       this.#trackConfiguration(entry);
     }
     invariant(
@@ -122,7 +125,8 @@ export class RaftLog {
   /** O(uncommitted entries). */
   get uncommittedBytes(): number {
     let bytes = 0;
-    for (let index = this.lastIndex; index > this.#commitIndex; index--) bytes += entryBytes(this.#entries[index - this.firstIndex]!);
+    for (let index = this.lastIndex; index > this.#commitIndex; index--)
+      bytes += entryBytes(this.#entries[index - this.firstIndex]!);
     return bytes;
   }
 
@@ -146,7 +150,10 @@ export class RaftLog {
     const fresh = entries.findIndex(({ index, term }) => index > this.#commitIndex && this.termAt(index) !== term);
     for (const { index, term } of entries) {
       if (index > this.#commitIndex || index < this.firstIndex) continue;
-      invariant(this.termAt(index) === term, `entry ${index} is committed in term ${this.termAt(index)}, a leader has term ${term} there`);
+      invariant(
+        this.termAt(index) === term,
+        `entry ${index} is committed in term ${this.termAt(index)}, a leader has term ${term} there`,
+      );
     }
     if (fresh >= 0) {
       this.#truncateFrom(entries[fresh]!.index);
@@ -195,7 +202,10 @@ export class RaftLog {
 
   /** Replaces the log with a snapshot, which the next `Ready` persists. */
   restore(snapshot: Snapshot): void {
-    invariant(snapshot.index > this.#commitIndex, `a snapshot at ${snapshot.index} would undo entry ${this.#commitIndex}`);
+    invariant(
+      snapshot.index > this.#commitIndex,
+      `a snapshot at ${snapshot.index} would undo entry ${this.#commitIndex}`,
+    );
     this.#snapshot = snapshot;
     this.#unwritten = snapshot;
     this.#base = { index: snapshot.index, term: snapshot.term };
@@ -216,7 +226,10 @@ export class RaftLog {
       index > this.#snapshot.index && index <= this.#deliveredIndex,
       `a snapshot at ${index}, the last one is at ${this.#snapshot.index}, the delivered index is ${this.#deliveredIndex}`,
     );
-    invariant(this.termAt(index) === term, `a snapshot of entry ${index} in term ${term}, its term is ${this.termAt(index)}`);
+    invariant(
+      this.termAt(index) === term,
+      `a snapshot of entry ${index} in term ${term}, its term is ${this.termAt(index)}`,
+    );
     const base = Math.max(this.#base.index, index - kept);
     const baseTerm = this.termAt(base)!;
     this.#entries.splice(0, base - this.#base.index);

@@ -22,7 +22,15 @@ import {
 import type { Configuration, ConfigurationChange } from "./configuration.ts";
 import type { Snapshot } from "./entry.ts";
 import { followLeader, onAppend, onHeartbeat, onReadResponse, onSnapshot } from "./follower.ts";
-import { knowsOfLoss, newInquiry, onStateRequest, onStateResponse, recordActiveSender, restartInquiry, tickInquiry } from "./inquiry.ts";
+import {
+  knowsOfLoss,
+  newInquiry,
+  onStateRequest,
+  onStateResponse,
+  recordActiveSender,
+  restartInquiry,
+  tickInquiry,
+} from "./inquiry.ts";
 import { appendAsLeader, maybeCommit, onHeartbeatResponse, stepDownIfRemoved, tickLeader } from "./leader.ts";
 import { proposeChange } from "./membership.ts";
 import type { Message } from "./message.ts";
@@ -36,7 +44,9 @@ import { type LeaderRole, type RaftOptions, RaftState } from "./state.ts";
 import { startTransfer, successorOf } from "./transfer.ts";
 import { takeUrgent } from "./urgent.ts";
 
-export type Proposed = { readonly kind: "appended"; readonly firstIndex: number } | { readonly kind: "refused"; readonly why: string };
+export type Proposed =
+  | { readonly kind: "appended"; readonly firstIndex: number }
+  | { readonly kind: "refused"; readonly why: string };
 
 export type RaftStatus =
   /** Reported only once all entries committed by earlier leaders are delivered. */
@@ -55,7 +65,10 @@ export class Raft {
 
   constructor(options: RaftOptions, { hardState, snapshot, entries, isBlank, hasLost: hadState }: Persisted) {
     const log = new RaftLog(snapshot, entries, Math.max(hardState.commitIndex, snapshot.index));
-    invariant(hardState.term >= log.lastTerm, `stored term ${hardState.term} is below the last entry's term ${log.lastTerm}`);
+    invariant(
+      hardState.term >= log.lastTerm,
+      `stored term ${hardState.term} is below the last entry's term ${log.lastTerm}`,
+    );
     this.#state = new RaftState(options, log, hardState);
     // A sole voter is a majority, so all its durable entries are committed.
     if (this.#state.isOnlyVoter) log.commitTo(log.lastIndex);
@@ -74,7 +87,14 @@ export class Raft {
   get log(): Readonly<
     Pick<
       RaftLog,
-      "commitIndex" | "configuration" | "configurationIndex" | "deliveredIndex" | "firstIndex" | "lastIndex" | "persistedIndex" | "snapshot"
+      | "commitIndex"
+      | "configuration"
+      | "configurationIndex"
+      | "deliveredIndex"
+      | "firstIndex"
+      | "lastIndex"
+      | "persistedIndex"
+      | "snapshot"
     >
   > &
     Pick<RaftLog, "configurationAt" | "termAt" | "slice"> {
@@ -94,7 +114,10 @@ export class Raft {
   /** Configurations whose members this node must reach: its own, and those reported to its inquiry. */
   get configurations(): readonly Configuration[] {
     const { log, inquiry } = this.#state;
-    return [log.configuration, ...[...(inquiry?.responses.values() ?? [])].flatMap(({ configurations }) => configurations)];
+    return [
+      log.configuration,
+      ...[...(inquiry?.responses.values() ?? [])].flatMap(({ configurations }) => configurations),
+    ];
   }
 
   /** Whether this node or a peer that responded to its inquiry has unrecovered state. */
@@ -168,7 +191,8 @@ export class Raft {
       return { kind: "refused", why: `this node is not the leader in term ${expectedTerm}` };
     if (role.transfer !== undefined) return { kind: "refused", why: "a leadership transfer is in progress" };
     if (payloads.length === 0) return { kind: "refused", why: "nothing was proposed" };
-    if (log.uncommittedBytes > options.uncommittedBytesMax) return { kind: "refused", why: "too many uncommitted bytes" };
+    if (log.uncommittedBytes > options.uncommittedBytesMax)
+      return { kind: "refused", why: "too many uncommitted bytes" };
     const firstIndex = log.lastIndex + 1;
     appendAsLeader(
       this.#state,
@@ -217,7 +241,8 @@ export class Raft {
   read(context: number): void {
     const leader = this.#leader();
     if (leader !== undefined) read(this.#state, leader, context, this.id);
-    else if (!this.#hasFailed && this.#state.leader !== undefined) this.#state.send(this.#state.leader, { kind: "read-request", context });
+    else if (!this.#hasFailed && this.#state.leader !== undefined)
+      this.#state.send(this.#state.leader, { kind: "read-request", context });
   }
 
   /** Reports that messages to a member were dropped. */
@@ -247,7 +272,10 @@ export class Raft {
     const { log } = this.#state;
     if (index <= log.snapshot.index) return undefined;
     const term = log.termAt(index);
-    invariant(term !== undefined && index <= log.deliveredIndex, `a snapshot at ${index}, the delivered index is ${log.deliveredIndex}`);
+    invariant(
+      term !== undefined && index <= log.deliveredIndex,
+      `a snapshot at ${index}, the delivered index is ${log.deliveredIndex}`,
+    );
     // Not the latest configuration: an uncommitted change may still be truncated.
     const configuration = log.configurationAt(index);
     return configuration.voters.length === 0 ? undefined : { index, term, configuration, parts };

@@ -44,7 +44,11 @@ export function sendHeartbeats(state: RaftState, role: LeaderRole): void {
   }
 }
 
-export function recordHeartbeatAck(state: RaftState, role: LeaderRole, { from, round }: MessageOf<"heartbeat-response">): void {
+export function recordHeartbeatAck(
+  state: RaftState,
+  role: LeaderRole,
+  { from, round }: MessageOf<"heartbeat-response">,
+): void {
   // Accepting a future round would complete unconfirmed reads.
   if (round > role.round) return;
   role.ackedRounds.set(from, Math.max(round, role.ackedRounds.get(from) ?? 0));

@@ -33,7 +33,12 @@ export function sendAppends(state: RaftState, role: LeaderRole): void {
  * @param when "also empty" sends even without entries, to probe or carry the commit index.
  * @returns whether a message was sent.
  */
-export function sendAppend(state: RaftState, role: LeaderRole, to: NodeId, when: "also empty" | "with entries"): boolean {
+export function sendAppend(
+  state: RaftState,
+  role: LeaderRole,
+  to: NodeId,
+  when: "also empty" | "with entries",
+): boolean {
   const progress = role.progress.get(to)!;
   if (progress.isPaused) return false;
   const { log, options } = state;
@@ -59,7 +64,11 @@ function sendSnapshot(state: RaftState, to: NodeId, progress: Progress): boolean
   return true;
 }
 
-export function onAppendAccepted(state: RaftState, role: LeaderRole, { from, matchIndex }: MessageOf<"append-accepted">): void {
+export function onAppendAccepted(
+  state: RaftState,
+  role: LeaderRole,
+  { from, matchIndex }: MessageOf<"append-accepted">,
+): void {
   const progress = role.progress.get(from);
   // Ignore removed members and impossible indexes.
   if (progress === undefined || matchIndex > state.log.lastIndex) return;

@@ -148,7 +148,8 @@ export class RaftState {
    */
   clearLostEndIfCaughtUp(): void {
     const { lostEnd, log } = this;
-    if (lostEnd !== undefined && isAtLeastAsUpToDate({ index: log.lastIndex, term: log.lastTerm }, lostEnd)) this.lostEnd = undefined;
+    if (lostEnd !== undefined && isAtLeastAsUpToDate({ index: log.lastIndex, term: log.lastTerm }, lostEnd))
+      this.lostEnd = undefined;
   }
 
   /** @param term at least the current term. A later one clears the vote. */

@@ -7,8 +7,12 @@ import type { LeaderRole, RaftState } from "./state.ts";
 /** @returns the recently active voter with the highest match index, if any. */
 export function successorOf({ log }: RaftState, { progress }: LeaderRole): NodeId | undefined {
   // A quorum check clears `isActive`, so the previous interval counts too.
-  const active = [...progress].filter(([id, known]) => log.configuration.voters.includes(id) && (known.isActive || known.wasActive));
-  const [first] = active.sort(([, one], [, other]) => other.matchIndex - one.matchIndex || Number(other.isActive) - Number(one.isActive));
+  const active = [...progress].filter(
+    ([id, known]) => log.configuration.voters.includes(id) && (known.isActive || known.wasActive),
+  );
+  const [first] = active.sort(
+    ([, one], [, other]) => other.matchIndex - one.matchIndex || Number(other.isActive) - Number(one.isActive),
+  );
   return first?.[0];
 }
 
@@ -31,6 +35,7 @@ export function tickTransfer(state: RaftState, role: LeaderRole): void {
   const { transfer } = role;
   if (transfer === undefined) return;
   transfer.elapsedTicks += 1;
-  const isOver = transfer.elapsedTicks >= state.options.electionTicks || !state.log.configuration.voters.includes(transfer.target);
+  const isOver =
+    transfer.elapsedTicks >= state.options.electionTicks || !state.log.configuration.voters.includes(transfer.target);
   if (isOver) role.transfer = undefined;
 }

@@ -34,6 +34,7 @@ export class RaftReader extends ByteReader {
 
   /** @throws {ClusterError} INVALID_REQUEST if bytes remain. */
   end(): void {
-    if (this.remaining > 0) throw new ClusterError("INVALID_REQUEST", `${this.remaining} trailing bytes after a Raft message`);
+    if (this.remaining > 0)
+      throw new ClusterError("INVALID_REQUEST", `${this.remaining} trailing bytes after a Raft message`);
   }
 }

@@ -27,7 +27,8 @@ test("only urgent messages bypass a pending write, and only for a limited time",
   const { raft } = quorum.member(2);
   const from = { from: 1, to: 2, term: leader.raft.term };
   const entries = [{ index: 2, term: from.term, content: { kind: "empty" } }] as const;
-  const append = () => raft.step({ ...from, kind: "append", prevIndex: 1, prevTerm: from.term, entries, commitIndex: 1 });
+  const append = () =>
+    raft.step({ ...from, kind: "append", prevIndex: 1, prevTerm: from.term, entries, commitIndex: 1 });
   const beat = (round: number, term = from.term) => {
     raft.step({ ...from, term, kind: "heartbeat", commitIndex: 1, round });
     return raft.takeUrgent().map(({ kind }) => kind);
@@ -39,7 +40,9 @@ test("only urgent messages bypass a pending write, and only for a limited time",
   for (let tick = 0; tick < 20; tick += 1) raft.tick();
   expect(beat(2)).toEqual([]);
   raft.advance();
-  expect(raft.ready().messages.map(({ kind }) => kind)).toEqual(expect.arrayContaining(["append-accepted", "heartbeat-response"]));
+  expect(raft.ready().messages.map(({ kind }) => kind)).toEqual(
+    expect.arrayContaining(["append-accepted", "heartbeat-response"]),
+  );
   // A later term has to be on the disk first.
   expect(beat(3, from.term + 1)).toEqual([]);
 });
@@ -84,7 +87,11 @@ test("a sole voter serves reads before its first entry is written", () => {
   expect(raft.status).toEqual({ kind: "leader", term: 5 });
   raft.read(7);
   raft.propose([payload("4")], 5);
-  expect(raft.ready()).toMatchObject({ mustWrite: true, entries: [{ index: 4 }, { index: 5 }], reads: [{ context: 7, index: 3 }] });
+  expect(raft.ready()).toMatchObject({
+    mustWrite: true,
+    entries: [{ index: 4 }, { index: 5 }],
+    reads: [{ context: 7, index: 3 }],
+  });
 });
 
 test("the successor is the most caught-up active voter", () => {

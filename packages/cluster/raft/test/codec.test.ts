@@ -49,7 +49,12 @@ const append = fc
 
 const body = fc.oneof(
   fc.record({ kind: fc.constant("pre-vote-request" as const), lastIndex: number, lastTerm: number }),
-  fc.record({ kind: fc.constant("vote-request" as const), lastIndex: number, lastTerm: number, isTransfer: fc.boolean() }),
+  fc.record({
+    kind: fc.constant("vote-request" as const),
+    lastIndex: number,
+    lastTerm: number,
+    isTransfer: fc.boolean(),
+  }),
   fc.record({ kind: fc.constantFrom("pre-vote-response" as const, "vote-response" as const), granted: fc.boolean() }),
   append,
   fc.record({ kind: fc.constant("append-accepted" as const), matchIndex: number }),
@@ -102,7 +107,16 @@ test("messages round-trip wherever the writer's buffer grows", () => {
     const entries = [new Uint8Array(length), new Uint8Array(1), new Uint8Array(3)].map(
       (bytes, at) => ({ index: 1 + at, term: 1, content: { kind: "payload", bytes } }) as const,
     );
-    const sent: Message = { kind: "append", from: 1, to: 2, term: 1, prevIndex: 0, prevTerm: 0, commitIndex: 0, entries };
+    const sent: Message = {
+      kind: "append",
+      from: 1,
+      to: 2,
+      term: 1,
+      prevIndex: 0,
+      prevTerm: 0,
+      commitIndex: 0,
+      entries,
+    };
     expect(decodeMessage(encodeMessage(sent))).toEqual(sent);
   }
 });
@@ -162,10 +176,27 @@ test("a node that is in a configuration twice is rejected", () => {
 
 test("the wire layout is stable across versions", () => {
   const entry = { index: 6, term: 3, content: { kind: "payload", bytes: Uint8Array.of(0xab) } as const };
-  const sent: Message = { kind: "append", from: 1, to: 2, term: 3, prevIndex: 5, prevTerm: 2, commitIndex: 4, entries: [entry] };
+  const sent: Message = {
+    kind: "append",
+    from: 1,
+    to: 2,
+    term: 3,
+    prevIndex: 5,
+    prevTerm: 2,
+    commitIndex: 4,
+    entries: [entry],
+  };
   expect(Buffer.from(encodeMessage(sent)).toString("hex")).toBe(
-    ["02", "04", "00000001", "00000002", "0000000000000003", "0000000000000005", "0000000000000002", "0000000000000004", "00000001"].join(
-      "",
-    ) + ["0000000000000003", "00000002", "01", "ab"].join(""),
+    [
+      "02",
+      "04",
+      "00000001",
+      "00000002",
+      "0000000000000003",
+      "0000000000000005",
+      "0000000000000002",
+      "0000000000000004",
+      "00000001",
+    ].join("") + ["0000000000000003", "00000002", "01", "ab"].join(""),
   );
 });

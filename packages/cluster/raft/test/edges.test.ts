@@ -79,7 +79,16 @@ test("a follower resumes after installing a snapshot, even if the leader has sin
 test("invalid messages are dropped", () => {
   const { raft } = new Quorum([1, 2, 3], never).member(1);
   const entry = (index: number, term: number) => ({ index, term, content: { kind: "empty" } as const });
-  const append = { kind: "append", from: 2, to: 1, term: 3, prevIndex: 0, prevTerm: 0, entries: [], commitIndex: 0 } as const;
+  const append = {
+    kind: "append",
+    from: 2,
+    to: 1,
+    term: 3,
+    prevIndex: 0,
+    prevTerm: 0,
+    entries: [],
+    commitIndex: 0,
+  } as const;
   const snapshot = { index: 5, term: 9, configuration: { voters: [1, 2, 3], learners: [] }, parts: [] };
   const wrong: readonly Message[] = [
     { ...append, to: 2 },
@@ -95,7 +104,13 @@ test("invalid messages are dropped", () => {
     { kind: "heartbeat", from: 2, to: 1, term: 3, commitIndex: 0.5, round: 0 },
     { kind: "heartbeat-response", from: 2, to: 1, term: 3, round: Number.NaN },
     { kind: "snapshot", from: 2, to: 1, term: 3, snapshot },
-    { kind: "snapshot", from: 2, to: 1, term: 9, snapshot: { ...snapshot, configuration: { voters: [], learners: [] } } },
+    {
+      kind: "snapshot",
+      from: 2,
+      to: 1,
+      term: 9,
+      snapshot: { ...snapshot, configuration: { voters: [], learners: [] } },
+    },
   ];
   for (const message of wrong) expect(raft.step(message), JSON.stringify(message)).toMatch(/./);
   expect([raft.term, raft.hasReady]).toEqual([0, false]);

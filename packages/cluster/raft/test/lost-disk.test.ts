@@ -87,7 +87,9 @@ test("empty logs do not imply a new quorum if one node knows of a loss", () => {
   knowing.restart();
   quorum.tick(500);
   expect(quorum.leaders).toEqual([]);
-  expect([...quorum.members.values()].map(({ raft }) => [raft.isInquiring, raft.knowsOfLoss])).toEqual(Array(3).fill([true, true]));
+  expect([...quorum.members.values()].map(({ raft }) => [raft.isInquiring, raft.knowsOfLoss])).toEqual(
+    Array(3).fill([true, true]),
+  );
 });
 
 test("a log that is empty because it was lost is no sign of a new quorum either", () => {

@@ -1,5 +1,5 @@
-// Random histories of a quorum from the command line: `node packages/cluster/raft/test/main.ts HISTORIES [FIRST]`. It ends with 1 at the first that
-// breaks an invariant, and names its seed.
+// Random histories of a quorum from the command line: `node packages/cluster/raft/test/main.ts
+// HISTORIES [FIRST]`. It ends with 1 at the first that breaks an invariant, and names its seed.
 
 import { drawnHistory } from "./random-history.ts";
 

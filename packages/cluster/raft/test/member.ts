@@ -1,4 +1,5 @@
-// One member of a quorum in a test: a Raft, a disk that keeps what was synced, a state machine that is a list, and the shell between them.
+// One member of a quorum in a test: a Raft, a disk that keeps what was synced, a state machine that
+// is a list, and the shell between them.
 
 import type { NodeId } from "@varve/model";
 import { type Entry, type Persisted, Raft, type RaftOptions, type Ready, type Snapshot } from "@varve/raft";
@@ -131,7 +132,11 @@ export class Member {
 }
 
 /** Ticks are small numbers here: nothing of the rules depends on them. */
-export const optionsOf = (id: NodeId, random: (bound: number) => number, more: Partial<RaftOptions> = {}): RaftOptions => ({
+export const optionsOf = (
+  id: NodeId,
+  random: (bound: number) => number,
+  more: Partial<RaftOptions> = {},
+): RaftOptions => ({
   id,
   electionTicks: 10,
   heartbeatTicks: 2,

@@ -16,7 +16,11 @@ export class Quorum {
   readonly cut: Set<string> = new Set();
   readonly counts: Map<string, number> = new Map();
   /** The term and text of each entry that any node has committed. */
-  readonly #committed: { readonly term: number; readonly text: string; readonly configuration: Configuration | undefined }[] = [];
+  readonly #committed: {
+    readonly term: number;
+    readonly text: string;
+    readonly configuration: Configuration | undefined;
+  }[] = [];
   readonly #leaders = new Map<number, NodeId>();
   readonly #votes = new Map<string, NodeId>();
   readonly #reads = new Map<string, number>();
@@ -25,15 +29,20 @@ export class Quorum {
   #contexts = 0;
 
   /** @param isBlank whether they find out from each other that the quorum is new. */
-  constructor(voters: readonly NodeId[], random: (bound: number) => number, more: Partial<RaftOptions> = {}, isBlank = false) {
+  constructor(
+    voters: readonly NodeId[],
+    random: (bound: number) => number,
+    more: Partial<RaftOptions> = {},
+    isBlank = false,
+  ) {
     this.#random = random;
     this.#more = more;
     for (const id of voters) this.add(id, { voters, learners: [] }, isBlank);
   }
 
   /**
-   * A new node with an empty disk. @param configuration that it begins with; a node that is to be added knows none. @param isBlank whether it asks
-   * the others what they know.
+   * A new node with an empty disk. @param configuration that it begins with; a node that is to be
+   * added knows none. @param isBlank whether it asks the others what they know.
    */
   add(id: NodeId, configuration: Configuration = { voters: [], learners: [] }, isBlank = false): Member {
     const member = new Member(optionsOf(id, this.#random, this.#more), {
@@ -99,7 +108,8 @@ export class Quorum {
       return this.tellOfLosses();
     }
     const problem = member.raft.step(message);
-    if (problem !== undefined) throw new Violation("soundness", `a ${message.kind} was taken for a wrong one: ${problem}`);
+    if (problem !== undefined)
+      throw new Violation("soundness", `a ${message.kind} was taken for a wrong one: ${problem}`);
     this.check();
   }
 
@@ -110,26 +120,35 @@ export class Quorum {
 
   /** A snapshot goes over a stream of its own: its sender knows when that breaks. */
   tellOfLosses(): void {
-    for (const { kind, from, to } of this.lost.splice(0)) if (kind === "snapshot") this.member(from).raft.snapshotFailed(to);
+    for (const { kind, from, to } of this.lost.splice(0))
+      if (kind === "snapshot") this.member(from).raft.snapshotFailed(to);
   }
 
   /**
-   * Whether a dead member's log may go without anything that is committed: the others have it, and are enough to elect one of them. Whose disk knows
-   * nothing has no promises that could be left.
+   * Whether a dead member's log may go without anything that is committed: the others have it, and
+   * are enough to elect one of them. Whose disk knows nothing has no promises that could be left.
    */
   canLoseLog(member: Member): boolean {
     if (member.disk.isBlank === true) return false;
     const members = [...this.members.values()];
-    const isRedundant = members.every(({ raft }) => ![1, 2].includes(raft.log.configuration.voters.length) || raft.isInquiring);
+    const isRedundant = members.every(
+      ({ raft }) => ![1, 2].includes(raft.log.configuration.voters.length) || raft.isInquiring,
+    );
     return isRedundant && members.every((other) => other === member || other.hasItsLog);
   }
 
-  /** Whether one of so many voters may be removed: of two that are left neither can be missed, so both must have what they had. */
+  /**
+   * Whether one of so many voters may be removed: of two that are left neither can be missed, so
+   * both must have what they had.
+   */
   canRemoveOneOf(voters: number): boolean {
     return voters > 3 || (voters > 1 && [...this.members.values()].every(({ hasItsLog }) => hasItsLog));
   }
 
-  /** It begins again without its log. What it had said before does not arrive any more, and its leader knows that it is another process. */
+  /**
+   * It begins again without its log. What it had said before does not arrive any more, and its
+   * leader knows that it is another process.
+   */
   restartWithoutLog(member: Member): void {
     this.count("lost log");
     this.network = this.network.filter(({ from }) => from !== member.id);
@@ -145,7 +164,9 @@ export class Quorum {
   restartWithoutDisk(member: Member, voters?: readonly NodeId[]): void {
     this.count("lost disk");
     this.network = this.network.filter(({ from }) => from !== member.id);
-    const heardTerm = Math.max(...[...this.members.values()].filter((other) => other !== member).map(({ disk }) => disk.hardState.term));
+    const heardTerm = Math.max(
+      ...[...this.members.values()].filter((other) => other !== member).map(({ disk }) => disk.hardState.term),
+    );
     // A self-vote in a term that no peer has seen is not binding.
     for (const key of [...this.#votes.keys()]) {
       const [id, term] = key.split("/").map(Number);
@@ -240,9 +261,11 @@ export class Quorum {
         );
       }
       member.ledTerm = raft.isLeader ? raft.term : undefined;
-      if (log.commitIndex < member.commitSeen) throw new Violation("I6", `node ${member.id}: commit fell to ${log.commitIndex}`);
+      if (log.commitIndex < member.commitSeen)
+        throw new Violation("I6", `node ${member.id}: commit fell to ${log.commitIndex}`);
       member.commitSeen = log.commitIndex;
-      if (log.deliveredIndex > log.commitIndex) throw new Violation("I9", `node ${member.id} applied what is not committed`);
+      if (log.deliveredIndex > log.commitIndex)
+        throw new Violation("I9", `node ${member.id} applied what is not committed`);
       if (log.snapshot.index > log.commitIndex || log.firstIndex > log.snapshot.index + 1) {
         throw new Violation("I11", `node ${member.id}: snapshot ${log.snapshot.index}, log from ${log.firstIndex}`);
       }
@@ -261,7 +284,8 @@ export class Quorum {
         for (let index = Math.min(one.raft.log.lastIndex, other.raft.log.lastIndex); index > 0; index--) {
           const [mine, its] = [one.raft.log.termAt(index), other.raft.log.termAt(index)];
           if (mine === undefined || its === undefined) break;
-          if (same && mine !== its) throw new Violation("I4", `nodes ${one.id} and ${other.id} differ at ${index} and agree behind it`);
+          if (same && mine !== its)
+            throw new Violation("I4", `nodes ${one.id} and ${other.id} differ at ${index} and agree behind it`);
           same ||= mine === its;
         }
       }
@@ -271,20 +295,28 @@ export class Quorum {
   /** I10, I11: the log's latest configuration applies, and a snapshot carries the one committed at its index. */
   #checkConfigurations({ id, raft: { log } }: Member): void {
     const { snapshot, firstIndex, lastIndex, configuration } = log;
-    const changes = log.slice(firstIndex, lastIndex, Number.POSITIVE_INFINITY).filter(({ content }) => content.kind === "configuration");
+    const changes = log
+      .slice(firstIndex, lastIndex, Number.POSITIVE_INFINITY)
+      .filter(({ content }) => content.kind === "configuration");
     const last = changes.at(-1)?.content;
     const expected = last?.kind === "configuration" ? last.configuration : snapshot.configuration;
     if (JSON.stringify(expected) !== JSON.stringify(configuration))
       throw new Violation("I10", `node ${id} keeps a truncated configuration`);
     if (snapshot.index > 0 && snapshot.configuration.voters.length === 0)
       throw new Violation("I11", `node ${id}: a snapshot without voters`);
-    const committed = this.#committed.slice(0, snapshot.index).findLast((entry) => entry.configuration !== undefined)?.configuration;
+    const committed = this.#committed
+      .slice(0, snapshot.index)
+      .findLast((entry) => entry.configuration !== undefined)?.configuration;
     if (committed === undefined || JSON.stringify(committed) === JSON.stringify(snapshot.configuration)) return;
-    throw new Violation("I11", `node ${id}: the snapshot at ${snapshot.index} bears a configuration that is not committed there`);
+    throw new Violation(
+      "I11",
+      `node ${id}: the snapshot at ${snapshot.index} bears a configuration that is not committed there`,
+    );
   }
 
   #checkLeader({ id, raft, disk }: Member): void {
-    // A sole voter leads at once. If it dies before persisting its vote, it has sent nothing, so another may lead that term.
+    // A sole voter leads at once. If it dies before persisting its vote, it has sent nothing, so
+    // another may lead that term.
     if (disk.hardState.term !== raft.term) return;
     const known = this.#leaders.get(raft.term);
     if (known === undefined) {
@@ -293,7 +325,8 @@ export class Quorum {
       for (const [at, { term }] of this.#committed.entries()) {
         const here = raft.log.termAt(at + 1);
         const isHere = here === term || at + 1 <= raft.log.snapshot.index;
-        if (!isHere) throw new Violation("I7", `node ${id} leads term ${raft.term} without entry ${at + 1} of term ${term}`);
+        if (!isHere)
+          throw new Violation("I7", `node ${id} leads term ${raft.term} without entry ${at + 1} of term ${term}`);
       }
     } else if (known !== id) throw new Violation("I1", `nodes ${known} and ${id} lead term ${raft.term}`);
     const changes = raft.log
@@ -316,7 +349,10 @@ export class Quorum {
     for (let index = Math.max(log.firstIndex, last - 5); index <= last; index++) {
       const { term } = this.#committed[index - 1]!;
       if (log.termAt(index) === term) continue;
-      throw new Violation("I9", `node ${member.id} has term ${log.termAt(index)} committed at ${index}, others term ${term}`);
+      throw new Violation(
+        "I9",
+        `node ${member.id} has term ${log.termAt(index)} committed at ${index}, others term ${term}`,
+      );
     }
   }
 
@@ -343,7 +379,8 @@ export class Quorum {
     if (last > this.#committed.length)
       throw new Violation("I9", `node ${id} has applied ${last} entries, committed are ${this.#committed.length}`);
     for (let at = Math.max(0, last - 3); at < last; at++) {
-      if (applied[at] !== this.#committed[at]!.text) throw new Violation("I9", `node ${id} has applied ${applied[at]} at ${at + 1}`);
+      if (applied[at] !== this.#committed[at]!.text)
+        throw new Violation("I9", `node ${id} has applied ${applied[at]} at ${at + 1}`);
     }
   }
 
@@ -370,14 +407,21 @@ export class Quorum {
     const { disk, raft } = this.member(id);
     for (const [at, { index }] of disk.entries.entries()) {
       if (index !== disk.snapshot.index + 1 + at)
-        throw new Violation("I11", `node ${id}: on its disk entry ${index} is in the place of ${disk.snapshot.index + 1 + at}`);
+        throw new Violation(
+          "I11",
+          `node ${id}: on its disk entry ${index} is in the place of ${disk.snapshot.index + 1 + at}`,
+        );
     }
     if (matchIndex <= disk.snapshot.index) return;
     const entry = disk.entries[matchIndex - disk.snapshot.index - 1];
-    if (entry === undefined) throw new Violation("I8", `node ${id} says that it has ${matchIndex}, its disk ends before`);
+    if (entry === undefined)
+      throw new Violation("I8", `node ${id} says that it has ${matchIndex}, its disk ends before`);
     const term = raft.log.termAt(matchIndex);
     if (term !== undefined && entry.term !== term && raft.term === disk.hardState.term) {
-      throw new Violation("I8", `node ${id} says that it has ${matchIndex} of term ${term}, its disk has term ${entry.term}`);
+      throw new Violation(
+        "I8",
+        `node ${id} says that it has ${matchIndex} of term ${term}, its disk has term ${entry.term}`,
+      );
     }
   }
 
@@ -393,6 +437,10 @@ export class Quorum {
   #checkRead(member: Member, context: number, index: number): void {
     const atLeast = this.#reads.get(`${member.id}/${context}`)!;
     this.count("read");
-    if (index < atLeast) throw new Violation("I12", `node ${member.id}: a read at ${index}, ${atLeast} were committed before it was asked`);
+    if (index < atLeast)
+      throw new Violation(
+        "I12",
+        `node ${member.id}: a read at ${index}, ${atLeast} were committed before it was asked`,
+      );
   }
 }

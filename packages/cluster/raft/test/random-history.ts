@@ -16,7 +16,10 @@ export function generator(seed: number): (bound: number) => number {
 
 const membersMax = 7;
 
-/** How often what happens, in one history: drawn once for each, so that histories differ in kind and not only in order. */
+/**
+ * How often what happens, in one history: drawn once for each, so that histories differ in kind and
+ * not only in order.
+ */
 interface Weather {
   readonly events: number;
   readonly weights: Readonly<Record<EventKind, number>>;
@@ -105,7 +108,13 @@ function next(quorum: Quorum, random: (bound: number) => number, weather: Weathe
       return quorum.check();
     case "ask":
       // Mostly of one that may lead, and not only of one that does.
-      return ask(quorum, members.find(({ isAlive, raft }) => isAlive && raft.isLeader && random(3) > 0) ?? member, random, event, weather);
+      return ask(
+        quorum,
+        members.find(({ isAlive, raft }) => isAlive && raft.isLeader && random(3) > 0) ?? member,
+        random,
+        event,
+        weather,
+      );
     case "die":
       return die(quorum, member, random);
     case "rise":
@@ -142,7 +151,13 @@ function work(quorum: Quorum, member: Member): void {
   quorum.endWrite(member);
 }
 
-function ask(quorum: Quorum, member: Member, random: (bound: number) => number, event: number, { changesMembers, isBlank }: Weather): void {
+function ask(
+  quorum: Quorum,
+  member: Member,
+  random: (bound: number) => number,
+  event: number,
+  { changesMembers, isBlank }: Weather,
+): void {
   if (!member.isAlive) return;
   const { raft } = member;
   const what = random(10);
@@ -168,7 +183,9 @@ function ask(quorum: Quorum, member: Member, random: (bound: number) => number, 
 
 /** According to the node with the highest commit index. */
 function presentVoters(quorum: Quorum): readonly NodeId[] {
-  const [first] = [...quorum.members.values()].sort((one, other) => other.raft.log.commitIndex - one.raft.log.commitIndex);
+  const [first] = [...quorum.members.values()].sort(
+    (one, other) => other.raft.log.commitIndex - one.raft.log.commitIndex,
+  );
   const { log } = first!.raft;
   return log.configurationAt(log.commitIndex).voters;
 }
@@ -183,8 +200,10 @@ function changeMembers(quorum: Quorum, member: Member, random: (bound: number) =
     const node = quorum.members.size + 1;
     if (raft.proposeChange({ kind: "add-learner", node }) !== undefined) return;
     quorum.add(node, isBlank ? { voters, learners: [] } : undefined, isBlank);
-  } else if (draw === 1 && learners.length > 0) raft.proposeChange({ kind: "promote", node: learners[random(learners.length)]! });
-  else if (quorum.canRemoveOneOf(voters.length)) raft.proposeChange({ kind: "remove", node: known[random(known.length)]! });
+  } else if (draw === 1 && learners.length > 0)
+    raft.proposeChange({ kind: "promote", node: learners[random(learners.length)]! });
+  else if (quorum.canRemoveOneOf(voters.length))
+    raft.proposeChange({ kind: "remove", node: known[random(known.length)]! });
 }
 
 function die(quorum: Quorum, member: Member, random: (bound: number) => number): void {
@@ -218,7 +237,9 @@ function defect(quorum: Quorum, random: (bound: number) => number, { isBlank }: 
     return quorum.isolate(newer.id);
   }
   const hasElected = ({ disk }: Member) => disk.hardState.term === newer.raft.term && disk.hardState.vote === newer.id;
-  const voter = quorum.alive.find((member) => member !== newer && member !== older && hasElected(member) && quorum.canLoseLog(member));
+  const voter = quorum.alive.find(
+    (member) => member !== newer && member !== older && hasElected(member) && quorum.canLoseLog(member),
+  );
   if (voter === undefined) return;
   quorum.count("defect");
   voter.crash(false);
@@ -248,6 +269,7 @@ function healed(quorum: Quorum, random: (bound: number) => number): void {
   const [last] = quorum.leaders;
   expect(quorum.committedCount).toBeGreaterThan(count);
   const { voters, learners } = last!.raft.log.configuration;
-  for (const id of [...voters, ...learners]) expect(quorum.member(id).applied.length, `node ${id}`).toBe(quorum.committedCount);
+  for (const id of [...voters, ...learners])
+    expect(quorum.member(id).applied.length, `node ${id}`).toBe(quorum.committedCount);
   quorum.checkLogs();
 }

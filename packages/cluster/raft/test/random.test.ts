@@ -1,5 +1,6 @@
-// Random events over a quorum: messages lost, late, repeated, overtaken; writes that take long; deaths before and after a write; links cut;
-// members that come and go; snapshots. Every invariant after every event, and when all is healed the quorum works.
+// Random events over a quorum: messages lost, late, repeated, overtaken; writes that take long;
+// deaths before and after a write; links cut; members that come and go; snapshots. Every invariant
+// after every event, and when all is healed the quorum works.
 
 import { expect, test } from "vitest";
 import { drawnHistory, type HistoryCounts } from "./random-history.ts";

@@ -79,7 +79,10 @@ test("leader-before-noop: leadership is reported only once the no-op is applied"
 
 test("stale-proposal: a proposal for another term is rejected", () => {
   const { raft } = three().elect(1);
-  expect(raft.propose([payload("a")], raft.term - 1)).toEqual({ kind: "refused", why: "this node is not the leader in term 0" });
+  expect(raft.propose([payload("a")], raft.term - 1)).toEqual({
+    kind: "refused",
+    why: "this node is not the leader in term 0",
+  });
 });
 
 test("commit-regression: a rejected append does not move the commit index", () => {
@@ -90,7 +93,16 @@ test("commit-regression: a rejected append does not move the commit index", () =
   const { raft } = quorum.member(2);
   const { commitIndex } = raft.log;
   expect(commitIndex).toBe(2);
-  raft.step({ kind: "append", from: 1, to: 2, term: raft.term, prevIndex: 9, prevTerm: 1, entries: [], commitIndex: 0 });
+  raft.step({
+    kind: "append",
+    from: 1,
+    to: 2,
+    term: raft.term,
+    prevIndex: 9,
+    prevTerm: 1,
+    entries: [],
+    commitIndex: 0,
+  });
   expect(raft.log.commitIndex).toBe(commitIndex);
 });
 
@@ -100,7 +112,16 @@ test("success-after-mismatch, ack-catchup-message: what does not fit is rejected
   const { raft } = quorum.member(2);
   const { lastIndex } = raft.log;
   const entry = { index: 8, term: 1, content: { kind: "empty" } as const };
-  raft.step({ kind: "append", from: 1, to: 2, term: raft.term, prevIndex: 7, prevTerm: 1, entries: [entry], commitIndex: 8 });
+  raft.step({
+    kind: "append",
+    from: 1,
+    to: 2,
+    term: raft.term,
+    prevIndex: 7,
+    prevTerm: 1,
+    entries: [entry],
+    commitIndex: 8,
+  });
   expect(raft.ready().messages).toMatchObject([{ kind: "append-rejected", prevIndex: 7 }]);
   expect(raft.log.lastIndex).toBe(lastIndex);
 });
@@ -113,7 +134,16 @@ test("parallel-catchup-truncate: a delayed append truncates nothing", () => {
   quorum.tick(3);
   const { raft } = quorum.member(2);
   const [first] = raft.log.slice(1, 1, 0);
-  raft.step({ kind: "append", from: 1, to: 2, term: raft.term, prevIndex: 0, prevTerm: 0, entries: [first!], commitIndex: 1 });
+  raft.step({
+    kind: "append",
+    from: 1,
+    to: 2,
+    term: raft.term,
+    prevIndex: 0,
+    prevTerm: 0,
+    entries: [first!],
+    commitIndex: 1,
+  });
   expect([raft.log.lastIndex, raft.log.commitIndex]).toEqual([3, 3]);
 });
 
@@ -202,7 +232,8 @@ test("readindex-retry: an ack for an earlier read does not complete a later one"
   quorum.read(leader);
   const round = (message: Message) => (message.kind === "heartbeat" ? message.round : -1);
   const first = Math.max(...quorum.network.map(round));
-  for (const from of [2, 3]) leader.raft.step({ kind: "heartbeat-response", from, to: 1, term: leader.raft.term, round: first });
+  for (const from of [2, 3])
+    leader.raft.step({ kind: "heartbeat-response", from, to: 1, term: leader.raft.term, round: first });
   expect(leader.raft.ready().reads).toHaveLength(1);
 });
 

@@ -1,4 +1,5 @@
-// The rules of the paper, one test each, under its section. "Raft" is the extended paper, "thesis" the dissertation behind it.
+// The rules of the paper, one test each, under its section. "Raft" is the extended paper, "thesis"
+// the dissertation behind it.
 
 import { expect, test } from "vitest";
 import { type Message, Raft } from "../src/index.ts";
@@ -49,7 +50,8 @@ test("Raft 5.1: a message of a later term makes a leader a follower", () => {
 
 test("Raft 5.2: a voter grants one vote per term, first come first served", () => {
   const { raft, said } = alone([], 1);
-  const request = (from: number) => raft.step({ kind: "vote-request", from, to: 1, term: 2, lastIndex: 0, lastTerm: 0, isTransfer: false });
+  const request = (from: number) =>
+    raft.step({ kind: "vote-request", from, to: 1, term: 2, lastIndex: 0, lastTerm: 0, isTransfer: false });
   request(2);
   request(3);
   request(2);
@@ -108,9 +110,27 @@ test("Raft 5.3: only conflicting entries cause truncation", () => {
     1,
   );
   const entry = (index: number, term: number) => ({ index, term, content: { kind: "empty" } as const });
-  raft.step({ kind: "append", from: 2, to: 1, term: 2, prevIndex: 0, prevTerm: 0, entries: [entry(1, 1)], commitIndex: 0 });
+  raft.step({
+    kind: "append",
+    from: 2,
+    to: 1,
+    term: 2,
+    prevIndex: 0,
+    prevTerm: 0,
+    entries: [entry(1, 1)],
+    commitIndex: 0,
+  });
   expect(raft.log.lastIndex).toBe(3);
-  raft.step({ kind: "append", from: 2, to: 1, term: 2, prevIndex: 1, prevTerm: 1, entries: [entry(2, 2)], commitIndex: 0 });
+  raft.step({
+    kind: "append",
+    from: 2,
+    to: 1,
+    term: 2,
+    prevIndex: 1,
+    prevTerm: 1,
+    entries: [entry(2, 2)],
+    commitIndex: 0,
+  });
   expect([raft.log.lastIndex, raft.log.termAt(2)]).toEqual([2, 2]);
   said();
 });

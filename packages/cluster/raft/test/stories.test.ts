@@ -1,5 +1,5 @@
-// Stories: each file in stories/ is commands with what came of them, as text to be read. `VARVE_WRITE_STORIES=1` writes down what comes of
-// them now, for a person to judge.
+// Stories: each file in stories/ is commands with what came of them, as text to be read.
+// `VARVE_WRITE_STORIES=1` writes down what comes of them now, for a person to judge.
 
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -49,7 +49,8 @@ export class Story {
   run(line: string): string {
     const [name, ...words] = line.split(" ");
     const command = commands[name!];
-    if (command === undefined) throw new Error(`no such command: ${line}; there are ${Object.keys(commands).join(", ")}`);
+    if (command === undefined)
+      throw new Error(`no such command: ${line}; there are ${Object.keys(commands).join(", ")}`);
     this.#lines = [];
     const said = command(this, words);
     return [...this.#lines, ...(said === undefined ? [] : [said])].join("\n") || "ok";
@@ -108,11 +109,13 @@ export class Story {
     if (member.writing === undefined) quorum.beginWrite(member);
     const { committed, reads } = member.writing!;
     quorum.endWrite(member);
-    if (member.disk.snapshot.index !== before.snapshot) this.#lines.push(`${member.id} is at snapshot ${member.disk.snapshot.index}`);
+    if (member.disk.snapshot.index !== before.snapshot)
+      this.#lines.push(`${member.id} is at snapshot ${member.disk.snapshot.index}`);
     if (committed.length > 0) this.#lines.push(`${member.id} applies ${committed.map(entryText).join(", ")}`);
     for (const { index } of reads) this.#lines.push(`${member.id} may read at ${index}`);
     const { status } = member.raft;
-    if (status.kind === "leader" && JSON.stringify(status) !== before.status) this.#lines.push(`${member.id} leads term ${status.term}`);
+    if (status.kind === "leader" && JSON.stringify(status) !== before.status)
+      this.#lines.push(`${member.id} leads term ${status.term}`);
   }
 
   #deliver(): void {

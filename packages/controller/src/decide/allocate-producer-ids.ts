@@ -10,6 +10,7 @@ import type { Decision } from "./decision.ts";
 export function allocateProducerIds(image: MetadataImage): Decision<ProducerIdBlock> {
   const first = image.nextProducerId;
   const nextProducerId = first + producerIdBlockLength;
-  if (!Number.isSafeInteger(nextProducerId)) throw new ClusterError("POLICY_VIOLATION", `producer ids end at 2^53 - 1; ${first} are taken`);
+  if (!Number.isSafeInteger(nextProducerId))
+    throw new ClusterError("POLICY_VIOLATION", `producer ids end at 2^53 - 1; ${first} are taken`);
   return { records: [{ kind: "producer-ids", nextProducerId }], response: { first, count: producerIdBlockLength } };
 }

@@ -8,7 +8,11 @@ import { type Decision, outcomeOf } from "./decision.ts";
 import { checkSecurityRequest, decideInOrder } from "./security-change.ts";
 
 /** @throws {ClusterError} as `checkSecurityRequest`. */
-export function createAcls(image: MetadataImage, acls: readonly Acl[], levelBlockers = ""): Decision<readonly Outcome<void>[]> {
+export function createAcls(
+  image: MetadataImage,
+  acls: readonly Acl[],
+  levelBlockers = "",
+): Decision<readonly Outcome<void>[]> {
   checkSecurityRequest(image, acls.length, levelBlockers);
   return decideInOrder(image, acls, createAcl);
 }
@@ -49,7 +53,8 @@ function createAcl({ acls }: MetadataImage, requested: Acl): MetadataRecord | un
   const problem = aclProblem(requested);
   if (problem !== undefined) throw new ClusterError("INVALID_REQUEST", problem);
   if (acls.has(aclKey(requested))) return undefined;
-  if (acls.size >= aclsMax) throw new ClusterError("POLICY_VIOLATION", `the cluster has ${aclsMax} ACLs, which is the limit`);
+  if (acls.size >= aclsMax)
+    throw new ClusterError("POLICY_VIOLATION", `the cluster has ${aclsMax} ACLs, which is the limit`);
   // Only the stored fields, so that this image equals the ones that other nodes replay.
   const { principal, host, permission, operation, resourceType, resourceName, patternType } = requested;
   return { kind: "acl", acl: { principal, host, permission, operation, resourceType, resourceName, patternType } };

@@ -18,7 +18,8 @@ export function alterConfigs(image: MetadataImage, change: ConfigChange, levelBl
   const problems: string[] = [];
   for (const key of change.unset) {
     if (change.set.has(key)) problems.push(`${JSON.stringify(key)} is both set and unset`);
-    else if (!Object.hasOwn(topicConfigTable, key)) problems.push(`${JSON.stringify(key)} is not a topic configuration`);
+    else if (!Object.hasOwn(topicConfigTable, key))
+      problems.push(`${JSON.stringify(key)} is not a topic configuration`);
   }
   const texts = checkTopicConfig(name, change.set, problems);
   checkConfigGates(image, name, change.set, levelBlockers);

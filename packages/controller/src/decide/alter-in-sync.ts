@@ -28,13 +28,21 @@ export function alterInSync(
   );
 }
 
-function validateChange(image: MetadataImage, brokerId: NodeId, { name, state }: FoundPartition, change: InSyncChange): PartitionChange {
+function validateChange(
+  image: MetadataImage,
+  brokerId: NodeId,
+  { name, state }: FoundPartition,
+  change: InSyncChange,
+): PartitionChange {
   const { leaderEpoch, partitionEpoch, inSyncReplicas } = change;
   if (leaderEpoch > state.leaderEpoch || partitionEpoch > state.partitionEpoch) {
     throw new ClusterError("NOT_CONTROLLER", `${name}: the leader's epochs are newer than this controller's`);
   }
   if (leaderEpoch < state.leaderEpoch) {
-    throw new ClusterError("FENCED_LEADER_EPOCH", `${name}: leader epoch ${leaderEpoch} is stale; the current one is ${state.leaderEpoch}`);
+    throw new ClusterError(
+      "FENCED_LEADER_EPOCH",
+      `${name}: leader epoch ${leaderEpoch} is stale; the current one is ${state.leaderEpoch}`,
+    );
   }
   if (state.leader !== brokerId)
     throw new ClusterError("INVALID_REQUEST", `${name}: the leader is ${state.leader ?? "none"}, not ${brokerId}`);
@@ -44,16 +52,21 @@ function validateChange(image: MetadataImage, brokerId: NodeId, { name, state }:
   }
   const proposed = inSyncReplicas.map(({ nodeId }) => nodeId);
   const nonReplicas = proposed.filter((node) => !state.replicas.includes(node));
-  if (nonReplicas.length > 0) throw new ClusterError("INVALID_REQUEST", `${name}: ${nonReplicas.join(", ")} are not among its replicas`);
+  if (nonReplicas.length > 0)
+    throw new ClusterError("INVALID_REQUEST", `${name}: ${nonReplicas.join(", ")} are not among its replicas`);
   if (new Set(proposed).size < proposed.length)
     throw new ClusterError("INVALID_REQUEST", `${name}: ${proposed.join(", ")} name a replica twice`);
   if (!proposed.includes(brokerId))
     throw new ClusterError("INVALID_REQUEST", `${name}: its leader ${brokerId} is not among ${proposed.join(", ")}`);
   for (const { nodeId, incarnation } of inSyncReplicas) {
     const broker = image.brokers.get(nodeId);
-    if (broker === undefined || broker.isFenced) throw new ClusterError("INELIGIBLE_REPLICA", `${name}: broker ${nodeId} is fenced`);
+    if (broker === undefined || broker.isFenced)
+      throw new ClusterError("INELIGIBLE_REPLICA", `${name}: broker ${nodeId} is fenced`);
     if (broker.incarnation !== incarnation) {
-      throw new ClusterError("INELIGIBLE_REPLICA", `${name}: broker ${nodeId} has registered again since its leader heard from it`);
+      throw new ClusterError(
+        "INELIGIBLE_REPLICA",
+        `${name}: broker ${nodeId} has registered again since its leader heard from it`,
+      );
     }
   }
   return { inSyncReplicas: proposed };

@@ -37,7 +37,8 @@ function alterQuota({ quotas }: MetadataImage, change: QuotaChange): MetadataRec
 
 function keysProblem({ set, unset }: QuotaChange): string | undefined {
   const known: readonly string[] = quotaKeys;
-  if (![...Object.keys(set), ...unset].every((key) => known.includes(key))) return `a quota key must be one of ${known.join(", ")}`;
+  if (![...Object.keys(set), ...unset].every((key) => known.includes(key)))
+    return `a quota key must be one of ${known.join(", ")}`;
   const both = unset.find((key) => set[key] !== undefined);
   return both === undefined ? undefined : `${both} is both set and unset`;
 }

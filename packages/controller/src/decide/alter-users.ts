@@ -2,7 +2,14 @@
 
 import type { Outcome, UserChange } from "@varve/api";
 import { credentialsProblem, type MetadataImage, type MetadataRecord } from "@varve/metadata";
-import { ClusterError, type ScramCredential, scramMechanisms, type User, userNameProblem, usersMax } from "@varve/model";
+import {
+  ClusterError,
+  type ScramCredential,
+  scramMechanisms,
+  type User,
+  userNameProblem,
+  usersMax,
+} from "@varve/model";
 import type { Decision } from "./decision.ts";
 import { checkSecurityRequest, decideInOrder } from "./security-change.ts";
 
@@ -28,9 +35,12 @@ function alterUser({ users }: MetadataImage, change: UserChange, freshId: string
   if (before === undefined && users.size >= usersMax) {
     throw new ClusterError("POLICY_VIOLATION", `the cluster has ${usersMax} users, which is the limit`);
   }
-  const kept = remove === "all" ? [] : (before?.credentials ?? []).filter(({ mechanism }) => !remove.includes(mechanism));
+  const kept =
+    remove === "all" ? [] : (before?.credentials ?? []).filter(({ mechanism }) => !remove.includes(mechanism));
   const candidates = [...set.map(copyOf), ...kept];
-  const credentials = scramMechanisms.flatMap((mechanism) => candidates.find((credential) => credential.mechanism === mechanism) ?? []);
+  const credentials = scramMechanisms.flatMap(
+    (mechanism) => candidates.find((credential) => credential.mechanism === mechanism) ?? [],
+  );
   if (credentials.length === 0) return { kind: "remove-user", name };
   return { kind: "user", user: { name, userId: before?.userId ?? freshId, credentials } };
 }
@@ -39,9 +49,11 @@ function checkChange({ name, set, remove }: UserChange): void {
   const problem = userNameProblem(name) ?? credentialsProblem(set);
   if (problem !== undefined) throw new ClusterError("UNACCEPTABLE_CREDENTIAL", problem);
   if (remove === "all") return;
-  if (set.length + remove.length === 0) throw new ClusterError("INVALID_REQUEST", "the change neither sets nor removes a credential");
+  if (set.length + remove.length === 0)
+    throw new ClusterError("INVALID_REQUEST", "the change neither sets nor removes a credential");
   const both = set.find(({ mechanism }) => remove.includes(mechanism));
-  if (both !== undefined) throw new ClusterError("DUPLICATE_RESOURCE", `the ${both.mechanism} credential is both set and removed`);
+  if (both !== undefined)
+    throw new ClusterError("DUPLICATE_RESOURCE", `the ${both.mechanism} credential is both set and removed`);
 }
 
 function checkPreconditions({ name, remove, requires }: UserChange, before: User | undefined): void {
@@ -55,10 +67,17 @@ function checkPreconditions({ name, remove, requires }: UserChange, before: User
   if (requires === "absent") throw new ClusterError("DUPLICATE_RESOURCE", `user ${quoted} already exists`);
   if (remove === "all") return;
   const missing = remove.find((removed) => !before.credentials.some(({ mechanism }) => mechanism === removed));
-  if (missing !== undefined) throw new ClusterError("RESOURCE_NOT_FOUND", `user ${quoted} has no ${missing} credential`);
+  if (missing !== undefined)
+    throw new ClusterError("RESOURCE_NOT_FOUND", `user ${quoted} has no ${missing} credential`);
 }
 
 /** The image outlives the request, whose bytes may be views of a network buffer. */
 function copyOf({ mechanism, salt, iterations, storedKey, serverKey }: ScramCredential): ScramCredential {
-  return { mechanism, salt: new Uint8Array(salt), iterations, storedKey: new Uint8Array(storedKey), serverKey: new Uint8Array(serverKey) };
+  return {
+    mechanism,
+    salt: new Uint8Array(salt),
+    iterations,
+    storedKey: new Uint8Array(storedKey),
+    serverKey: new Uint8Array(serverKey),
+  };
 }

@@ -1,6 +1,13 @@
 // Derives the partition changes that follow from a broker's state change.
 
-import { type BrokerImage, type MetadataImage, type MetadataRecord, type PartitionState, replay, type TopicImage } from "@varve/metadata";
+import {
+  type BrokerImage,
+  type MetadataImage,
+  type MetadataRecord,
+  type PartitionState,
+  replay,
+  type TopicImage,
+} from "@varve/metadata";
 import type { NodeId } from "@varve/model";
 import { changedPartition, type PartitionChange, rulesFor } from "./partition-change.ts";
 

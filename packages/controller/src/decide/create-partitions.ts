@@ -18,8 +18,9 @@ export interface CreatePartitionsRequest {
 }
 
 /**
- * @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION; INVALID_PARTITIONS when the total is not above the present one, or too high;
- * INVALID_REPLICATION_FACTOR when there are fewer brokers than replicas; INVALID_REPLICA_ASSIGNMENT; POLICY_VIOLATION.
+ * @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION; INVALID_PARTITIONS when the total is not above
+ * the present one, or too high; INVALID_REPLICATION_FACTOR when there are fewer brokers than
+ * replicas; INVALID_REPLICA_ASSIGNMENT; POLICY_VIOLATION.
  */
 export function createPartitions(image: MetadataImage, request: CreatePartitionsRequest): Decision<void> {
   const { partitionCount, validateOnly, assignments } = request;
@@ -28,7 +29,10 @@ export function createPartitions(image: MetadataImage, request: CreatePartitions
   checkPartitionCount(name, partitionCount);
   const present = partitions.size;
   if (partitionCount <= present) {
-    throw new ClusterError("INVALID_PARTITIONS", `${name} has ${present} partitions; ${partitionCount} is not an increase`);
+    throw new ClusterError(
+      "INVALID_PARTITIONS",
+      `${name} has ${present} partitions; ${partitionCount} is not an increase`,
+    );
   }
   const { replicas, targetReplicas } = partitions.get(0)!;
   const replicationFactor = targetReplicas.length || replicas.length;

@@ -43,10 +43,16 @@ interface Taken {
 }
 
 /** @throws {ClusterError} INVALID_REQUEST when there are more than `requestTopicsMax` topics. */
-export function createTopics(image: MetadataImage, request: CreateTopicsRequest): Decision<readonly Outcome<TopicSummary>[]> {
+export function createTopics(
+  image: MetadataImage,
+  request: CreateTopicsRequest,
+): Decision<readonly Outcome<TopicSummary>[]> {
   const { topics, topicIds } = request;
   if (topics.length > requestTopicsMax) {
-    throw new ClusterError("INVALID_REQUEST", `${topics.length} topics in one request, the limit is ${requestTopicsMax}`);
+    throw new ClusterError(
+      "INVALID_REQUEST",
+      `${topics.length} topics in one request, the limit is ${requestTopicsMax}`,
+    );
   }
   const up = upCount(image);
   const duplicates = duplicateNames(topics);
@@ -77,7 +83,8 @@ function createTopic(
   checkConfigGates(image, name, topic.config, levelBlockers);
   const partitionCount = topic.partitionCount ?? assignments?.length ?? defaults.partitionCount;
   checkPartitionCount(name, partitionCount);
-  const replicationFactor = topic.replicationFactor ?? assignments?.[0]?.length ?? Math.min(defaults.replicationFactor, up);
+  const replicationFactor =
+    topic.replicationFactor ?? assignments?.[0]?.length ?? Math.min(defaults.replicationFactor, up);
   if (assignments !== undefined) checkAssignments(image, name, assignments, partitionCount, replicationFactor);
   checkReplicationFactor(name, replicationFactor, image.brokers.size, up);
   const config = checkTopicConfig(name, topic.config);
@@ -86,7 +93,10 @@ function createTopic(
   }
   if (image.removedTopics.size >= removedTopicsMax) {
     const what = `${image.removedTopics.size} deleted topics await cleanup on brokers that are down, the limit is ${removedTopicsMax}`;
-    throw new ClusterError("POLICY_VIOLATION", `${name}: ${what}; start them, or remove them with \`varve cluster remove\``);
+    throw new ClusterError(
+      "POLICY_VIOLATION",
+      `${name}: ${what}; start them, or remove them with \`varve cluster remove\``,
+    );
   }
   const replicaCount = partitionCount * replicationFactor;
   checkPartitionLimits(image, name, taken, { partitionCount, replicaCount });
@@ -117,7 +127,10 @@ function checkName(image: MetadataImage, taken: Taken, name: string): void {
   if (!canCollide(name)) return;
   const other = image.collidingNames.get(unifiedName(name)) ?? taken.collidingNames.get(unifiedName(name));
   if (other === undefined) return;
-  throw new ClusterError("INVALID_TOPIC_EXCEPTION", `topic name ${name} collides with topic ${other}: they differ in '.' and '_' only`);
+  throw new ClusterError(
+    "INVALID_TOPIC_EXCEPTION",
+    `topic name ${name} collides with topic ${other}: they differ in '.' and '_' only`,
+  );
 }
 
 function duplicateNames(topics: readonly NewTopic[]): ReadonlySet<string> {

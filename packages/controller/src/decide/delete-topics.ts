@@ -10,16 +10,23 @@ import { type Decision, outcomeOf } from "./decision.ts";
 import { findTopic } from "./find-topic.ts";
 
 /** @throws {ClusterError} INVALID_REQUEST when there are more than `requestTopicsMax` topics. */
-export function deleteTopics(image: MetadataImage, topics: readonly TopicReference[]): Decision<readonly Outcome<DeletedTopic>[]> {
+export function deleteTopics(
+  image: MetadataImage,
+  topics: readonly TopicReference[],
+): Decision<readonly Outcome<DeletedTopic>[]> {
   if (topics.length > requestTopicsMax) {
-    throw new ClusterError("INVALID_REQUEST", `${topics.length} topics in one request, the limit is ${requestTopicsMax}`);
+    throw new ClusterError(
+      "INVALID_REQUEST",
+      `${topics.length} topics in one request, the limit is ${requestTopicsMax}`,
+    );
   }
   const records: MetadataRecord[] = [];
   const removed = new Set<TopicId>();
   const response = topics.map((reference) =>
     outcomeOf(() => {
       const { topicId, name } = findTopic(image, reference);
-      if (removed.has(topicId)) throw new ClusterError("INVALID_REQUEST", `the request names the topic ${name} (${topicId}) twice`);
+      if (removed.has(topicId))
+        throw new ClusterError("INVALID_REQUEST", `the request names the topic ${name} (${topicId}) twice`);
       removed.add(topicId);
       records.push({ kind: "remove-topic", topicId });
       return { name, topicId };

@@ -28,7 +28,10 @@ export function decideEach<Item extends { readonly id: PartitionId }, Value>(
   responseOf: (state: PartitionState, item: Item) => Value,
 ): Decision<readonly Outcome<Value>[]> {
   if (items.length > requestPartitionsMax) {
-    throw new ClusterError("INVALID_REQUEST", `${items.length} partitions in one request, the limit is ${requestPartitionsMax}`);
+    throw new ClusterError(
+      "INVALID_REQUEST",
+      `${items.length} partitions in one request, the limit is ${requestPartitionsMax}`,
+    );
   }
   const records: MetadataRecord[] = [];
   const seen = new Set<string>();

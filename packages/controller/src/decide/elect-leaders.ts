@@ -42,14 +42,24 @@ function checkElection({ name, state, rules }: FoundPartition, kind: ElectionKin
     throw new ClusterError("ELECTION_NOT_NEEDED", `${name}: broker ${leader} is already the leader`);
   }
   if (kind === "preferred" && !(inSyncReplicas.includes(preferred) && rules.brokerState(preferred) === "up")) {
-    throw new ClusterError("PREFERRED_LEADER_NOT_AVAILABLE", `${name}: broker ${preferred} is not in the ISR, or is draining`);
+    throw new ClusterError(
+      "PREFERRED_LEADER_NOT_AVAILABLE",
+      `${name}: broker ${preferred} is not in the ISR, or is draining`,
+    );
   }
   if (kind === "unclean" && replicas.every((node) => rules.brokerState(node) === "down")) {
-    throw new ClusterError("ELIGIBLE_LEADERS_NOT_AVAILABLE", `${name}: none of its brokers ${replicas.join(", ")} is up`);
+    throw new ClusterError(
+      "ELIGIBLE_LEADERS_NOT_AVAILABLE",
+      `${name}: none of its brokers ${replicas.join(", ")} is up`,
+    );
   }
 }
 
-function electAll(image: MetadataImage, election: ElectionKind, electionsMax: number): Decision<readonly ElectedLeader[]> {
+function electAll(
+  image: MetadataImage,
+  election: ElectionKind,
+  electionsMax: number,
+): Decision<readonly ElectedLeader[]> {
   const records: MetadataRecord[] = [];
   const response: ElectedLeader[] = [];
   for (const topic of image.topics.values()) {

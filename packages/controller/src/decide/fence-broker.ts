@@ -11,7 +11,8 @@ import type { Decision } from "./decision.ts";
  */
 export function fenceBroker(image: MetadataImage, brokerId: NodeId, brokerEpoch: number): Decision<number | undefined> {
   const broker = image.brokers.get(brokerId);
-  if (broker === undefined || broker.epoch !== brokerEpoch || broker.isFenced) return { records: [], response: undefined };
+  if (broker === undefined || broker.epoch !== brokerEpoch || broker.isFenced)
+    return { records: [], response: undefined };
   const records = changeBrokerState(image, broker, { isFenced: true, isDraining: broker.isDraining });
   return { records, response: records.length - 1 };
 }

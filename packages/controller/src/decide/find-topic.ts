@@ -11,5 +11,8 @@ export function findTopic(image: MetadataImage, reference: TopicReference): Topi
   if (topic !== undefined) return topic;
   if ("topicId" in reference) throw new ClusterError("UNKNOWN_TOPIC_ID", `no topic has the id ${reference.topicId}`);
   const { name } = reference;
-  throw new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", `no topic ${JSON.stringify(name.length > 64 ? `${name.slice(0, 64)}…` : name)}`);
+  throw new ClusterError(
+    "UNKNOWN_TOPIC_OR_PARTITION",
+    `no topic ${JSON.stringify(name.length > 64 ? `${name.slice(0, 64)}…` : name)}`,
+  );
 }

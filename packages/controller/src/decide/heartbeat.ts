@@ -14,21 +14,34 @@ import { storedGeneration } from "./stale-directory.ts";
  * @param isReachable a fenced broker stays fenced until the controller can reach it.
  * @throws {ClusterError} BROKER_ID_NOT_REGISTERED, STALE_BROKER_EPOCH.
  */
-export function heartbeat(image: MetadataImage, request: BrokerHeartbeat, isReachable: boolean): Decision<BrokerHeartbeatResult> {
+export function heartbeat(
+  image: MetadataImage,
+  request: BrokerHeartbeat,
+  isReachable: boolean,
+): Decision<BrokerHeartbeatResult> {
   const { brokerId, brokerEpoch, isDraining, problem } = request;
   const broker = image.brokers.get(brokerId);
   if (broker === undefined) throw new ClusterError("BROKER_ID_NOT_REGISTERED", `no broker ${brokerId} is registered`);
   if (broker.epoch !== brokerEpoch) {
-    throw new ClusterError("STALE_BROKER_EPOCH", `broker ${brokerId} is registered with epoch ${broker.epoch}, not ${brokerEpoch}`);
+    throw new ClusterError(
+      "STALE_BROKER_EPOCH",
+      `broker ${brokerId} is registered with epoch ${broker.epoch}, not ${brokerEpoch}`,
+    );
   }
   const isFenced = broker.isFenced && !isReachable;
   const records = changeBrokerState(image, broker, { isFenced, isDraining: isDraining || problem !== undefined });
   const after = records.length === 0 ? image : replayAll(image, records);
-  return { records: [...records, ...completeRecord(after, request)], response: { isFenced, leaderCount: leaderCount(after, brokerId) } };
+  return {
+    records: [...records, ...completeRecord(after, request)],
+    response: { isFenced, leaderCount: leaderCount(after, brokerId) },
+  };
 }
 
 /** Keeps the broker epoch, so no leader or ISR changes. */
-function completeRecord(image: MetadataImage, { brokerId, listeners, generation }: BrokerHeartbeat): readonly MetadataRecord[] {
+function completeRecord(
+  image: MetadataImage,
+  { brokerId, listeners, generation }: BrokerHeartbeat,
+): readonly MetadataRecord[] {
   const { id: _, ...broker } = image.brokers.get(brokerId)!;
   const missing = {
     ...(broker.listeners === undefined ? storedListeners(image, brokerId, listeners) : {}),

@@ -16,15 +16,21 @@ export function checkAssignments(
   replicationFactor: number,
 ): void {
   const invalid = (problem: string) => new ClusterError("INVALID_REPLICA_ASSIGNMENT", `${topicName}: ${problem}`);
-  if (assignments.length !== partitionCount) throw invalid(`${assignments.length} assignments for ${partitionCount} new partitions`);
+  if (assignments.length !== partitionCount)
+    throw invalid(`${assignments.length} assignments for ${partitionCount} new partitions`);
   for (const [at, replicas] of assignments.entries()) {
     const problem = replicasProblem(image, replicas, replicationFactor);
     if (problem !== undefined) throw invalid(`assignment ${at} ${problem}`);
   }
 }
 
-function replicasProblem({ brokers }: MetadataImage, replicas: readonly NodeId[], replicationFactor: number): string | undefined {
-  if (replicas.length !== replicationFactor) return `has ${replicas.length} replicas, but the replication factor is ${replicationFactor}`;
+function replicasProblem(
+  { brokers }: MetadataImage,
+  replicas: readonly NodeId[],
+  replicationFactor: number,
+): string | undefined {
+  if (replicas.length !== replicationFactor)
+    return `has ${replicas.length} replicas, but the replication factor is ${replicationFactor}`;
   const unknown = replicas.find((id) => !brokers.has(id));
   if (unknown !== undefined) return `names broker ${unknown}, which is not registered`;
   if (new Set(replicas).size < replicas.length) return "names a broker twice";

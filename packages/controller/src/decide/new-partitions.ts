@@ -30,8 +30,14 @@ export function newPartitions(
  * @throws {ClusterError} INVALID_REPLICATION_FACTOR if too few brokers are registered, or all are
  * fenced.
  */
-export function checkReplicationFactor(topicName: string, replicationFactor: number, brokerCount: number, upCount: number): void {
-  if (Number.isInteger(replicationFactor) && replicationFactor >= 1 && replicationFactor <= brokerCount && upCount > 0) return;
+export function checkReplicationFactor(
+  topicName: string,
+  replicationFactor: number,
+  brokerCount: number,
+  upCount: number,
+): void {
+  if (Number.isInteger(replicationFactor) && replicationFactor >= 1 && replicationFactor <= brokerCount && upCount > 0)
+    return;
   const what = `${topicName}: cannot place ${replicationFactor} replicas: ${brokerCount} brokers are registered, ${upCount} of them up`;
   throw new ClusterError("INVALID_REPLICATION_FACTOR", what);
 }
@@ -39,7 +45,10 @@ export function checkReplicationFactor(topicName: string, replicationFactor: num
 /** @throws {ClusterError} INVALID_PARTITIONS when a topic cannot have `partitionCount` partitions. */
 export function checkPartitionCount(topicName: string, partitionCount: number): void {
   if (Number.isInteger(partitionCount) && partitionCount >= 1 && partitionCount <= topicPartitionsMax) return;
-  throw new ClusterError("INVALID_PARTITIONS", `${topicName}: a topic has 1 to ${topicPartitionsMax} partitions, not ${partitionCount}`);
+  throw new ClusterError(
+    "INVALID_PARTITIONS",
+    `${topicName}: a topic has 1 to ${topicPartitionsMax} partitions, not ${partitionCount}`,
+  );
 }
 
 export type PartitionCounts = Pick<MetadataImage, "partitionCount" | "replicaCount">;
@@ -48,7 +57,12 @@ export type PartitionCounts = Pick<MetadataImage, "partitionCount" | "replicaCou
  * @param inRequest counts created earlier in this request, not yet in `image`.
  * @throws {ClusterError} POLICY_VIOLATION if `added` exceeds a request or cluster limit.
  */
-export function checkPartitionLimits(image: MetadataImage, topicName: string, inRequest: PartitionCounts, added: PartitionCounts): void {
+export function checkPartitionLimits(
+  image: MetadataImage,
+  topicName: string,
+  inRequest: PartitionCounts,
+  added: PartitionCounts,
+): void {
   const check = (count: number, countMax: number, what: string): void => {
     if (count > countMax) throw new ClusterError("POLICY_VIOLATION", `${topicName}: ${what}, the limit is ${countMax}`);
   };

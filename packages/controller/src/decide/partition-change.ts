@@ -73,7 +73,11 @@ export function rulesFor(image: MetadataImage, { config }: Pick<TopicImage, "con
  * - A reassignment completes when all target replicas are in the ISR.
  * - The leader epoch is bumped when the leader changes, restarts or is lost.
  */
-export function changedPartition(before: PartitionState, change: PartitionChange, rules: PartitionRules): PartitionState | undefined {
+export function changedPartition(
+  before: PartitionState,
+  change: PartitionChange,
+  rules: PartitionRules,
+): PartitionState | undefined {
   let { replicas, targetReplicas, addingReplicas = [] } = change.assignment ?? before;
   const { lossy, isLogLost = false } = change;
   const lost = [...(before.lostReplicas ?? []), ...(lossy !== undefined && isLogLost ? [lossy] : [])];
@@ -86,7 +90,8 @@ export function changedPartition(before: PartitionState, change: PartitionChange
   const eligible = hasMinIsr ? [] : completeReplicas(before, change, replicas).filter((node) => !inSync.includes(node));
   const lostReplicas = replicas.filter((node) => lost.includes(node) && !inSync.includes(node));
 
-  const isNewLeadership = leader !== before.leader || change.isNewEpoch === true || (leader !== undefined && leader === change.restarted);
+  const isNewLeadership =
+    leader !== before.leader || change.isNewEpoch === true || (leader !== undefined && leader === change.restarted);
   const isSame =
     change.inSyncReplicas === undefined &&
     !isNewLeadership &&
@@ -122,7 +127,9 @@ function inSyncAfter(
   rules: PartitionRules,
 ): readonly NodeId[] {
   const { inSyncReplicas = before.inSyncReplicas, restarted, staysInSync = false, lossy, election } = change;
-  const inSync = replicas.filter((node) => inSyncReplicas.includes(node) && node !== lossy && rules.brokerState(node) !== "down");
+  const inSync = replicas.filter(
+    (node) => inSyncReplicas.includes(node) && node !== lossy && rules.brokerState(node) !== "down",
+  );
   if (inSync.length > 1 && !staysInSync) return inSync.filter((node) => node !== restarted);
   if (inSync.length > 0) return inSync;
   const isUncleanAllowed = rules.allowsUnclean || election === "unclean";
@@ -134,9 +141,15 @@ function inSyncAfter(
 }
 
 /** The replicas that hold all records committed before the change. */
-function completeReplicas(before: PartitionState, { lossy }: PartitionChange, replicas: readonly NodeId[]): readonly NodeId[] {
+function completeReplicas(
+  before: PartitionState,
+  { lossy }: PartitionChange,
+  replicas: readonly NodeId[],
+): readonly NodeId[] {
   const { inSyncReplicas, eligibleReplicas } = before;
-  return replicas.filter((node) => node !== lossy && (inSyncReplicas.includes(node) || eligibleReplicas.includes(node)));
+  return replicas.filter(
+    (node) => node !== lossy && (inSyncReplicas.includes(node) || eligibleReplicas.includes(node)),
+  );
 }
 
 /** @param inSync the new ISR, in replica order. */

@@ -24,12 +24,17 @@ export function placementOrder({ brokers }: MetadataImage, replicationFactor: nu
   const up = all.filter(({ isFenced }) => !isFenced);
   const free = up.filter(({ isDraining }) => !isDraining);
   const chosen = [free, up].find((some) => some.length >= replicationFactor) ?? all;
-  const racks = groupsBy(chosen, ({ rack, host }) => rack || host).map((rack) => interleave(groupsBy(rack, ({ host }) => host)));
+  const racks = groupsBy(chosen, ({ rack, host }) => rack || host).map((rack) =>
+    interleave(groupsBy(rack, ({ host }) => host)),
+  );
   return interleave(racks);
 }
 
 /** A broker without a failure domain forms its own group. */
-function groupsBy(places: readonly BrokerLocation[], domainOf: (place: BrokerLocation) => string): readonly (readonly BrokerLocation[])[] {
+function groupsBy(
+  places: readonly BrokerLocation[],
+  domainOf: (place: BrokerLocation) => string,
+): readonly (readonly BrokerLocation[])[] {
   const groups = new Map<string | NodeId, BrokerLocation[]>();
   for (const place of places) {
     const key = domainOf(place) || place.id;
@@ -60,7 +65,10 @@ export function place(
   to: number,
   replicationFactor: number,
 ): readonly (readonly NodeId[])[] {
-  invariant(replicationFactor >= 1 && replicationFactor <= places.length, `${replicationFactor} replicas on ${places.length} brokers`);
+  invariant(
+    replicationFactor >= 1 && replicationFactor <= places.length,
+    `${replicationFactor} replicas on ${places.length} brokers`,
+  );
   const chosen = new ChosenBrokers(places);
   return Array.from({ length: to - from }, (_, at) => {
     const partition = from + at;

@@ -34,9 +34,11 @@ export function raiseFeatureLevel(
 }
 
 function blocker(image: MetadataImage, nodeId: NodeId, report: LevelReport | undefined): string | undefined {
-  if (report === undefined) return `node ${nodeId} is unreachable (start it, or remove it with \`varve cluster remove\`)`;
+  if (report === undefined)
+    return `node ${nodeId} is unreachable (start it, or remove it with \`varve cluster remove\`)`;
   const { levelMax, incarnation } = report;
-  if (levelMax <= image.featureLevel) return `node ${nodeId} supports only level ${levelMax} (upgrade it, or unset its feature.level.max)`;
+  if (levelMax <= image.featureLevel)
+    return `node ${nodeId} supports only level ${levelMax} (upgrade it, or unset its feature.level.max)`;
   const broker = image.brokers.get(nodeId);
   // The node may have been rolled back, and registered again, since it responded.
   const isStale = broker?.isFenced === false && incarnation !== undefined && broker.incarnation !== incarnation;

@@ -15,7 +15,10 @@ import type { PartitionChange } from "./partition-change.ts";
  * move would exceed the replica limit.
  * @throws {ClusterError} INVALID_REQUEST for too many partitions.
  */
-export function reassignPartitions(image: MetadataImage, changes: readonly Reassignment[]): Decision<readonly Outcome<void>[]> {
+export function reassignPartitions(
+  image: MetadataImage,
+  changes: readonly Reassignment[],
+): Decision<readonly Outcome<void>[]> {
   let { replicaCount } = image;
   return decideEach(
     image,
@@ -24,7 +27,10 @@ export function reassignPartitions(image: MetadataImage, changes: readonly Reass
       const assignment = assignmentFor(image, found, replicas);
       const count = replicaCount + assignment.replicas.length - found.state.replicas.length;
       if (count > replicasMax && count > replicaCount) {
-        throw new ClusterError("POLICY_VIOLATION", `${found.name}: the cluster would have ${count} replicas, the limit is ${replicasMax}`);
+        throw new ClusterError(
+          "POLICY_VIOLATION",
+          `${found.name}: the cluster would have ${count} replicas, the limit is ${replicasMax}`,
+        );
       }
       replicaCount = count;
       // A re-added broker has deleted its old log. Bump the epoch so that the leader forgets its
@@ -53,8 +59,13 @@ function assignmentFor(
   }
   const original = replicas.filter((node) => !addingReplicas.includes(node));
   const adding = target.filter((node) => !original.includes(node));
-  const isCancelled = target.length === 0 || (target.length === original.length && target.every((node, at) => node === original[at]));
-  const next = { replicas: [...original, ...adding], targetReplicas: isCancelled ? [] : target, addingReplicas: adding };
+  const isCancelled =
+    target.length === 0 || (target.length === original.length && target.every((node, at) => node === original[at]));
+  const next = {
+    replicas: [...original, ...adding],
+    targetReplicas: isCancelled ? [] : target,
+    addingReplicas: adding,
+  };
   const complete = [...inSyncReplicas, ...eligibleReplicas];
   if (complete.length > 0 && !complete.some((node) => next.replicas.includes(node))) {
     const what = `${name}: only ${complete.join(", ")} hold all committed records and would be removed; wait for other replicas to join the ISR`;

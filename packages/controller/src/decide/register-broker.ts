@@ -13,7 +13,15 @@ import {
   replay,
   type TopicImage,
 } from "@varve/metadata";
-import { baseFeatureLevels, ClusterError, hostOf, type NodeId, partitionKey, requireFeatureLevel, uuidFromText } from "@varve/model";
+import {
+  baseFeatureLevels,
+  ClusterError,
+  hostOf,
+  type NodeId,
+  partitionKey,
+  requireFeatureLevel,
+  uuidFromText,
+} from "@varve/model";
 import { brokersMax, lostPartitionsMax } from "../limits.ts";
 import { changesOfBroker } from "./broker-partitions.ts";
 import type { Decision } from "./decision.ts";
@@ -37,12 +45,22 @@ export function registerBroker(
   successors: ReadonlyMap<string, NodeId> = new Map(),
 ): Decision<{ readonly epoch: number }> {
   check(registration);
-  const { clusterId, startedClean, lostPartitions, listeners, generations, featureLevels = baseFeatureLevels } = registration;
+  const {
+    clusterId,
+    startedClean,
+    lostPartitions,
+    listeners,
+    generations,
+    featureLevels = baseFeatureLevels,
+  } = registration;
   const { brokerId, incarnation, directoryId, addresses, clusterAddress, rack, host } = registration;
   const broker = { brokerId, incarnation, directoryId, addresses, clusterAddress, rack, host };
   const named = storedListeners(image, brokerId, listeners);
   if (clusterId !== image.clusterId) {
-    throw new ClusterError("INCONSISTENT_CLUSTER_ID", `broker ${brokerId} belongs to cluster ${clusterId}, this is ${image.clusterId}`);
+    throw new ClusterError(
+      "INCONSISTENT_CLUSTER_ID",
+      `broker ${brokerId} belongs to cluster ${clusterId}, this is ${image.clusterId}`,
+    );
   }
   requireFeatureLevel(`broker ${brokerId}`, featureLevels, image.featureLevel);
   const before = image.brokers.get(brokerId);
@@ -55,13 +73,24 @@ export function registerBroker(
     );
   }
   if (before === undefined && image.brokers.size >= brokersMax) {
-    throw new ClusterError("POLICY_VIOLATION", `broker ${brokerId}: the cluster has ${brokersMax} brokers, which is the limit`);
+    throw new ClusterError(
+      "POLICY_VIOLATION",
+      `broker ${brokerId}: the cluster has ${brokersMax} brokers, which is the limit`,
+    );
   }
 
   const isStale = isStaleDirectory(before, registration);
   const generation = storedGeneration(image, generations?.at(-1));
   const epoch = image.lastBrokerEpoch + 1;
-  const record: MetadataRecord = { kind: "broker", ...broker, ...named, ...generation, epoch, isFenced: false, isDraining: false };
+  const record: MetadataRecord = {
+    kind: "broker",
+    ...broker,
+    ...named,
+    ...generation,
+    epoch,
+    isFenced: false,
+    isDraining: false,
+  };
   const hasLogs = before?.directoryId === directoryId;
   const lost = new Set(lostPartitions.map(partitionKey));
   const isLost = ({ topicId, partitions }: TopicImage, partition: number): boolean => {
@@ -69,14 +98,20 @@ export function registerBroker(
     // An outdated log counts as lost, unless no other replica could hold more.
     return isStale && partitions.get(partition)!.replicas.length > 1;
   };
-  const isLossy = ({ inSyncReplicas, eligibleReplicas }: PartitionState, topic: TopicImage, partition: number): boolean => {
+  const isLossy = (
+    { inSyncReplicas, eligibleReplicas }: PartitionState,
+    topic: TopicImage,
+    partition: number,
+  ): boolean => {
     if (before === undefined || isLost(topic, partition)) return true;
     if (startedClean || !wasRelaxed(topic, before)) return false;
     // The broker may have lost its tail. As the last ISR or ELR member it still leads, unless there
     // is a successor.
     return [...inSyncReplicas, ...eligibleReplicas].some((node) => node !== brokerId);
   };
-  const others = new Set([...image.brokers.values()].filter((other) => other.id !== brokerId && isAlive(other)).map(({ id }) => id));
+  const others = new Set(
+    [...image.brokers.values()].filter((other) => other.id !== brokerId && isAlive(other)).map(({ id }) => id),
+  );
   const handover = ({ topicId }: TopicImage, partition: number) => {
     const successor = successors.get(partitionKey({ topicId, partition }));
     return successor === undefined ? {} : { inSyncReplicas: [successor], lossy: brokerId };
@@ -84,7 +119,9 @@ export function registerBroker(
   const changes = changesOfBroker(replay(image, record), brokerId, (state, topic, partition) => ({
     restarted: brokerId,
     staysInSync: !state.inSyncReplicas.some((node) => others.has(node)),
-    ...(isLossy(state, topic, partition) ? { lossy: brokerId, isLogLost: isLost(topic, partition) } : handover(topic, partition)),
+    ...(isLossy(state, topic, partition)
+      ? { lossy: brokerId, isLogLost: isLost(topic, partition) }
+      : handover(topic, partition)),
   }));
   return { records: [record, ...changes], response: { epoch } };
 }
@@ -115,9 +152,11 @@ function check(registration: BrokerRegistration): void {
     }
   };
   const checkLength = (name: string, text: string, min: number, max: number): void => {
-    if (text.length < min || text.length > max) reject(`its ${name} has ${text.length} characters, not ${min} to ${max}`);
+    if (text.length < min || text.length > max)
+      reject(`its ${name} has ${text.length} characters, not ${min} to ${max}`);
   };
-  if (!Number.isInteger(brokerId) || brokerId < 0 || brokerId > brokerIdMax) reject(`its id is not between 0 and ${brokerIdMax}`);
+  if (!Number.isInteger(brokerId) || brokerId < 0 || brokerId > brokerIdMax)
+    reject(`its id is not between 0 and ${brokerIdMax}`);
   if (addresses.length < 1 || addresses.length > brokerAddressesMax)
     reject(`it has ${addresses.length} addresses, not 1 to ${brokerAddressesMax}`);
   // Other nodes and clients will dial these addresses.

@@ -31,15 +31,22 @@ export function reportDamage(
 }
 
 function changeFor({ name, state, rules }: FoundPartition, brokerId: NodeId, leaderEpoch: number): PartitionChange {
-  if (!state.replicas.includes(brokerId)) throw new ClusterError("INVALID_REQUEST", `${name}: broker ${brokerId} holds no replica of it`);
+  if (!state.replicas.includes(brokerId))
+    throw new ClusterError("INVALID_REQUEST", `${name}: broker ${brokerId} holds no replica of it`);
   if (leaderEpoch > state.leaderEpoch)
     throw new ClusterError("NOT_CONTROLLER", `${name}: epoch ${leaderEpoch} is newer than this controller's`);
   if (leaderEpoch < state.leaderEpoch) {
-    throw new ClusterError("FENCED_LEADER_EPOCH", `${name}: leader epoch ${leaderEpoch} is stale; the current one is ${state.leaderEpoch}`);
+    throw new ClusterError(
+      "FENCED_LEADER_EPOCH",
+      `${name}: leader epoch ${leaderEpoch} is stale; the current one is ${state.leaderEpoch}`,
+    );
   }
   const others = [...state.inSyncReplicas, ...state.eligibleReplicas].filter((node) => node !== brokerId);
   if (others.every((node) => rules.brokerState(node) === "down")) {
-    throw new ClusterError("ELIGIBLE_LEADERS_NOT_AVAILABLE", `${name}: no live replica other than ${brokerId} holds all committed records`);
+    throw new ClusterError(
+      "ELIGIBLE_LEADERS_NOT_AVAILABLE",
+      `${name}: no live replica other than ${brokerId} holds all committed records`,
+    );
   }
   return { lossy: brokerId, isLogLost: true, isNewEpoch: true };
 }

@@ -17,7 +17,10 @@ export function checkSecurityRequest({ featureLevel }: MetadataImage, itemCount:
     throw new ClusterError("UNSUPPORTED_VERSION", `${problem}: ${blockers || "not every node supports it yet"}`);
   }
   if (itemCount > requestSecurityChangesMax) {
-    throw new ClusterError("INVALID_REQUEST", `${itemCount} changes in one request, the limit is ${requestSecurityChangesMax}`);
+    throw new ClusterError(
+      "INVALID_REQUEST",
+      `${itemCount} changes in one request, the limit is ${requestSecurityChangesMax}`,
+    );
   }
 }
 

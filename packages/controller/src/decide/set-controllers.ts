@@ -6,7 +6,10 @@ import type { Decision } from "./decision.ts";
 /** @param controllers an empty address keeps the one already published. */
 export function setControllers(image: MetadataImage, controllers: readonly ControllerEndpoint[]): Decision<void> {
   const known = new Map(image.controllers.map(({ nodeId, address }) => [nodeId, address]));
-  const endpoints = controllers.map(({ nodeId, address }) => ({ nodeId, address: address || (known.get(nodeId) ?? "") }));
+  const endpoints = controllers.map(({ nodeId, address }) => ({
+    nodeId,
+    address: address || (known.get(nodeId) ?? ""),
+  }));
   if (isPublished(image, endpoints)) return { records: [], response: undefined };
   return { records: [{ kind: "controllers", controllers: endpoints }], response: undefined };
 }

@@ -6,7 +6,10 @@ import type { BrokerImage, BrokerRecord, MetadataImage } from "@varve/metadata";
 import { ClusterError, featureLevels, type Generation } from "@varve/model";
 
 /** Stores none below its feature level, for the same reason as `storedListeners`. Heartbeats repeat it. */
-export function storedGeneration(image: MetadataImage, generation: Generation | undefined): Pick<BrokerRecord, "generation"> {
+export function storedGeneration(
+  image: MetadataImage,
+  generation: Generation | undefined,
+): Pick<BrokerRecord, "generation"> {
   return generation === undefined || image.featureLevel < featureLevels.brokerGenerations ? {} : { generation };
 }
 
@@ -22,7 +25,8 @@ export function isStaleDirectory(before: BrokerImage | undefined, registration: 
   const current = generations.at(-1);
   if (registered === undefined || current === undefined) return false;
   const isStale =
-    current.number < registered.number || generations.some(({ number, salt }) => number === registered.number && salt !== registered.salt);
+    current.number < registered.number ||
+    generations.some(({ number, salt }) => number === registered.number && salt !== registered.salt);
   if (isStale && !confirmsStale) {
     throw new ClusterError(
       "STALE_BROKER_EPOCH",

@@ -17,13 +17,19 @@ export function wasRelaxed(topic: TopicImage, broker: BrokerImage): boolean {
   return topic.config.durability === "replicated" || broker.epoch <= topic.relaxedUntilEpoch;
 }
 
-export function contestsOf(image: MetadataImage, { brokerId, incarnation, startedClean }: BrokerRegistration): readonly Contest[] {
+export function contestsOf(
+  image: MetadataImage,
+  { brokerId, incarnation, startedClean }: BrokerRegistration,
+): readonly Contest[] {
   const before = image.brokers.get(brokerId);
   if (startedClean || before === undefined || before.incarnation === incarnation) return [];
   const contests: Contest[] = [];
   for (const topic of image.topics.values()) {
     if (!wasRelaxed(topic, before)) continue;
-    for (const [partition, { replicas, inSyncReplicas, eligibleReplicas, addingReplicas, partitionEpoch }] of topic.partitions) {
+    for (const [
+      partition,
+      { replicas, inSyncReplicas, eligibleReplicas, addingReplicas, partitionEpoch },
+    ] of topic.partitions) {
       const complete = [...inSyncReplicas, ...eligibleReplicas];
       if (complete.length !== 1 || complete[0] !== brokerId) continue;
       // A replica that is being added may still show a log that it is about to delete.
@@ -38,7 +44,9 @@ export function contestsOf(image: MetadataImage, { brokerId, incarnation, starte
 /** Changes whenever positions collected for these contests may be stale. */
 export function fingerprint(contests: readonly Contest[]): string {
   return contests
-    .map(({ id, partitionEpoch, rivals }) => `${partitionKey(id)} ${partitionEpoch} ${rivals.map(({ epoch }) => epoch)}`)
+    .map(
+      ({ id, partitionEpoch, rivals }) => `${partitionKey(id)} ${partitionEpoch} ${rivals.map(({ epoch }) => epoch)}`,
+    )
     .join();
 }
 

@@ -33,7 +33,10 @@ export async function resetAfterCorruption(
   const fromSlots = summary && recoverFromSlots(slots, summary, options, compression);
   // Erase before moving the store: next to an empty one, these slots would be trusted.
   if (fromSlots === undefined) await slots.erase();
-  return { recovered: fromSlots ?? recoveredBlank(options.bootstrap), target: summary?.isEmpty === true ? undefined : target };
+  return {
+    recovered: fromSlots ?? recoveredBlank(options.bootstrap),
+    target: summary?.isEmpty === true ? undefined : target,
+  };
 }
 
 /** @returns an empty log with the slots' hard state; undefined if the slots may be out of date. */
@@ -57,11 +60,21 @@ function recoverFromSlots(
     encodeState({ hardState, lastIndex: 0, snapshot: { ...snapshot, partCount: 0 } }),
     compression,
   );
-  return { batch, hardState, snapshot: { ...snapshot, parts: [] }, entries: [], stale: [], lastValues: [[stateKey, state]] };
+  return {
+    batch,
+    hardState,
+    snapshot: { ...snapshot, parts: [] },
+    entries: [],
+    stale: [],
+    lastValues: [[stateKey, state]],
+  };
 }
 
 /** @returns undefined when the store cannot be read to its end. */
-async function summarize(store: KeyValueStore, compression: Pick<Compression, "crc32c">): Promise<StoreSummary | undefined> {
+async function summarize(
+  store: KeyValueStore,
+  compression: Pick<Compression, "crc32c">,
+): Promise<StoreSummary | undefined> {
   let isEmpty = true;
   let lastBatch = 0;
   try {

@@ -74,7 +74,12 @@ export class QuorumMember implements Quorum {
     this.options = options;
     this.raft = raft;
     this.isInquiring = raft.isInquiring;
-    this.earlyElection = new EarlyElection(clock, { nodeId, electionTimeoutMs, fraction, campaign: () => this.campaign() });
+    this.earlyElection = new EarlyElection(clock, {
+      nodeId,
+      electionTimeoutMs,
+      fraction,
+      campaign: () => this.campaign(),
+    });
     this.stallReporter = new StallReporter(raft, logger);
     this.reads = new ReadBarrier((context) => this.drive(() => raft.read(context)));
     this.peers = new Peers(
@@ -210,7 +215,8 @@ export class QuorumMember implements Quorum {
   }
 
   private requireOpen(): void {
-    if (this.lifecycle !== "open") throw new ClusterError("NOT_CONTROLLER", "this controller has not started or is shutting down");
+    if (this.lifecycle !== "open")
+      throw new ClusterError("NOT_CONTROLLER", "this controller has not started or is shutting down");
   }
 
   /** Runs an action on the Raft core, then handles its effects. */
@@ -226,7 +232,8 @@ export class QuorumMember implements Quorum {
 
   private step(message: Message): string | undefined {
     // Dropping is safe: Raft tolerates message loss.
-    if (this.lifecycle !== "open" || (this.isWorking && this.messagesSinceReady >= messagesPerWriteMax)) return undefined;
+    if (this.lifecycle !== "open" || (this.isWorking && this.messagesSinceReady >= messagesPerWriteMax))
+      return undefined;
     this.messagesSinceReady += 1;
     if (message.kind === "pre-vote-request" && this.raft.isUpToDate(message)) this.earlyElection.postpone();
     this.stallReporter.observe(message);
@@ -345,7 +352,8 @@ export class QuorumMember implements Quorum {
     try {
       await write();
     } catch (error) {
-      if (!(error instanceof InvariantError)) this.end({ failure: error instanceof Error ? error : new Error(String(error)) });
+      if (!(error instanceof InvariantError))
+        this.end({ failure: error instanceof Error ? error : new Error(String(error)) });
       throw error;
     }
   }

@@ -66,7 +66,9 @@ export class Membership {
   /** As `Quorum.members`. */
   get members(): readonly Voter[] {
     const { log } = this.context.raft;
-    const endpoints = [log.configurationAt(log.commitIndex), log.configuration].flatMap((one) => this.endpointsOf(membersOf(one), one));
+    const endpoints = [log.configurationAt(log.commitIndex), log.configuration].flatMap((one) =>
+      this.endpointsOf(membersOf(one), one),
+    );
     return [...new Map(endpoints.map((endpoint) => [endpoint.nodeId, endpoint])).values()];
   }
 
@@ -96,14 +98,18 @@ export class Membership {
   promoteLearners(): void {
     const { raft, logger } = this.context;
     if (!raft.isLeader) return;
-    const node = raft.log.configuration.learners.find((learner) => raft.proposeChange({ kind: "promote", node: learner }) === undefined);
+    const node = raft.log.configuration.learners.find(
+      (learner) => raft.proposeChange({ kind: "promote", node: learner }) === undefined,
+    );
     if (node !== undefined) logger.info("controller caught up; promoting it to voter", { node });
   }
 
   /** As `Quorum.addMember`. */
   async add({ nodeId, address }: Voter, signal: AbortSignal): Promise<void> {
     if (this.isAlone)
-      throw invalidRequest("this cluster has one controller; first restart it with all future controllers in controller.quorum.voters");
+      throw invalidRequest(
+        "this cluster has one controller; first restart it with all future controllers in controller.quorum.voters",
+      );
     if (hostOf(address) === undefined)
       throw invalidRequest(`a controller address must be host:port, not ${JSON.stringify(address.slice(0, 100))}`);
     this.context.requireLeader();
@@ -111,13 +117,19 @@ export class Membership {
     if (membersOf(configuration).includes(nodeId)) {
       const [known] = this.endpointsOf([nodeId], configuration);
       if (known!.address !== address)
-        throw invalidRequest(`controller ${nodeId} is already a member at ${known!.address}; remove it before changing its address`);
+        throw invalidRequest(
+          `controller ${nodeId} is already a member at ${known!.address}; remove it before changing its address`,
+        );
     } else {
       // Probe first, or the leader would retry a nonexistent learner forever.
       const problem = await this.context.peers.probe({ nodeId, address }, signal);
-      if (problem !== undefined) throw invalidRequest(`node ${nodeId} does not run as a controller at ${address}: ${problem.message}`);
+      if (problem !== undefined)
+        throw invalidRequest(`node ${nodeId} does not run as a controller at ${address}: ${problem.message}`);
     }
-    await this.change((members) => (members.includes(nodeId) ? "done" : { kind: "add-learner", node: nodeId, address }), signal);
+    await this.change(
+      (members) => (members.includes(nodeId) ? "done" : { kind: "add-learner", node: nodeId, address }),
+      signal,
+    );
   }
 
   /** As `Quorum.removeMember`. */
@@ -126,7 +138,8 @@ export class Membership {
     let isRemoved = false;
     await this.change((members) => {
       if (!members.includes(nodeId)) return "done";
-      if (nodeId === options.nodeId || peers.isConnected(nodeId)) throw invalidRequest(`controller ${nodeId} is running; stop it first`);
+      if (nodeId === options.nodeId || peers.isConnected(nodeId))
+        throw invalidRequest(`controller ${nodeId} is running; stop it first`);
       isRemoved = true;
       return { kind: "remove", node: nodeId };
     }, signal);

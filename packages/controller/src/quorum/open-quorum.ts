@@ -61,7 +61,8 @@ export async function openQuorum(ports: QuorumPorts, options: QuorumOptions): Pr
     const members = membersOf(raft.log.configuration);
     const isSoleMember = members.length === 1 && members[0] === nodeId;
     if (isSoleMember ? !voters.includes(nodeId) : isAlone) throw voterMismatch(members, voters, folder);
-    if (isSoleMember && !isAlone) ports.logger.warn("this is the only controller so far; add the others with `varve controller add`");
+    if (isSoleMember && !isAlone)
+      ports.logger.warn("this is the only controller so far; add the others with `varve controller add`");
     return new QuorumMember({ ...ports, store, raft, fraction, tickMs: electionTimeoutMs / electionTicks }, options);
   } catch (error) {
     await store.close();

@@ -28,7 +28,8 @@ export class PeerIncarnations {
 
   isReplaced({ nodeId, incarnation }: PeerIdentity): boolean {
     const known = this.known.get(nodeId);
-    if (known === undefined || !known.incarnations.includes(incarnation) || known.incarnations.at(-1) === incarnation) return false;
+    if (known === undefined || !known.incarnations.includes(incarnation) || known.incarnations.at(-1) === incarnation)
+      return false;
     return known.disconnectedMs === undefined || this.clock.monotonicMs() - known.disconnectedMs < replacedMsMin;
   }
 

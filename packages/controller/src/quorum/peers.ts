@@ -85,7 +85,12 @@ export class Peers {
     const stream = connection.openQuorum({ message: () => {}, drained: () => {}, closed: note });
     try {
       const leads = () =>
-        note(new ClusterError("INVALID_REQUEST", "it leads another quorum; a new controller needs an empty data directory"));
+        note(
+          new ClusterError(
+            "INVALID_REQUEST",
+            "it leads another quorum; a new controller needs an empty data directory",
+          ),
+        );
       await connection.controller.committedIndex(signal).then(leads, (error: unknown) => {
         if (!(error instanceof ClusterError)) throw error;
         if (error.code !== "NOT_CONTROLLER") note(error);

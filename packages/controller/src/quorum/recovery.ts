@@ -98,19 +98,23 @@ function readLog(values: ReadonlyMap<string, FoundValue>, batch: number, state: 
     } else if (parsed.index <= snapshot.index) {
       stale.push(key);
     } else {
-      if (parsed.index !== last.index + 1) fail(`${entryKey(last.index + 1)} is missing: batches of the store are lost`);
+      if (parsed.index !== last.index + 1)
+        fail(`${entryKey(last.index + 1)} is missing: batches of the store are lost`);
       const { entry, termBefore } = decoded(key, () => decodeEntry(parsed.index, found.payload), fail);
-      if (termBefore !== last.term) fail(`${key} was written after an entry of term ${termBefore}, but follows one of term ${last.term}`);
+      if (termBefore !== last.term)
+        fail(`${key} was written after an entry of term ${termBefore}, but follows one of term ${last.term}`);
       if (entry.term < last.term || entry.term > hardState.term) {
         fail(`${key} is of term ${entry.term}, not between ${last.term} and ${hardState.term}`);
       }
-      if (found.batch < last.batch) fail(`batch ${found.batch} wrote ${key}, after batch ${last.batch} wrote the one before it`);
+      if (found.batch < last.batch)
+        fail(`batch ${found.batch} wrote ${key}, after batch ${last.batch} wrote the one before it`);
       entries.push(entry);
       last = { ...entry, batch: found.batch };
     }
   }
   if (last.index !== state.lastIndex) fail(`its last entry is ${last.index} and should be ${state.lastIndex}`);
-  if (hardState.commitIndex > state.lastIndex) fail(`its commit index is ${hardState.commitIndex} and its last entry ${state.lastIndex}`);
+  if (hardState.commitIndex > state.lastIndex)
+    fail(`its commit index is ${hardState.commitIndex} and its last entry ${state.lastIndex}`);
   if (parts.length !== snapshot.partCount) {
     fail(`the snapshot at ${snapshot.index} has ${parts.length} parts and should have ${snapshot.partCount}`);
   }
@@ -118,9 +122,15 @@ function readLog(values: ReadonlyMap<string, FoundValue>, batch: number, state: 
   return { batch, hardState, snapshot: { index, term, configuration, parts }, entries, stale, lastValues };
 }
 
-function recoverEmpty(valueCount: number, newestSlot: Slot | undefined, bootstrap: Configuration, fail: Fail): Recovered {
+function recoverEmpty(
+  valueCount: number,
+  newestSlot: Slot | undefined,
+  bootstrap: Configuration,
+  fail: Fail,
+): Recovered {
   if (valueCount > 0) fail(`it holds ${valueCount} values and no state: the batch that wrote the state is lost`);
-  if (newestSlot !== undefined && newestSlot.batch > 0) fail(`batch ${newestSlot.batch} was synced, and the store is empty`);
+  if (newestSlot !== undefined && newestSlot.batch > 0)
+    fail(`batch ${newestSlot.batch} was synced, and the store is empty`);
   return recoveredBlank(bootstrap);
 }
 
@@ -136,7 +146,10 @@ export function recoveredBlank(bootstrap: Configuration): Recovered {
   };
 }
 
-/** A batch is synced before its slot, and the slot before the next batch: the store is level with the slots or one batch ahead. */
+/**
+ * A batch is synced before its slot, and the slot before the next batch: the store is level with
+ * the slots or one batch ahead.
+ */
 function compareWithSlot(
   batch: number,
   { term, vote, commitIndex }: HardState,
@@ -144,9 +157,12 @@ function compareWithSlot(
   directory: string,
   fail: Fail,
 ): void {
-  if (slot === undefined) fail(`it ends at batch ${batch}, and neither ${slotPath(directory, 0)} nor ${slotPath(directory, 1)} is valid`);
-  else if (batch < slot.batch) fail(`batch ${slot.batch} was synced, and the store ends at batch ${batch}: it lost what was acknowledged`);
-  else if (batch > slot.batch + 1) fail(`it ends at batch ${batch}, and the slots at ${slot.batch}: the slots are older than the store`);
+  if (slot === undefined)
+    fail(`it ends at batch ${batch}, and neither ${slotPath(directory, 0)} nor ${slotPath(directory, 1)} is valid`);
+  else if (batch < slot.batch)
+    fail(`batch ${slot.batch} was synced, and the store ends at batch ${batch}: it lost what was acknowledged`);
+  else if (batch > slot.batch + 1)
+    fail(`it ends at batch ${batch}, and the slots at ${slot.batch}: the slots are older than the store`);
   else if (batch === slot.batch && (term !== slot.term || vote !== slot.vote || commitIndex !== slot.commitIndex)) {
     fail(`its state and ${slotPath(directory, batch % 2)} differ in batch ${batch}`);
   }

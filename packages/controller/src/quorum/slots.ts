@@ -12,7 +12,8 @@
 //        48  term of that entry
 //        56  zeros up to byte 64
 //
-// Integers are big-endian; those at 8 and 12 have 32 bits, the others 64. The slot of batch n is the file slot-<n mod 2>.
+// Integers are big-endian; those at 8 and 12 have 32 bits, the others 64. The slot of batch n is
+// the file slot-<n mod 2>.
 
 import { ClusterError, type Compression, type NodeId, readUint64, writeUint64 } from "@varve/model";
 import type { LogEnd } from "@varve/raft";

@@ -21,7 +21,11 @@ export interface SnapshotTransfer {
 }
 
 /** @param failed called once, asynchronously, if the transfer fails. */
-export function sendSnapshot(connection: PeerConnection, message: MessageOf<"snapshot">, failed: () => void): SnapshotTransfer {
+export function sendSnapshot(
+  connection: PeerConnection,
+  message: MessageOf<"snapshot">,
+  failed: () => void,
+): SnapshotTransfer {
   const chunks = chunksOf(message);
   let state: "sending" | "sent" | "abandoned" = "sending";
   const sendChunks = () => {
@@ -83,16 +87,21 @@ export function receiveSnapshot(
   let bytes = 0;
   const take = (chunk: Uint8Array) => {
     bytes += chunk.length;
-    if (bytes > snapshotBytesMax) throw new ClusterError("MESSAGE_TOO_LARGE", `a snapshot of more than ${snapshotBytesMax} bytes`);
+    if (bytes > snapshotBytesMax)
+      throw new ClusterError("MESSAGE_TOO_LARGE", `a snapshot of more than ${snapshotBytesMax} bytes`);
     if (message === undefined) {
       message = headerOf(chunk, from);
       return;
     }
     const isLast = chunk[0] === 1;
     if (!isLast && chunk.length < snapshotChunkBytesMax)
-      throw new ClusterError("INVALID_REQUEST", `a short snapshot chunk of ${chunk.length} bytes does not end its part`);
+      throw new ClusterError(
+        "INVALID_REQUEST",
+        `a short snapshot chunk of ${chunk.length} bytes does not end its part`,
+      );
     const { length } = message.snapshot.parts;
-    if (parts.length === length) throw new ClusterError("INVALID_REQUEST", `the snapshot exceeds its announced ${length} parts`);
+    if (parts.length === length)
+      throw new ClusterError("INVALID_REQUEST", `the snapshot exceeds its announced ${length} parts`);
     part.push(chunk.subarray(1));
     if (!isLast) return;
     parts.push(joined(part));
@@ -110,7 +119,13 @@ export function receiveSnapshot(
     },
     drained: () => {},
     closed: (error) => {
-      if (error !== undefined || message === undefined || part.length > 0 || parts.length !== message.snapshot.parts.length) return;
+      if (
+        error !== undefined ||
+        message === undefined ||
+        part.length > 0 ||
+        parts.length !== message.snapshot.parts.length
+      )
+        return;
       received({ ...message, snapshot: { ...message.snapshot, parts } });
     },
   };
@@ -120,7 +135,10 @@ export function receiveSnapshot(
 function headerOf(chunk: Uint8Array, { nodeId }: PeerIdentity): MessageOf<"snapshot"> {
   const message = decodeMessage(chunk);
   if (message.kind === "snapshot" && message.from === nodeId) return message;
-  throw new ClusterError("INVALID_REQUEST", `node ${nodeId} begins a snapshot with a ${message.kind} of node ${message.from}`);
+  throw new ClusterError(
+    "INVALID_REQUEST",
+    `node ${nodeId} begins a snapshot with a ${message.kind} of node ${message.from}`,
+  );
 }
 
 function joined(chunks: readonly Uint8Array[]): Uint8Array {

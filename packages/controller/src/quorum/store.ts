@@ -9,7 +9,15 @@ import { resetAfterCorruption } from "./lost-log.ts";
 import { moveStore, quarantinedStores, removeQuarantined } from "./quarantine.ts";
 import { type QuorumStoreOptions, type Recovered, recover, type StorePorts } from "./recovery.ts";
 import { type Slot, SlotPair } from "./slots.ts";
-import { encodeEntry, encodeState, encodeValue, entryKey, type StoredSnapshot, snapshotKey, stateKey } from "./stored-values.ts";
+import {
+  encodeEntry,
+  encodeState,
+  encodeValue,
+  entryKey,
+  type StoredSnapshot,
+  snapshotKey,
+  stateKey,
+} from "./stored-values.ts";
 
 /** Compacted keys deleted per batch; enough to outpace new entries. */
 const staleKeysPerBatchMax = 1000;
@@ -57,14 +65,19 @@ export class QuorumStore {
    * @throws {CorruptionError} if acknowledged state is missing and cannot be recovered;
    * {DiskError}; {ClusterError} UNSUPPORTED_VERSION.
    */
-  static async open(ports: StorePorts, options: QuorumStoreOptions): Promise<{ readonly store: QuorumStore; readonly found: Persisted }> {
+  static async open(
+    ports: StorePorts,
+    options: QuorumStoreOptions,
+  ): Promise<{ readonly store: QuorumStore; readonly found: Persisted }> {
     const { compression, openStore, logger, disk } = ports;
     const { directory, hasPeers } = options;
     await ensureDirectory(ports, directory);
     /** Rethrows `error` unless it is corruption that peers can repair. */
     const tolerateCorruption = (error: unknown): undefined => {
       if (!(error instanceof CorruptionError) || !hasPeers) throw error;
-      logger.error("the local metadata log is corrupt; starting empty and recovering from the other controllers", { error });
+      logger.error("the local metadata log is corrupt; starting empty and recovering from the other controllers", {
+        error,
+      });
       return undefined;
     };
     const path = `${directory}/store`;
@@ -86,7 +99,10 @@ export class QuorumStore {
       await syncRecovered(ports, directory, store!, slots!, recovered);
       const hasQuarantined = hasPeers && (await quarantinedStores(disk, directory)).length > 0;
       const found = { ...recovered, isBlank: hasPeers && recovered.batch === 0, hasLost: hasQuarantined };
-      return { store: new QuorumStore(ports, directory, { store: store!, slots: slots!, recovered, hasQuarantined }), found };
+      return {
+        store: new QuorumStore(ports, directory, { store: store!, slots: slots!, recovered, hasQuarantined }),
+        found,
+      };
     } catch (error) {
       await slots?.close();
       await store?.close();
@@ -99,7 +115,10 @@ export class QuorumStore {
    * @param termBefore term of the entry preceding `entries`; ignored if there are none.
    * @throws {DiskError} after which the member must stop.
    */
-  write({ hardState, snapshot, entries }: Pick<Ready, "entries" | "hardState" | "snapshot">, termBefore: number): Promise<void> {
+  write(
+    { hardState, snapshot, entries }: Pick<Ready, "entries" | "hardState" | "snapshot">,
+    termBefore: number,
+  ): Promise<void> {
     return this.exclusively(async () => {
       const puts: Put[] = snapshot === undefined ? [] : partsOf(snapshot);
       let before = termBefore;
@@ -159,7 +178,10 @@ export class QuorumStore {
     const batch = this.batch + 1;
     const deleted = [...this.stale.splice(0, staleKeysPerBatchMax), ...truncated];
     const operations: StoreOperation[] = deleted.map((key) => ({ type: "delete", key }));
-    for (const [key, payload] of [...puts, [stateKey, encodeState({ hardState, lastIndex: end.index, snapshot })] as const]) {
+    for (const [key, payload] of [
+      ...puts,
+      [stateKey, encodeState({ hardState, lastIndex: end.index, snapshot })] as const,
+    ]) {
       operations.push({ type: "put", key, value: encodeValue(key, batch, payload, compression) });
     }
     await this.store.write(operations);

@@ -10,7 +10,8 @@
 //
 //   value: byte 0 CRC-32C of all that follows; 4 length k of the key (16 bits); 6 key; 6+k batch; 14+k payload
 //
-// Integers are big-endian; checksum, version, vote and number of parts have 32 bits, the others 64 unless it says otherwise.
+// Integers are big-endian; checksum, version, vote and number of parts have 32 bits, the others 64
+// unless it says otherwise.
 
 import { type Compression, readUint64, writeUint64 } from "@varve/model";
 import { type Configuration, decodeContent, type Entry, encodeContent, type HardState, type LogEnd } from "@varve/raft";
@@ -62,7 +63,12 @@ export function parseKey(
   return part === null ? undefined : { kind: "snapshot", index: Number(part[1]), part: Number(part[2]) };
 }
 
-export function encodeValue(key: string, batch: number, payload: Uint8Array, compression: Pick<Compression, "crc32c">): Uint8Array {
+export function encodeValue(
+  key: string,
+  batch: number,
+  payload: Uint8Array,
+  compression: Pick<Compression, "crc32c">,
+): Uint8Array {
   const name = new TextEncoder().encode(key);
   const value = new Uint8Array(14 + name.length + payload.length);
   const view = new DataView(value.buffer);
@@ -75,7 +81,11 @@ export function encodeValue(key: string, batch: number, payload: Uint8Array, com
 }
 
 /** @returns undefined on a checksum or key mismatch. The payload is a view into `value`. */
-export function decodeValue(key: string, value: Uint8Array, compression: Pick<Compression, "crc32c">): StoredValue | undefined {
+export function decodeValue(
+  key: string,
+  value: Uint8Array,
+  compression: Pick<Compression, "crc32c">,
+): StoredValue | undefined {
   const name = new TextEncoder().encode(key);
   if (value.length < 14 + name.length) return undefined;
   const view = new DataView(value.buffer, value.byteOffset, value.byteLength);
@@ -101,7 +111,10 @@ export function encodeEntry({ term, content }: Entry, termBefore: number): Uint8
  * @returns undefined if truncated.
  * @throws {ClusterError} INVALID_REQUEST if malformed.
  */
-export function decodeEntry(index: number, bytes: Uint8Array): { readonly entry: Entry; readonly termBefore: number } | undefined {
+export function decodeEntry(
+  index: number,
+  bytes: Uint8Array,
+): { readonly entry: Entry; readonly termBefore: number } | undefined {
   if (bytes.length < entryHeaderByteLength) return undefined;
   const content = decodeContent(bytes.subarray(entryHeaderByteLength));
   return { entry: { index, term: readUint64(bytes, 0), content }, termBefore: readUint64(bytes, 8) };

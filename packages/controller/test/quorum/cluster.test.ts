@@ -149,7 +149,9 @@ test("the read index covers earlier commits, and only the leader provides it", a
   const { quorum } = leader.instance!;
   expect(await world.run(quorum!.committedIndex(patient))).toBe(3);
   const [one, other] = followers(cluster);
-  await expect(world.run(one!.instance!.quorum!.committedIndex(patient))).rejects.toMatchObject({ code: "NOT_CONTROLLER" });
+  await expect(world.run(one!.instance!.quorum!.committedIndex(patient))).rejects.toMatchObject({
+    code: "NOT_CONTROLLER",
+  });
 
   for (const { id } of [one!, other!]) network.cut(id, leader.id);
   const cutOff = quorum!.committedIndex(patient);
@@ -164,7 +166,9 @@ test("concurrent reads share a heartbeat round", async () => {
   using cluster = await three();
   const { quorum } = cluster.leader!.instance!;
   const said = cluster.promises.saidCount;
-  const indexes = await cluster.world.run(Promise.all(Array.from({ length: 1_000 }, () => quorum!.committedIndex(patient))));
+  const indexes = await cluster.world.run(
+    Promise.all(Array.from({ length: 1_000 }, () => quorum!.committedIndex(patient))),
+  );
   expect(new Set(indexes)).toEqual(new Set([1]));
   expect(cluster.promises.saidCount - said).toBeLessThan(20);
 });

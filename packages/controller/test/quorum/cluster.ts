@@ -3,7 +3,15 @@
 import type { PeerIdentity } from "@varve/api";
 import type { NodeId } from "@varve/model";
 import { DiskError, sleep } from "@varve/runtime";
-import { createWorld, type Death, type Random, type SimNode, type SimPorts, type World, type WorldFaults } from "@varve/sim";
+import {
+  createWorld,
+  type Death,
+  type Random,
+  type SimNode,
+  type SimPorts,
+  type World,
+  type WorldFaults,
+} from "@varve/sim";
 import { openQuorum } from "../../src/quorum/open-quorum.ts";
 import type { Quorum, QuorumOptions } from "../../src/quorum/quorum.ts";
 import { decodeSlot, type Slot } from "../../src/quorum/slots.ts";
@@ -93,7 +101,8 @@ export class Cluster {
 
   /** The leader of the latest term. */
   get leader(): Member | undefined {
-    const termOf = ({ instance }: Member) => (instance?.machine.current.kind === "leader" ? instance.machine.current.term : 0);
+    const termOf = ({ instance }: Member) =>
+      instance?.machine.current.kind === "leader" ? instance.machine.current.term : 0;
     return [...this.leaders].sort((one, other) => termOf(other) - termOf(one))[0];
   }
 
@@ -102,7 +111,9 @@ export class Cluster {
     const incarnations = this.members.flatMap(({ instance }) => (instance?.quorum === undefined ? [] : instance));
     const [first] = incarnations.sort((one, other) => other.machine.entries.length - one.machine.entries.length);
     const voters = first?.quorum?.voters ?? [];
-    return voters.length === 0 ? this.members.slice(0, this.options.size) : voters.map(({ nodeId }) => this.member(nodeId));
+    return voters.length === 0
+      ? this.members.slice(0, this.options.size)
+      : voters.map(({ nodeId }) => this.member(nodeId));
   }
 
   private observe(): void {
@@ -213,7 +224,8 @@ export class Member {
     if (current.kind === "stopped") this.instance.failure ??= current.error;
     const { failure, name } = this.instance;
     // Nothing else ends a controller: a disk that lost only what it may lose is no corruption.
-    if (failure !== undefined && !(failure instanceof DiskError)) throw new Error(`${name} has ended: ${failure}`, { cause: failure });
+    if (failure !== undefined && !(failure instanceof DiskError))
+      throw new Error(`${name} has ended: ${failure}`, { cause: failure });
     if (this.node.alive && this.instance.failure === undefined) return;
     if (this.node.alive) this.node.kill("process");
     this.died("process");

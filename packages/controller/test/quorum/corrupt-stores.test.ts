@@ -64,7 +64,10 @@ test("a controller that lost its log denies votes to candidates behind its lost 
 });
 
 test.each([
-  ["with a corrupt slot too", (node: SimNode) => node.stores.loseBatch(path, 1) && node.disk.flipBit("controller/slot-0", 30)],
+  [
+    "with a corrupt slot too",
+    (node: SimNode) => node.stores.loseBatch(path, 1) && node.disk.flipBit("controller/slot-0", 30),
+  ],
   ["with a store that cannot even be opened", (node: SimNode) => node.stores.corrupt(path)],
 ])("%s the controller starts blank and first queries all peers", async (_, damage) => {
   using cluster = await three();
@@ -85,7 +88,10 @@ test.each([
 
 test.each([
   ["each store has lost another batch", ({ node }: Member, at: number) => node.stores.loseBatch(path, at + 1)],
-  ["its slots are unreadable", ({ node }: Member) => [0, 1].map((slot) => node.disk.flipBit(`controller/slot-${slot}`, 30))],
+  [
+    "its slots are unreadable",
+    ({ node }: Member) => [0, 1].map((slot) => node.disk.flipBit(`controller/slot-${slot}`, 30)),
+  ],
   ["no store can be opened", ({ node }: Member) => node.stores.corrupt(path)],
 ])("where %s no new cluster is bootstrapped: every copy is kept, and the controllers log advice", async (_, damage) => {
   using cluster = await three();
@@ -103,7 +109,9 @@ test.each([
     for (const member of cluster.members) member.kill("process");
   }
   for (const member of cluster.members) {
-    expect(member.node.logBook.text()).toContain("delete nothing, stop all nodes, and restore the whole data directory");
+    expect(member.node.logBook.text()).toContain(
+      "delete nothing, stop all nodes, and restore the whole data directory",
+    );
     expect(await namesOf(cluster, member)).toEqual(["damaged-1", "slot-0", "slot-1", "store"]);
     // There are batches in it.
     expect(member.node.stores.loseBatch("controller/damaged-1/store", 0)).toBe(true);
@@ -118,7 +126,11 @@ test("with two of three controllers blank, the quorum waits instead of bootstrap
   for (const { node } of cluster.members.slice(1)) node.stores.corrupt(path);
   for (const member of cluster.members) member.start();
   await cluster.world.runFor(30_000);
-  expect(cluster.members.map(({ instance }) => instance!.machine.current.kind)).toEqual(["follower", "follower", "follower"]);
+  expect(cluster.members.map(({ instance }) => instance!.machine.current.kind)).toEqual([
+    "follower",
+    "follower",
+    "follower",
+  ]);
   expect(cluster.member(2).node.logBook.text()).toContain("some have lost metadata");
 });
 
@@ -132,14 +144,21 @@ test("a controller logs that it is waiting for its peers before bootstrapping", 
 const first = { voters: [1, 2, 3], learners: [] };
 const place = { directory: "controller", bootstrap: first, hasPeers: true, advice: "" };
 const alone = { ...place, bootstrap: { voters: [1], learners: [] }, hasPeers: false };
-const entry = (index: number, term: number): Entry => ({ index, term, content: { kind: "payload", bytes: bytesOf(`${index}.${term}`) } });
+const entry = (index: number, term: number): Entry => ({
+  index,
+  term,
+  content: { kind: "payload", bytes: bytesOf(`${index}.${term}`) },
+});
 const hard = (term: number) => ({ term, vote: undefined, commitIndex: 0 });
 
 test("truncated entries are replaced by the new leader's", async () => {
   const machine = machineOf(1);
   await machine.run(async (ports) => {
     const { store } = await QuorumStore.open(portsOf(ports), place);
-    await store.write({ hardState: hard(1), snapshot: undefined, entries: [entry(1, 1), entry(2, 1), entry(3, 1), entry(4, 1)] }, 0);
+    await store.write(
+      { hardState: hard(1), snapshot: undefined, entries: [entry(1, 1), entry(2, 1), entry(3, 1), entry(4, 1)] },
+      0,
+    );
     await store.write({ hardState: hard(2), snapshot: undefined, entries: [entry(2, 2)] }, 1);
   });
   machine.machine.kill("power", "drop");
@@ -152,7 +171,10 @@ test("a leader's snapshot takes the place of the whole log, with what followed i
   const snapshot = { index: 2, term: 2, configuration: first, parts: [bytesOf("a"), bytesOf("b")] };
   await machine.run(async (ports) => {
     const { store } = await QuorumStore.open(portsOf(ports), place);
-    await store.write({ hardState: hard(1), snapshot: undefined, entries: [entry(1, 1), entry(2, 1), entry(3, 1), entry(4, 1)] }, 0);
+    await store.write(
+      { hardState: hard(1), snapshot: undefined, entries: [entry(1, 1), entry(2, 1), entry(3, 1), entry(4, 1)] },
+      0,
+    );
     await store.write({ hardState: hard(2), snapshot, entries: [entry(3, 2)] }, 2);
     // One that was taken here meanwhile is older.
     await store.saveSnapshot({ ...snapshot, index: 1, term: 1 });
@@ -161,19 +183,25 @@ test("a leader's snapshot takes the place of the whole log, with what followed i
   expect(outcome).toMatchObject({ value: { snapshot, entries: [entry(3, 2)] } });
 });
 
-test.each(["a leader's", "its own"])("%s snapshot can cover 130,000 entries, and appends continue after it", async (whose) => {
-  const machine = machineOf(1);
-  const outcome = await machine.run(async (ports) => {
-    const { store } = await QuorumStore.open(portsOf(ports), place);
-    const entries = Array.from({ length: 130_000 }, (_, at): Entry => ({ index: at + 1, term: 1, content: { kind: "empty" } }));
-    await store.write({ hardState: hard(1), snapshot: undefined, entries }, 0);
-    const snapshot = { index: entries.length, term: 1, configuration: first, parts: [] };
-    if (whose === "its own") await store.saveSnapshot(snapshot);
-    else await store.write({ hardState: hard(1), snapshot, entries: [] }, 0);
-    await store.write({ hardState: hard(1), snapshot: undefined, entries: [entry(130_001, 1)] }, 1);
-  });
-  expect(outcome.kind).toBe("finished");
-});
+test.each(["a leader's", "its own"])(
+  "%s snapshot can cover 130,000 entries, and appends continue after it",
+  async (whose) => {
+    const machine = machineOf(1);
+    const outcome = await machine.run(async (ports) => {
+      const { store } = await QuorumStore.open(portsOf(ports), place);
+      const entries = Array.from(
+        { length: 130_000 },
+        (_, at): Entry => ({ index: at + 1, term: 1, content: { kind: "empty" } }),
+      );
+      await store.write({ hardState: hard(1), snapshot: undefined, entries }, 0);
+      const snapshot = { index: entries.length, term: 1, configuration: first, parts: [] };
+      if (whose === "its own") await store.saveSnapshot(snapshot);
+      else await store.write({ hardState: hard(1), snapshot, entries: [] }, 0);
+      await store.write({ hardState: hard(1), snapshot: undefined, entries: [entry(130_001, 1)] }, 1);
+    });
+    expect(outcome.kind).toBe("finished");
+  },
+);
 
 test("the loss of a truncating batch is detected from later entries", async () => {
   const machine = machineOf(1);
@@ -186,7 +214,9 @@ test("the loss of a truncating batch is detected from later entries", async () =
   machine.machine.kill("process");
   machine.machine.stores.loseBatch(path, 1);
   const opening = machine.run((ports) => QuorumStore.open(portsOf(ports), alone));
-  await expect(opening).rejects.toThrow("entry/0000000000000003 was written after an entry of term 2, but follows one of term 1");
+  await expect(opening).rejects.toThrow(
+    "entry/0000000000000003 was written after an entry of term 2, but follows one of term 1",
+  );
 });
 
 test("a single controller rejects a voter list that omits it or is unusable", async () => {

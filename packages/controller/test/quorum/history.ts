@@ -159,7 +159,11 @@ class History {
       case "die":
         return member.kill(random.pick(["process", "power"]));
       case "dieAtEffect":
-        return disk.dieAt(disk.effects + 1 + random.below(12), random.pick(["before", "torn", "after"]), random.pick(["process", "power"]));
+        return disk.dieAt(
+          disk.effects + 1 + random.below(12),
+          random.pick(["before", "torn", "after"]),
+          random.pick(["process", "power"]),
+        );
       case "pause":
         return member.node.pause(random.exponential(electionTimeoutMs));
       case "failSync":
@@ -209,7 +213,9 @@ class History {
 
   private get isDamagePending(): boolean {
     const { damaged, cluster } = this;
-    return damaged !== undefined && (cluster.member(damaged.id).instance?.machine.entries.length ?? 0) < damaged.healedAt;
+    return (
+      damaged !== undefined && (cluster.member(damaged.id).instance?.machine.entries.length ?? 0) < damaged.healedAt
+    );
   }
 
   /** Drops a recent batch from a stopped member's store. Only one member is corrupt at a time. */
@@ -274,7 +280,8 @@ class History {
     await world.runUntil(() => areThere() && promises.committed.length > before + 5, healMsMax);
     this.busy.isOver = true;
     await world.runFor(10 * cluster.options.electionTimeoutMs);
-    const haveAll = () => cluster.voters.every(({ instance }) => instance?.machine.entries.length === promises.committed.length);
+    const haveAll = () =>
+      cluster.voters.every(({ instance }) => instance?.machine.entries.length === promises.committed.length);
     await world.runUntil(() => areThere() && haveAll(), healMsMax);
     this.counts.set("committed entry", promises.committed.length);
     this.counts.set("installed snapshot", cluster.installedCount);

@@ -29,26 +29,29 @@ function open(): Promise<Quorum> {
   return openQuorum(ports, { nodeId: 0, folder: "controller", voters: [], electionTimeoutMs: 500, connect: undefined });
 }
 
-test.each([1_000_000, 20])("commits of three runs survive, with a snapshot after %i entries", async (snapshotEntries) => {
-  const expected: string[] = [];
-  for (let instance = 1; instance <= 3; instance += 1) {
-    const log = await open();
-    const heard = new Listening();
-    await log.start(heard);
-    expect(heard.texts).toEqual(expected);
-    for (let number = 0; number < 30; number += 1) {
-      const texts = [`${instance}.${number}`, "x".repeat(1_000 * number)];
-      expect(await log.propose(texts.map(bytesOf), heard.term)).toBe("committed");
-      expected.push(...texts.filter((text) => text !== ""));
-      const last = heard.entries.at(-1)!;
-      if (last.index % snapshotEntries !== 0) continue;
-      await log.saveSnapshot({ index: last.index, term: last.term, parts: heard.texts.map(bytesOf) });
+test.each([1_000_000, 20])(
+  "commits of three runs survive, with a snapshot after %i entries",
+  async (snapshotEntries) => {
+    const expected: string[] = [];
+    for (let instance = 1; instance <= 3; instance += 1) {
+      const log = await open();
+      const heard = new Listening();
+      await log.start(heard);
+      expect(heard.texts).toEqual(expected);
+      for (let number = 0; number < 30; number += 1) {
+        const texts = [`${instance}.${number}`, "x".repeat(1_000 * number)];
+        expect(await log.propose(texts.map(bytesOf), heard.term)).toBe("committed");
+        expected.push(...texts.filter((text) => text !== ""));
+        const last = heard.entries.at(-1)!;
+        if (last.index % snapshotEntries !== 0) continue;
+        await log.saveSnapshot({ index: last.index, term: last.term, parts: heard.texts.map(bytesOf) });
+      }
+      expect(heard.texts).toEqual(expected);
+      await log.close();
     }
-    expect(heard.texts).toEqual(expected);
-    await log.close();
-  }
-  expect((await readdir(join(directory, "controller"))).sort()).toEqual(["slot-0", "slot-1", "store"]);
-});
+    expect((await readdir(join(directory, "controller"))).sort()).toEqual(["slot-0", "slot-1", "store"]);
+  },
+);
 
 test("a second log on the same directory is rejected without harming the first", async () => {
   const first = await open();

@@ -1,5 +1,6 @@
-// Random histories of controllers from the command line: `node packages/controller/test/quorum/main.ts HISTORIES [FIRST]`. It ends with 1 at the
-// first that breaks a promise, and names its seed.
+// Random histories of controllers from the command line: `node
+// packages/controller/test/quorum/main.ts HISTORIES [FIRST]`. It ends with 1 at the first that
+// breaks a promise, and names its seed.
 
 import { drawnHistory } from "./history.ts";
 

@@ -7,7 +7,10 @@ import { Cluster, type Member } from "./cluster.ts";
 import { elected, electionTimeoutMs, followers, level, propose, quick, three } from "./three-controllers.ts";
 
 function add(cluster: Cluster, member: Member, address: string = member.address): Promise<void> {
-  return cluster.world.run(cluster.leader!.instance!.quorum!.addMember({ nodeId: member.id, address }, patient), 60_000);
+  return cluster.world.run(
+    cluster.leader!.instance!.quorum!.addMember({ nodeId: member.id, address }, patient),
+    60_000,
+  );
 }
 
 function remove(cluster: Cluster, member: Member): Promise<boolean> {
@@ -51,7 +54,9 @@ test("a controller warns that it waits to be added, not of data loss, until it j
     const lines = fourth.node.logBook.lines.slice(before).filter(({ level }) => level === "warn");
     return lines.map(({ message, fields: { add } }) => [message, add]);
   };
-  const waits = ["it waits until it is added", "varve controller add 4@HOST:PORT"].map((text) => expect.stringContaining(text));
+  const waits = ["it waits until it is added", "varve controller add 4@HOST:PORT"].map((text) =>
+    expect.stringContaining(text),
+  );
   expect(await said()).toEqual([waits]);
   fourth.kill("process");
   fourth.start();
@@ -132,7 +137,10 @@ test("a blank controller finds the current members from its bootstrap settings",
   await elected(cluster, 5_000);
   second.start();
   leader.start();
-  await cluster.world.runUntil(() => leader.instance?.machine.entries.length === cluster.promises.committed.length, 60_000);
+  await cluster.world.runUntil(
+    () => leader.instance?.machine.entries.length === cluster.promises.committed.length,
+    60_000,
+  );
   fourth.kill("process");
   await elected(cluster, 5_000);
   expect(await propose(cluster, "with its vote")).toBe("committed");
@@ -140,8 +148,12 @@ test("a blank controller finds the current members from its bootstrap settings",
 
 test("a controller configured as the only voter adds no member", async () => {
   using cluster = await three({ size: 1 });
-  const added = cluster.world.run(cluster.leader!.instance!.quorum!.addMember({ nodeId: 2, address: "c2:7071" }, patient));
-  await expect(added).rejects.toMatchObject({ message: expect.stringContaining("first restart it with all future controllers") });
+  const added = cluster.world.run(
+    cluster.leader!.instance!.quorum!.addMember({ nodeId: 2, address: "c2:7071" }, patient),
+  );
+  await expect(added).rejects.toMatchObject({
+    message: expect.stringContaining("first restart it with all future controllers"),
+  });
 });
 
 test("two of five that are lost at once can be removed one after the other", async () => {
@@ -179,7 +191,10 @@ test("a blank controller whose configured peers are gone learns the members from
   expect(stays.instance!.machine.entries.length).toBe(cluster.promises.committed.length);
 });
 
-/** The simulated network looks at the node's number only: here an address counts, and one that grpc-js cannot parse throws, as it does there. */
+/**
+ * The simulated network looks at the node's number only: here an address counts, and one that
+ * grpc-js cannot parse throws, as it does there.
+ */
 async function withAddresses(joiners: number): Promise<Cluster> {
   const cluster = new Cluster({ seed: 1, size: 3, joiners, electionTimeoutMs, ...quick });
   const connect = cluster.network.connect.bind(cluster.network);

@@ -1,7 +1,15 @@
 // In-memory ordered streams between controllers, with delays, network partitions and breaks.
 // Delivery uses the receiver's clock, so it respects crashes and stalls.
 
-import type { ConnectPeer, ControllerApi, PeerApi, PeerConnection, PeerIdentity, PeerStream, PeerStreamEvents } from "@varve/api";
+import type {
+  ConnectPeer,
+  ControllerApi,
+  PeerApi,
+  PeerConnection,
+  PeerIdentity,
+  PeerStream,
+  PeerStreamEvents,
+} from "@varve/api";
 import { ClusterError, type NodeId } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 import type { Random } from "@varve/sim";
@@ -94,7 +102,13 @@ class OneWayStream {
   private isSenderDone = false;
   private isReceiverDone = false;
 
-  constructor(network: PeerNetwork, kind: Kind, from: PeerIncarnation, to: PeerIncarnation, events: PeerStreamEvents<never>) {
+  constructor(
+    network: PeerNetwork,
+    kind: Kind,
+    from: PeerIncarnation,
+    to: PeerIncarnation,
+    events: PeerStreamEvents<never>,
+  ) {
     this.network = network;
     this.kind = kind;
     this.from = from;
@@ -206,7 +220,13 @@ export class PeerNetwork {
       const own = new Set<OneWayStream>();
       const open = (kind: Kind) => (events: PeerStreamEvents<never>) => {
         const there = this.incarnations.get(nodeId);
-        const stream = new OneWayStream(this, kind, instance, there?.isAlive() ? there : nobody(instance, nodeId), events);
+        const stream = new OneWayStream(
+          this,
+          kind,
+          instance,
+          there?.isAlive() ? there : nobody(instance, nodeId),
+          events,
+        );
         this.streams.add(stream);
         own.add(stream);
         return stream.sender;

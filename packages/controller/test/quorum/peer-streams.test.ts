@@ -8,7 +8,12 @@ import { expect, test } from "vitest";
 import { checkedConnection, checkedEvents, withChecksum } from "../../src/quorum/checked-connection.ts";
 import { PeerLink } from "../../src/quorum/peer-link.ts";
 import { Peers } from "../../src/quorum/peers.ts";
-import { receiveSnapshot, sendSnapshot, snapshotBytesMax, snapshotChunkBytesMax } from "../../src/quorum/snapshot-stream.ts";
+import {
+  receiveSnapshot,
+  sendSnapshot,
+  snapshotBytesMax,
+  snapshotChunkBytesMax,
+} from "../../src/quorum/snapshot-stream.ts";
 import { bytesOf } from "../log-listener.ts";
 import { compression, inProcess, type TestPorts } from "../platform.ts";
 import { followers, level, propose, three } from "./three-controllers.ts";
@@ -41,7 +46,12 @@ function connectionTo(opened: Opened[]): PeerConnection {
     opened.push(one);
     return one.stream;
   };
-  return { address: "", openQuorum: open, openSnapshot: open, close: async () => {} } as Partial<PeerConnection> as PeerConnection;
+  return {
+    address: "",
+    openQuorum: open,
+    openSnapshot: open,
+    close: async () => {},
+  } as Partial<PeerConnection> as PeerConnection;
 }
 
 test("a blocked peer gets an ordered 8 MiB queue, beyond which messages are dropped", () =>
@@ -118,7 +128,10 @@ function piecesOf(message: MessageOf<"snapshot">): Opened {
 }
 
 /** Receives `pieces`, and the end of their stream. */
-function receive(pieces: readonly Uint8Array[], error?: ClusterError): { received: MessageOf<"snapshot">[]; closedWith: ClusterError[] } {
+function receive(
+  pieces: readonly Uint8Array[],
+  error?: ClusterError,
+): { received: MessageOf<"snapshot">[]; closedWith: ClusterError[] } {
   const received: MessageOf<"snapshot">[] = [];
   const closedWith: ClusterError[] = [];
   const stream: PeerStream<never> = { send: () => true, close: (reason) => closedWith.push(reason!) };
@@ -204,7 +217,11 @@ test("a bit that flips on the way between two controllers ends the stream, and t
 test("a snapshot with a flipped bit is discarded", () =>
   inProcess(async (ports) => {
     const opened: Opened[] = [];
-    sendSnapshot(checkedConnection(connectionTo(opened), compression), snapshotOf(bytesOf("a"), bytesOf("b")), () => {});
+    sendSnapshot(
+      checkedConnection(connectionTo(opened), compression),
+      snapshotOf(bytesOf("a"), bytesOf("b")),
+      () => {},
+    );
     for (const flipped of [undefined, 0, 1, 2]) {
       const received: unknown[] = [];
       const stream: PeerStream<never> = { send: () => true, close: () => {} };
@@ -236,7 +253,8 @@ function listening({ clock, logger }: TestPorts) {
   };
   const peers = new Peers({ clock, logger, compression, connect: () => connectionTo([]) }, events);
   peers.setMembers([{ nodeId: 2, address: "node-2:7071" }]);
-  const accept = (incarnation: string) => peers.acceptQuorum({ ...from, incarnation }, { send: () => true, close: none });
+  const accept = (incarnation: string) =>
+    peers.acceptQuorum({ ...from, incarnation }, { send: () => true, close: none });
   return { heard, peers, accept };
 }
 
@@ -246,8 +264,13 @@ test("a replaced incarnation is rejected", () =>
     const old = accept("old");
     accept("new");
     expect(() => accept("old")).toThrow("two controller processes used the same node id");
-    expect(() => peers.acceptSnapshot({ ...from, incarnation: "old" }, { send: () => true, close: () => {} })).toThrow(ClusterError);
-    const vote = withChecksum(encodeMessage({ kind: "vote-response", granted: true, from: 2, to: 1, term: 7 }), compression);
+    expect(() => peers.acceptSnapshot({ ...from, incarnation: "old" }, { send: () => true, close: () => {} })).toThrow(
+      ClusterError,
+    );
+    const vote = withChecksum(
+      encodeMessage({ kind: "vote-response", granted: true, from: 2, to: 1, term: 7 }),
+      compression,
+    );
     old.message(vote);
     expect(heard).toEqual([]);
     accept("new").message(vote);
@@ -283,7 +306,8 @@ test("a member that is far behind gets a snapshot of several megabytes, also whe
   const large = "x".repeat(1_000_000);
   for (const text of ["a", "b", "c"]) await propose(cluster, text + large);
   // So many that none of those that were missed is kept.
-  for (let number = 0; number < 1_100; number += 100) await propose(cluster, ...Array.from({ length: 100 }, (_, at) => `${number + at}`));
+  for (let number = 0; number < 1_100; number += 100)
+    await propose(cluster, ...Array.from({ length: 100 }, (_, at) => `${number + at}`));
   const { quorum, machine } = cluster.leader!.instance!;
   await world.run(quorum!.saveSnapshot(machine.toSnapshot(2)));
   behind!.start();
@@ -310,7 +334,9 @@ test("a wrong sender or invalid message closes the stream, and non-members are l
   const encoded = (message: Message) => withChecksum(encodeMessage(message), compression);
   const heartbeat = { kind: "heartbeat", to: member!.id, term: 9, commitIndex: 0, round: 0 } as const;
   expect(speak(encoded({ ...heartbeat, from: leader }))).toBe(`node ${other} sent a message as node ${leader}`);
-  expect(speak(withChecksum(bytesOf("?"), compression))).toBe("unsupported Raft message version 63; this node supports 2");
+  expect(speak(withChecksum(bytesOf("?"), compression))).toBe(
+    "unsupported Raft message version 63; this node supports 2",
+  );
   expect(speak(encoded({ ...heartbeat, from: other, to: 7 }))).toBe("it is for node 7");
   expect(member!.node.logBook.text().match(/invalid Raft message/g)).toHaveLength(3);
 
@@ -322,7 +348,9 @@ test("a wrong sender or invalid message closes the stream, and non-members are l
     "node 9 is not a quorum member, and too many non-members are connected: 10, 11",
   );
   await cluster.world.run(quorum!.close());
-  expect(() => quorum!.acceptQuorum({ ...stranger, nodeId: other }, stream)).toThrow("has not started or is shutting down");
+  expect(() => quorum!.acceptQuorum({ ...stranger, nodeId: other }, stream)).toThrow(
+    "has not started or is shutting down",
+  );
 });
 
 test("a controller accepts at most 10,000 messages during a disk stall", async () => {
@@ -333,7 +361,10 @@ test("a controller accepts at most 10,000 messages during a disk stall", async (
   const leader = cluster.leader!.id;
   const stream: PeerStream<never> = { send: () => true, close: () => {} };
   const spoken = { from: other!.id, to: member!.id, term: 2 };
-  const events = member!.instance!.quorum!.acceptQuorum({ clusterId: "c", nodeId: other!.id, incarnation: "x" }, stream);
+  const events = member!.instance!.quorum!.acceptQuorum(
+    { clusterId: "c", nodeId: other!.id, incarnation: "x" },
+    stream,
+  );
   member!.node.disk.stall(1_000);
   // After a leadership transfer, the node has a term to persist and heartbeats to acknowledge.
   const say = (body: MessageBody) => events.message(withChecksum(encodeMessage({ ...spoken, ...body }), compression));

@@ -36,7 +36,10 @@ export class Promises {
     if (known !== entry) this.broken(`${instance} was given "${entry}" at ${index}, where "${known}" is committed`);
   }
 
-  /** A node became leader. A term's first entry shows this too, since a sole voter may die before persisting its term. */
+  /**
+   * A node became leader. A term's first entry shows this too, since a sole voter may die before
+   * persisting its term.
+   */
   leads(instance: string, term: number): void {
     const known = this.leaders.get(term) ?? instance;
     if (known !== instance && (this.hasOthers || this.committed.some((entry) => entry.startsWith(`${term} `)))) {
@@ -57,7 +60,8 @@ export class Promises {
     const terms = this.terms.get(node) ?? new Map<string, number>();
     this.terms.set(node, terms);
     for (const [other, highest] of terms) {
-      if (other !== instance && term < highest) this.broken(`${instance} says ${kind} in term ${term}, ${other} was in term ${highest}`);
+      if (other !== instance && term < highest)
+        this.broken(`${instance} says ${kind} in term ${term}, ${other} was in term ${highest}`);
     }
     terms.set(instance, Math.max(term, terms.get(instance) ?? 0));
     if (kind === "vote-request") this.voted(node, instance, term, node);
@@ -67,7 +71,8 @@ export class Promises {
   private voted(node: NodeId, instance: string, term: number, candidate: NodeId): void {
     const key = `${node} ${term}`;
     const known = this.votes.get(key) ?? candidate;
-    if (known !== candidate) this.broken(`${instance} votes for ${candidate} in term ${term}, and ${known} had that vote`);
+    if (known !== candidate)
+      this.broken(`${instance} votes for ${candidate} in term ${term}, and ${known} had that vote`);
     this.votes.set(key, candidate);
   }
 }

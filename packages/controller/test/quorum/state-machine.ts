@@ -4,7 +4,8 @@ import type { LogEnd } from "@varve/raft";
 import type { Leadership, LogEntry, LogSnapshot, MetadataLogListener } from "../../src/metadata-log.ts";
 import type { Promises } from "./safety-checker.ts";
 
-const isAsFar = (one: LogEnd, other: LogEnd) => (one.term === other.term ? one.index >= other.index : one.term > other.term);
+const isAsFar = (one: LogEnd, other: LogEnd) =>
+  one.term === other.term ? one.index >= other.index : one.term > other.term;
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
@@ -38,8 +39,10 @@ export class StateMachine implements MetadataLogListener {
     await this.place.install();
     this.isInstalling = false;
     const entries = parts.flatMap((part) => JSON.parse(decoder.decode(part)) as string[]);
-    if (entries.length !== index) this.promises.broken(`${this.instance}: the snapshot at ${index} holds ${entries.length} entries`);
-    if (index <= this.entries.length) this.promises.broken(`${this.instance}: a snapshot at ${index} behind entry ${this.entries.length}`);
+    if (entries.length !== index)
+      this.promises.broken(`${this.instance}: the snapshot at ${index} holds ${entries.length} entries`);
+    if (index <= this.entries.length)
+      this.promises.broken(`${this.instance}: a snapshot at ${index} behind entry ${this.entries.length}`);
     for (const [at, entry] of entries.entries()) this.promises.delivered(this.instance, at + 1, entry);
     this.entries = entries;
     this.snapshotIndex = index;
@@ -51,7 +54,8 @@ export class StateMachine implements MetadataLogListener {
     this.requireDurable(last.index, last.term);
     const texts = entries.map(({ index, term, payload }, at) => {
       const expected = this.entries.length + 1 + at;
-      if (index !== expected) this.promises.broken(`${this.instance} was given entry ${index} in the place of ${expected}`);
+      if (index !== expected)
+        this.promises.broken(`${this.instance} was given entry ${index} in the place of ${expected}`);
       const text = `${term} ${decoder.decode(payload)}`;
       this.promises.delivered(this.instance, index, text);
       return text;
@@ -60,7 +64,8 @@ export class StateMachine implements MetadataLogListener {
   }
 
   leadership(leadership: Leadership): void {
-    if (this.isInstalling) this.promises.broken(`${this.instance} was notified of a leader while installing a snapshot`);
+    if (this.isInstalling)
+      this.promises.broken(`${this.instance} was notified of a leader while installing a snapshot`);
     this.current = leadership;
     if (leadership.kind === "leader") this.promises.leads(this.instance, leadership.term);
   }
@@ -79,6 +84,10 @@ export class StateMachine implements MetadataLogListener {
     const index = this.entries.length;
     const each = Math.ceil(index / partCount);
     const part = (at: number) => encoder.encode(JSON.stringify(this.entries.slice(at * each, (at + 1) * each)));
-    return { index, term: Number(this.entries.at(-1)!.split(" ")[0]), parts: Array.from({ length: partCount }, (_, at) => part(at)) };
+    return {
+      index,
+      term: Number(this.entries.at(-1)!.split(" ")[0]),
+      parts: Array.from({ length: partCount }, (_, at) => part(at)),
+    };
   }
 }

@@ -7,7 +7,13 @@ import { Cluster, type ClusterOptions, type Member } from "./cluster.ts";
 
 export const electionTimeoutMs = 500;
 
-export const quick = { delayMs: 0.3, installMs: 1, faults: noFaults, streamMessagesMax: 16, snapshotBreaks: 0 } as const;
+export const quick = {
+  delayMs: 0.3,
+  installMs: 1,
+  faults: noFaults,
+  streamMessagesMax: 16,
+  snapshotBreaks: 0,
+} as const;
 
 export async function three(more: Partial<ClusterOptions> = {}): Promise<Cluster> {
   const cluster = new Cluster({ seed: 1, size: 3, electionTimeoutMs, ...quick, ...more });
@@ -33,7 +39,8 @@ export async function propose(cluster: Cluster, ...texts: readonly string[]): Pr
 /** All members that are alive have everything. */
 export async function level(cluster: Cluster, withinMs = 60_000): Promise<void> {
   const { world, members, promises } = cluster;
-  const hasAll = ({ instance }: Member) => instance === undefined || instance.machine.entries.length === promises.committed.length;
+  const hasAll = ({ instance }: Member) =>
+    instance === undefined || instance.machine.entries.length === promises.committed.length;
   await world.runUntil(() => members.every(hasAll), withinMs);
 }
 

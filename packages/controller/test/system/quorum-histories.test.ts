@@ -16,7 +16,19 @@ test.each([1, 2, 3, 4, 5, 6])(`${seedsEach} random histories break no promise (p
 test("every kind of event has happened in them", () => {
   const events = [
     ...["committed", "lost", "read", "snapshot", "installed snapshot"],
-    ...["die", "dieAtEffect", "cut", "breakStreams", "pause", "failSync", "forget", "forgetPromises", "loseDisk", "resign", "close"],
+    ...[
+      "die",
+      "dieAtEffect",
+      "cut",
+      "breakStreams",
+      "pause",
+      "failSync",
+      "forget",
+      "forgetPromises",
+      "loseDisk",
+      "resign",
+      "close",
+    ],
     ...["added", "removed"],
   ];
   for (const event of events) expect(total.get(event) ?? 0, event).toBeGreaterThan(10);

@@ -15,7 +15,10 @@ const directoryOf = (library) => dirname(createRequire(import.meta.url).resolve(
 
 export async function buildConsole() {
   const styles = readdirSync(join(page, "styles")).filter((name) => name.endsWith(".css"));
-  const sheets = [read(directoryOf("uplot"), "dist", "uPlot.min.css"), ...styles.sort().map((name) => read(page, "styles", name))];
+  const sheets = [
+    read(directoryOf("uplot"), "dist", "uPlot.min.css"),
+    ...styles.sort().map((name) => read(page, "styles", name)),
+  ];
   const licenses = libraries.map((library) => `/*! ${library}\n\n${read(directoryOf(library), "LICENSE")}*/\n`);
   return {
     "index.html": read(page, "index.html"),

@@ -22,26 +22,44 @@ test("a shell passes each word of a command on unchanged", () => {
 
 test("flags are repeated or left out, and a name with a leading dash follows --", () => {
   const flags = { config: ["a=1", "b=2"], partition: 0, where: "", yes: true, follow: false, rate: undefined };
-  expect(commandLine({ path: "x", args: ["-t"], flags })).toBe("varve x --config a=1 --config b=2 --partition 0 --yes -- -t");
+  expect(commandLine({ path: "x", args: ["-t"], flags })).toBe(
+    "varve x --config a=1 --config b=2 --partition 0 --yes -- -t",
+  );
 });
 
 test("a replay's command has the options that only the API can set", () => {
-  const spec = { topic: "a", to: { topic: "b" }, from: { group: "billing" }, until: "42", partitions: [0, 2], skipExpired: true, speed: 2 };
+  const spec = {
+    topic: "a",
+    to: { topic: "b" },
+    from: { group: "billing" },
+    until: "42",
+    partitions: [0, 2],
+    skipExpired: true,
+    speed: 2,
+  };
   expect(commandLine(replayCommand(spec, false))).toBe(
     "varve replay run a --from group:billing --until @42 --partition 0,2 --skip-expired --to-topic b --speed 2",
   );
 });
 
-test.each(["\u001b[201~", "\u0003", "\r", "\u009b"])("a command with the control character in %j is not written", (text) => {
-  expect(() => commandLine({ path: "consume", flags: { where: `a${text}b` } })).toThrow("control character");
-});
+test.each(["\u001b[201~", "\u0003", "\r", "\u009b"])(
+  "a command with the control character in %j is not written",
+  (text) => {
+    expect(() => commandLine({ path: "consume", flags: { where: `a${text}b` } })).toThrow("control character");
+  },
+);
 
 test("only an offset gets an @", () => {
   expect(["42", "@42", "-2h", "1777636800000"].map(cliPosition)).toEqual(["@42", "@42", "-2h", "1777636800000"]);
 });
 
 test("JSON is indented like JSON.stringify, but its numbers stay as written", () => {
-  fc.assert(fc.property(fc.jsonValue({ maxDepth: 5 }), (value) => indented(JSON.stringify(value)) === JSON.stringify(value, undefined, 2)));
+  fc.assert(
+    fc.property(
+      fc.jsonValue({ maxDepth: 5 }),
+      (value) => indented(JSON.stringify(value)) === JSON.stringify(value, undefined, 2),
+    ),
+  );
   expect(indented('{ "a" : 1.50, "a":[ ], "b":1e400}')).toBe('{\n  "a": 1.50,\n  "a": [],\n  "b": 1e400\n}');
   expect(indented("{'a':1}")).toBeUndefined();
 });

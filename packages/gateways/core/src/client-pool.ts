@@ -95,7 +95,8 @@ export class ClientPool {
     this.#sweep ??= this.#clock.setTimer(sweepMs, () => {
       this.#sweep = undefined;
       const nowMs = this.#clock.monotonicMs();
-      for (const [key, { releasedMs }] of this.#idle()) if (nowMs - releasedMs >= gatewayClientIdleMs) void this.#remove(key);
+      for (const [key, { releasedMs }] of this.#idle())
+        if (nowMs - releasedMs >= gatewayClientIdleMs) void this.#remove(key);
       if (this.#clients.size > 0) this.#scheduleSweep();
     });
   }
@@ -116,7 +117,10 @@ class Lease implements ClientLease {
   }
 
   get producer(): Producer {
-    this.#client.producer ??= this.varve.producer({ deliveryTimeoutMs: gatewayDeliveryMs, requestTimeoutMs: gatewayDeliveryMs / 2 });
+    this.#client.producer ??= this.varve.producer({
+      deliveryTimeoutMs: gatewayDeliveryMs,
+      requestTimeoutMs: gatewayDeliveryMs / 2,
+    });
     return this.#client.producer;
   }
 

@@ -37,7 +37,10 @@ export class Gateway {
       }),
     );
     this.subscriptions = new Subscriptions({ gateway: this, topicOf, catalog });
-    ports.metrics.gauge({ name: "varve_gateway_clients", help: "SDK clients that act for the gateway's callers." }, () => this.#pool.size);
+    ports.metrics.gauge(
+      { name: "varve_gateway_clients", help: "SDK clients that act for the gateway's callers." },
+      () => this.#pool.size,
+    );
   }
 
   /**
@@ -59,7 +62,8 @@ export class Gateway {
       if (topic !== undefined) return topic;
       const problem = topicNameProblem(name);
       if (problem !== undefined) throw new ClusterError("INVALID_TOPIC_EXCEPTION", `the topic name ${problem}`);
-      if (waitedMs >= unknownTopicMs) throw new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", `topic ${name} does not exist`);
+      if (waitedMs >= unknownTopicMs)
+        throw new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", `topic ${name} does not exist`);
       await sleep(this.ports.clock, unknownTopicPollMs);
     }
   }

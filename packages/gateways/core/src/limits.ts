@@ -1,7 +1,10 @@
 // The limits that all gateway protocols share.
 // docs/limits.md lists those that a user can reach.
 
-/** A node-wide pool has this much more than its limit, as a reserve for the users and addresses that hold little of it. */
+/**
+ * A node-wide pool has this much more than its limit, as a reserve for the users and addresses that
+ * hold little of it.
+ */
 export const poolReserveShare = 0.5;
 
 /** SDK clients per node, one for each user and address. One more closes the longest idle, or needs the reserve. */
@@ -33,7 +36,10 @@ export const scanMsMax = 1_000;
 export const filterLengthMax = 2_000;
 /** Operators, calls, names and literals in a filter. */
 export const filterTermsMax = 100;
-/** A filter with at most this many terms, and no loop or pattern, is simple: any number of subscribers may each have their own. */
+/**
+ * A filter with at most this many terms, and no loop or pattern, is simple: any number of
+ * subscribers may each have their own.
+ */
 export const simpleFilterTermsMax = 20;
 /** Characters of a simple filter. A parsed literal takes up to 32 bytes for each. */
 export const simpleFilterLengthMax = 256;

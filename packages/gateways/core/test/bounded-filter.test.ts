@@ -5,7 +5,13 @@ import { expect, test, vi } from "vitest";
 import { compileBoundedFilter, simpleFilterLengthMax } from "../src/index.ts";
 
 function record(value: unknown) {
-  return { offset: 0, timestamp: 0, key: null, value: new TextEncoder().encode(JSON.stringify(value)), headers: () => [] };
+  return {
+    offset: 0,
+    timestamp: 0,
+    key: null,
+    value: new TextEncoder().encode(JSON.stringify(value)),
+    headers: () => [],
+  };
 }
 
 const order = record({ id: "ab-12", items: [{ count: 2, tags: ["new"] }] });
@@ -68,6 +74,9 @@ test.each([
 test("only a filter with a loop skips a large record, and says so", async () => {
   const large = record(Array(40_000).fill(1));
   const looping = await compileBoundedFilter("value.exists(item, item == 1)");
-  expect([looping.matches(0, large), looping.warning()]).toEqual([false, expect.stringContaining("at most 65536 bytes")]);
+  expect([looping.matches(0, large), looping.warning()]).toEqual([
+    false,
+    expect.stringContaining("at most 65536 bytes"),
+  ]);
   expect((await compileBoundedFilter("1 in value")).matches(0, large)).toBe(true);
 });

@@ -40,7 +40,13 @@ function rig(clientsMax: number) {
 
 test("a client is shared only by the same user from the same host", async () => {
   const { acquire } = rig(10);
-  const leases = [acquire("ann"), acquire("ann"), acquire("bo"), acquire("ann", { host: "10.0.0.2" }), acquire("ann", { userId: "new" })];
+  const leases = [
+    acquire("ann"),
+    acquire("ann"),
+    acquire("bo"),
+    acquire("ann", { host: "10.0.0.2" }),
+    acquire("ann", { userId: "new" }),
+  ];
   const clients = (await Promise.all(leases)).map(({ varve }) => varve);
   expect(clients.map((client) => clients.indexOf(client))).toEqual([0, 0, 2, 3, 4]);
 });

@@ -20,13 +20,22 @@ test("each greedy holder leaves a part for the next, and the total stays bounded
   expect([..."abcdefgh"].map((holder) => fill(pool, holder))).toEqual([100, 25, 13, 6, 3, 2, 1, 0]);
   expect(() => pool.take("a", 1)).toThrow("a has used up its share of this node's seats, with 100 of the 150 in use");
   expect(() => pool.take("h", 1)).toThrow(
-    expect.objectContaining({ message: expect.stringMatching(/^other callers have/), help: "Retry shortly, or use another node." }),
+    expect.objectContaining({
+      message: expect.stringMatching(/^other callers have/),
+      help: "Retry shortly, or use another node.",
+    }),
   );
 });
 
 test("a shared unit counts once, and joining cannot take a holder past the limit", () => {
   const pool = new FairPool("topics", 2);
-  const leases = [pool.share("a", "x"), pool.share("a", "x"), pool.share("a", "y"), pool.share("b", "z"), pool.share("c", "x")];
+  const leases = [
+    pool.share("a", "x"),
+    pool.share("a", "x"),
+    pool.share("a", "y"),
+    pool.share("b", "z"),
+    pool.share("c", "x"),
+  ];
   expect(pool.total).toBe(3);
   expect(() => pool.share("a", "z")).toThrow("its share");
   for (const lease of [...leases, ...leases]) lease[Symbol.dispose]();
@@ -62,7 +71,8 @@ test("complex filters are shared fairly, and simple ones are not counted", async
   const { create, listen, send, settle } = await startRig();
   await create("orders");
   const complex = (at: number) => ({ filter: `value.exists(item, item == ${at})` });
-  const many = (query: (at: number) => object) => Promise.all(Array.from({ length: subscriptionFiltersMax }, (_, at) => listen(query(at))));
+  const many = (query: (at: number) => object) =>
+    Promise.all(Array.from({ length: subscriptionFiltersMax }, (_, at) => listen(query(at))));
   await many(complex);
   await expect(listen(complex(-1))).rejects.toThrow("user ann has used up its share of this node's complex filters");
   const simple = await many((at) => ({ filter: `text == "[-${at}]"` }));

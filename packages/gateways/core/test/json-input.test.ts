@@ -7,15 +7,21 @@ import { expect, test } from "vitest";
 import { checkJson, type JsonInputOptions, parseJsonRecords, recordJson } from "../src/index.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
-const toBytes = (field: string | Uint8Array | null | undefined) => (typeof field === "string" ? bytes(field) : (field ?? null));
+const toBytes = (field: string | Uint8Array | null | undefined) =>
+  typeof field === "string" ? bytes(field) : (field ?? null);
 const parse = (body: string, options?: JsonInputOptions) => parseJsonRecords(bytes(body), nodeClock, options);
 
 async function stored(body: string, field: "key" | "value", options?: JsonInputOptions): Promise<(string | null)[]> {
-  return (await parse(body, options)).map((record) => toBytes(record[field])).map((value) => value && new TextDecoder().decode(value));
+  return (await parse(body, options))
+    .map((record) => toBytes(record[field]))
+    .map((value) => value && new TextDecoder().decode(value));
 }
 
 test.each([
-  ['{"value":{"b":1.0,"10":19.90,"a":12345678901234567890, "e":1e400}}', ['{"b":1.0,"10":19.90,"a":12345678901234567890, "e":1e400}']],
+  [
+    '{"value":{"b":1.0,"10":19.90,"a":12345678901234567890, "e":1e400}}',
+    ['{"b":1.0,"10":19.90,"a":12345678901234567890, "e":1e400}'],
+  ],
   ['{"value":"Zoë"} {"value":"a\\n\\u00e9"}{"value":""}', ["Zoë", "a\né", ""]],
   ['\r\n{"value":null}\r\n\r\n{"value":-0.50}\r\n', [null, "-0.50"]],
   ['[{"value":{ "b64":"aGk"}}, {"v\\u0061lue":{"b64":"aGk=","and":1}}]', ["hi", '{"b64":"aGk=","and":1}']],
@@ -26,11 +32,16 @@ test.each([
 });
 
 test("spacing and escapes do not change a key", async () => {
-  expect(await stored('{"key":{ "id" : "\\u00e9" },"value":1}{"key":7,"value":1}{"value":1}', "key")).toEqual(['{"id":"é"}', "7", null]);
+  expect(await stored('{"key":{ "id" : "\\u00e9" },"value":1}{"key":7,"value":1}{"value":1}', "key")).toEqual([
+    '{"id":"é"}',
+    "7",
+    null,
+  ]);
 });
 
 test("an envelope's other fields are kept, and its partition ignored on request", async () => {
-  const body = '{"topic":"old","offset":9,"partition":2,"timestamp":5,"delayMs":60000,"headers":{"a":"b","n":1.0},"value":1}';
+  const body =
+    '{"topic":"old","offset":9,"partition":2,"timestamp":5,"delayMs":60000,"headers":{"a":"b","n":1.0},"value":1}';
   const headers = Object.entries({ a: "b", n: "1.0" });
   expect(await parse(body)).toMatchObject([{ partition: 2, timestamp: 5, delayMs: 60_000, headers }]);
   expect(await parse(body, { repartition: true })).toMatchObject([{ partition: undefined }]);
@@ -102,7 +113,9 @@ test("the scanner accepts exactly what JSON.parse accepts", () => {
 
 test("a record that is read and sent again keeps its bytes", async () => {
   const lookalikes = fc.constantFrom('{"b64":"aGk="}', "null", '"a"', "{} ", "[1,\n2]", "\ufeffa");
-  const field = fc.option(fc.oneof(fc.uint8Array(), fc.oneof(fc.json(), fc.string({ unit: "grapheme" }), lookalikes).map(bytes)));
+  const field = fc.option(
+    fc.oneof(fc.uint8Array(), fc.oneof(fc.json(), fc.string({ unit: "grapheme" }), lookalikes).map(bytes)),
+  );
   await fc.assert(
     fc.asyncProperty(field, field, field, fc.boolean(), async (key, value, header, embedsJson) => {
       const record = new ConsumerRecord("t", 0, toOffset(0), 5, key, value, [{ key: "h", value: header }]);

@@ -4,7 +4,14 @@ import type { ConsumerRecord, TopicId } from "@varve/client";
 import type { Metrics } from "@varve/runtime";
 import { startCluster } from "@varve/testing";
 import { onTestFinished } from "vitest";
-import type { ClientLease, GatewayPorts, KnownTopic, StreamEvent, Subscriber, SubscriptionQuery } from "../src/index.ts";
+import type {
+  ClientLease,
+  GatewayPorts,
+  KnownTopic,
+  StreamEvent,
+  Subscriber,
+  SubscriptionQuery,
+} from "../src/index.ts";
 import { Subscriptions } from "../src/index.ts";
 
 export interface Listener {
@@ -29,7 +36,9 @@ interface ListenOptions {
 
 const noQuota = { bytesPerSecond: Number.POSITIVE_INFINITY, charge() {}, delayMs: () => 0 };
 
-export async function startRig(options: { readonly brokers?: number; readonly cacheBytes?: number; readonly seed?: number } = {}) {
+export async function startRig(
+  options: { readonly brokers?: number; readonly cacheBytes?: number; readonly seed?: number } = {},
+) {
   const cluster = await startCluster({ brokers: options.brokers ?? 1, clock: "virtual", seed: options.seed });
   const varve = await cluster.connect();
   const reader = await cluster.connect();
@@ -65,7 +74,9 @@ export async function startRig(options: { readonly brokers?: number; readonly ca
   /** Runs an admin call, then shows its result in the node's metadata. */
   async function change(call: Promise<unknown>): Promise<void> {
     await cluster.run(call);
-    const topics: readonly { name: string; topicId: TopicId; partitionCount: number }[] = await cluster.run(varve.admin.listTopics());
+    const topics: readonly { name: string; topicId: TopicId; partitionCount: number }[] = await cluster.run(
+      varve.admin.listTopics(),
+    );
     catalog = { ...catalog, topicIds: new Map(topics.map((topic) => [topic.name, topic as unknown as KnownTopic])) };
   }
 
@@ -73,10 +84,15 @@ export async function startRig(options: { readonly brokers?: number; readonly ca
     let { user = "ann", credit = Number.POSITIVE_INFINITY, denied = new Set(), fetchQuota = noQuota } = listenOptions;
     const permissions: Subscriber["permissions"] = {
       allows: (_, { name }) => !denied.has(name),
-      check: (_, { name }) => (denied.has(name) ? { code: "TOPIC_AUTHORIZATION_FAILED", message: "denied" } : undefined),
+      check: (_, { name }) =>
+        denied.has(name) ? { code: "TOPIC_AUTHORIZATION_FAILED", message: "denied" } : undefined,
     };
     const ending = new AbortController();
-    const subscriber: Subscriber = { principal: { user, mechanism: "PLAIN", host: "10.0.0.1", protocol: "http" }, permissions, fetchQuota };
+    const subscriber: Subscriber = {
+      principal: { user, mechanism: "PLAIN", host: "10.0.0.1", protocol: "http" },
+      permissions,
+      fetchQuota,
+    };
     const opening = subscriptions.open(subscriber, { topics: ["orders"], start: "latest", ...query }, ending.signal);
     const subscription = await cluster.run(opening);
     const listener: Listener = {

@@ -49,7 +49,8 @@ test("a recreated topic ends a subscription by name, and is reported to one by p
     ["old", "new 0", "new 1"],
     ["new 0", "new 1"],
   ]);
-  for (const { notices } of [matching, resumed]) expect(notices).toEqual([changed("orders", "deleted"), changed("orders", "added")]);
+  for (const { notices } of [matching, resumed])
+    expect(notices).toEqual([changed("orders", "deleted"), changed("orders", "added")]);
 });
 
 test("a pattern leaves out denied topics, and continues where it stopped when access returns", async () => {
@@ -100,7 +101,9 @@ test("a cursor beyond the end or for other topics is rejected, and leaves nothin
 
 test("a cursor with the most partitions and the largest offsets fits in a header", () => {
   const selector = new TopicSelector(["*"]);
-  const topic = (partitions: number) => [{ name: "a", topicTag: "Ab-_12", isWholeTopic: true, offsets: Array(partitions).fill(3e15) }];
+  const topic = (partitions: number) => [
+    { name: "a", topicTag: "Ab-_12", isWholeTopic: true, offsets: Array(partitions).fill(3e15) },
+  ];
   checkCursorSize(topic(2_200));
   const cursor = encodeStreamCursor(selector, topic(2_200));
   expect(cursor.length).toBeLessThanOrEqual(streamCursorLengthMax);

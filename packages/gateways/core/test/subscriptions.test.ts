@@ -8,7 +8,8 @@ test("subscribers start at the end, the start, an offset or a time", async () =>
   const { create, cluster, varve, send, listen, settle } = await startRig();
   await create("orders", 2);
   const now = varve.raw.ports.clock.wallMs();
-  for (const at of [0, 1, 2]) await cluster.run(varve.send("orders", { value: `${at}`, partition: 0, timestamp: now - 100 + at }));
+  for (const at of [0, 1, 2])
+    await cluster.run(varve.send("orders", { value: `${at}`, partition: 0, timestamp: now - 100 + at }));
   const listeners = [
     await listen({ start: "latest" }),
     await listen({ start: "earliest" }),
@@ -94,7 +95,10 @@ test("a filter that drops everything still moves the cursor, and is charged to t
   const charge = (bytes: number) => {
     charged += bytes;
   };
-  const filtered = await listen({ filter: "text == 'never'" }, { fetchQuota: { bytesPerSecond: 1e9, charge, delayMs: () => 0 } });
+  const filtered = await listen(
+    { filter: "text == 'never'" },
+    { fetchQuota: { bytesPerSecond: 1e9, charge, delayMs: () => 0 } },
+  );
   await send("orders", ["x".repeat(1_000), "y"]);
   await settle();
   expect(filtered.values).toEqual([]);
@@ -116,7 +120,9 @@ test("retention that overtakes a subscriber, a cursor or the live read is report
   stalled.grant(10);
   await send("orders", ["6"]);
   await settle();
-  expect(resumed.notices).toEqual([{ kind: "gap", topic: "orders", partition: 0, from: 1, to: 5, reason: "retention" }]);
+  expect(resumed.notices).toEqual([
+    { kind: "gap", topic: "orders", partition: 0, from: 1, to: 5, reason: "retention" },
+  ]);
   expect(stalled.notices).toEqual(resumed.notices);
   expect(stalled.records.map(({ offset }) => offset)).toEqual([0, 5, 6]);
 });
@@ -132,7 +138,10 @@ test("sample bounds the rate, keeps up with the newest records, and accounts for
   await settle();
   expect(sampled.records.length).toBeLessThan(400);
   expect(sampled.values.at(-1)).toBe("19999");
-  const skipped = sampled.notices.reduce((sum, gap) => sum + (gap.kind === "gap" && gap.reason === "sample" ? gap.to - gap.from : 0), 0);
+  const skipped = sampled.notices.reduce(
+    (sum, gap) => sum + (gap.kind === "gap" && gap.reason === "sample" ? gap.to - gap.from : 0),
+    0,
+  );
   expect(sampled.records.length + skipped).toBe(20_000);
 });
 
@@ -153,7 +162,9 @@ test.each([1, 2, 3])("subscribers that stall and resume miss nothing while broke
   for (const listener of [bursty, incarnations.at(-1)!]) listener.grant(Number.POSITIVE_INFINITY);
   for (let waits = 0; waits < 4; waits += 1) await settle();
   for (const records of [steady.records, bursty.records, incarnations.flatMap(({ records }) => records)]) {
-    const byPartition = [0, 1, 2].map((at) => records.filter(({ partition }) => partition === at).map((record) => record.text()));
+    const byPartition = [0, 1, 2].map((at) =>
+      records.filter(({ partition }) => partition === at).map((record) => record.text()),
+    );
     expect(byPartition).toEqual(Array(3).fill(numbers(0, 240)));
   }
 });

@@ -72,7 +72,8 @@ function readRecord(reader: WireReader, index: number): GatewayRecord & { readon
     else if (tag === varintTag(7)) timestamp = atLeast(-1, reader.int64(), "timestamp", index);
     else if (tag === varintTag(8)) delayMs = atLeast(0, reader.int64(), "delay_ms", index);
     else reader.skip(tag);
-    if (headers.length > recordHeadersMax) throw new RecordError("INVALID_RECORD", index, `it has more than ${recordHeadersMax} headers`);
+    if (headers.length > recordHeadersMax)
+      throw new RecordError("INVALID_RECORD", index, `it has more than ${recordHeadersMax} headers`);
   }
   reader.leave(outer);
   return { key, value, headers, partition, timestamp, delayMs };

@@ -15,7 +15,12 @@ const headerOverheadBytes = 192;
 /** All calls of a connection draw on one share of the request memory. */
 const shares = new WeakMap<IncomingConnection, MemoryShare>();
 
-export function publishHandler(gateway: Gateway, session: GrpcSession, connection: IncomingConnection, pool: MemoryPool): UnaryHandler {
+export function publishHandler(
+  gateway: Gateway,
+  session: GrpcSession,
+  connection: IncomingConnection,
+  pool: MemoryPool,
+): UnaryHandler {
   const share = shares.get(connection) ?? pool.join();
   shares.set(connection, share);
   return async (message, signal) => {
@@ -49,6 +54,9 @@ export function responseTo(deliveries: readonly Delivery[]): Uint8Array | Stream
   if (failures.length < deliveries.length) return encodePublishResponse(deliveries);
   const unknown = failures.filter(({ outcome }) => outcome === "unknown");
   const { code, message } = unknown[0] ?? failures[0]!;
-  const outcome = unknown.length === 0 ? "no record was stored" : `${unknown.length} of ${failures.length} records may have been stored`;
+  const outcome =
+    unknown.length === 0
+      ? "no record was stored"
+      : `${unknown.length} of ${failures.length} records may have been stored`;
   return namedStatus({ code, message: `${message} (${outcome})` });
 }

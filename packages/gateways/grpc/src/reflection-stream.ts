@@ -1,7 +1,14 @@
 // A ServerReflectionInfo stream: one response per request, as fast as the client reads them.
 
 import type { IncomingStream, StreamStatus } from "@varve/runtime";
-import { drainingStatus, errorStatus, failedStatus, okStatus, type ServedContext, type ServedStream } from "@varve/transport-grpc";
+import {
+  drainingStatus,
+  errorStatus,
+  failedStatus,
+  okStatus,
+  type ServedContext,
+  type ServedStream,
+} from "@varve/transport-grpc";
 import { streamUnsentBytesMax } from "./limits.ts";
 import type { Reflection } from "./reflection.ts";
 
@@ -14,7 +21,12 @@ export class ReflectionStream implements ServedStream {
   readonly #reflection: Reflection;
   #lastRequestMs: number;
 
-  constructor(stream: IncomingStream, context: ServedContext, onClosed: (stream: ServedStream) => void, reflection: Reflection) {
+  constructor(
+    stream: IncomingStream,
+    context: ServedContext,
+    onClosed: (stream: ServedStream) => void,
+    reflection: Reflection,
+  ) {
     this.#stream = stream;
     this.#context = context;
     this.#onClosed = onClosed;

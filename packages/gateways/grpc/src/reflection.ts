@@ -47,8 +47,17 @@ export class Reflection {
       const services = [...this.#byName.values()].flatMap((one) => one.services);
       for (const service of services) writer.uint32(lengthTag(1)).fork().uint32(lengthTag(1)).string(service).ldelim();
     } else if (file === undefined || tag === requestTags.fileContainingExtension) {
-      const message = tag === requestTags.fileContainingExtension ? "no message has extensions" : `${JSON.stringify(name)} is not known`;
-      writer.uint32(responseTags.error).fork().uint32(varintTag(1)).int32(statusNumbers.NOT_FOUND).uint32(lengthTag(2)).string(message);
+      const message =
+        tag === requestTags.fileContainingExtension
+          ? "no message has extensions"
+          : `${JSON.stringify(name)} is not known`;
+      writer
+        .uint32(responseTags.error)
+        .fork()
+        .uint32(varintTag(1))
+        .int32(statusNumbers.NOT_FOUND)
+        .uint32(lengthTag(2))
+        .string(message);
     } else if (tag === requestTags.allExtensionNumbersOfType) {
       writer.uint32(responseTags.extensionNumbers).fork().uint32(lengthTag(1)).string(name);
     } else {
@@ -74,7 +83,10 @@ export class Reflection {
 
 function decodeRequest(message: Uint8Array): { readonly tag: number; readonly name: string } {
   if (message.length > reflectionRequestBytesMax) {
-    throw new ClusterError("INVALID_REQUEST", `the request has ${message.length} bytes, the limit is ${reflectionRequestBytesMax}`);
+    throw new ClusterError(
+      "INVALID_REQUEST",
+      `the request has ${message.length} bytes, the limit is ${reflectionRequestBytesMax}`,
+    );
   }
   const reader = new WireReader(message);
   let request: { readonly tag: number; readonly name: string } | undefined;

@@ -24,7 +24,8 @@ const strictUtf8 = new TextDecoder("utf-8", { fatal: true });
 
 /** @throws {ClusterError} INVALID_REQUEST */
 export function decodeSubscribeRequest(message: Uint8Array, nowMs: number): SubscribeRequest {
-  if (message.length > subscribeBytesMax) throw invalid(`the request has ${message.length} bytes, the limit is ${subscribeBytesMax}`);
+  if (message.length > subscribeBytesMax)
+    throw invalid(`the request has ${message.length} bytes, the limit is ${subscribeBytesMax}`);
   const reader = new WireReader(message);
   const topics: string[] = [];
   const partitions: number[] = [];
@@ -40,7 +41,8 @@ export function decodeSubscribeRequest(message: Uint8Array, nowMs: number): Subs
     else if (tag === varintTag(5)) limit = reader.uint64();
     else if (tag === varintTag(6)) asBytes = reader.uint32() !== 0;
     else if (tag === varintTag(7)) partitions.push(reader.uint32());
-    else if (tag === lengthTag(7)) for (const packed = new WireReader(reader.bytes()); packed.more; ) partitions.push(packed.uint32());
+    else if (tag === lengthTag(7))
+      for (const packed = new WireReader(reader.bytes()); packed.more; ) partitions.push(packed.uint32());
     else reader.skip(tag);
   }
   const parsed = parseLogPlace("start", start.slice(0, 100) || "end", nowMs);
@@ -63,12 +65,33 @@ function invalid(message: string): ClusterError {
 export function encodeSubscribeResponse(event: StreamEvent, cursor: string, asBytes: boolean): Uint8Array {
   const writer = protobuf.Writer.create();
   if (event.kind === "records") {
-    for (const record of event.records) writer.uint32(lengthTag(1)).bytes(record.encoded(asBytes ? encodeAsBytes : encodeAsText));
+    for (const record of event.records)
+      writer.uint32(lengthTag(1)).bytes(record.encoded(asBytes ? encodeAsBytes : encodeAsText));
   } else if (event.kind === "gap") {
-    writer.uint32(lengthTag(3)).fork().uint32(lengthTag(1)).string(event.topic).uint32(varintTag(2)).int32(event.partition);
-    writer.uint32(varintTag(3)).int64(event.from).uint32(varintTag(4)).int64(event.to).uint32(lengthTag(5)).string(event.reason).ldelim();
+    writer
+      .uint32(lengthTag(3))
+      .fork()
+      .uint32(lengthTag(1))
+      .string(event.topic)
+      .uint32(varintTag(2))
+      .int32(event.partition);
+    writer
+      .uint32(varintTag(3))
+      .int64(event.from)
+      .uint32(varintTag(4))
+      .int64(event.to)
+      .uint32(lengthTag(5))
+      .string(event.reason)
+      .ldelim();
   } else if (event.kind === "topic") {
-    writer.uint32(lengthTag(4)).fork().uint32(lengthTag(1)).string(event.topic).uint32(lengthTag(2)).string(event.change).ldelim();
+    writer
+      .uint32(lengthTag(4))
+      .fork()
+      .uint32(lengthTag(1))
+      .string(event.topic)
+      .uint32(lengthTag(2))
+      .string(event.change)
+      .ldelim();
   }
   return writer.uint32(lengthTag(2)).string(cursor).finish();
 }

@@ -43,7 +43,8 @@ export class SubscribeStream implements ServedStream {
 
   message(bytes: Uint8Array): void {
     this.#options.context.metrics.receivedBytes.add(bytes.length, labels);
-    if (this.#hasRequest) return this.#fail(new ClusterError("INVALID_REQUEST", "the call must have exactly one request"));
+    if (this.#hasRequest)
+      return this.#fail(new ClusterError("INVALID_REQUEST", "the call must have exactly one request"));
     this.#hasRequest = true;
     // Invariant errors stay unhandled on purpose, to end the process.
     void this.#subscribe(bytes).catch((error: unknown) => this.#fail(toClusterError(error)));

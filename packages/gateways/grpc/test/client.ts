@@ -24,12 +24,20 @@ export class RecordsClient {
     const call = this.stub.Subscribe(request);
     const responses = [];
     const ended = new Promise<grpc.StatusObject>((resolve) => {
-      call.on("error", resolve).on("end", () => resolve({ code: grpc.status.OK, details: "", metadata: new grpc.Metadata() }));
+      call
+        .on("error", resolve)
+        .on("end", () => resolve({ code: grpc.status.OK, details: "", metadata: new grpc.Metadata() }));
     });
     call.on("data", (response) => responses.push(response));
     await Promise.race([ended, new Promise((resolve) => call.once("data", resolve))]);
     const records = () => responses.flatMap((response) => response.records);
-    return { responses, ended, records, values: () => records().map(({ value }) => value), [Symbol.dispose]: () => call.cancel() };
+    return {
+      responses,
+      ended,
+      records,
+      values: () => records().map(({ value }) => value),
+      [Symbol.dispose]: () => call.cancel(),
+    };
   }
 
   /** Reads a subscription that has a limit. */

@@ -41,13 +41,20 @@ test("text, bytes, empty and null fields are kept apart", async () => {
   const binary = Buffer.from([0xff, 0]);
   const timestamp = Date.now() - 1_000;
   const headers = [{ name: "a", value: "é" }, { name: "a", valueBytes: binary }, { name: "null" }];
-  await client.publish("forms", [{ key: "k", value: "\ufeffü", headers, timestamp }, { keyBytes: binary, value: "" }, {}]);
+  await client.publish("forms", [
+    { key: "k", value: "\ufeffü", headers, timestamp },
+    { keyBytes: binary, value: "" },
+    {},
+  ]);
   const [text, empty, nulls] = await client.read({ topics: ["forms"], start: "start", limit: 3 });
   expect(text).toMatchObject({ key: "k", value: "\ufeffü", headers, timestamp });
   expect(empty).toMatchObject({ keyForm: "keyBytes", valueForm: "value", value: "" });
   expect([nulls.keyForm, nulls.valueForm, text.headers[2].valueForm]).toEqual([undefined, undefined, undefined]);
   const [bytes] = await client.read({ topics: ["forms"], start: "start", limit: 1, asBytes: true });
-  expect([bytes.keyBytes, bytes.headers[0].valueBytes].map((field) => Buffer.from(field).toString())).toEqual(["k", "é"]);
+  expect([bytes.keyBytes, bytes.headers[0].valueBytes].map((field) => Buffer.from(field).toString())).toEqual([
+    "k",
+    "é",
+  ]);
   for await (const record of varve.consume("forms", { from: "earliest" })) {
     expect(Buffer.from(record.value).toString()).toBe("\ufeffü");
     break;
@@ -76,7 +83,12 @@ test("a bad request gets a standard status with the error's name, and stores not
     ["strict", [good, { timestamp: 2 ** 60 }], status.INVALID_ARGUMENT, /record 2: its timestamp/],
     ["strict", [good, { delayMs: -1 }], status.INVALID_ARGUMENT, /record 2: its delay_ms/],
     ["strict", [good, { value: "x".repeat(2_000_000) }], status.INVALID_ARGUMENT, /^MESSAGE_TOO_LARGE: record 2/],
-    ["strict", [good, { headers: Array(1_001).fill({}) }], status.INVALID_ARGUMENT, /record 2: it has more than 1000 headers/],
+    [
+      "strict",
+      [good, { headers: Array(1_001).fill({}) }],
+      status.INVALID_ARGUMENT,
+      /record 2: it has more than 1000 headers/,
+    ],
     ["strict", Array(101).fill(manyHeaders), status.INVALID_ARGUMENT, /more than 100000 headers/],
     ["strict", Array(publishRecordsMax + 1).fill(good), status.INVALID_ARGUMENT, /more than 10000 records/],
   ] as const;
@@ -108,7 +120,9 @@ test("a bad subscription fails before its first response", async () => {
 test("arbitrary bytes are a client error", async () => {
   const same = (bytes: Buffer) => bytes;
   const codeOf = (path: string, bytes: Uint8Array) =>
-    new Promise((resolve) => client.stub.makeUnaryRequest(path, same, same, Buffer.from(bytes), (error) => resolve(error?.code)));
+    new Promise((resolve) =>
+      client.stub.makeUnaryRequest(path, same, same, Buffer.from(bytes), (error) => resolve(error?.code)),
+    );
   const paths = fc.constantFrom(gatewayMethods.publish, gatewayMethods.subscribe);
   const property = fc.asyncProperty(paths, fc.uint8Array({ max: 63 }), async (path, bytes) => {
     expect([status.INVALID_ARGUMENT, status.NOT_FOUND]).toContain(await codeOf(path, bytes));
@@ -193,11 +207,18 @@ test("only a record above a client's receive limit exceeds that limit, and raisi
   expect(await client.read({ ...request, limit: 2 })).toHaveLength(2);
   await expect(client.read({ ...request, limit: 3 })).rejects.toMatchObject({ code: status.RESOURCE_EXHAUSTED });
   using raised = new RecordsClient(cluster.bootstrap[0]!, { "grpc.max_receive_message_length": -1 });
-  expect((await raised.read({ ...request, limit: 3 })).map(({ value }) => value.length)).toEqual([2_500_000, 2_500_000, 5_000_000]);
+  expect((await raised.read({ ...request, limit: 3 })).map(({ value }) => value.length)).toEqual([
+    2_500_000, 2_500_000, 5_000_000,
+  ]);
 });
 
 test("the status of an invalid filter keeps its cause, and fits the 8 KiB of trailers that clients accept", async () => {
-  const failure = await client.read({ topics: ["spread"], filter: `value.name == "${"語".repeat(900)}" &&` }).catch((error) => error);
-  expect(failure).toMatchObject({ code: status.INVALID_ARGUMENT, details: expect.stringMatching(/invalid filter: Unexpected token/) });
+  const failure = await client
+    .read({ topics: ["spread"], filter: `value.name == "${"語".repeat(900)}" &&` })
+    .catch((error) => error);
+  expect(failure).toMatchObject({
+    code: status.INVALID_ARGUMENT,
+    details: expect.stringMatching(/invalid filter: Unexpected token/),
+  });
   expect(encodeURI(failure.details).length).toBeLessThanOrEqual(4_096);
 });

@@ -21,23 +21,35 @@ const { root } = protobuf.parse(`
 const reflection = new Reflection(await loadReflectedFiles());
 const ask = (request: object) =>
   root.lookupType("Response").decode(reflection.respond(root.lookupType("Request").encode(request).finish()));
-const filesOf = (request: object) => ask(request).files.file.map((bytes) => descriptors.FileDescriptorProto.decode(bytes).name);
+const filesOf = (request: object) =>
+  ask(request).files.file.map((bytes) => descriptors.FileDescriptorProto.decode(bytes).name);
 
 test("lists the services of the client listener", () => {
-  const own = ["Admin", "Data", "Groups", "Queues", "Records", "Security", "Transactions"].map((name) => `varve.v1.${name}`);
+  const own = ["Admin", "Data", "Groups", "Queues", "Records", "Security", "Transactions"].map(
+    (name) => `varve.v1.${name}`,
+  );
   expect(ask({ list: "" }).services.service.map(({ name }) => name)).toEqual(["grpc.health.v1.Health", ...own]);
 });
 
 test("finds a file by its name or a symbol in it, and adds all that it imports", () => {
   const expected = ["transactions", "groups", "admin"].map((name) => `varve/v1/${name}.proto`);
   expect(filesOf({ file: expected[0] })).toEqual(expected);
-  for (const symbol of ["Transactions", "Transactions.EndTransaction", "ProducerIdentity", "EndTransactionRequest.transactional_id"])
+  for (const symbol of [
+    "Transactions",
+    "Transactions.EndTransaction",
+    "ProducerIdentity",
+    "EndTransactionRequest.transactional_id",
+  ])
     expect(filesOf({ symbol: `varve.v1.${symbol}` })).toEqual(expected);
   expect(ask({ extensionNumbers: "varve.v1.Error" }).numbers).toMatchObject({ type: "varve.v1.Error", numbers: [] });
 });
 
 test("does not show the services between nodes", () => {
-  const requests = [{ symbol: "varve.v1.Cluster" }, { symbol: "varve.v1.Coordination" }, { file: "varve/v1/metadata.proto" }];
+  const requests = [
+    { symbol: "varve.v1.Cluster" },
+    { symbol: "varve.v1.Coordination" },
+    { file: "varve/v1/metadata.proto" },
+  ];
   for (const request of requests) expect(ask(request)).toMatchObject({ request, error: { code: 5 } });
 });
 

@@ -44,7 +44,9 @@ export async function createApp(context: AppContext): Promise<FastifyInstance> {
     frameworkErrors: (error, _request, reply) => sendProblem(reply.headers(securityHeaders), error, logger),
     schemaErrorFormatter: schemaError,
     // Neither compiles at startup. Response schemas only document.
-    schemaController: { compilersFactory: { buildValidator: schemaValidator as never, buildSerializer: () => () => JSON.stringify } },
+    schemaController: {
+      compilersFactory: { buildValidator: schemaValidator as never, buildSerializer: () => () => JSON.stringify },
+    },
   });
   for (const name of ["caller", "source", "holder"]) app.decorateRequest(name);
   app.setErrorHandler((error, _request, reply) => sendProblem(reply, error, logger));
@@ -73,7 +75,8 @@ function addChecks(app: FastifyInstance, context: AppContext): void {
     request.source = proxies.sourceOf(request.raw, connections.securityOf(request.raw.socket));
     const isPreflight = sites.check(request.raw, reply, request.source);
     if (isPreflight) return reply.code(204).send();
-    if (!request.is404 && !request.routeOptions.config.isPublic) request.caller = await authenticate(context, request, reply.raw);
+    if (!request.is404 && !request.routeOptions.config.isPublic)
+      request.caller = await authenticate(context, request, reply.raw);
     request.holder = request.caller?.holder ?? anonymousHolder(request.source.ip);
     connections.admit(reply.raw, request.holder);
   });
@@ -92,8 +95,14 @@ function addMetrics(app: FastifyInstance, { gateway, connections, memory }: AppC
     labels: ["route"],
     buckets: [0.001, 0.005, 0.025, 0.1, 0.5, 2.5, 10],
   });
-  metrics.gauge({ name: "varve_http_connections", help: "Open connections of the HTTP gateway." }, () => connections.size);
-  metrics.gauge({ name: "varve_http_held_bytes", help: "Request bodies, parsed records and unsent pages." }, () => memory.heldBytes);
+  metrics.gauge(
+    { name: "varve_http_connections", help: "Open connections of the HTTP gateway." },
+    () => connections.size,
+  );
+  metrics.gauge(
+    { name: "varve_http_held_bytes", help: "Request bodies, parsed records and unsent pages." },
+    () => memory.heldBytes,
+  );
   app.addHook("onResponse", (request, reply, done) => {
     const route = request.is404 ? "unknown" : `${request.method} ${request.routeOptions.url}`;
     requests.add(1, { route, status: String(reply.statusCode) });
@@ -109,8 +118,11 @@ function addNotFound(app: FastifyInstance): void {
       (method) => app.findRoute({ method, url }) !== null,
     );
     const advice = "GET /v1/openapi.json describes the routes.";
-    if (methods.length === 0) throw new HttpError(404, "RESOURCE_NOT_FOUND", `there is no route ${url.slice(0, 200)}`, { advice });
+    if (methods.length === 0)
+      throw new HttpError(404, "RESOURCE_NOT_FOUND", `there is no route ${url.slice(0, 200)}`, { advice });
     reply.header("allow", methods.join(", "));
-    throw new HttpError(405, "INVALID_REQUEST", `this route takes ${methods.join(", ")}, not ${request.method}`, { advice });
+    throw new HttpError(405, "INVALID_REQUEST", `this route takes ${methods.join(", ")}, not ${request.method}`, {
+      advice,
+    });
   });
 }

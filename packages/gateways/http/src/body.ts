@@ -49,7 +49,12 @@ export async function readBody(request: IncomingMessage, bytesMax: number, reser
   return toUtf8(await collect(request, source, bytesMax, reservation));
 }
 
-function collect(request: IncomingMessage, source: Readable, bytesMax: number, reservation: Reservation): Promise<Buffer> {
+function collect(
+  request: IncomingMessage,
+  source: Readable,
+  bytesMax: number,
+  reservation: Reservation,
+): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     let chunks: Buffer[] = [];
     let bytes = 0;
@@ -76,7 +81,9 @@ function collect(request: IncomingMessage, source: Readable, bytesMax: number, r
     if (request.destroyed) return fail(new HttpError(400, "NETWORK_EXCEPTION", "the connection has closed"));
     request.once("close", onClose);
     source.on("data", onData).once("end", () => resolve(chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks)));
-    source.once("error", (error) => fail(new HttpError(400, "INVALID_REQUEST", `the body cannot be read: ${error.message}`)));
+    source.once("error", (error) =>
+      fail(new HttpError(400, "INVALID_REQUEST", `the body cannot be read: ${error.message}`)),
+    );
   });
 }
 
@@ -85,7 +92,9 @@ function toUtf8(bytes: Buffer): Buffer {
   if (mark === 0xfffe || mark === 0xfeff) return fromUtf16(bytes, mark === 0xfffe ? "utf-16le" : "utf-16be");
   if (isUtf8(bytes)) return mark === 0xefbb && bytes[2] === 0xbf ? bytes.subarray(3) : bytes;
   if (mark === 0x1f8b)
-    throw new HttpError(400, "INVALID_REQUEST", "the body is gzip data", { advice: "Add the header content-encoding: gzip." });
+    throw new HttpError(400, "INVALID_REQUEST", "the body is gzip data", {
+      advice: "Add the header content-encoding: gzip.",
+    });
   throw notText("UTF-8");
 }
 
@@ -104,5 +113,7 @@ function notText(encoding: string): HttpError {
 
 function tooLarge(bytesMax: number): HttpError {
   const advice = "Split the data over several requests.";
-  return new HttpError(413, "MESSAGE_TOO_LARGE", `the body has more than ${bytesMax} bytes, which is the limit`, { advice });
+  return new HttpError(413, "MESSAGE_TOO_LARGE", `the body has more than ${bytesMax} bytes, which is the limit`, {
+    advice,
+  });
 }

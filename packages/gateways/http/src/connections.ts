@@ -37,7 +37,10 @@ export class Connections {
     return this.#open.size;
   }
 
-  /** Puts the handshake before the server's own connection handler. An `https.Server` could not also serve plaintext. */
+  /**
+   * Puts the handshake before the server's own connection handler. An `https.Server` could not also
+   * serve plaintext.
+   */
   attach(server: Server): void {
     const { tls } = this.#options;
     const handlers = server.listeners("connection");
@@ -46,7 +49,10 @@ export class Connections {
       for (const handler of handlers) handler.call(server, socket);
     };
     const explain = (socket: Socket, cause: string) =>
-      writeProblem(socket, new HttpError(400, "INVALID_REQUEST", cause, { advice: "Use https://, and trust the cluster's CA." }));
+      writeProblem(
+        socket,
+        new HttpError(400, "INVALID_REQUEST", cause, { advice: "Use https://, and trust the cluster's CA." }),
+      );
     const handshakes = tls && tlsAcceptor(tls, { alpn: ["http/1.1"], explain }, accept);
     this.#handshakes = handshakes;
     server
@@ -71,7 +77,12 @@ export class Connections {
     if (connection.gate !== undefined && !source.isForwarded) return connection.gate;
     const { gatekeeper } = this.#options;
     const address = formatAddress(socket.remoteAddress, socket.remotePort);
-    const peer = { ...connection.security, protocol: "http", address, isLoopback: isLoopback(splitAddress(address).host) } as const;
+    const peer = {
+      ...connection.security,
+      protocol: "http",
+      address,
+      isLoopback: isLoopback(splitAddress(address).host),
+    } as const;
     const drop = () => socket.destroy();
     if (!source.isForwarded) {
       connection.gate = gatekeeper.accept(peer, drop);

@@ -46,10 +46,19 @@ export class MemoryBudget {
   }
 }
 
-/** Counts a large response to a GET until the client has read it. Other responses report changes, so they are never dropped. */
+/**
+ * Counts a large response to a GET until the client has read it. Other responses report changes, so
+ * they are never dropped.
+ */
 export function holdResponses(app: FastifyInstance, memory: MemoryBudget): void {
   app.addHook("onSend", (request, _reply, payload, done) => {
-    if (typeof payload !== "string" || payload.length <= smallRequestBytes || request.method !== "GET" || !request.caller) return done();
+    if (
+      typeof payload !== "string" ||
+      payload.length <= smallRequestBytes ||
+      request.method !== "GET" ||
+      !request.caller
+    )
+      return done();
     const { signal } = request.caller;
     const reservation = memory.reserve(request.holder);
     if (!signal.aborted) reservation.grow(payload.length);

@@ -6,13 +6,17 @@ import type { FastifyInstance } from "fastify";
 
 /** Call before any route is added. */
 export async function registerOpenApi(app: FastifyInstance): Promise<void> {
-  for (const [$id, schema] of Object.entries({ Problem: problemSchema, Record: logRecordSchema })) app.addSchema({ $id, ...schema });
+  for (const [$id, schema] of Object.entries({ Problem: problemSchema, Record: logRecordSchema }))
+    app.addSchema({ $id, ...schema });
   await app.register(swagger, {
     openapi: {
       openapi: "3.1.0",
       info: { title: "Varve", version: "1", description: "Any node serves any partition, as the caller's user." },
       components: {
-        securitySchemes: { password: { type: "http", scheme: "basic" }, token: { type: "http", scheme: "bearer", bearerFormat: "JWT" } },
+        securitySchemes: {
+          password: { type: "http", scheme: "basic" },
+          token: { type: "http", scheme: "bearer", bearerFormat: "JWT" },
+        },
       },
       // The empty entry stands for a client certificate, a browser's cookie, or no access control.
       security: [{ password: [] }, { token: [] }, {}],
@@ -21,5 +25,8 @@ export async function registerOpenApi(app: FastifyInstance): Promise<void> {
   });
   // Relative to this document, so that it also holds below a proxy's path prefix.
   const servers = [{ url: ".." }];
-  app.get("/v1/openapi.json", { config: { isPublic: true }, schema: { hide: true } }, async () => ({ ...app.swagger(), servers }));
+  app.get("/v1/openapi.json", { config: { isPublic: true }, schema: { hide: true } }, async () => ({
+    ...app.swagger(),
+    servers,
+  }));
 }

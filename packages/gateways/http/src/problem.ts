@@ -53,7 +53,9 @@ const codesOfStatus: Readonly<Record<number, readonly ErrorCode[]>> = {
   503: ["BROKER_NOT_AVAILABLE"],
   504: ["REQUEST_TIMED_OUT"],
 };
-const statusOfCode = new Map(Object.entries(codesOfStatus).flatMap(([status, codes]) => codes.map((code) => [code, Number(status)])));
+const statusOfCode = new Map(
+  Object.entries(codesOfStatus).flatMap(([status, codes]) => codes.map((code) => [code, Number(status)])),
+);
 
 export function statusOf(code: ErrorCode): number {
   return statusOfCode.get(code) ?? (errorTable[code].retriable ? 503 : 400);
@@ -81,7 +83,10 @@ export function problemOf(thrown: unknown): Problem {
 function asClusterError(thrown: unknown): ClusterError {
   if (thrown instanceof ClusterError) return thrown;
   // Fastify's own errors, such as a malformed URL.
-  const { statusCode = 500, message = "" } = (thrown ?? {}) as { readonly statusCode?: number; readonly message?: string };
+  const { statusCode = 500, message = "" } = (thrown ?? {}) as {
+    readonly statusCode?: number;
+    readonly message?: string;
+  };
   if (statusCode >= 400 && statusCode < 500) return new HttpError(statusCode, "INVALID_REQUEST", message.slice(0, 300));
   return new ClusterError("UNKNOWN_SERVER_ERROR", "the request failed unexpectedly");
 }
@@ -123,12 +128,17 @@ export function writeProblem(socket: Duplex, error: HttpError): void {
 /** Handles what Node's HTTP parser rejects. */
 export function rejectMalformed({ code }: { readonly code: string }, socket: Duplex): void {
   if (!socket.writable || socket.writableLength > 0) socket.destroy();
-  else if (code === "HPE_HEADER_OVERFLOW") writeProblem(socket, new HttpError(431, "INVALID_REQUEST", "the URL and headers are too long"));
+  else if (code === "HPE_HEADER_OVERFLOW")
+    writeProblem(socket, new HttpError(431, "INVALID_REQUEST", "the URL and headers are too long"));
   else if (code === "ERR_HTTP_REQUEST_TIMEOUT")
     writeProblem(socket, new HttpError(408, "REQUEST_TIMED_OUT", "the request arrived too slowly"));
   else
     writeProblem(
       socket,
-      new HttpError(400, "INVALID_REQUEST", "this port serves HTTP/1.1; the SDK, the CLI and Kafka clients use other ports"),
+      new HttpError(
+        400,
+        "INVALID_REQUEST",
+        "this port serves HTTP/1.1; the SDK, the CLI and Kafka clients use other ports",
+      ),
     );
 }

@@ -9,7 +9,14 @@ import type { FastifySchemaCompiler, FastifySchemaValidationError } from "fastif
 export const documentationOnly = "x-parsed-by-handler";
 
 export function schemaValidator(): FastifySchemaCompiler<Schema> {
-  const options = { useDefaults: true, strict: false, validateSchema: false, validateFormats: false, meta: false, verbose: true };
+  const options = {
+    useDefaults: true,
+    strict: false,
+    validateSchema: false,
+    validateFormats: false,
+    meta: false,
+    verbose: true,
+  };
   // A URL holds only text, but a JSON body must have the right types.
   const [forBodies, forUrls] = [new Ajv(options), new Ajv({ ...options, coerceTypes: "array" })];
   return ({ schema, httpPart }) => {

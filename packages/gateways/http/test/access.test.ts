@@ -40,9 +40,16 @@ test("a request without a valid login is rejected, with a Basic challenge except
     status: 401,
     headers: { "www-authenticate": expect.stringMatching(/^Basic/) },
   });
-  const fromScript = await anonymous("GET /v1/session", undefined, { "sec-fetch-site": "same-origin", "sec-fetch-mode": "cors" });
+  const fromScript = await anonymous("GET /v1/session", undefined, {
+    "sec-fetch-site": "same-origin",
+    "sec-fetch-mode": "cors",
+  });
   expect(fromScript).toMatchObject({ status: 401, headers: { "www-authenticate": 'Bearer realm="varve"' } });
-  for (const authorization of [basic({ ...admin, password: "wrong" }).authorization, "Bearer varve.e30=.AAAA", "Relay %7B%7D"]) {
+  for (const authorization of [
+    basic({ ...admin, password: "wrong" }).authorization,
+    "Bearer varve.e30=.AAAA",
+    "Relay %7B%7D",
+  ]) {
     expect((await anonymous(`POST ${path}`, everywhere, { authorization })).status).toBe(401);
   }
 });
@@ -57,7 +64,8 @@ test("HEAD gives the headers of GET, except on streams", async () => {
   for (const route of ["/", "/v1/topics", `${path}?format=csv`]) {
     const [head, get] = [await call(`HEAD ${route}`), await call(`GET ${route}`)];
     expect([head.status, head.text]).toEqual([200, ""]);
-    for (const name of ["content-type", "content-length", "content-disposition"]) expect(head.headers[name]).toBe(get.headers[name]);
+    for (const name of ["content-type", "content-length", "content-disposition"])
+      expect(head.headers[name]).toBe(get.headers[name]);
   }
   expect(await call("HEAD /v1/stream?topic=orders")).toMatchObject({ status: 405, headers: { allow: "GET" } });
 });
@@ -67,11 +75,17 @@ test("a user may do what the ACLs allow, and a hidden topic looks the same wheth
   await varve.admin.createTopic({ name: "secret", partitions: 1 });
   expect((await call(`POST ${path}`, everywhere)).status).toBe(200);
   expect((await call("GET /v1/topics")).json.topics).toMatchObject([{ name: "orders" }]);
-  for (const route of [`GET ${path}?from=now`, "DELETE /v1/topics/orders", "GET /v1/topics/secret", "GET /v1/topics/absent"]) {
+  for (const route of [
+    `GET ${path}?from=now`,
+    "DELETE /v1/topics/orders",
+    "GET /v1/topics/secret",
+    "GET /v1/topics/absent",
+  ]) {
     expect((await call(route)).json).toMatchObject({ status: 403, code: "TOPIC_AUTHORIZATION_FAILED" });
   }
   expect((await call("GET /v1/topics/secret/settings")).json.detail).toMatch(/^node \d: User:writer lacks/);
-  for (const topic of ["secret", "absent"]) expect((await call(`POST /v1/topics/${topic}/records`, { value: 1 })).status).toBe(403);
+  for (const topic of ["secret", "absent"])
+    expect((await call(`POST /v1/topics/${topic}/records`, { value: 1 })).status).toBe(403);
 });
 
 test("the other brokers see the caller's own address", async () => {
@@ -83,7 +97,10 @@ test("the other brokers see the caller's own address", async () => {
 });
 
 test("the audit log has the caller, and a login only on the node that checked it", async () => {
-  await httpClient(cluster.httpUrls[1]!, { headers: basic(admin) })("POST /v1/topics", { name: "audited", partitions: 1 });
+  await httpClient(cluster.httpUrls[1]!, { headers: basic(admin) })("POST /v1/topics", {
+    name: "audited",
+    partitions: 1,
+  });
   const lines = [1, 2, 3].map((node) => cluster.log(node).split("\n"));
   expect(lines.flat().find((line) => /change.*audited/.test(line))).toMatch(/admin.*127\.0\.0\.1.*http/);
   expect(lines.map((log) => log.some((line) => /login\b.*writer/.test(line)))).toEqual([true, false, false]);
@@ -109,7 +126,10 @@ test("the connection quota counts HTTP connections only, and the byte rate delay
   const agent = new Agent({ keepAlive: true });
   const call = httpClient(cluster.httpUrls[0]!, { headers: basic(login), agent });
   expect((await call(`POST ${path}`, everywhere)).status).toBe(200);
-  expect((await anonymous("GET /v1/session", undefined, basic(login))).json).toMatchObject({ status: 429, retriable: true });
+  expect((await anonymous("GET /v1/session", undefined, basic(login))).json).toMatchObject({
+    status: 429,
+    retriable: true,
+  });
   const startedMs = performance.now();
   for (let sent = 0; sent < 7; sent += 1) await call(`POST ${path}`, { value: "x".repeat(4_000), partition: 1 });
   // A lower bound, which a slow machine cannot break.
@@ -153,7 +173,8 @@ test("a ticket opens streams with its user's rights, and nothing else", async ()
   const socket = new WebSocket(`${url.replace("http", "ws")}/v1/socket?ticket=${ticket}`);
   await once(socket, "open");
   expect((await anonymous(`GET /v1/stream?topic=secret&ticket=${ticket}`)).status).toBe(403);
-  for (const route of [`GET ${path}`, "POST /v1/session/tickets"]) expect((await anonymous(`${route}?ticket=${ticket}`)).status).toBe(401);
+  for (const route of [`GET ${path}`, "POST /v1/session/tickets"])
+    expect((await anonymous(`${route}?ticket=${ticket}`)).status).toBe(401);
   expect((await httpClient(cluster.httpUrls[1]!)(`GET /v1/stream?topic=orders&ticket=${ticket}`)).status).toBe(401);
 
   const closed = once(socket, "close");
@@ -175,8 +196,11 @@ test("a new password ends the cookies and tickets of the old one, also on a conn
   const { login } = await addUser("rotated", ["read"]);
   const agent = new Agent({ keepAlive: true, maxSockets: 1 });
   const call = httpClient(cluster.httpUrls[0]!, { agent });
-  const logIn = async (body: unknown) => ({ cookie: (await call("POST /v1/session", body)).headers["set-cookie"]![0]!.split(";")[0]! });
-  const ticketOf = async (headers: Record<string, string>) => (await call("POST /v1/session/tickets", undefined, headers)).json.ticket;
+  const logIn = async (body: unknown) => ({
+    cookie: (await call("POST /v1/session", body)).headers["set-cookie"]![0]!.split(";")[0]!,
+  });
+  const ticketOf = async (headers: Record<string, string>) =>
+    (await call("POST /v1/session/tickets", undefined, headers)).json.ticket;
   // Without a WebSocket handshake, a valid ticket gets 426.
   const statusOf = async (ticket: string) => (await call(`GET /v1/socket?ticket=${ticket}`)).status;
   const old = await logIn(login);
@@ -192,8 +216,17 @@ test("a new password ends the cookies and tickets of the old one, also on a conn
 
 test("a ticket expires", () => {
   let nowMs = 0;
-  const tickets = new StreamTickets({ clock: { ...nodeClock, wallMs: () => nowMs, monotonicMs: () => nowMs }, entropy: nodeEntropy() });
-  const caller = { holder: "user ann", login: undefined, expiresMs: undefined, token: () => "token", isPasswordCurrent: () => true };
+  const tickets = new StreamTickets({
+    clock: { ...nodeClock, wallMs: () => nowMs, monotonicMs: () => nowMs },
+    entropy: nodeEntropy(),
+  });
+  const caller = {
+    holder: "user ann",
+    login: undefined,
+    expiresMs: undefined,
+    token: () => "token",
+    isPasswordCurrent: () => true,
+  };
   const { ticket, expiresMs } = tickets.issue(caller);
   nowMs = streamTicketMs - 1;
   expect([tickets.find(ticket).token, expiresMs]).toEqual(["token", streamTicketMs]);

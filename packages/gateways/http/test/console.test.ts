@@ -3,7 +3,11 @@
 import { startCluster } from "@varve/testing";
 import { afterAll, expect, test } from "vitest";
 
-const cluster = await startCluster({ brokers: 1, http: true, superUser: { username: "admin", password: "admin-secret" } });
+const cluster = await startCluster({
+  brokers: 1,
+  http: true,
+  superUser: { username: "admin", password: "admin-secret" },
+});
 afterAll(() => cluster[Symbol.asyncDispose]());
 const get = (file: string, headers = {}) => fetch(`${cluster.httpUrls[0]}/${file}`, { headers });
 

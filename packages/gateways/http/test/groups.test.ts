@@ -27,14 +27,30 @@ const offsetsOf = async (group: string) => (await varve.admin.groups.offsets(gro
 test("traffic counts each record once, at its leader", async () => {
   await call("GET /v1/topics/orders/records");
   const { nodes } = (await call("GET /v1/cluster/traffic")).json;
-  expect(nodes.map(({ nodeId, counters }) => [nodeId, counters.producedRecords])).toEqual([1, 2, 3].map((nodeId) => [nodeId, 10]));
+  expect(nodes.map(({ nodeId, counters }) => [nodeId, counters.producedRecords])).toEqual(
+    [1, 2, 3].map((nodeId) => [nodeId, 10]),
+  );
   for (const { counters } of nodes) expect(counters.fetchedBytes).toBeGreaterThanOrEqual(counters.producedBytes);
 });
 
 test("a dry run previews a seek and changes nothing", async () => {
   const { json } = await seek("preview", { to: "4", topics: ["orders"], partitions: [1], dryRun: true });
-  const partition = { topic: "orders", partition: 1, startOffset: 0, endOffset: 10, committed: null, requested: 4, offset: 4 };
-  expect(json).toEqual({ groupId: "preview", applied: false, isNewGroup: true, memberCount: 0, partitions: [partition] });
+  const partition = {
+    topic: "orders",
+    partition: 1,
+    startOffset: 0,
+    endOffset: 10,
+    committed: null,
+    requested: 4,
+    offset: 4,
+  };
+  expect(json).toEqual({
+    groupId: "preview",
+    applied: false,
+    isNewGroup: true,
+    memberCount: 0,
+    partitions: [partition],
+  });
   expect((await call("GET /v1/groups/preview")).status).toBe(404);
 });
 
@@ -55,23 +71,31 @@ test("a group with any id moves by position, shift, another group or offsets, an
   expect(await offsetsOf(group)).toEqual([]);
 });
 
-test.each([{ to: "soon" }, { to: {} }, { to: { shift: 1, group: "model" } }, { to: "11" }, { to: "start", dry_run: true }])(
-  "the seek %j is rejected",
-  async (body) => {
-    expect((await seek("typo", { topics: ["orders"], ...body })).status).toBe(400);
-    expect(await offsetsOf("typo")).toEqual([]);
-  },
-);
+test.each([
+  { to: "soon" },
+  { to: {} },
+  { to: { shift: 1, group: "model" } },
+  { to: "11" },
+  { to: "start", dry_run: true },
+])("the seek %j is rejected", async (body) => {
+  expect((await seek("typo", { topics: ["orders"], ...body })).status).toBe(400);
+  expect(await offsetsOf("typo")).toEqual([]);
+});
 
 test("groups are paged with their lag, and ranked by it", async () => {
-  for (const [group, to] of Object.entries({ "lag.a": "9", "lag.b": "start", "lag.c": "5" })) await seek(group, { to, topics: ["orders"] });
+  for (const [group, to] of Object.entries({ "lag.a": "9", "lag.b": "start", "lag.c": "5" }))
+    await seek(group, { to, topics: ["orders"] });
   const row = (groupId: string, lag: number) => ({ groupId, state: "empty", memberCount: 0, lag, topics: ["orders"] });
   expect((await call("GET /v1/groups?search=LAG&limit=2")).json).toEqual({
     groups: [row("lag.a", 3), row("lag.b", 30)],
     total: 3,
     next: "lag.b",
   });
-  expect((await call("GET /v1/groups?search=LAG&after=lag.b")).json).toEqual({ groups: [row("lag.c", 15)], total: 3, next: null });
+  expect((await call("GET /v1/groups?search=LAG&after=lag.b")).json).toEqual({
+    groups: [row("lag.c", 15)],
+    total: 3,
+    next: null,
+  });
   expect((await call("GET /v1/cluster/lag?limit=2")).json.groups).toEqual([row("lag.b", 30), row("lag.c", 15)]);
 });
 
@@ -80,11 +104,19 @@ test("an active group shows its members and rebalances, and can be neither moved
   const records = consumer[Symbol.asyncIterator]();
   await records.next();
   const { members, rebalances } = (await call("GET /v1/groups/live")).json;
-  expect(members).toMatchObject([{ topics: ["orders"], assigned: [{ topic: "orders", partitions: [0, 1, 2] }], revoking: [] }]);
+  expect(members).toMatchObject([
+    { topics: ["orders"], assigned: [{ topic: "orders", partitions: [0, 1, 2] }], revoking: [] },
+  ]);
   expect(rebalances).toMatchObject([{ cause: "member-joined" }]);
-  expect((await call("GET /v1/groups/live/lag")).json.partitions[0]).toMatchObject({ endOffset: 10, memberId: members[0].memberId });
+  expect((await call("GET /v1/groups/live/lag")).json.partitions[0]).toMatchObject({
+    endOffset: 10,
+    memberId: members[0].memberId,
+  });
   expect((await seek("live", { to: "end", topics: ["orders"], dryRun: true })).json.memberCount).toBe(1);
-  expect((await seek("live", { to: "end", topics: ["orders"] })).json).toMatchObject({ status: 409, code: "NON_EMPTY_GROUP" });
+  expect((await seek("live", { to: "end", topics: ["orders"] })).json).toMatchObject({
+    status: 409,
+    code: "NON_EMPTY_GROUP",
+  });
   expect((await call("DELETE /v1/groups/live")).status).toBe(409);
   await records.return?.();
 });
@@ -94,7 +126,9 @@ test("an open transaction is listed, described and aborted", async () => {
   const transaction = varve.transaction(
     async (tx) => {
       await tx.send("ledger", { value: "debit" });
-      expect((await call("GET /v1/transactions")).json.transactions).toMatchObject([{ transactionalId: "pay", state: "Ongoing" }]);
+      expect((await call("GET /v1/transactions")).json.transactions).toMatchObject([
+        { transactionalId: "pay", state: "Ongoing" },
+      ]);
       expect((await call("GET /v1/transactions/pay")).json.partitions).toEqual([{ topic: "ledger", partition: 0 }]);
       expect((await call("POST /v1/transactions/pay/abort")).json).toEqual({ aborted: true });
     },
@@ -106,9 +140,13 @@ test("an open transaction is listed, described and aborted", async () => {
 });
 
 test("health names a lost node, and traffic and lag are still served", async () => {
-  await expect.poll(async () => (await call("GET /v1/cluster")).json, patiently).toMatchObject({ status: "healthy", problems: [] });
+  await expect
+    .poll(async () => (await call("GET /v1/cluster")).json, patiently)
+    .toMatchObject({ status: "healthy", problems: [] });
   await cluster.kill(3);
-  expect((await call("GET /v1/cluster/traffic")).json.nodes.filter(({ counters }) => counters !== null)).toHaveLength(2);
+  expect((await call("GET /v1/cluster/traffic")).json.nodes.filter(({ counters }) => counters !== null)).toHaveLength(
+    2,
+  );
   await expect
     .poll(async () => (await call("GET /v1/cluster")).json, patiently)
     .toMatchObject({

@@ -33,10 +33,13 @@ export function httpClient(url: string, defaults: RequestOptions = {}): Call {
         response.on("data", (chunk) => chunks.push(chunk)).on("error", reject);
         response.on("end", () => {
           const text = Buffer.concat(chunks).toString();
-          const json = method !== "HEAD" && /[/+]json/.test(response.headers["content-type"] ?? "") ? JSON.parse(text) : undefined;
+          const json =
+            method !== "HEAD" && /[/+]json/.test(response.headers["content-type"] ?? "") ? JSON.parse(text) : undefined;
           resolve({ status: response.statusCode!, headers: response.headers, text, json });
         });
       });
-      sent.on("error", reject).end(typeof body === "object" && !(body instanceof Uint8Array) ? JSON.stringify(body) : body);
+      sent
+        .on("error", reject)
+        .end(typeof body === "object" && !(body instanceof Uint8Array) ? JSON.stringify(body) : body);
     });
 }

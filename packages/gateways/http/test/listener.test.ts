@@ -20,7 +20,10 @@ import { ReadSlots } from "../src/records/read-slots.ts";
 import { type Call, httpClient } from "./http.ts";
 
 const posted: Settled[] = [];
-const producer = { ready: async () => {}, post: (_topic: string, _record: unknown, settled: Settled) => posted.push(settled) > 0 };
+const producer = {
+  ready: async () => {},
+  post: (_topic: string, _record: unknown, settled: Settled) => posted.push(settled) > 0,
+};
 const receipt = { topic: "t", partition: 0, offset: toOffset(7), timestamp: 0 };
 const noQuota = { bytesPerSecond: Number.POSITIVE_INFINITY, charge() {}, delayMs: () => 0 };
 const produce = "POST /v1/topics/t/records";
@@ -30,7 +33,12 @@ let call: Call;
 beforeAll(async () => {
   const gateway = {
     nodeId: 1,
-    ports: { clock: nodeClock, entropy: nodeEntropy(), metrics: nodeMetrics(), logger: { info() {}, error: console.error } },
+    ports: {
+      clock: nodeClock,
+      entropy: nodeEntropy(),
+      metrics: nodeMetrics(),
+      logger: { info() {}, error: console.error },
+    },
     topic: async () => ({ partitionCount: 1, config: defaults(topicConfigTable) }),
     acquire: async () => ({ producer, [Symbol.dispose]() {} }),
   } as unknown as Gateway;
@@ -75,7 +83,9 @@ test.each([
 });
 
 test("another site's form produces nothing, and an allowed origin passes its preflight", async () => {
-  expect((await call(produce, { value: 1 }, { origin: "https://other.example.com", "content-type": "text/plain" })).status).toBe(403);
+  expect(
+    (await call(produce, { value: 1 }, { origin: "https://other.example.com", "content-type": "text/plain" })).status,
+  ).toBe(403);
   expect(posted).toEqual([]);
   const origin = "https://app.example.com";
   const preflight = await call("OPTIONS /v1/topics", undefined, { origin });
@@ -84,7 +94,10 @@ test("another site's form produces nothing, and an allowed origin passes its pre
 
 test("an allowed origin may send the headers that it asks for, and read those of the response", async () => {
   const origin = "https://app.example.com";
-  const preflight = await call("OPTIONS /v1/topics", undefined, { origin, "access-control-request-headers": "authorization,traceparent" });
+  const preflight = await call("OPTIONS /v1/topics", undefined, {
+    origin,
+    "access-control-request-headers": "authorization,traceparent",
+  });
   expect(preflight.headers["access-control-allow-headers"]).toBe("authorization,traceparent");
   const { headers } = await call("GET /v1/session", undefined, { origin });
   expect(headers["access-control-expose-headers"]).toContain("content-disposition");
@@ -102,7 +115,11 @@ test("a partial failure gives each record's outcome, and is not retriable as a w
     status: 503,
     retriable: false,
     detail: "too few (1 stored, 1 not stored, 1 unknown)",
-    records: [{ outcome: "stored", offset: 7 }, { outcome: "unknown" }, { outcome: "refused", code: "NOT_ENOUGH_REPLICAS" }],
+    records: [
+      { outcome: "stored", offset: 7 },
+      { outcome: "unknown" },
+      { outcome: "refused", code: "NOT_ENOUGH_REPLICAS" },
+    ],
   });
 });
 

@@ -13,7 +13,10 @@ test("an envelope's topic gets a warning, unless the envelope is an export", asy
   const reading = { topic: "attic/temp", value: 18 };
   const warning = expect.stringContaining("input=json-value");
   expect(await post(reading)).toMatchObject({ records: [{ offset: 0 }], warning });
-  expect(await post({ ...reading, partition: 0, offset: 7 })).toEqual({ topic: "readings", records: [{ partition: 0, offset: 1 }] });
+  expect(await post({ ...reading, partition: 0, offset: 7 })).toEqual({
+    topic: "readings",
+    records: [{ partition: 0, offset: 1 }],
+  });
   using client = await openSocket(url, {});
   client.send({ type: "produce", id: 1, topic: "readings", records: [reading] });
   expect(await client.next()).toMatchObject({ type: "ack", records: [{ offset: 2 }], warning });

@@ -8,12 +8,20 @@ import { TrustedProxies } from "../src/access/proxies.ts";
 import { basic, httpClient } from "./http.ts";
 
 const admin = { username: "admin", password: "admin-secret" };
-const cluster = await startCluster({ brokers: 1, http: true, superUser: admin, config: { "gateway.trusted.proxies": ["127.0.0.1"] } });
+const cluster = await startCluster({
+  brokers: 1,
+  http: true,
+  superUser: admin,
+  config: { "gateway.trusted.proxies": ["127.0.0.1"] },
+});
 afterAll(() => cluster[Symbol.asyncDispose]());
 const call = httpClient(cluster.httpUrls[0]!, { headers: basic(admin) });
 
 function sourceOf(remoteAddress: string, headers: Record<string, string>) {
-  const request = { socket: { remoteAddress }, headers: { host: "node:8080", ...headers } } as unknown as IncomingMessage;
+  const request = {
+    socket: { remoteAddress },
+    headers: { host: "node:8080", ...headers },
+  } as unknown as IncomingMessage;
   return new TrustedProxies(["10.0.0.0/24", "2001:db8::1"]).sourceOf(request, plaintextConnection);
 }
 
@@ -29,20 +37,28 @@ test.each([
 });
 
 test("only a trusted proxy sets the host, the scheme and the prefix", () => {
-  const headers = { "x-forwarded-host": "Example.com:8443", "x-forwarded-proto": "https", "x-forwarded-prefix": "/varve/" };
+  const headers = {
+    "x-forwarded-host": "Example.com:8443",
+    "x-forwarded-proto": "https",
+    "x-forwarded-prefix": "/varve/",
+  };
   expect(sourceOf("10.0.0.5", headers)).toMatchObject({ host: "example.com:8443", isTls: true, prefix: "/varve" });
   expect(sourceOf("10.0.1.5", headers)).toMatchObject({ host: "node:8080", isTls: false, prefix: "" });
 });
 
-test.each([{ "x-forwarded-for": "unknown" }, { "x-forwarded-prefix": "//example.com" }])("%j is rejected", async (headers) => {
-  expect((await call("GET /v1/session", undefined, headers)).json).toMatchObject({
-    status: 400,
-    detail: expect.stringMatching(/^X-Forwarded/),
-  });
-});
+test.each([{ "x-forwarded-for": "unknown" }, { "x-forwarded-prefix": "//example.com" }])(
+  "%j is rejected",
+  async (headers) => {
+    expect((await call("GET /v1/session", undefined, headers)).json).toMatchObject({
+      status: 400,
+      detail: expect.stringMatching(/^X-Forwarded/),
+    });
+  },
+);
 
 test("a password needs TLS between a remote client and the proxy", async () => {
-  const via = (scheme: string) => call("GET /v1/session", undefined, { "x-forwarded-for": "192.0.2.7", "x-forwarded-proto": scheme });
+  const via = (scheme: string) =>
+    call("GET /v1/session", undefined, { "x-forwarded-for": "192.0.2.7", "x-forwarded-proto": scheme });
   expect((await via("http")).json).toMatchObject({ status: 401, detail: expect.stringContaining("needs TLS") });
   expect((await via("https")).json).toMatchObject({ user: "admin" });
 });

@@ -17,7 +17,8 @@ afterAll(() => cluster[Symbol.asyncDispose]());
 /** A topic with these jobs, spread over its partitions, and calls for the queue of the same name. */
 async function queueOf(name: string, values: readonly unknown[], partitions = 1) {
   await call("POST /v1/topics", { name, partitions });
-  const add = (value: unknown, at = 0) => call(`POST /v1/topics/${name}/records`, { value, partition: at % partitions });
+  const add = (value: unknown, at = 0) =>
+    call(`POST /v1/topics/${name}/records`, { value, partition: at % partitions });
   for (const [at, value] of values.entries()) await add(value, at);
   return {
     add,
@@ -37,7 +38,10 @@ test("jobs of all leaders are taken once at one node, and accepted at another", 
   expect(await queue.take()).toEqual([]);
   expect(await queue.get()).toMatchObject({ topics: ["mail"], deadLetterTopic: "dlq.mail", depth: 5, locked: 5 });
   expect((await queue.ack([...first.slice(1), ...second])).status).toBe(204);
-  expect((await call("GET /v1/queues?search=mail")).json).toMatchObject({ queues: [{ groupId: "mail", depth: 1, locked: 1 }], total: 1 });
+  expect((await call("GET /v1/queues?search=mail")).json).toMatchObject({
+    queues: [{ groupId: "mail", depth: 1, locked: 1 }],
+    total: 1,
+  });
 });
 
 test("a waiting take gets a job that arrives later", async () => {
@@ -45,7 +49,9 @@ test("a waiting take gets a job that arrives later", async () => {
   expect(await queue.take({ from: "end" })).toEqual([]);
   const taking = queue.take({ waitMs: 30_000, values: "json" });
   await queue.add({ id: 7 }, 2);
-  expect(await taking).toMatchObject([{ deliveryCount: 1, lockMs: 30_000, record: { partition: 2, value: { id: 7 } } }]);
+  expect(await taking).toMatchObject([
+    { deliveryCount: 1, lockMs: 30_000, record: { partition: 2, value: { id: 7 } } },
+  ]);
 });
 
 test("the receipt of an earlier delivery fails, and the others of its request succeed", async () => {
@@ -60,7 +66,9 @@ test("the receipt of an earlier delivery fails, and the others of its request su
     failed: [{ index: 1, code: "INVALID_RECORD_STATE", outcome: "refused" }],
   });
   expect((await queue.ack([again], { action: "renew" })).status).toBe(204);
-  expect((await queue.get("/jobs")).jobs).toMatchObject([{ state: "locked", deliveryCount: 2, record: { value: "a" } }]);
+  expect((await queue.get("/jobs")).jobs).toMatchObject([
+    { state: "locked", deliveryCount: 2, record: { value: "a" } },
+  ]);
 });
 
 test.each([{ receipts: ["nonsense"] }, { cause: "it failed" }, { action: "reject", delayMs: 5 }])(
@@ -77,7 +85,9 @@ test("a rejected job is a dead letter until it is redriven", async () => {
   await queue.ack(await queue.take(), { action: "reject", cause: "no such address" });
   await expect
     .poll(async () => (await queue.get("/dead-letters")).jobs, patiently)
-    .toMatchObject([{ state: "dead-lettered", error: "no such address", record: { topic: "dlq.bounced", value: "a" } }]);
+    .toMatchObject([
+      { state: "dead-lettered", error: "no such address", record: { topic: "dlq.bounced", value: "a" } },
+    ]);
   expect((await call("POST /v1/queues/bounced/redrive", { dryRun: true })).json.redriven).toBe(1);
   expect(await queue.take()).toEqual([]);
   expect((await call("POST /v1/queues/bounced/redrive", {})).json).toMatchObject({ redriven: 1, more: false });
@@ -95,9 +105,13 @@ test("a queue is configured, purged and deleted", async () => {
   const queue = await queueOf("short", ["a", "b"]);
   expect((await call("PATCH /v1/queues/short/settings", { "share.record.lock.duration.ms": "5s" })).status).toBe(204);
   expect((await call("PATCH /v1/queues/short/settings", { lock: 1 })).json.code).toBe("INVALID_CONFIG");
-  expect((await queue.get("/settings")).settings).toContainEqual(expect.objectContaining({ isSet: true, defaultValue: "30000" }));
+  expect((await queue.get("/settings")).settings).toContainEqual(
+    expect.objectContaining({ isSet: true, defaultValue: "30000" }),
+  );
   expect(await queue.take()).toMatchObject([{ lockMs: 5_000 }]);
-  expect((await call("POST /v1/queues/short/purge", {})).json).toEqual({ partitions: [{ topic: "short", partition: 0, startOffset: 2 }] });
+  expect((await call("POST /v1/queues/short/purge", {})).json).toEqual({
+    partitions: [{ topic: "short", partition: 0, startOffset: 2 }],
+  });
   expect(await queue.take()).toEqual([]);
   expect((await call("DELETE /v1/queues/short")).status).toBe(204);
   expect((await queue.get()).status).toBe(404);
@@ -110,7 +124,9 @@ test("a take from a mistyped topic creates no queue", async () => {
 
 test("receipts and waiting takes outlive a partition's leader, which issued the receipts", async () => {
   const queue = await queueOf("failover", ["a", "b", "c"], 3);
-  const { jobs } = (await httpClient(cluster.httpUrls[2]!)("POST /v1/queues/failover/take", { topic: "failover", limit: 3 })).json;
+  const { jobs } = (
+    await httpClient(cluster.httpUrls[2]!)("POST /v1/queues/failover/take", { topic: "failover", limit: 3 })
+  ).json;
   const waiting = queue.take({ waitMs: 30_000 });
   await cluster.kill(3);
   await expect.poll(async () => (await queue.get()).locked, patiently).toBe(3);

@@ -7,7 +7,11 @@ import { concurrentReadsMax, spareReadsMax, waitingReadsMax } from "../src/limit
 import { ReadSlots } from "../src/records/read-slots.ts";
 
 function reader(holder: string, bytesPerSecond = Number.POSITIVE_INFINITY, delayMs = 0) {
-  return { holder, signal: new AbortController().signal, fetchQuota: { bytesPerSecond, charge() {}, delayMs: () => delayMs } };
+  return {
+    holder,
+    signal: new AbortController().signal,
+    fetchQuota: { bytesPerSecond, charge() {}, delayMs: () => delayMs },
+  };
 }
 
 test("one user's stalled reads do not hold up another user's, and the total stays bounded", async () => {
@@ -43,13 +47,22 @@ test("a user with the most waiting reads allowed does not keep another's from wa
 });
 
 test.each([
-  [reader("user ann", 100, 4_500), "user ann is over its consumer_byte_rate quota of 100 bytes per second", "Retry in 5 s"],
-  [reader("user ann", 100), "user ann may be over its consumer_byte_rate quota of 100 bytes per second at a partition's leader", "Retry"],
+  [
+    reader("user ann", 100, 4_500),
+    "user ann is over its consumer_byte_rate quota of 100 bytes per second",
+    "Retry in 5 s",
+  ],
+  [
+    reader("user ann", 100),
+    "user ann may be over its consumer_byte_rate quota of 100 bytes per second at a partition's leader",
+    "Retry",
+  ],
   [reader("user ann"), "a partition's leader did not respond", "GET /v1/cluster"],
 ])("a read that times out names the cause (%#)", async (caller, cause, advice) => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
-  const hang = (signal: AbortSignal) => new Promise((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
+  const hang = (signal: AbortSignal) =>
+    new Promise((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
   const reading = new ReadSlots().run(caller, hang);
   vi.advanceTimersByTime(gatewayRequestMs);
   await expect(reading).rejects.toMatchObject({

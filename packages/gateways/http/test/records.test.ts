@@ -77,7 +77,9 @@ describe("produce", () => {
     ["not gzip", "{}", { "content-encoding": "gzip" }, 400],
     ["not UTF-8", Buffer.from('{"value":"é"}', "latin1"), {}, 400],
   ])("a body that is %s is rejected", async (_, body, headers, status) => {
-    expect((await call("POST /v1/topics/forms/records", body, { connection: "keep-alive", ...headers })).json).toMatchObject({ status });
+    expect(
+      (await call("POST /v1/topics/forms/records", body, { connection: "keep-alive", ...headers })).json,
+    ).toMatchObject({ status });
   });
 });
 
@@ -153,11 +155,16 @@ describe("read", () => {
   test("aborted records and open transactions stay hidden", async () => {
     const ledger = await create("ledger");
     await varve.transaction((tx) => tx.send("ledger", { value: "committed" }));
-    await varve.transaction((tx) => tx.send("ledger", { value: "aborted" }).then(() => Promise.reject(new Error()))).catch(() => {});
+    await varve
+      .transaction((tx) => tx.send("ledger", { value: "aborted" }).then(() => Promise.reject(new Error())))
+      .catch(() => {});
     await varve.transaction(async (tx) => {
       await tx.send("ledger", { value: "open" });
       for (const from of ["start", "end"])
-        expect((await call(`GET ${ledger}?from=${from}`)).json).toMatchObject({ records: [{ value: "committed" }], more: false });
+        expect((await call(`GET ${ledger}?from=${from}`)).json).toMatchObject({
+          records: [{ value: "committed" }],
+          more: false,
+        });
     });
   });
 
@@ -194,6 +201,8 @@ describe("read", () => {
     );
     const cells = ['"\'=1+1"', '"\' @SUM(A1)"', '"\'-2+3"', '"-1.5"', '"a,""b""\nc"', `"a;'=1+1;-5;'-5+1\n'@b"`];
     const rows = cells.map((cell, at) => `0,${at},2026-05-01T12:00:00.000Z,"'+k",${cell},\r\n`);
-    expect((await call(`GET ${sheet}?format=csv`)).text).toBe(`\ufeffpartition,offset,timestamp,key,value,headers\r\n${rows.join("")}`);
+    expect((await call(`GET ${sheet}?format=csv`)).text).toBe(
+      `\ufeffpartition,offset,timestamp,key,value,headers\r\n${rows.join("")}`,
+    );
   });
 });

@@ -29,13 +29,18 @@ const runOf = async (as: Call, id: string) => (await as(`GET /v1/replays/${id}`)
 async function newUser(username: string): Promise<Call> {
   const login = { username, password: `${username}-password` };
   await varve.admin.security.createUser(username, login.password);
-  await varve.admin.security.createAcls([{ principal: `User:${username}`, operation: "all", resourceType: "topic", resourceName: "*" }]);
+  await varve.admin.security.createAcls([
+    { principal: `User:${username}`, operation: "all", resourceType: "topic", resourceName: "*" },
+  ]);
   return httpClient(cluster.httpUrls[0]!, { headers: basic(login) });
 }
 
 test("a plan changes nothing, a run copies the selection, and a diff finds what it left out", async () => {
   const spec = into("copy", { from: "2", filter: "value.id != 10" });
-  expect((await call("POST /v1/replays/plan", spec)).json).toMatchObject({ total: 16, partitions: [{ from: 2, until: 10 }, { from: 2 }] });
+  expect((await call("POST /v1/replays/plan", spec)).json).toMatchObject({
+    total: 16,
+    partitions: [{ from: 2, until: 10 }, { from: 2 }],
+  });
   expect((await call("GET /v1/topics/copy")).status).toBe(404);
   const { status, headers, json } = await call("POST /v1/replays", spec);
   expect([status, headers.location, json.spec]).toEqual([202, `/v1/replays/${json.id}`, spec]);
@@ -43,7 +48,9 @@ test("a plan changes nothing, a run copies the selection, and a diff finds what 
     .poll(() => runOf(call, json.id), patiently)
     .toMatchObject({ state: "finished", progress: { written: 15, filtered: 1, remaining: 0 } });
   expect((await call(`POST /v1/replays/${json.id}/cancel`)).json.state).toBe("finished");
-  expect((await call("POST /v1/replays/diff", { source: { topic: "orders", from: "2" }, target: { topic: "copy" } })).json).toMatchObject({
+  expect(
+    (await call("POST /v1/replays/diff", { source: { topic: "orders", from: "2" }, target: { topic: "copy" } })).json,
+  ).toMatchObject({
     equal: false,
     differences: [{ kind: "missing", key: "k10", source: { partition: 0, offset: 5 }, target: null }],
   });
@@ -71,14 +78,18 @@ test("a run that the target rejects fails with the reason", async () => {
   const { id } = (await call("POST /v1/replays", { topic: "keyless", to: { topic: "compacted" } })).json;
   await expect
     .poll(() => runOf(call, id), patiently)
-    .toMatchObject({ state: "failed", error: { code: "INVALID_RECORD", detail: expect.stringContaining("offset 0 of keyless-0") } });
+    .toMatchObject({
+      state: "failed",
+      error: { code: "INVALID_RECORD", detail: expect.stringContaining("offset 0 of keyless-0") },
+    });
 });
 
 test("running replays are limited per user and per node, and a cancel frees a place", async () => {
   const [ann, bob] = [await newUser("ann"), await newUser("bob")];
   await varve.admin.createTopic({ name: "slow" });
   const started = [];
-  for (const as of [ann, ann, ann, bob, bob, call]) started.push({ as, ...(await as("POST /v1/replays", slowlyInto("slow"))) });
+  for (const as of [ann, ann, ann, bob, bob, call])
+    started.push({ as, ...(await as("POST /v1/replays", slowlyInto("slow"))) });
   expect(started.map(({ status }) => status)).toEqual([202, 202, 429, 202, 202, 429]);
   for (const { as, json } of started.filter(({ status }) => status === 202)) {
     expect((await call(`POST /v1/replays/${json.id}/cancel`)).status).toBe(404);
@@ -102,6 +113,8 @@ test("a restart ends and forgets a replay, and keeps what it wrote", async () =>
   await expect.poll(async () => (await runOf(call, id)).progress.written, patiently).toBe(1);
   await cluster.kill(1);
   await cluster.restart(1);
-  await expect.poll(() => runOf(call, id), patiently).toMatchObject({ status: 404, advice: expect.stringContaining("restart") });
+  await expect
+    .poll(() => runOf(call, id), patiently)
+    .toMatchObject({ status: 404, advice: expect.stringContaining("restart") });
   expect((await call("GET /v1/topics/partial/records")).json.records).toHaveLength(1);
 });

@@ -21,7 +21,8 @@ beforeAll(async () => {
   cluster = await startCluster({ brokers: 3, http: true, superUser: admin });
   url = cluster.httpUrls[0]!;
   call = httpClient(url, { headers: basic(admin) });
-  for (const name of ["exact", "ordered", "credited", "shared", "metered", "h2c"]) await call("POST /v1/topics", { name, partitions: 1 });
+  for (const name of ["exact", "ordered", "credited", "shared", "metered", "h2c"])
+    await call("POST /v1/topics", { name, partitions: 1 });
 });
 afterAll(() => cluster[Symbol.asyncDispose]());
 
@@ -38,7 +39,9 @@ test("a produce is acked with its offsets, and values are kept as written", asyn
   using client = await openSocket(url, basic(admin));
   client.socket.send('{"type":"produce","id":"a","topic":"exact","records":[{"value":{"n":12345678901234567890}}]}');
   expect(await client.next()).toEqual({ type: "ack", id: "a", records: [{ partition: 0, offset: 0 }] });
-  expect((await call("GET /v1/topics/exact/records")).json.records).toMatchObject([{ value: '{"n":12345678901234567890}' }]);
+  expect((await call("GET /v1/topics/exact/records")).json.records).toMatchObject([
+    { value: '{"n":12345678901234567890}' },
+  ]);
 });
 
 test("pipelined messages are stored in order, beyond the in-flight limit, and a bad one fails alone", async () => {
@@ -48,12 +51,17 @@ test("pipelined messages are stored in order, beyond the in-flight limit, and a 
     [5, { partition: 9, value: "x" }],
     [1_500, { key: "no value" }],
   ]);
-  for (let id = 0; id < count; id += 1) client.send({ type: "produce", id, topic: "ordered", records: [bad.get(id) ?? { value: id }] });
+  for (let id = 0; id < count; id += 1)
+    client.send({ type: "produce", id, topic: "ordered", records: [bad.get(id) ?? { value: id }] });
   const responses = [];
   while (responses.length < count) responses.push(await client.next());
   responses.sort((one, other) => one.id - other.id);
-  expect(responses.filter(({ type }) => type === "problem")).toMatchObject([...bad.keys()].map((id) => ({ id, problem: { index: 0 } })));
-  expect(responses.flatMap(({ records }) => records?.[0].offset ?? [])).toEqual(Array.from({ length: count - 2 }, (_, at) => at));
+  expect(responses.filter(({ type }) => type === "problem")).toMatchObject(
+    [...bad.keys()].map((id) => ({ id, problem: { index: 0 } })),
+  );
+  expect(responses.flatMap(({ records }) => records?.[0].offset ?? [])).toEqual(
+    Array.from({ length: count - 2 }, (_, at) => at),
+  );
 });
 
 test("records stop at the credit, and the cursor resumes on another node and over SSE", async () => {
@@ -87,7 +95,11 @@ test("a bad message with an id gets a problem, and the socket stays open", async
     [{ type: "produce", topic: "exact", records: 7 }, "an object such as"],
   ] as const) {
     client.send({ id: 7, ...message });
-    expect(await client.next()).toMatchObject({ type: "problem", id: 7, problem: { detail: expect.stringContaining(detail) } });
+    expect(await client.next()).toMatchObject({
+      type: "problem",
+      id: 7,
+      problem: { detail: expect.stringContaining(detail) },
+    });
   }
 });
 
@@ -104,7 +116,10 @@ test.each([
 });
 
 test("the handshake needs a login and this node's origin", async () => {
-  expect(await httpClient(url)("GET /v1/socket", undefined, handshake)).toMatchObject({ status: 401, headers: { connection: "close" } });
+  expect(await httpClient(url)("GET /v1/socket", undefined, handshake)).toMatchObject({
+    status: 401,
+    headers: { connection: "close" },
+  });
   expect((await call("GET /v1/socket", undefined, { ...handshake, origin: "https://other.example" })).status).toBe(403);
   expect((await call("GET /v1/socket")).status).toBe(426);
 });
@@ -133,7 +148,11 @@ test("a revoked ACL ends one user's subscription to a shared read, and a removed
 
   await security.deleteAcls({ principal: acl.principal });
   await call("POST /v1/topics/shared/records", { value: "after" });
-  expect(await limited.next()).toMatchObject({ type: "problem", id: 1, problem: { code: "TOPIC_AUTHORIZATION_FAILED" } });
+  expect(await limited.next()).toMatchObject({
+    type: "problem",
+    id: 1,
+    problem: { code: "TOPIC_AUTHORIZATION_FAILED" },
+  });
   expect((await valuesFrom(unlimited, 2)).values).toEqual(["before", "after"]);
   await security.deleteUser(bob.username);
   expect(await limited.closed).toEqual({ code: 4401, reason: expect.stringContaining("removed") });
@@ -143,12 +162,15 @@ test("a subscriber's quota slows only that subscriber", async () => {
   const carol = { username: "carol", password: "carol-password" };
   const { security } = (await cluster.connect({ auth: admin })).admin;
   await security.createUser(carol.username, carol.password);
-  await security.createAcls([{ principal: "User:carol", operation: "read", resourceType: "topic", resourceName: "metered" }]);
+  await security.createAcls([
+    { principal: "User:carol", operation: "read", resourceType: "topic", resourceName: "metered" },
+  ]);
   await security.setQuota(carol.username, { consumer_byte_rate: 1_024 });
   using limited = await openSocket(url, basic(carol));
   using unlimited = await openSocket(url, basic(admin));
   await call("POST /v1/topics/metered/records", Array(3).fill({ value: "x".repeat(500_000) }));
-  for (const client of [limited, unlimited]) client.send({ type: "subscribe", id: 1, topics: ["metered"], from: "start", credit: 10 });
+  for (const client of [limited, unlimited])
+    client.send({ type: "subscribe", id: 1, topics: ["metered"], from: "start", credit: 10 });
   expect((await valuesFrom(unlimited, 3)).values).toHaveLength(3);
   expect((await valuesFrom(limited, 1)).values).toHaveLength(1);
   limited.send({ type: "unsubscribe", id: 1 });

@@ -28,7 +28,10 @@ test("every event's id resumes right after it, on any node", async () => {
   const records = Array.from({ length: 9 }, (_, at) => ({ value: `r${at}`, partition: at % 3 }));
   await call("POST /v1/topics/orders/records", records);
   using stream = await openSse(urls[0]!, "topic=orders&from=start");
-  expect(stream.response.headers).toMatchObject({ "content-type": "text/event-stream; charset=utf-8", "cache-control": "no-store" });
+  expect(stream.response.headers).toMatchObject({
+    "content-type": "text/event-stream; charset=utf-8",
+    "cache-control": "no-store",
+  });
   const events = await stream.take(9);
   for (const [at, { id }] of events.slice(0, -1).entries()) {
     using resumed = await openSse(urls[at % 3]!, "topic=orders&from=start", { "last-event-id": id! });
@@ -62,19 +65,30 @@ test("a page's cursor continues as a stream, and the stream's id as a page", asy
 test.each(["text", "json"])("record contents cannot forge a frame with values=%s", async (format) => {
   const topic = `forged-${format}`;
   await create(topic);
-  const values = ["x\n\nevent: problem\nid: 0\ndata: {}\n\n", "\rid: 0\r\r", '{"a":\n\n1}', '[1,\r"id: 0"]', "\0\u2028\ufeff"];
+  const values = [
+    "x\n\nevent: problem\nid: 0\ndata: {}\n\n",
+    "\rid: 0\r\r",
+    '{"a":\n\n1}',
+    '[1,\r"id: 0"]',
+    "\0\u2028\ufeff",
+  ];
   await call(
     `POST /v1/topics/${topic}/records`,
     values.map((value) => ({ key: value, value, headers: [[value, value]] })),
   );
   using stream = await openSse(urls[0]!, `topic=${topic}&from=start&values=${format}`);
-  expect(await stream.take(5)).toMatchObject(values.map((value) => ({ event: "message", data: { key: value, value } })));
+  expect(await stream.take(5)).toMatchObject(
+    values.map((value) => ({ event: "message", data: { key: value, value } })),
+  );
 });
 
 test("batch=true sends arrays of the records that pass the filter", async () => {
   await create("batched");
   await produce("batched", { n: 1 }, { n: 2 }, "not JSON", { n: 3 });
-  using stream = await openSse(urls[0]!, `topic=batched&from=start&batch=true&values=json&filter=${encodeURIComponent("value.n != 2")}`);
+  using stream = await openSse(
+    urls[0]!,
+    `topic=batched&from=start&batch=true&values=json&filter=${encodeURIComponent("value.n != 2")}`,
+  );
   expect(await stream.take(1)).toMatchObject([{ data: [{ value: { n: 1 } }, { value: { n: 3 } }] }]);
 });
 
@@ -83,10 +97,15 @@ test("a deleted topic ends the stream with a problem, and its cursor does not fi
   using stream = await openSse(urls[0]!, "topic=doomed");
   const { id } = (await stream.next())!;
   await call("DELETE /v1/topics/doomed");
-  expect(await stream.take(1)).toMatchObject([{ event: "problem", id: undefined, data: { status: 404, retriable: false } }]);
+  expect(await stream.take(1)).toMatchObject([
+    { event: "problem", id: undefined, data: { status: 404, retriable: false } },
+  ]);
   expect(await stream.next()).toBeUndefined();
   await create("doomed");
-  expect((await call(`GET /v1/stream?topic=doomed&cursor=${id}`)).json).toMatchObject({ status: 409, code: "INCONSISTENT_TOPIC_ID" });
+  expect((await call(`GET /v1/stream?topic=doomed&cursor=${id}`)).json).toMatchObject({
+    status: 409,
+    code: "INCONSISTENT_TOPIC_ID",
+  });
 });
 
 test.each([
@@ -101,11 +120,15 @@ test.each([
   ["topic=orders&filter=1%2B", 400],
   ["topic=orders&sample=0", 400],
 ])("the query %j gets status %i", async (query, status) => {
-  expect((await call(`GET /v1/stream?${query}`, undefined, { accept: "text/event-stream" })).json).toMatchObject({ status });
+  expect((await call(`GET /v1/stream?${query}`, undefined, { accept: "text/event-stream" })).json).toMatchObject({
+    status,
+  });
 });
 
 test("the longest cursor fits in a request header", async () => {
-  const { json } = await call("GET /v1/stream?topic=orders", undefined, { "last-event-id": "x".repeat(streamCursorLengthMax) });
+  const { json } = await call("GET /v1/stream?topic=orders", undefined, {
+    "last-event-id": "x".repeat(streamCursorLengthMax),
+  });
   expect(json.detail).toContain("the cursor is malformed");
 });
 

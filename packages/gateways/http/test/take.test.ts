@@ -23,7 +23,8 @@ async function queueOf(topic: string, values: readonly string[]) {
   for (const value of values) await varve.send(topic, { value });
   /** Resolves with the delivery counts, long before a lock could expire. */
   const retake = async () => {
-    const { jobs } = (await call(`POST /v1/queues/${topic}/take`, { topic, limit: 10, waitMs: patiently.timeout })).json;
+    const { jobs } = (await call(`POST /v1/queues/${topic}/take`, { topic, limit: 10, waitMs: patiently.timeout }))
+      .json;
     return jobs.map(({ deliveryCount }: { deliveryCount: number }) => deliveryCount);
   };
   return { take, retake };
@@ -39,7 +40,9 @@ function leaveMemory(bytes: number): Disposable {
 function rawTake(topic: string, waitMs: number) {
   const body = JSON.stringify({ topic, waitMs });
   const socket = connect(splitAddress(new URL(cluster.httpUrls[0]!).host));
-  socket.write(`POST /v1/queues/${topic}/take HTTP/1.1\r\nhost: localhost\r\ncontent-length: ${body.length}\r\n\r\n${body}`);
+  socket.write(
+    `POST /v1/queues/${topic}/take HTTP/1.1\r\nhost: localhost\r\ncontent-length: ${body.length}\r\n\r\n${body}`,
+  );
   return socket;
 }
 

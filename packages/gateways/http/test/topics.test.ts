@@ -15,7 +15,10 @@ beforeAll(async () => {
 afterAll(() => cluster[Symbol.asyncDispose]());
 
 test("any node produces to and reads from every partition", async () => {
-  expect(await call("POST /v1/topics", { name: "spread", partitions: 3 })).toMatchObject({ status: 201, json: { partitionCount: 3 } });
+  expect(await call("POST /v1/topics", { name: "spread", partitions: 3 })).toMatchObject({
+    status: 201,
+    json: { partitionCount: 3 },
+  });
   for (const [at, node] of nodes.entries()) {
     const { json } = await node(
       "POST /v1/topics/spread/records",
@@ -23,10 +26,15 @@ test("any node produces to and reads from every partition", async () => {
     );
     expect(json).toEqual({ topic: "spread", records: [0, 1, 2].map((partition) => ({ partition, offset: at })) });
   }
-  for (const node of nodes) expect((await node("GET /v1/topics/spread/records?from=start")).json.records).toHaveLength(9);
+  for (const node of nodes)
+    expect((await node("GET /v1/topics/spread/records?from=start")).json.records).toHaveLength(9);
   const { partitions } = (await call("GET /v1/topics/spread")).json;
   expect(partitions.map(({ leader }) => leader).sort()).toEqual([1, 2, 3]);
-  expect(partitions[0]).toMatchObject({ startOffset: 0, endOffset: 3, inSyncReplicas: expect.arrayContaining([1, 2, 3]) });
+  expect(partitions[0]).toMatchObject({
+    startOffset: 0,
+    endOffset: 3,
+    inSyncReplicas: expect.arrayContaining([1, 2, 3]),
+  });
 });
 
 test("the list is searched and paged by name", async () => {
@@ -41,7 +49,9 @@ test("the list is searched and paged by name", async () => {
 
 test("settings are set and reset, partitions added, and the topic deleted", async () => {
   await call("POST /v1/topics", { name: "life", partitions: 1, config: { "retention.ms": 60_000 } });
-  expect((await call("PATCH /v1/topics/life/settings", { "retention.ms": null, "cleanup.policy": "compact" })).status).toBe(204);
+  expect(
+    (await call("PATCH /v1/topics/life/settings", { "retention.ms": null, "cleanup.policy": "compact" })).status,
+  ).toBe(204);
   const { settings } = (await call("GET /v1/topics/life/settings")).json;
   expect(settings.filter(({ isSet }) => isSet)).toMatchObject([{ key: "cleanup.policy", value: "compact" }]);
   expect((await call("POST /v1/topics/life/partitions", { partitions: 2 })).status).toBe(204);
@@ -51,12 +61,20 @@ test("settings are set and reset, partitions added, and the topic deleted", asyn
   expect((await call("DELETE /v1/topics/life")).status).toBe(204);
   expect((await call("GET /v1/topics/life")).status).toBe(404);
   await call("POST /v1/topics", { name: "life", partitions: 1 });
-  expect((await call("POST /v1/topics/life/records", { value: 1 })).json.records).toEqual([{ partition: 0, offset: 0 }]);
+  expect((await call("POST /v1/topics/life/records", { value: 1 })).json.records).toEqual([
+    { partition: 0, offset: 0 },
+  ]);
 });
 
 test.each([
   ["POST /v1/topics", { name: "spread" }, 409, "TOPIC_ALREADY_EXISTS", /spread/],
-  ["POST /v1/topics", { name: "x", partition: 3 }, 400, "INVALID_REQUEST", /unknown field "partition"; it takes name, partitions/],
+  [
+    "POST /v1/topics",
+    { name: "x", partition: 3 },
+    400,
+    "INVALID_REQUEST",
+    /unknown field "partition"; it takes name, partitions/,
+  ],
   ["POST /v1/topics", { name: "x", partitions: "3" }, 400, "INVALID_REQUEST", /partitions must be integer/],
   ["POST /v1/topics", { name: "x", config: { retention: 1 } }, 400, "INVALID_CONFIG", /retention/],
   ["POST /v1/topics", "[".repeat(100_000), 400, "INVALID_REQUEST", /nested/],
@@ -84,7 +102,9 @@ test("the OpenAPI description has each route with its errors", async () => {
 test("the other nodes keep serving after a kill, and the node returns on its port", async () => {
   cluster.kill(3);
   const records = [0, 1, 2].map((partition) => ({ partition, value: "after" }));
-  expect((await call("POST /v1/topics/spread/records", records)).json.records.map(({ offset }) => offset)).toEqual([3, 3, 3]);
+  expect((await call("POST /v1/topics/spread/records", records)).json.records.map(({ offset }) => offset)).toEqual([
+    3, 3, 3,
+  ]);
   await expect(nodes[2]!("GET /v1/topics")).rejects.toThrow(/ECONNREFUSED/);
   await cluster.restart(3);
   expect((await nodes[2]!("GET /v1/topics/spread/records")).json.records).toHaveLength(12);

@@ -5,7 +5,11 @@ import { expect, test } from "vitest";
 import { httpClient } from "./http.ts";
 
 test("a cluster whose only disk is full is unavailable", async () => {
-  await using cluster = await startCluster({ brokers: 1, http: true, config: { "disk.free.bytes": Number.MAX_SAFE_INTEGER } });
+  await using cluster = await startCluster({
+    brokers: 1,
+    http: true,
+    config: { "disk.free.bytes": Number.MAX_SAFE_INTEGER },
+  });
   expect((await httpClient(cluster.httpUrls[0]!)("GET /v1/cluster")).json).toMatchObject({
     status: "unavailable",
     problems: [{ what: expect.stringContaining("the disk of broker 1") }],

@@ -3,7 +3,10 @@
 import { topicPartition } from "./names.ts";
 import { array, boolean, integer, nullable, object, type Static, text } from "./schema.ts";
 
-const affected = object({ count: integer(), first: array(topicPartition, "Up to 100, of the topics that the caller may see.") });
+const affected = object({
+  count: integer(),
+  first: array(topicPartition, "Up to 100, of the topics that the caller may see."),
+});
 const advice = object({ what: text(), next: text("What to do.") });
 
 export type ClusterNode = Cluster["nodes"][number];
@@ -35,7 +38,12 @@ export const clusterSchema = object({
 });
 
 export type Counters = Static<typeof counters>;
-const counters = object({ timeMs: integer(), producedRecords: integer(), producedBytes: integer(), fetchedBytes: integer() });
+const counters = object({
+  timeMs: integer(),
+  producedRecords: integer(),
+  producedBytes: integer(),
+  fetchedBytes: integer(),
+});
 
 export type Traffic = Static<typeof trafficSchema>;
 export const trafficSchema = object({

@@ -23,4 +23,6 @@ export const partitionNumbers = { ...array(partitionNumber, "Default: all."), mi
 export const topicNames = { ...array(topicName), minItems: 1, maxItems: 100 };
 export const topicPartition = object({ topic: text(), partition: integer() });
 
-export const position = text("start, end, an offset, or a time such as 2026-05-01T12:00:00Z or -2h.", { examples: ["start"] });
+export const position = text("start, end, an offset, or a time such as 2026-05-01T12:00:00Z or -2h.", {
+  examples: ["start"],
+});

@@ -11,12 +11,18 @@ export const logRecordSchema = object({
   partition: integer(),
   offset: integer(),
   timestamp: integer("Milliseconds since the Unix epoch."),
-  key: unchecked<Field>({ type: ["string", "object", "null"], description: 'Text, or {"b64":…} if the bytes are not UTF-8.' }),
+  key: unchecked<Field>({
+    type: ["string", "object", "null"],
+    description: 'Text, or {"b64":…} if the bytes are not UTF-8.',
+  }),
   value: unchecked<Field>({
     type: ["string", "object", "array", "null"],
     description: "Like `key`. With values=json, a JSON object or array as it was stored.",
   }),
-  headers: array(unchecked<readonly [string, Field]>({ type: "array", minItems: 2, maxItems: 2 }), "Pairs of name and value."),
+  headers: array(
+    unchecked<readonly [string, Field]>({ type: "array", minItems: 2, maxItems: 2 }),
+    "Pairs of name and value.",
+  ),
 });
 export const recordRef = unchecked<LogRecord>({ $ref: "Record#" });
 
@@ -33,4 +39,7 @@ export const recordPageSchema = object(
 );
 
 export type ValueFormat = Static<typeof valueFormat>;
-export const valueFormat = text("json embeds values that are JSON objects or arrays.", { enum: ["text", "json"], default: "text" });
+export const valueFormat = text("json embeds values that are JSON objects or arrays.", {
+  enum: ["text", "json"],
+  default: "text",
+});

@@ -2,7 +2,19 @@
 
 import { groupId, partitionNumbers, position, topicName } from "./names.ts";
 import { problemRef } from "./responses.ts";
-import { anyOf, array, boolean, integer, nullable, number, object, type Static, text, textOr, unchecked } from "./schema.ts";
+import {
+  anyOf,
+  array,
+  boolean,
+  integer,
+  nullable,
+  number,
+  object,
+  type Static,
+  text,
+  textOr,
+  unchecked,
+} from "./schema.ts";
 
 function bound(about: string, example: string) {
   const description = `${position.description} An object names a group's committed offsets. ${about}`;
@@ -21,7 +33,9 @@ export type ReplayRange = Static<typeof replayRangeSchema>;
 export const replayRangeSchema = object({ topic: topicName }, rangeOptions);
 
 const positive = (description: string) => number(description, { minimum: 0.001, maximum: 1e9 });
-const target = object({ topic: { ...topicName, description: "Created like the source if it is missing.", examples: ["orders-copy"] } });
+const target = object({
+  topic: { ...topicName, description: "Created like the source if it is missing.", examples: ["orders-copy"] },
+});
 
 export type ReplayRequest = Static<typeof replayRequestSchema>;
 export const replayRequestSchema = object(

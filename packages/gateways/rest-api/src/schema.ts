@@ -33,7 +33,10 @@ export function openObject<Required extends Properties, Optional extends Propert
 }
 
 /** An object without other fields. */
-export const object: typeof openObject = (required, optional) => ({ ...openObject(required, optional), additionalProperties: false });
+export const object: typeof openObject = (required, optional) => ({
+  ...openObject(required, optional),
+  additionalProperties: false,
+});
 
 export function array<Item>(items: Schema<Item>, description?: string): Schema<readonly Item[]> {
   return { type: "array", items, ...(description && { description }) };

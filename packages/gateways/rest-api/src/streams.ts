@@ -5,11 +5,16 @@ import { valueFormat } from "./records.ts";
 import { array, integer, object, type Schema, type Static, text, unchecked } from "./schema.ts";
 
 export const streamOptions = {
-  from: text("end (only new records), start, a time such as -2h, an offset, or offsets such as 0:17,2:40.", { default: "end" }),
+  from: text("end (only new records), start, a time such as -2h, an offset, or offsets such as 0:17,2:40.", {
+    default: "end",
+  }),
   cursor: text("From an earlier event, or from a page of the one named topic. It replaces `from` and the partitions."),
   filter: text("A CEL expression over key, value, text, headers, partition, offset and timestamp."),
   values: valueFormat,
-  sample: integer("At most this many records per second. When more arrive, the stream skips ahead and reports the gap.", { minimum: 1 }),
+  sample: integer(
+    "At most this many records per second. When more arrive, the stream skips ahead and reports the gap.",
+    { minimum: 1 },
+  ),
 };
 export type StreamOptions = Static<typeof streamOptionsSchema>;
 const streamOptionsSchema = object({}, streamOptions);
@@ -26,7 +31,10 @@ export type ProduceMessage = Static<ClientMessages["produce"]>;
 
 /** By type. The gateway checks `id` first, and keeps `records` as JSON text, since parsing it would round numbers. */
 export function clientMessageSchemas(topics: Schema<readonly string[]>) {
-  const head = <Type extends string>(type: Type) => ({ type: unchecked<Type>({ const: type }), id: unchecked<MessageId>({}) });
+  const head = <Type extends string>(type: Type) => ({
+    type: unchecked<Type>({ const: type }),
+    id: unchecked<MessageId>({}),
+  });
   const credit = integer(undefined, { minimum: 0, maximum: int32Max });
   return {
     subscribe: object({ ...head("subscribe"), topics, credit }, { ...streamOptions, partitions: streamPartitions }),

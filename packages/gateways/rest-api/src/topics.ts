@@ -3,7 +3,12 @@
 import { array, integer, nullable, object, type Static, text } from "./schema.ts";
 
 export type TopicRow = Static<typeof topicRowSchema>;
-export const topicRowSchema = object({ name: text(), topicId: text(), partitionCount: integer(), replicationFactor: integer() });
+export const topicRowSchema = object({
+  name: text(),
+  topicId: text(),
+  partitionCount: integer(),
+  replicationFactor: integer(),
+});
 
 const nodeIds = array(integer());
 

@@ -50,7 +50,11 @@ export class Lookahead implements AsyncDisposable {
 }
 
 /** Yields the unmatched records of both sides whenever either has more than `window`, and at the end. */
-export async function* align(source: Lookahead, target: Lookahead, window: number): AsyncGenerator<[Unmatched[], Unmatched[]]> {
+export async function* align(
+  source: Lookahead,
+  target: Lookahead,
+  window: number,
+): AsyncGenerator<[Unmatched[], Unmatched[]]> {
   const sides = [source, target];
   let unmatched: [Unmatched[], Unmatched[]] = [[], []];
   let gap = 0;
@@ -64,7 +68,8 @@ export async function* align(source: Lookahead, target: Lookahead, window: numbe
     }
     for (const side of sides) if (side.lacks(window)) await side.fill(1.25 * window);
     const skips = nearestMatch(source, target, window) ?? blindSkip(source, target, window);
-    for (const [at, side] of sides.entries()) for (const record of side.take(skips[at]!)) unmatched[at]!.push({ record, gap });
+    for (const [at, side] of sides.entries())
+      for (const record of side.take(skips[at]!)) unmatched[at]!.push({ record, gap });
     if (unmatched.some(({ length }) => length > window)) {
       yield unmatched;
       unmatched = [[], []];

@@ -24,11 +24,17 @@ export interface DiffOptions extends Pick<ReplayOptions, "compileFilter"> {
 const keyBuckets = 65_536;
 
 /** Compares keys, values, headers and order. Offsets need not be equal. */
-export async function diffTopics(varve: Varve, source: Selection, target: Selection, options: DiffOptions = {}): Promise<DiffReport> {
+export async function diffTopics(
+  varve: Varve,
+  source: Selection,
+  target: Selection,
+  options: DiffOptions = {},
+): Promise<DiffReport> {
   const context = createContext(varve, options);
   const nowMs = varve.raw.ports.clock.wallMs();
   const resolve = async (selection: Selection): Promise<Side> => {
-    const filter = selection.where === undefined ? undefined : await (options.compileFilter ?? compileFilter)(selection.where);
+    const filter =
+      selection.where === undefined ? undefined : await (options.compileFilter ?? compileFilter)(selection.where);
     const description = await varve.admin.describeTopic(selection.topic, { signal: context.signal });
     const range = await resolveRange(context, selection, description, nowMs);
     return { range: await withoutExpired(context, range, selection.skipExpired), filter };
@@ -42,7 +48,8 @@ export async function compare(context: Context, source: Side, target: Side, opti
   checkPositive({ window });
   const orderChecked = source.range.partitionCount === target.range.partitionCount;
   const bucketCount = orderChecked ? source.range.partitionCount : keyBuckets;
-  const bucketOf = ({ partition, keyHash, hash }: Fingerprint) => (orderChecked ? partition : (keyHash ?? hash) % keyBuckets);
+  const bucketOf = ({ partition, keyHash, hash }: Fingerprint) =>
+    orderChecked ? partition : (keyHash ?? hash) % keyBuckets;
 
   async function digest(side: Side): Promise<Digest> {
     const [counts, hashes] = [new Float64Array(bucketCount), new Float64Array(bucketCount)];
@@ -60,7 +67,11 @@ export async function compare(context: Context, source: Side, target: Side, opti
 
   async function* reread(side: Side, buckets: ReadonlySet<number>): AsyncGenerator<Fingerprint[]> {
     const partitions = side.range.partitions.filter(({ partition }) => !orderChecked || buckets.has(partition));
-    for await (const records of readFingerprints(context, { ...side, range: { ...side.range, partitions } }, timestamps)) {
+    for await (const records of readFingerprints(
+      context,
+      { ...side, range: { ...side.range, partitions } },
+      timestamps,
+    )) {
       yield records.filter((record) => buckets.has(bucketOf(record)));
     }
   }

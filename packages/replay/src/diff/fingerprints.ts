@@ -47,7 +47,13 @@ export async function* readFingerprints(
       hash.bytes(record.value);
       for (const header of record.headers()) hash.text(header.key).bytes(header.value);
       if (timestamps) hash.number(record.timestamp);
-      fingerprints.push({ partition, offset, hash: hash.value, keyHash, key: key && decoder.decode(key.subarray(0, keyPreviewBytes)) });
+      fingerprints.push({
+        partition,
+        offset,
+        hash: hash.value,
+        keyHash,
+        key: key && decoder.decode(key.subarray(0, keyPreviewBytes)),
+      });
     });
     yield fingerprints;
   }

@@ -41,7 +41,12 @@ export interface Unmatched {
 }
 
 /** Pairs up unmatched records, by the strongest evidence first, and adds them to the report. */
-export function classify(report: DiffReport, limit: number, sources: readonly Unmatched[], targets: readonly Unmatched[]): void {
+export function classify(
+  report: DiffReport,
+  limit: number,
+  sources: readonly Unmatched[],
+  targets: readonly Unmatched[],
+): void {
   const [missing, extra] = [new Set(sources), new Set(targets)];
 
   function count(kind: Difference["kind"], source: Fingerprint | undefined, target: Fingerprint | undefined): void {

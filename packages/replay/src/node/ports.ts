@@ -12,7 +12,8 @@ export const nodePorts: ReplayPorts = {
   locateFile(relative) {
     const path = resolve(relative);
     const parent = dirname(path);
-    if (!existsSync(parent) || !statSync(parent).isDirectory()) throw new ReplayError("invalid", `there is no directory ${parent}`);
+    if (!existsSync(parent) || !statSync(parent).isDirectory())
+      throw new ReplayError("invalid", `there is no directory ${parent}`);
     if (existsSync(path) && !statSync(path).isFile()) throw new ReplayError("invalid", `${path} is not a regular file`);
     return { path, directory: nodeDisk(parent), name: basename(path) };
   },

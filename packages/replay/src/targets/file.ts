@@ -86,7 +86,10 @@ function readTail(file: DiskFile, size: number): Promise<Uint8Array> {
   return read(file, Math.max(0, size - tailBytes), size);
 }
 
-async function isUnchanged(file: DiskFile, { state, chunks: [pending = new Uint8Array()] }: Step<FileState>): Promise<boolean> {
+async function isUnchanged(
+  file: DiskFile,
+  { state, chunks: [pending = new Uint8Array()] }: Step<FileState>,
+): Promise<boolean> {
   if (file.size < state.size || file.size > state.size + pending.length) return false;
   if (new Hash().bytes(await readTail(file, state.size)).value !== state.tail) return false;
   // After a power failure, pages that never reached the disk read as zeros.

@@ -24,7 +24,11 @@ export function httpTarget(context: Context, ports: ReplayPorts, target: HttpTar
   const fixed = parseHeaders(target.headers ?? {});
   const timedOut = () => new Error(`no response within ${timeoutMs} ms`);
 
-  async function post(headers: Headers, body: Uint8Array | null, signal: AbortSignal): Promise<FailedAttempt | undefined> {
+  async function post(
+    headers: Headers,
+    body: Uint8Array | null,
+    signal: AbortSignal,
+  ): Promise<FailedAttempt | undefined> {
     try {
       // Following a redirect would send the record to an address that the user did not name.
       const response = await ports.fetch(url, { method: "POST", headers, body, redirect: "manual", signal });
@@ -32,7 +36,11 @@ export function httpTarget(context: Context, ports: ReplayPorts, target: HttpTar
       if (response.ok) return undefined;
       const { status } = response;
       const retryAfterMs = Number(response.headers.get("retry-after")) * 1000 || 0;
-      return { reason: `status ${status}`, isRetriable: status >= 500 || status === 408 || status === 429, retryAfterMs };
+      return {
+        reason: `status ${status}`,
+        isRetriable: status >= 500 || status === 408 || status === 429,
+        retryAfterMs,
+      };
     } catch (error) {
       const { cause, message } = error as Error;
       return { reason: (cause instanceof Error && cause.message) || message, isRetriable: true, retryAfterMs: 0 };
@@ -57,8 +65,10 @@ export function httpTarget(context: Context, ports: ReplayPorts, target: HttpTar
 
 function parseUrl(text: string): URL {
   const url = URL.parse(text);
-  if (url === null || !/^https?:$/.test(url.protocol)) throw new ReplayError("invalid", "the target must be an http:// or https:// URL");
-  if (url.username + url.password !== "") throw new ReplayError("invalid", "put credentials in an Authorization header, not in the URL");
+  if (url === null || !/^https?:$/.test(url.protocol))
+    throw new ReplayError("invalid", "the target must be an http:// or https:// URL");
+  if (url.username + url.password !== "")
+    throw new ReplayError("invalid", "put credentials in an Authorization header, not in the URL");
   return url;
 }
 
@@ -88,7 +98,10 @@ function recordHeaders(record: ConsumerRecord, sourceId: string): Headers {
   if (key !== null) headers.set("varve-key", percentEncode(key));
   if (value === null) headers.set("varve-tombstone", "true");
   for (const header of record.headers) {
-    headers.append(`varve-header-${percentEncode(new TextEncoder().encode(header.key))}`, percentEncode(header.value ?? []));
+    headers.append(
+      `varve-header-${percentEncode(new TextEncoder().encode(header.key))}`,
+      percentEncode(header.value ?? []),
+    );
   }
   return headers;
 }

@@ -94,7 +94,10 @@ export class TopicSink implements Sink<TopicState> {
     this.#bytes = 0;
     this.#wasFull = this.isFull;
     this.isFull = false;
-    return { state: { ...this.#state, partitions: this.#state.partitions.map((state) => ({ ...state })), pending }, chunks };
+    return {
+      state: { ...this.#state, partitions: this.#state.partitions.map((state) => ({ ...state })), pending },
+      chunks,
+    };
   }
 
   write(step: Step<TopicState>): Promise<void> {
@@ -116,10 +119,19 @@ export class TopicSink implements Sink<TopicState> {
       const state = states[partition]!;
       const partitions = [{ partition, from: state.end, until: ends[index]! }];
       // Stored batches may lie behind another writer's open transaction.
-      const tail: TopicRange = { topic, topicId, partitionCount: states.length, partitions, isolation: "read-uncommitted" };
+      const tail: TopicRange = {
+        topic,
+        topicId,
+        partitionCount: states.length,
+        partitions,
+        isolation: "read-uncommitted",
+      };
       for await (const { records } of readRange(this.#context, await withoutExpired(this.#context, tail, true))) {
         for (const at of batchesOfProducer(records.bytes, producerId)) {
-          queue.splice(0, queue.findIndex(({ batch }) => baseSequenceOf(batch, 0) === baseSequenceOf(records.bytes, at)) + 1);
+          queue.splice(
+            0,
+            queue.findIndex(({ batch }) => baseSequenceOf(batch, 0) === baseSequenceOf(records.bytes, at)) + 1,
+          );
           state.end = lastOffsetOf(records.bytes, at) + 1;
         }
         if (queue.length === 0) break;
@@ -135,7 +147,10 @@ export class TopicSink implements Sink<TopicState> {
   }
 
   #begin(partition: number): { builder: BatchBuilder; batches: Uint8Array[] } {
-    const limits = { bytesTarget: Math.min(batchBytes, this.#options.batchBytesMax), bytesMax: Number.MAX_SAFE_INTEGER };
+    const limits = {
+      bytesTarget: Math.min(batchBytes, this.#options.batchBytesMax),
+      bytesMax: Number.MAX_SAFE_INTEGER,
+    };
     const open = { builder: new BatchBuilder(limits, this.#context.varve.raw.ports.compression), batches: [] };
     // At full speed the batch will fill up, and growing to that size would copy it repeatedly.
     const willFill = this.#wasFull && this.#open.size <= stepBytes / batchBytes;
@@ -160,7 +175,12 @@ export class TopicSink implements Sink<TopicState> {
   }
 
   #queues({ state: { topicId, pending }, chunks }: Step<TopicState>): Map<number, RawBatch[]> {
-    const batches = chunks.map((batch, at) => ({ topic: this.#options.topic, topicId, partition: pending[at]!, batch }));
+    const batches = chunks.map((batch, at) => ({
+      topic: this.#options.topic,
+      topicId,
+      partition: pending[at]!,
+      batch,
+    }));
     return Map.groupBy(batches, ({ partition }) => partition);
   }
 

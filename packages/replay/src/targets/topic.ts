@@ -12,7 +12,8 @@ type Config = Readonly<Record<string, string>>;
 
 export function topicTarget(context: Context, { topic, compression = "none" }: TopicTarget): Target<TopicState> {
   const { varve, signal } = context;
-  if (topic === "__consumer_offsets") throw new ReplayError("invalid", `cannot replay into the internal topic ${topic}`);
+  if (topic === "__consumer_offsets")
+    throw new ReplayError("invalid", `cannot replay into the internal topic ${topic}`);
   return {
     label: `topic ${topic}`,
     identity: `topic ${topic}`,
@@ -20,7 +21,8 @@ export function topicTarget(context: Context, { topic, compression = "none" }: T
 
     async plan(source, saved) {
       const existing = await findTopic(context, topic);
-      if (existing === undefined) await varve.admin.createTopic(await likeSource(context, source, topic), { validateOnly: true, signal });
+      if (existing === undefined)
+        await varve.admin.createTopic(await likeSource(context, source, topic), { validateOnly: true, signal });
       const config = await readConfig(context, existing === undefined ? source.topic : topic);
       const notes =
         existing === undefined
@@ -43,7 +45,8 @@ export function topicTarget(context: Context, { topic, compression = "none" }: T
     async open(source, saved) {
       const state = saved?.state ?? (await initialState(context, source, topic));
       const config = await readConfig(context, topic);
-      const limitKey = Number(config["segment.bytes"]) < Number(config["max.message.bytes"]) ? "segment.bytes" : "max.message.bytes";
+      const limitKey =
+        Number(config["segment.bytes"]) < Number(config["max.message.bytes"]) ? "segment.bytes" : "max.message.bytes";
       const sink = new TopicSink(context, state, {
         topic,
         compression,
@@ -59,7 +62,9 @@ export function topicTarget(context: Context, { topic, compression = "none" }: T
 }
 
 export async function readConfig({ varve, signal }: Context, topic: string): Promise<Config> {
-  return Object.fromEntries((await varve.admin.describeConfigs(topic, { signal })).map(({ key, value }) => [key, value]));
+  return Object.fromEntries(
+    (await varve.admin.describeConfigs(topic, { signal })).map(({ key, value }) => [key, value]),
+  );
 }
 
 export function isCompacted(config: Config): boolean {
@@ -84,8 +89,14 @@ async function likeSource({ varve, signal }: Context, source: TopicRange, name: 
     "message.timestamp.type": "CreateTime",
     "message.timestamp.before.max.ms": String(Number.MAX_SAFE_INTEGER),
   };
-  for (const { key, value } of entries) if (key in keepTimestamps && value !== keepTimestamps[key]) config[key] = keepTimestamps[key]!;
-  return { name, partitions: source.partitionCount, replicationFactor: targetReplicas.length || replicas.length, config };
+  for (const { key, value } of entries)
+    if (key in keepTimestamps && value !== keepTimestamps[key]) config[key] = keepTimestamps[key]!;
+  return {
+    name,
+    partitions: source.partitionCount,
+    replicationFactor: targetReplicas.length || replicas.length,
+    config,
+  };
 }
 
 async function initialState(context: Context, source: TopicRange, topic: string): Promise<TopicState> {
@@ -110,12 +121,16 @@ async function describeExisting(
 ): Promise<string[]> {
   const notes: string[] = [];
   const ends = await logBounds(context, name, "latest", [...partitions.keys()]);
-  if (name === source.topic) notes.push("The target is the source: its consumers will see these records a second time.");
+  if (name === source.topic)
+    notes.push("The target is the source: its consumers will see these records a second time.");
   else if (ends.some((end) => end > 0)) notes.push(`${name} already has records; the replay appends to them.`);
   if (partitions.length !== source.partitionCount) {
-    notes.push(`The partition count changes from ${source.partitionCount} to ${partitions.length}: records are partitioned by key.`);
+    notes.push(
+      `The partition count changes from ${source.partitionCount} to ${partitions.length}: records are partitioned by key.`,
+    );
   }
-  if (config["message.timestamp.type"] === "LogAppendTime") notes.push(`${name} uses LogAppendTime and replaces the timestamps.`);
+  if (config["message.timestamp.type"] === "LogAppendTime")
+    notes.push(`${name} uses LogAppendTime and replaces the timestamps.`);
   else if (retentionMs(config) < retentionMs(await readConfig(context, source.topic))) {
     notes.push(`${name} has a shorter retention.ms than the source and may delete old records as soon as they arrive.`);
   }

@@ -30,14 +30,16 @@ function* boundProblems(config: ServerConfig): Generator<string> {
     }
     if (!owners.has(address)) owners.set(address, key);
   }
-  if (config.listener.length === 0 && config.roles.includes("broker")) yield "listener is empty: a broker needs at least one";
+  if (config.listener.length === 0 && config.roles.includes("broker"))
+    yield "listener is empty: a broker needs at least one";
   const { length } = config["kafka.listener"];
   if (length > namedListenersMax) yield `kafka.listener has ${length} addresses, the limit is ${namedListenersMax}`;
 }
 
 function* advertisedProblems(config: ServerConfig): Generator<string> {
   for (const key of ["advertised.listener", "advertised.cluster.listener"] as const) {
-    for (const address of [config[key]].flat()) if (address !== "" && hostOf(address) === undefined) yield malformed(key, address);
+    for (const address of [config[key]].flat())
+      if (address !== "" && hostOf(address) === undefined) yield malformed(key, address);
   }
   for (const address of config["advertised.kafka.listener"]) {
     if (hostOf(address) === undefined) yield malformed("advertised.kafka.listener", address);
@@ -51,7 +53,8 @@ function* advertisedProblems(config: ServerConfig): Generator<string> {
 }
 
 function* gatewayProblems(config: ServerConfig): Generator<string> {
-  if (config["gateway.listener"] !== "" && !config.roles.includes("broker")) yield "gateway.listener needs the broker role";
+  if (config["gateway.listener"] !== "" && !config.roles.includes("broker"))
+    yield "gateway.listener needs the broker role";
   for (const host of config["gateway.allowed.hosts"]) {
     if (!/^[\w.-]+$/.test(host))
       yield `gateway.allowed.hosts: ${JSON.stringify(host)} must be a host name, without scheme, port or wildcard`;

@@ -1,7 +1,15 @@
 // Loads the server config and reports all problems at once. Precedence: flags, environment, file,
 // the deployment's default data directory, defaults.
 
-import { defaults, type Property, parseValue, printValue, type ServerConfig, type ServerConfigKey, serverConfigTable } from "@varve/model";
+import {
+  defaults,
+  type Property,
+  parseValue,
+  printValue,
+  type ServerConfig,
+  type ServerConfigKey,
+  serverConfigTable,
+} from "@varve/model";
 import { listenerProblems } from "./listeners.ts";
 import { securityProblems } from "./security.ts";
 import { clusterProblems } from "./voters.ts";
@@ -28,9 +36,11 @@ export type LoadedConfig =
 export const defaultDataDirVariable = "VARVE_DEFAULT_DATA_DIR";
 
 /** Variables meant for the client, the launcher, the tests or deploy/compose.yaml. */
-const otherVariables = /^VARVE_(?:BOOTSTRAP|CONFIG|DEFAULT_DATA_DIR|FORMAT|TIMEOUT|TEST_.*|UP_.*|IMAGE|(?:KAFKA_|GATEWAY_)?PORT_[1-3])$/;
+const otherVariables =
+  /^VARVE_(?:BOOTSTRAP|CONFIG|DEFAULT_DATA_DIR|FORMAT|TIMEOUT|TEST_.*|UP_.*|IMAGE|(?:KAFKA_|GATEWAY_)?PORT_[1-3])$/;
 /** The client's credentials. */
-const loginVariables = /^VARVE_(?:PROFILE|PROFILES_FILE|TLS(?:_CA|_CERT|_KEY|_SERVER_NAME)?|USER|MECHANISM|(?:PASSWORD|TOKEN)(?:_FILE)?)$/;
+const loginVariables =
+  /^VARVE_(?:PROFILE|PROFILES_FILE|TLS(?:_CA|_CERT|_KEY|_SERVER_NAME)?|USER|MECHANISM|(?:PASSWORD|TOKEN)(?:_FILE)?)$/;
 /**
  * Variables that Kubernetes injects for a Service named varve*, such as
  * `VARVE_PORT=tcp://10.96.0.7:7070`. A numeric `VARVE_PORT` is a user's mistake and is still
@@ -55,12 +65,17 @@ export function loadServerConfig(sources: ConfigSources): LoadedConfig {
   const problems: string[] = [];
   const warnings: string[] = [];
   const set = (key: string, text: string, source: string) => {
-    if (!isKey(key)) return problems.push(`${source}: ${JSON.stringify(key)} is not a setting; \`varve server --help\` lists them`);
+    if (!isKey(key))
+      return problems.push(`${source}: ${JSON.stringify(key)} is not a setting; \`varve server --help\` lists them`);
     const parsed = parseValue(key, serverConfigTable[key] as Property, text);
     if ("problem" in parsed) return problems.push(`${source}: ${parsed.problem}`);
     const { file } = sources;
     // Variables are often set out of sight, by an image or a service manager.
-    if (source.startsWith("environment") && file?.values.has(key) && printValue(values[key]) !== printValue(parsed.value))
+    if (
+      source.startsWith("environment") &&
+      file?.values.has(key) &&
+      printValue(values[key]) !== printValue(parsed.value)
+    )
       warnings.push(`${source} overrides ${key} in ${file.name}`);
     values[key] = parsed.value;
     sourceOf.set(key, source);
@@ -75,7 +90,12 @@ export function loadServerConfig(sources: ConfigSources): LoadedConfig {
   }
   const keyOfVariable = new Map(Object.keys(serverConfigTable).map((key) => [environmentName(key), key]));
   for (const [name, text] of sources.environment) {
-    if (!name.startsWith("VARVE_") || otherVariables.test(name) || loginVariables.test(name) || serviceLink.test(`${name}=${text}`))
+    if (
+      !name.startsWith("VARVE_") ||
+      otherVariables.test(name) ||
+      loginVariables.test(name) ||
+      serviceLink.test(`${name}=${text}`)
+    )
       continue;
     const key = keyOfVariable.get(name);
     if (key === undefined) problems.push(`environment: ${name} names no setting; \`varve server --help\` lists them`);

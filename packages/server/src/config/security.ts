@@ -47,12 +47,20 @@ function* accessProblems(config: ServerConfig): Generator<string> {
     if (problem !== undefined) yield `super.users: ${problem}`;
   }
   if (config["access.control"] !== "off") {
-    if (superUsers.length === 0) yield "access.control needs super.users, such as User:admin, who can create the first users and ACLs";
+    if (superUsers.length === 0)
+      yield "access.control needs super.users, such as User:admin, who can create the first users and ACLs";
     return;
   }
   // Each of these suggests that the operator believes the node to be protected.
-  for (const key of ["super.users", "super.user.password.file", "tls.client.ca.file", jwksKey, "audit.log.file"] as const) {
-    if (config[key].length > 0) yield `${key} has no effect while access.control is off; set it to enforce or permissive`;
+  for (const key of [
+    "super.users",
+    "super.user.password.file",
+    "tls.client.ca.file",
+    jwksKey,
+    "audit.log.file",
+  ] as const) {
+    if (config[key].length > 0)
+      yield `${key} has no effect while access.control is off; set it to enforce or permissive`;
   }
 }
 

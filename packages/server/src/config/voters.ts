@@ -37,7 +37,8 @@ export function clusterProblems(config: ServerConfig): readonly string[] {
     problems.push(
       `${key} names only controller ${ids[0]}, and this controller is ${config["node.id"]}: to grow the quorum, list all controllers on every node`,
     );
-  if (!isController && isNamed) problems.push(`${key} names node ${config["node.id"]}, which lacks the controller role`);
+  if (!isController && isNamed)
+    problems.push(`${key} names node ${config["node.id"]}, which lacks the controller role`);
   if (config["cluster.id"] === "") {
     problems.push(
       "cluster.id is needed in a multi-node cluster and must match on all nodes; `varve cluster id` generates one, and a node with data keeps the one in its meta.properties",
@@ -52,7 +53,9 @@ export function clusterProblems(config: ServerConfig): readonly string[] {
   const timeoutMs = config["broker.session.timeout.ms"];
   // The controller counts a heartbeat as missed after half the session timeout.
   if (2 * intervalMs >= timeoutMs)
-    problems.push(`broker.heartbeat.interval.ms must be less than half of broker.session.timeout.ms, not ${intervalMs} of ${timeoutMs}`);
+    problems.push(
+      `broker.heartbeat.interval.ms must be less than half of broker.session.timeout.ms, not ${intervalMs} of ${timeoutMs}`,
+    );
   return problems;
 }
 

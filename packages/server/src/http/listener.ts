@@ -7,7 +7,10 @@ import type { ServerTls } from "@varve/runtime";
 import type { HttpListener, Observed } from "../observed.ts";
 import { HttpAccess } from "./access.ts";
 
-/** Probes are short-lived, so a low cap is enough. One more closes the oldest, so that idle clients cannot block a probe. */
+/**
+ * Probes are short-lived, so a low cap is enough. One more closes the oldest, so that idle clients
+ * cannot block a probe.
+ */
 export const connectionsMax = 64;
 const requestTimeoutMs = 10_000;
 const base = "http://localhost";
@@ -29,7 +32,9 @@ export async function serveHttp(address: string, observed: Observed): Promise<Ht
     { requestTimeout: requestTimeoutMs, headersTimeout: requestTimeoutMs, maxHeaderSize: 8192 },
     (request, response) => {
       respond(request, response, observed, access).catch((error: unknown) => {
-        observed.logger.error("an HTTP request failed", { error: error instanceof Error ? error : new Error(String(error)) });
+        observed.logger.error("an HTTP request failed", {
+          error: error instanceof Error ? error : new Error(String(error)),
+        });
         response.destroy();
       });
     },
@@ -78,11 +83,19 @@ async function serveOverTls(server: Server, tls: ServerTls, access: HttpAccess):
   return acceptor;
 }
 
-async function respond(request: IncomingMessage, response: ServerResponse, observed: Observed, access: HttpAccess): Promise<void> {
+async function respond(
+  request: IncomingMessage,
+  response: ServerResponse,
+  observed: Observed,
+  access: HttpAccess,
+): Promise<void> {
   const send = (status: number, type: string, body: string) => {
-    response.writeHead(status, { "content-type": type, "cache-control": "no-store" }).end(request.method === "HEAD" ? undefined : body);
+    response
+      .writeHead(status, { "content-type": type, "cache-control": "no-store" })
+      .end(request.method === "HEAD" ? undefined : body);
   };
-  if (request.method !== "GET" && request.method !== "HEAD") return send(405, "text/plain", "only GET and HEAD are supported\n");
+  if (request.method !== "GET" && request.method !== "HEAD")
+    return send(405, "text/plain", "only GET and HEAD are supported\n");
   if (!URL.canParse(request.url ?? "/", base)) return send(400, "text/plain", "the URL is malformed\n");
   const { pathname, searchParams } = new URL(request.url ?? "/", base);
   switch (pathname) {
@@ -93,10 +106,15 @@ async function respond(request: IncomingMessage, response: ServerResponse, obser
       const checks = observed.readiness();
       const ready = checks.every(({ problem }) => problem === undefined);
       const lines = checks.map(
-        ({ name, problem }) => `${problem === undefined ? "ok" : "not ok"}  ${name}${problem === undefined ? "" : `: ${problem}`}`,
+        ({ name, problem }) =>
+          `${problem === undefined ? "ok" : "not ok"}  ${name}${problem === undefined ? "" : `: ${problem}`}`,
       );
       const brief = ready ? "ready" : "not ready";
-      return send(ready ? 200 : 503, "text/plain", `${ready && !searchParams.has("verbose") ? brief : lines.join("\n")}\n`);
+      return send(
+        ready ? 200 : 503,
+        "text/plain",
+        `${ready && !searchParams.has("verbose") ? brief : lines.join("\n")}\n`,
+      );
     }
     case "/metrics": {
       const failure = await access.checkDescribe(request);

@@ -28,7 +28,8 @@ export function parseCertificates({ label, text }: PemFile): readonly X509Certif
 /** @throws {ConfigError} */
 export function checkPair(cert: PemFile, key: PemFile): void {
   const [leaf] = parseCertificates(cert);
-  if (!leaf!.checkPrivateKey(parseKey(key))) throw new ConfigError(`${key.label} is not the key of the first certificate in ${cert.label}`);
+  if (!leaf!.checkPrivateKey(parseKey(key)))
+    throw new ConfigError(`${key.label} is not the key of the first certificate in ${cert.label}`);
   try {
     createSecureContext({ cert: cert.text, key: key.text });
   } catch (cause) {
@@ -49,14 +50,18 @@ function parseKey({ label, text }: PemFile): KeyObject {
 export function validityProblem(cert: PemFile): string | undefined {
   const { validFrom, validTo } = parseCertificates(cert)[0]!;
   if (Date.now() > Date.parse(validTo)) return `${cert.label} expired on ${new Date(validTo).toISOString()}`;
-  return Date.now() < Date.parse(validFrom) ? `${cert.label} is not valid until ${new Date(validFrom).toISOString()}` : undefined;
+  return Date.now() < Date.parse(validFrom)
+    ? `${cert.label} is not valid until ${new Date(validFrom).toISOString()}`
+    : undefined;
 }
 
 /** @throws {ConfigError} if other nodes would reject the certificate. */
 export function checkNodeCertificate(cert: PemFile, ca: PemFile, nodeId: number, clusterId: string): void {
   const chain = parseCertificates(cert);
   const { subjectAltName = "", keyUsage = serverAndClientAuth } = chain[0]!;
-  const uris = subjectAltName.split(", ").flatMap((name) => (name.startsWith("URI:") ? [name.slice("URI:".length)] : []));
+  const uris = subjectAltName
+    .split(", ")
+    .flatMap((name) => (name.startsWith("URI:") ? [name.slice("URI:".length)] : []));
   if (!certifiesNode(uris, nodeId, clusterId)) {
     const found = uris.length === 0 ? "" : ` (it has ${uris.join(", ")})`;
     throw new ConfigError(
@@ -64,10 +69,14 @@ export function checkNodeCertificate(cert: PemFile, ca: PemFile, nodeId: number,
     );
   }
   if (!serverAndClientAuth.every((usage) => keyUsage.includes(usage))) {
-    throw new ConfigError(`${cert.label} needs the extended key usages serverAuth and clientAuth, because nodes also dial each other`);
+    throw new ConfigError(
+      `${cert.label} needs the extended key usages serverAuth and clientAuth, because nodes also dial each other`,
+    );
   }
   const authorities = parseCertificates(ca);
-  const isTrusted = chain.some((link) => authorities.some((authority) => link.checkIssued(authority) && link.verify(authority.publicKey)));
+  const isTrusted = chain.some((link) =>
+    authorities.some((authority) => link.checkIssued(authority) && link.verify(authority.publicKey)),
+  );
   if (!isTrusted) throw new ConfigError(`${cert.label} is not signed by a CA in ${ca.label}`);
   const problem = validityProblem(cert);
   if (problem !== undefined) throw new ConfigError(problem);

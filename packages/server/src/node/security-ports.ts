@@ -23,7 +23,11 @@ const rejectionLogIntervalMs = 10_000;
  * @param stopped ends the reloading of the tls files and the JWKS.
  * @throws {ConfigError}
  */
-export async function loadSecurityPorts(config: ServerConfig, observers: Observers, stopped: AbortSignal): Promise<SecurityPorts> {
+export async function loadSecurityPorts(
+  config: ServerConfig,
+  observers: Observers,
+  stopped: AbortSignal,
+): Promise<SecurityPorts> {
   return {
     hashing: nodeHashing,
     superUserPassword: await readPassword(config["super.user.password.file"]),
@@ -37,11 +41,16 @@ async function readPassword(path: string): Promise<string | undefined> {
   const key = "super.user.password.file";
   if (path === "") return undefined;
   const password = (await readSettingFile(key, path)).replace(/\r?\n$/, "");
-  if (password === "" || /[\r\n\0]/.test(password)) throw new ConfigError(`${key} ${path} must hold one line: the password`);
+  if (password === "" || /[\r\n\0]/.test(password))
+    throw new ConfigError(`${key} ${path} must hold one line: the password`);
   return password;
 }
 
-async function loadTokenVerifier(config: ServerConfig, observers: Observers, signal: AbortSignal): Promise<SecurityPorts["verifyToken"]> {
+async function loadTokenVerifier(
+  config: ServerConfig,
+  observers: Observers,
+  signal: AbortSignal,
+): Promise<SecurityPorts["verifyToken"]> {
   const key = "sasl.oauthbearer.jwks.endpoint.url";
   if (config[key] === "") return undefined;
   const caKey = "sasl.oauthbearer.jwks.endpoint.ca.file";
@@ -76,7 +85,11 @@ function openAuditFile(path: string): Logger | undefined {
   }
 }
 
-async function loadTls(config: ServerConfig, { logger, metrics }: Observers, stopped: AbortSignal): Promise<SecurityPorts["tls"]> {
+async function loadTls(
+  config: ServerConfig,
+  { logger, metrics }: Observers,
+  stopped: AbortSignal,
+): Promise<SecurityPorts["tls"]> {
   const files = await TlsFiles.open(config, { logger, metrics });
   const poll = () => void setTimeout(() => stopped.aborted || files.poll().then(poll), tlsPollMs).unref();
   poll();
@@ -97,6 +110,11 @@ async function loadTls(config: ServerConfig, { logger, metrics }: Observers, sto
   const clientCertificate = config["tls.client.ca.file"] === "" ? "none" : "optional";
   return {
     clients: { material: () => files.clients, clientCertificate, allowPlaintext, rejected: reporter("client") },
-    cluster: { material: () => files.cluster, clientCertificate: "required", allowPlaintext, rejected: reporter("cluster") },
+    cluster: {
+      material: () => files.cluster,
+      clientCertificate: "required",
+      allowPlaintext,
+      rejected: reporter("cluster"),
+    },
   };
 }

@@ -14,7 +14,8 @@ export async function readSettingFile(key: string, path: string): Promise<string
   if (path.includes("-----BEGIN")) throw new ConfigError(`${key} must be the path of a file, not its contents`);
   try {
     const status = await stat(path);
-    if (!status.isFile() || status.size > fileBytesMax) throw new Error(`it must be a regular file of at most ${fileBytesMax} bytes`);
+    if (!status.isFile() || status.size > fileBytesMax)
+      throw new Error(`it must be a regular file of at most ${fileBytesMax} bytes`);
     const bytes = await readFile(path);
     return new TextDecoder(bytes[0] === 0xff && bytes[1] === 0xfe ? "utf-16le" : "utf-8").decode(bytes);
   } catch (cause) {

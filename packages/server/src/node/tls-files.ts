@@ -4,7 +4,13 @@
 import type { ServerConfig } from "@varve/model";
 import type { Logger, Metrics, TlsMaterial } from "@varve/runtime";
 import { ConfigError } from "../config/config-error.ts";
-import { checkNodeCertificate, checkPair, type PemFile, parseCertificates, validityProblem } from "./certificate-checks.ts";
+import {
+  checkNodeCertificate,
+  checkPair,
+  type PemFile,
+  parseCertificates,
+  validityProblem,
+} from "./certificate-checks.ts";
 import { readSettingFile } from "./setting-file.ts";
 
 const fileKeys = [
@@ -43,7 +49,10 @@ export class TlsFiles {
   }
 
   /** @throws {ConfigError} */
-  static async open(config: ServerConfig, { logger, metrics }: { readonly logger: Logger; readonly metrics: Metrics }): Promise<TlsFiles> {
+  static async open(
+    config: ServerConfig,
+    { logger, metrics }: { readonly logger: Logger; readonly metrics: Metrics },
+  ): Promise<TlsFiles> {
     const read = await readFiles(config);
     const files = new TlsFiles(config, logger, load(config, read));
     // Not fatal: the node can still replicate, and it picks up a renewed file.
@@ -57,8 +66,9 @@ export class TlsFiles {
       },
       () => files.#loaded.expiries,
     );
-    metrics.gauge({ name: "varve_tls_reload_failed", help: "1 while the tls files are unusable and earlier ones stay in use." }, () =>
-      files.#problem === undefined ? 0 : 1,
+    metrics.gauge(
+      { name: "varve_tls_reload_failed", help: "1 while the tls files are unusable and earlier ones stay in use." },
+      () => (files.#problem === undefined ? 0 : 1),
     );
     return files;
   }
@@ -99,7 +109,8 @@ export class TlsFiles {
 async function readFiles(config: ServerConfig): Promise<Files> {
   const entries = [];
   for (const key of fileKeys) {
-    if (config[key] !== "") entries.push([key, { label: `${key} ${config[key]}`, text: await readSettingFile(key, config[key]) }] as const);
+    if (config[key] !== "")
+      entries.push([key, { label: `${key} ${config[key]}`, text: await readSettingFile(key, config[key]) }] as const);
   }
   return Object.fromEntries(entries);
 }
@@ -115,7 +126,8 @@ function load(config: ServerConfig, files: Files): Loaded {
   const { "tls.cluster.cert.file": nodeCert = cert, "tls.cluster.key.file": nodeKey = key, "tls.ca.file": ca } = files;
   checkPair(cert, key);
   if (nodeCert !== cert) checkPair(nodeCert, nodeKey);
-  if (config["controller.quorum.voters"].length > 0) checkNodeCertificate(nodeCert, ca!, config["node.id"], config["cluster.id"]);
+  if (config["controller.quorum.voters"].length > 0)
+    checkNodeCertificate(nodeCert, ca!, config["node.id"], config["cluster.id"]);
   const expiries = Object.entries(files)
     .filter(([setting]) => !setting.endsWith("key.file"))
     .map(([file, pem]) => ({

@@ -61,7 +61,8 @@ export class RelayEndpoint {
   /** Hands a stream of `relayMethod` to the gRPC server. */
   accept(stream: IncomingStream): StreamEvents | StreamStatus {
     const { connection, peer, authorization } = stream;
-    if (this.#server === undefined) return { status: "UNAVAILABLE", message: `node ${this.nodeId} is not serving clients` };
+    if (this.#server === undefined)
+      return { status: "UNAVAILABLE", message: `node ${this.nodeId} is not serving clients` };
     const { options, accept } = this.#server;
     const method = this.#methodOf(authorization, options.methods);
     if (typeof method !== "string") return method;
@@ -90,9 +91,14 @@ export class RelayEndpoint {
     try {
       const { clusterId, nodeId, method } = decodeRelayHeader(authorization);
       if (clusterId !== this.clusterId || nodeId !== this.nodeId) {
-        return { status: "UNAVAILABLE", message: `this is node ${this.nodeId} of cluster ${this.clusterId}, not the expected broker` };
+        return {
+          status: "UNAVAILABLE",
+          message: `this is node ${this.nodeId} of cluster ${this.clusterId}, not the expected broker`,
+        };
       }
-      return methods.includes(method) ? method : { status: "UNIMPLEMENTED", message: `unknown method ${method.slice(0, 100)}` };
+      return methods.includes(method)
+        ? method
+        : { status: "UNIMPLEMENTED", message: `unknown method ${method.slice(0, 100)}` };
     } catch (error) {
       return { status: "INVALID_ARGUMENT", message: failureOf(error).message };
     }
@@ -113,7 +119,10 @@ export function relayGatekeeper<Services>(gatekeeper: Gatekeeper<Services>): Gat
         if (gate === undefined) {
           const relayed = decodeRelayHeader(authorization).principal;
           const address = formatAddress(relayed.host, 0);
-          gate = gatekeeper.accept({ protocol: relayed.protocol, address, isTls, certificate: undefined, relayed }, drop);
+          gate = gatekeeper.accept(
+            { protocol: relayed.protocol, address, isTls, certificate: undefined, relayed },
+            drop,
+          );
         }
         return gate.implicitSession();
       };

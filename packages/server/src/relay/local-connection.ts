@@ -171,7 +171,10 @@ export class LocalConnection implements MessageConnection {
       address: this.#peer,
       isTls: false,
       certificate: undefined,
-      close: () => this.#clock.defer(() => this.#disconnect({ status: "UNAVAILABLE", message: "the broker closed the connection" })),
+      close: () =>
+        this.#clock.defer(() =>
+          this.#disconnect({ status: "UNAVAILABLE", message: "the broker closed the connection" }),
+        ),
     };
     return this.#incoming;
   }

@@ -2,7 +2,15 @@
 
 import type { MetadataImage } from "@varve/metadata";
 import { certifiesNode, type NodeId, relayAddress } from "@varve/model";
-import type { ClientTls, Clock, ConnectOptions, MessageConnection, MessageNetwork, ServerTls, StreamStatus } from "@varve/runtime";
+import type {
+  ClientTls,
+  Clock,
+  ConnectOptions,
+  MessageConnection,
+  MessageNetwork,
+  ServerTls,
+  StreamStatus,
+} from "@varve/runtime";
 import type { Principal } from "@varve/security";
 import { lacksMethod } from "@varve/transport-grpc";
 import type { RelayEndpoint } from "./endpoint.ts";
@@ -43,7 +51,11 @@ export class RelayDialler {
             return connection.receivedBytes ?? 0;
           },
           open: (method, events) =>
-            connection.open(relayMethod, events, encodeRelayHeader({ clusterId: endpoint.clusterId, nodeId, method, principal })),
+            connection.open(
+              relayMethod,
+              events,
+              encodeRelayHeader({ clusterId: endpoint.clusterId, nodeId, method, principal }),
+            ),
           close: () => connection.close(),
         };
       },
@@ -65,7 +77,10 @@ export class RelayDialler {
         const address = image().brokers.get(nodeId)?.clusterAddress;
         if (isClosed || !address) {
           clock.defer(() =>
-            events.closed({ status: isClosed ? "CANCELLED" : "UNAVAILABLE", message: `no connection to broker ${nodeId}` }),
+            events.closed({
+              status: isClosed ? "CANCELLED" : "UNAVAILABLE",
+              message: `no connection to broker ${nodeId}`,
+            }),
           );
           return { write: () => true, pause() {}, resume() {}, end() {}, cancel() {} };
         }
@@ -105,5 +120,7 @@ export class RelayDialler {
 function asClientStatus(nodeId: NodeId, status: StreamStatus): StreamStatus {
   if (status.isTlsFailure) return { status: "UNAVAILABLE", message: status.message };
   const isOld = lacksMethod(status, relayMethod);
-  return isOld ? { status: "UNAVAILABLE", message: `broker ${nodeId} is too old to serve a gateway; upgrade it` } : status;
+  return isOld
+    ? { status: "UNAVAILABLE", message: `broker ${nodeId} is too old to serve a gateway; upgrade it` }
+    : status;
 }

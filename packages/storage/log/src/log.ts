@@ -14,9 +14,19 @@ import type { AbortedRange } from "./transactions/abort-list.ts";
 export type WriteClass = "user" | "overflow" | "state";
 
 export type AppendResult =
-  | { readonly kind: "appended"; readonly baseOffset: Offset; readonly lastOffset: Offset; readonly appendTimeMs: number }
+  | {
+      readonly kind: "appended";
+      readonly baseOffset: Offset;
+      readonly lastOffset: Offset;
+      readonly appendTimeMs: number;
+    }
   /** A retry of the batch at these offsets, which may not be durable yet. */
-  | { readonly kind: "duplicate"; readonly baseOffset: Offset; readonly lastOffset: Offset; readonly appendTimeMs: number }
+  | {
+      readonly kind: "duplicate";
+      readonly baseOffset: Offset;
+      readonly lastOffset: Offset;
+      readonly appendTimeMs: number;
+    }
   /** Nothing was written. */
   | { readonly kind: "refused"; readonly failure: Failure };
 
@@ -25,7 +35,12 @@ export type ReadResult =
    * Whole batches, starting with the one that holds `from`; empty at the log end. Do not modify
    * them.
    */
-  | { readonly kind: "batches"; readonly chunks: readonly Uint8Array[]; readonly byteLength: number; readonly nextOffset: Offset }
+  | {
+      readonly kind: "batches";
+      readonly chunks: readonly Uint8Array[];
+      readonly byteLength: number;
+      readonly nextOffset: Offset;
+    }
   /** The offsets in [from, resumeAt) are corrupt and offline. Reading can continue at `resumeAt`. */
   | { readonly kind: "damaged"; readonly error: CorruptionError; readonly from: Offset; readonly resumeAt: Offset }
   | { readonly kind: "out-of-range"; readonly logStart: Offset; readonly logEnd: Offset };

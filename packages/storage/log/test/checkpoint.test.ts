@@ -19,7 +19,10 @@ const points = {
   generation: { number: 12, salt: 4_000_000_000 },
   floorLsn: 900,
   recoveryPoints: new Map(
-    [0, 7].map((number) => [partitionKey(partition(number)), { id: partition(number), position, coveredLsn: 890 + number }]),
+    [0, 7].map((number) => [
+      partitionKey(partition(number)),
+      { id: partition(number), position, coveredLsn: 890 + number },
+    ]),
   ),
 };
 

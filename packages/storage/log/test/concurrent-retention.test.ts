@@ -3,7 +3,18 @@
 import { healthyDisk } from "@varve/sim";
 import { expect, test } from "vitest";
 import type { JournaledLog } from "../src/partition-log/journaled-log.ts";
-import { append, appendDurably, at, batch, contents, durable, machine, open, partition, topicConfig } from "./harness.ts";
+import {
+  append,
+  appendDurably,
+  at,
+  batch,
+  contents,
+  durable,
+  machine,
+  open,
+  partition,
+  topicConfig,
+} from "./harness.ts";
 
 const config = { ...topicConfig, "segment.bytes": 4_096, "retention.bytes": 4_096 };
 const batchesBefore = 30;

@@ -65,7 +65,10 @@ test("an unreadable journal sector is corruption only where a live frame could b
   }
   const under = await fourRounds();
   under.disk.markBadSector(journal, unused);
-  expect(await under.run(async (ports) => (await open(ports)).get(partition(0))!.logEnd)).toEqual({ kind: "finished", value: 8 });
+  expect(await under.run(async (ports) => (await open(ports)).get(partition(0))!.logEnd)).toEqual({
+    kind: "finished",
+    value: 8,
+  });
 });
 
 test("a failed startup leaves the corrupt journal unchanged", async () => {
@@ -82,14 +85,19 @@ test("a failed startup leaves the corrupt journal unchanged", async () => {
 test("corruption in the last commit is treated as a torn write", async () => {
   const under = await fourRounds();
   under.disk.flipBit(journal, rounds(under).at(-1)!.at + 70);
-  expect(await under.run(async (ports) => (await open(ports)).get(partition(0))!.logEnd)).toEqual({ kind: "finished", value: 6 });
+  expect(await under.run(async (ports) => (await open(ports)).get(partition(0))!.logEnd)).toEqual({
+    kind: "finished",
+    value: 6,
+  });
 });
 
 test("a frame lost inside the last commit ends the journal, even if later frames survive", async () => {
   const under = machine();
   await under.run(async (ports) => {
     const store = await open(ports);
-    const logs = await Promise.all([0, 1, 2].map(async (number) => store.create(partition(number), "orders", topicConfig)));
+    const logs = await Promise.all(
+      [0, 1, 2].map(async (number) => store.create(partition(number), "orders", topicConfig)),
+    );
     // One turn, so one commit.
     for (const log of logs) await append(log, batch(1, 30));
     await durable(ports, logs[2]!);
@@ -142,7 +150,10 @@ test("a read reports a bit flip below the recovery point, and later batches stay
       behind: behind.kind === "batches" ? behind.nextOffset : behind.kind,
     };
   });
-  expect(outcome).toMatchObject({ kind: "finished", value: { below: "batches", error: { file, position: 3 * size }, behind: 20 } });
+  expect(outcome).toMatchObject({
+    kind: "finished",
+    value: { below: "batches", error: { file, position: 3 * size }, behind: 20 },
+  });
 });
 
 test("any bit flip in the recovery point checkpoint is detected before anything is truncated", async () => {
@@ -172,17 +183,24 @@ test("a missing journal fails startup, and an empty one recovers from the segmen
   });
   under.machine.kill("process");
   await under.run(async ({ disk }) => (await disk.open("journal/0000.journal", "create")).close());
-  expect(await under.run(async (ports) => (await open(ports)).get(partition(0))!.logEnd)).toEqual({ kind: "finished", value: 8 });
+  expect(await under.run(async (ports) => (await open(ports)).get(partition(0))!.logEnd)).toEqual({
+    kind: "finished",
+    value: 8,
+  });
 });
 
 test("a missing partition directory is reported, not recreated", async () => {
   const under = await fourRounds();
   await under.run(async ({ disk, clock }) => {
-    for (const name of await disk.list("AAAAAAAAAAAAAAAAAAAAAA-0")) await disk.unlink(`AAAAAAAAAAAAAAAAAAAAAA-0/${name}`);
+    for (const name of await disk.list("AAAAAAAAAAAAAAAAAAAAAA-0"))
+      await disk.unlink(`AAAAAAAAAAAAAAAAAAAAAA-0/${name}`);
     await disk.removeDirectory("AAAAAAAAAAAAAAAAAAAAAA-0");
     await sleep(clock, 1);
   });
-  await expect(under.run((ports) => open(ports))).rejects.toMatchObject({ name: "CorruptionError", file: "AAAAAAAAAAAAAAAAAAAAAA-0" });
+  await expect(under.run((ports) => open(ports))).rejects.toMatchObject({
+    name: "CorruptionError",
+    file: "AAAAAAAAAAAAAAAAAAAAAA-0",
+  });
 });
 
 test("a torn tail is truncated, never reported as corruption", async () => {

@@ -5,7 +5,18 @@ import { sleep } from "@varve/runtime";
 import type { DiskOnly, MachinePorts } from "@varve/sim";
 import { expect, test } from "vitest";
 import type { LogStore, LogStoreOptions } from "../src/log.ts";
-import { append, appendDurably, at, batch, contents, durable, machine, open, partition, topicConfig } from "./harness.ts";
+import {
+  append,
+  appendDurably,
+  at,
+  batch,
+  contents,
+  durable,
+  machine,
+  open,
+  partition,
+  topicConfig,
+} from "./harness.ts";
 
 const directory = partitionKey(partition(0));
 const metadata = `${directory}/partition.metadata`;
@@ -48,7 +59,9 @@ test("creating logs syncs only the journal, and their first syncs share one fsyn
   await under.run(async (ports) => {
     const store = await openRaised(ports, { journalFiles: 1 });
     const synced = recordSyncs(under);
-    await Promise.all(Array.from({ length: 20 }, (_, number) => store.create(partition(number), "orders", topicConfig)));
+    await Promise.all(
+      Array.from({ length: 20 }, (_, number) => store.create(partition(number), "orders", topicConfig)),
+    );
     expect(new Set(synced)).toEqual(new Set(["journal/0000.journal"]));
     await sleep(ports.clock, 10_000);
     expect(synced.filter((path) => path === "")).toHaveLength(1);
@@ -86,10 +99,16 @@ test("a log and its acked records survive the loss of its unsynced directory", a
 test("a process crash keeps the unjournaled records of a log that was never synced", async () => {
   const under = machine();
   await under.run(async (ports) => {
-    await append(await (await openRaised(ports)).create(partition(0), "orders", { ...topicConfig, durability: "replicated" }), batch(3));
+    await append(
+      await (await openRaised(ports)).create(partition(0), "orders", { ...topicConfig, durability: "replicated" }),
+      batch(3),
+    );
   });
   under.machine.kill("process");
-  expect(await under.run(async (ports) => (await open(ports)).get(partition(0))?.logEnd)).toEqual({ kind: "finished", value: 3 });
+  expect(await under.run(async (ports) => (await open(ports)).get(partition(0))?.logEnd)).toEqual({
+    kind: "finished",
+    value: 3,
+  });
 });
 
 test("a new log survives a checkpoint that frees its create frame at once", async () => {
@@ -110,7 +129,11 @@ test("a new log survives a checkpoint that frees its create frame at once", asyn
       while (!hasCheckpointed && created.length < 8) await sleep(ports.clock, 0.1);
     });
     // A sync of the data directory may have kept the entries, but no log was synced.
-    const missing = await afterPowerLoss(under, (store) => created.filter((number) => !store.get(partition(number))), tinyRing);
+    const missing = await afterPowerLoss(
+      under,
+      (store) => created.filter((number) => !store.get(partition(number))),
+      tinyRing,
+    );
     expect(missing, `seed ${seed}`).toEqual([]);
   }
 });
@@ -130,7 +153,9 @@ test("a creation that ran out of descriptors is not restored", async () => {
   await under.run(async (ports) => {
     const store = await openRaised(ports);
     under.disk.failNext("disk.create", `${directory}/00000000000000000000.log`, "too-many-files");
-    await expect(store.create(partition(0), "orders", topicConfig)).rejects.toMatchObject({ code: "KAFKA_STORAGE_ERROR" });
+    await expect(store.create(partition(0), "orders", topicConfig)).rejects.toMatchObject({
+      code: "KAFKA_STORAGE_ERROR",
+    });
   });
   expect(await afterPowerLoss(under, (store) => [...store.logs()])).toEqual([]);
 });
@@ -145,7 +170,10 @@ test("a first sync that is rejected is completed by the next", async () => {
     expect(under.disk.directory(directory).names()).not.toContain("partition.metadata");
     await store.close();
   });
-  expect(await afterPowerLoss(under, (store) => [store.startedClean, store.get(partition(0))?.logEnd])).toEqual([true, 0]);
+  expect(await afterPowerLoss(under, (store) => [store.startedClean, store.get(partition(0))?.logEnd])).toEqual([
+    true,
+    0,
+  ]);
 });
 
 test("a missing directory is lost, not restored, once the log has a recovery point", async () => {
@@ -172,10 +200,9 @@ test("a log that replaces a lost one survives power loss", async () => {
     expect(store.lostLogs).toEqual([partition(0)]);
     await appendDurably(ports, await store.create(partition(0), "orders", topicConfig), batch(2));
   });
-  expect(await afterPowerLoss(under, (store) => [store.lostLogs, store.get(partition(0))?.logEnd], { hasPeers: true })).toEqual([
-    [],
-    at(2),
-  ]);
+  expect(
+    await afterPowerLoss(under, (store) => [store.lostLogs, store.get(partition(0))?.logEnd], { hasPeers: true }),
+  ).toEqual([[], at(2)]);
 });
 
 test("commits do not wait for the first syncs of many new logs", async () => {
@@ -184,7 +211,9 @@ test("commits do not wait for the first syncs of many new logs", async () => {
   const outcome = await under.run(async (ports) => {
     const { clock } = ports;
     const store = await openRaised(ports, { journalFiles: 4, journalFileBytes: 65_536, openFilesMax: 1_000 });
-    const [busy] = await Promise.all(Array.from({ length: 400 }, (_, number) => store.create(partition(number), "t", topicConfig)));
+    const [busy] = await Promise.all(
+      Array.from({ length: 400 }, (_, number) => store.create(partition(number), "t", topicConfig)),
+    );
     let worstMs = 0;
     for (const endMs = clock.monotonicMs() + 8_000; clock.monotonicMs() < endMs; await sleep(clock, 10)) {
       const startMs = clock.monotonicMs();

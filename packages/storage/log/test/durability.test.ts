@@ -2,7 +2,18 @@
 
 import { DiskError, sleep } from "@varve/runtime";
 import { expect, test } from "vitest";
-import { append, appendDurably, at, batch, contents, durable, machine, open, partition, topicConfig } from "./harness.ts";
+import {
+  append,
+  appendDurably,
+  at,
+  batch,
+  contents,
+  durable,
+  machine,
+  open,
+  partition,
+  topicConfig,
+} from "./harness.ts";
 
 /** Counts disk operations by kind and path prefix. */
 function counting(under: ReturnType<typeof machine>, kind: string, path: string): { count: number } {
@@ -17,7 +28,9 @@ test("appends of many partitions in one turn share one sync", async () => {
   const under = machine();
   await under.run(async (ports) => {
     const store = await open(ports, { journalFiles: 1 });
-    const logs = await Promise.all(Array.from({ length: 20 }, (_, number) => store.create(partition(number), "orders", topicConfig)));
+    const logs = await Promise.all(
+      Array.from({ length: 20 }, (_, number) => store.create(partition(number), "orders", topicConfig)),
+    );
     const syncs = counting(under, "disk.sync", "");
     for (const log of logs) await append(log);
     for (const log of logs) await durable(ports, log);
@@ -89,7 +102,9 @@ test("a multi-megabyte commit yields between chunks and survives power loss", as
     expect(written.count).toBe(5);
   });
   under.machine.kill("power", "drop");
-  await under.run(async (ports) => expect((await contents((await open(ports, sizes)).get(partition(0))!)).length).toBe(50));
+  await under.run(async (ports) =>
+    expect((await contents((await open(ports, sizes)).get(partition(0))!)).length).toBe(50),
+  );
 });
 
 test("a batch larger than any journal file still becomes durable", async () => {
@@ -102,7 +117,10 @@ test("a batch larger than any journal file still becomes durable", async () => {
     await appendDurably(ports, log, batch(1, 50));
   });
   under.machine.kill("power", "drop");
-  expect(await under.run(async (ports) => (await open(ports)).get(partition(0))!.logEnd)).toEqual({ kind: "finished", value: 3 });
+  expect(await under.run(async (ports) => (await open(ports)).get(partition(0))!.logEnd)).toEqual({
+    kind: "finished",
+    value: 3,
+  });
 });
 
 test("a direct commit retries until a file descriptor is available", async () => {
@@ -122,7 +140,10 @@ test("a direct commit retries until a file descriptor is available", async () =>
   });
   expect(failures).toEqual([]);
   under.machine.kill("power", "drop");
-  expect(await under.run(async (ports) => (await open(ports)).get(partition(0))!.logEnd)).toEqual({ kind: "finished", value: 1 });
+  expect(await under.run(async (ports) => (await open(ports)).get(partition(0))!.logEnd)).toEqual({
+    kind: "finished",
+    value: 1,
+  });
 });
 
 test("appends wait when too many bytes are queued for the next commit", async () => {
@@ -144,7 +165,11 @@ test("appends wait when too many bytes are queued for the next commit", async ()
 
 test("a tiny journal is reused repeatedly without deadlock", async () => {
   await machine(3, { eventsMax: 500_000 }).run(async (ports) => {
-    const store = await open(ports, { journalFiles: 2, journalFileBytes: 8_192, tuning: { firstFileBytesMax: 8_192, usedFilesTarget: 1 } });
+    const store = await open(ports, {
+      journalFiles: 2,
+      journalFileBytes: 8_192,
+      tuning: { firstFileBytesMax: 8_192, usedFilesTarget: 1 },
+    });
     const logs = await Promise.all([0, 1, 2].map((number) => store.create(partition(number), "orders", topicConfig)));
     for (let number = 0; number < 300; number++) await append(logs[number % 3]!, batch(1, 700));
     for (const log of logs) await durable(ports, log);
@@ -169,9 +194,16 @@ test("a failed fsync takes the store offline and is reported once", async () => 
     expect(failures).toEqual([expect.any(DiskError)]);
     expect(log.offline?.code).toBe("KAFKA_STORAGE_ERROR");
     expect(log.checkCapacity(100)).toBe(true);
-    expect(log.appendAsLeader(batch(), 0, 0)).toMatchObject({ kind: "refused", failure: { code: "KAFKA_STORAGE_ERROR" } });
-    expect(() => log.read(0 as never, 100, 1 as never)).toThrowError(expect.objectContaining({ code: "KAFKA_STORAGE_ERROR" }));
-    await expect(store.create(partition(1), "orders", topicConfig)).rejects.toMatchObject({ code: "BROKER_NOT_AVAILABLE" });
+    expect(log.appendAsLeader(batch(), 0, 0)).toMatchObject({
+      kind: "refused",
+      failure: { code: "KAFKA_STORAGE_ERROR" },
+    });
+    expect(() => log.read(0 as never, 100, 1 as never)).toThrowError(
+      expect.objectContaining({ code: "KAFKA_STORAGE_ERROR" }),
+    );
+    await expect(store.create(partition(1), "orders", topicConfig)).rejects.toMatchObject({
+      code: "BROKER_NOT_AVAILABLE",
+    });
     await sleep(ports.clock, 10_000);
     expect([log.durableEnd, failures.length]).toEqual([1, 1]);
   });
@@ -194,7 +226,10 @@ test("a nearly full disk rejects appends until space is freed, but allows reads 
       for (let room = log.checkCapacity(5_000); room !== true; room = log.checkCapacity(5_000)) await room;
       const result = log.appendAsLeader(batch(1, 4_000), 0, 0);
       if (result.kind === "refused") {
-        expect(result.failure).toMatchObject({ code: "KAFKA_STORAGE_ERROR", message: expect.stringContaining("bytes free") });
+        expect(result.failure).toMatchObject({
+          code: "KAFKA_STORAGE_ERROR",
+          message: expect.stringContaining("bytes free"),
+        });
         break;
       }
       await durable(ports, log);
@@ -230,7 +265,10 @@ test("an append to a full disk fails atomically, and the log resumes when space 
     expect(log.logEnd).toBe(2);
   });
   under.machine.kill("power", "drop");
-  expect(await under.run(async (ports) => (await open(ports)).get(partition(0))!.logEnd)).toEqual({ kind: "finished", value: 2 });
+  expect(await under.run(async (ports) => (await open(ports)).get(partition(0))!.logEnd)).toEqual({
+    kind: "finished",
+    value: 2,
+  });
 });
 
 test("a batch's segment or journal file is synced between its write and its ack", async () => {

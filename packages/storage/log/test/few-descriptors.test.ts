@@ -4,25 +4,28 @@ import { sleep } from "@varve/runtime";
 import { expect, test } from "vitest";
 import { append, appendDurably, contents, machine, open, partition, topicConfig } from "./harness.ts";
 
-test.each(["clean", "process", "power"] as const)("150 partitions work with 80 descriptors, also after a %s stop", async (stop) => {
-  const host = machine(1, { openFilesMax: 80 });
-  await host.run(async (ports) => {
-    const store = await open(ports);
-    for (let number = 0; number < 150; number++) await store.create(partition(number), "orders", topicConfig);
-    for (let pass = 0; pass < 2; pass++) await Promise.all([...store.logs()].map((log) => appendDurably(ports, log)));
-    if (stop === "clean") await store.close();
-  });
-  host.kill(stop === "power" ? "power" : "process", "drop");
-  const batches = await host.run(async (ports) => {
-    const logs = [...(await open(ports)).logs()];
-    await Promise.all(logs.map((log) => appendDurably(ports, log)));
-    const counts: number[] = [];
-    for (const log of logs) counts.push((await contents(log)).length);
-    return counts;
-  });
-  expect(batches).toEqual({ kind: "finished", value: new Array(150).fill(3) });
-  expect(host.trace.counts.get("disk.fault.too-many-files")).toBeUndefined();
-});
+test.each(["clean", "process", "power"] as const)(
+  "150 partitions work with 80 descriptors, also after a %s stop",
+  async (stop) => {
+    const host = machine(1, { openFilesMax: 80 });
+    await host.run(async (ports) => {
+      const store = await open(ports);
+      for (let number = 0; number < 150; number++) await store.create(partition(number), "orders", topicConfig);
+      for (let pass = 0; pass < 2; pass++) await Promise.all([...store.logs()].map((log) => appendDurably(ports, log)));
+      if (stop === "clean") await store.close();
+    });
+    host.kill(stop === "power" ? "power" : "process", "drop");
+    const batches = await host.run(async (ports) => {
+      const logs = [...(await open(ports)).logs()];
+      await Promise.all(logs.map((log) => appendDurably(ports, log)));
+      const counts: number[] = [];
+      for (const log of logs) counts.push((await contents(log)).length);
+      return counts;
+    });
+    expect(batches).toEqual({ kind: "finished", value: new Array(150).fill(3) });
+    expect(host.trace.counts.get("disk.fault.too-many-files")).toBeUndefined();
+  },
+);
 
 test("an fsync error during eviction fails the store, and the journal restores the record", async () => {
   const host = machine();

@@ -4,7 +4,12 @@ import type { Generation } from "@varve/model";
 import { nodeCompression } from "@varve/runtime/node";
 import type { DiskOnly } from "@varve/sim";
 import { expect, test } from "vitest";
-import { generationHistoryFile, generationsMax, readGenerations, writeGenerations } from "../src/directory/generation-history.ts";
+import {
+  generationHistoryFile,
+  generationsMax,
+  readGenerations,
+  writeGenerations,
+} from "../src/directory/generation-history.ts";
 import { machine, open } from "./harness.ts";
 
 /** Opens the store and kills the process. Undefined if it crashed before the store was open. */
@@ -72,7 +77,10 @@ test("the history is bounded, and belongs to one directory id", async () => {
   const outcome = await machine().run(async (machinePorts) => {
     const ports = { ...machinePorts, compression: nodeCompression };
     await writeGenerations(ports, "one", stored);
-    return [await readGenerations(ports, "one", checkpointed, current), await readGenerations(ports, "other", checkpointed, current)];
+    return [
+      await readGenerations(ports, "one", checkpointed, current),
+      await readGenerations(ports, "other", checkpointed, current),
+    ];
   });
   expect(outcome).toMatchObject({
     value: [

@@ -29,9 +29,18 @@ test.each([
   ["has another history", "111111", undefined],
   ["is empty", "", undefined],
 ])("high watermark 4 of 113355, in a log that %s (%s), is restored as %s", async (_, records, expected) => {
-  using world = createWorld({ seed: 1, turn: () => new Promise(setImmediate), compression: nodeCompression, faults: noFaults });
+  using world = createWorld({
+    seed: 1,
+    turn: () => new Promise(setImmediate),
+    compression: nodeCompression,
+    faults: noFaults,
+  });
   const log = logOf("113355");
-  const options = { logs: { get: () => log }, replicas: () => [{ log, highWatermark: 4 as Offset }], onDiskFailure: () => expect.fail() };
+  const options = {
+    logs: { get: () => log },
+    replicas: () => [{ log, highWatermark: 4 as Offset }],
+    onDiskFailure: () => expect.fail(),
+  };
   const { ports } = world.node("broker");
   const open = () => world.run(HighWatermarkCheckpoint.open(ports, options));
   await world.run((await open()).close());

@@ -59,11 +59,14 @@ test("the histories cover every kind of fault and commit", () => {
 
 const program = join(import.meta.dirname, "history/main.ts");
 
-test.each(["--first-seed 7", "ten", "3 1.5", "0", "1 2 3"])("the runner rejects %s with a message and exit code 2", (args) => {
-  const { status, stdout, stderr } = spawnSync(process.execPath, [program, ...args.split(" ")], { encoding: "utf8" });
-  expect({ status, stdout }).toEqual({ status: 2, stdout: "" });
-  expect(stderr).toMatch(/^histories: .+; the arguments are \[seeds\] \[first seed\] .+\n$/);
-});
+test.each(["--first-seed 7", "ten", "3 1.5", "0", "1 2 3"])(
+  "the runner rejects %s with a message and exit code 2",
+  (args) => {
+    const { status, stdout, stderr } = spawnSync(process.execPath, [program, ...args.split(" ")], { encoding: "utf8" });
+    expect({ status, stdout }).toEqual({ status: 2, stdout: "" });
+    expect(stderr).toMatch(/^histories: .+; the arguments are \[seeds\] \[first seed\] .+\n$/);
+  },
+);
 
 test("the runner takes a seed count and a first seed", () => {
   const { status, stdout } = spawnSync(process.execPath, [program, "2", "7", "--first"], { encoding: "utf8" });

@@ -3,7 +3,18 @@
 import { sleep } from "@varve/runtime";
 import { expect, test } from "vitest";
 import type { JournaledLog } from "../src/partition-log/journaled-log.ts";
-import { append, appendDurably, at, batch, contents, durable, machine, open, partition, topicConfig } from "./harness.ts";
+import {
+  append,
+  appendDurably,
+  at,
+  batch,
+  contents,
+  durable,
+  machine,
+  open,
+  partition,
+  topicConfig,
+} from "./harness.ts";
 
 const logDirectory = "AAAAAAAAAAAAAAAAAAAAAA-0";
 const config = { ...topicConfig, "segment.bytes": 2_000 };
@@ -19,32 +30,35 @@ const rejections = [
   ["truncation", "disk.truncate", "00000000000000000000.log"],
 ] as const;
 
-test.each(rejections)("a %s whose %s of %s fails is retried, and blocks appends until then", async (kind, effect, file) => {
-  const under = machine();
-  await under.run(async (ports) => {
-    const store = await open(ports);
-    const log = (await store.create(partition(0), "orders", config)) as JournaledLog;
-    const other = await store.create(partition(1), "orders", topicConfig);
-    for (let number = 0; number < 8; number++) await append(log, batch(2, 300));
-    await durable(ports, log);
-    under.disk.failNext(effect, `${logDirectory}/${file}`, "no-space");
-    const change = kind === "reset" ? log.resetTo(at(40)) : log.truncateTo(at(2), 0);
-    await expect(change).rejects.toMatchObject({ code: "KAFKA_STORAGE_ERROR" });
-    expect(log.appendAsLeader(batch(), 0, 0)).toMatchObject({ kind: "refused" });
-    // Other logs and syncs are unaffected.
-    await log.partition.segments.sync();
-    await sleep(ports.clock, 3_000);
-    await appendDurably(ports, other);
-    await appendDurably(ports, log);
-    expect([log.logStart, log.logEnd]).toEqual(kind === "reset" ? [40, 41] : [0, 3]);
-    await store.close();
-  });
-  await under.run(async (ports) => {
-    const log = (await open(ports)).get(partition(0))!;
-    expect((await contents(log)).map(({ base }) => base)).toEqual(kind === "reset" ? [40] : [0, 2]);
-  });
-  expect(under.trace.counts.get("disk.fault.refused")).toBe(1);
-});
+test.each(rejections)(
+  "a %s whose %s of %s fails is retried, and blocks appends until then",
+  async (kind, effect, file) => {
+    const under = machine();
+    await under.run(async (ports) => {
+      const store = await open(ports);
+      const log = (await store.create(partition(0), "orders", config)) as JournaledLog;
+      const other = await store.create(partition(1), "orders", topicConfig);
+      for (let number = 0; number < 8; number++) await append(log, batch(2, 300));
+      await durable(ports, log);
+      under.disk.failNext(effect, `${logDirectory}/${file}`, "no-space");
+      const change = kind === "reset" ? log.resetTo(at(40)) : log.truncateTo(at(2), 0);
+      await expect(change).rejects.toMatchObject({ code: "KAFKA_STORAGE_ERROR" });
+      expect(log.appendAsLeader(batch(), 0, 0)).toMatchObject({ kind: "refused" });
+      // Other logs and syncs are unaffected.
+      await log.partition.segments.sync();
+      await sleep(ports.clock, 3_000);
+      await appendDurably(ports, other);
+      await appendDurably(ports, log);
+      expect([log.logStart, log.logEnd]).toEqual(kind === "reset" ? [40, 41] : [0, 3]);
+      await store.close();
+    });
+    await under.run(async (ports) => {
+      const log = (await open(ports)).get(partition(0))!;
+      expect((await contents(log)).map(({ base }) => base)).toEqual(kind === "reset" ? [40] : [0, 2]);
+    });
+    expect(under.trace.counts.get("disk.fault.refused")).toBe(1);
+  },
+);
 
 test("recovery completes a reset that failed before a crash", async () => {
   const under = machine();

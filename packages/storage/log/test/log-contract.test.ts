@@ -20,7 +20,11 @@ logContract("simulated disk", async (config, script) => {
 });
 
 const silent: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {}, with: () => silent };
-const uncounted: Metrics = { counter: () => ({ add: () => {} }), gauge: () => {}, histogram: () => ({ observe: () => {} }) };
+const uncounted: Metrics = {
+  counter: () => ({ add: () => {} }),
+  gauge: () => {},
+  histogram: () => ({ observe: () => {} }),
+};
 
 logContract("Node's disk", async (config, script) => {
   const logDirectory = await mkdtemp(join(tmpdir(), "varve-log-"));

@@ -17,14 +17,18 @@ async function twoLogs(end: End): Promise<DiskOnly> {
   const under = machine();
   await under.run(async (ports) => {
     const store = await open(ports, { hasPeers: true });
-    for (const id of [first, second]) await appendDurably(ports, await store.create(id, "orders", topicConfig), batch(3));
+    for (const id of [first, second])
+      await appendDurably(ports, await store.create(id, "orders", topicConfig), batch(3));
     if (end === "clean") await store.close();
   });
   under.machine.kill("process");
   return under;
 }
 
-async function opened<Value>(under: DiskOnly, look: (store: LogStore, ports: MachinePorts) => Promise<Value> | Value): Promise<Value> {
+async function opened<Value>(
+  under: DiskOnly,
+  look: (store: LogStore, ports: MachinePorts) => Promise<Value> | Value,
+): Promise<Value> {
   const outcome = await under.run(async (ports) => look(await open(ports, { hasPeers: true }), ports));
   under.machine.kill("process");
   if (outcome.kind !== "finished") throw new Error("the machine died");
@@ -33,26 +37,34 @@ async function opened<Value>(under: DiskOnly, look: (store: LogStore, ports: Mac
 
 const ends: readonly End[] = ["clean", "process"];
 
-test.each(ends)("after a %s stop, a missing partition is listed as lost until reported, and the others open", async (end) => {
-  const under = await twoLogs(end);
-  under.disk.root.set(under.disk.nextSequence(), logDirectory, undefined);
-  await expect(under.run((ports) => open(ports))).rejects.toThrow(CorruptionError);
-  under.machine.kill("process");
-  for (let start = 0; start < 3; start += 1) {
-    const [lost, ends] = await opened(under, (store) => [store.lostLogs, [first, second].map((id) => store.get(id)?.logEnd)] as const);
-    expect([lost, ends]).toEqual([[first], [undefined, 3]]);
-  }
-  await opened(under, async (store) => {
-    store.markLossReported();
-    await store.close();
-  });
-  expect(await opened(under, (store) => store.lostLogs)).toEqual([]);
-});
+test.each(ends)(
+  "after a %s stop, a missing partition is listed as lost until reported, and the others open",
+  async (end) => {
+    const under = await twoLogs(end);
+    under.disk.root.set(under.disk.nextSequence(), logDirectory, undefined);
+    await expect(under.run((ports) => open(ports))).rejects.toThrow(CorruptionError);
+    under.machine.kill("process");
+    for (let start = 0; start < 3; start += 1) {
+      const [lost, ends] = await opened(
+        under,
+        (store) => [store.lostLogs, [first, second].map((id) => store.get(id)?.logEnd)] as const,
+      );
+      expect([lost, ends]).toEqual([[first], [undefined, 3]]);
+    }
+    await opened(under, async (store) => {
+      store.markLossReported();
+      await store.close();
+    });
+    expect(await opened(under, (store) => store.lostLogs)).toEqual([]);
+  },
+);
 
 test("a recreated log no longer counts as lost, even if never reported", async () => {
   const under = await twoLogs("process");
   under.disk.root.set(under.disk.nextSequence(), logDirectory, undefined);
-  await opened(under, async (store, ports) => appendDurably(ports, await store.create(first, "orders", topicConfig), batch(1)));
+  await opened(under, async (store, ports) =>
+    appendDurably(ports, await store.create(first, "orders", topicConfig), batch(1)),
+  );
   expect(await opened(under, (store) => [store.lostLogs, store.get(first)?.logEnd])).toEqual([[], 1]);
 });
 
@@ -89,11 +101,16 @@ test("a possible only copy stays in quarantine, even on a full disk", async () =
   expect(under.disk.contents(`quarantine/kept-1/${logDirectory}/00000000000000000000.log`).length).toBeGreaterThan(300);
 });
 
-test.each(["flipBit", "markBadSector"] as const)("a corrupt clean-shutdown marker (%s) only causes a recovery", async (how) => {
-  const under = await twoLogs("clean");
-  under.disk[how](".varve_cleanshutdown", 15);
-  expect(await opened(under, (store) => [store.startedClean, [...store.logs()].map(({ logEnd }) => logEnd)])).toEqual([false, [3, 3]]);
-});
+test.each(["flipBit", "markBadSector"] as const)(
+  "a corrupt clean-shutdown marker (%s) only causes a recovery",
+  async (how) => {
+    const under = await twoLogs("clean");
+    under.disk[how](".varve_cleanshutdown", 15);
+    expect(await opened(under, (store) => [store.startedClean, [...store.logs()].map(({ logEnd }) => logEnd)])).toEqual(
+      [false, [3, 3]],
+    );
+  },
+);
 
 test.each(ends)("after a %s stop, an unreadable metadata file loses only its partition", async (end) => {
   const under = await twoLogs(end);

@@ -18,7 +18,10 @@ function send(log: PartitionLog, id: number, { epoch = 0, baseSequence = 0, time
 test("producers of another partition evict the idle producer, whose retry is rejected until it bumps its epoch", async () => {
   await machine().run(async (ports) => {
     const store = await open(ports, options);
-    const [log, other] = [await store.create(partition(0), "t", topicConfig), await store.create(partition(1), "t", topicConfig)];
+    const [log, other] = [
+      await store.create(partition(0), "t", topicConfig),
+      await store.create(partition(1), "t", topicConfig),
+    ];
     for (const id of [1, 2]) send(log, id);
     await sleep(ports.clock, 10);
     send(log, 1, { baseSequence: 1 });
@@ -34,15 +37,21 @@ test.each([
   ["CreateTime", 0, 1_000, rejected],
   ["CreateTime", evictedRetryWindowMs, 1_000, "appended"],
   ["LogAppendTime", 0, 2_000, rejected],
-] as const)("%s: the next batch of a producer evicted after %i ms, with timestamp %i: %s", async (type, idleMs, timestampMs, outcome) => {
-  await machine().run(async (ports) => {
-    const log = await (await open(ports, options)).create(partition(0), "t", { ...topicConfig, "message.timestamp.type": type });
-    send(log, 1);
-    await sleep(ports.clock, idleMs + 1);
-    for (const id of [2, 3, 4]) send(log, id);
-    expect(send(log, 1, { baseSequence: 1, timestampMs })).toBe(outcome);
-  });
-});
+] as const)(
+  "%s: the next batch of a producer evicted after %i ms, with timestamp %i: %s",
+  async (type, idleMs, timestampMs, outcome) => {
+    await machine().run(async (ports) => {
+      const log = await (await open(ports, options)).create(partition(0), "t", {
+        ...topicConfig,
+        "message.timestamp.type": type,
+      });
+      send(log, 1);
+      await sleep(ports.clock, idleMs + 1);
+      for (const id of [2, 3, 4]) send(log, id);
+      expect(send(log, 1, { baseSequence: 1, timestampMs })).toBe(outcome);
+    });
+  },
+);
 
 test.each(["clean stop", "power loss"])("evicted producers are still rejected after a %s", async (stop) => {
   const host = machine();

@@ -15,8 +15,19 @@ test("a fatal background sync error is reported even after a concurrent transien
       const onDiskFailure = () => {
         hasFailed = true;
       };
-      const tuning = { firstFileBytesMax: 8_192, usedFilesTarget: 1, unsyncedMsMax: 600_000, growthDelayMs: 1, syncsAtOnceMax: 2 };
-      const store = await open(ports, { journalFileBytes: 8_192, journalWaitingBytesMax: 8_192, onDiskFailure, tuning });
+      const tuning = {
+        firstFileBytesMax: 8_192,
+        usedFilesTarget: 1,
+        unsyncedMsMax: 600_000,
+        growthDelayMs: 1,
+        syncsAtOnceMax: 2,
+      };
+      const store = await open(ports, {
+        journalFileBytes: 8_192,
+        journalWaitingBytesMax: 8_192,
+        onDiskFailure,
+        tuning,
+      });
       const rejected = await store.create(partition(0), "orders", topicConfig);
       const failing = await store.create(partition(1), "orders", topicConfig);
       await sleep(ports.clock, 500);
@@ -60,7 +71,9 @@ test("a read that races with a truncation does not break later reads", async () 
       await durable(ports, log);
       await Promise.all(reads);
       for (let offset = 0; offset < log.logEnd; offset++) {
-        expect(await log.read(at(offset), 200, log.logEnd), `seed ${seed}, offset ${offset}`).toMatchObject({ kind: "batches" });
+        expect(await log.read(at(offset), 200, log.logEnd), `seed ${seed}, offset ${offset}`).toMatchObject({
+          kind: "batches",
+        });
       }
     });
   }

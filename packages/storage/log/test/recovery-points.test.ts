@@ -12,7 +12,11 @@ test("a durability change waits for its recovery point, even across a direct com
   for (let seed = 1; seed <= 60; seed++) {
     const under = machine(seed);
     await under.run(async (ports) => {
-      const store = await open(ports, { journalFiles: 2, journalFileBytes: 16_384, tuning: { firstFileBytesMax: 8_192 } });
+      const store = await open(ports, {
+        journalFiles: 2,
+        journalFileBytes: 16_384,
+        tuning: { firstFileBytesMax: 8_192 },
+      });
       const relaxed = { ...topicConfig, durability: "replicated" } as const;
       const log = (await store.create(partition(0), "orders", relaxed)) as JournaledLog;
       const other = await store.create(partition(1), "orders", topicConfig);
@@ -36,14 +40,21 @@ test("recovery points that do not fit in a commit go into the next", async () =>
   const fileBytes = 65_536;
   const under = machine(1, { faults: { ...healthyDisk, syncMs: 30 }, eventsMax: 2_000_000 });
   await under.run(async (ports) => {
-    const store = await open(ports, { journalFileBytes: fileBytes, journalWaitingBytesMax: fileBytes, journalFiles: 8 });
-    const logs = await Promise.all(Array.from({ length: 40 }, (_, number) => store.create(partition(number), "orders", topicConfig)));
+    const store = await open(ports, {
+      journalFileBytes: fileBytes,
+      journalWaitingBytesMax: fileBytes,
+      journalFiles: 8,
+    });
+    const logs = await Promise.all(
+      Array.from({ length: 40 }, (_, number) => store.create(partition(number), "orders", topicConfig)),
+    );
     let isOver = false;
     const produce = async (first: number) => {
       for (let number = first; !isOver; number += 1) {
         const log = logs[number % logs.length]!;
         const bytes = batch(1, 50 + ((number * 37) % 400));
-        for (let room = log.checkCapacity(bytes.length); room !== true; room = log.checkCapacity(bytes.length)) await room;
+        for (let room = log.checkCapacity(bytes.length); room !== true; room = log.checkCapacity(bytes.length))
+          await room;
         log.appendAsLeader(bytes, 0, 0);
         if (number % 50 === 0) await sleep(ports.clock, 1);
       }

@@ -25,7 +25,9 @@ test("each class stops at its own bound, and the disk never fills", async () => 
     host.disk.capacityBytes = host.disk.usedBytes + 500_000;
     await fill(ports, log, "user");
     expect(freeShare()).toBeGreaterThan(0.8);
-    await expect(store.create(partition(1), "orders", topicConfig)).rejects.toMatchObject({ code: "KAFKA_STORAGE_ERROR" });
+    await expect(store.create(partition(1), "orders", topicConfig)).rejects.toMatchObject({
+      code: "KAFKA_STORAGE_ERROR",
+    });
     expect((await fill(ports, log, "overflow")) / reserveBytes).toBeCloseTo(0.25, 1);
     await fill(ports, await store.create(partition(2), "state", topicConfig, "state"), "state");
     expect(freeShare()).toBeCloseTo(0.25, 1);

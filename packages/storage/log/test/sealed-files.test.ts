@@ -37,7 +37,8 @@ test("two hundred quick rolls keep only a few segments open", async () => {
     const log = await store.create({ topicId: toTopicId("AAAAAAAAAAAAAAAAAAAAAQ"), partition: 0 }, "small", config);
     for (let mark = 0; mark < segments; mark += 1) {
       const batch = clientBatch({ records: 1, valueBytes: 3_000, timestampMs: 1, mark });
-      for (let room = log.checkCapacity(batch.length); room !== true; room = log.checkCapacity(batch.length)) await room;
+      for (let room = log.checkCapacity(batch.length); room !== true; room = log.checkCapacity(batch.length))
+        await room;
       expect(log.appendAsLeader(batch, 0, 1)).toMatchObject({ kind: "appended" });
     }
     expect(log.logEnd).toBe(toOffset(segments));

@@ -5,7 +5,18 @@ import { type DiskOnly, healthyDisk, type MachinePorts } from "@varve/sim";
 import { expect, test } from "vitest";
 import type { LogStore, LogStoreOptions } from "../src/log.ts";
 import type { JournaledLog } from "../src/partition-log/journaled-log.ts";
-import { append, appendDurably, at, batch, contents, durable, machine, open, partition, topicConfig } from "./harness.ts";
+import {
+  append,
+  appendDurably,
+  at,
+  batch,
+  contents,
+  durable,
+  machine,
+  open,
+  partition,
+  topicConfig,
+} from "./harness.ts";
 
 const directories = ["AAAAAAAAAAAAAAAAAAAAAA-0", "AAAAAAAAAAAAAAAAAAAAAA-1"] as const;
 const config = { ...topicConfig, "segment.bytes": 2_000 };
@@ -142,20 +153,27 @@ test.each(waits)("shutdown with %s does not wait for a journal that cannot be fr
   });
 });
 
-test.each(waits)("shutdown with %s does not wait for a journal pinned by another log's failed truncation", async (kind, wait) => {
-  const under = machine();
-  await under.run(async (ports) => {
-    const { store, log, other } = await openTwo(ports, { retentionCheckMs: 30_000 });
-    for (let number = 0; number < 2; number++) await appendDurably(ports, other, batch(2, 300));
-    under.disk.onEffect = (_, what, path) => {
-      if (what === "disk.write-sync" && path.startsWith("journal/")) under.disk.faults = { ...healthyDisk, readFails: 1 };
-    };
-    await expect(other.truncateTo(at(3), 0)).rejects.toMatchObject({ code: "KAFKA_STORAGE_ERROR", cause: { kind: "unreadable" } });
-    under.disk.onEffect = undefined;
-    await fillRing(ports, log);
-    await stopsBeside(kind, wait, { ports, store, log });
-  });
-});
+test.each(waits)(
+  "shutdown with %s does not wait for a journal pinned by another log's failed truncation",
+  async (kind, wait) => {
+    const under = machine();
+    await under.run(async (ports) => {
+      const { store, log, other } = await openTwo(ports, { retentionCheckMs: 30_000 });
+      for (let number = 0; number < 2; number++) await appendDurably(ports, other, batch(2, 300));
+      under.disk.onEffect = (_, what, path) => {
+        if (what === "disk.write-sync" && path.startsWith("journal/"))
+          under.disk.faults = { ...healthyDisk, readFails: 1 };
+      };
+      await expect(other.truncateTo(at(3), 0)).rejects.toMatchObject({
+        code: "KAFKA_STORAGE_ERROR",
+        cause: { kind: "unreadable" },
+      });
+      under.disk.onEffect = undefined;
+      await fillRing(ports, log);
+      await stopsBeside(kind, wait, { ports, store, log });
+    });
+  },
+);
 
 test("a fatal error closing one log is reported despite a transient error in another", async () => {
   let rejections = 0;
@@ -181,7 +199,10 @@ test("a fatal background error during shutdown is reported and ends the shutdown
   const under = machine();
   const failures: unknown[] = [];
   await under.run(async (ports) => {
-    const store = await open(ports, { tuning: { unsyncedMsMax: 1_000 }, onDiskFailure: (error) => failures.push(error) });
+    const store = await open(ports, {
+      tuning: { unsyncedMsMax: 1_000 },
+      onDiskFailure: (error) => failures.push(error),
+    });
     await appendDurably(ports, await store.create(partition(0), "orders", config));
     under.disk.faults = { ...healthyDisk, syncMs: 5_000 };
     under.disk.failNextSync(`${directories[0]}/00000000000000000000.log`);

@@ -17,7 +17,11 @@ test("startup distinguishes a clean shutdown from a crash, and durable records s
   });
   await under.run(async (ports) => {
     const store = await open(ports);
-    expect([store.startedClean, store.get(partition(0))?.logEnd, store.get(partition(0))?.durableEnd]).toEqual([true, 3, 3]);
+    expect([store.startedClean, store.get(partition(0))?.logEnd, store.get(partition(0))?.durableEnd]).toEqual([
+      true,
+      3,
+      3,
+    ]);
     await appendDurably(ports, store.get(partition(0))!);
   });
   under.machine.kill("power", "drop");
@@ -90,19 +94,35 @@ test("a wrong cluster, node or format, or a missing identity, fails startup with
     "other-cluster",
     expect.stringContaining("belongs to cluster cluster, this node to other"),
   ]);
-  expect(await rejection({ nodeId: 2 })).toEqual(["other-node", expect.stringContaining("belongs to node 1, this is node 2")]);
+  expect(await rejection({ nodeId: 2 })).toEqual([
+    "other-node",
+    expect.stringContaining("belongs to node 1, this is node 2"),
+  ]);
   const identity = under.disk.contents("meta.properties");
-  under.disk.overwrite("meta.properties", new TextDecoder().decode(identity).indexOf("version=") + 8, Uint8Array.of("9".charCodeAt(0)));
-  expect(await rejection({})).toEqual(["other-format", expect.stringContaining("format 9, but this release supports up to 2")]);
+  under.disk.overwrite(
+    "meta.properties",
+    new TextDecoder().decode(identity).indexOf("version=") + 8,
+    Uint8Array.of("9".charCodeAt(0)),
+  );
+  expect(await rejection({})).toEqual([
+    "other-format",
+    expect.stringContaining("format 9, but this release supports up to 2"),
+  ]);
   await under.run(({ disk }) => disk.unlink("meta.properties"));
-  expect(await rejection({})).toEqual(["damaged", expect.stringContaining("meta.properties is missing, but the directory holds data")]);
+  expect(await rejection({})).toEqual([
+    "damaged",
+    expect.stringContaining("meta.properties is missing, but the directory holds data"),
+  ]);
 });
 
 test("a second store cannot open a locked directory", async () => {
   const under = machine();
   await under.run(async (ports) => {
     const first = await open(ports);
-    await expect(open(ports)).rejects.toMatchObject({ problem: "locked", message: expect.stringContaining("another process") });
+    await expect(open(ports)).rejects.toMatchObject({
+      problem: "locked",
+      message: expect.stringContaining("another process"),
+    });
     await first.close();
     await (await open(ports)).close();
   });
@@ -118,7 +138,9 @@ test("a recreated partition shares nothing with its predecessor, even after a cr
     await store.drop(partition(0));
     expect(store.get(partition(0))).toBeUndefined();
     expect(first.offline?.code).toBe("UNKNOWN_TOPIC_ID");
-    expect(() => first.read(2 as never, 100, 7 as never)).toThrowError(expect.objectContaining({ code: "UNKNOWN_TOPIC_ID" }));
+    expect(() => first.read(2 as never, 100, 7 as never)).toThrowError(
+      expect.objectContaining({ code: "UNKNOWN_TOPIC_ID" }),
+    );
     const second = await store.create(partition(0), "orders", topicConfig);
     expect([second.logStart, second.logEnd]).toEqual([0, 0]);
     await appendDurably(ports, second, batch(1));
@@ -134,9 +156,11 @@ test("creating an existing log or dropping a missing one fails", async () => {
   await machine().run(async (ports) => {
     const store = await open(ports);
     await store.create(partition(0), "orders", topicConfig);
-    await expect(Promise.resolve().then(() => store.create(partition(0), "orders", topicConfig))).rejects.toMatchObject({
-      code: "TOPIC_ALREADY_EXISTS",
-    });
+    await expect(Promise.resolve().then(() => store.create(partition(0), "orders", topicConfig))).rejects.toMatchObject(
+      {
+        code: "TOPIC_ALREADY_EXISTS",
+      },
+    );
     await expect(store.drop(partition(1))).rejects.toMatchObject({ code: "UNKNOWN_TOPIC_ID" });
     expect([...store.logs()].map(({ id }) => id.partition)).toEqual([0]);
   });
@@ -173,7 +197,9 @@ test("a creation without descriptors or space leaves no directory and can be ret
     const room = { capacityBytes: under.disk.usedBytes + 64, openFilesMax };
     for (const limit of [{ capacityBytes, openFilesMax: 1 }, { capacityBytes, openFilesMax: 2 }, room]) {
       Object.assign(under.disk, limit);
-      await expect(store.create(partition(0), "orders", topicConfig)).rejects.toMatchObject({ code: "KAFKA_STORAGE_ERROR" });
+      await expect(store.create(partition(0), "orders", topicConfig)).rejects.toMatchObject({
+        code: "KAFKA_STORAGE_ERROR",
+      });
       expect(await ports.disk.list("")).toEqual(before);
       Object.assign(under.disk, { capacityBytes, openFilesMax });
     }

@@ -13,12 +13,19 @@ test.each([
 ])("with durability=replicated and %o, a power loss after a second leaves %i records", async (settings, records) => {
   const host = machine();
   await host.run(async (ports) => {
-    const log = await (await open(ports)).create(partition(0), "orders", { ...topicConfig, durability: "replicated", ...settings });
+    const log = await (await open(ports)).create(partition(0), "orders", {
+      ...topicConfig,
+      durability: "replicated",
+      ...settings,
+    });
     await append(log, batch(3));
     await sleep(ports.clock, 1_000);
   });
   host.kill("power", "drop");
-  expect(await host.run(async (ports) => (await open(ports)).get(partition(0))!.logEnd)).toEqual({ kind: "finished", value: records });
+  expect(await host.run(async (ports) => (await open(ports)).get(partition(0))!.logEnd)).toEqual({
+    kind: "finished",
+    value: records,
+  });
 });
 
 test("segment.jitter.ms spreads the rolls of partitions over the time before segment.ms", async () => {

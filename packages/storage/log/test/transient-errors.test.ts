@@ -9,7 +9,18 @@ import { settleUnlessFatal } from "../src/io/disk-errors.ts";
 import type { JournaledLog } from "../src/partition-log/journaled-log.ts";
 import { PendingReads, readMsMax } from "../src/partition-log/pending-reads.ts";
 import { scrubFirstMs, scrubStepMs, stepMsMax } from "../src/store/maintenance.ts";
-import { append, appendDurably, at, batch, contents, durable, machine, open, partition, topicConfig } from "./harness.ts";
+import {
+  append,
+  appendDurably,
+  at,
+  batch,
+  contents,
+  durable,
+  machine,
+  open,
+  partition,
+  topicConfig,
+} from "./harness.ts";
 
 const logDirectory = "AAAAAAAAAAAAAAAAAAAAAA-0";
 const config = { ...topicConfig, "segment.bytes": 2_000 };
@@ -92,7 +103,9 @@ test("power loss while retrying a creation does not restore the older directory"
       // The other operation syncs the data directory, including the entry that is about to be removed.
       const made = [0, 1].map((number) => store.create(partition(number), "orders", config));
       expect((await Promise.allSettled(made)).map(({ status }) => status).sort()).toEqual(["fulfilled", "rejected"]);
-      const again = made.map((_, number) => store.get(partition(number)) ?? store.create(partition(number), "orders", config));
+      const again = made.map(
+        (_, number) => store.get(partition(number)) ?? store.create(partition(number), "orders", config),
+      );
       await Promise.race([Promise.all(again), sleep(ports.clock, seed)]);
     });
     under.machine.kill("power", "drop");
@@ -162,11 +175,17 @@ test("a segment that could not be deleted stays readable until the next retentio
 test("a truncation is retried after a transient read error", async () => {
   const under = machine();
   await under.run(async (ports) => {
-    const log = await (await open(ports)).create(partition(0), "orders", { ...topicConfig, "index.interval.bytes": 1_000_000 });
+    const log = await (await open(ports)).create(partition(0), "orders", {
+      ...topicConfig,
+      "index.interval.bytes": 1_000_000,
+    });
     for (let number = 0; number < 8; number++) await append(log, batch(2, 300));
     await durable(ports, log);
     rejectFrom(under, "disk.write-sync", "journal/", { ...healthyDisk, readFails: 1 });
-    await expect(log.truncateTo(at(6), 0)).rejects.toMatchObject({ code: "KAFKA_STORAGE_ERROR", cause: { kind: "unreadable" } });
+    await expect(log.truncateTo(at(6), 0)).rejects.toMatchObject({
+      code: "KAFKA_STORAGE_ERROR",
+      cause: { kind: "unreadable" },
+    });
     expect(log.appendAsLeader(batch(), 0, 0)).toMatchObject({ kind: "refused" });
     calm(under);
     await sleep(ports.clock, 3_000);
@@ -178,19 +197,21 @@ test("a truncation is retried after a transient read error", async () => {
 test("settleUnlessFatal waits for other tasks after a transient error, but not after a fatal one", async () => {
   const rejection = (kind: "no-space" | "too-many-files") => Promise.reject(new DiskError(kind, "a", "refused"));
   const never = new Promise<void>(() => {});
-  await expect(settleUnlessFatal([never, rejection("no-space"), Promise.reject(new DiskError("io", "b", "failed"))])).rejects.toMatchObject(
-    {
-      path: "b",
-    },
-  );
-  await expect(settleUnlessFatal([never, Promise.reject(new ClusterError("KAFKA_STORAGE_ERROR", "failed"))])).rejects.toBeInstanceOf(
-    ClusterError,
-  );
+  await expect(
+    settleUnlessFatal([never, rejection("no-space"), Promise.reject(new DiskError("io", "b", "failed"))]),
+  ).rejects.toMatchObject({
+    path: "b",
+  });
+  await expect(
+    settleUnlessFatal([never, Promise.reject(new ClusterError("KAFKA_STORAGE_ERROR", "failed"))]),
+  ).rejects.toBeInstanceOf(ClusterError);
   let isOver = false;
   const slow = Promise.resolve().then(() => {
     isOver = true;
   });
-  await expect(settleUnlessFatal([rejection("too-many-files"), slow, rejection("no-space")])).rejects.toMatchObject({ kind: "no-space" });
+  await expect(settleUnlessFatal([rejection("too-many-files"), slow, rejection("no-space")])).rejects.toMatchObject({
+    kind: "no-space",
+  });
   expect(isOver).toBe(true);
   await expect(settleUnlessFatal([])).resolves.toBeUndefined();
 });
@@ -218,7 +239,10 @@ test("a stalled log does not block retention of other logs", async () => {
   await under.run(async (ports) => {
     const store = await open(ports, { retentionCheckMs: 10_000 });
     const short = { ...config, "retention.bytes": 1 };
-    const logs = [await store.create(partition(0), "orders", short), await store.create(partition(1), "orders", short)] as const;
+    const logs = [
+      await store.create(partition(0), "orders", short),
+      await store.create(partition(1), "orders", short),
+    ] as const;
     for (const log of logs) {
       for (let number = 0; number < 4; number++) await appendDurably(ports, log, batch(1, 900));
       log.noteHighWatermark(log.logEnd);
@@ -241,7 +265,10 @@ test("a stalled log does not block the scrub of other logs", async () => {
   const under = machine();
   await under.run(async (ports) => {
     const store = await open(ports, { hasPeers: true, scrubBytesPerSecond: 1_000_000 });
-    const logs = [await store.create(partition(0), "orders", config), await store.create(partition(1), "orders", config)] as const;
+    const logs = [
+      await store.create(partition(0), "orders", config),
+      await store.create(partition(1), "orders", config),
+    ] as const;
     for (const log of logs) for (let number = 0; number < 4; number++) await appendDurably(ports, log, batch(1, 900));
     under.disk.overwrite(`${logDirectory.slice(0, -1)}1/00000000000000000000.log`, 200, new Uint8Array(8));
     under.disk.stallDirectory(logDirectory, 60_000, "all");

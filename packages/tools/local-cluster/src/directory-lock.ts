@@ -27,10 +27,14 @@ export async function tryLockDirectory(directory: string): Promise<DiskLock | un
     if (!(error instanceof DiskError)) throw error;
     if (error.kind === "locked") return undefined;
     const { cause } = error;
-    throw new LocalClusterError("denied", `${directory} cannot be used: ${cause instanceof Error ? cause.message : error.message}`, {
-      cause,
-      help: permissionAdvice,
-    });
+    throw new LocalClusterError(
+      "denied",
+      `${directory} cannot be used: ${cause instanceof Error ? cause.message : error.message}`,
+      {
+        cause,
+        help: permissionAdvice,
+      },
+    );
   }
 }
 
@@ -42,7 +46,9 @@ export async function claimDirectory(directory: string): Promise<DiskLock> {
   const lock = await tryLockDirectory(directory);
   if (lock !== undefined) return lock;
   const pid = readProcesses(directory)?.supervisor;
-  const reason = (await isHolder(directory, pid)) ? `the cluster in it is up (process ${pid})` : "another process uses it";
+  const reason = (await isHolder(directory, pid))
+    ? `the cluster in it is up (process ${pid})`
+    : "another process uses it";
   throw new LocalClusterError(
     "failed",
     `${directory} cannot be used: ${reason}; \`varve down\` stops a cluster, --data-dir names another directory`,
@@ -64,7 +70,11 @@ export async function lockWhenFree(directory: string, waitMs: number): Promise<D
  * that any node still running is an orphan.
  * @throws {LocalClusterError} if one cannot be stopped.
  */
-export async function stopOrphans(directory: string, { nodes }: LocalLayout, say: (line: string) => void): Promise<void> {
+export async function stopOrphans(
+  directory: string,
+  { nodes }: LocalLayout,
+  say: (line: string) => void,
+): Promise<void> {
   const pids = new Map(readProcesses(directory)?.nodes.map(({ nodeId, pid }) => [nodeId, pid]));
   for (const { nodeId } of nodes) {
     const data = nodeFolder(directory, nodeId);
@@ -79,8 +89,10 @@ export async function stopOrphans(directory: string, { nodes }: LocalLayout, say
     // A suspended node notices its supervisor's exit only after it resumes.
     await signalHolder(data, pid, "SIGCONT");
     let lock = await lockWhenFree(data, orphanWaitMsMax);
-    if (lock === undefined && (await signalHolder(data, pid, "SIGKILL"))) lock = await lockWhenFree(data, orphanWaitMsMax);
-    if (lock === undefined) throw new LocalClusterError("failed", `${data} is still in use by another process; stop it first`);
+    if (lock === undefined && (await signalHolder(data, pid, "SIGKILL")))
+      lock = await lockWhenFree(data, orphanWaitMsMax);
+    if (lock === undefined)
+      throw new LocalClusterError("failed", `${data} is still in use by another process; stop it first`);
     await lock.release();
   }
 }
@@ -90,7 +102,11 @@ export async function stopOrphans(directory: string, { nodes }: LocalLayout, say
  * @returns whether the signal was sent.
  * @throws {LocalClusterError} if permission is denied.
  */
-export async function signalHolder(directory: string, pid: number | undefined, signal: NodeJS.Signals): Promise<boolean> {
+export async function signalHolder(
+  directory: string,
+  pid: number | undefined,
+  signal: NodeJS.Signals,
+): Promise<boolean> {
   if (pid === undefined || !(await isHolder(directory, pid))) return false;
   try {
     process.kill(pid, signal);
@@ -99,7 +115,9 @@ export async function signalHolder(directory: string, pid: number | undefined, s
     const { code } = error as NodeJS.ErrnoException;
     if (code === "ESRCH") return false;
     if (code === "EPERM")
-      throw new LocalClusterError("denied", `${directory} is in use by process ${pid} of another user`, { help: permissionAdvice });
+      throw new LocalClusterError("denied", `${directory} is in use by process ${pid} of another user`, {
+        help: permissionAdvice,
+      });
     throw error;
   }
 }

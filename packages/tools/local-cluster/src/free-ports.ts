@@ -10,7 +10,10 @@ const triesMax = 2_000;
 
 /** Finds the first free port at or above `from` (0: random) that is not in `taken`, and adds it. */
 export async function freePort(from: number, taken: Set<number>, flag = "--port"): Promise<number> {
-  const first = from === 0 ? randomRange.first + Math.floor(Math.random() * (randomRange.last - randomRange.first - triesMax)) : from;
+  const first =
+    from === 0
+      ? randomRange.first + Math.floor(Math.random() * (randomRange.last - randomRange.first - triesMax))
+      : from;
   for (let port = first; port < Math.min(first + triesMax, 65_536); port += 1) {
     if (taken.has(port) || !(await isFree(port))) continue;
     taken.add(port);

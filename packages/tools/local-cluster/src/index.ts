@@ -3,7 +3,15 @@
 export { generateClusterId } from "./cluster-id.ts";
 export { claimDirectory } from "./directory-lock.ts";
 export { LocalClusterError } from "./error.ts";
-export { addressOf, bootstrapOf, gatewayUrlOf, kafkaBootstrapOf, type LocalLayout, type LocalNode, nodeFolder } from "./layout.ts";
+export {
+  addressOf,
+  bootstrapOf,
+  gatewayUrlOf,
+  kafkaBootstrapOf,
+  type LocalLayout,
+  type LocalNode,
+  nodeFolder,
+} from "./layout.ts";
 export { LocalCluster, type LocalClusterOptions } from "./local-cluster.ts";
 export type { OptionalListener, PortChoice } from "./optional-ports.ts";
 export { adminFlags, type LocalSecurity, type SecurityFiles, securityFilesOf } from "./security-files.ts";

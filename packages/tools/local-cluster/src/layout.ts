@@ -40,7 +40,10 @@ export function rolesOf(brokerCount: number, areRolesApart: boolean): readonly O
   const controllerCount = brokerCount < controllersMax ? 1 : controllersMax;
   const ids = (count: number) => Array.from({ length: count }, (_, at) => at + 1);
   if (!areRolesApart)
-    return ids(brokerCount).map((nodeId) => ({ nodeId, roles: nodeId <= controllerCount ? ["broker", "controller"] : ["broker"] }));
+    return ids(brokerCount).map((nodeId) => ({
+      nodeId,
+      roles: nodeId <= controllerCount ? ["broker", "controller"] : ["broker"],
+    }));
   return [
     ...ids(brokerCount).map((nodeId) => ({ nodeId, roles: ["broker"] as const })),
     ...ids(controllerCount).map((id) => ({ nodeId: controllerIdBase + id, roles: ["controller"] as const })),
@@ -58,7 +61,9 @@ export function bootstrapOf({ nodes }: LocalLayout): string {
 
 /** The brokers' Kafka addresses, comma-separated; undefined if they have none. */
 export function kafkaBootstrapOf({ nodes }: LocalLayout): string | undefined {
-  return nodes.flatMap(({ ports }) => (ports.kafka === undefined ? [] : [addressOf(ports.kafka)])).join(",") || undefined;
+  return (
+    nodes.flatMap(({ ports }) => (ports.kafka === undefined ? [] : [addressOf(ports.kafka)])).join(",") || undefined
+  );
 }
 
 /** The URL of a node's HTTP API and console, if it serves them. */
@@ -91,7 +96,9 @@ export function serverArguments(
     const voters = nodes.filter((node) => node.roles.includes("controller"));
     settings.roles = roles.join(",");
     settings["cluster-listener"] = addressOf(ports.cluster);
-    settings["controller-quorum-voters"] = voters.map((voter) => `${voter.nodeId}@${addressOf(voter.ports.cluster!)}`).join(",");
+    settings["controller-quorum-voters"] = voters
+      .map((voter) => `${voter.nodeId}@${addressOf(voter.ports.cluster!)}`)
+      .join(",");
   }
   // Use `--name=value`, because a cluster id may start with a dash.
   return ["server", "--format=json", ...Object.entries(settings).map(([name, text]) => `--${name}=${text}`)];

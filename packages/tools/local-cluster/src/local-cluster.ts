@@ -8,7 +8,15 @@ import { generateClusterId } from "./cluster-id.ts";
 import { claimDirectory, stopOrphans } from "./directory-lock.ts";
 import { LocalClusterError } from "./error.ts";
 import { freePort, isFree } from "./free-ports.ts";
-import { bootstrapOf, gatewayUrlOf, kafkaBootstrapOf, type LocalLayout, type LocalNode, rolesOf, serverArguments } from "./layout.ts";
+import {
+  bootstrapOf,
+  gatewayUrlOf,
+  kafkaBootstrapOf,
+  type LocalLayout,
+  type LocalNode,
+  rolesOf,
+  serverArguments,
+} from "./layout.ts";
 import { type PortChoice, withPorts } from "./optional-ports.ts";
 import type { LocalSecurity } from "./security-files.ts";
 import {
@@ -40,7 +48,11 @@ export interface LocalClusterOptions {
   /** Secures a new or existing cluster. One that was secured stays so without it. */
   readonly isSecure?: boolean;
   /** Creates or renews the certificates and the password of a secure cluster before its nodes start. */
-  readonly openSecurity?: (directory: string, layout: LocalLayout, environment: ReadonlyMap<string, string>) => Promise<LocalSecurity>;
+  readonly openSecurity?: (
+    directory: string,
+    layout: LocalLayout,
+    environment: ReadonlyMap<string, string>,
+  ) => Promise<LocalSecurity>;
   /** How to run `varve`. Its environment also locates the profiles file. */
   readonly program: Program;
   /** Makes nodes write readable log lines instead of JSON. */
@@ -72,7 +84,10 @@ export class LocalCluster {
     this.security = security;
     this.#lock = lock;
     const extra = isPretty ? ["--pretty"] : [];
-    const nodes = layout.nodes.map((node) => ({ nodeId: node.nodeId, args: [...serverArguments(folder, layout, node), ...extra] }));
+    const nodes = layout.nodes.map((node) => ({
+      nodeId: node.nodeId,
+      args: [...serverArguments(folder, layout, node), ...extra],
+    }));
     // A variable, unlike a flag, can be overridden by the user's own.
     const autoCreation = this.kafkaBootstrap === undefined ? {} : { VARVE_AUTO_CREATE_TOPICS_ENABLE: "true" };
     const environment = { ...autoCreation, ...program.environment };
@@ -102,7 +117,8 @@ export class LocalCluster {
       writeLayout(folder, layout);
       if (existing === undefined) markNewCluster(folder);
       const security =
-        layout.isSecure && (await options.openSecurity?.(folder, layout, new Map(Object.entries(options.program.environment))));
+        layout.isSecure &&
+        (await options.openSecurity?.(folder, layout, new Map(Object.entries(options.program.environment))));
       return new LocalCluster(options, layout, lock, security);
     } catch (error) {
       await lock.release();
@@ -155,14 +171,21 @@ function idsOf(nodes: readonly LocalNode[]): readonly NodeId[] {
   return nodes.map(({ nodeId }) => nodeId);
 }
 
-async function newLayout({ brokers = defaultBrokerCount, areRolesApart, port }: LocalClusterOptions): Promise<LocalLayout> {
+async function newLayout({
+  brokers = defaultBrokerCount,
+  areRolesApart,
+  port,
+}: LocalClusterOptions): Promise<LocalLayout> {
   const taken = new Set<number>();
   const nodes: LocalNode[] = [];
   const planned = rolesOf(brokers, areRolesApart);
   for (const node of planned) {
     const client = node.roles.includes("broker") ? { client: await freePort(port, taken) } : {};
     const cluster = planned.length > 1 ? { cluster: await freePort(port, taken) } : {};
-    nodes.push({ ...node, ports: { ...client, ...cluster, http: await freePort(port === 0 ? 0 : httpPortFirst, taken) } });
+    nodes.push({
+      ...node,
+      ports: { ...client, ...cluster, http: await freePort(port === 0 ? 0 : httpPortFirst, taken) },
+    });
   }
   return { clusterId: generateClusterId(), nodes };
 }
@@ -171,10 +194,16 @@ async function newLayout({ brokers = defaultBrokerCount, areRolesApart, port }: 
  * The existing layout, with occupied ports replaced.
  * @throws {LocalClusterError} if the options conflict with it.
  */
-async function reuseLayout(layout: LocalLayout, { folder, brokers, areRolesApart }: LocalClusterOptions): Promise<LocalLayout> {
+async function reuseLayout(
+  layout: LocalLayout,
+  { folder, brokers, areRolesApart }: LocalClusterOptions,
+): Promise<LocalLayout> {
   const { nodes } = layout;
   const count = nodes.filter(({ roles }) => roles.includes("broker")).length;
-  if ((brokers !== undefined && brokers !== count) || (areRolesApart && !nodes.some(({ roles }) => !roles.includes("broker")))) {
+  if (
+    (brokers !== undefined && brokers !== count) ||
+    (areRolesApart && !nodes.some(({ roles }) => !roles.includes("broker")))
+  ) {
     throw new LocalClusterError(
       "usage",
       `the cluster in ${folder} has ${nodes.map((node) => `node ${node.nodeId} (${node.roles.join(", ")})`).join(", ")}; omit --nodes and --roles-apart to start it, name another --data-dir, or delete it with \`varve reset\``,

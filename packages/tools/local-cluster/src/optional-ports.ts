@@ -13,7 +13,11 @@ export type OptionalListener = keyof typeof standardPorts;
 export type PortChoice = number | "auto" | "off";
 
 /** Repeating the earlier choice, or making none, keeps the ports, even if lower ones have become free. */
-export async function withPorts(layout: LocalLayout, listener: OptionalListener, choice: PortChoice | undefined): Promise<LocalLayout> {
+export async function withPorts(
+  layout: LocalLayout,
+  listener: OptionalListener,
+  choice: PortChoice | undefined,
+): Promise<LocalLayout> {
   const earlier = layout[`${listener}Port`];
   const hasRandomPorts = layout.nodes.some(({ ports }) => ports.http >= randomRange.first);
   const first = choice === "auto" ? (earlier ?? (hasRandomPorts ? 0 : standardPorts[listener])) : choice;

@@ -29,12 +29,17 @@ export class Startup {
     };
     const controllers = nodes.filter(({ roles }) => roles.includes("controller"));
     // The first election needs every controller; later ones need a majority.
-    const lacksQuorum = () => controllers.filter(hasFailed).length >= (isNewCluster(folder) ? 1 : controllers.length / 2);
+    const lacksQuorum = () =>
+      controllers.filter(hasFailed).length >= (isNewCluster(folder) ? 1 : controllers.length / 2);
     await supervisor.until(() => lacksQuorum() || nodes.every((node) => isServing(node) || hasFailed(node)), signal);
     if (!lacksQuorum()) return;
     const failed = nodes.filter(hasFailed).map(({ nodeId }) => `node ${nodeId}`);
-    throw new LocalClusterError("failed", `the cluster cannot start: ${failed.join(", ")} failed, which leaves no controller quorum`, {
-      help: "The nodes' output names the cause. Fix it and run `varve up` again.",
-    });
+    throw new LocalClusterError(
+      "failed",
+      `the cluster cannot start: ${failed.join(", ")} failed, which leaves no controller quorum`,
+      {
+        help: "The nodes' output names the cause. Fix it and run `varve up` again.",
+      },
+    );
   }
 }

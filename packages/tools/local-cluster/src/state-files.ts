@@ -28,7 +28,12 @@ export function readLayout(directory: string): LocalLayout | undefined {
   const text = readIfExists(path);
   if (text === undefined) return undefined;
   const layout = tryParseJson(text) as (LocalLayout & { readonly version?: unknown }) | undefined;
-  if (layout && layout.version === versionOf(layout) && typeof layout.clusterId === "string" && Array.isArray(layout.nodes))
+  if (
+    layout &&
+    layout.version === versionOf(layout) &&
+    typeof layout.clusterId === "string" &&
+    Array.isArray(layout.nodes)
+  )
     return {
       clusterId: layout.clusterId,
       kafkaPort: layout.kafkaPort,
@@ -45,7 +50,9 @@ export function readLayout(directory: string): LocalLayout | undefined {
 /** Writes durably: nodes reject a different cluster id, so the id must survive a power failure. */
 export function writeLayout(directory: string, layout: LocalLayout): void {
   const path = join(directory, layoutFile);
-  writeFileSync(`${path}.new`, `${JSON.stringify({ version: versionOf(layout), ...layout }, undefined, 2)}\n`, { flush: true });
+  writeFileSync(`${path}.new`, `${JSON.stringify({ version: versionOf(layout), ...layout }, undefined, 2)}\n`, {
+    flush: true,
+  });
   renameSync(`${path}.new`, path);
   // Windows rejects fsync on a directory with EPERM.
   if (process.platform === "win32") return;

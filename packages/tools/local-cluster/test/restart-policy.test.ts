@@ -52,5 +52,6 @@ test("only repeated disk failures within ten minutes keep a node down", () => {
 
 test("a repeatedly full disk does not keep a node down", () => {
   const policy = new RestartPolicy();
-  for (let times = 0; times <= diskFailuresMax; times++) expect(policy.after(exit(exitCodes.diskFull.code), 0, 0).kind).toBe("again");
+  for (let times = 0; times <= diskFailuresMax; times++)
+    expect(policy.after(exit(exitCodes.diskFull.code), 0, 0).kind).toBe("again");
 });

@@ -15,5 +15,8 @@ process.on("disconnect", () => process.exit(0));
 console.log(JSON.stringify({ arguments: process.argv.slice(1) }));
 `;
 
-/** What follows are its own arguments: a number is the code that it exits with at once, "deaf" ends only when it is killed. */
+/**
+ * What follows are its own arguments: a number is the code that it exits with at once, "deaf" ends
+ * only when it is killed.
+ */
 export const standIn: Program = { file: process.execPath, args: ["-e", code, "--"], environment: {} };

@@ -126,7 +126,9 @@ test("a missing program is reported and not retried", async () => {
 });
 
 test("nodes exit when their supervisor is killed", async () => {
-  const keeper = spawn(process.execPath, [join(import.meta.dirname, "supervising.ts")], { stdio: ["ignore", "pipe", "inherit"] });
+  const keeper = spawn(process.execPath, [join(import.meta.dirname, "supervising.ts")], {
+    stdio: ["ignore", "pipe", "inherit"],
+  });
   const [line] = (await once(keeper.stdout, "data")) as [Buffer];
   const pids = JSON.parse(line.toString()) as number[];
   expect(pids.map(isThere)).toEqual([true, true]);

@@ -50,15 +50,19 @@ const lowLatency: WorldFaults = {
  * const varve = await cluster.connect();
  * ```
  *
- * @throws {RangeError} if `brokers` is not 1 to 9, or a virtual clock is combined with a real disk, ports, Kafka or HTTP.
+ * @throws {RangeError} if `brokers` is not 1 to 9, or a virtual clock is combined with a real disk,
+ * ports, Kafka or HTTP.
  */
 export async function startCluster(options: ClusterOptions = {}): Promise<TestCluster> {
   const { brokers = 3, clock = "real", disk = "memory", ports = false, kafka = false, superUser, config } = options;
   if (!Number.isInteger(brokers) || brokers < 1 || brokers > nodesMax)
     throw new RangeError(`a test cluster has 1 to ${nodesMax} brokers, not ${brokers}`);
-  if (clock === "virtual" && (disk === "folder" || ports)) throw new RangeError('disk: "folder" and ports: true need the real clock');
-  if (kafka && clock === "virtual") throw new RangeError("kafka: true needs the real clock, on which Kafka clients run");
-  if (options.http && clock === "virtual") throw new RangeError("http: true needs the real clock, on which HTTP clients run");
+  if (clock === "virtual" && (disk === "folder" || ports))
+    throw new RangeError('disk: "folder" and ports: true need the real clock');
+  if (kafka && clock === "virtual")
+    throw new RangeError("kafka: true needs the real clock, on which Kafka clients run");
+  if (options.http && clock === "virtual")
+    throw new RangeError("http: true needs the real clock, on which HTTP clients run");
   if (kafka && (config?.["feature.level.max"] ?? Number.POSITIVE_INFINITY) < featureLevels.namedListeners) {
     throw new RangeError(`kafka: true needs a feature.level.max of at least ${featureLevels.namedListeners}`);
   }
@@ -110,7 +114,15 @@ class ClusterInProcess implements TestCluster {
   #ending: Promise<void> | undefined;
 
   constructor(options: ClusterOptions, real: RealResources) {
-    const { brokers = 3, clock = "real", seed = 1, kafka = false, http = false, superUser, fastForward = true } = options;
+    const {
+      brokers = 3,
+      clock = "real",
+      seed = 1,
+      kafka = false,
+      http = false,
+      superUser,
+      fastForward = true,
+    } = options;
     const config: NodeSettings = {
       ...(superUser && { "access.control": "enforce", "super.users": [principalOf(superUser.username)] }),
       ...options.config,
@@ -131,7 +143,8 @@ class ClusterInProcess implements TestCluster {
       },
     });
     const nextQueueDeadlineInMs = () => Math.min(...this.#nodes.map((node) => node.nextQueueDeadlineMs)) - this.now();
-    this.#fastForward = clock === "virtual" && fastForward ? new FastForward(this.#world, nextQueueDeadlineInMs) : undefined;
+    this.#fastForward =
+      clock === "virtual" && fastForward ? new FastForward(this.#world, nextQueueDeadlineInMs) : undefined;
     const isInMemory = real.directory === undefined && real.network === undefined;
     // An in-memory cluster always boots in virtual time, which is faster.
     this.#pace = isInMemory ? virtualPace(this.#world) : realPace(this.#world, this.#wakeup);
@@ -143,7 +156,15 @@ class ClusterInProcess implements TestCluster {
     this.#kafkaGateway = new TcpGateway(nodeTcp, clients.ports.tcp);
     const nodes = Array.from({ length: brokers }, (_, at) => at + 1);
     this.#nodes = nodes.map((node) => {
-      const topology = { node, nodes, clusterId: this.clusterId, clock, kafka, http, isReachedFromOutside: real.network !== undefined };
+      const topology = {
+        node,
+        nodes,
+        clusterId: this.clusterId,
+        clock,
+        kafka,
+        http,
+        isReachedFromOutside: real.network !== undefined,
+      };
       return new TestNode({
         machine: this.#machine(hostOf(node)),
         config: configOf(topology, config),
@@ -160,8 +181,10 @@ class ClusterInProcess implements TestCluster {
     for (const node of this.#nodes) this.#kafkaBootstrap.push(...(await node.exposeKafka(this.#kafkaGateway)));
     await this.run(Promise.all(this.#nodes.map((node) => node.start())));
     // Kafka clients cache their first Metadata response, so it should list every broker.
-    while (this.#nodes.some((node) => node.kafkaBrokerCount < this.#kafkaBootstrap.length)) await this.run(this.pass(metadataPollMs));
-    while (this.#options.superUser && !this.#nodes.every((node) => node.knowsUsers)) await this.run(this.pass(metadataPollMs));
+    while (this.#nodes.some((node) => node.kafkaBrokerCount < this.#kafkaBootstrap.length))
+      await this.run(this.pass(metadataPollMs));
+    while (this.#options.superUser && !this.#nodes.every((node) => node.knowsUsers))
+      await this.run(this.pass(metadataPollMs));
     this.#bootstrap = this.#nodes.flatMap(({ address }) => address ?? []);
     if (this.#options.clock !== "virtual" && this.#bootstrap.length === 0 && this.#real.directory === undefined) {
       await this.#pace.stop();
@@ -191,7 +214,12 @@ class ClusterInProcess implements TestCluster {
     const varve = await this.run(
       connect(
         this.#nodes.map((_, at) => insideAddress(at + 1)),
-        { auth: this.#options.superUser, metadataMaxAgeMs, ...options, ports: { ...ports, clock, hashing: blockingHashing } },
+        {
+          auth: this.#options.superUser,
+          metadataMaxAgeMs,
+          ...options,
+          ports: { ...ports, clock, hashing: blockingHashing },
+        },
       ),
     );
     this.#clients.add(varve);
@@ -226,7 +254,10 @@ class ClusterInProcess implements TestCluster {
   }
 
   partition(...groups: readonly (readonly number[])[]): void {
-    const hosts = groups.map((group, at) => [...group.map((id) => this.#node(id).machine.name), ...(at === 0 ? [clientHost] : [])]);
+    const hosts = groups.map((group, at) => [
+      ...group.map((id) => this.#node(id).machine.name),
+      ...(at === 0 ? [clientHost] : []),
+    ]);
     this.#world.network.partition(...hosts);
   }
 
@@ -259,7 +290,9 @@ class ClusterInProcess implements TestCluster {
   #advanceUntil<Value>(promise: Promise<Value>): Promise<Value> {
     this.#fastForward?.noteActivity();
     const advancing = this.#pace.run(promise);
-    return this.#stallWarning?.during(advancing, () => this.#clients.size > 0 && this.#ending === undefined) ?? advancing;
+    return (
+      this.#stallWarning?.during(advancing, () => this.#clients.size > 0 && this.#ending === undefined) ?? advancing
+    );
   }
 
   async #end(): Promise<void> {

@@ -72,7 +72,9 @@ export class FastForward {
   }
 
   serverClock(clock: Clock): Clock {
-    return withLongTimers(clock, (delayMs, callback) => this.#track(this.#serverTimers, clock.setTimer.bind(clock), delayMs, callback));
+    return withLongTimers(clock, (delayMs, callback) =>
+      this.#track(this.#serverTimers, clock.setTimer.bind(clock), delayMs, callback),
+    );
   }
 
   /** A client's long timer is a backoff or time limit that the application chose, so it prevents jumps. */
@@ -153,6 +155,7 @@ function withLongTimers(clock: Clock, setLongTimer: Clock["setTimer"]): Clock {
     wallMs: () => clock.wallMs(),
     monotonicMs: () => clock.monotonicMs(),
     defer: (callback) => clock.defer(callback),
-    setTimer: (delayMs, callback) => (delayMs > shortTimerMsMax ? setLongTimer(delayMs, callback) : clock.setTimer(delayMs, callback)),
+    setTimer: (delayMs, callback) =>
+      delayMs > shortTimerMsMax ? setLongTimer(delayMs, callback) : clock.setTimer(delayMs, callback),
   };
 }

@@ -39,7 +39,12 @@ const small: NodeSettings = { "journal.file.bytes": 1_048_576, "disk.free.bytes"
 const testDefaults: Readonly<Record<Clock, NodeSettings>> = {
   // Short, since tests wait for them. That is safe on a busy machine, where cluster time slows
   // down.
-  real: { ...small, "broker.session.timeout.ms": 1_500, "broker.heartbeat.interval.ms": 300, "replica.lag.time.max.ms": 2_000 },
+  real: {
+    ...small,
+    "broker.session.timeout.ms": 1_500,
+    "broker.heartbeat.interval.ms": 300,
+    "replica.lag.time.max.ms": 2_000,
+  },
   // Long, since virtual waiting is free but every heartbeat costs CPU.
   virtual: {
     ...small,

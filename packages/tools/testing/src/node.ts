@@ -72,14 +72,18 @@ export class TestNode {
   /** When a delayed job in this node's queues is next due, in wall time. Infinite if there is none. */
   get nextQueueDeadlineMs(): number {
     const seconds =
-      this.isAlive && this.machine.alive ? this.machine.ports.metrics.value("varve_queue_next_deadline_timestamp_seconds") : 0;
+      this.isAlive && this.machine.alive
+        ? this.machine.ports.metrics.value("varve_queue_next_deadline_timestamp_seconds")
+        : 0;
     return seconds === 0 ? Number.POSITIVE_INFINITY : seconds * 1_000;
   }
 
   /** Gives each Kafka listener a real address, which the node advertises. Call once, before `start`. */
   async exposeKafka(gateway: TcpGateway): Promise<readonly string[]> {
     this.#kafkaGateway = gateway;
-    this.#kafkaAddresses = await Promise.all(this.#options.config["kafka.listener"].map((address) => gateway.open(address)));
+    this.#kafkaAddresses = await Promise.all(
+      this.#options.config["kafka.listener"].map((address) => gateway.open(address)),
+    );
     return this.#kafkaAddresses;
   }
 
@@ -96,7 +100,8 @@ export class TestNode {
     const incarnation: Incarnation = { running: undefined, ended: Promise.withResolvers(), disk };
     incarnation.ended.promise.catch(() => {});
     this.#incarnation = incarnation;
-    const network: MessageNetwork = gateway?.networkOf(ports.network, outsideAddress(config["node.id"])) ?? ports.network;
+    const network: MessageNetwork =
+      gateway?.networkOf(ports.network, outsideAddress(config["node.id"])) ?? ports.network;
     const storage: { readonly disk: Disk; readonly openStore: OpenKeyValueStore } = disk ?? ports;
     const { signal } = new AbortController();
     const hooks = { fatal: (_: unknown, error: Error) => failed(error), serveGateway: this.http.prepare };
@@ -110,7 +115,10 @@ export class TestNode {
       gateway: { Gateway: ClientGateway },
       security: this.#options.security,
     };
-    incarnation.running = await Promise.race([startServer(config, serverPorts, hooks, signal), incarnation.ended.promise]);
+    incarnation.running = await Promise.race([
+      startServer(config, serverPorts, hooks, signal),
+      incarnation.ended.promise,
+    ]);
     for (const address of this.#kafkaAddresses) await this.#kafkaGateway?.resume(address);
     if (!this.isAlive) this.#suspendKafka();
   }

@@ -102,7 +102,11 @@ export class RealDisk {
     };
   }
 
-  async *#entries(store: KeyValueStore, from: string, to: string): AsyncGenerator<readonly [key: string, value: Uint8Array]> {
+  async *#entries(
+    store: KeyValueStore,
+    from: string,
+    to: string,
+  ): AsyncGenerator<readonly [key: string, value: Uint8Array]> {
     for await (const pair of store.entries(from, to)) yield await this.#ifAlive(async () => pair);
   }
 }

@@ -60,7 +60,8 @@ export class TcpGateway {
     realTimers.setTimeout(() => timeout.abort(), connectMsMax).unref();
     const connecting = this.#inside.connect(target, brokerEvents, timeout.signal);
     // Promise callbacks run in order, so events that arrive before the connection keep theirs.
-    const withBroker = (action: (broker: TcpSocket) => void): void => void connecting.then(action, () => client.reset());
+    const withBroker = (action: (broker: TcpSocket) => void): void =>
+      void connecting.then(action, () => client.reset());
     client.pause();
     withBroker(() => client.resume());
     return {

@@ -52,7 +52,10 @@ export interface TestCluster extends AsyncDisposable {
   readonly kafkaBootstrap: string[];
   /** `http://127.0.0.1:PORT` of every node, stable across restarts; empty without `http: true`. */
   readonly httpUrls: readonly string[];
-  /** Connects a client over the cluster's network and clock. It is stopped with the cluster. `auth` defaults to the super user. */
+  /**
+   * Connects a client over the cluster's network and clock. It is stopped with the cluster. `auth`
+   * defaults to the super user.
+   */
   connect(options?: Omit<ConnectOptions, "ports">): Promise<Varve>;
   /**
    * Kills a node like `kill -9`. "power" simulates a power failure, which can also lose unsynced

@@ -38,10 +38,19 @@ test("three brokers keep serving records after one is killed", async () => {
 test.each([
   { what: "the process of the leader ends", harm: (cluster: TestCluster) => cluster.kill(1) },
   { what: "the power of the leader goes", harm: (cluster: TestCluster) => cluster.kill(1, "power") },
-  { what: "the leader is partitioned away with its clients", harm: (cluster: TestCluster) => cluster.partition([1], [2, 3]) },
-  { what: "the leader is partitioned from its clients too", harm: (cluster: TestCluster) => cluster.partition([2, 3], [1]) },
+  {
+    what: "the leader is partitioned away with its clients",
+    harm: (cluster: TestCluster) => cluster.partition([1], [2, 3]),
+  },
+  {
+    what: "the leader is partitioned from its clients too",
+    harm: (cluster: TestCluster) => cluster.partition([2, 3], [1]),
+  },
   { what: "the leader stalls for ten seconds", harm: (cluster: TestCluster) => cluster.pause(1, 10_000) },
-  { what: "all lose their power at once", harm: (cluster: TestCluster) => [1, 2, 3].map((node) => cluster.kill(node, "power")) },
+  {
+    what: "all lose their power at once",
+    harm: (cluster: TestCluster) => [1, 2, 3].map((node) => cluster.kill(node, "power")),
+  },
 ])("no acknowledged record is lost or duplicated when $what", async ({ harm }) => {
   await using cluster = await startCluster({ brokers: 3, clock: "virtual" });
   const varve = await cluster.connect();

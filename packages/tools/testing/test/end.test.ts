@@ -39,6 +39,9 @@ test.each(options)("the process exits after disposing of a cluster started with 
   mkdirSync(directory, { recursive: true });
   onTestFinished(() => rmSync(directory, { recursive: true }));
   writeFileSync(join(directory, "main.ts"), script(given));
-  const { stdout, stderr, status } = spawnSync(process.execPath, [join(directory, "main.ts")], { encoding: "utf8", timeout: 60_000 });
+  const { stdout, stderr, status } = spawnSync(process.execPath, [join(directory, "main.ts")], {
+    encoding: "utf8",
+    timeout: 60_000,
+  });
   expect({ stdout, stderr, status }).toEqual({ stdout: "ended\n", stderr: "", status: 0 });
 });

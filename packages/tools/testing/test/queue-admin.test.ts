@@ -19,7 +19,12 @@ async function startQueue(cluster: TestCluster): Promise<Varve> {
 
 function deadLetter(value: string, origin: { group?: string; topic?: string; partition?: number } = {}) {
   const { group = "mailer", topic = "mail", partition = 0 } = origin;
-  const added = { "varve.dlq.group": group, "varve.dlq.topic": topic, "varve.dlq.partition": String(partition), "varve.deliver.at": "1" };
+  const added = {
+    "varve.dlq.group": group,
+    "varve.dlq.topic": topic,
+    "varve.dlq.partition": String(partition),
+    "varve.deliver.at": "1",
+  };
   return { value, partition, headers: { trace: "t", ...added } };
 }
 
@@ -54,7 +59,9 @@ test("an interrupted redrive resumes without losing a job, and leaves other grou
   expect(await pending()).toBe(0);
 
   const jobs = await cluster.run(recordsOf(varve, "mail"));
-  expect(new Set(jobs.map((job) => `${job.partition}:${job.text().trim()}`))).toEqual(new Set(values.map((_, at) => `${at % 3}:${at}`)));
+  expect(new Set(jobs.map((job) => `${job.partition}:${job.text().trim()}`))).toEqual(
+    new Set(values.map((_, at) => `${at % 3}:${at}`)),
+  );
   expect(jobs[0]!.headers.map(({ key }) => key)).toEqual(["trace", "varve.queue.group"]);
 });
 
@@ -63,15 +70,26 @@ test("a redrive ends although its jobs fail again, and writes to no topic that t
   const varve = await startQueue(cluster);
   const { queues } = varve.admin;
   await cluster.run(varve.send("dead", [deadLetter("a"), deadLetter("forged", { topic: "other" }), deadLetter("b")]));
-  await expect(cluster.run(queues.redrive("mailer"))).rejects.toThrow(/offset 1 of dead-0 came from topic "other".*skipOrphans/);
-  expect(await cluster.run(queues.redrive("mailer", { skipOrphans: true }))).toMatchObject({ redriven: 1, orphans: 1, more: false });
+  await expect(cluster.run(queues.redrive("mailer"))).rejects.toThrow(
+    /offset 1 of dead-0 came from topic "other".*skipOrphans/,
+  );
+  expect(await cluster.run(queues.redrive("mailer", { skipOrphans: true }))).toMatchObject({
+    redriven: 1,
+    orphans: 1,
+    more: false,
+  });
   expect(await cluster.run(recordsOf(varve, "other"))).toEqual([]);
 
-  void varve.work("mail", { group: "mailer", retry: { attempts: 1 }, onError() {} }, () => Promise.reject(new Error("again")));
+  void varve.work("mail", { group: "mailer", retry: { attempts: 1 }, onError() {} }, () =>
+    Promise.reject(new Error("again")),
+  );
   await cluster.pass(3_000);
   expect(await cluster.run(queues.redrive("mailer"))).toMatchObject({ redriven: 2 });
   await cluster.pass(3_000);
-  expect(await cluster.run(queues.peek("mailer", { deadLetters: true }))).toMatchObject([{ error: "again" }, { error: "again" }]);
+  expect(await cluster.run(queues.peek("mailer", { deadLetters: true }))).toMatchObject([
+    { error: "again" },
+    { error: "again" },
+  ]);
 });
 
 test("a redrive puts back a job that fits its topic only when it is compressed", async () => {
@@ -100,9 +118,16 @@ test("peek finds delayed jobs among finished ones, and purge keeps to its scope"
   expect(await peek()).toEqual(["late 0 delayed", "late 1 delayed", "late 2 delayed"]);
   expect(await peek({ limit: 1, partitions: [2] })).toEqual(["late 2 delayed"]);
 
-  await expect(queues.purge("mailer", { partition: 0 } as never)).rejects.toThrow("queues.purge has no option partition");
-  expect(await cluster.run(queues.purge("mailer", { partitions: [0] }))).toEqual([{ topic: "mail", partition: 0, startOffset: 62 }]);
+  await expect(queues.purge("mailer", { partition: 0 } as never)).rejects.toThrow(
+    "queues.purge has no option partition",
+  );
+  expect(await cluster.run(queues.purge("mailer", { partitions: [0] }))).toEqual([
+    { topic: "mail", partition: 0, startOffset: 62 },
+  ]);
   expect(await peek()).toEqual(["late 2 delayed"]);
-  await expect(cluster.run(queues.delete("mailer"))).rejects.toMatchObject({ code: "NON_EMPTY_GROUP", outcome: "refused" });
+  await expect(cluster.run(queues.delete("mailer"))).rejects.toMatchObject({
+    code: "NON_EMPTY_GROUP",
+    outcome: "refused",
+  });
   expect(await cluster.run(queues.list())).toEqual([{ groupId: "mailer", memberCount: 1 }]);
 });

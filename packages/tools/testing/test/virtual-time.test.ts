@@ -20,7 +20,9 @@ test("a day with an idle worker simulates only minutes, and delayed jobs are on 
   const { cluster, varve, warnings, simulatedMs } = await start({ brokers: 3 });
   const lateMs: number[] = [];
   await cluster.run(
-    varve.work("jobs", { group: "g" }, (job) => lateMs.push(cluster.now() - Number(job.header("varve.deliver.at")))).ready(),
+    varve
+      .work("jobs", { group: "g" }, (job) => lateMs.push(cluster.now() - Number(job.header("varve.deliver.at"))))
+      .ready(),
   );
   for (const delayMs of [5 * hourMs, dayMs]) await cluster.run(varve.send("jobs", { value: "x" }, { delayMs }));
   const startMs = cluster.now();
@@ -44,7 +46,9 @@ test("idle readers keep their session through a day, and find new partitions", a
   const { cluster, varve, warnings, simulatedMs } = await start();
   const events: string[] = [];
   const note = (event: string) => () => events.push(event);
-  await cluster.run(varve.run("jobs", { group: "g", onAssigned: note("assigned"), onLost: note("lost") }, note("record")).ready());
+  await cluster.run(
+    varve.run("jobs", { group: "g", onAssigned: note("assigned"), onLost: note("lost") }, note("record")).ready(),
+  );
   await cluster.pass(dayMs);
   expect(simulatedMs()).toBeLessThan(300_000);
   await cluster.run(varve.send("jobs", { value: "x" }));
@@ -62,7 +66,13 @@ test("idle readers keep their session through a day, and find new partitions", a
 test("a client's long backoff runs in full", async () => {
   const { cluster, varve } = await start();
   const times: number[] = [];
-  const options = { group: "g", from: "start", retry: { backoffMs: 600_000 }, processingTimeoutMs: 1_000, onError: () => {} } as const;
+  const options = {
+    group: "g",
+    from: "start",
+    retry: { backoffMs: 600_000 },
+    processingTimeoutMs: 1_000,
+    onError: () => {},
+  } as const;
   await cluster.run(varve.send("jobs", { value: "x" }));
   void varve.run("jobs", options, () => {
     if (times.push(cluster.now()) === 1) throw new Error("not yet");

@@ -10,9 +10,21 @@ export { type PeerListener, type ServePeersOptions, servePeers } from "./peers/s
 export type { ProduceCall, ProduceCallEvents, ProduceDone } from "./produce/produce-call.ts";
 export type { GatewayRoute } from "./server/deferred-gateway.ts";
 export { Health } from "./server/health.ts";
-export { type ClientEndpoint, type GrpcListener, type GrpcListenerOptions, requestPool, serveGrpc } from "./server/listener.ts";
+export {
+  type ClientEndpoint,
+  type GrpcListener,
+  type GrpcListenerOptions,
+  requestPool,
+  serveGrpc,
+} from "./server/listener.ts";
 export { UnaryCall, type UnaryHandler } from "./server/serve-unary.ts";
-export { drainingStatus, type GrpcServices, type GrpcSession, type ServedContext, type ServedStream } from "./server/served-stream.ts";
+export {
+  drainingStatus,
+  type GrpcServices,
+  type GrpcSession,
+  type ServedContext,
+  type ServedStream,
+} from "./server/served-stream.ts";
 export { secureNetwork } from "./sessions/secure-network.ts";
 export { ConnectionQuotaError, isAccessError, TlsError } from "./wire/access-errors.ts";
 export { errorStatus, failedStatus, okStatus, toClusterError } from "./wire/status.ts";

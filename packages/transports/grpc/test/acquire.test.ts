@@ -57,7 +57,8 @@ function onAcquireStage(play: (stage: AcquireStage) => Promise<void>, limits: Pa
     delayMs: () => Math.max(0, quota.blockedUntilMs - nowMs()),
   };
   const served: Partial<QueueApi> = {
-    acquire: (request, signal) => new Promise((resolve, reject) => polls.push({ request, signal, atMs: nowMs(), resolve, reject })),
+    acquire: (request, signal) =>
+      new Promise((resolve, reject) => polls.push({ request, signal, atMs: nowMs(), resolve, reject })),
   };
   return onStage(
     (stage) => {
@@ -152,7 +153,9 @@ test("polls count toward the limit on pending fetches", () =>
     async ({ world, queues, polls }) => {
       const first = queues.acquire(request, signal);
       await world.runFor(100);
-      await expect(world.run(queues.acquire(request, signal))).rejects.toMatchObject({ code: "THROTTLING_QUOTA_EXCEEDED" });
+      await expect(world.run(queues.acquire(request, signal))).rejects.toMatchObject({
+        code: "THROTTLING_QUOTA_EXCEEDED",
+      });
       polls[0]!.resolve(jobsOf(1));
       await world.run(first);
       queues.acquire(request, signal).catch(() => {});

@@ -50,7 +50,11 @@ const operations: readonly { name: keyof ClusterApi; args: readonly unknown[]; r
     args: [[{ name: "orders", partitionCount: undefined, replicationFactor: 3, config: new Map([["a", "1"]]) }], true],
     result: [{ kind: "ok", value: { name: "orders", topicId, partitionCount: 1, replicationFactor: 3 } }],
   },
-  { name: "deleteTopics", args: [[{ topicId }, { name: "x" }]], result: [{ kind: "ok", value: { name: "orders", topicId } }, failed] },
+  {
+    name: "deleteTopics",
+    args: [[{ topicId }, { name: "x" }]],
+    result: [{ kind: "ok", value: { name: "orders", topicId } }, failed],
+  },
   { name: "createPartitions", args: ["orders", 12, true], result: undefined },
   {
     name: "describeConfigs",
@@ -99,7 +103,9 @@ const operations: readonly { name: keyof ClusterApi; args: readonly unknown[]; r
         { id: 1, isUp: true },
         { id: 102, isUp: false },
       ],
-      brokers: [{ id: 0, address: "host:9092", epoch: 8_589_934_592, rack: "a", host: "", isFenced: true, isDraining: false }],
+      brokers: [
+        { id: 0, address: "host:9092", epoch: 8_589_934_592, rack: "a", host: "", isFenced: true, isDraining: false },
+      ],
       partitionCount: 300,
       leaderless: { count: 0, first: [] },
       underReplicated: { count: 120, first: [{ topicName: "orders", id }] },
@@ -167,7 +173,8 @@ test.for(operations)("$name round-trips its request and result", ({ name, args, 
 
 test("a failed call rejects with the server's own code and the server's address", () =>
   onStage(async (stage) => {
-    stage.api.admin.describeConfigs = () => Promise.reject(new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", "no topic x"));
+    stage.api.admin.describeConfigs = () =>
+      Promise.reject(new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", "no topic x"));
     const call = callerOf(stage).admin.describeConfigs("x", never);
     await expect(stage.world.run(call)).rejects.toMatchObject({
       code: "UNKNOWN_TOPIC_OR_PARTITION",
@@ -182,7 +189,10 @@ test("an unreachable server gives a retriable NETWORK_EXCEPTION, and works once 
     stage.api.admin.initProducerId = async () => ({ producerId: 1, producerEpoch: 0 });
     await world.run(caller.admin.initProducerId(never));
     server.kill("process");
-    await expect(world.run(caller.admin.initProducerId(never))).rejects.toMatchObject({ code: "NETWORK_EXCEPTION", retriable: true });
+    await expect(world.run(caller.admin.initProducerId(never))).rejects.toMatchObject({
+      code: "NETWORK_EXCEPTION",
+      retriable: true,
+    });
     const nobody = callerOf(stage, "client:1");
     await expect(world.run(nobody.admin.initProducerId(never))).rejects.toMatchObject({ code: "NETWORK_EXCEPTION" });
     expect(client.alive).toBe(true);
@@ -193,7 +203,9 @@ test("a call rejects with REQUEST_TIMED_OUT on timeout, and with the signal's re
     stage.api.admin.initProducerId = () => new Promise(() => {});
     const caller = callerOf(stage);
     const startMs = stage.world.nowMs;
-    await expect(stage.world.run(caller.admin.initProducerId(never))).rejects.toMatchObject({ code: "REQUEST_TIMED_OUT" });
+    await expect(stage.world.run(caller.admin.initProducerId(never))).rejects.toMatchObject({
+      code: "REQUEST_TIMED_OUT",
+    });
     expect(stage.world.nowMs - startMs).toBeGreaterThanOrEqual(30_000);
     const controller = new AbortController();
     const call = caller.admin.initProducerId(controller.signal);

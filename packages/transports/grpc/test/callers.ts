@@ -12,7 +12,12 @@ export function callerOf({ client, listener }: Stage, address: string = listener
 
 export function requestOf(batchBytes: number, more: Partial<ProduceRequest> = {}): ProduceRequest {
   const batch = new Uint8Array(batchBytes).fill(6);
-  return { acks: "all", timeoutMs: 30_000, entries: [{ id: { topicId, partition: 2 }, leaderEpoch: 4, batch }], ...more };
+  return {
+    acks: "all",
+    timeoutMs: 30_000,
+    entries: [{ id: { topicId, partition: 2 }, leaderEpoch: 4, batch }],
+    ...more,
+  };
 }
 
 export interface Producing {

@@ -1,7 +1,13 @@
 // Two unrelated CAs and their certificates, in memory.
 
 import type { ClientTls, ServerTls, TlsMaterial } from "@varve/runtime";
-import { type CertificatePair, type CertificateRequest, createAuthority, issueCertificate, type Validity } from "@varve/security/node";
+import {
+  type CertificatePair,
+  type CertificateRequest,
+  createAuthority,
+  issueCertificate,
+  type Validity,
+} from "@varve/security/node";
 
 /** Valid between these hours from now. */
 export function hours(from: number, to: number): Validity {
@@ -25,7 +31,13 @@ export async function issue(
 }
 
 export function serverTls(material: TlsMaterial, overrides: Partial<ServerTls> = {}): ServerTls {
-  return { material: () => material, clientCertificate: "optional", allowPlaintext: false, rejected() {}, ...overrides };
+  return {
+    material: () => material,
+    clientCertificate: "optional",
+    allowPlaintext: false,
+    rejected() {},
+    ...overrides,
+  };
 }
 
 export function clientTls(material: TlsMaterial = trustOnly, overrides: Partial<ClientTls> = {}): ClientTls {

@@ -12,7 +12,9 @@ export const protoDirectory: string = fileURLToPath(new URL("../../../../proto/"
 
 const root = new protobuf.Root();
 root.resolvePath = (_, target) => protoDirectory + target;
-root.loadSync(["varve/v1/admin.proto", "varve/v1/cluster.proto", "varve/v1/data.proto", "grpc/health/v1/health.proto"]).resolveAll();
+root
+  .loadSync(["varve/v1/admin.proto", "varve/v1/cluster.proto", "varve/v1/data.proto", "grpc/health/v1/health.proto"])
+  .resolveAll();
 
 /** A message type of varve.v1. */
 export function messageType(name: string): protobuf.Type {
@@ -38,7 +40,9 @@ export const uint32s: fc.Arbitrary<number> = fc.oneof(fc.nat(9), fc.nat(0xffff_f
 export const epochs: fc.Arbitrary<number | undefined> = fc.option(int32s, { nil: undefined });
 export const batchBytes: fc.Arbitrary<Uint8Array> = fc.oneof(
   fc.uint8Array({ maxLength: 300 }),
-  fc.integer({ min: attachedBytesMin - 1, max: attachedBytesMin + 1 }).map((length) => new Uint8Array(length).fill(length & 255)),
+  fc
+    .integer({ min: attachedBytesMin - 1, max: attachedBytesMin + 1 })
+    .map((length) => new Uint8Array(length).fill(length & 255)),
 );
 
 export function textOf(topicId: Uint8Array): TopicId {
@@ -68,8 +72,9 @@ function fieldsOf(message: Uint8Array): Uint8Array[] {
 }
 
 /**
- * The same message as another implementation may write it: its fields in another order (those of one number keep theirs), with unknown
- * fields between them, and each message that is a field treated so too. @param draw a number from 0 to `below` - 1.
+ * The same message as another implementation may write it: its fields in another order (those of
+ * one number keep theirs), with unknown fields between them, and each message that is a field
+ * treated so too. @param draw a number from 0 to `below` - 1.
  */
 export function rearranged(type: protobuf.Type, message: Uint8Array, draw: (below: number) => number): Uint8Array {
   const queues = new Map<number, Uint8Array[]>();

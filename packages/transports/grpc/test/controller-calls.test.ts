@@ -43,7 +43,12 @@ const registration = {
   lostPartitions: [id, { topicId: otherTopicId, partition: 3 }],
 };
 const generation = { number: 7, salt: 2 ** 32 - 1 };
-const newTopic = { name: "orders", partitionCount: 3, replicationFactor: undefined, config: new Map([["retention.ms", "1"]]) };
+const newTopic = {
+  name: "orders",
+  partitionCount: 3,
+  replicationFactor: undefined,
+  config: new Map([["retention.ms", "1"]]),
+};
 const inSyncReplicas = [1, 2].map((nodeId) => ({ nodeId, incarnation: incarnationOf(nodeId) }));
 const change = { id, leaderEpoch: 4, partitionEpoch: 9, inSyncReplicas };
 const resource = { resourceType: "topic", resourceName: "orders", patternType: "literal" };
@@ -53,14 +58,38 @@ const summary = { name: "orders", topicId, partitionCount: 3, replicationFactor:
 /** Each operation's request and response. `deleteTopics` lists ids before names, which the message reverses. */
 const calls: readonly (readonly [name: keyof ControllerApi, request: readonly unknown[], result: unknown])[] = [
   ["registerBroker", [registration], { epoch: 2 ** 40 }],
-  ["registerBroker", [{ ...registration, generations: [generation, { number: 8, salt: 0 }], confirmsStale: true }], { epoch: 3 }],
-  ["heartbeat", [{ brokerId: 1, brokerEpoch: 3, isDraining: false, problem: undefined, generation }], { isFenced: false, leaderCount: 0 }],
-  ["registerBroker", [{ ...registration, addresses: [], rack: "", host: "", startedClean: false, lostPartitions: [] }], { epoch: 0 }],
-  ["heartbeat", [{ brokerId: 1, brokerEpoch: 5, isDraining: true, problem: "slow" }], { isFenced: true, leaderCount: 6 }],
-  ["heartbeat", [{ brokerId: 1, brokerEpoch: 5, isDraining: false, problem: undefined }], { isFenced: false, leaderCount: 0 }],
+  [
+    "registerBroker",
+    [{ ...registration, generations: [generation, { number: 8, salt: 0 }], confirmsStale: true }],
+    { epoch: 3 },
+  ],
+  [
+    "heartbeat",
+    [{ brokerId: 1, brokerEpoch: 3, isDraining: false, problem: undefined, generation }],
+    { isFenced: false, leaderCount: 0 },
+  ],
+  [
+    "registerBroker",
+    [{ ...registration, addresses: [], rack: "", host: "", startedClean: false, lostPartitions: [] }],
+    { epoch: 0 },
+  ],
+  [
+    "heartbeat",
+    [{ brokerId: 1, brokerEpoch: 5, isDraining: true, problem: "slow" }],
+    { isFenced: true, leaderCount: 6 },
+  ],
+  [
+    "heartbeat",
+    [{ brokerId: 1, brokerEpoch: 5, isDraining: false, problem: undefined }],
+    { isFenced: false, leaderCount: 0 },
+  ],
   ["removeBroker", [4], undefined],
   ["createTopics", [[newTopic], true], [ok(summary), failed("a")]],
-  ["deleteTopics", [[{ topicId }, { name: "orders" }]], [ok({ name: "x", topicId }), ok({ name: "orders", topicId: otherTopicId })]],
+  [
+    "deleteTopics",
+    [[{ topicId }, { name: "orders" }]],
+    [ok({ name: "x", topicId }), ok({ name: "orders", topicId: otherTopicId })],
+  ],
   ["createPartitions", ["orders", 5, true], undefined],
   ["alterConfigs", [{ topicName: "orders", set: new Map([["a", "b"]]), unset: ["c"], validateOnly: true }], undefined],
   ["confirmRemoval", [1, [topicId, otherTopicId]], undefined],
@@ -124,7 +153,10 @@ test("a controller call times out after 5 s, or 30 s if forwarded for a client",
     const beginMs = world.nowMs;
     const own = peer.controller.committedIndex(forever);
     const passedOn = peer.controller.removeBroker(3, forever);
-    const outcome = expect(own).rejects.toMatchObject({ code: "NETWORK_EXCEPTION", message: expect.stringContaining("within 5000 ms") });
+    const outcome = expect(own).rejects.toMatchObject({
+      code: "NETWORK_EXCEPTION",
+      message: expect.stringContaining("within 5000 ms"),
+    });
     await world.run(own.catch(() => {}));
     await outcome;
     expect(Math.round(world.nowMs - beginMs)).toBe(controllerCallMsMax);
@@ -138,7 +170,10 @@ test("a controller call times out after 5 s, or 30 s if forwarded for a client",
 test("forwarded calls are capped at 200, and the node's own calls still pass", () =>
   inPeersWorld(async ({ world, node, peer }) => {
     const responses: (() => void)[] = [];
-    node.controller = { removeBroker: () => new Promise<void>((resolve) => responses.push(resolve)), committedIndex: async () => 3 };
+    node.controller = {
+      removeBroker: () => new Promise<void>((resolve) => responses.push(resolve)),
+      committedIndex: async () => 3,
+    };
     const waiting = Array.from({ length: forwardedCallsMax }, () => peer.controller.removeBroker(3, forever));
     await expect(peer.controller.removeBroker(3, forever)).rejects.toMatchObject({ code: "THROTTLING_QUOTA_EXCEEDED" });
     expect(await world.run(peer.controller.committedIndex(forever))).toBe(3);
@@ -170,7 +205,12 @@ const hello = helloTo(2, identityOf(1));
 const tooMany = new Array(entriesMax + 1);
 const idBytes = uuidFromText(topicId);
 
-const malformed: readonly (readonly [what: string, method: keyof typeof clusterMethods, request: Uint8Array, message: RegExp])[] = [
+const malformed: readonly (readonly [
+  what: string,
+  method: keyof typeof clusterMethods,
+  request: Uint8Array,
+  message: RegExp,
+])[] = [
   ["no hello", "CommittedIndex", callerMessage.encode({}), /must start with a Hello/],
   ["bytes that are no message", "CommittedIndex", Uint8Array.of(10, 200), /not a CallerMessage/],
   [
@@ -179,8 +219,18 @@ const malformed: readonly (readonly [what: string, method: keyof typeof clusterM
     callerMessage.encode({ hello: { ...hello, incarnation: new Uint8Array(3) } }),
     /incarnation has 3/,
   ],
-  ["a negative node id", "CommittedIndex", callerMessage.encode({ hello: { ...hello, nodeId: -1 } }), /invalid node id -1/],
-  ["content that is no such request", "Heartbeat", callerMessage.encode({ hello, content: Uint8Array.of(8) }), /not a HeartbeatRequest/],
+  [
+    "a negative node id",
+    "CommittedIndex",
+    callerMessage.encode({ hello: { ...hello, nodeId: -1 } }),
+    /invalid node id -1/,
+  ],
+  [
+    "content that is no such request",
+    "Heartbeat",
+    callerMessage.encode({ hello, content: Uint8Array.of(8) }),
+    /not a HeartbeatRequest/,
+  ],
   [
     "a directory id of 15 bytes",
     "RegisterBroker",
@@ -199,18 +249,28 @@ const malformed: readonly (readonly [what: string, method: keyof typeof clusterM
   [
     "1,001 changes of in-sync sets",
     "AlterInSync",
-    callerMessage.encode({ hello, content: clusterMethods.AlterInSync.request.encode({ changes: tooMany.fill({ topicId: idBytes }) }) }),
+    callerMessage.encode({
+      hello,
+      content: clusterMethods.AlterInSync.request.encode({ changes: tooMany.fill({ topicId: idBytes }) }),
+    }),
     /changes has 1001 elements/,
   ],
 ];
 
 test.each(malformed)("%s: %s is rejected, and the controller is not asked", (_, method, request, message) =>
   inPeersWorld(async ({ world, node, connectBare }) => {
-    node.controller = new Proxy({}, { get: () => () => Promise.reject(new ClusterError("UNKNOWN_SERVER_ERROR", "it was asked")) });
+    node.controller = new Proxy(
+      {},
+      { get: () => () => Promise.reject(new ClusterError("UNKNOWN_SERVER_ERROR", "it was asked")) },
+    );
     const call = new RecordedStream(connectBare(), clusterMethods[method].path);
     call.write(request);
     call.stream.end();
     await world.runUntil(() => call.status !== undefined, 1_000);
-    expect(call.status).toMatchObject({ status: "INVALID_ARGUMENT", error: "INVALID_REQUEST", message: expect.stringMatching(message) });
+    expect(call.status).toMatchObject({
+      status: "INVALID_ARGUMENT",
+      error: "INVALID_REQUEST",
+      message: expect.stringMatching(message),
+    });
   }),
 );

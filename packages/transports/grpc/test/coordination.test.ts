@@ -13,7 +13,12 @@ const failed = { kind: "failed", failure: { code: "NOT_LEADER_OR_FOLLOWER", mess
 const id = { topicId, partition: 3 };
 const identity = { producerId: 0x15_a000_0000_0107, producerEpoch: 4 };
 const producer = { transactionalId: "pay", ...identity };
-const summary = { transactionalId: "pay", producerId: identity.producerId, state: "Ongoing", startTimeMs: 1_800_000_000_000 };
+const summary = {
+  transactionalId: "pay",
+  producerId: identity.producerId,
+  state: "Ongoing",
+  startTimeMs: 1_800_000_000_000,
+};
 const stamp = { coordinatorEpoch: 2, transactionNumber: 2 ** 40 };
 const config = new Map([["share.order", "key"]]);
 const problems = [{ kind: "failing-jobs", what: "3 jobs failed", next: "see the last error" }];
@@ -25,7 +30,15 @@ const blocks = [
   { index: 2 ** 40, bytes: Uint8Array.of(1, 2) },
   { index: 0, bytes: new Uint8Array(0) },
 ];
-const acquire = { groupId: "g", memberId: "m", partitions: [id], from: "latest", maxRecords: 5, maxBytes: 900, maxWaitMs: 50 };
+const acquire = {
+  groupId: "g",
+  memberId: "m",
+  partitions: [id],
+  from: "latest",
+  maxRecords: 5,
+  maxBytes: 900,
+  maxWaitMs: 50,
+};
 const acknowledge = (...actions: readonly object[]) => ({
   groupId: "g",
   memberId: "m",
@@ -43,7 +56,12 @@ const forwardedRows: readonly Row[] = [
     "queues",
     "describeQueue",
     ["g"],
-    { groupId: "g", config, members: [member], partitions: [ok(status), failed].map((each) => ({ id, topicName: "mail", status: each })) },
+    {
+      groupId: "g",
+      config,
+      members: [member],
+      partitions: [ok(status), failed].map((each) => ({ id, topicName: "mail", status: each })),
+    },
   ],
   ["queues", "deleteQueue", ["g", undefined], undefined],
   ["queues", "deleteQueue", ["g", []], undefined],
@@ -58,8 +76,18 @@ const clientRows: readonly Row[] = [
   ["transactions", "initTransactions", [{ transactionalId: "pay", timeoutMs: 900, current: identity }], identity],
   ["transactions", "commitOffsetsInTransaction", [producer, commit], [failed]],
   ["transactions", "endTransaction", [{ ...producer, outcome: "abort", protocol: 2 }], identity],
-  ["transactions", "listTransactions", [3, "a"], { transactions: [summary, { ...summary, startTimeMs: undefined }], more: true }],
-  ["transactions", "describeTransaction", ["pay"], { ...summary, ...identity, timeoutMs: 900, partitions: [{ ...id, topicName: "t" }] }],
+  [
+    "transactions",
+    "listTransactions",
+    [3, "a"],
+    { transactions: [summary, { ...summary, startTimeMs: undefined }], more: true },
+  ],
+  [
+    "transactions",
+    "describeTransaction",
+    ["pay"],
+    { ...summary, ...identity, timeoutMs: 900, partitions: [{ ...id, topicName: "t" }] },
+  ],
   ["transactions", "abortTransaction", ["pay"], true],
   [
     "queues",
@@ -76,13 +104,23 @@ const clientRows: readonly Row[] = [
     ],
     [ok(), failed, ok(), ok(), ok(), ok()],
   ],
-  ["queues", "peekQueue", ["g", id, 4, 10], [{ offset: 4, state: "delayed", deliveryCount: 1, dueTimeMs: 1_800_000_000_000 }]],
+  [
+    "queues",
+    "peekQueue",
+    ["g", id, 4, 10],
+    [{ offset: 4, state: "delayed", deliveryCount: 1, dueTimeMs: 1_800_000_000_000 }],
+  ],
   ["queues", "listQueues", ["a"], { queues: [{ groupId: "g", memberCount: 2 }], more: true }],
   ...forwardedRows,
 ];
 
 const peerRows: readonly Row[] = [
-  ["transactions", "verifyTransactions", [[1, 2].map((protocol) => ({ ...producer, protocol, partitions: [id] }))], [ok(stamp), failed]],
+  [
+    "transactions",
+    "verifyTransactions",
+    [[1, 2].map((protocol) => ({ ...producer, protocol, partitions: [id] }))],
+    [ok(stamp), failed],
+  ],
   ["transactions", "writeMarkers", [[{ id, leaderEpoch: 6, outcome: "commit", ...identity, ...stamp }]], [ok()]],
   ["transactions", "checkTransactions", [Array(3).fill({ id, ...identity })], [ok(true), ok(false), failed]],
   [
@@ -115,7 +153,12 @@ function recording(method: string, respond: (...args: never[]) => unknown) {
 }
 
 /** Calls through a listener. Resolves to the result or the error, and what reached the API. */
-async function asClient(service: Row[0], method: string, args: readonly unknown[], respond: (...args: never[]) => unknown) {
+async function asClient(
+  service: Row[0],
+  method: string,
+  args: readonly unknown[],
+  respond: (...args: never[]) => unknown,
+) {
   const { api, calls } = recording(method, respond);
   let result: unknown;
   await onStage(
@@ -128,7 +171,12 @@ async function asClient(service: Row[0], method: string, args: readonly unknown[
   return { result, calls };
 }
 
-async function asPeer(service: Row[0], method: string, args: readonly unknown[], respond: (...args: never[]) => unknown) {
+async function asPeer(
+  service: Row[0],
+  method: string,
+  args: readonly unknown[],
+  respond: (...args: never[]) => unknown,
+) {
   const { api, calls } = recording(method, respond);
   let result: unknown;
   await inPeersWorld(async ({ world, node, peer }) => {
@@ -150,7 +198,12 @@ test.each([
   ["transactions", "describeTransaction", [""], /1 to 255 characters/],
   ["transactions", "endTransaction", [{ ...producer, outcome: "", protocol: 2 }], /commit or abort/],
   ["transactions", "endTransaction", [{ ...producer, outcome: "commit", protocol: 0 }], /1 or 2/],
-  ["transactions", "endTransaction", [{ ...producer, producerEpoch: 40_000, outcome: "commit", protocol: 2 }], /producer_epoch/],
+  [
+    "transactions",
+    "endTransaction",
+    [{ ...producer, producerEpoch: 40_000, outcome: "commit", protocol: 2 }],
+    /producer_epoch/,
+  ],
   ["queues", "acquire", [{ ...acquire, partitions: [id, id] }], /named twice/],
   ["queues", "acquire", [{ ...acquire, partitions: [] }], /empty/],
   ["queues", "acquire", [{ ...acquire, partitions: Array(1_001).fill(id) }], /limit is 1000/],
@@ -173,7 +226,12 @@ test.each([
 
 test("a member's host is that of its connection", async () => {
   const response = { heartbeatIntervalMs: 1, assignment: [] };
-  const { calls } = await asClient("queues", "queueHeartbeat", [{ groupId: "g", ...member, isLeaving: false }], () => response);
+  const { calls } = await asClient(
+    "queues",
+    "queueHeartbeat",
+    [{ groupId: "g", ...member, isLeaving: false }],
+    () => response,
+  );
   expect(calls).toMatchObject([[{ memberId: "m", clientHost: "client" }]]);
 });
 
@@ -188,15 +246,21 @@ test("acknowledgements with long causes are shortened, and split into requests t
 
 test("a response with too few results is an error", async () => {
   expect((await asClient("queues", "acquire", [acquire], () => [])).result).toMatchObject({ code: "INVALID_REQUEST" });
-  expect((await asPeer("queues", "queueStatus", ["g", [id]], () => [])).result).toMatchObject({ code: "INVALID_REQUEST" });
+  expect((await asPeer("queues", "queueStatus", ["g", [id]], () => [])).result).toMatchObject({
+    code: "INVALID_REQUEST",
+  });
 });
 
 test("brokers split long batches, and accept a dead letter of the largest size", async () => {
   const open = Array(2_500).fill({ id, ...identity });
-  const checked = await asPeer("transactions", "checkTransactions", [open], (chunk: unknown[]) => chunk.map(() => ok(true)));
+  const checked = await asPeer("transactions", "checkTransactions", [open], (chunk: unknown[]) =>
+    chunk.map(() => ok(true)),
+  );
   expect([(checked.result as unknown[]).length, checked.calls.length]).toEqual([2_500, 3]);
   const tooLarge = () => Promise.reject(new ClusterError("MESSAGE_TOO_LARGE", "reached the API"));
-  expect((await asPeer("queues", "appendDeadLetters", [id, new Uint8Array(12_582_912)], tooLarge)).result).toMatchObject({
+  expect(
+    (await asPeer("queues", "appendDeadLetters", [id, new Uint8Array(12_582_912)], tooLarge)).result,
+  ).toMatchObject({
     message: expect.stringContaining("reached the API"),
   });
 });

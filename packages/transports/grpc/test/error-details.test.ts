@@ -8,7 +8,10 @@ import { ConnectionQuotaError } from "../src/wire/access-errors.ts";
 import { errorStatus, fromStatus } from "../src/wire/status.ts";
 
 function received(failure: Failure): unknown {
-  const { message } = encodeProduceResponse({ answers: [{ correlation: 1, results: [{ kind: "failed", failure }] }], creditBytes: 0 });
+  const { message } = encodeProduceResponse({
+    answers: [{ correlation: 1, results: [{ kind: "failed", failure }] }],
+    creditBytes: 0,
+  });
   return decodeProduceResponse(message as Uint8Array).answers[0]?.results[0];
 }
 
@@ -53,20 +56,26 @@ describe("a status", () => {
   const code = "THROTTLING_QUOTA_EXCEEDED";
 
   test("identifies the connection quota by its reason, or by a released broker's message", () => {
-    expect(receivedError(new ClusterError(code, "reworded", { details: { reason: "connection-quota" } }))).toBeInstanceOf(
+    expect(
+      receivedError(new ClusterError(code, "reworded", { details: { reason: "connection-quota" } })),
+    ).toBeInstanceOf(ConnectionQuotaError);
+    expect(receivedError(new ClusterError(code, "User:a has reached its quota of 2 connections"))).toBeInstanceOf(
       ConnectionQuotaError,
     );
-    expect(receivedError(new ClusterError(code, "User:a has reached its quota of 2 connections"))).toBeInstanceOf(ConnectionQuotaError);
     expect(receivedError(new ClusterError(code, "too many requests"))).not.toBeInstanceOf(ConnectionQuotaError);
   });
 
   test("tells an unknown method from a feature that the peer rejects", () => {
-    expect(fromStatus({ status: "UNIMPLEMENTED", message: "" }, "n1:7070").details).toEqual({ reason: "unknown-method" });
+    expect(fromStatus({ status: "UNIMPLEMENTED", message: "" }, "n1:7070").details).toEqual({
+      reason: "unknown-method",
+    });
     expect(receivedError(new ClusterError("UNSUPPORTED_VERSION", "needs level 3")).details).toBeUndefined();
   });
 
   test("tells a peer that does not speak HTTP/2 from a closed port", () => {
-    expect(fromStatus(connectionFailure("read ECONNRESET"), "n1:9092").details).toEqual({ reason: "connection-broken" });
+    expect(fromStatus(connectionFailure("read ECONNRESET"), "n1:9092").details).toEqual({
+      reason: "connection-broken",
+    });
     expect(fromStatus(connectionFailure("connect ECONNREFUSED"), "n1:9092").details).toBeUndefined();
   });
 });

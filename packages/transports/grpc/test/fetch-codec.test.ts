@@ -76,11 +76,16 @@ function lengthChecked({ message, byteLength }: { message: OutgoingMessage; byte
 test("a request that we encode is decoded by protobufjs to the same fields", () => {
   fc.assert(
     fc.property(requests, (drawn) => {
-      const decoded = theirs("FetchRequest", sent(encodeFetchRequest(drawn.correlation, toRequest(drawn), drawn.creditBytes, ids)));
+      const decoded = theirs(
+        "FetchRequest",
+        sent(encodeFetchRequest(drawn.correlation, toRequest(drawn), drawn.creditBytes, ids)),
+      );
       const entries = decoded.entries as Record<string, unknown>[];
       expect({ ...decoded, entries: entries.map((entry) => ({ ...entry, topicId: plain(entry.topicId) })) }).toEqual({
         ...drawn,
-        entries: drawn.entries.map(({ leaderEpoch, ...entry }) => (leaderEpoch === undefined ? entry : { ...entry, leaderEpoch })),
+        entries: drawn.entries.map(({ leaderEpoch, ...entry }) =>
+          leaderEpoch === undefined ? entry : { ...entry, leaderEpoch },
+        ),
       });
     }),
   );
@@ -92,7 +97,12 @@ test("a request of any other implementation is decoded to the same fields: any o
       const draw = (below: number) => stream.next().value! % below;
       const bytes = rearranged(messageType("FetchRequest"), encodeTheirs("FetchRequest", drawn), draw);
       const { correlation, creditBytes } = drawn;
-      expect(decodeFetchRequest(plain(bytes), ids)).toEqual({ kind: "request", correlation, creditBytes, request: toRequest(drawn) });
+      expect(decodeFetchRequest(plain(bytes), ids)).toEqual({
+        kind: "request",
+        correlation,
+        creditBytes,
+        request: toRequest(drawn),
+      });
     }),
   );
 });
@@ -100,12 +110,21 @@ test("a request of any other implementation is decoded to the same fields: any o
 const results = fc.oneof(
   fc.tuple(marks, marks, fc.array(batchBytes, { maxLength: 3 })).map(([highWatermark, logStart, parts]) => {
     const chunks = parts.filter((part) => part.length > 0).map(plain);
-    return { kind: "batches" as const, highWatermark, logStart, chunks, byteLength: chunks.reduce((sum, chunk) => sum + chunk.length, 0) };
+    return {
+      kind: "batches" as const,
+      highWatermark,
+      logStart,
+      chunks,
+      byteLength: chunks.reduce((sum, chunk) => sum + chunk.length, 0),
+    };
   }),
   fc.record(
     {
       kind: fc.constant("failed" as const),
-      failure: fc.record({ code: fc.constantFrom(...(Object.keys(errorTable) as ErrorCode[])), message: fc.string({ unit: "grapheme" }) }),
+      failure: fc.record({
+        code: fc.constantFrom(...(Object.keys(errorTable) as ErrorCode[])),
+        message: fc.string({ unit: "grapheme" }),
+      }),
       highWatermark: marks,
       logStart: marks,
       resumeAt: marks,
@@ -113,14 +132,21 @@ const results = fc.oneof(
     { requiredKeys: ["kind", "failure"] },
   ),
 ) as fc.Arbitrary<FetchResult>;
-const responses: fc.Arbitrary<FetchResponse> = fc.record({ correlation: uint32s, results: fc.array(results, { maxLength: 4 }) });
+const responses: fc.Arbitrary<FetchResponse> = fc.record({
+  correlation: uint32s,
+  results: fc.array(results, { maxLength: 4 }),
+});
 
 function responseMessage(response: FetchResponse): object {
   return {
     correlation: response.correlation,
     results: response.results.map((result) =>
       result.kind === "batches"
-        ? { highWatermark: result.highWatermark, logStartOffset: result.logStart, batches: Buffer.concat(result.chunks) }
+        ? {
+            highWatermark: result.highWatermark,
+            logStartOffset: result.logStart,
+            batches: Buffer.concat(result.chunks),
+          }
         : {
             errorCode: errorTable[result.failure.code].code,
             errorMessage: result.failure.message,
@@ -137,7 +163,9 @@ function received(response: FetchResponse): FetchResponse {
   return {
     ...response,
     results: response.results.map((result) =>
-      result.kind === "batches" ? { ...result, chunks: result.byteLength === 0 ? [] : [plain(Buffer.concat(result.chunks))] } : result,
+      result.kind === "batches"
+        ? { ...result, chunks: result.byteLength === 0 ? [] : [plain(Buffer.concat(result.chunks))] }
+        : result,
     ),
   };
 }
@@ -159,7 +187,11 @@ test("a response of any other implementation is decoded to the same fields", () 
   fc.assert(
     fc.property(responses, fc.infiniteStream(fc.nat()), (response, stream) => {
       const draw = (below: number) => stream.next().value! % below;
-      const bytes = rearranged(messageType("FetchResponse"), encodeTheirs("FetchResponse", responseMessage(response)), draw);
+      const bytes = rearranged(
+        messageType("FetchResponse"),
+        encodeTheirs("FetchResponse", responseMessage(response)),
+        draw,
+      );
       expect(decodeFetchResponse(plain(bytes))).toEqual(received(response));
     }),
   );
@@ -194,17 +226,29 @@ test.for([
 ])("$name is rejected with a failure for each entry", ({ entries }) => {
   const decoded = decodeFetchRequest(encodeTheirs("FetchRequest", { correlation: 77, creditBytes: 9, entries }), ids);
   const code = "INVALID_REQUEST";
-  expect(decoded).toMatchObject({ kind: "invalid", correlation: 77, creditBytes: 9, entryCount: entries.length, failure: { code } });
+  expect(decoded).toMatchObject({
+    kind: "invalid",
+    correlation: 77,
+    creditBytes: 9,
+    entryCount: entries.length,
+    failure: { code },
+  });
 });
 
 test("a request without entries is a grant of credit, however large", () => {
-  expect(decodeFetchRequest(encodeTheirs("FetchRequest", { creditBytes: 70_000 }), ids)).toEqual({ kind: "credit", creditBytes: 70_000 });
+  expect(decodeFetchRequest(encodeTheirs("FetchRequest", { creditBytes: 70_000 }), ids)).toEqual({
+    kind: "credit",
+    creditBytes: 70_000,
+  });
   const huge = encodeTheirs("FetchRequest", { creditBytes: "18446744073709551615" });
   expect(decodeFetchRequest(huge, ids)).toEqual({ kind: "credit", creditBytes: Number.MAX_SAFE_INTEGER });
 });
 
 test("waits and sizes are bounded", () => {
-  const decoded = decodeFetchRequest(encodeTheirs("FetchRequest", { maxWaitMs: -1, maxBytes: -1, entries: [goodEntry] }), ids);
+  const decoded = decodeFetchRequest(
+    encodeTheirs("FetchRequest", { maxWaitMs: -1, maxBytes: -1, entries: [goodEntry] }),
+    ids,
+  );
   expect(decoded).toMatchObject({ request: { maxWaitMs: 60_000, maxBytes: 6_291_456 } });
 });
 
@@ -215,7 +259,8 @@ test("a request of 1,001 entries is rejected", () => {
 });
 
 test("groups of unknown fields are skipped to a depth of 32", () => {
-  const nested = (depth: number) => Uint8Array.from([...Array<number>(depth).fill(123), ...Array<number>(depth).fill(124)]);
+  const nested = (depth: number) =>
+    Uint8Array.from([...Array<number>(depth).fill(123), ...Array<number>(depth).fill(124)]);
   expect(decodeFetchResponse(nested(32))).toEqual({ correlation: 0, results: [] });
   expect(() => decodeFetchResponse(nested(33))).toThrow(/more than 32 deep/);
 });

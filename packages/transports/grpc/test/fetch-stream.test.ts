@@ -41,7 +41,12 @@ test("requests wait concurrently and complete as their data arrives", () =>
     const consumer = new Consumer(connect());
     for (const correlation of [1, 2, 3]) consumer.write(request(correlation));
     await world.runUntil(() => api.fetchCalls.length === 3);
-    expect(api.fetchCalls[0]!.request).toMatchObject({ maxWaitMs: 500, minBytes: 1, maxBytes: 1_048_576, entries: [{ from: 1 }] });
+    expect(api.fetchCalls[0]!.request).toMatchObject({
+      maxWaitMs: 500,
+      minBytes: 1,
+      maxBytes: 1_048_576,
+      entries: [{ from: 1 }],
+    });
     api.fetchCalls[2]!.resolve([batches(10, Uint8Array.of(1, 2))]);
     await world.runUntil(() => consumer.messages.length === 1);
     api.fetchCalls[0]!.resolve([batches(11, Uint8Array.of(3), Uint8Array.of(4))]);
@@ -119,7 +124,8 @@ test("error responses wait for credit too, and are never reread", () =>
     api.onFetch = (call) => call.resolve([batches(10, mebibyte)]);
     consumer.write(request(1));
     await world.runUntil(() => consumer.messages.length === 1);
-    for (const correlation of [2, 3]) consumer.write(request(correlation, { entries: [{ topicId: new Uint8Array(3), partition: 0 }] }));
+    for (const correlation of [2, 3])
+      consumer.write(request(correlation, { entries: [{ topicId: new Uint8Array(3), partition: 0 }] }));
     await world.runFor(100);
     expect(consumer.messages.length).toBe(1);
     consumer.write(credit(100_000_000));
@@ -150,7 +156,9 @@ test("a client that never reads holds one response, affects no other, and is clo
     await world.runFor(90_000);
     expect(server.ports.metrics.value("varve_grpc_refusals_total", { reason: "stalled" })).toBe(1);
     expect(server.ports.metrics.value("varve_grpc_streams")).toBe(1);
-    expect(server.ports.metrics.value("varve_grpc_sent_bytes_total", { method: "fetch" })).toBeLessThan(sentBytes + 2 * mebibyte.length);
+    expect(server.ports.metrics.value("varve_grpc_sent_bytes_total", { method: "fetch" })).toBeLessThan(
+      sentBytes + 2 * mebibyte.length,
+    );
   }));
 
 test("reads shrink while too many bytes are unsent, until clients read or disconnect", () =>
@@ -190,7 +198,9 @@ test("a slow reader receives everything", () =>
       consumer.stream.resume();
       await world.runFor(2);
     }
-    expect([...consumer.correlations].sort((a, b) => a - b)).toEqual(Array.from({ length: 20 }, (_, index) => index + 1));
+    expect([...consumer.correlations].sort((a, b) => a - b)).toEqual(
+      Array.from({ length: 20 }, (_, index) => index + 1),
+    );
     // A cached read starts only when it can be sent, so nothing was read twice.
     expect(api.fetchCalls.length).toBe(20);
   }));
@@ -249,7 +259,9 @@ test.for([
   { name: "a truncated message", bytes: request(1).subarray(0, 20) },
   {
     name: "1,001 entries",
-    bytes: request(1, { entries: Array.from({ length: 1_001 }, (_, partition) => ({ topicId: topicBytes, partition })) }),
+    bytes: request(1, {
+      entries: Array.from({ length: 1_001 }, (_, partition) => ({ topicId: topicBytes, partition })),
+    }),
   },
 ])("$name ends the stream with INVALID_REQUEST, and the next stream of the connection works", ({ bytes }) =>
   onStage(async ({ world, api, connect }) => {
@@ -288,7 +300,9 @@ test.for([
     consumer.write(request(1, { entries }));
     consumer.write(request(2));
     await world.runUntil(() => consumer.messages.length === 2);
-    expect(consumer.responses[0]!.results).toMatchObject(entries.map(() => ({ kind: "failed", failure: { code: "INVALID_REQUEST" } })));
+    expect(consumer.responses[0]!.results).toMatchObject(
+      entries.map(() => ({ kind: "failed", failure: { code: "INVALID_REQUEST" } })),
+    );
     expect(api.fetchCalls.length).toBe(1);
   }),
 );
@@ -299,7 +313,11 @@ test("excessive waits and sizes are clamped, and 0 stays 0", () =>
     consumer.write(request(1, { maxWaitMs: 4_294_967_295, minBytes: 4_294_967_295, maxBytes: 4_294_967_295 }));
     consumer.write(request(2, { maxWaitMs: 0, minBytes: 0, maxBytes: 0 }));
     await world.runUntil(() => api.fetchCalls.length === 2);
-    expect(api.fetchCalls[0]!.request).toMatchObject({ maxWaitMs: 60_000, minBytes: 4_294_967_295, maxBytes: 6_291_456 });
+    expect(api.fetchCalls[0]!.request).toMatchObject({
+      maxWaitMs: 60_000,
+      minBytes: 4_294_967_295,
+      maxBytes: 6_291_456,
+    });
     expect(api.fetchCalls[1]!.request).toMatchObject({ maxWaitMs: 0, minBytes: 0, maxBytes: 0 });
   }));
 

@@ -48,7 +48,10 @@ const partitions = Array.from({ length: 10_000 }, (_, partition) => partition);
 const assigned = [{ topicId, topicName: "orders", partitions, firstAddedPartition: 6 }];
 const commit = { id: { topicId, partition: 0 }, offset: (2 ** 53 - 1) as Offset, leaderEpoch: 0, metadata: "é" };
 
-type Held = PromiseWithResolvers<GroupHeartbeatResponse> & { readonly request: GroupHeartbeatRequest; readonly signal: AbortSignal };
+type Held = PromiseWithResolvers<GroupHeartbeatResponse> & {
+  readonly request: GroupHeartbeatRequest;
+  readonly signal: AbortSignal;
+};
 
 /** A coordinator that holds every heartbeat until the test settles it. */
 function holdingApi(held: Held[], methods: Partial<GroupApi>): GroupApi {
@@ -76,7 +79,9 @@ function withGroups(play: (stage: GroupStage) => Promise<void>, methods: Partial
 }
 
 function heartbeatMessage(count: number): Uint8Array {
-  return groupMethods.Heartbeat.request.encode({ heartbeats: Array.from({ length: count }, (_, correlation) => ({ correlation })) });
+  return groupMethods.Heartbeat.request.encode({
+    heartbeats: Array.from({ length: count }, (_, correlation) => ({ correlation })),
+  });
 }
 
 const description = {
@@ -85,18 +90,34 @@ const description = {
   groupEpoch: 4,
   assignor: "range",
   members: [{ memberId: "a", memberEpoch: -2, settings, assigned, revoking: [], target: assigned }],
-  rebalances: [{ groupEpoch: 4, timeMs: 1_777_636_800_000, cause: "member-left", detail: "b left", movedPartitions: 2 }],
+  rebalances: [
+    { groupEpoch: 4, timeMs: 1_777_636_800_000, cause: "member-left", detail: "b left", movedPartitions: 2 },
+  ],
 };
 
 test.each<[keyof GroupApi, unknown[], unknown]>([
   ["findCoordinator", ["billing"], { nodeId: 0, address: "b:1" }],
   ["heartbeat", [idle], unchanged],
   ["heartbeat", [{ ...idle, settings, owned: [] }], { ...unchanged, assignment: [] }],
-  ["heartbeat", [{ ...idle, memberEpoch: -2, owned: [{ topicId, partitions }], reason: "" }], { ...unchanged, assignment: assigned }],
-  ["commitOffsets", [{ groupId: "billing", offsets: partitions.map(() => commit) }], partitions.map(() => ({ kind: "ok" }))],
+  [
+    "heartbeat",
+    [{ ...idle, memberEpoch: -2, owned: [{ topicId, partitions }], reason: "" }],
+    { ...unchanged, assignment: assigned },
+  ],
   [
     "commitOffsets",
-    [{ groupId: "billing", member: { memberId: "", memberEpoch: 0 }, offsets: [{ ...commit, leaderEpoch: undefined }] }],
+    [{ groupId: "billing", offsets: partitions.map(() => commit) }],
+    partitions.map(() => ({ kind: "ok" })),
+  ],
+  [
+    "commitOffsets",
+    [
+      {
+        groupId: "billing",
+        member: { memberId: "", memberEpoch: 0 },
+        offsets: [{ ...commit, leaderEpoch: undefined }],
+      },
+    ],
     [{ kind: "failed", failure: { code: "STALE_MEMBER_EPOCH", message: "moved" } }],
   ],
   ["fetchOffsets", ["billing", undefined], [{ ...commit, topicName: "orders", commitTimeMs: 1_777_636_800_000 }]],
@@ -120,9 +141,9 @@ test.each([
   ["the limit is 10000", [commit, ...partitions.map(() => commit)]],
 ])("a bad commit is rejected: %s", (message, offsets) =>
   withGroups(async ({ world, caller }) => {
-    await expect(world.run(caller.groups.commitOffsets({ groupId: "billing", member: undefined, offsets }, signal))).rejects.toThrow(
-      message,
-    );
+    await expect(
+      world.run(caller.groups.commitOffsets({ groupId: "billing", member: undefined, offsets }, signal)),
+    ).rejects.toThrow(message);
   }),
 );
 
@@ -145,7 +166,9 @@ test.each<[string, object]>([
 
 test("10,000 heartbeats share one signal and get their own responses in any order", () =>
   withGroups(async ({ world, caller, held, pass }) => {
-    const responses = partitions.map((memberEpoch) => caller.groups.heartbeat({ ...idle, memberEpoch }, new AbortController().signal));
+    const responses = partitions.map((memberEpoch) =>
+      caller.groups.heartbeat({ ...idle, memberEpoch }, new AbortController().signal),
+    );
     await pass();
     expect(new Set(held.map((call) => call.signal)).size).toBe(1);
     for (const { request, resolve } of held.toReversed()) resolve({ ...unchanged, memberEpoch: request.memberEpoch });
@@ -185,7 +208,10 @@ test("draining does not wait for held heartbeats", () =>
     const response = caller.groups.heartbeat(idle, signal).catch((error: unknown) => error);
     await pass();
     await world.run(listener.drain(60_000));
-    expect(await world.run(response)).toMatchObject({ retriable: true, message: expect.stringContaining("shutting down") });
+    expect(await world.run(response)).toMatchObject({
+      retriable: true,
+      message: expect.stringContaining("shutting down"),
+    });
   }));
 
 test("heartbeats beyond the stream's limit are throttled", () =>
@@ -241,15 +267,21 @@ test("a client that reads no responses is paused and then disconnected", () =>
 
 test("a stock grpc-js client needs only groups.proto", async () => {
   const held: Held[] = [];
-  const api = holdingApi(held, { describeGroup: () => Promise.reject(new ClusterError("GROUP_ID_NOT_FOUND", "no such group")) });
+  const api = holdingApi(held, {
+    describeGroup: () => Promise.reject(new ClusterError("GROUP_ID_NOT_FOUND", "no such group")),
+  });
   const definition = loadSync("varve/v1/groups.proto", { includeDirs: [protoDirectory], longs: Number });
   const Groups = grpc.makeClientConstructor(definition["varve.v1.Groups"] as grpc.ServiceDefinition, "Groups");
   await onRealStage(async ({ listener }) => {
     const client = new Groups(listener.address, grpc.credentials.createInsecure());
-    await expect(promisify(client.DescribeGroup!).call(client, { groupId: "x" })).rejects.toMatchObject({ code: grpc.status.NOT_FOUND });
+    await expect(promisify(client.DescribeGroup!).call(client, { groupId: "x" })).rejects.toMatchObject({
+      code: grpc.status.NOT_FOUND,
+    });
     const stream: grpc.ClientDuplexStream<object, object> = client.Heartbeat!();
     stream.on("error", () => {});
-    stream.write({ heartbeats: [1, 2, 3].map((correlation) => ({ correlation, groupId: "billing", memberId: "a", settings })) });
+    stream.write({
+      heartbeats: [1, 2, 3].map((correlation) => ({ correlation, groupId: "billing", memberId: "a", settings })),
+    });
     await eventually(() => held.length === 3, "the heartbeats arrive");
     expect(held[0]!.request).toEqual({ ...idle, memberEpoch: 0, assignmentVersion: 0, waitMs: 0, settings });
     held[1]!.resolve({ ...unchanged, assignment: assigned });

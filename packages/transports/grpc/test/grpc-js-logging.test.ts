@@ -10,7 +10,13 @@ test("a client leaves the application's grpc-js log on", async () => {
   setLogVerbosity(logVerbosity.ERROR);
   onTestFinished(() => setLogger(console));
   const network = await loadGrpcNetwork();
-  const options = { address: "127.0.0.1:0", messageBytesMax: 100, streamsPerConnectionMax: 1, methods: [], bulkMethods: [] };
+  const options = {
+    address: "127.0.0.1:0",
+    messageBytesMax: 100,
+    streamsPerConnectionMax: 1,
+    methods: [],
+    bulkMethods: [],
+  };
   const listener = await network.listen(options, () => ({ status: "UNIMPLEMENTED", message: "" }));
   await network.connect(listener.address, options).close();
   await listener.close(0);

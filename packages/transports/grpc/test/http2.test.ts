@@ -23,10 +23,21 @@ describe("the listener", () => {
   async function serve(onStream = (_: IncomingStream) => {}, address = "127.0.0.1:0") {
     const messages: Buffer[] = [];
     const closed = Promise.withResolvers<StreamStatus>();
-    const options = { address, messageBytesMax: 1_000_000, streamsPerConnectionMax: 10, methods: [method], bulkMethods: [] };
+    const options = {
+      address,
+      messageBytesMax: 1_000_000,
+      streamsPerConnectionMax: 10,
+      methods: [method],
+      bulkMethods: [],
+    };
     const listener = await http2Network({ partialMessageBytesMax: 1_000_000 }).listen(options, (stream) => {
       onStream(stream);
-      return { ...ignored, message: (bytes) => messages.push(Buffer.from(bytes)), ended: () => stream.finish(ok), closed: closed.resolve };
+      return {
+        ...ignored,
+        message: (bytes) => messages.push(Buffer.from(bytes)),
+        ended: () => stream.finish(ok),
+        closed: closed.resolve,
+      };
     });
     const session = connect(`http://${listener.address}`).on("error", () => {});
     onTestFinished(async () => {
@@ -34,9 +45,16 @@ describe("the listener", () => {
       await listener.close(0);
     });
     function call(headers = {}) {
-      const request = session.request({ ":method": "POST", ":path": method, "content-type": "application/grpc", ...headers });
+      const request = session.request({
+        ":method": "POST",
+        ":path": method,
+        "content-type": "application/grpc",
+        ...headers,
+      });
       request.on("error", () => {}).resume();
-      const status = new Promise((resolve) => request.on("response", (found) => resolve(found["grpc-status"] ?? found[":status"])));
+      const status = new Promise((resolve) =>
+        request.on("response", (found) => resolve(found["grpc-status"] ?? found[":status"])),
+      );
       return { request, status };
     }
     return { messages, closed: closed.promise, call, listener };
@@ -47,7 +65,8 @@ describe("the listener", () => {
     const sent = [Buffer.from("a"), Buffer.alloc(0), Buffer.from("0123456789".repeat(30)), Buffer.alloc(0)];
     const bytes = Buffer.concat(sent.map((message) => frame(message)));
     const { request, status } = call();
-    for (let at = 0; at < bytes.length; at += size) await new Promise((resolve) => request.write(bytes.subarray(at, at + size), resolve));
+    for (let at = 0; at < bytes.length; at += size)
+      await new Promise((resolve) => request.write(bytes.subarray(at, at + size), resolve));
     request.end();
     expect(await status).toBe("0");
     expect(messages).toEqual(sent);
@@ -181,14 +200,20 @@ describe("a data connection", () => {
   test("gives up on a server that accepts but never speaks", async () => {
     const address = await addressOf(createTcpServer((socket) => socket.resume()));
     const { closed } = open(address, http2Network({ connectMsMax: 50 }));
-    expect(await closed).toEqual({ status: "UNAVAILABLE", message: "the connection failed: no connection within 50 ms" });
+    expect(await closed).toEqual({
+      status: "UNAVAILABLE",
+      message: "the connection failed: no connection within 50 ms",
+    });
   });
 
   test("drops a server that falls silent", async () => {
     const emptySettings = Buffer.of(0, 0, 0, 4, 0, 0, 0, 0, 0);
     const address = await addressOf(createTcpServer((socket) => socket.resume().write(emptySettings)));
     const { closed } = open(address, http2Network(), 100);
-    expect(await closed).toEqual({ status: "UNAVAILABLE", message: "the connection failed: the server was silent for 100 ms" });
+    expect(await closed).toEqual({
+      status: "UNAVAILABLE",
+      message: "the connection failed: the server was silent for 100 ms",
+    });
   });
 
   test("a malformed address fails the stream instead of throwing", async () => {

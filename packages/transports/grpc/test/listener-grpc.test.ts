@@ -43,7 +43,12 @@ async function withHttp2(address: string, play: (session: ClientHttp2Session) =>
   }
 }
 
-const produceHeaders = { ":method": "POST", ":path": produceMethod, "content-type": "application/grpc", te: "trailers" };
+const produceHeaders = {
+  ":method": "POST",
+  ":path": produceMethod,
+  "content-type": "application/grpc",
+  te: "trailers",
+};
 
 interface Recorded {
   isOver: boolean;

@@ -11,14 +11,27 @@ import { encodeTheirs } from "./contract.ts";
 import { batches, onStage, RecordedStream, type Stage, stored, topicBytes, topicId } from "./rig.ts";
 
 const produceRequest = new Uint8Array(
-  encodeTheirs("ProduceRequest", { correlation: 1, entries: [{ topicId: topicBytes, partition: 0, batch: new Uint8Array(9) }] }),
+  encodeTheirs("ProduceRequest", {
+    correlation: 1,
+    entries: [{ topicId: topicBytes, partition: 0, batch: new Uint8Array(9) }],
+  }),
 );
 const fetchRequest = new Uint8Array(
-  encodeTheirs("FetchRequest", { correlation: 1, maxWaitMs: 30_000, minBytes: 1, entries: [{ topicId: topicBytes, partition: 0 }] }),
+  encodeTheirs("FetchRequest", {
+    correlation: 1,
+    maxWaitMs: 30_000,
+    minBytes: 1,
+    entries: [{ topicId: topicBytes, partition: 0 }],
+  }),
 );
 
 /** A unary call as any gRPC client makes it. */
-async function call({ world }: Stage, connection: MessageConnection, path: string, message: Uint8Array): Promise<RecordedStream> {
+async function call(
+  { world }: Stage,
+  connection: MessageConnection,
+  path: string,
+  message: Uint8Array,
+): Promise<RecordedStream> {
   const stream = new RecordedStream(connection, path);
   stream.write(message);
   stream.stream.end();
@@ -28,7 +41,9 @@ async function call({ world }: Stage, connection: MessageConnection, path: strin
 
 const { streamsPerConnectionMax } = defaultGrpcLimits;
 const createTopics = adminMethods.CreateTopics;
-const createOrders = createTopics.request.encode({ topics: [{ name: "orders", partitionCount: 3, config: { "retention.ms": "1000" } }] });
+const createOrders = createTopics.request.encode({
+  topics: [{ name: "orders", partitionCount: 3, config: { "retention.ms": "1000" } }],
+});
 
 test("a unary call round-trips through the API", () =>
   onStage(async (stage) => {
@@ -39,7 +54,14 @@ test("a unary call round-trips through the API", () =>
     };
     const stream = await call(stage, stage.connect(), createTopics.path, createOrders);
     expect(asked).toEqual({
-      topics: [{ name: "orders", partitionCount: 3, replicationFactor: undefined, config: new Map([["retention.ms", "1000"]]) }],
+      topics: [
+        {
+          name: "orders",
+          partitionCount: 3,
+          replicationFactor: undefined,
+          config: new Map([["retention.ms", "1000"]]),
+        },
+      ],
       validateOnly: false,
     });
     expect(stream.status).toMatchObject({ status: "OK" });
@@ -51,7 +73,11 @@ test("a unary call round-trips through the API", () =>
 test.for([
   { error: new ClusterError("NOT_CONTROLLER", "ask node 2"), status: "UNAVAILABLE", code: "NOT_CONTROLLER" },
   { error: new ClusterError("INVALID_CONFIG", "no such key"), status: "INVALID_ARGUMENT", code: "INVALID_CONFIG" },
-  { error: new ClusterError("INVALID_PRODUCER_EPOCH", "newer"), status: "FAILED_PRECONDITION", code: "INVALID_PRODUCER_EPOCH" },
+  {
+    error: new ClusterError("INVALID_PRODUCER_EPOCH", "newer"),
+    status: "FAILED_PRECONDITION",
+    code: "INVALID_PRODUCER_EPOCH",
+  },
   { error: new RangeError("index"), status: "INTERNAL", code: "UNKNOWN_SERVER_ERROR" },
 ])("a call that fails with $code ends with $status and the code as its trailer", ({ error, status, code }) =>
   onStage(async (stage) => {
@@ -65,7 +91,10 @@ test.for([
 test.for([
   { name: "garbage", bytes: Uint8Array.of(255, 255, 255, 255, 255, 255) },
   { name: "a truncated message", bytes: createOrders.subarray(0, 7) },
-  { name: "1,001 topics", bytes: createTopics.request.encode({ topics: Array.from({ length: 1_001 }, () => ({ name: "x" })) }) },
+  {
+    name: "1,001 topics",
+    bytes: createTopics.request.encode({ topics: Array.from({ length: 1_001 }, () => ({ name: "x" })) }),
+  },
   { name: "a message of more than 1 MiB", bytes: new Uint8Array(adminRequestBytesMax + 1) },
   {
     name: "a topic with 101 configuration keys",
@@ -91,7 +120,10 @@ test("a unary call with two messages or none is rejected", () =>
     twice.write(createOrders);
     twice.write(createOrders);
     await stage.world.runUntil(() => twice.status !== undefined);
-    expect(twice.status).toMatchObject({ error: "INVALID_REQUEST", message: "a unary call must have exactly one message" });
+    expect(twice.status).toMatchObject({
+      error: "INVALID_REQUEST",
+      message: "a unary call must have exactly one message",
+    });
     const none = new RecordedStream(connection, createTopics.path);
     none.stream.end();
     await stage.world.runUntil(() => none.status !== undefined);
@@ -110,7 +142,8 @@ test("a call without a request or a response is aborted after a minute", () =>
     slow.write(createOrders);
     slow.stream.end();
     await stage.world.runFor(unaryCallMsMax + 1_000);
-    for (const { status } of [halfOpen, slow]) expect(status).toMatchObject({ status: "DEADLINE_EXCEEDED", error: "REQUEST_TIMED_OUT" });
+    for (const { status } of [halfOpen, slow])
+      expect(status).toMatchObject({ status: "DEADLINE_EXCEEDED", error: "REQUEST_TIMED_OUT" });
     expect(signal?.aborted).toBe(true);
   }));
 
@@ -176,7 +209,12 @@ test("a watch reports every change, including draining", () =>
     await world.run(listener.drain(1_000));
     await world.runUntil(() => watch.status !== undefined);
     const statuses = watch.messages.map((message) => Watch.response.decode(message).status);
-    expect(statuses).toEqual([servingStatus.SERVING, servingStatus.NOT_SERVING, servingStatus.SERVING, servingStatus.NOT_SERVING]);
+    expect(statuses).toEqual([
+      servingStatus.SERVING,
+      servingStatus.NOT_SERVING,
+      servingStatus.SERVING,
+      servingStatus.NOT_SERVING,
+    ]);
     expect(watch.status).toMatchObject({ status: "UNAVAILABLE" });
   }));
 
@@ -194,7 +232,9 @@ test("draining completes pending requests, accepts only health checks, and close
     const admin = new RecordedStream(connection, createTopics.path);
     admin.write(createOrders);
     admin.stream.end();
-    await world.runUntil(() => api.produceCalls.length === 1 && api.fetchCalls.length === 1 && finishAdmin !== undefined);
+    await world.runUntil(
+      () => api.produceCalls.length === 1 && api.fetchCalls.length === 1 && finishAdmin !== undefined,
+    );
 
     const drained = listener.drain(30_000);
     await world.runUntil(() => idle.status !== undefined && consumer.status !== undefined);
@@ -272,7 +312,11 @@ test("100 streams of any kind may be open on a connection, one more does not beg
 
 test.for([
   { name: "streams", limits: { streamsMax: 2 }, message: "the server has 2 open streams, which is the limit" },
-  { name: "connections", limits: { connectionsMax: 2 }, message: "the server has 2 connections with open streams, which is the limit" },
+  {
+    name: "connections",
+    limits: { connectionsMax: 2 },
+    message: "the server has 2 connections with open streams, which is the limit",
+  },
 ])("$name beyond the limit are rejected until others end", ({ limits, message }) =>
   onStage(
     async ({ world, api, connect, server }) => {

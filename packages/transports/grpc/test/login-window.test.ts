@@ -18,7 +18,12 @@ async function listen() {
   const paused: IncomingStream[] = [];
   const lengths: number[] = [];
   const network = grpcNetwork();
-  const options = { address: "127.0.0.1:0", messageBytesMax, streamsPerConnectionMax: 1_000, unauthenticatedBytesMax: 65_536 };
+  const options = {
+    address: "127.0.0.1:0",
+    messageBytesMax,
+    streamsPerConnectionMax: 1_000,
+    unauthenticatedBytesMax: 65_536,
+  };
   const listener = await network.listen(
     { ...options, methods: Object.values(methods), bulkMethods: [methods.bulk], onConnection: () => owner },
     (stream) => {
@@ -52,7 +57,11 @@ describe.each([
     return (method: string, bytes: number) =>
       new Promise<string>((resolve) => {
         const closed = ({ status }: StreamStatus) => resolve(status);
-        const stream = connection.open(method, { message() {}, room() {}, ended() {}, closed }, `Bearer ${"t".repeat(2_000)}`);
+        const stream = connection.open(
+          method,
+          { message() {}, room() {}, ended() {}, closed },
+          `Bearer ${"t".repeat(2_000)}`,
+        );
         stream.write(new Uint8Array(bytes));
         stream.end();
       });
@@ -96,7 +105,9 @@ describe("a raw client", () => {
     // Node 20 hangs if a session is destroyed from inside a stream's "close" event.
     onTestFinished(() => setImmediate().then(() => client.destroy()));
     const open = (path: string, headers = {}): ClientHttp2Stream =>
-      client.request({ ":method": "POST", ":path": path, "content-type": "application/grpc", ...headers }).on("error", () => {});
+      client
+        .request({ ":method": "POST", ":path": path, "content-type": "application/grpc", ...headers })
+        .on("error", () => {});
     /** Lets window updates arrive and be used. */
     const settle = async (): Promise<void> => {
       for (let round = 0; round < 5; round++) await new Promise((resolve) => client.ping(resolve));
@@ -126,8 +137,17 @@ describe("a raw client", () => {
   test("gets GOAWAY if it ignores flow control", async () => {
     const server = await listen();
     const frame = (type: number, flags: number, stream: number, payload: Buffer): Buffer =>
-      Buffer.concat([Buffer.from([0, payload.length >> 8, payload.length & 255, type, flags, 0, 0, 0, stream]), payload]);
-    const fields = { ":method": "POST", ":scheme": "http", ":authority": "a", ":path": methods.bulk, "content-type": "application/grpc" };
+      Buffer.concat([
+        Buffer.from([0, payload.length >> 8, payload.length & 255, type, flags, 0, 0, 0, stream]),
+        payload,
+      ]);
+    const fields = {
+      ":method": "POST",
+      ":scheme": "http",
+      ":authority": "a",
+      ":path": methods.bulk,
+      "content-type": "application/grpc",
+    };
     const headers = Object.entries(fields).map(([name, value]) => [
       0,
       name.length,
@@ -143,7 +163,9 @@ describe("a raw client", () => {
     });
     socket.write(Buffer.concat([Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"), frame(4, 0, 0, Buffer.alloc(0))]));
     for (const stream of [1, 3, 5, 7, 9]) {
-      socket.write(Buffer.concat([frame(1, 4, stream, Buffer.from(headers.flat())), frame(0, 0, stream, Buffer.alloc(16_000))]));
+      socket.write(
+        Buffer.concat([frame(1, 4, stream, Buffer.from(headers.flat())), frame(0, 0, stream, Buffer.alloc(16_000))]),
+      );
     }
     const goAway = frame(7, 0, 0, Buffer.from([0, 0, 0, 9, 0, 0, 0, constants.NGHTTP2_FLOW_CONTROL_ERROR]));
     await vi.waitFor(() => expect(received).toContain(goAway.toString("hex")), 5_000);

@@ -31,7 +31,9 @@ async function withClients(
 ): Promise<void> {
   await onRealStage(async (stage) => {
     const services = [contract.varve.v1.Admin, contract.varve.v1.Data, contract.grpc.health.v1.Health];
-    const clients = services.map((Service) => new Service(stage.listener.address, grpc.credentials.createInsecure()) as NaiveClient);
+    const clients = services.map(
+      (Service) => new Service(stage.listener.address, grpc.credentials.createInsecure()) as NaiveClient,
+    );
     try {
       await play(stage, clients[0]!, clients[1]!, clients[2]!);
     } finally {
@@ -42,7 +44,9 @@ async function withClients(
 
 function call(client: NaiveClient, method: string, request: Message): Promise<Message> {
   return new Promise((resolve, reject) => {
-    client[method]!(request, (error: grpc.ServiceError | null, response: Message) => (error === null ? resolve(response) : reject(error)));
+    client[method]!(request, (error: grpc.ServiceError | null, response: Message) =>
+      error === null ? resolve(response) : reject(error),
+    );
   });
 }
 
@@ -64,13 +68,17 @@ test("it creates a topic", () =>
         value: { name: topic.name, topicId, partitionCount: topic.partitionCount ?? 1, replicationFactor: 1 },
       }));
     const response = await call(admin, "CreateTopics", { topics: [{ name: "orders", partitionCount: 3 }] });
-    expect(response.topics).toMatchObject([{ name: "orders", partitionCount: 3, error: null, topicId: Buffer.from(topicBytes) }]);
+    expect(response.topics).toMatchObject([
+      { name: "orders", partitionCount: 3, error: null, topicId: Buffer.from(topicBytes) },
+    ]);
   }));
 
 test("it reads the name of an error from the trailer varve-error, and gRPC's status beside it", () =>
   withClients(async ({ api }, admin) => {
     api.admin.describeConfigs = () => Promise.reject(new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", "no topic näme"));
-    const error = (await call(admin, "DescribeConfigs", { topicName: "näme" }).catch((thrown: unknown) => thrown)) as grpc.ServiceError;
+    const error = (await call(admin, "DescribeConfigs", { topicName: "näme" }).catch(
+      (thrown: unknown) => thrown,
+    )) as grpc.ServiceError;
     expect(error.code).toBe(grpc.status.NOT_FOUND);
     expect(error.details).toBe("no topic näme");
     expect(error.metadata.get("varve-error")).toEqual(["UNKNOWN_TOPIC_OR_PARTITION"]);
@@ -82,13 +90,21 @@ test("it produces 1 MiB without tracking credit, then continues within its grant
     const stream = data.Produce!();
     const { messages } = record(stream);
     const batch = Buffer.alloc(1_048_576, 7);
-    stream.write({ correlation: 1, acks: "ACKS_ALL", entries: [{ topicId: topicBytes, partition: 2, leaderEpoch: 0, batch }] });
+    stream.write({
+      correlation: 1,
+      acks: "ACKS_ALL",
+      entries: [{ topicId: topicBytes, partition: 2, leaderEpoch: 0, batch }],
+    });
     await eventually(() => messages.length === 1, "the first answer");
-    expect(api.produceCalls[0]!.request).toMatchObject({ acks: "all", entries: [{ id: { topicId, partition: 2 }, leaderEpoch: 0 }] });
+    expect(api.produceCalls[0]!.request).toMatchObject({
+      acks: "all",
+      entries: [{ id: { topicId, partition: 2 }, leaderEpoch: 0 }],
+    });
     expect(Buffer.compare(api.produceCalls[0]!.request.entries[0]!.batch, batch)).toBe(0);
     expect(messages[0]!.answers).toMatchObject([{ correlation: 1, results: [{ errorCode: 0, baseOffset: 1 }] }]);
     expect(messages[0]!.creditBytes).toBeGreaterThan(4_000_000);
-    for (const correlation of [2, 3]) stream.write({ correlation, entries: [{ topicId: topicBytes, partition: 0, batch }] });
+    for (const correlation of [2, 3])
+      stream.write({ correlation, entries: [{ topicId: topicBytes, partition: 0, batch }] });
     await eventually(() => api.produceCalls.length === 3, "two more");
     stream.end();
   }));
@@ -99,7 +115,12 @@ test("it fetches with one request, and more after granting credit", () =>
     api.onFetch = (called) => called.resolve([batches(77, bytes.subarray(0, 1_000), bytes.subarray(1_000))]);
     const stream = data.Fetch!();
     const { messages } = record(stream);
-    const request = { maxWaitMs: 100, minBytes: 1, maxBytes: 1_000_000, entries: [{ topicId: topicBytes, partition: 1, fromOffset: 5 }] };
+    const request = {
+      maxWaitMs: 100,
+      minBytes: 1,
+      maxBytes: 1_000_000,
+      entries: [{ topicId: topicBytes, partition: 1, fromOffset: 5 }],
+    };
     stream.write({ ...request, correlation: 1 });
     await eventually(() => messages.length === 1, "the first answer");
     const [result] = messages[0]!.results as Message[];
@@ -117,7 +138,10 @@ test("a request that breaks the contract ends its stream with INVALID_ARGUMENT a
     const entries = Array.from({ length: 10_001 }, (_, partition) => ({ topicId: topicBytes, partition }));
     stream.write({ correlation: 1, entries });
     await eventually(() => recorded.status !== undefined, "the end of the stream");
-    expect(recorded.status).toMatchObject({ code: grpc.status.INVALID_ARGUMENT, details: "more than 1000 entries in a produce request" });
+    expect(recorded.status).toMatchObject({
+      code: grpc.status.INVALID_ARGUMENT,
+      details: "more than 1000 entries in a produce request",
+    });
     expect(recorded.status!.metadata.get("varve-error")).toEqual(["INVALID_REQUEST"]);
   }));
 

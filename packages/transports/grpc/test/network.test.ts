@@ -5,7 +5,14 @@ import { connect as connectHttp2 } from "node:http2";
 import { connect as connectTcp } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
 import { Client, credentials, Metadata, Server, ServerCredentials, type ServiceError } from "@grpc/grpc-js";
-import type { IncomingStream, ListenOptions, MessageListener, OutgoingStream, StreamEvents, StreamStatus } from "@varve/runtime";
+import type {
+  IncomingStream,
+  ListenOptions,
+  MessageListener,
+  OutgoingStream,
+  StreamEvents,
+  StreamStatus,
+} from "@varve/runtime";
 import { afterEach, describe, expect, test } from "vitest";
 import type { GrpcNetwork } from "../src/node/http2/network.ts";
 import { grpcNetwork } from "../src/node/network.ts";
@@ -120,8 +127,14 @@ describe("generic gRPC peers", () => {
     closers.push(() => client.close());
     const request = Buffer.alloc(10_000, 7);
     const response = await new Promise<Buffer | undefined>((resolve, reject) =>
-      client.makeUnaryRequest(method, identity, identity, request, new Metadata(), { deadline: Date.now() + 60_000 }, (error, value) =>
-        error ? reject(error) : resolve(value),
+      client.makeUnaryRequest(
+        method,
+        identity,
+        identity,
+        request,
+        new Metadata(),
+        { deadline: Date.now() + 60_000 },
+        (error, value) => (error ? reject(error) : resolve(value)),
       ),
     );
     expect(response?.equals(request)).toBe(true);
@@ -131,13 +144,16 @@ describe("generic gRPC peers", () => {
     const server = new Server();
     server.register(
       method,
-      (given: { request: Buffer }, respond: (error: null, value: Buffer) => void) => respond(null, Buffer.from(`got ${given.request}`)),
+      (given: { request: Buffer }, respond: (error: null, value: Buffer) => void) =>
+        respond(null, Buffer.from(`got ${given.request}`)),
       identity,
       identity,
       "unary",
     );
     const port = await new Promise<number>((resolve, reject) =>
-      server.bindAsync("127.0.0.1:0", ServerCredentials.createInsecure(), (error, bound) => (error ? reject(error) : resolve(bound))),
+      server.bindAsync("127.0.0.1:0", ServerCredentials.createInsecure(), (error, bound) =>
+        error ? reject(error) : resolve(bound),
+      ),
     );
     closers.push(() => server.forceShutdown());
     let response = "";
@@ -162,7 +178,9 @@ describe("generic gRPC peers", () => {
       "unary",
     );
     const port = await new Promise<number>((resolve, reject) =>
-      server.bindAsync("127.0.0.1:0", ServerCredentials.createInsecure(), (error, bound) => (error ? reject(error) : resolve(bound))),
+      server.bindAsync("127.0.0.1:0", ServerCredentials.createInsecure(), (error, bound) =>
+        error ? reject(error) : resolve(bound),
+      ),
     );
     closers.push(() => server.forceShutdown());
     const { stream, closed } = call(`127.0.0.1:${port}`, method);
@@ -180,7 +198,13 @@ describe("bad bytes", () => {
     for (const big of [one, many]) {
       const session = connectHttp2(`http://${address}`, { maxSendHeaderBlockLength: 10_000_000 });
       session.on("error", () => {});
-      const request = session.request({ ":method": "POST", ":path": method, "content-type": "application/grpc", te: "trailers", ...big });
+      const request = session.request({
+        ":method": "POST",
+        ":path": method,
+        "content-type": "application/grpc",
+        te: "trailers",
+        ...big,
+      });
       const outcome = await new Promise((resolve) => {
         request.on("response", () => resolve("answered"));
         request.on("error", () => resolve("refused"));
@@ -318,7 +342,10 @@ describe("the process", () => {
       const nothing = { message() {}, room() {}, ended() {}, closed() {} };
       ${program}
     `;
-    return spawnSync(process.execPath, ["--input-type=module", "-e", source], { env: { ...process.env, ...environment }, timeout: 60_000 });
+    return spawnSync(process.execPath, ["--input-type=module", "-e", source], {
+      env: { ...process.env, ...environment },
+      timeout: 60_000,
+    });
   }
 
   test("ends by an exception in the code that accepts streams: gRPC does not turn it into a status", () => {

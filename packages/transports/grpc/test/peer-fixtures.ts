@@ -1,6 +1,14 @@
 // A server with a mock API, a client, and stream ends that record events and check their order.
 
-import type { ControllerApi, NodeApi, PeerApi, PeerConnection, PeerIdentity, PeerStream, PeerStreamEvents } from "@varve/api";
+import type {
+  ControllerApi,
+  NodeApi,
+  PeerApi,
+  PeerConnection,
+  PeerIdentity,
+  PeerStream,
+  PeerStreamEvents,
+} from "@varve/api";
 import { type ClusterError, type NodeId, uuidToText } from "@varve/model";
 import type { Clock, Logger, Metrics } from "@varve/runtime";
 import { eventually, type NetworkStage } from "@varve/runtime/contract";

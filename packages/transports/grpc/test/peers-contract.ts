@@ -19,10 +19,14 @@ function batches(highWatermark: number, ...chunks: readonly Uint8Array[]): Leade
 }
 
 /** The batches that came, one for each entry that had any or none. */
-function arrivedAt({ messages }: AnyPeerEnd): readonly { readonly highWatermark: number; readonly bytes: Uint8Array | undefined }[] {
+function arrivedAt({
+  messages,
+}: AnyPeerEnd): readonly { readonly highWatermark: number; readonly bytes: Uint8Array | undefined }[] {
   return (messages as readonly LeaderMessage[])
     .flatMap(({ entries }) => entries)
-    .flatMap((entry) => (entry.kind === "batches" ? [{ highWatermark: entry.highWatermark, bytes: entry.chunks[0] }] : []));
+    .flatMap((entry) =>
+      entry.kind === "batches" ? [{ highWatermark: entry.highWatermark, bytes: entry.chunks[0] }] : [],
+    );
 }
 
 const streams: readonly PeerStreamName[] = ["quorum", "snapshot", "metadata", "replication"];
@@ -55,7 +59,9 @@ export function peersContract(name: string, run: Rig<PeersStage>): void {
         await play.until("both ends are closed", () => caller.end !== undefined && other.end !== undefined);
         expect([caller.end, other.end]).toEqual([{ error: undefined }, { error: undefined }]);
         expect(other.messages.length).toBe(40);
-        expect(other.messages.every((bytes: Uint8Array, at: number) => sameBytes(bytes, pattern(65_536, at)))).toBe(true);
+        expect(other.messages.every((bytes: Uint8Array, at: number) => sameBytes(bytes, pattern(65_536, at)))).toBe(
+          true,
+        );
       }));
 
     test("metadata comes as it was sent: parts of a snapshot, then entries", () =>
@@ -69,7 +75,10 @@ export function peersContract(name: string, run: Rig<PeersStage>): void {
         ];
         for (const update of updates) other.send(update);
         await play.until("all updates", () => caller.messages.length === updates.length);
-        const shown = caller.messages.map((update: { records: Uint8Array }) => ({ ...update, records: Uint8Array.from(update.records) }));
+        const shown = caller.messages.map((update: { records: Uint8Array }) => ({
+          ...update,
+          records: Uint8Array.from(update.records),
+        }));
         expect(shown).toEqual(updates);
       }));
 
@@ -94,7 +103,9 @@ export function peersContract(name: string, run: Rig<PeersStage>): void {
       play(async (play, peer) => {
         const [follower, leader] = await play.pair(peer, "replication");
         const entries = [0, 1, 2].flatMap((at) => batches(at, pattern(5_000_000, at)).entries);
-        leader.send({ entries: [...entries, ...Array.from({ length: 1_500 }, (_, at) => batches(at + 3).entries[0]!)] });
+        leader.send({
+          entries: [...entries, ...Array.from({ length: 1_500 }, (_, at) => batches(at + 3).entries[0]!)],
+        });
         await play.until("all entries", () => arrivedAt(follower).length === 1_503);
         const arrived = arrivedAt(follower);
         expect(arrived.map(({ highWatermark }) => highWatermark)).toEqual(Array.from({ length: 1_503 }, (_, at) => at));
@@ -170,7 +181,10 @@ export function peersContract(name: string, run: Rig<PeersStage>): void {
         };
         const caller = play.open(peer, "metadata");
         await play.until("the refusal", () => caller.end !== undefined);
-        expect(caller.end?.error).toMatchObject({ code: "NOT_CONTROLLER", message: expect.stringContaining("ask another node") });
+        expect(caller.end?.error).toMatchObject({
+          code: "NOT_CONTROLLER",
+          message: expect.stringContaining("ask another node"),
+        });
         expect(play.node.accepted).toEqual([]);
       }));
 
@@ -204,7 +218,11 @@ export function peersContract(name: string, run: Rig<PeersStage>): void {
         play.stage.cut();
         const ends = [caller, other, presence];
         await play.until("all are told", () => ends.every((end) => end.end !== undefined));
-        expect(ends.map((end) => end.end?.error?.code)).toEqual(["NETWORK_EXCEPTION", "NETWORK_EXCEPTION", "NETWORK_EXCEPTION"]);
+        expect(ends.map((end) => end.end?.error?.code)).toEqual([
+          "NETWORK_EXCEPTION",
+          "NETWORK_EXCEPTION",
+          "NETWORK_EXCEPTION",
+        ]);
         await reaches(play, peer);
       }));
 
@@ -222,7 +240,10 @@ export function peersContract(name: string, run: Rig<PeersStage>): void {
         await quietly(clock);
         const closed = listener.close(60_000);
         await play.until("the streams end", () => [caller, other, presence].every((end) => end.end !== undefined));
-        expect(caller.end?.error).toMatchObject({ code: "NETWORK_EXCEPTION", message: expect.stringContaining("shutting down") });
+        expect(caller.end?.error).toMatchObject({
+          code: "NETWORK_EXCEPTION",
+          message: expect.stringContaining("shutting down"),
+        });
         respond!(12);
         expect(await index).toBe(12);
         await closed;

@@ -3,7 +3,15 @@
 import type { PeerApi } from "@varve/api";
 import { ClusterError } from "@varve/model";
 import { callerMessage } from "@varve/proto";
-import type { ClientTls, ListenOptions, Logger, MessageNetwork, ServerTls, StreamStatus, TlsMaterial } from "@varve/runtime";
+import type {
+  ClientTls,
+  ListenOptions,
+  Logger,
+  MessageNetwork,
+  ServerTls,
+  StreamStatus,
+  TlsMaterial,
+} from "@varve/runtime";
 import { nodeClock } from "@varve/runtime/node";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { connectPeers, servePeers } from "../src/index.ts";
@@ -23,7 +31,9 @@ async function listen(tls: ServerTls | undefined = serverTls(node2)) {
   });
   const methodsOf = (): object =>
     new Proxy({}, { get: (_, name) => (name === "transactions" || name === "queues" ? methodsOf() : reached) });
-  const api = new Proxy({} as PeerApi, { get: (_, name) => (name === "controller" || name === "node" ? methodsOf() : reached) });
+  const api = new Proxy({} as PeerApi, {
+    get: (_, name) => (name === "controller" || name === "node" ? methodsOf() : reached),
+  });
   const real = grpcNetwork();
   let methods: ListenOptions["methods"] = [];
   const network: MessageNetwork = {
@@ -40,7 +50,10 @@ async function listen(tls: ServerTls | undefined = serverTls(node2)) {
 }
 
 /** Calls every method at once, with the `Hello` of node 1. */
-async function callAll({ address, methods }: { address: string; methods: readonly string[] }, tls: ClientTls | undefined) {
+async function callAll(
+  { address, methods }: { address: string; methods: readonly string[] },
+  tls: ClientTls | undefined,
+) {
   const connection = grpcNetwork().connect(address, { messageBytesMax: 1_024, isData: true, tls });
   onTestFinished(() => connection.close());
   const call = (method: string) =>
@@ -58,7 +71,13 @@ const presenting = (material: TlsMaterial): ClientTls => clientTls(material, { c
 function dial(address: string, material: (() => TlsMaterial) | undefined, { nodeId = 2, allowPlaintext = false } = {}) {
   const warn = vi.fn<Logger["warn"]>();
   const tls = material && { material, allowPlaintext };
-  const peers = connectPeers({ network: grpcNetwork(), clock: nodeClock, logger: { ...silent, warn }, identity: identityOf(1), tls });
+  const peers = connectPeers({
+    network: grpcNetwork(),
+    clock: nodeClock,
+    logger: { ...silent, warn },
+    identity: identityOf(1),
+    tls,
+  });
   onTestFinished(() => peers.close());
   const peer = peers.connect(address, nodeId);
   return { peer, warn, attempt: () => peer.controller.committedIndex(signal).catch((error: unknown) => error) };
@@ -69,13 +88,18 @@ test.each([
   ["no certificate", () => trustOnly, /requires a client certificate/],
   ["a client's certificate", () => issue(alice), /names no node/],
   ["a user named like a node", () => issue({ kind: "client", user: "urn:varve:node:1" }), /names no node/],
-  ["another CA's certificate", () => issue({ kind: "node", nodeId: 1, hosts: [] }, hours(-1, 1), foreignAuthority), /trusted CA/],
+  [
+    "another CA's certificate",
+    () => issue({ kind: "node", nodeId: 1, hosts: [] }, hours(-1, 1), foreignAuthority),
+    /trusted CA/,
+  ],
   ["another cluster's certificate", () => node(1, "other"), /node 1 of another cluster/],
   ["another node's certificate", () => node3, /claims to be node 1, but its certificate is for node 3/],
 ])("a caller with %s reaches no method", async (_, certificate, cause) => {
   const server = await listen();
   const material = await certificate();
-  for (const { method, message } of await callAll(server, material && presenting(material))) expect(message, method).toMatch(cause);
+  for (const { method, message } of await callAll(server, material && presenting(material)))
+    expect(message, method).toMatch(cause);
   expect(server.reached).not.toHaveBeenCalled();
 });
 
@@ -86,7 +110,8 @@ test.each([
   const server = await listen(serverTls(node2, { allowPlaintext }));
   for (const { method, status, error, message } of await callAll(server, tls)) {
     // An empty request may be invalid, and it names broker 0.
-    const hasPassed = status === "OK" || error === "POLICY_VIOLATION" || error === "INVALID_REQUEST" || /act as broker 0/.test(message);
+    const hasPassed =
+      status === "OK" || error === "POLICY_VIOLATION" || error === "INVALID_REQUEST" || /act as broker 0/.test(message);
     expect(hasPassed, `${method}: ${message}`).toBe(true);
   }
   expect(server.reached).toHaveBeenCalled();
@@ -97,7 +122,16 @@ test("a broker speaks only for itself", async () => {
   const ids = { clusterId: "sediment", incarnation: incarnationOf(1), directoryId: incarnationOf(1) };
   const calls = (brokerId: number) => [
     controller.registerBroker(
-      { ...ids, brokerId, addresses: ["a:1"], rack: "", lostPartitions: [], startedClean: true, clusterAddress: "", host: "" },
+      {
+        ...ids,
+        brokerId,
+        addresses: ["a:1"],
+        rack: "",
+        lostPartitions: [],
+        startedClean: true,
+        clusterAddress: "",
+        host: "",
+      },
       signal,
     ),
     controller.heartbeat({ brokerId, brokerEpoch: 1, isDraining: false, problem: "" }, signal),

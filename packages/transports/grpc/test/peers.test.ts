@@ -62,20 +62,22 @@ test("endPresence closes current and future liveness streams cleanly, and no oth
     expect(later.end).toEqual({ error: undefined });
   }));
 
-test.each([2_000, 5_900])("a process that stalls for %i ms loses no stream, and what was sent to it arrives", (stallMs) =>
-  inPeersWorld(async (scene) => {
-    const { world, server, node } = scene;
-    const [presence, quorum] = [presenceOf(scene), quorumOf(scene)];
-    // Stalls begin at any point between two keepalive pings.
-    for (let round = 0; round < 8; round += 1) {
-      await world.runFor(1_700);
-      server.pause(stallMs);
-      quorum.send(pattern(10, round));
-      await world.runFor(stallMs + 100);
-    }
-    expect([presence.end, quorum.end]).toEqual([undefined, undefined]);
-    expect(node.accepted[0]?.end.messages.length).toBe(8);
-  }),
+test.each([2_000, 5_900])(
+  "a process that stalls for %i ms loses no stream, and what was sent to it arrives",
+  (stallMs) =>
+    inPeersWorld(async (scene) => {
+      const { world, server, node } = scene;
+      const [presence, quorum] = [presenceOf(scene), quorumOf(scene)];
+      // Stalls begin at any point between two keepalive pings.
+      for (let round = 0; round < 8; round += 1) {
+        await world.runFor(1_700);
+        server.pause(stallMs);
+        quorum.send(pattern(10, round));
+        await world.runFor(stallMs + 100);
+      }
+      expect([presence.end, quorum.end]).toEqual([undefined, undefined]);
+      expect(node.accepted[0]?.end.messages.length).toBe(8);
+    }),
 );
 
 test("a liveness stream to a stalled process opens, and stays silent until the process ends", () =>
@@ -105,34 +107,36 @@ test("a liveness stream fails at once without a listener, and stays open with on
     expect(presence.end).toBeUndefined();
   }));
 
-test.each([1, 2, 3, 4, 5, 6])("a liveness stream is open exactly while the process lives, across crashes and stalls, seed %i", (seed) =>
-  inPeersWorld(
-    async (scene) => {
-      const { world, server } = scene;
-      const random = world.random.stream("script");
-      let presence = presenceOf(scene);
-      for (let step = 0; step < 60; step += 1) {
-        if (random.chance(0.3)) {
-          server.kill("process");
-          await world.runFor(5);
-          expect(presence.end?.error?.code).toBe("NETWORK_EXCEPTION");
-          presence = presenceOf(scene);
-          await world.runFor(5);
-          expect(presence.end?.error?.code).toBe("NETWORK_EXCEPTION");
-          await world.runFor(random.exponential(5_000));
-          await scene.revive();
-          presence = presenceOf(scene);
-        } else {
-          const stallMs = random.integer(1, peerSilenceMsMax / 2 - 1);
-          server.pause(stallMs);
-          await world.runFor(stallMs + 1);
+test.each([1, 2, 3, 4, 5, 6])(
+  "a liveness stream is open exactly while the process lives, across crashes and stalls, seed %i",
+  (seed) =>
+    inPeersWorld(
+      async (scene) => {
+        const { world, server } = scene;
+        const random = world.random.stream("script");
+        let presence = presenceOf(scene);
+        for (let step = 0; step < 60; step += 1) {
+          if (random.chance(0.3)) {
+            server.kill("process");
+            await world.runFor(5);
+            expect(presence.end?.error?.code).toBe("NETWORK_EXCEPTION");
+            presence = presenceOf(scene);
+            await world.runFor(5);
+            expect(presence.end?.error?.code).toBe("NETWORK_EXCEPTION");
+            await world.runFor(random.exponential(5_000));
+            await scene.revive();
+            presence = presenceOf(scene);
+          } else {
+            const stallMs = random.integer(1, peerSilenceMsMax / 2 - 1);
+            server.pause(stallMs);
+            await world.runFor(stallMs + 1);
+          }
+          await world.runFor(random.exponential(10_000));
+          expect(presence.end).toBeUndefined();
         }
-        await world.runFor(random.exponential(10_000));
-        expect(presence.end).toBeUndefined();
-      }
-    },
-    { seed },
-  ),
+      },
+      { seed },
+    ),
 );
 
 test("a stream without a Hello ends after 10 s and never reaches the API", () =>
@@ -150,7 +154,11 @@ const handshake = callerMessage.encode({ hello: helloTo(2, identityOf(1)) });
 
 test.each([
   ["a first message that is none", [Uint8Array.of(10, 200)], /not a CallerMessage/],
-  ["a first message without a hello", [callerMessage.encode({ content: new Uint8Array(3) })], /must start with a Hello/],
+  [
+    "a first message without a hello",
+    [callerMessage.encode({ content: new Uint8Array(3) })],
+    /must start with a Hello/,
+  ],
   ["a later message that is none", [handshake, Uint8Array.of(26, 5)], /not a protobuf message/],
   ["an end before the hello", [], /ended before/],
 ])("%s ends its stream with INVALID_REQUEST, and no other", (_, messages, what) =>
@@ -185,7 +193,10 @@ test("a message in the wrong direction, or an undecodable one, ends the stream w
     await world.runUntil(() => node.accepted.length === 2, 1_000);
     node.accepted[1]!.end.send({ kind: "entry", index: -1, records: pattern(3) });
     await world.runUntil(() => follower.end !== undefined && node.accepted[1]!.end.end !== undefined, 1_000);
-    expect([follower.end?.error?.code, node.accepted[1]!.end.end?.error?.code]).toEqual(["INVALID_REQUEST", "INVALID_REQUEST"]);
+    expect([follower.end?.error?.code, node.accepted[1]!.end.end?.error?.code]).toEqual([
+      "INVALID_REQUEST",
+      "INVALID_REQUEST",
+    ]);
   }));
 
 test("an oversized message violates an invariant and is not sent", () =>
@@ -210,7 +221,10 @@ test("a connection over the limit is rejected until another ends", () =>
       await world.runFor(10);
       const refused = open();
       await world.runUntil(() => refused.status !== undefined, 1_000);
-      expect(refused.status).toMatchObject({ error: "THROTTLING_QUOTA_EXCEEDED", message: expect.stringContaining("1 connections") });
+      expect(refused.status).toMatchObject({
+        error: "THROTTLING_QUOTA_EXCEEDED",
+        message: expect.stringContaining("1 connections"),
+      });
       presence.close();
       await world.runUntil(() => presence.end !== undefined, 1_000);
       const taken = open();
@@ -228,12 +242,17 @@ test("a full client listener does not affect the cluster listener", () =>
     health.set(true);
     const limits = { connectionsMax: 3, streamsMax: 3 };
     const ports = { network, clock, logger, metrics, health, limits };
-    const clients = await world.run(serveGrpc({ ...ports, gatekeeper: openGatekeeper({ api: {} as ClusterApi }), address: "server:7070" }));
+    const clients = await world.run(
+      serveGrpc({ ...ports, gatekeeper: openGatekeeper({ api: {} as ClusterApi }), address: "server:7070" }),
+    );
     const flood = Array.from({ length: 50 }, () => {
       const connection = client.ports.network.connect(clients.address, { messageBytesMax: 1_000 });
       return new RecordedStream(connection, produceMethod);
     });
-    await world.runUntil(() => flood.filter(({ status }) => status?.error === "THROTTLING_QUOTA_EXCEEDED").length === 47, 1_000);
+    await world.runUntil(
+      () => flood.filter(({ status }) => status?.error === "THROTTLING_QUOTA_EXCEEDED").length === 47,
+      1_000,
+    );
     const presence = presenceOf(scene);
     const quorum = quorumOf(scene);
     quorum.send(pattern(5));
@@ -264,7 +283,10 @@ test("an unconfirmed snapshot stream is cancelled 30 s after its close", () =>
     await world.runFor(peerCloseMsMax - 100);
     expect(caller.end).toBeUndefined();
     await world.runFor(200);
-    expect(caller.end?.error).toMatchObject({ code: "NETWORK_EXCEPTION", message: expect.stringContaining("did not end within 30000 ms") });
+    expect(caller.end?.error).toMatchObject({
+      code: "NETWORK_EXCEPTION",
+      message: expect.stringContaining("did not end within 30000 ms"),
+    });
   }));
 
 test("other streams report their close at once, even if the peer is stalled", () =>
@@ -314,7 +336,9 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12])(
             last.isClosed = true;
           } else {
             // The stream's number, then the message's: each is told from every other.
-            last.caller.send(Uint8Array.of(streams.length - 1, last.sent, ...pattern(random.integer(0, 3_000), last.sent)));
+            last.caller.send(
+              Uint8Array.of(streams.length - 1, last.sent, ...pattern(random.integer(0, 3_000), last.sent)),
+            );
             if (!last.isClosed) last.sent += 1;
           }
           await world.runFor(random.exponential(30));
@@ -328,7 +352,8 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12])(
           expect(end.messages.map((message: Uint8Array) => [message[0], message[1]])).toEqual(
             end.messages.map((_: Uint8Array, at: number) => [number, at]),
           );
-          const isWhole = (message: Uint8Array, at: number) => sameBytes(message.subarray(2), pattern(message.length - 2, at));
+          const isWhole = (message: Uint8Array, at: number) =>
+            sameBytes(message.subarray(2), pattern(message.length - 2, at));
           expect(end.messages.every(isWhole)).toBe(true);
           if (number === undefined || end.end?.error !== undefined) continue;
           // An end in order says that all has come.

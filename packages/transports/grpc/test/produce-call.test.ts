@@ -18,9 +18,13 @@ test("requests and results round-trip", () =>
     call.send(requestOf(10), (outcome) => outcomes.push(outcome));
     await world.runUntil(() => api.produceCalls.length === 2);
     expect(api.produceCalls[0]!.request).toEqual(request);
-    api.produceCalls[1]!.resolve([{ kind: "stored", baseOffset: 3 as Offset, appendTimeMs: 99, logStart: 1 as Offset }]);
+    api.produceCalls[1]!.resolve([
+      { kind: "stored", baseOffset: 3 as Offset, appendTimeMs: 99, logStart: 1 as Offset },
+    ]);
     await world.runUntil(() => outcomes.length === 1);
-    api.produceCalls[0]!.resolve([{ kind: "failed", failure: { code: "NOT_LEADER_OR_FOLLOWER", message: "led by 2" } }]);
+    api.produceCalls[0]!.resolve([
+      { kind: "failed", failure: { code: "NOT_LEADER_OR_FOLLOWER", message: "led by 2" } },
+    ]);
     await world.runUntil(() => outcomes.length === 2);
     expect(outcomes).toEqual([
       [{ kind: "stored", baseOffset: 3, appendTimeMs: 99, logStart: 1 }],
@@ -85,7 +89,8 @@ test("a sender that keeps to isReady never breaks a rule, at full speed, with ba
   onStage(
     async (stage) => {
       const { api, world } = stage;
-      api.onProduce = (called) => world.after(1 + (api.produceCalls.length % 5), () => called.resolve([stored(api.produceCalls.length)]));
+      api.onProduce = (called) =>
+        world.after(1 + (api.produceCalls.length % 5), () => called.resolve([stored(api.produceCalls.length)]));
       const producing = produceWith(callerOf(stage));
       let sent = 0;
       let done = 0;
@@ -107,7 +112,9 @@ test("a sender that keeps to isReady never breaks a rule, at full speed, with ba
 test("an oversized request is rejected locally, and the stream continues", () =>
   onStage(async (stage) => {
     const { call } = produceWith(callerOf(stage));
-    expect(() => call.send(requestOf(messageBytesMax), () => {})).toThrow(expect.objectContaining({ code: "MESSAGE_TOO_LARGE" }));
+    expect(() => call.send(requestOf(messageBytesMax), () => {})).toThrow(
+      expect.objectContaining({ code: "MESSAGE_TOO_LARGE" }),
+    );
     call.send(requestOf(10), () => {});
     await stage.world.runUntil(() => stage.api.produceCalls.length === 1);
   }));
@@ -207,12 +214,15 @@ test.for(Array.from({ length: 20 }, (_, seed) => seed + 1))(
             streams.at(-1)!.push(number);
             const batch = new Uint8Array(2 + ((number * 7_919) % 20_000));
             batch.set([number >> 8, number & 255]);
-            producing.call.send({ acks: "all", timeoutMs: 10_000, entries: [{ id, leaderEpoch: undefined, batch }] }, (outcome) => {
-              outcomes.set(number, (outcomes.get(number) ?? 0) + 1);
-              if (outcome instanceof ClusterError) return;
-              responded += 1;
-              expect(carriedOut).toContain(number);
-            });
+            producing.call.send(
+              { acks: "all", timeoutMs: 10_000, entries: [{ id, leaderEpoch: undefined, batch }] },
+              (outcome) => {
+                outcomes.set(number, (outcomes.get(number) ?? 0) + 1);
+                if (outcome instanceof ClusterError) return;
+                responded += 1;
+                expect(carriedOut).toContain(number);
+              },
+            );
           }
           return outcomes.size === wanted;
         }, 3_600_000);

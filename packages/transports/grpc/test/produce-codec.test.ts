@@ -67,11 +67,16 @@ function lengthChecked({ message, byteLength }: { message: OutgoingMessage; byte
 test("a request that we encode is decoded by protobufjs to the same fields", () => {
   fc.assert(
     fc.property(requests, (drawn) => {
-      const decoded = theirs("ProduceRequest", lengthChecked(encodeProduceRequest(drawn.correlation, toRequest(drawn), ids)));
+      const decoded = theirs(
+        "ProduceRequest",
+        lengthChecked(encodeProduceRequest(drawn.correlation, toRequest(drawn), ids)),
+      );
       expect(decoded).toMatchObject({ correlation: drawn.correlation, acks: drawn.acks, timeoutMs: drawn.timeoutMs });
       const entries = decoded.entries as Record<string, unknown>[];
       expect(entries.map((entry) => ({ ...entry, topicId: plain(entry.topicId), batch: plain(entry.batch) }))).toEqual(
-        drawn.entries.map(({ leaderEpoch, ...entry }) => (leaderEpoch === undefined ? entry : { ...entry, leaderEpoch })),
+        drawn.entries.map(({ leaderEpoch, ...entry }) =>
+          leaderEpoch === undefined ? entry : { ...entry, leaderEpoch },
+        ),
       );
     }),
   );
@@ -119,16 +124,22 @@ const results = fc.oneof(
   }),
   fc.record({
     kind: fc.constant("failed" as const),
-    failure: fc.record({ code: fc.constantFrom(...(Object.keys(errorTable) as ErrorCode[])), message: fc.string({ unit: "grapheme" }) }),
+    failure: fc.record({
+      code: fc.constantFrom(...(Object.keys(errorTable) as ErrorCode[])),
+      message: fc.string({ unit: "grapheme" }),
+    }),
   }),
 ) as fc.Arbitrary<ProduceResult>;
 const responses: fc.Arbitrary<ProduceResponse> = fc.record({
-  answers: fc.array(fc.record({ correlation: uint32s, results: fc.array(results, { maxLength: 4 }) }), { maxLength: 4 }),
+  answers: fc.array(fc.record({ correlation: uint32s, results: fc.array(results, { maxLength: 4 }) }), {
+    maxLength: 4,
+  }),
   creditBytes: offsets,
 });
 
 function resultMessage(result: ProduceResult): object {
-  if (result.kind === "failed") return { errorCode: errorTable[result.failure.code].code, errorMessage: result.failure.message };
+  if (result.kind === "failed")
+    return { errorCode: errorTable[result.failure.code].code, errorMessage: result.failure.message };
   const time = result.appendTimeMs === undefined ? {} : { appendTimeMs: result.appendTimeMs };
   return { baseOffset: result.baseOffset, logStartOffset: result.logStart, ...time };
 }
@@ -151,7 +162,11 @@ test("a response of any other implementation is decoded to the same fields", () 
   fc.assert(
     fc.property(responses, fc.infiniteStream(fc.nat()), (response, stream) => {
       const draw = (below: number) => stream.next().value! % below;
-      const bytes = rearranged(messageType("ProduceResponse"), encodeTheirs("ProduceResponse", responseMessage(response)), draw);
+      const bytes = rearranged(
+        messageType("ProduceResponse"),
+        encodeTheirs("ProduceResponse", responseMessage(response)),
+        draw,
+      );
       expect(decodeProduceResponse(plain(bytes))).toEqual(response);
     }),
   );
@@ -176,7 +191,11 @@ test("corrupt messages are decoded or rejected with INVALID_REQUEST, and never r
 });
 
 test("every prefix of a request is rejected or leaves out whole entries", () => {
-  const entries = [1, 2].map((partition) => ({ topicId: new Uint8Array(16).fill(1), partition, batch: new Uint8Array(20).fill(9) }));
+  const entries = [1, 2].map((partition) => ({
+    topicId: new Uint8Array(16).fill(1),
+    partition,
+    batch: new Uint8Array(20).fill(9),
+  }));
   const whole = encodeTheirs("ProduceRequest", { correlation: 5, timeoutMs: 100, entries });
   let refused = 0;
   for (let length = 0; length < whole.length; length += 1) {
@@ -195,22 +214,37 @@ test("every prefix of a request is rejected or leaves out whole entries", () => 
 const goodEntry = { topicId: new Uint8Array(16).fill(1), partition: 0, batch: Uint8Array.of(1) };
 
 test.for([
-  { name: "a topic id of 15 bytes", request: { entries: [{ ...goodEntry, topicId: new Uint8Array(15) }] }, code: "INVALID_REQUEST" },
-  { name: "a topic id of 17 bytes", request: { entries: [{ ...goodEntry, topicId: new Uint8Array(17) }] }, code: "INVALID_REQUEST" },
+  {
+    name: "a topic id of 15 bytes",
+    request: { entries: [{ ...goodEntry, topicId: new Uint8Array(15) }] },
+    code: "INVALID_REQUEST",
+  },
+  {
+    name: "a topic id of 17 bytes",
+    request: { entries: [{ ...goodEntry, topicId: new Uint8Array(17) }] },
+    code: "INVALID_REQUEST",
+  },
   { name: "no topic id", request: { entries: [{ partition: 1, batch: Uint8Array.of(1) }] }, code: "INVALID_REQUEST" },
   { name: "a partition named twice", request: { entries: [goodEntry, goodEntry] }, code: "INVALID_REQUEST" },
   { name: "acks that do not exist", request: { acks: 3, entries: [goodEntry] }, code: "INVALID_REQUIRED_ACKS" },
   { name: "negative acks", request: { acks: -1, entries: [goodEntry] }, code: "INVALID_REQUIRED_ACKS" },
 ])("$name is rejected with a failure for each entry", ({ request, code }) => {
   const decoded = decodeProduceRequest(encodeTheirs("ProduceRequest", { correlation: 77, ...request }), ids);
-  expect(decoded).toMatchObject({ kind: "invalid", correlation: 77, entryCount: request.entries.length, failure: { code } });
+  expect(decoded).toMatchObject({
+    kind: "invalid",
+    correlation: 77,
+    entryCount: request.entries.length,
+    failure: { code },
+  });
 });
 
 test("a request may have 1,000 entries but not 1,001", () => {
   const entries = (count: number) => Array.from({ length: count }, (_, partition) => ({ ...goodEntry, partition }));
   const full = decodeProduceRequest(encodeTheirs("ProduceRequest", { entries: entries(entriesMax) }), ids);
   expect(full).toMatchObject({ kind: "request", request: { entries: { length: 1_000 } } });
-  expect(() => decodeProduceRequest(encodeTheirs("ProduceRequest", { entries: entries(1_001) }), ids)).toThrow(/more than 1000 entries/);
+  expect(() => decodeProduceRequest(encodeTheirs("ProduceRequest", { entries: entries(1_001) }), ids)).toThrow(
+    /more than 1000 entries/,
+  );
 });
 
 test("timeouts are the server's default for 0, and bounded", () => {

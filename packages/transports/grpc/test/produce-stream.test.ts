@@ -38,7 +38,9 @@ test("requests reach the api in order as they come, and each response carries th
     expect(api.produceCalls[0]!.request).toMatchObject({ acks: "all", timeoutMs: 30_000 });
     for (const index of [2, 0, 4, 1, 3]) api.produceCalls[index]!.resolve([stored(100 + index)]);
     await world.runUntil(() => producer.answers.length === 5);
-    expect(producer.answers).toEqual([3, 1, 5, 2, 4].map((correlation) => ({ correlation, results: [stored(99 + correlation)] })));
+    expect(producer.answers).toEqual(
+      [3, 1, 5, 2, 4].map((correlation) => ({ correlation, results: [stored(99 + correlation)] })),
+    );
   }));
 
 test("responses that become ready in one turn go out in one message", () =>
@@ -54,7 +56,11 @@ test("responses that become ready in one turn go out in one message", () =>
 test("responses with many results are spread over messages of bounded size", () =>
   onStage(async ({ world, api, connect }) => {
     const producer = new Producer(connect());
-    const entries = Array.from({ length: 1_000 }, (_, partition) => ({ topicId: topicBytes, partition, batch: new Uint8Array(1) }));
+    const entries = Array.from({ length: 1_000 }, (_, partition) => ({
+      topicId: topicBytes,
+      partition,
+      batch: new Uint8Array(1),
+    }));
     api.onProduce = (call) => call.resolve(call.request.entries.map(() => stored(0)));
     producer.write(request(1, 1, { entries }));
     await world.runUntil(() => producer.grantedBytes > 0);
@@ -118,7 +124,9 @@ test.for([
   { name: "text of another protocol", bytes: new TextEncoder().encode("GET / HTTP/1.1\r\nHost: x\r\n\r\n") },
   {
     name: "10,001 entries",
-    bytes: request(1, 1, { entries: Array.from({ length: 10_001 }, (_, partition) => ({ topicId: topicBytes, partition })) }),
+    bytes: request(1, 1, {
+      entries: Array.from({ length: 10_001 }, (_, partition) => ({ topicId: topicBytes, partition })),
+    }),
   },
 ])("$name ends the stream with INVALID_REQUEST, and the next stream of the connection works", ({ bytes }) =>
   onStage(async ({ world, api, connect }) => {
@@ -157,17 +165,19 @@ test.for([
   { name: "a topic id of 15 bytes", entries: [{ ...entry, topicId: new Uint8Array(15) }], code: "INVALID_REQUEST" },
   { name: "no topic id", entries: [{ partition: 0, batch: new Uint8Array(9) }], code: "INVALID_REQUEST" },
   { name: "acks of 9", entries: [entry], acks: 9, code: "INVALID_REQUIRED_ACKS" },
-])("a request with $name gets $code for each entry, stores nothing and leaves the stream open", ({ entries, acks, code }) =>
-  onStage(async ({ world, api, connect }) => {
-    const producer = new Producer(connect());
-    api.onProduce = (call) => call.resolve([stored(7)]);
-    producer.write(request(1, 1, { entries, acks: acks ?? 0 }));
-    producer.write(request(2));
-    await world.runUntil(() => producer.answers.length === 2);
-    expect(producer.answers[0]!.results).toMatchObject(entries.map(() => ({ kind: "failed", failure: { code } })));
-    expect(producer.answers[1]!.results).toEqual([stored(7)]);
-    expect(api.produceCalls.length).toBe(1);
-  }),
+])(
+  "a request with $name gets $code for each entry, stores nothing and leaves the stream open",
+  ({ entries, acks, code }) =>
+    onStage(async ({ world, api, connect }) => {
+      const producer = new Producer(connect());
+      api.onProduce = (call) => call.resolve([stored(7)]);
+      producer.write(request(1, 1, { entries, acks: acks ?? 0 }));
+      producer.write(request(2));
+      await world.runUntil(() => producer.answers.length === 2);
+      expect(producer.answers[0]!.results).toMatchObject(entries.map(() => ({ kind: "failed", failure: { code } })));
+      expect(producer.answers[1]!.results).toEqual([stored(7)]);
+      expect(api.produceCalls.length).toBe(1);
+    }),
 );
 
 test("partition numbers are left to the API to validate", () =>
@@ -259,7 +269,8 @@ test("the server pauses reading at 1,024 pending requests, and resumes as they c
     await world.runUntil(() => producer.grantedBytes > 0);
     api.onProduce = () => {};
     api.produceCalls.length = 0;
-    for (let correlation = 1; correlation <= produceInFlightMax + 200; correlation += 1) producer.write(request(correlation));
+    for (let correlation = 1; correlation <= produceInFlightMax + 200; correlation += 1)
+      producer.write(request(correlation));
     await world.runFor(1_000);
     // One message may be on its way when a stream is paused.
     expect(api.produceCalls.length).toBeLessThanOrEqual(produceInFlightMax + 1);
@@ -312,7 +323,8 @@ test("a full pool throttles only the streams over their share", () =>
       await world.runUntil(() => api.produceCalls.length === 1);
       small.write(request(1, 10_000));
       await world.runUntil(() => api.produceCalls.length === 2);
-      // Both are in flight, and the pool of 1,000,000 has little left: a second large stream is rejected, a second small one is not.
+      // Both are in flight, and the pool of 1,000,000 has little left: a second large stream is
+      // rejected, a second small one is not.
       const another = new Producer(connect());
       another.write(request(1, 900_000));
       await world.runUntil(() => another.answers.length === 1);

@@ -20,7 +20,9 @@ test("credit is withheld until the debt is paid, and then covers one second", ()
       const request = produceRequest(1, 400_000);
       producer.write(request);
       await world.runFor(38_000);
-      expect(producer.messages.map(decodeProduceResponse)).toMatchObject([{ answers: [{ correlation: 1 }], creditBytes: 0 }]);
+      expect(producer.messages.map(decodeProduceResponse)).toMatchObject([
+        { answers: [{ correlation: 1 }], creditBytes: 0 },
+      ]);
       await world.runFor(1_900);
       expect(65_536 - request.length + decodeProduceResponse(producer.messages[1]!).creditBytes).toBe(10_000);
       expect(producer.status).toBeUndefined();
@@ -73,7 +75,8 @@ test("long polls that complete together share the fetch rate in turn", () =>
   onSecureStage(async ({ world, api, connect, setQuota }) => {
     setQuota("alice", { consumer_byte_rate: rate });
     const consumers = Array.from({ length: 6 }, () => new RecordedStream(connect(), fetchMethod, basic("alice")));
-    const served = () => consumers.filter(({ messages }) => messages[0] !== undefined && messages[0].length > rate).length;
+    const served = () =>
+      consumers.filter(({ messages }) => messages[0] !== undefined && messages[0].length > rate).length;
     for (const consumer of consumers) consumer.write(fetchRequest(1));
     await world.runUntil(() => api.fetchCalls.length === 6);
     expect(api.fetchCalls[0]!.request.bytesMaxNow!()).toBe(rate);
@@ -97,5 +100,7 @@ test("a fetch that the quota delays for long gets an empty response, and another
     }
     expect([alice!.messages.length, bob!.messages.length]).toEqual([1, 2]);
     await world.runFor(throttledFetchMsMax + 1_500);
-    expect(decodeFetchResponse(alice!.messages[1]!).results).toMatchObject([{ kind: "batches", byteLength: 0, highWatermark: 9 }]);
+    expect(decodeFetchResponse(alice!.messages[1]!).results).toMatchObject([
+      { kind: "batches", byteLength: 0, highWatermark: 9 },
+    ]);
   }));

@@ -8,7 +8,11 @@ import { type GrpcListener, Health, loadGrpcNetwork, serveGrpc } from "../src/in
 import { PlayedApi } from "./rig.ts";
 
 const silent: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {}, with: () => silent };
-const uncounted: Metrics = { counter: () => ({ add: () => {} }), gauge: () => {}, histogram: () => ({ observe: () => {} }) };
+const uncounted: Metrics = {
+  counter: () => ({ add: () => {} }),
+  gauge: () => {},
+  histogram: () => ({ observe: () => {} }),
+};
 
 /** How long a real peer may take before a test calls it lost. No statement about speed. */
 const patienceMs = 20_000;

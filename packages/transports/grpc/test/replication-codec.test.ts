@@ -4,7 +4,12 @@ import type { FollowerEntry, FollowerMessage, LeaderEntry, LeaderMessage, Replic
 import { ClusterError, type ErrorCode, errorTable, type Offset, topicConfigTable, uuidFromText } from "@varve/model";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { peerMessageBytesMax, replicationEntriesMax, replicationErrorCharactersMax, replicationMessageBytesMax } from "../src/limits.ts";
+import {
+  peerMessageBytesMax,
+  replicationEntriesMax,
+  replicationErrorCharactersMax,
+  replicationMessageBytesMax,
+} from "../src/limits.ts";
 import { decodeFollowerMessage, encodeFollowerMessage, splitFollowerMessage } from "../src/peers/follower-codec.ts";
 import { decodeLeaderMessage, encodeLeaderEntries, splitLeaderMessage } from "../src/peers/leader-codec.ts";
 import { encodeCloseError } from "../src/peers/stream-kinds.ts";
@@ -35,7 +40,13 @@ const subjects = {
 };
 
 const followerEntries = fc.oneof(
-  fc.record({ ...subjects, kind: fc.constant("position" as const), lastEpoch: epochs, logEnd: marks, durableEnd: marks }),
+  fc.record({
+    ...subjects,
+    kind: fc.constant("position" as const),
+    lastEpoch: epochs,
+    logEnd: marks,
+    durableEnd: marks,
+  }),
   fc.record({ ...subjects, kind: fc.constant("progress" as const), logEnd: marks, durableEnd: marks }),
   fc.record({ ...subjects, kind: fc.constant("leave" as const) }),
 ) satisfies fc.Arbitrary<FollowerEntry>;
@@ -53,7 +64,12 @@ const leaderEntries = fc.oneof(
     .tuple(fc.record({ ...subjects, highWatermark: marks, logStart: marks }), fc.array(batchBytes, { maxLength: 3 }))
     .map(([entry, parts]) => {
       const chunks = parts.filter((part) => part.length > 0).map(plain);
-      return { ...entry, kind: "batches" as const, chunks, byteLength: chunks.reduce((sum, chunk) => sum + chunk.length, 0) };
+      return {
+        ...entry,
+        kind: "batches" as const,
+        chunks,
+        byteLength: chunks.reduce((sum, chunk) => sum + chunk.length, 0),
+      };
     }),
   fc.record({ ...subjects, kind: fc.constant("diverging" as const), epoch: epochs, endOffset: marks }),
   fc.record({ ...subjects, kind: fc.constant("out-of-range" as const), logStart: marks }),
@@ -94,7 +110,10 @@ function leaderEntryMessage(entry: LeaderEntry): object {
     case "out-of-range":
       return { ...subjectMessage(entry), outOfRange: { logStartOffset: entry.logStart } };
     case "refused":
-      return { ...subjectMessage(entry), refused: { code: errorTable[entry.failure.code].code, message: entry.failure.message } };
+      return {
+        ...subjectMessage(entry),
+        refused: { code: errorTable[entry.failure.code].code, message: entry.failure.message },
+      };
   }
 }
 
@@ -106,7 +125,9 @@ function leaderMessage({ entries }: LeaderMessage): object {
 function joined({ entries }: LeaderMessage): LeaderMessage {
   return {
     entries: entries.map((entry) =>
-      entry.kind === "batches" && entry.chunks.length > 1 ? { ...entry, chunks: [plain(Buffer.concat(entry.chunks))] } : entry,
+      entry.kind === "batches" && entry.chunks.length > 1
+        ? { ...entry, chunks: [plain(Buffer.concat(entry.chunks))] }
+        : entry,
     ),
   };
 }
@@ -148,13 +169,16 @@ function lengthChecked({ message, byteLength }: ReturnType<typeof encodeLeaderEn
   return bytes;
 }
 
-test.for(sides)("$name: protobufjs reads the same from our bytes as from its own", ({ name, messages, encode, encodeTheirs }) => {
-  fc.assert(
-    fc.property(messages, (message) => {
-      expect(theirs(name, encode(message))).toEqual(theirs(name, encodeTheirs(message)));
-    }),
-  );
-});
+test.for(sides)(
+  "$name: protobufjs reads the same from our bytes as from its own",
+  ({ name, messages, encode, encodeTheirs }) => {
+    fc.assert(
+      fc.property(messages, (message) => {
+        expect(theirs(name, encode(message))).toEqual(theirs(name, encodeTheirs(message)));
+      }),
+    );
+  },
+);
 
 test.for(sides)("$name: what we encode we decode to the same values", ({ messages, encode, decode, expected }) => {
   fc.assert(
@@ -176,29 +200,32 @@ test.for(sides)(
   },
 );
 
-test.for(sides)("$name: a truncated message is rejected, unless it ends between two entries", ({ messages, encode, decode, expected }) => {
-  fc.assert(
-    fc.property(messages, (message) => {
-      const whole = encode(message);
-      const { entries } = expected(message) as { readonly entries: readonly object[] };
-      let most = 0;
-      for (let length = 0; length < Math.min(whole.length, 2_000); length += 1) {
-        let decoded: { readonly entries: readonly object[] };
-        try {
-          decoded = decode(whole.subarray(0, length)) as typeof decoded;
-        } catch (error) {
-          expect(error).toMatchObject({ code: "INVALID_REQUEST" });
-          continue;
+test.for(sides)(
+  "$name: a truncated message is rejected, unless it ends between two entries",
+  ({ messages, encode, decode, expected }) => {
+    fc.assert(
+      fc.property(messages, (message) => {
+        const whole = encode(message);
+        const { entries } = expected(message) as { readonly entries: readonly object[] };
+        let most = 0;
+        for (let length = 0; length < Math.min(whole.length, 2_000); length += 1) {
+          let decoded: { readonly entries: readonly object[] };
+          try {
+            decoded = decode(whole.subarray(0, length)) as typeof decoded;
+          } catch (error) {
+            expect(error).toMatchObject({ code: "INVALID_REQUEST" });
+            continue;
+          }
+          expect(decoded.entries).toEqual(entries.slice(0, decoded.entries.length));
+          most += 1;
         }
-        expect(decoded.entries).toEqual(entries.slice(0, decoded.entries.length));
-        most += 1;
-      }
-      // One for each border between fields of the message, the one before the first included.
-      expect(most).toBeLessThanOrEqual(entries.length + 1);
-    }),
-    { numRuns: 30 },
-  );
-});
+        // One for each border between fields of the message, the one before the first included.
+        expect(most).toBeLessThanOrEqual(entries.length + 1);
+      }),
+      { numRuns: 30 },
+    );
+  },
+);
 
 test.for(sides)("$name: corrupt bytes are decoded or rejected with INVALID_REQUEST", ({ messages, encode, decode }) => {
   fc.assert(
@@ -252,7 +279,9 @@ test.each([
 });
 
 test("an entry of a kind that a later version may have is rejected, not guessed at", () => {
-  expect(() => decodeFollowerMessage(encodeTheirs("FollowerMessage", { entries: [sound] }), ids)).toThrow(/unknown kind/);
+  expect(() => decodeFollowerMessage(encodeTheirs("FollowerMessage", { entries: [sound] }), ids)).toThrow(
+    /unknown kind/,
+  );
   expect(() => decodeLeaderMessage(encodeTheirs("LeaderMessage", { entries: [sound] }), ids)).toThrow(/unknown kind/);
 });
 
@@ -262,7 +291,10 @@ test("credit beyond 2^53 is clamped", () => {
 });
 
 test("a follower's close reason decodes to an error", () => {
-  const error = decodeFollowerMessage(encodeCloseError({ code: "KAFKA_STORAGE_ERROR", message: "the disk is full" }), ids);
+  const error = decodeFollowerMessage(
+    encodeCloseError({ code: "KAFKA_STORAGE_ERROR", message: "the disk is full" }),
+    ids,
+  );
   expect(error).toBeInstanceOf(ClusterError);
   expect(error).toMatchObject({ code: "KAFKA_STORAGE_ERROR", message: "the disk is full" });
 });
@@ -271,7 +303,14 @@ const subject = { id: { topicId: textOf(topicId), partition: 1 }, leaderEpoch: 4
 const zero = 0 as Offset;
 
 function batches(byteLength: number): LeaderEntry {
-  return { ...subject, kind: "batches", highWatermark: zero, logStart: zero, chunks: [new Uint8Array(byteLength)], byteLength };
+  return {
+    ...subject,
+    kind: "batches",
+    highWatermark: zero,
+    logStart: zero,
+    chunks: [new Uint8Array(byteLength)],
+    byteLength,
+  };
 }
 
 test("decoders reject more than 1,000 entries, and encoders split them in order", () => {
@@ -281,7 +320,8 @@ test("decoders reject more than 1,000 entries, and encoders split them in order"
     logEnd: at as Offset,
     durableEnd: zero,
   }));
-  const encoded = (count: number) => sent(encodeFollowerMessage({ entries: entries.slice(0, count), creditBytes: 0 }, ids).message);
+  const encoded = (count: number) =>
+    sent(encodeFollowerMessage({ entries: entries.slice(0, count), creditBytes: 0 }, ids).message);
   expect(decodeFollowerMessage(encoded(replicationEntriesMax), ids)).toMatchObject({ creditBytes: 0 });
   expect(() => decodeFollowerMessage(encoded(replicationEntriesMax + 1), ids)).toThrow(/more than 1000 entries/);
   const parts = splitFollowerMessage({ entries, creditBytes: 7 });
@@ -293,21 +333,46 @@ test("decoders reject more than 1,000 entries, and encoders split them in order"
   expect(parts.flatMap((part) => part.entries)).toEqual(entries);
 
   const watermarks = Array.from({ length: 1_001 }, () => batches(0));
-  expect(() => decodeLeaderMessage(sent(encodeLeaderEntries(watermarks, ids).message), ids)).toThrow(/more than 1000 entries/);
+  expect(() => decodeLeaderMessage(sent(encodeLeaderEntries(watermarks, ids).message), ids)).toThrow(
+    /more than 1000 entries/,
+  );
   expect(splitLeaderMessage({ entries: watermarks }).map((part) => part.length)).toEqual([1_000, 1]);
 });
 
 test("batches of more than 8 MiB go out as several messages; one entry holds the largest batch that a topic may allow, and no more", () => {
   expect(replicationMessageBytesMax).toBe(topicConfigTable["max.message.bytes"].max);
-  const entries = [batches(9_000_000), batches(3_000_000), batches(1_000_000), batches(replicationMessageBytesMax), batches(0), batches(1)];
-  expect(splitLeaderMessage({ entries }).map((part) => part.map((entry) => entries.indexOf(entry)))).toEqual([[0, 1], [2], [3, 4], [5]]);
-  expect(() => splitLeaderMessage({ entries: [batches(replicationMessageBytesMax + 1)] })).toThrow(/the limit is 12582912/);
+  const entries = [
+    batches(9_000_000),
+    batches(3_000_000),
+    batches(1_000_000),
+    batches(replicationMessageBytesMax),
+    batches(0),
+    batches(1),
+  ];
+  expect(splitLeaderMessage({ entries }).map((part) => part.map((entry) => entries.indexOf(entry)))).toEqual([
+    [0, 1],
+    [2],
+    [3, 4],
+    [5],
+  ]);
+  expect(() => splitLeaderMessage({ entries: [batches(replicationMessageBytesMax + 1)] })).toThrow(
+    /the limit is 12582912/,
+  );
 });
 
 test("the longest message that can be sent is below the network's limit", () => {
-  const largest = { ...subject, id: { ...subject.id, partition: 2 ** 31 - 1 }, leaderEpoch: 2 ** 31 - 1, generation: 2 ** 32 - 1 };
+  const largest = {
+    ...subject,
+    id: { ...subject.id, partition: 2 ** 31 - 1 },
+    leaderEpoch: 2 ** 31 - 1,
+    generation: 2 ** 32 - 1,
+  };
   const failure = { code: "UNKNOWN_SERVER_ERROR", message: "主".repeat(2 * replicationErrorCharactersMax) } as const;
-  const refusals = Array.from({ length: replicationEntriesMax - 1 }, () => ({ ...largest, kind: "refused" as const, failure }));
+  const refusals = Array.from({ length: replicationEntriesMax - 1 }, () => ({
+    ...largest,
+    kind: "refused" as const,
+    failure,
+  }));
   const parts = splitLeaderMessage({ entries: [batches(replicationMessageBytesMax), ...refusals] });
   expect(parts.length).toBe(1);
   expect(encodeLeaderEntries(parts[0]!, ids).byteLength).toBeLessThan(peerMessageBytesMax);

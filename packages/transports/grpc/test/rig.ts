@@ -5,7 +5,14 @@ import { type Compression, type Offset, type TopicId, uuidToText } from "@varve/
 import type { MessageConnection, OutgoingStream, StreamEvents, StreamStatus } from "@varve/runtime";
 import { type Gatekeeper, openGatekeeper } from "@varve/security";
 import { createWorld, healthyNetwork, noFaults, type SimNode, type World, type WorldFaults } from "@varve/sim";
-import { type GrpcLimits, type GrpcListener, type GrpcServices, Health, messageBytesMax, serveGrpc } from "../src/index.ts";
+import {
+  type GrpcLimits,
+  type GrpcListener,
+  type GrpcServices,
+  Health,
+  messageBytesMax,
+  serveGrpc,
+} from "../src/index.ts";
 
 const missing = (): never => {
   throw new Error("these tests have no codecs");
@@ -27,7 +34,10 @@ export interface Call<Request, Result> {
 export type ProduceCalled = Call<ProduceRequest, readonly ProduceResult[]>;
 export type FetchCalled = Call<FetchRequest, readonly FetchResult[]>;
 
-/** The api as a test plays it: calls are kept until they are settled by hand, or by `onProduce` and `onFetch` as they come. */
+/**
+ * The api as a test plays it: calls are kept until they are settled by hand, or by `onProduce` and
+ * `onFetch` as they come.
+ */
 export class PlayedApi {
   readonly produceCalls: ProduceCalled[] = [];
   readonly fetchCalls: FetchCalled[] = [];

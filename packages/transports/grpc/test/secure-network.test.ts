@@ -13,7 +13,11 @@ const alice: Credentials = { mechanism: "SCRAM-SHA-256", username: "alice", pass
 const never = new AbortController().signal;
 
 /** @param alter changes the header of each stream but Login, as if the broker had forgotten a token. */
-function clientOf(stage: SecureStage, source: () => Credentials | Promise<Credentials>, alter = (header: string) => header) {
+function clientOf(
+  stage: SecureStage,
+  source: () => Credentials | Promise<Credentials>,
+  alter = (header: string) => header,
+) {
   const { clock, entropy, network: plain } = stage.client.ports;
   const { address } = stage.listener;
   const counts = { logins: 0, connections: 0 };
@@ -104,10 +108,16 @@ test("a stream whose token is rejected is replayed after a new login", () =>
 test("a stream whose session ends after a response is reported as lost, not replayed", () =>
   onSecureStage(async (stage) => {
     const token = `alice:${stage.server.ports.clock.wallMs() + 2_000}`;
-    const producer = new RecordedStream(clientOf(stage, () => ({ mechanism: "OAUTHBEARER", token })).connect(), produceMethod);
+    const producer = new RecordedStream(
+      clientOf(stage, () => ({ mechanism: "OAUTHBEARER", token })).connect(),
+      produceMethod,
+    );
     producer.write(produceRequest(1));
     await stage.world.runUntil(() => producer.status !== undefined);
-    expect([producer.status, stage.api.produceCalls.length]).toEqual([{ status: "UNAVAILABLE", message: "the login has expired" }, 1]);
+    expect([producer.status, stage.api.produceCalls.length]).toEqual([
+      { status: "UNAVAILABLE", message: "the login has expired" },
+      1,
+    ]);
   }));
 
 test("an open stream has the next token ready when its JWT expires", () =>
@@ -129,7 +139,8 @@ test("an open stream has the next token ready when its JWT expires", () =>
 test("a wrong password is not sent again for a second", () =>
   onSecureStage(async (stage) => {
     const { counts, whoAmI } = clientOf(stage, () => ({ ...alice, password: "wrong" }));
-    for (let call = 0; call < 30; call += 1) await expect(whoAmI()).rejects.toMatchObject({ code: "SASL_AUTHENTICATION_FAILED" });
+    for (let call = 0; call < 30; call += 1)
+      await expect(whoAmI()).rejects.toMatchObject({ code: "SASL_AUTHENTICATION_FAILED" });
     expect(counts.logins).toBe(1);
   }));
 

@@ -11,7 +11,12 @@ import { onStage, type Stage, topicBytes } from "./rig.ts";
 
 const password = "secret";
 const parameters = { mechanism: "SCRAM-SHA-256", salt: new Uint8Array(16), iterations: 4_096 } as const;
-const salted = await hashing.pbkdf2("sha256", new TextEncoder().encode(password), parameters.salt, parameters.iterations);
+const salted = await hashing.pbkdf2(
+  "sha256",
+  new TextEncoder().encode(password),
+  parameters.salt,
+  parameters.iterations,
+);
 const credentials = [credentialOfSaltedPassword(hashing, parameters, salted)];
 
 export interface SecureStage extends Stage {
@@ -39,7 +44,10 @@ export function fetchRequest(correlation: number): Uint8Array {
 }
 
 /** Treats every connection as TLS, and a token `NAME:EXPIRES_MS` as valid. The token `outage` finds no signing keys. */
-export function onSecureStage(play: (stage: SecureStage) => Promise<void>, limits: Partial<GrpcLimits> = {}): Promise<void> {
+export function onSecureStage(
+  play: (stage: SecureStage) => Promise<void>,
+  limits: Partial<GrpcLimits> = {},
+): Promise<void> {
   let access: AccessControl;
   const users = new Map(["alice", "bob"].map((name): [string, User] => [name, { name, userId: name, credentials }]));
   const quotas = new Map<string, QuotaValues>();
@@ -52,8 +60,15 @@ export function onSecureStage(play: (stage: SecureStage) => Promise<void>, limit
       return play({
         ...stage,
         connectAs(username) {
-          const login = { clock, entropy, hashing, credentials: () => ({ mechanism: parameters.mechanism, username, password }) };
-          return secureNetwork(network, { clock, tls: undefined, login }).connect(stage.listener.address, { messageBytesMax });
+          const login = {
+            clock,
+            entropy,
+            hashing,
+            credentials: () => ({ mechanism: parameters.mechanism, username, password }),
+          };
+          return secureNetwork(network, { clock, tls: undefined, login }).connect(stage.listener.address, {
+            messageBytesMax,
+          });
         },
         removeUser(name) {
           users.delete(name);

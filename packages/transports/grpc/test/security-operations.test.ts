@@ -24,7 +24,9 @@ const users = [
   { name: "a", set: [credential], remove: ["SCRAM-SHA-512"], requires: "present" },
   { name: "b", set: [], remove: "all", requires: undefined },
 ];
-const quotas = [{ user: "*", set: { producer_byte_rate: 2 ** 53 - 1, consumer_byte_rate: -1.5 }, unset: ["connections"] }];
+const quotas = [
+  { user: "*", set: { producer_byte_rate: 2 ** 53 - 1, consumer_byte_rate: -1.5 }, unset: ["connections"] },
+];
 const query = { user: "alice", host: "::1", operation: "read", resource: { type: "topic", name: "t" } };
 
 test.each<[keyof SecurityApi, unknown[], unknown]>([

@@ -12,7 +12,8 @@ import { basic, fetchRequest, onSecureStage, produceRequest } from "./secure-rig
 
 const { Login } = securityMethods;
 const unauthenticated = { status: "UNAUTHENTICATED", error: "SASL_AUTHENTICATION_FAILED" };
-const loginRequest = (mechanism: string, text: string) => Login.request.encode({ mechanism, message: new TextEncoder().encode(text) });
+const loginRequest = (mechanism: string, text: string) =>
+  Login.request.encode({ mechanism, message: new TextEncoder().encode(text) });
 
 test("without a login, every method but health and Login is rejected", () =>
   onSecureStage(async ({ world, connect }) => {
@@ -48,7 +49,10 @@ test("a health watch without a request ends, and does not suspend the login dead
     halfClosed!.stream.end();
     await world.runFor(2 * loginMsMax);
     expect(halfClosed!.status).toMatchObject({ message: "the call ended without a request" });
-    expect([silent!.status?.status, server.ports.metrics.value("varve_unauthenticated_connections")]).toEqual(["UNAVAILABLE", 0]);
+    expect([silent!.status?.status, server.ports.metrics.value("varve_unauthenticated_connections")]).toEqual([
+      "UNAVAILABLE",
+      0,
+    ]);
     await world.runFor(unaryCallMsMax);
     expect(loggedIn!.status).toMatchObject({ message: `no request within ${unaryCallMsMax} ms` });
   }));
@@ -88,7 +92,9 @@ test("one connection carries calls with many tokens, and loses no stream to them
 test("requests sent while the header is verified run in order, and only if it is valid", () =>
   onSecureStage(async ({ world, api, connect }) => {
     api.onProduce = (call) => call.resolve([stored(0)]);
-    const streams = [basic("alice"), basic("alice", "wrong")].map((header) => new RecordedStream(connect(), produceMethod, header));
+    const streams = [basic("alice"), basic("alice", "wrong")].map(
+      (header) => new RecordedStream(connect(), produceMethod, header),
+    );
     for (const stream of streams) {
       for (const size of [1, 2, 3]) stream.write(produceRequest(size, size));
       stream.stream.end();
@@ -137,7 +143,10 @@ test("streams without a login are limited per connection, and leave the other li
   onSecureStage(
     async ({ world, connect, connectAs }) => {
       const flood = [connect(), connect()].flatMap((connection) =>
-        Array.from({ length: 20 }, (_, at) => new RecordedStream(connection, at % 2 === 0 ? Login.path : healthMethods.Watch.path)),
+        Array.from(
+          { length: 20 },
+          (_, at) => new RecordedStream(connection, at % 2 === 0 ? Login.path : healthMethods.Watch.path),
+        ),
       );
       await world.runFor(100);
       const producer = new RecordedStream(connectAs("alice"), produceMethod);
@@ -154,7 +163,11 @@ test("removing a user ends its streams, after the acks of what was accepted", ()
     api.admin.listTopics = () => page.promise;
     const connection = connect();
     const open = (method: string, user = "alice") => new RecordedStream(connection, method, basic(user));
-    const [producer, running, other] = [open(produceMethod), open(adminOperations.listTopics.path), open(produceMethod, "bob")];
+    const [producer, running, other] = [
+      open(produceMethod),
+      open(adminOperations.listTopics.path),
+      open(produceMethod, "bob"),
+    ];
     const idle = [open(fetchMethod), open(groupMethods.Heartbeat.path), open(adminOperations.listTopics.path)];
     idle[0]!.write(fetchRequest(1));
     producer.write(produceRequest(1));
@@ -170,14 +183,22 @@ test("removing a user ends its streams, after the acks of what was accepted", ()
     page.resolve({ topics: [], more: false });
     await world.runFor(50);
     expect(decodeProduceResponse(producer.messages[0]!).answers).toEqual([{ correlation: 1, results: [stored(7)] }]);
-    expect([producer.status?.status, running.status?.status, other.status]).toEqual(["UNAUTHENTICATED", "OK", undefined]);
+    expect([producer.status?.status, running.status?.status, other.status]).toEqual([
+      "UNAUTHENTICATED",
+      "OK",
+      undefined,
+    ]);
   }));
 
 test("a produce stream that ran a request without acks responds before its session ends it", () =>
   onSecureStage(async ({ world, api, connect, server, setQuota }) => {
     api.onProduce = (call) => call.resolve([]);
     setQuota("alice", { producer_byte_rate: 1_000 });
-    const producer = new RecordedStream(connect(), produceMethod, `Bearer alice:${server.ports.clock.wallMs() + 2_000}`);
+    const producer = new RecordedStream(
+      connect(),
+      produceMethod,
+      `Bearer alice:${server.ports.clock.wallMs() + 2_000}`,
+    );
     producer.write(produceRequest(1, 100_000, { acks: "ACKS_NONE" }));
     await world.runFor(4_000);
     expect(producer.messages.map(decodeProduceResponse)).toEqual([{ answers: [], creditBytes: 0 }]);

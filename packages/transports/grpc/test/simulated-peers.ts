@@ -31,7 +31,10 @@ export interface PeersWorldOptions {
 const address = "server:7071";
 
 /** Runs a scenario with two nodes. An unhandled rejection fails it. */
-export async function inPeersWorld(play: (world: PeersWorld) => Promise<void>, options: PeersWorldOptions = {}): Promise<void> {
+export async function inPeersWorld(
+  play: (world: PeersWorld) => Promise<void>,
+  options: PeersWorldOptions = {},
+): Promise<void> {
   using world = createWorld({
     seed: options.seed ?? 1,
     turn,
@@ -47,7 +50,9 @@ export async function inPeersWorld(play: (world: PeersWorld) => Promise<void>, o
   const listen = () => {
     const { network, clock, logger, metrics } = server.ports;
     const limits = options.limits ?? {};
-    return world.run(servePeers({ network, clock, logger, metrics, identity: identityOf(2), api: node.api, address, limits }));
+    return world.run(
+      servePeers({ network, clock, logger, metrics, identity: identityOf(2), api: node.api, address, limits }),
+    );
   };
   const listener = await listen();
   const { network, clock } = client.ports;

@@ -32,7 +32,8 @@ async function setUp(isAuthenticated: boolean) {
     session.destroy();
     await listener.close(0);
   });
-  const open = () => session.request({ ":method": "POST", ":path": method, "content-type": "application/grpc" }).on("error", () => {});
+  const open = () =>
+    session.request({ ":method": "POST", ":path": method, "content-type": "application/grpc" }).on("error", () => {});
   const echoes = (stream: ReturnType<typeof open>) =>
     new Promise<boolean>((resolve) => {
       if (stream.destroyed) return resolve(false);

@@ -13,7 +13,9 @@ export class Relay {
   /** @returns an address that leads to `address`. */
   async route(address: string): Promise<string> {
     const [host, port] = address.split(":") as [string, string];
-    const server = createServer({ noDelay: true }, (near) => this.#join(near, connect({ host, port: Number(port), noDelay: true })));
+    const server = createServer({ noDelay: true }, (near) =>
+      this.#join(near, connect({ host, port: Number(port), noDelay: true })),
+    );
     this.#servers.push(server);
     server.listen(0, "127.0.0.1");
     await once(server, "listening");

@@ -39,7 +39,12 @@ function call(connection: MessageConnection): Promise<StreamStatus> {
 }
 
 function failure(cause: RegExp) {
-  return { status: "UNAUTHENTICATED", error: "SASL_AUTHENTICATION_FAILED", isTlsFailure: true, message: expect.stringMatching(cause) };
+  return {
+    status: "UNAUTHENTICATED",
+    error: "SASL_AUTHENTICATION_FAILED",
+    isTlsFailure: true,
+    message: expect.stringMatching(cause),
+  };
 }
 
 describe.each([
@@ -64,7 +69,11 @@ describe.each([
     ["expired", () => issue(server, hours(-2, -1)), /server's certificate has expired/],
     ["not valid yet", () => issue(server, hours(1, 2)), /server's certificate is not valid yet/],
     ["foreign", () => foreign, /server's certificate is not signed by a trusted CA/],
-    ["for another host", () => issue({ kind: "node", nodeId: 2, hosts: ["other.test"] }), /host name 127.0.0.1; it has DNS:other.test/],
+    [
+      "for another host",
+      () => issue({ kind: "node", nodeId: 2, hosts: ["other.test"] }),
+      /host name 127.0.0.1; it has DNS:other.test/,
+    ],
   ])("names a server certificate that is %s", async (_, material, cause) => {
     const { address, connections } = await listen(serverTls(await material()));
     const connection = connect(address, clientTls(trustOnly, { allowPlaintext: true }));
@@ -76,10 +85,18 @@ describe.each([
   test.each([
     ["missing", "required", () => trustOnly, /requires a client certificate/],
     ["expired", "optional", () => issue(alice, hours(-2, -1)), /client's certificate has expired/],
-    ["foreign", "optional", () => issue(alice, hours(-1, 1), foreignAuthority), /client's certificate is not signed by a trusted CA/],
+    [
+      "foreign",
+      "optional",
+      () => issue(alice, hours(-1, 1), foreignAuthority),
+      /client's certificate is not signed by a trusted CA/,
+    ],
   ] as const)("names a client certificate that is %s", async (_, clientCertificate, material, cause) => {
     const { address, connections, rejections } = await listen(serverTls(valid, { clientCertificate }));
-    expect(await call(connect(address, clientTls(await material())))).toEqual({ ...failure(cause), reason: "client-certificate" });
+    expect(await call(connect(address, clientTls(await material())))).toEqual({
+      ...failure(cause),
+      reason: "client-certificate",
+    });
     expect([connections, rejections]).toEqual([[], [expect.stringMatching(cause)]]);
   });
 
@@ -108,7 +125,9 @@ describe.each([
   });
 
   test("serverName replaces the dialled host in the check", async () => {
-    const { address } = await listen(serverTls(await issue({ kind: "node", nodeId: 2, hosts: ["broker.test", "::1"] })));
+    const { address } = await listen(
+      serverTls(await issue({ kind: "node", nodeId: 2, hosts: ["broker.test", "::1"] })),
+    );
     for (const serverName of ["broker.test", "::1"]) {
       expect(await call(connect(address, clientTls(trustOnly, { serverName })))).toMatchObject({ status: "OK" });
     }
@@ -126,7 +145,9 @@ describe.each([
   });
 
   test.each(["refuses", "resets", "ignores"])("a server that %s the connection is UNAVAILABLE", async (how) => {
-    const tcp = createServer((socket) => socket.on("error", () => {}).on("data", () => how === "resets" && socket.resetAndDestroy()));
+    const tcp = createServer((socket) =>
+      socket.on("error", () => {}).on("data", () => how === "resets" && socket.resetAndDestroy()),
+    );
     await once(tcp.listen(0, "127.0.0.1"), "listening");
     const { port } = tcp.address() as AddressInfo;
     onTestFinished(() => void tcp.close());

@@ -3,7 +3,12 @@
 import type { FetchRequest, FetchResult, ProduceRequest } from "@varve/api";
 import { toOffset } from "@varve/model";
 import { expect, test } from "vitest";
-import { decodeFetchRequest, decodeFetchResponse, encodeFetchRequest, encodeFetchResponse } from "../src/fetch/fetch-codec.ts";
+import {
+  decodeFetchRequest,
+  decodeFetchResponse,
+  encodeFetchRequest,
+  encodeFetchResponse,
+} from "../src/fetch/fetch-codec.ts";
 import { adminOperations } from "../src/operations/admin.ts";
 import { decodeProduceRequest, encodeProduceRequest } from "../src/produce/produce-codec.ts";
 import { TopicIds } from "../src/wire/topic-ids.ts";
@@ -22,7 +27,11 @@ test("a transactional produce has an acks value that older brokers reject", () =
   };
   const { message, byteLength } = encodeProduceRequest(1, request, ids);
   expect(sent(message)).toHaveLength(byteLength);
-  expect(theirs("ProduceRequest", sent(message))).toMatchObject({ acks: 3, transactionalId: "zahlung-ä", transactionProtocol: 2 });
+  expect(theirs("ProduceRequest", sent(message))).toMatchObject({
+    acks: 3,
+    transactionalId: "zahlung-ä",
+    transactionProtocol: 2,
+  });
   expect(decodeProduceRequest(sent(message), ids)).toEqual({ kind: "request", correlation: 1, request });
 });
 
@@ -46,9 +55,14 @@ test("a fetch carries its isolation level", () => {
 
 test("a fetch result carries a last stable offset of 0 and the aborted transactions", () => {
   const aborted = [0, 2 ** 40].map((first) => ({ producerId: 0x15_a000_0000_0107, firstOffset: toOffset(first) }));
-  const results = [{ ...batches(9, new Uint8Array(3_000)), lastStableOffset: toOffset(0), aborted }, batches(4)] as FetchResult[];
+  const results = [
+    { ...batches(9, new Uint8Array(3_000)), lastStableOffset: toOffset(0), aborted },
+    batches(4),
+  ] as FetchResult[];
   const bytes = sent(encodeFetchResponse({ correlation: 1, results }).message);
-  expect(theirs("FetchResponse", bytes)).toMatchObject({ results: [{ lastStableOffset: 0, aborted }, { aborted: [] }] });
+  expect(theirs("FetchResponse", bytes)).toMatchObject({
+    results: [{ lastStableOffset: 0, aborted }, { aborted: [] }],
+  });
   expect(decodeFetchResponse(bytes).results).toEqual(results);
 });
 

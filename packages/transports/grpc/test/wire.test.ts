@@ -12,7 +12,11 @@ import { sent } from "./contract.ts";
 test("an int64 is written as protobufjs writes it and read back, over all safe integers", () => {
   fc.assert(
     fc.property(
-      fc.oneof(fc.maxSafeInteger(), fc.integer(), fc.constantFrom(0, -1, 2 ** 32, -(2 ** 32), 2 ** 53 - 1, -(2 ** 53 - 1))),
+      fc.oneof(
+        fc.maxSafeInteger(),
+        fc.integer(),
+        fc.constantFrom(0, -1, 2 ** 32, -(2 ** 32), 2 ** 53 - 1, -(2 ** 53 - 1)),
+      ),
       (value) => {
         const writer = new WireWriter(int64Size(value));
         writer.int64(value);

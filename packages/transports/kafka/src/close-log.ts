@@ -22,7 +22,10 @@ export class CloseLog {
       this.#omitted += 1;
       return;
     }
-    this.#logger.warn("closing Kafka connection", this.#omitted === 0 ? fields : { ...fields, omittedLines: this.#omitted });
+    this.#logger.warn(
+      "closing Kafka connection",
+      this.#omitted === 0 ? fields : { ...fields, omittedLines: this.#omitted },
+    );
     this.#omitted = 0;
   }
 

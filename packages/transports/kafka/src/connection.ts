@@ -7,7 +7,13 @@ import { type ClientServices, type Session, unauthenticatedBytesMax } from "@var
 import type { ConnectionHost } from "./connection-host.ts";
 import { apiName } from "./dispatch.ts";
 import type { RequestContext } from "./handler.ts";
-import { connectionUnsentBytesMax, requestsInFlightMax, stallMsMax, transferBytesPerMsMin, unpooledRequestBytesMax } from "./limits.ts";
+import {
+  connectionUnsentBytesMax,
+  requestsInFlightMax,
+  stallMsMax,
+  transferBytesPerMsMin,
+  unpooledRequestBytesMax,
+} from "./limits.ts";
 import { ConnectionLogin } from "./login.ts";
 import type { CloseReason } from "./metrics.ts";
 import { requestSizeProblem } from "./request-size.ts";
@@ -85,7 +91,10 @@ export class Connection implements TcpEvents {
     this.#receiving?.received(chunk.length, this.#nowMs);
     this.#input.push(chunk);
     this.advance();
-    if (!this.#login.isAuthenticated && this.#input.heldBytes + (this.#inFlight[0]?.upload.sizeBytes ?? 0) > unauthenticatedBytesMax) {
+    if (
+      !this.#login.isAuthenticated &&
+      this.#input.heldBytes + (this.#inFlight[0]?.upload.sizeBytes ?? 0) > unauthenticatedBytesMax
+    ) {
       this.#fail("protocol", `the client sent more than ${unauthenticatedBytesMax} bytes ahead of its login`);
     }
   }
@@ -133,10 +142,12 @@ export class Connection implements TcpEvents {
   /** Call when the pool is full. */
   dropSlowUpload(): void {
     // It would keep the other partly received requests from completing.
-    if (this.#waiting.some(({ upload }) => upload === this.#overdrawn && upload.mustYield(this.#nowMs))) this.dropWaitingRequests();
+    if (this.#waiting.some(({ upload }) => upload === this.#overdrawn && upload.mustYield(this.#nowMs)))
+      this.dropWaitingRequests();
     // With a backlog, the request waits for the broker rather than its client.
     if (this.#input.hasBacklog) return;
-    if (this.#receiving?.mustYield(this.#nowMs)) this.#fail("stalled", "a request arrived too slowly while others needed its memory");
+    if (this.#receiving?.mustYield(this.#nowMs))
+      this.#fail("stalled", "a request arrived too slowly while others needed its memory");
   }
 
   /** Closes the connection if its client is idle or stalled. */
@@ -159,7 +170,13 @@ export class Connection implements TcpEvents {
     while (this.#canStart) {
       const frame = this.#nextFrame();
       if (frame === undefined) break;
-      const exchange = { upload: this.#receiving!, isProduce: false, isPipelined: false, hasYielded: false, response: undefined };
+      const exchange = {
+        upload: this.#receiving!,
+        isProduce: false,
+        isPipelined: false,
+        hasYielded: false,
+        response: undefined,
+      };
       this.#receiving = undefined;
       this.#inFlight.push(exchange);
       this.#countStart();
@@ -188,10 +205,16 @@ export class Connection implements TcpEvents {
   }
 
   get #canStart(): boolean {
-    if (!this.#isReading || this.#inFlight.at(-1)?.isPipelined === false || this.#startedThisTurn === requestsPerTurnMax) return false;
+    if (
+      !this.#isReading ||
+      this.#inFlight.at(-1)?.isPipelined === false ||
+      this.#startedThisTurn === requestsPerTurnMax
+    )
+      return false;
     if (this.#receiving !== undefined) return true;
     if (this.#throttle.isMuted) return false;
-    const hasMemory = this.#memory.heldBytes < this.#memory.windowBytes && this.#unsentBytes <= connectionUnsentBytesMax;
+    const hasMemory =
+      this.#memory.heldBytes < this.#memory.windowBytes && this.#unsentBytes <= connectionUnsentBytesMax;
     return hasMemory && this.#inFlight.length < requestsInFlightMax;
   }
 
@@ -264,7 +287,11 @@ export class Connection implements TcpEvents {
     }
   }
 
-  #contextOf(session: Session<ClientServices>, { version, clientId }: RequestHeader, exchange: Exchange): RequestContext {
+  #contextOf(
+    session: Session<ClientServices>,
+    { version, clientId }: RequestHeader,
+    exchange: Exchange,
+  ): RequestContext {
     const { services, user, permissions, produceQuota, fetchQuota } = session;
     return {
       ...this.#host.services,
@@ -326,7 +353,9 @@ export class Connection implements TcpEvents {
 
   #flush(): void {
     const ready = this.#inFlight.findIndex(({ response }) => response === undefined);
-    const chunks = this.#inFlight.splice(0, ready < 0 ? this.#inFlight.length : ready).flatMap(({ response }) => response!);
+    const chunks = this.#inFlight
+      .splice(0, ready < 0 ? this.#inFlight.length : ready)
+      .flatMap(({ response }) => response!);
     const bytes = byteLengthOf(chunks);
     if (this.#isClosed || bytes === 0) return this.#addUnsentBytes(-bytes);
     this.#host.metrics.sentBytes.add(bytes);
@@ -359,7 +388,8 @@ export class Connection implements TcpEvents {
   }
 
   #abortWaits(): void {
-    if (!this.#closing.signal.aborted) this.#closing.abort(new ClusterError("NETWORK_EXCEPTION", "the connection is closing"));
+    if (!this.#closing.signal.aborted)
+      this.#closing.abort(new ClusterError("NETWORK_EXCEPTION", "the connection is closing"));
   }
 
   #stopReading(): void {

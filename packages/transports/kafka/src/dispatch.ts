@@ -40,12 +40,15 @@ export class Dispatcher {
     const { schema, versions = schema.versions } = handler;
     const min = Math.max(versions.min, schema.versions.min);
     if (version < min || version > versions.max) {
-      if (apiKey === ApiVersions.key) return runAtOnce(encodeResponse(ApiVersions, 0, correlationId, unsupportedVersionResponse));
+      if (apiKey === ApiVersions.key)
+        return runAtOnce(encodeResponse(ApiVersions, 0, correlationId, unsupportedVersionResponse));
       throw new ProtocolError(`version ${version} is not supported; use ${min} to ${versions.max}`);
     }
     const decoding = readRequest(reader, schema, version);
     if ("needsSession" in handler) {
-      return runAtOnce(encodeResponse(schema, version, correlationId, await handler.handle(runAtOnce(decoding), { version, login })));
+      return runAtOnce(
+        encodeResponse(schema, version, correlationId, await handler.handle(runAtOnce(decoding), { version, login })),
+      );
     }
     // Without a session, the request is not even decoded.
     const context = contextOf(login.session());

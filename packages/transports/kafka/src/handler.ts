@@ -56,5 +56,8 @@ export interface Handler<Api extends ApiSchema = ApiSchema> {
 /** Serves an API that a client may use before it has logged in. It has no access to the broker. */
 export interface LoginHandler<Api extends ApiSchema = ApiSchema> extends Omit<Handler<Api>, "handle"> {
   readonly needsSession: false;
-  handle(request: Request<Api>, context: { readonly version: number; readonly login: ConnectionLogin }): Promise<Response<Api>>;
+  handle(
+    request: Request<Api>,
+    context: { readonly version: number; readonly login: ConnectionLogin },
+  ): Promise<Response<Api>>;
 }

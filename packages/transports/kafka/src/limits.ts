@@ -4,7 +4,10 @@
 export const requestBytesMax = 33_554_432;
 /** A connection with nothing in flight may read a request of this size even when the memory pool is full. */
 export const unpooledRequestBytesMax = 65_536;
-/** Array elements and tagged fields in one request; a string of over 16 kB counts as thousands. More close the connection. */
+/**
+ * Array elements and tagged fields in one request; a string of over 16 kB counts as thousands. More
+ * close the connection.
+ */
 export const elementsPerMessageMax = 200_000;
 /** Elements that are decoded, handled or encoded before other work gets a turn: about 2 ms. */
 export const elementsPerStep = 1_000;
@@ -20,7 +23,10 @@ export const stallMsMax = 60_000;
 export const contendedStallMsMax = 2_000;
 /** While the pool is full, a request must arrive at a rate that fills the memory it holds within this time. */
 export const contendedUploadMsMax = 20_000;
-/** While the pool is full, complete requests other than Produce may hold this part of it. The connections with the most are closed. */
+/**
+ * While the pool is full, complete requests other than Produce may hold this part of it. The
+ * connections with the most are closed.
+ */
 export const waitingPoolShareMax = 0.25;
 /** Large transfers get extra time, as on a link of 200 kbit/s. */
 export const transferBytesPerMsMin = 25;
@@ -40,7 +46,10 @@ export const fetchBytesUnderPressureMax = 65_536;
 /** Topics that one Metadata request creates. The client's retry creates the next ones. */
 export const autoCreatedTopicsMax = 100;
 
-/** Share sessions of one broker, and of one connection. If none can be evicted, a further one gets SHARE_SESSION_LIMIT_REACHED. */
+/**
+ * Share sessions of one broker, and of one connection. If none can be evicted, a further one gets
+ * SHARE_SESSION_LIMIT_REACHED.
+ */
 export const shareSessionsMax = 2_000;
 export const connectionShareSessionsMax = 8;
 /** A full broker evicts a share session that has sent no request for this long, plus its lock duration. */
@@ -76,8 +85,15 @@ export interface KafkaLimits {
   readonly connectionsMax: number;
   /** A connection with nothing in flight is closed after this long without a request. */
   readonly idleMsMax: number;
-  /** Unsent responses of all connections. Fetch responses shrink above it; at twice as much the slowest readers are closed. */
+  /**
+   * Unsent responses of all connections. Fetch responses shrink above it; at twice as much the
+   * slowest readers are closed.
+   */
   readonly unsentBytesMax: number;
 }
 
-export const defaultKafkaLimits: KafkaLimits = { connectionsMax: 10_000, idleMsMax: 600_000, unsentBytesMax: 134_217_728 };
+export const defaultKafkaLimits: KafkaLimits = {
+  connectionsMax: 10_000,
+  idleMsMax: 600_000,
+  unsentBytesMax: 134_217_728,
+};

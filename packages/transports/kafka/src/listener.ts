@@ -1,6 +1,16 @@
 // Accepts Kafka clients, and owns what their connections share: limits, timers and shutdown.
 
-import type { Hashing, MemoryPool, Ports, ServerTls, TcpEvents, TcpListener, TcpNetwork, TcpSocket, Timer } from "@varve/runtime";
+import type {
+  Hashing,
+  MemoryPool,
+  Ports,
+  ServerTls,
+  TcpEvents,
+  TcpListener,
+  TcpNetwork,
+  TcpSocket,
+  Timer,
+} from "@varve/runtime";
 import type { ClientServices, Gatekeeper } from "@varve/security";
 import { CloseLog } from "./close-log.ts";
 import { Connection } from "./connection.ts";
@@ -79,7 +89,15 @@ class KafkaServer implements KafkaListener {
     const { clock, entropy, compression, hashing, autoCreateTopics } = options;
     const sendPressure = () => this.#unsentBytes / this.#shared.limits.unsentBytesMax;
     this.#shared = {
-      services: { clock, entropy, compression, hashing, autoCreateTopics, sendPressure, shareSessions: new ShareSessions(clock) },
+      services: {
+        clock,
+        entropy,
+        compression,
+        hashing,
+        autoCreateTopics,
+        sendPressure,
+        shareSessions: new ShareSessions(clock),
+      },
       dispatcher: new Dispatcher(clock),
       limits: { ...defaultKafkaLimits, ...options.limits },
       pool: options.pool,
@@ -179,7 +197,8 @@ class KafkaServer implements KafkaListener {
 
   #dropLargestWaiting(): void {
     const holders = Array.from(this.#connections, (connection) => ({ connection, bytes: connection.waitingBytes }));
-    let excessBytes = holders.reduce((sum, { bytes }) => sum + bytes, 0) - waitingPoolShareMax * this.#shared.pool.limits.poolBytesMax;
+    let excessBytes =
+      holders.reduce((sum, { bytes }) => sum + bytes, 0) - waitingPoolShareMax * this.#shared.pool.limits.poolBytesMax;
     for (const { connection, bytes } of holders.sort((one, other) => other.bytes - one.bytes)) {
       if (excessBytes <= 0) return;
       excessBytes -= bytes;

@@ -67,7 +67,8 @@ export class ConnectionLogin {
     this.requireUnexpired();
     if (this.#session !== undefined && this.#exchange === undefined) return this.#session;
     try {
-      if (this.#exchange !== undefined) throw illegalState("the client sent another request in the middle of its login");
+      if (this.#exchange !== undefined)
+        throw illegalState("the client sent another request in the middle of its login");
       return this.#adopt(this.#gate.implicitSession());
     } catch (error) {
       const isMissing = this.#exchange === undefined && !this.isAuthenticated;
@@ -87,7 +88,8 @@ export class ConnectionLogin {
     try {
       if (this.#exchange !== undefined) throw illegalState("the client repeated SaslHandshake");
       if (this.#session !== undefined) {
-        if (this.#renewableWith === undefined) throw illegalState(`the connection already acts as ${principalOf(this.#session.user)}`);
+        if (this.#renewableWith === undefined)
+          throw illegalState(`the connection already acts as ${principalOf(this.#session.user)}`);
         if (isRaw || mechanism !== this.#renewableWith)
           throw illegalState(`re-authentication needs SaslHandshake v1 and the mechanism ${this.#renewableWith}`);
       }
@@ -110,7 +112,8 @@ export class ConnectionLogin {
       const { expiresMs } = this.#adopt(session);
       this.#exchange = undefined;
       this.#renewableWith = isRaw || expiresMs === undefined ? undefined : mechanism;
-      const lifetimeMs = expiresMs === undefined ? 0 : Math.max(1, Math.min(expiresMs - this.#clock.wallMs(), lifetimeMsMax));
+      const lifetimeMs =
+        expiresMs === undefined ? 0 : Math.max(1, Math.min(expiresMs - this.#clock.wallMs(), lifetimeMsMax));
       return { response, lifetimeMs };
     } catch (error) {
       throw this.#reject(error);
@@ -125,10 +128,14 @@ export class ConnectionLogin {
   #adopt(session: Session<ClientServices>): Session<ClientServices> {
     const previous = this.#session;
     if (previous !== undefined && previous.user !== session.user) {
-      throw new ClusterError("SASL_AUTHENTICATION_FAILED", `re-authentication must keep the user ${principalOf(previous.user)}`);
+      throw new ClusterError(
+        "SASL_AUTHENTICATION_FAILED",
+        `re-authentication must keep the user ${principalOf(previous.user)}`,
+      );
     }
     session.ended.throwIfAborted();
-    if (!this.#owner.admit()) throw new ClusterError("THROTTLING_QUOTA_EXCEEDED", "the broker has reached its limit of connections");
+    if (!this.#owner.admit())
+      throw new ClusterError("THROTTLING_QUOTA_EXCEEDED", "the broker has reached its limit of connections");
     previous?.ended.removeEventListener("abort", this.#onEnded);
     session.ended.addEventListener("abort", this.#onEnded);
     this.#session = session;

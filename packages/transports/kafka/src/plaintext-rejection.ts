@@ -29,7 +29,8 @@ export function rejectPlaintext(socket: TcpSocket): TcpEvents {
       receivedBytes += chunk.length;
       input.push(chunk);
       const size = input.size();
-      if (receivedBytes > inputBytesMax || (size !== undefined && (size < 1 || size > inputBytesMax))) return socket.destroy();
+      if (receivedBytes > inputBytesMax || (size !== undefined && (size < 1 || size > inputBytesMax)))
+        return socket.destroy();
       const frame = size === undefined ? undefined : input.frame();
       if (frame === undefined) return;
       const response = respond(frame);
@@ -49,12 +50,16 @@ function respond(frame: Uint8Array): readonly Uint8Array[] | undefined {
     );
     if (api === SaslHandshake)
       return runAtOnce(
-        encodeResponse(SaslHandshake, version, correlationId, { errorCode: errorNumber("UNSUPPORTED_SASL_MECHANISM"), mechanisms }),
+        encodeResponse(SaslHandshake, version, correlationId, {
+          errorCode: errorNumber("UNSUPPORTED_SASL_MECHANISM"),
+          mechanisms,
+        }),
       );
     // Java's SASL client starts with version 0, which names no software.
     const isJava =
       api !== undefined &&
-      (version === 0 || runAtOnce(readRequest(reader, ApiVersions, version)).clientSoftwareName === "apache-kafka-java");
+      (version === 0 ||
+        runAtOnce(readRequest(reader, ApiVersions, version)).clientSoftwareName === "apache-kafka-java");
     return isJava ? runAtOnce(encodeResponse(ApiVersions, version, correlationId, { apiKeys })) : undefined;
   } catch (error) {
     if (error instanceof ProtocolError) return undefined;

@@ -8,7 +8,10 @@ import type { ConnectionLogin } from "./login.ts";
 const requestBytesMin = 10;
 
 /** Undefined if a request may have this size. */
-export function requestSizeProblem(size: number, { isAuthenticated, expectsRawMessage }: ConnectionLogin): string | undefined {
+export function requestSizeProblem(
+  size: number,
+  { isAuthenticated, expectsRawMessage }: ConnectionLogin,
+): string | undefined {
   const min = expectsRawMessage ? 1 : requestBytesMin;
   const max = isAuthenticated ? requestBytesMax : unauthenticatedBytesMax;
   if (size >= min && size <= max) return undefined;

@@ -4,7 +4,12 @@
 
 import { ClusterError, type PartitionId, partitionKey } from "@varve/model";
 import type { Clock } from "@varve/runtime";
-import { connectionShareSessionsMax, shareSessionIdleMs, shareSessionPartitionsMax, shareSessionsMax } from "./limits.ts";
+import {
+  connectionShareSessionsMax,
+  shareSessionIdleMs,
+  shareSessionPartitionsMax,
+  shareSessionsMax,
+} from "./limits.ts";
 
 export interface ShareMember {
   readonly groupId: string;
@@ -51,11 +56,13 @@ export class ShareSessions {
     connectionClosed.throwIfAborted();
     const previous = this.#entries.get(keyOf(member));
     if (previous !== undefined) {
-      if (previous.user !== member.user) throw new ClusterError("GROUP_AUTHORIZATION_FAILED", "the member id belongs to another user");
+      if (previous.user !== member.user)
+        throw new ClusterError("GROUP_AUTHORIZATION_FAILED", "the member id belongs to another user");
       this.#remove(previous);
     }
     const count = this.#countByConnection.get(connectionClosed) ?? 0;
-    if (count >= connectionShareSessionsMax) throw limitReached(`${connectionShareSessionsMax} share sessions on one connection`);
+    if (count >= connectionShareSessionsMax)
+      throw limitReached(`${connectionShareSessionsMax} share sessions on one connection`);
     if (this.#entries.size >= shareSessionsMax) this.#remove(this.#evictableFor(member.user));
     const end = () => {
       this.#remove(entry);
@@ -82,10 +89,12 @@ export class ShareSessions {
    */
   resume(member: ShareMember, epoch: number): ShareSession {
     const entry = this.#entries.get(keyOf(member));
-    if (entry?.user !== member.user) throw new ClusterError("SHARE_SESSION_NOT_FOUND", "the member has no share session on this broker");
+    if (entry?.user !== member.user)
+      throw new ClusterError("SHARE_SESSION_NOT_FOUND", "the member has no share session on this broker");
     entry.lastUsedMs = this.#clock.monotonicMs();
     if (epoch === closingEpoch) return entry;
-    if (epoch !== entry.nextEpoch) throw new ClusterError("INVALID_SHARE_SESSION_EPOCH", `expected epoch ${entry.nextEpoch}, not ${epoch}`);
+    if (epoch !== entry.nextEpoch)
+      throw new ClusterError("INVALID_SHARE_SESSION_EPOCH", `expected epoch ${entry.nextEpoch}, not ${epoch}`);
     entry.nextEpoch = epoch === epochMax ? 1 : epoch + 1;
     return entry;
   }
@@ -101,7 +110,9 @@ export class ShareSessions {
     for (const id of forgotten) partitions.delete(partitionKey(id));
     this.#partitionCount += partitions.size - sizeBefore;
     while (this.#partitionCount > shareSessionPartitionsMax) {
-      const largest = [...this.#entries.values()].reduce((most, entry) => (entry.partitions.size > most.partitions.size ? entry : most));
+      const largest = [...this.#entries.values()].reduce((most, entry) =>
+        entry.partitions.size > most.partitions.size ? entry : most,
+      );
       if (largest.partitions.size <= partitions.size) {
         this.close(session);
         throw limitReached(`${shareSessionPartitionsMax} partitions in the share sessions of one broker`);
@@ -127,7 +138,8 @@ export class ShareSessions {
     if (candidates.length === 0) {
       const byUser = Map.groupBy(entries, (entry) => entry.user);
       candidates = [...byUser.values()].reduce((most, sessions) => (sessions.length > most.length ? sessions : most));
-      if (candidates.length <= (byUser.get(user)?.length ?? 0) + 1) throw limitReached(`${shareSessionsMax} share sessions on one broker`);
+      if (candidates.length <= (byUser.get(user)?.length ?? 0) + 1)
+        throw limitReached(`${shareSessionsMax} share sessions on one broker`);
     }
     return candidates.reduce((oldest, entry) => (entry.lastUsedMs < oldest.lastUsedMs ? entry : oldest));
   }

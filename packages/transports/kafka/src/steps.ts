@@ -34,11 +34,19 @@ export async function runInTurns<Result>(clock: Clock, work: Steps<Result>): Pro
   }
 }
 
-export function mapInSteps<Item, Result>(clock: Clock, items: Iterable<Item>, map: (item: Item, at: number) => Result): Promise<Result[]> {
+export function mapInSteps<Item, Result>(
+  clock: Clock,
+  items: Iterable<Item>,
+  map: (item: Item, at: number) => Result,
+): Promise<Result[]> {
   return runInTurns(clock, new StepCounter().map(items, map));
 }
 
-export async function forEachInSteps<Item>(clock: Clock, items: Iterable<Item>, visit: (item: Item) => void): Promise<void> {
+export async function forEachInSteps<Item>(
+  clock: Clock,
+  items: Iterable<Item>,
+  visit: (item: Item) => void,
+): Promise<void> {
   const steps = new StepCounter();
   for (const item of items) {
     if (steps.isDue()) await turn(clock);

@@ -10,7 +10,8 @@ const fetched = (batch) => [{ kind: "batches", highWatermark: 1, logStart: 0, ch
 test("pipelined produce requests run together and are acked in order", async () => {
   const { connect, calls, pool } = await startRig();
   const socket = connect();
-  for (const byte of Buffer.concat([1, 2, 3].map(() => socket.encode(Produce, 9, produceOf())))) socket.events.data(Uint8Array.of(byte));
+  for (const byte of Buffer.concat([1, 2, 3].map(() => socket.encode(Produce, 9, produceOf()))))
+    socket.events.data(Uint8Array.of(byte));
   calls[2].resolve(stored(2));
   calls[1].resolve(stored(1));
   await tick();
@@ -113,7 +114,9 @@ test("a malformed request is logged with its client and API, after earlier reque
   calls[0].resolve(stored(0));
   await tick();
   expect([calls.length, socket.responses(Produce, 9).length, socket.isClosed]).toEqual([1, 1, true]);
-  expect(logged).toMatchObject([{ clientId: "shop", api: "Metadata v1", cause: expect.stringContaining("more than 200000 elements") }]);
+  expect(logged).toMatchObject([
+    { clientId: "shop", api: "Metadata v1", cause: expect.stringContaining("more than 200000 elements") },
+  ]);
 });
 
 test("a request with many very long names is rejected", async () => {

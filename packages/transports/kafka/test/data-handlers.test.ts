@@ -9,7 +9,9 @@ import { batchOf, failed, fetchOf, produceOf, startRig, stored, tick } from "./r
 
 const { Fetch, OffsetForLeaderEpoch, Produce } = schemas;
 const partitionsOf = (socket, api, version) =>
-  socket.responses(api, version).flatMap(({ response }) => response.responses[0].partitions ?? response.responses[0].partitionResponses);
+  socket
+    .responses(api, version)
+    .flatMap(({ response }) => response.responses[0].partitions ?? response.responses[0].partitionResponses);
 
 test.each([
   ["Produce", 9, "THROTTLING_QUOTA_EXCEEDED", "NOT_LEADER_OR_FOLLOWER"],

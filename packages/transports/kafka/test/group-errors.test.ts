@@ -26,7 +26,9 @@ test.each([
   ["ListGroups", 0, "NOT_COORDINATOR", "COORDINATOR_LOAD_IN_PROGRESS"],
 ])("%s v%i reports %s as %s", async (name, version, thrown, expected) => {
   const groups = new Proxy({}, { get: () => () => Promise.reject(new ClusterError(thrown, "scripted")) });
-  const socket = (await startRig({ endpoints: [{ address: "broker:9092", gatekeeper: openGatekeeper({ groups }) }] })).connect();
+  const socket = (
+    await startRig({ endpoints: [{ address: "broker:9092", gatekeeper: openGatekeeper({ groups }) }] })
+  ).connect();
   socket.send(schemas[name], version, { groupId: "g", memberId: "m", topics });
   await tick();
   const [{ response }] = socket.responses(schemas[name], version);

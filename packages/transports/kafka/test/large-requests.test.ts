@@ -12,7 +12,13 @@ const count = 12 * elementsPerStep;
 const indexes = Array.from({ length: count }, (_, at) => at);
 const names = indexes.map((at) => `t${at}`);
 const indexed = indexes.map((at) => ({ partitionIndex: at, partition: at, index: at }));
-const orders = { name: "orders", topic: "orders", partitions: indexed, partitionData: indexed, partitionIndexes: indexes };
+const orders = {
+  name: "orders",
+  topic: "orders",
+  partitions: indexed,
+  partitionData: indexed,
+  partitionIndexes: indexes,
+};
 
 /** A listener that counts the int16 and int32 fields that it reads or writes, and the items that the broker sees. */
 async function start() {
@@ -45,8 +51,15 @@ async function start() {
   };
   const groups = { fetchNamedOffsets: async () => [] };
   const deferred: (() => void)[] = [];
-  const clock = { monotonicMs: () => 0, setTimer: () => ({ cancel() {} }), defer: (callback) => deferred.push(callback) };
-  const rig = await startRig({ clock, endpoints: [{ address: "broker:9092", gatekeeper: openGatekeeper({ api, groups }) }] });
+  const clock = {
+    monotonicMs: () => 0,
+    setTimer: () => ({ cancel() {} }),
+    defer: (callback) => deferred.push(callback),
+  };
+  const rig = await startRig({
+    clock,
+    endpoints: [{ address: "broker:9092", gatekeeper: openGatekeeper({ api, groups }) }],
+  });
 
   /** Sends each request on its own connection. @returns the work of each turn until all have a response. */
   async function serve(api, version, ...requests) {

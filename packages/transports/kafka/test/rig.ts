@@ -34,7 +34,8 @@ export async function startRig(options = {}) {
   const calls = [];
   const logged = [];
   const pending = (request, signal) => new Promise((resolve) => calls.push({ request, signal, resolve }));
-  const findTopic = (topic) => (topic.name === "orders" || topic.topicId === topicId ? { topicId, partitionCount: 3 } : undefined);
+  const findTopic = (topic) =>
+    topic.name === "orders" || topic.topicId === topicId ? { topicId, partitionCount: 3 } : undefined;
   const api = { produce: pending, fetch: pending, replicaBytes: () => 0, listOffsets: pending, findTopic };
   const pool = new MemoryPool({ poolBytesMax: 1 << 20, windowBytesMax: 1 << 19, windowBytesMin: 1 << 16 });
   const accepted = Promise.withResolvers();

@@ -33,7 +33,13 @@ async function start() {
   function connect() {
     const socket = rig.connect();
     async function call(api, request) {
-      socket.send(api, api.versions.max, { groupId: "mail", memberId: "m", maxRecords: 10, maxWaitMs: 500, ...request });
+      socket.send(api, api.versions.max, {
+        groupId: "mail",
+        memberId: "m",
+        maxRecords: 10,
+        maxWaitMs: 500,
+        ...request,
+      });
       await tick(500);
       return socket.responses(api, api.versions.max)[0].response;
     }
@@ -86,14 +92,15 @@ test("a disconnect releases the member's jobs, unless it has a newer session", a
 test("acknowledgements become one range per run of a type, and a renewal acquires nothing", async () => {
   const { call, queues } = await start();
   await call(ShareFetch, { topics: named(0) });
-  await call(ShareFetch, { shareSessionEpoch: 1, isRenewAck: true, topics: acking([0, 9, [1]], [10, 15, [2, 2, 0, 3, 4, 4]]) });
+  await call(ShareFetch, {
+    shareSessionEpoch: 1,
+    isRenewAck: true,
+    topics: acking([0, 9, [1]], [10, 15, [2, 2, 0, 3, 4, 4]]),
+  });
   const [{ acknowledgements }] = queues.acknowledge.mock.calls[0];
-  expect(acknowledgements.map(({ action, firstOffset, lastOffset }) => `${action.kind} ${firstOffset}-${lastOffset}`)).toEqual([
-    "accept 0-9",
-    "release 10-11",
-    "reject 13-13",
-    "renew 14-15",
-  ]);
+  expect(
+    acknowledgements.map(({ action, firstOffset, lastOffset }) => `${action.kind} ${firstOffset}-${lastOffset}`),
+  ).toEqual(["accept 0-9", "release 10-11", "reject 13-13", "renew 14-15"]);
   expect(queues.acquire).toHaveBeenCalledOnce();
 });
 
@@ -118,8 +125,12 @@ test("a fetch reports its own error apart from its acknowledgements', and names 
   await call(ShareFetch, {});
   queues.acquire.mockReturnValue(failed("COORDINATOR_NOT_AVAILABLE"));
   queues.acknowledge.mockReturnValue(failed("INVALID_RECORD_STATE"));
-  const [partition] = (await call(ShareFetch, { shareSessionEpoch: 1, topics: acking([0, 0, [1]]) })).responses[0].partitions;
-  expect([codeOf(partition), errorName(partition.acknowledgeErrorCode)]).toEqual(["NOT_LEADER_OR_FOLLOWER", "INVALID_RECORD_STATE"]);
+  const [partition] = (await call(ShareFetch, { shareSessionEpoch: 1, topics: acking([0, 0, [1]]) })).responses[0]
+    .partitions;
+  expect([codeOf(partition), errorName(partition.acknowledgeErrorCode)]).toEqual([
+    "NOT_LEADER_OR_FOLLOWER",
+    "INVALID_RECORD_STATE",
+  ]);
   expect(partition.currentLeader).toEqual({ leaderId: -1, leaderEpoch: -1 });
 });
 
@@ -127,7 +138,10 @@ test("the member epoch rises with each assignment, and continues on another conn
   const { call, connect, assignment, queues } = await start();
   const subscribedTopicNames = ["orders"];
   const assigned = { topicPartitions: assignment };
-  expect(await call(ShareGroupHeartbeat, { subscribedTopicNames })).toMatchObject({ memberEpoch: 1, assignment: assigned });
+  expect(await call(ShareGroupHeartbeat, { subscribedTopicNames })).toMatchObject({
+    memberEpoch: 1,
+    assignment: assigned,
+  });
   expect(await call(ShareGroupHeartbeat, { memberEpoch: 1 })).toMatchObject({ memberEpoch: 1, assignment: null });
   assignment[0].partitions.push(1);
   expect(await call(ShareGroupHeartbeat, { memberEpoch: 1 })).toMatchObject({ memberEpoch: 2, assignment: assigned });
@@ -135,7 +149,9 @@ test("the member epoch rises with each assignment, and continues on another conn
 
   const other = connect();
   expect(codeOf(await other.call(ShareGroupHeartbeat, { memberEpoch: 2 }))).toBe("UNKNOWN_MEMBER_ID");
-  expect(await other.call(ShareGroupHeartbeat, { memberEpoch: 2, subscribedTopicNames })).toMatchObject({ memberEpoch: 3 });
+  expect(await other.call(ShareGroupHeartbeat, { memberEpoch: 2, subscribedTopicNames })).toMatchObject({
+    memberEpoch: 3,
+  });
   expect(await other.call(ShareGroupHeartbeat, { memberEpoch: -1 })).toMatchObject({ errorCode: 0, memberEpoch: -1 });
   expect(queues.queueHeartbeat.mock.lastCall[0].isLeaving).toBe(true);
 });
@@ -200,7 +216,10 @@ test("a full broker evicts a session of the user with the most, or an idle one, 
 test("a session that holds all partitions makes way for a smaller one", () => {
   const sessions = new ShareSessions(stoppedClock);
   const [large, small] = ["large", "small"].map((id) => sessions.open(memberOf(id), newConnection(), () => {}));
-  const partitions = Array.from({ length: kafkaLimits.shareSessionPartitionsMax }, (_, partition) => ({ topicId, partition }));
+  const partitions = Array.from({ length: kafkaLimits.shareSessionPartitionsMax }, (_, partition) => ({
+    topicId,
+    partition,
+  }));
   sessions.changePartitions(large, partitions, []);
   sessions.changePartitions(small, partitions.slice(0, 1), []);
   expect(sessions.resume(memberOf("small"), 1).partitions.size).toBe(1);

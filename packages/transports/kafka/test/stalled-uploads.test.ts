@@ -26,19 +26,22 @@ test("clients that announce large requests and stall delay no other client", asy
   expect(logged).toMatchObject(stalled.map(() => ({ cause: "the rest of a request did not arrive" })));
 });
 
-test.each([0, 1_000])("a request that uploads at %i bytes a second loses its memory to one that waits", async (bytes) => {
-  const { connect, calls } = await startRig();
-  const [slow, waiting] = [connect(), connect()];
-  const send = uploader(slow, batchOf({ bytes: 900_000 }));
-  send(800_000);
-  waiting.send(Produce, 9, produceOf(batchOf({ bytes: 900_000 })));
-  expect(calls).toEqual([]);
-  for (let second = 0; second < 3; second += 1) {
-    if (bytes > 0) send(bytes);
-    await tick(1_000);
-  }
-  expect([calls.length, slow.isClosed, waiting.isClosed]).toEqual([1, true, false]);
-});
+test.each([0, 1_000])(
+  "a request that uploads at %i bytes a second loses its memory to one that waits",
+  async (bytes) => {
+    const { connect, calls } = await startRig();
+    const [slow, waiting] = [connect(), connect()];
+    const send = uploader(slow, batchOf({ bytes: 900_000 }));
+    send(800_000);
+    waiting.send(Produce, 9, produceOf(batchOf({ bytes: 900_000 })));
+    expect(calls).toEqual([]);
+    for (let second = 0; second < 3; second += 1) {
+      if (bytes > 0) send(bytes);
+      await tick(1_000);
+    }
+    expect([calls.length, slow.isClosed, waiting.isClosed]).toEqual([1, true, false]);
+  },
+);
 
 test("a stalled request keeps its memory until another transport needs it", async () => {
   const { connect, pool } = await startRig();
@@ -72,9 +75,13 @@ test("uploads that together exceed the pool all complete, in bounded memory", as
 /** A rig whose fetches wait until their connection closes, and a way to start one of a given size. */
 async function startLongPolls() {
   const rig = await startRig();
-  rig.api.fetch = (_, signal) => new Promise((resolve) => signal.addEventListener("abort", () => resolve(failed("NETWORK_EXCEPTION"))));
+  rig.api.fetch = (_, signal) =>
+    new Promise((resolve) => signal.addEventListener("abort", () => resolve(failed("NETWORK_EXCEPTION"))));
   const frameOf = (socket, bytes) => {
-    const forgottenTopicsData = Array.from({ length: bytes / 10_000 }, () => ({ topic: "x".repeat(10_000), partitions: [] }));
+    const forgottenTopicsData = Array.from({ length: bytes / 10_000 }, () => ({
+      topic: "x".repeat(10_000),
+      partitions: [],
+    }));
     return socket.encode(Fetch, 12, { ...fetchOf(), maxWaitMs: 60_000, forgottenTopicsData });
   };
   return { ...rig, frameOf };

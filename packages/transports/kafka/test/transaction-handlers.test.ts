@@ -16,14 +16,17 @@ const request = {
 };
 
 async function call(services, name, version, fields = {}) {
-  const rig = await startRig({ endpoints: [{ address: "broker:9092", gatekeeper: openGatekeeper({ api, ...services }) }] });
+  const rig = await startRig({
+    endpoints: [{ address: "broker:9092", gatekeeper: openGatekeeper({ api, ...services }) }],
+  });
   const socket = rig.connect();
   socket.send(schemas[name], version, { ...request, ...fields });
   await tick();
   return socket.responses(schemas[name], version)[0].response;
 }
 
-const errorsOf = (response) => [...JSON.stringify(response).matchAll(/rrorCode":([1-9]\d*)/g)].map(([, code]) => errorName(Number(code)));
+const errorsOf = (response) =>
+  [...JSON.stringify(response).matchAll(/rrorCode":([1-9]\d*)/g)].map(([, code]) => errorName(Number(code)));
 
 test.each([
   ["InitProducerId", 3, "PRODUCER_FENCED", "INVALID_PRODUCER_EPOCH"],
@@ -47,14 +50,20 @@ test.each([
 test.each([
   [1, 11, 4],
   [2, 12, 5],
-])("protocol %i is chosen by Produce v%i, and by EndTxn and TxnOffsetCommit v%i", async (protocol, produceVersion, version) => {
-  const transactions = { endTransaction: vi.fn(() => ({})), commitNamedOffsetsInTransaction: vi.fn(() => [{ kind: "ok" }]) };
-  for (const name of ["EndTxn", "TxnOffsetCommit"]) await call({ transactions }, name, version);
-  const { connect, calls } = await startRig();
-  connect().send(schemas.Produce, produceVersion, { ...produceOf(), transactionalId: "t" });
-  const chosen = [calls[0].request.transaction, ...Object.values(transactions).map(({ mock }) => mock.calls[0][0])];
-  expect(chosen).toMatchObject(Array(3).fill({ transactionalId: "t", protocol }));
-});
+])(
+  "protocol %i is chosen by Produce v%i, and by EndTxn and TxnOffsetCommit v%i",
+  async (protocol, produceVersion, version) => {
+    const transactions = {
+      endTransaction: vi.fn(() => ({})),
+      commitNamedOffsetsInTransaction: vi.fn(() => [{ kind: "ok" }]),
+    };
+    for (const name of ["EndTxn", "TxnOffsetCommit"]) await call({ transactions }, name, version);
+    const { connect, calls } = await startRig();
+    connect().send(schemas.Produce, produceVersion, { ...produceOf(), transactionalId: "t" });
+    const chosen = [calls[0].request.transaction, ...Object.values(transactions).map(({ mock }) => mock.calls[0][0])];
+    expect(chosen).toMatchObject(Array(3).fill({ transactionalId: "t", protocol }));
+  },
+);
 
 test("AddPartitionsToTxn adds nothing if one partition is unknown", async () => {
   const v3AndBelowTopics = [{ name: "orders", partitions: [0, 2] }];
@@ -63,7 +72,13 @@ test("AddPartitionsToTxn adds nothing if one partition is unknown", async () => 
 });
 
 test("OffsetFetch reports a pending offset only with requireStable", async () => {
-  const offsets = [5, -1].map((offset, partition) => ({ topicName: "orders", partition, offset, metadata: "", isPending: true }));
+  const offsets = [5, -1].map((offset, partition) => ({
+    topicName: "orders",
+    partition,
+    offset,
+    metadata: "",
+    isPending: true,
+  }));
   const groups = { fetchNamedOffsets: () => offsets };
   const unstable = await call({ groups }, "OffsetFetch", 7, { requireStable: true });
   expect(errorsOf(unstable)).toEqual(["UNSTABLE_OFFSET_COMMIT", "UNSTABLE_OFFSET_COMMIT"]);
@@ -82,7 +97,12 @@ test.each([
     { transactionalId: "new", producerId: 1, state: "Ongoing", startTimeMs: Date.now() },
     { transactionalId: "idle", producerId: 2, state: "Empty" },
   ];
-  const response = await call({ transactions: { listLocalTransactions: () => listed } }, "ListTransactions", 1, filters);
+  const response = await call(
+    { transactions: { listLocalTransactions: () => listed } },
+    "ListTransactions",
+    1,
+    filters,
+  );
   expect(response.transactionStates.map(({ transactionalId }) => transactionalId)).toEqual(expected);
   expect(response.unknownStateFilters).toEqual(filters.stateFilters?.slice(1) ?? []);
 });
@@ -97,8 +117,12 @@ test("a read_committed Fetch waits at an empty batch that ends at the last stabl
   await tick();
   expect(calls.map(({ request }) => request.isolation)).toEqual(["read-committed", "read-committed"]);
   expect([calls[1].request.entries[0].from, calls[1].request.maxWaitMs > 0]).toEqual([10, true]);
-  calls[1].resolve([{ kind: "batches", highWatermark: 20, lastStableOffset: 10, logStart: 0, chunks: [], aborted: [] }]);
+  calls[1].resolve([
+    { kind: "batches", highWatermark: 20, lastStableOffset: 10, logStart: 0, chunks: [], aborted: [] },
+  ]);
   await tick();
   const [{ response }] = socket.responses(schemas.Fetch, 11);
-  expect(response.responses[0].partitions).toMatchObject([{ lastStableOffset: 10, abortedTransactions: aborted, records: [gap] }]);
+  expect(response.responses[0].partitions).toMatchObject([
+    { lastStableOffset: 10, abortedTransactions: aborted, records: [gap] },
+  ]);
 });

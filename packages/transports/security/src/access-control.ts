@@ -16,7 +16,10 @@ import { UserDirectory } from "./login/user-directory.ts";
 import { Quotas } from "./quotas.ts";
 
 export interface AccessControlOptions {
-  readonly config: Pick<ServerConfig, "access.control" | "super.users" | "allow.everyone.if.no.acl.found" | "sasl.enabled.mechanisms">;
+  readonly config: Pick<
+    ServerConfig,
+    "access.control" | "super.users" | "allow.everyone.if.no.acl.found" | "sasl.enabled.mechanisms"
+  >;
   readonly clock: Clock;
   readonly entropy: Entropy;
   readonly hashing: Hashing;
@@ -67,7 +70,10 @@ export class AccessControl {
       quotas: new Quotas(options),
       changed: (gate) => this.#track(gate),
     };
-    const unauthenticated = { name: "varve_unauthenticated_connections", help: "Client connections that have not logged in yet." } as const;
+    const unauthenticated = {
+      name: "varve_unauthenticated_connections",
+      help: "Client connections that have not logged in yet.",
+    } as const;
     metrics.gauge(unauthenticated, () => this.#unauthenticated.size);
   }
 

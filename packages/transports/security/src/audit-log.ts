@@ -45,9 +45,22 @@ export class AuditLog {
   }
 
   /** @param isEnforced false if the request went ahead, in permissive mode. */
-  denied(connection: ClientConnection, user: string, operation: AclOperation, { type, name }: AclResource, isEnforced: boolean): void {
+  denied(
+    connection: ClientConnection,
+    user: string,
+    operation: AclOperation,
+    { type, name }: AclResource,
+    isEnforced: boolean,
+  ): void {
     const resource = name.slice(0, aclResourceNameBytesMax);
-    this.#repeatable("denied", { user, ...origin(connection), operation, resourceType: type, resource, enforced: isEnforced });
+    this.#repeatable("denied", {
+      user,
+      ...origin(connection),
+      operation,
+      resourceType: type,
+      resource,
+      enforced: isEnforced,
+    });
   }
 
   /** @param result "ok", or an error code. */

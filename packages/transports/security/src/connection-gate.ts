@@ -65,7 +65,12 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
   #isEvictionScheduled = false;
   #isClosed = false;
 
-  constructor(host: GateHost, connection: ClientConnection, bind: (caller: Caller) => Services, drop: (cause: string) => void) {
+  constructor(
+    host: GateHost,
+    connection: ClientConnection,
+    bind: (caller: Caller) => Services,
+    drop: (cause: string) => void,
+  ) {
     this.#host = host;
     this.#connection = connection;
     this.#bind = bind;
@@ -91,7 +96,11 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
    * counts against its user's quota. If that fails, the login deadline applies.
    */
   start(): void {
-    if (this.#host.policy.mode === "off" || userNameProblem(this.#connection.certificate?.commonName ?? "") !== undefined) return;
+    if (
+      this.#host.policy.mode === "off" ||
+      userNameProblem(this.#connection.certificate?.commonName ?? "") !== undefined
+    )
+      return;
     try {
       this.#provisional = this.#open(this.#implicitIdentity());
     } catch (error) {
@@ -101,21 +110,26 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
 
   implicitSession(): Session<Services> {
     this.#provisional = undefined;
-    if (this.#implicit === undefined || this.#implicit.ended.aborted) this.#implicit = this.#open(this.#implicitIdentity());
+    if (this.#implicit === undefined || this.#implicit.ended.aborted)
+      this.#implicit = this.#open(this.#implicitIdentity());
     return this.#implicit;
   }
 
   headerSession(authorization: string): Session<Services> | Promise<Session<Services>> {
     const { policy, tokens } = this.#host;
     if (policy.mode === "off") return this.implicitSession();
-    if (authorization.startsWith(sessionTokenHeader)) return this.#open(tokens.verify(authorization.slice("Bearer ".length)), false);
+    if (authorization.startsWith(sessionTokenHeader))
+      return this.#open(tokens.verify(authorization.slice("Bearer ".length)), false);
     const identity = this.#headers.identityOf(authorization);
     return identity instanceof Promise ? identity.then((verified) => this.#open(verified)) : this.#open(identity);
   }
 
   login(mechanism: string): Login<Services> {
     if (this.#host.policy.mode === "off") {
-      throw new ClusterError("UNSUPPORTED_SASL_MECHANISM", "this broker runs with access.control=off; connect without credentials");
+      throw new ClusterError(
+        "UNSUPPORTED_SASL_MECHANISM",
+        "this broker runs with access.control=off; connect without credentials",
+      );
     }
     const step = this.#host.authenticator.beginSasl(this.#connection, mechanism);
     return {
@@ -144,7 +158,11 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
     }
     if (clock.wallMs() >= (this.#connection.certificate?.expiresMs ?? Number.POSITIVE_INFINITY))
       this.drop("the client certificate has expired");
-    else if (!this.isAuthenticated && this.#deadlineSuspensions === 0 && clock.monotonicMs() - this.#unauthenticatedSinceMs >= loginMsMax)
+    else if (
+      !this.isAuthenticated &&
+      this.#deadlineSuspensions === 0 &&
+      clock.monotonicMs() - this.#unauthenticatedSinceMs >= loginMsMax
+    )
       this.drop(`no login within ${loginMsMax} ms`);
   }
 
@@ -174,7 +192,8 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
     const { certificate, relayed } = this.#connection;
     if (mode !== "off" && relayed !== undefined && relayed.mechanism !== "none")
       return { user: relayed.user, mechanism: relayed.mechanism, userId: relayed.userId };
-    if (mode === "off" || (mode === "permissive" && certificate === undefined)) return { user: anonymousUser, mechanism: "none" };
+    if (mode === "off" || (mode === "permissive" && certificate === undefined))
+      return { user: anonymousUser, mechanism: "none" };
     const user = certificate?.commonName ?? "";
     const problem = userNameProblem(user);
     if (problem === undefined) return { user, mechanism: "certificate", expiresMs: certificate!.expiresMs };
@@ -189,7 +208,9 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
   /** Why the login no longer holds, if it does not. */
   #invalidity({ user, userId, expiresMs = Number.POSITIVE_INFINITY }: Identity): string | undefined {
     if (this.#host.clock.wallMs() >= expiresMs) return "the login has expired";
-    return userId === undefined || this.#host.directory.users.get(user)?.userId === userId ? undefined : "the user was removed";
+    return userId === undefined || this.#host.directory.users.get(user)?.userId === userId
+      ? undefined
+      : "the user was removed";
   }
 
   /** @param isLogin false if an earlier login is resumed. */
@@ -199,7 +220,8 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
     const invalidity = this.#invalidity(identity);
     if (invalidity !== undefined) throw loginFailure(invalidity);
     // An acks=0 producer may close its connection before its last requests have run.
-    if (this.#isClosed && policy.mode === "enforce" && mechanism !== "certificate") throw loginFailure("the connection has closed");
+    if (this.#isClosed && policy.mode === "enforce" && mechanism !== "certificate")
+      throw loginFailure("the connection has closed");
     const key = JSON.stringify([user, mechanism, userId, passwordVersion, expiresMs]);
     const known = this.#sessions.get(key);
     if (known !== undefined) {
@@ -213,7 +235,13 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
     const ending = new AbortController();
     const session: Session<Services> = {
       user,
-      principal: { user, mechanism, userId, host: policy.mode === "off" ? "" : caller.host, protocol: this.#connection.protocol },
+      principal: {
+        user,
+        mechanism,
+        userId,
+        host: policy.mode === "off" ? "" : caller.host,
+        protocol: this.#connection.protocol,
+      },
       services: this.#bind(caller),
       permissions: caller,
       produceQuota: usage.produce,
@@ -228,7 +256,8 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
     if (isLogin && policy.mode !== "off" && !this.#isRelayed) policy.audit.login(this.#connection, user, mechanism);
     if (this.#isClosed) return session;
     this.#sessions.set(key, open);
-    for (const [other, { session: opened }] of this.#sessions) if (opened === this.#provisional) this.#end(other, "replaced by a login");
+    for (const [other, { session: opened }] of this.#sessions)
+      if (opened === this.#provisional) this.#end(other, "replaced by a login");
     this.#scheduleEviction();
     this.#host.changed(this);
     return session;

@@ -103,7 +103,10 @@ export interface Session<Services> {
   retain(): () => void;
   /** A bearer token for the same login. Only this broker process accepts it, for `sessionTokenMs`. */
   token(): string;
-  /** @returns a check that the user's password is still the one of this login. It always passes for a login without a password. */
+  /**
+   * @returns a check that the user's password is still the one of this login. It always passes for
+   * a login without a password.
+   */
   watchPassword(): () => boolean;
 }
 

@@ -9,7 +9,10 @@ export const unauthenticatedBytesMax = 65_536;
 export const unauthenticatedConnectionsMax = 1_000;
 /** One SASL message or authorization header. */
 export const loginMessageBytesMax = 32_768;
-/** Sessions without a stream, and verified headers, that one connection keeps. One more evicts the least recently used. */
+/**
+ * Sessions without a stream, and verified headers, that one connection keeps. One more evicts the
+ * least recently used.
+ */
 export const sessionsPerConnectionMax = 32;
 /** A connection verifies a repeated JWT again after this long, in case its signing key was withdrawn. */
 export const verifiedTokenMs = 60_000;
@@ -37,7 +40,10 @@ export const waitingPasswordsMax = 1_000;
 
 /** A repeated login or denial is written to the audit log once per window, and then counted. */
 export const auditWindowMs = 60_000;
-/** Distinct events of one kind per window from one user, or for failed logins one address. Further ones are only counted. */
+/**
+ * Distinct events of one kind per window from one user, or for failed logins one address. Further
+ * ones are only counted.
+ */
 export const auditEventsMax = 100;
 /** Users or addresses with events of one kind per window. The events of further ones share one budget. */
 export const auditSourcesMax = 1_000;

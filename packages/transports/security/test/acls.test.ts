@@ -54,11 +54,9 @@ test("allow.everyone.if.no.acl.found opens only topics and groups without any AC
   const { permissions } = rig.session("alice");
   const guarded = acl("bob", "read", "pay", prefixed);
   rig.changeAcls([guarded]);
-  expect([topic("orders"), topic("payments"), clusterResource].map((resource) => permissions.allows("alter", resource))).toEqual([
-    true,
-    false,
-    false,
-  ]);
+  expect(
+    [topic("orders"), topic("payments"), clusterResource].map((resource) => permissions.allows("alter", resource)),
+  ).toEqual([true, false, false]);
   rig.changeAcls([], [guarded]);
   expect(permissions.allows("alter", topic("payments"))).toBe(true);
 });
@@ -86,9 +84,14 @@ test("the index decides as a scan of all ACLs does, through additions and remova
         const applying = acls
           .slice(removed)
           .filter((entry) => aclMatchesFilter(entry, { resourceName, patternType: "match" }))
-          .filter(({ principal, host, operation }) => principal !== "User:bob" && host !== "10.0.0.2" && operation !== "write");
+          .filter(
+            ({ principal, host, operation }) =>
+              principal !== "User:bob" && host !== "10.0.0.2" && operation !== "write",
+          );
         const expected = applying.length > 0 && applying.every(({ permission }) => permission === "allow");
-        expect(authorizer.decide({ user: "alice", host: "10.0.0.1" }, "read", topic(resourceName)).allowed).toBe(expected);
+        expect(authorizer.decide({ user: "alice", host: "10.0.0.1" }, "read", topic(resourceName)).allowed).toBe(
+          expected,
+        );
       },
     ),
     { numRuns: 500 },
@@ -103,6 +106,9 @@ test("a repeated denial is written once and then counted, and distinct ones are 
   await rig.world.runFor(auditWindowMs + 1_000);
   const denials = rig.audit.filter(({ event }) => event === "denied");
   expect(denials).toHaveLength(auditEventsMax + 2);
-  expect(denials.slice(-2)).toMatchObject([{ user: "alice", resource: "orders", repeats: 49 }, { omitted: auditEventsMax + 1 }]);
+  expect(denials.slice(-2)).toMatchObject([
+    { user: "alice", resource: "orders", repeats: 49 },
+    { omitted: auditEventsMax + 1 },
+  ]);
   expect(rig.ports.metrics.value("varve_security_events_total", { event: "denied" })).toBe(2 * auditEventsMax + 50);
 });

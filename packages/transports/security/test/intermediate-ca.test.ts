@@ -73,7 +73,9 @@ test.each<[Ca, Ca, string]>([
   ["a", "b", "the client's certificate is not signed by a trusted CA"],
   ["root", "b", "admin"],
 ])("a server that trusts %s, and a client from %s: %s", async (trusted, issuer, expected) => {
-  expect(await handshake({ ...(await node("a")), ca: cas[trusted].cert }, { ...(await user(issuer)), ca: cas.root.cert })).toBe(expected);
+  expect(
+    await handshake({ ...(await node("a")), ca: cas[trusted].cert }, { ...(await user(issuer)), ca: cas.root.cert }),
+  ).toBe(expected);
 });
 
 test.each<[Ca, Ca, string]>([
@@ -81,5 +83,7 @@ test.each<[Ca, Ca, string]>([
   ["a", "b", "the server's certificate is not signed by a trusted CA"],
   ["root", "b", "admin"],
 ])("a client that trusts %s, and a server from %s: %s", async (trusted, issuer, expected) => {
-  expect(await handshake({ ...(await node(issuer)), ca: cas.root.cert }, { ...(await user("a")), ca: cas[trusted].cert })).toBe(expected);
+  expect(
+    await handshake({ ...(await node(issuer)), ca: cas.root.cert }, { ...(await user("a")), ca: cas[trusted].cert }),
+  ).toBe(expected);
 });

@@ -57,13 +57,21 @@ test.each([
   ["another issuer", () => sign({ iss: "other" }), '"iss"'],
   ["another audience", () => sign({ aud: "billing" }), '"aud"'],
   ["a list of other audiences", () => sign({ aud: ["billing", "varve2"] }), '"aud"'],
-  ["a token without an audience", () => sign({ aud: undefined, client_id: "varve" }), "sasl.oauthbearer.audience.claim.name"],
+  [
+    "a token without an audience",
+    () => sign({ aud: undefined, client_id: "varve" }),
+    "sasl.oauthbearer.audience.claim.name",
+  ],
   ["a token without a user", () => sign({ sub: undefined }), '"sub"'],
   ["a foreign signature", () => sign({}, {}, foreign.privateKey), "signature"],
   ["a key id that is a path", () => sign({}, { kid: "../../etc/passwd" }), "no applicable key"],
   ["a key URL in the header", () => sign({}, { jku: `${base}/planted` }, foreign.privateKey), "signature"],
   ["alg none", async () => new UnsecuredJWT(claims).encode(), '"alg"'],
-  ["an HMAC keyed with the public key", async () => sign({}, { alg: "HS256" }, Buffer.from(await exportSPKI(trusted.publicKey))), '"alg"'],
+  [
+    "an HMAC keyed with the public key",
+    async () => sign({}, { alg: "HS256" }, Buffer.from(await exportSPKI(trusted.publicKey))),
+    '"alg"',
+  ],
   ["text", async () => "not a token", "not valid"],
 ])("%s is rejected", async (_, token, message) => {
   await expect(verify(await token())).rejects.toMatchObject({
@@ -75,7 +83,8 @@ test.each([
 
 test("while the provider is down, tokens are rejected without a request for each", async () => {
   const blind = await jwtVerifier({ ...options, jwksUrl: `${base}/down` });
-  for (let at = 0; at < 5; at++) await expect(blind(await sign())).rejects.toMatchObject({ code: "BROKER_NOT_AVAILABLE" });
+  for (let at = 0; at < 5; at++)
+    await expect(blind(await sign())).rejects.toMatchObject({ code: "BROKER_NOT_AVAILABLE" });
   expect([requests.filter((url) => url === "/down").length, warnings.length]).toEqual([1, 1]);
 });
 
@@ -83,7 +92,9 @@ test("the audience may be one of a list, or come from another claim", async () =
   expect(await verify(await sign({ aud: ["billing", "varve"] }))).toMatchObject({ user: "alice" });
   const byClient = await jwtVerifier({ ...options, jwksUrl: `${base}/keys`, audienceClaim: "client_id" });
   expect(await byClient(await sign({ aud: undefined, client_id: "varve" }))).toMatchObject({ user: "alice" });
-  await expect(byClient(await sign({ client_id: "billing" }))).rejects.toThrow('"client_id" claim names no expected audience');
+  await expect(byClient(await sign({ client_id: "billing" }))).rejects.toThrow(
+    '"client_id" claim names no expected audience',
+  );
   await expect(byClient(await sign())).rejects.toThrow('no "client_id" claim');
 });
 

@@ -1,7 +1,14 @@
 // Logins, sessions and the limits on connections that have not logged in.
 
 import { ClusterError } from "@varve/model";
-import { addressFailures, auditEventsMax, loginMsMax, sessionTokenMs, unauthenticatedConnectionsMax, userFailures } from "@varve/security";
+import {
+  addressFailures,
+  auditEventsMax,
+  loginMsMax,
+  sessionTokenMs,
+  unauthenticatedConnectionsMax,
+  userFailures,
+} from "@varve/security";
 import { expect, test } from "vitest";
 import { acl, Rig, utf8 } from "./rig.ts";
 
@@ -29,7 +36,9 @@ test.each(["SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN"] as const)(
     expect((await rig.login({ mechanism, username: "a,b=ü", password: "pässword" })).user).toBe("a,b=ü");
     for (const username of ["a,b=ü", "nobody"]) {
       const startMs = rig.world.nowMs;
-      await expect(rig.login({ mechanism, username, password: "guess" })).rejects.toThrow("wrong user name or password");
+      await expect(rig.login({ mechanism, username, password: "guess" })).rejects.toThrow(
+        "wrong user name or password",
+      );
       expect(rig.world.nowMs - startMs).toBeGreaterThanOrEqual(100);
     }
     expect(rig.audit.map(({ event }) => event)).toEqual(["login", "login-failed", "login-failed"]);
@@ -65,7 +74,9 @@ test.each(["\0alice", "\0alice\0secret\0", "admin\0alice\0secret", "\0alice\0", 
   async (message) => {
     using rig = new Rig();
     await rig.addUser("alice", "secret");
-    expect(await codeOf(rig.world.run(rig.connect().login("PLAIN").step(utf8(message))))).toBe("SASL_AUTHENTICATION_FAILED");
+    expect(await codeOf(rig.world.run(rig.connect().login("PLAIN").step(utf8(message))))).toBe(
+      "SASL_AUTHENTICATION_FAILED",
+    );
   },
 );
 
@@ -106,7 +117,10 @@ test("an address that tries many names is throttled", async () => {
     codes.push(codeOf(Promise.resolve(rig.connect().headerSession(`Bearer bad-${at}`))));
     await new Promise(setImmediate);
   }
-  expect((await rig.world.run(Promise.all(codes))).slice(-2)).toEqual(["SASL_AUTHENTICATION_FAILED", "THROTTLING_QUOTA_EXCEEDED"]);
+  expect((await rig.world.run(Promise.all(codes))).slice(-2)).toEqual([
+    "SASL_AUTHENTICATION_FAILED",
+    "THROTTLING_QUOTA_EXCEEDED",
+  ]);
 });
 
 test("removing a user ends their sessions and tokens, even if the name is reused at once", async () => {
@@ -121,7 +135,9 @@ test("removing a user ends their sessions and tokens, even if the name is reused
   expect(session.ended.reason.message).toBe("the user was removed");
   expect(session.permissions.allows("read", orders)).toBe(false);
   expect(() => rig.connect().headerSession(`Bearer ${session.token()}`)).toThrow("removed");
-  await expect(rig.world.run(Promise.resolve(gate.headerSession(basic("alice:secret"))))).rejects.toThrow("wrong user name or password");
+  await expect(rig.world.run(Promise.resolve(gate.headerSession(basic("alice:secret"))))).rejects.toThrow(
+    "wrong user name or password",
+  );
 });
 
 test("a removed super user loses every right", async () => {

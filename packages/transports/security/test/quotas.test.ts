@@ -74,6 +74,9 @@ test("a login replaces the certificate's user in the count", async () => {
   using rig = new Rig();
   await rig.addUser("bob", "secret");
   rig.setQuota("shared", { connections: 1 });
-  await rig.login({ mechanism: "PLAIN", username: "bob", password: "secret" }, rig.connect({ certificate: rig.certificate("shared") }));
+  await rig.login(
+    { mechanism: "PLAIN", username: "bob", password: "secret" },
+    rig.connect({ certificate: rig.certificate("shared") }),
+  );
   expect(rig.session("shared").user).toBe("shared");
 });

@@ -1,6 +1,14 @@
 // An `AccessControl` in virtual time, with its state held in plain maps.
 
-import { type Acl, defaults, type QuotaValues, type ServerConfig, scramMechanisms, serverConfigTable, type User } from "@varve/model";
+import {
+  type Acl,
+  defaults,
+  type QuotaValues,
+  type ServerConfig,
+  scramMechanisms,
+  serverConfigTable,
+  type User,
+} from "@varve/model";
 import type { LogFields, PeerCertificate } from "@varve/runtime";
 import { blockingHashing, nodeCompression } from "@varve/runtime/node";
 import {
@@ -59,7 +67,12 @@ export class Rig {
     const credentials = [];
     for (const mechanism of scramMechanisms) {
       const salt = this.ports.entropy.bytes(24);
-      const salted = await blockingHashing.pbkdf2(mechanism.endsWith("256") ? "sha256" : "sha512", utf8(password), salt, 4096);
+      const salted = await blockingHashing.pbkdf2(
+        mechanism.endsWith("256") ? "sha256" : "sha512",
+        utf8(password),
+        salt,
+        4096,
+      );
       credentials.push(credentialOfSaltedPassword(blockingHashing, { mechanism, salt, iterations: 4096 }, salted));
     }
     this.#users = new Map([...this.#users, [name, { name, userId, credentials }]]);
@@ -80,7 +93,11 @@ export class Rig {
     this.access.update({ users: this.#users, quotas: this.#quotas, clusterSecret: "secret", addedAcls, removedAcls });
   }
 
-  connect({ host = "10.0.0.1", isTls = true, certificate = undefined as PeerCertificate | undefined } = {}): Gate<undefined> {
+  connect({
+    host = "10.0.0.1",
+    isTls = true,
+    certificate = undefined as PeerCertificate | undefined,
+  } = {}): Gate<undefined> {
     return this.access
       .bareGatekeeper()
       .accept({ protocol: "kafka", address: `${host}:5000`, isTls, certificate }, (cause) => this.drops.push(cause));

@@ -21,7 +21,11 @@ const client = () => saslClient(hashing, { mechanism, username: "user", password
 
 async function serve(first: string, final: string): Promise<readonly string[]> {
   const parameters = { mechanism, salt: Buffer.from(salt, "base64"), iterations: 4096 } as const;
-  const stored = credentialOfSaltedPassword(hashing, parameters, await hashing.pbkdf2("sha256", utf8("pencil"), parameters.salt, 4096));
+  const stored = credentialOfSaltedPassword(
+    hashing,
+    parameters,
+    await hashing.pbkdf2("sha256", utf8("pencil"), parameters.salt, 4096),
+  );
   const directory = { credential: () => ({ ...stored, userId: "id" }), passwordVersion: () => salt };
   const server = scramServer(
     { hashing, directory, mechanism, nonce: serverNonce },

@@ -7,7 +7,8 @@ import { expect, test } from "vitest";
 import { Rig } from "./rig.ts";
 
 const basic = (text: string) => `Basic ${btoa(text)}`;
-const present = (rig: Rig, gate: Gate<undefined>, header: string) => rig.world.run(Promise.resolve(gate.headerSession(header)));
+const present = (rig: Rig, gate: Gate<undefined>, header: string) =>
+  rig.world.run(Promise.resolve(gate.headerSession(header)));
 const neverExpires = Number.MAX_SAFE_INTEGER;
 
 test("a changed password stops working on a connection that has used it", async () => {
@@ -41,7 +42,9 @@ test("a SCRAM login fails if the password changes after its challenge", async ()
   const login = rig.connect().login("SCRAM-SHA-256");
   const { response } = await login.step((await client.next()).value!);
   await rig.addUser("bob", "new", "bob-id");
-  await expect(rig.world.run(login.step((await client.next(response)).value!))).rejects.toThrow("wrong user name or password");
+  await expect(rig.world.run(login.step((await client.next(response)).value!))).rejects.toThrow(
+    "wrong user name or password",
+  );
 });
 
 test("a token whose signing key was withdrawn stops working on a connection that has used it", async () => {

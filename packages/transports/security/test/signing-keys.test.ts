@@ -28,7 +28,8 @@ async function setUp() {
       () => "found",
       (error: { code: string }) => error.code,
     );
-  const gauge = async (name: string) => Number(new RegExp(`^varve_jwks_${name} (.*)$`, "m").exec((await metrics.expose()).text)![1]);
+  const gauge = async (name: string) =>
+    Number(new RegExp(`^varve_jwks_${name} (.*)$`, "m").exec((await metrics.expose()).text)![1]);
   await vi.advanceTimersByTimeAsync(0);
   return { issuer, log, stop, find, gauge };
 }

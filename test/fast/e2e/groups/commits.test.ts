@@ -85,7 +85,9 @@ test("manual mode commits only what the application names", () =>
     const consumer = varve.consume("orders", { ...toEnd, commit: "manual" });
     for await (const record of consumer) {
       if (record.offset === 1) await consumer.commit(record, { metadata: "file-7" });
-      await expect(consumer.commit([record, { topic: "orders", partition: 9, offset: 1 }])).rejects.toThrow("orders-9 is not assigned");
+      await expect(consumer.commit([record, { topic: "orders", partition: 9, offset: 1 }])).rejects.toThrow(
+        "orders-9 is not assigned",
+      );
       await expect(consumer.commit(record, { metadata: "é".repeat(2_049) })).rejects.toThrow("4096 bytes");
     }
     await expect(consumer.commit()).rejects.toThrow("has left group g");

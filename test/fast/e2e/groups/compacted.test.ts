@@ -32,5 +32,6 @@ test("every kind of consumer reaches the end of a log whose last records were co
     expect(await offsetsOf(varve.consume("users", { ...toEnd, group: "loop" }))).toEqual([1, 3]);
     expect(await offsetsOf(varve.consume("users", { ...toEnd, group: "resumed" }))).toEqual([3]);
     await varve.run("users", { ...toEnd, group: "run", orderBy: "key", concurrency: 2 }, () => {});
-    for (const group of ["loop", "resumed", "run"]) expect(await varve.admin.groups.offsets(group)).toMatchObject([{ offset: 6 }]);
+    for (const group of ["loop", "resumed", "run"])
+      expect(await varve.admin.groups.offsets(group)).toMatchObject([{ offset: 6 }]);
   }));

@@ -1,6 +1,13 @@
 // An in-process cluster on a virtual clock with a topic "orders", for the tests of group "g".
 
-import type { ConsumerRecord, GroupConsumer, GroupConsumerOptions, Subscription, TopicPartition, Varve } from "@varve/client";
+import type {
+  ConsumerRecord,
+  GroupConsumer,
+  GroupConsumerOptions,
+  Subscription,
+  TopicPartition,
+  Varve,
+} from "@varve/client";
 import { type ClusterOptions, startCluster, type TestCluster } from "@varve/testing";
 
 /** Virtual time after which a test is taken to hang. */
@@ -44,7 +51,8 @@ export class Fixture {
     );
   };
 
-  readonly committed = async (): Promise<number[]> => (await this.varve.admin.groups.offsets("g")).map(({ offset }) => offset);
+  readonly committed = async (): Promise<number[]> =>
+    (await this.varve.admin.groups.offsets("g")).map(({ offset }) => offset);
 
   /** Everything that the group has not committed yet. */
   readonly readRest = async (options: Partial<GroupConsumerOptions> = {}): Promise<string[]> =>

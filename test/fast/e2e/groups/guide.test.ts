@@ -13,7 +13,11 @@ test("the guide's examples run, and leave nothing that keeps the process alive",
   onTestFinished(async () => void (await server.stop()));
   const program = examplesOf("docs/groups.md").join("\n").replace(exampleAddress, server.address);
   const args = ["--input-type=module-typescript", "--eval", program];
-  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: import.meta.dirname, env: { NO_COLOR: "1" }, signal });
+  const { stdout } = await promisify(execFile)(process.execPath, args, {
+    cwd: import.meta.dirname,
+    env: { NO_COLOR: "1" },
+    signal,
+  });
   expect(stdout.trim().split("\n")).toEqual([
     "billing 9",
     "billing oops",

@@ -37,56 +37,70 @@ const [{ topicId }] = (await call(12, "Metadata", { topics: [{ name: "orders" }]
 const partitions = [0, 1].map((partitionIndex) => ({ partitionIndex, committedOffset: 7, committedMetadata: "m" }));
 const topics = [{ name: "orders", topicId, partitions, partitionIndexes: [0, 1, 0] }];
 const partitionErrors = (response) => response.topics[0].partitions.map(({ errorCode }) => errorCode);
-const joinOf = (groupId, metadata) => ({ groupId, sessionTimeoutMs: 60_000, protocolType: "custom", protocols: [{ name: "p", metadata }] });
-
-test.each([0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10])("a classic group from creation to deletion, in version %i", async (version) => {
-  const send = (name, request) => call(version, name, request);
-  const [groupId, metadata, assignment] = [`classic-${version}`, Uint8Array.of(1), Uint8Array.of(2)];
-  const found = await send("FindCoordinator", { key: groupId, coordinatorKeys: [groupId] });
-  const { host, port } = found.coordinators[0] ?? found;
-  expect(`${host}:${port}`).toBe(cluster.kafkaBootstrap[0]);
-
-  const { errorCode, memberId } = await send("JoinGroup", joinOf(groupId, metadata));
-  expect(errorCode).toBe(version >= 4 ? 79 : 0);
-  expect(await send("JoinGroup", { ...joinOf(groupId, metadata), memberId })).toMatchObject({
-    generationId: 1,
-    protocolName: "p",
-    leader: memberId,
-    members: [{ memberId, metadata }],
-  });
-  const member = { groupId, memberId, generationId: 1, generationIdOrMemberEpoch: 1 };
-  expect(await send("SyncGroup", { ...member, assignments: [{ memberId, assignment }] })).toMatchObject({ assignment });
-  expect([await send("Heartbeat", member), await send("Heartbeat", { ...member, generationId: 2 })]).toMatchObject([
-    { errorCode: 0 },
-    { errorCode: 22 },
-  ]);
-
-  expect(partitionErrors(await send("OffsetCommit", { ...member, topics }))).toEqual([0, 3]);
-  const fetched = await send("OffsetFetch", { groupId, topics, groups: [{ groupId, topics }] });
-  expect((fetched.groups[0] ?? fetched).topics[0].partitions).toMatchObject([
-    { committedOffset: 7, metadata: "m" },
-    { committedOffset: -1 },
-  ]);
-  expect(await varve.admin.groups.offsets(groupId)).toMatchObject([{ offset: 7, metadata: "m" }]);
-
-  expect((await send("DescribeGroups", { groups: [groupId, "none", groupId] })).groups).toMatchObject([
-    {
-      groupState: "Stable",
-      protocolData: "p",
-      members: [{ clientId: "shop", clientHost: expect.stringMatching(/^\/./), memberAssignment: assignment }],
-    },
-    { groupState: "Dead", errorCode: version >= 6 ? 69 : 0 },
-  ]);
-  expect((await send("ConsumerGroupDescribe", { groupIds: [groupId] })).groups).toMatchObject([{ errorCode: 69 }]);
-  expect((await send("ListGroups", { statesFilter: ["STABLE"] })).groups).toContainEqual(expect.objectContaining({ groupId }));
-  expect(await varve.admin.groups.describe(groupId)).toMatchObject({ classicProtocolType: "custom", assignor: "p" });
-  await expect(varve.consume("orders", { group: groupId }).ready()).rejects.toMatchObject({ code: "INCONSISTENT_GROUP_PROTOCOL" });
-
-  expect((await send("DeleteGroups", { groupsNames: [groupId] })).results).toMatchObject([{ errorCode: 68 }]);
-  await send("LeaveGroup", { ...member, members: [member] });
-  expect(partitionErrors(await send("OffsetDelete", { groupId, topics }))).toEqual([0, 3]);
-  expect((await send("DeleteGroups", { groupsNames: [groupId] })).results).toMatchObject([{ errorCode: 0 }]);
+const joinOf = (groupId, metadata) => ({
+  groupId,
+  sessionTimeoutMs: 60_000,
+  protocolType: "custom",
+  protocols: [{ name: "p", metadata }],
 });
+
+test.each([0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10])(
+  "a classic group from creation to deletion, in version %i",
+  async (version) => {
+    const send = (name, request) => call(version, name, request);
+    const [groupId, metadata, assignment] = [`classic-${version}`, Uint8Array.of(1), Uint8Array.of(2)];
+    const found = await send("FindCoordinator", { key: groupId, coordinatorKeys: [groupId] });
+    const { host, port } = found.coordinators[0] ?? found;
+    expect(`${host}:${port}`).toBe(cluster.kafkaBootstrap[0]);
+
+    const { errorCode, memberId } = await send("JoinGroup", joinOf(groupId, metadata));
+    expect(errorCode).toBe(version >= 4 ? 79 : 0);
+    expect(await send("JoinGroup", { ...joinOf(groupId, metadata), memberId })).toMatchObject({
+      generationId: 1,
+      protocolName: "p",
+      leader: memberId,
+      members: [{ memberId, metadata }],
+    });
+    const member = { groupId, memberId, generationId: 1, generationIdOrMemberEpoch: 1 };
+    expect(await send("SyncGroup", { ...member, assignments: [{ memberId, assignment }] })).toMatchObject({
+      assignment,
+    });
+    expect([await send("Heartbeat", member), await send("Heartbeat", { ...member, generationId: 2 })]).toMatchObject([
+      { errorCode: 0 },
+      { errorCode: 22 },
+    ]);
+
+    expect(partitionErrors(await send("OffsetCommit", { ...member, topics }))).toEqual([0, 3]);
+    const fetched = await send("OffsetFetch", { groupId, topics, groups: [{ groupId, topics }] });
+    expect((fetched.groups[0] ?? fetched).topics[0].partitions).toMatchObject([
+      { committedOffset: 7, metadata: "m" },
+      { committedOffset: -1 },
+    ]);
+    expect(await varve.admin.groups.offsets(groupId)).toMatchObject([{ offset: 7, metadata: "m" }]);
+
+    expect((await send("DescribeGroups", { groups: [groupId, "none", groupId] })).groups).toMatchObject([
+      {
+        groupState: "Stable",
+        protocolData: "p",
+        members: [{ clientId: "shop", clientHost: expect.stringMatching(/^\/./), memberAssignment: assignment }],
+      },
+      { groupState: "Dead", errorCode: version >= 6 ? 69 : 0 },
+    ]);
+    expect((await send("ConsumerGroupDescribe", { groupIds: [groupId] })).groups).toMatchObject([{ errorCode: 69 }]);
+    expect((await send("ListGroups", { statesFilter: ["STABLE"] })).groups).toContainEqual(
+      expect.objectContaining({ groupId }),
+    );
+    expect(await varve.admin.groups.describe(groupId)).toMatchObject({ classicProtocolType: "custom", assignor: "p" });
+    await expect(varve.consume("orders", { group: groupId }).ready()).rejects.toMatchObject({
+      code: "INCONSISTENT_GROUP_PROTOCOL",
+    });
+
+    expect((await send("DeleteGroups", { groupsNames: [groupId] })).results).toMatchObject([{ errorCode: 68 }]);
+    await send("LeaveGroup", { ...member, members: [member] });
+    expect(partitionErrors(await send("OffsetDelete", { groupId, topics }))).toEqual([0, 3]);
+    expect((await send("DeleteGroups", { groupsNames: [groupId] })).results).toMatchObject([{ errorCode: 0 }]);
+  },
+);
 
 test.each([0, 1])("a KIP-848 member joins, commits and leaves, in version %i", async (version) => {
   const groupId = `consumer-${version}`;
@@ -103,7 +117,9 @@ test.each([0, 1])("a KIP-848 member joins, commits and leaves, in version %i", a
     { groupState: "Stable", members: [{ memberId, assignment }] },
   ]);
   expect((await call(5, "DescribeGroups", { groups: [groupId] })).groups).toMatchObject([{ members: [{ memberId }] }]);
-  expect((await call(5, "ListGroups", { statesFilter: ["Stable"], typesFilter: ["Consumer"] })).groups).toMatchObject([{ groupId }]);
+  expect((await call(5, "ListGroups", { statesFilter: ["Stable"], typesFilter: ["Consumer"] })).groups).toMatchObject([
+    { groupId },
+  ]);
   await call(9, "OffsetCommit", { groupId, memberId, generationIdOrMemberEpoch: 1, topics });
   expect((await call(10, "OffsetFetch", { groups: [{ groupId, topics: null }] })).groups[0].topics).toMatchObject([
     { topicId, partitions: [{ committedOffset: 7 }] },

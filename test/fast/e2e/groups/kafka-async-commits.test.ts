@@ -15,7 +15,11 @@ test("pipelined commits share writes and apply in order", async () => {
   using client = await connectWire(nodeTcp, cluster.kafkaBootstrap[0]);
   function commit(committedOffset: number, indexes = [0]) {
     const partitions = indexes.map((partitionIndex) => ({ partitionIndex, committedOffset }));
-    return client.call(schemas.OffsetCommit, 7, { groupId, generationIdOrMemberEpoch: -1, topics: [{ name, partitions }] });
+    return client.call(schemas.OffsetCommit, 7, {
+      groupId,
+      generationIdOrMemberEpoch: -1,
+      topics: [{ name, partitions }],
+    });
   }
 
   const commits = Array.from({ length: 98 }, (_, offset) => commit(offset));
@@ -26,6 +30,8 @@ test("pipelined commits share writes and apply in order", async () => {
   for (const { topics } of await Promise.all(commits)) expect(topics[0].partitions[0].errorCode).toBe(0);
 
   // Each fetch returns one record batch, that is, one write.
-  const batches = await Array.fromAsync(varve.consume("__consumer_offsets", { from: "earliest", until: "end", maxBytes: 1 }).batches());
+  const batches = await Array.fromAsync(
+    varve.consume("__consumer_offsets", { from: "earliest", until: "end", maxBytes: 1 }).batches(),
+  );
   expect(batches.length).toBeLessThan(commits.length / 2);
 });

@@ -20,7 +20,9 @@ test("members that join and leave hand partitions over without duplicates", () =
     expect([first, second].map(({ consumer }) => consumer.assignment.length)).toEqual([2, 2]);
     first.consumer.close();
     await until(async () => (await varve.admin.groups.lag("g")).lag === 0);
-    expect([...first.seen, ...second.seen].sort()).toEqual([0, 1, 2, 3].flatMap((partition) => values(partition, 0, 50)).sort());
+    expect([...first.seen, ...second.seen].sort()).toEqual(
+      [0, 1, 2, 3].flatMap((partition) => values(partition, 0, 50)).sort(),
+    );
   }));
 
 test("a member with an end waits for the partitions that are on their way to it", () =>

@@ -56,7 +56,10 @@ test("a stopped group's deleted records and expiring offsets are reported", () =
     expect(await findingsOf(varve)).toEqual([]);
     await varve.admin.deleteRecords("orders", [{ partition: 0, before: 3 }]);
     await cluster.pass(30_000);
-    expect(await findingsOf(varve)).toMatchObject([{ kind: "group-offsets-expiring" }, { kind: "group-records-deleted" }]);
+    expect(await findingsOf(varve)).toMatchObject([
+      { kind: "group-offsets-expiring" },
+      { kind: "group-records-deleted" },
+    ]);
     expect(await notesOf(varve)).toEqual([
       expect.stringContaining("offsets expire in 1 min"),
       expect.stringMatching(/^2 unread records were/),
@@ -72,16 +75,22 @@ test("a stopped group's deleted records and expiring offsets are reported", () =
 
 test("a record that is retried for a minute is named, but not one that has just arrived", () =>
   scenario({}, async ({ cluster, varve, write }) => {
-    const run = varve.run("orders", { ...earliest, retry: { attempts: Number.POSITIVE_INFINITY }, onError() {} }, ({ offset }) => {
-      if (offset === 1) throw new Error("poison");
-    });
+    const run = varve.run(
+      "orders",
+      { ...earliest, retry: { attempts: Number.POSITIVE_INFINITY }, onError() {} },
+      ({ offset }) => {
+        if (offset === 1) throw new Error("poison");
+      },
+    );
     await cluster.pass(90_000);
     await write(0, 0, 2);
     await cluster.pass(50_000);
     expect(await findingsOf(varve)).toEqual([]);
     await cluster.pass(25_000);
     expect(await findingsOf(varve)).toMatchObject([{ kind: "group-stalled", severity: "warning" }]);
-    expect(await notesOf(varve)).toEqual([expect.stringMatching(/no progress at orders-0 offset 1 .*--partition 0 --to @2/)]);
+    expect(await notesOf(varve)).toEqual([
+      expect.stringMatching(/no progress at orders-0 offset 1 .*--partition 0 --to @2/),
+    ]);
     run.close();
     await run;
     await cluster.pass(40_000);
@@ -92,7 +101,9 @@ test("a stall continues across restarts of the only member", () =>
   scenario({}, async ({ cluster, varve, write }) => {
     await write(0, 0, 1);
     for (let starts = 0; starts < 7; starts += 1) {
-      const run = varve.run("orders", { ...earliest, retry: { attempts: 1 }, onError() {} }, () => Promise.reject(new Error("crash")));
+      const run = varve.run("orders", { ...earliest, retry: { attempts: 1 }, onError() {} }, () =>
+        Promise.reject(new Error("crash")),
+      );
       await expect(run).rejects.toThrow();
       await cluster.pass(12_000);
     }
@@ -102,7 +113,9 @@ test("a stall continues across restarts of the only member", () =>
 test("an open transaction is no stall, whichever broker leads the partition", () =>
   scenario({ brokers: 3, partitions: 3 }, async ({ cluster, varve, join }) => {
     const records = [0, 1, 2].map((partition) => ({ partition, value: "held" }));
-    const body = varve.transaction((tx) => tx.send("orders", records).then(() => new Promise(() => {})), { timeoutMs: 120_000 });
+    const body = varve.transaction((tx) => tx.send("orders", records).then(() => new Promise(() => {})), {
+      timeoutMs: 120_000,
+    });
     body.catch(() => {});
     join();
     await cluster.pass(75_000);

@@ -15,7 +15,13 @@ async function writeWithCopies(varve: Varve): Promise<void> {
     return { value, headers: redriveHeaders({ key: null, value }, topicId, "mailer") };
   };
   const withHeaders = { value: "b", headers: { one: "1", two: "2" } };
-  await varve.send("orders", [{ value: "a" }, marked("copy", here), withHeaders, marked("forwarded", elsewhere), marked("copy", here)]);
+  await varve.send("orders", [
+    { value: "a" },
+    marked("copy", here),
+    withHeaders,
+    marked("forwarded", elsewhere),
+    marked("copy", here),
+  ]);
 }
 
 const decoder = new TextDecoder();
@@ -36,17 +42,25 @@ test.each<[string, (varve: Varve, see: (text: string) => void) => Promise<void>]
   [
     "a batch's records",
     async (varve, see) => {
-      for await (const batch of varve.consume("orders", toEnd).batches()) for (const record of batch.records) see(record.text());
+      for await (const batch of varve.consume("orders", toEnd).batches())
+        for (const record of batch.records) see(record.text());
     },
   ],
   [
     "a batch's forEach",
     async (varve, see) => {
-      for await (const batch of varve.consume("orders", toEnd).batches()) batch.forEach(({ value }) => void see(decoder.decode(value!)));
+      for await (const batch of varve.consume("orders", toEnd).batches())
+        batch.forEach(({ value }) => void see(decoder.decode(value!)));
     },
   ],
-  ["run", (varve, see) => varve.run("orders", { ...toEnd, orderBy: "key", concurrency: 4 }, (record) => see(record.text()))],
-  ["a pipeline", (varve, see) => varve.pipeline({ id: "g", topics: "orders", until: "end" }, (record) => see(record.text()))],
+  [
+    "run",
+    (varve, see) => varve.run("orders", { ...toEnd, orderBy: "key", concurrency: 4 }, (record) => see(record.text())),
+  ],
+  [
+    "a pipeline",
+    (varve, see) => varve.pipeline({ id: "g", topics: "orders", until: "end" }, (record) => see(record.text())),
+  ],
 ])("%s skips redriven copies and commits past them", (_, consume) =>
   scenario({}, async ({ cluster, varve, committed }) => {
     await writeWithCopies(varve);

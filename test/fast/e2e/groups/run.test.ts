@@ -4,7 +4,8 @@ import { type ConsumerRecord, ProcessingTimeoutError } from "@varve/client";
 import { expect, test } from "vitest";
 import { aborted, earliest, scenario, toEnd, values } from "./fixture.ts";
 
-const keyed = (count: number, keys: number) => Array.from({ length: count }, (_, at) => ({ key: `k${at % keys}`, value: `${at}` }));
+const keyed = (count: number, keys: number) =>
+  Array.from({ length: count }, (_, at) => ({ key: `k${at % keys}`, value: `${at}` }));
 
 test.each([
   { orderBy: "key", peak: 8 },
@@ -23,7 +24,9 @@ test.each([
     });
     expect(finished).toHaveLength(300);
     expect(running.peak).toBe(peak);
-    for (const records of Map.groupBy(finished, (record) => (orderBy === "key" ? record.keyText() : record.partition)).values()) {
+    for (const records of Map.groupBy(finished, (record) =>
+      orderBy === "key" ? record.keyText() : record.partition,
+    ).values()) {
       const offsets = records.map(({ offset }) => offset);
       expect(offsets).toEqual(offsets.toSorted((a, b) => a - b));
     }
@@ -50,8 +53,12 @@ test("a failing record goes to a new dead-letter topic with its origin", () =>
     const retry = { when: (error: unknown) => !(error instanceof SyntaxError) };
     await varve.run("orders", { ...toEnd, retry, deadLetter: "orders.dlq" }, (record) => record.json());
     const letters = await Array.fromAsync(varve.consume("orders.dlq", { from: "earliest", until: "end" }));
-    expect(letters.map((letter) => [letter.keyText(), letter.value!.length, letter.header("trace")])).toEqual([["k", 1_048_480, "t"]]);
-    const origin = ["topic", "partition", "offset", "group", "attempts", "error"].map((name) => letters[0]!.header(`varve.dlq.${name}`));
+    expect(letters.map((letter) => [letter.keyText(), letter.value!.length, letter.header("trace")])).toEqual([
+      ["k", 1_048_480, "t"],
+    ]);
+    const origin = ["topic", "partition", "offset", "group", "attempts", "error"].map((name) =>
+      letters[0]!.header(`varve.dlq.${name}`),
+    );
     expect(origin).toEqual(["orders", "0", "0", "g", "1", expect.stringContaining("JSON")]);
     expect(await committed()).toEqual([2]);
     expect(() => varve.run(/^orders/, { ...toEnd, deadLetter: "orders.dlq" }, () => {})).toThrow("loop forever");
@@ -73,13 +80,17 @@ test("revocation aborts the handler's signal and waits for it, while the kept pa
     const revoked = Promise.withResolvers<number>();
     const cleanedUp = Promise.withResolvers<void>();
     const handled: string[] = [];
-    const run = varve.run("orders", { ...earliest, concurrency: 2, retry: { attempts: 1 } }, async (record, { signal }) => {
-      void aborted(signal).then(() => revoked.resolve(record.partition));
-      await revoked.promise;
-      if (signal.aborted) await cleanedUp.promise;
-      signal.throwIfAborted();
-      handled.push(record.text());
-    });
+    const run = varve.run(
+      "orders",
+      { ...earliest, concurrency: 2, retry: { attempts: 1 } },
+      async (record, { signal }) => {
+        void aborted(signal).then(() => revoked.resolve(record.partition));
+        await revoked.promise;
+        if (signal.aborted) await cleanedUp.promise;
+        signal.throwIfAborted();
+        handled.push(record.text());
+      },
+    );
     await cluster.pass(2_000);
     const other = join();
     const moved = await revoked.promise;
@@ -113,7 +124,12 @@ test("a timed-out attempt is retried if it honours its signal, and ends the run 
   scenario({}, async ({ varve, write, committed }) => {
     await write(0, 0, 2);
     const errors: unknown[] = [];
-    const options = { ...toEnd, processingTimeoutMs: 1_000, closeTimeoutMs: 1_000, onError: (error: unknown) => errors.push(error) };
+    const options = {
+      ...toEnd,
+      processingTimeoutMs: 1_000,
+      closeTimeoutMs: 1_000,
+      onError: (error: unknown) => errors.push(error),
+    };
     const run = varve.run("orders", options, async ({ offset }, { signal, attempt }) => {
       if (offset === 1) await new Promise(() => {});
       if (attempt === 1) await aborted(signal);

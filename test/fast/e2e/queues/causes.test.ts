@@ -11,13 +11,19 @@ test("without onError, the first failure is one warning, and the dead letter kee
     });
     await cluster.pass(6_000);
     await until(async () => (await read("dlq.g")).length === 6);
-    expect(warnings).toEqual([expect.stringMatching(/^queue g: the handler failed on jobs-0 offset 0\..*onError.*\nTypeError: no card/s)]);
+    expect(warnings).toEqual([
+      expect.stringMatching(/^queue g: the handler failed on jobs-0 offset 0\..*onError.*\nTypeError: no card/s),
+    ]);
     const [letter] = await read("dlq.g");
     expect(letter!.header("varve.dlq.error")).toBe("no card");
     expect(letter!.header("varve.dlq.stack")).toMatch(
       /^TypeError: no card\n {4}at charge .*\nCaused by: RangeError: the vault is closed\n/s,
     );
-    expect(await details()).toMatchObject({ deadLettered: 6, lastError: "no card", problems: [{ kind: "failing-jobs" }] });
+    expect(await details()).toMatchObject({
+      deadLettered: 6,
+      lastError: "no card",
+      problems: [{ kind: "failing-jobs" }],
+    });
     expect(await findings()).toEqual(["queue-failing-jobs"]);
   }));
 
@@ -30,7 +36,9 @@ test("a deleted dead-letter topic is named, and a worker creates it again", () =
       ["first", "second"].map((value) => ({ key: "k", value })),
     );
     await cluster.pass(6_000);
-    expect((await details()).problems).toMatchObject([{ what: expect.stringContaining("dlq.g of queue g does not exist") }]);
+    expect((await details()).problems).toMatchObject([
+      { what: expect.stringContaining("dlq.g of queue g does not exist") },
+    ]);
     expect(await findings()).toEqual(["queue-dead-letters"]);
     const { jobs } = work({}, (job) => job.offset === 0 && job.reject());
     await until(() => jobs.length === 2);
@@ -63,7 +71,9 @@ test("a worker says that it waits for the queue's state to have enough replicas"
     await cluster.stop((await varve.admin.describeTopic("__share_group_state")).partitions[0]!.replicas[1]!);
     await varve.send("jobs", { value: "a" });
     await cluster.pass(30_000);
-    expect(warnings).toEqual([expect.stringMatching(/^a worker of queue g is waiting for jobs of jobs .*min\.insync\.replicas/)]);
+    expect(warnings).toEqual([
+      expect.stringMatching(/^a worker of queue g is waiting for jobs of jobs .*min\.insync\.replicas/),
+    ]);
   }));
 
 test("a worker is told that another holds all locks and finishes nothing", () =>
@@ -73,7 +83,10 @@ test("a worker is told that another holds all locks and finishes nothing", () =>
     const { jobs } = work({ concurrency: 3 }, () => cluster.pass(30_000));
     await until(() => jobs.length === 3);
     await cluster.pass(20_000);
-    expect([await findings(), warnings]).toEqual([["queue-lock-limit"], [expect.stringContaining("share.partition.max.record.locks")]]);
+    expect([await findings(), warnings]).toEqual([
+      ["queue-lock-limit"],
+      [expect.stringContaining("share.partition.max.record.locks")],
+    ]);
   }));
 
 test("a failure that ready() reports is no unhandled rejection", () =>
@@ -81,7 +94,9 @@ test("a failure that ready() reports is no unhandled rejection", () =>
     const unhandled: unknown[] = [];
     const note = (error: unknown) => unhandled.push(error);
     process.on("unhandledRejection", note);
-    await expect(varve.work("jobs", { group: "mail:send" }, () => {}).ready()).rejects.toMatchObject({ code: "INVALID_CONFIG" });
+    await expect(varve.work("jobs", { group: "mail:send" }, () => {}).ready()).rejects.toMatchObject({
+      code: "INVALID_CONFIG",
+    });
     await cluster.pass(100);
     await new Promise((resolve) => setImmediate(resolve));
     process.off("unhandledRejection", note);

@@ -43,14 +43,20 @@ test("a delay beyond the retention fails a producer's send and a transaction", (
   scenario({}, async ({ varve, read }) => {
     const options = { delayMs: 30 * 86_400_000 };
     await expect(varve.producer().send("jobs", record, options)).rejects.toThrow("raise the retention");
-    await expect(varve.transaction((tx) => void tx.send("jobs", record, options))).rejects.toThrow("raise the retention");
+    await expect(varve.transaction((tx) => void tx.send("jobs", record, options))).rejects.toThrow(
+      "raise the retention",
+    );
     expect(await read("jobs")).toEqual([]);
   }));
 
 test("post rejects options in place of its callback", () =>
   scenario({}, async ({ varve }) => {
-    expect(() => varve.producer().post("jobs", record, { delayMs: 5 } as never)).toThrow("for options such as delayMs, use send");
-    await expect(varve.transaction((tx) => tx.post("jobs", record, { delayMs: 5 } as never))).rejects.toThrow("use send");
+    expect(() => varve.producer().post("jobs", record, { delayMs: 5 } as never)).toThrow(
+      "for options such as delayMs, use send",
+    );
+    await expect(varve.transaction((tx) => tx.post("jobs", record, { delayMs: 5 } as never))).rejects.toThrow(
+      "use send",
+    );
   }));
 
 test("fractions are rounded up, a Date is a time, and seconds cause a warning", () =>
@@ -63,7 +69,12 @@ test("fractions are rounded up, a Date is a time, and seconds cause a warning", 
     expect(warnings).toEqual([]);
     await varve.send("jobs", record, { deliverAt: 1_767_225_660.5 });
     expect(warnings).toEqual([expect.stringContaining("milliseconds, not seconds")]);
-    expect((await read("jobs")).map((job) => Number(job.header("varve.deliver.at")))).toEqual([nowMs + 11, nowMs + 50, 0, 1_767_225_661]);
+    expect((await read("jobs")).map((job) => Number(job.header("varve.deliver.at")))).toEqual([
+      nowMs + 11,
+      nowMs + 50,
+      0,
+      1_767_225_661,
+    ]);
     await expect(varve.send("jobs", record, { deliverAt: new Date("soon") })).rejects.toThrow("deliverAt is NaN");
 
     const { jobs } = work({}, (job) => job.deliveryCount === 1 && job.release({ delayMs: 0.5 }));

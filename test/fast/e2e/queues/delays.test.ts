@@ -25,7 +25,9 @@ test("a delay beyond the retention is rejected before sending", () =>
     await varve.admin.alterConfigs("jobs", { set: { "retention.ms": 60_000 } });
     const { timestamp } = await varve.send("jobs", { value: "fits" }, { delayMs: 59_000 });
     await expect(varve.send("jobs", { value: "late" }, { delayMs: 61_000 })).rejects.toThrow("retention.ms=60000");
-    await expect(varve.send("jobs", { value: "old", timestamp: timestamp - 30_000 }, { delayMs: 40_000 })).rejects.toThrow("retention.ms");
+    await expect(
+      varve.send("jobs", { value: "old", timestamp: timestamp - 30_000 }, { delayMs: 40_000 }),
+    ).rejects.toThrow("retention.ms");
     await varve.admin.alterConfigs("jobs", { set: { "retention.ms": -1 } });
     await varve.send("jobs", { value: "kept" }, { delayMs: 61_000 });
     expect((await read("jobs")).map((record) => record.text())).toEqual(["fits", "kept"]);
@@ -33,9 +35,16 @@ test("a delay beyond the retention is rejected before sending", () =>
 
 test("a malformed delay or a missing topic is rejected", () =>
   scenario({}, async ({ varve }) => {
-    for (const options of [{ delayMs: -1 }, { delayMs: Number.POSITIVE_INFINITY }, { deliverAt: Number.NaN }, { delayMs: 1, deliverAt: 1 }])
+    for (const options of [
+      { delayMs: -1 },
+      { delayMs: Number.POSITIVE_INFINITY },
+      { deliverAt: Number.NaN },
+      { delayMs: 1, deliverAt: 1 },
+    ])
       await expect(varve.send("jobs", { value: "a" }, options)).rejects.toMatchObject({ code: "INVALID_CONFIG" });
-    await expect(varve.send("typo", { value: "a" }, { delayMs: 1 })).rejects.toMatchObject({ code: "UNKNOWN_TOPIC_OR_PARTITION" });
+    await expect(varve.send("typo", { value: "a" }, { delayMs: 1 })).rejects.toMatchObject({
+      code: "UNKNOWN_TOPIC_OR_PARTITION",
+    });
   }));
 
 test("closing the client flushes delayed sends, in order", () =>

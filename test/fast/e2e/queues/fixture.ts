@@ -33,7 +33,11 @@ export class Fixture {
   };
 
   /** Starts a worker, and lists the jobs that it starts. */
-  readonly work = (options: Partial<WorkOptions> = {}, handler?: JobHandler, varve = this.varve): { run: QueueRun; jobs: Job[] } => {
+  readonly work = (
+    options: Partial<WorkOptions> = {},
+    handler?: JobHandler,
+    varve = this.varve,
+  ): { run: QueueRun; jobs: Job[] } => {
     const jobs: Job[] = [];
     const run = varve.work("jobs", { group: "g", ...options }, (job) => {
       jobs.push(job);
@@ -45,7 +49,8 @@ export class Fixture {
   /** Unfinished and locked jobs, over all partitions. */
   readonly status = async (): Promise<{ depth: number; locked: number }> => {
     const { partitions } = await this.varve.admin.queues.describe("g");
-    const total = (field: "depth" | "locked") => partitions.reduce((sum, { status }) => sum + (status?.[field] ?? Number.NaN), 0);
+    const total = (field: "depth" | "locked") =>
+      partitions.reduce((sum, { status }) => sum + (status?.[field] ?? Number.NaN), 0);
     return { depth: total("depth"), locked: total("locked") };
   };
 
@@ -60,7 +65,8 @@ export class Fixture {
   /** The first partition's. */
   readonly details = async () => (await this.varve.admin.queues.describe("g")).partitions[0]!.status!;
 
-  readonly findings = async (): Promise<string[]> => (await this.varve.admin.describeHealth()).findings.map(({ kind }) => kind);
+  readonly findings = async (): Promise<string[]> =>
+    (await this.varve.admin.describeHealth()).findings.map(({ kind }) => kind);
 
   readonly read = (topic: string): Promise<ConsumerRecord[]> =>
     Array.fromAsync(this.varve.consume(topic, { from: "earliest", until: "end" }));

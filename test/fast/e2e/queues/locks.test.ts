@@ -14,23 +14,25 @@ test("a job that runs for many lock durations keeps its lock", () =>
     expect(workers.flatMap(({ jobs }) => jobs.map(({ signal }) => signal.aborted))).toEqual([false]);
   }));
 
-test.each(["kill", "stop", "pause"] as const)("a lock survives a %s of the leader, and the ack goes to the new one", (fault) =>
-  scenario({ brokers: 3 }, async ({ cluster, varve, work, until, status }) => {
-    await varve.send("jobs", { value: "a" });
-    await using jobs = varve.work("jobs", { group: "g", lockMs: 30_000 });
-    const job = (await jobs[Symbol.asyncIterator]().next()).value as Job;
-    const other = work();
-    const leader = (await varve.admin.describeTopic("jobs")).partitions[0]!.leader!;
-    if (fault === "pause") cluster.pause(leader, 100_000);
-    else await cluster[fault](leader);
-    await cluster.pass(60_000);
-    await job.accept();
-    expect(job.signal.aborted).toBe(false);
-    expect(await status()).toEqual({ depth: 0, locked: 0 });
-    await varve.send("jobs", { value: "b" });
-    await until(() => other.jobs.length > 0);
-    expect(other.jobs.map((next) => next.text())).toEqual(["b"]);
-  }),
+test.each(["kill", "stop", "pause"] as const)(
+  "a lock survives a %s of the leader, and the ack goes to the new one",
+  (fault) =>
+    scenario({ brokers: 3 }, async ({ cluster, varve, work, until, status }) => {
+      await varve.send("jobs", { value: "a" });
+      await using jobs = varve.work("jobs", { group: "g", lockMs: 30_000 });
+      const job = (await jobs[Symbol.asyncIterator]().next()).value as Job;
+      const other = work();
+      const leader = (await varve.admin.describeTopic("jobs")).partitions[0]!.leader!;
+      if (fault === "pause") cluster.pause(leader, 100_000);
+      else await cluster[fault](leader);
+      await cluster.pass(60_000);
+      await job.accept();
+      expect(job.signal.aborted).toBe(false);
+      expect(await status()).toEqual({ depth: 0, locked: 0 });
+      await varve.send("jobs", { value: "b" });
+      await until(() => other.jobs.length > 0);
+      expect(other.jobs.map((next) => next.text())).toEqual(["b"]);
+    }),
 );
 
 test("without renewals, the signal aborts before the lock can expire and prefetched jobs do not start", () =>
@@ -58,7 +60,9 @@ test("a stale ack fails alone, and the acks in the same request succeed", () =>
     const held = [await take(), await take(), await take()];
     await varve.admin.deleteRecords("jobs", [{ partition: 0, before: held[1]!.offset }]);
     await cluster.pass(2_000);
-    const outcomes = await Promise.all(held.map((job) => job.accept().catch(({ code, outcome }: AckError) => `${code} ${outcome}`)));
+    const outcomes = await Promise.all(
+      held.map((job) => job.accept().catch(({ code, outcome }: AckError) => `${code} ${outcome}`)),
+    );
     expect(outcomes).toEqual(["INVALID_RECORD_STATE refused", undefined, undefined]);
     expect(await status()).toEqual({ depth: 0, locked: 0 });
   }));
@@ -95,14 +99,20 @@ test("a reject whose response is lost has an unknown outcome, though the retry i
     await using jobs = impatient.work("jobs", { group: "g" });
     const job = (await jobs[Symbol.asyncIterator]().next()).value as Job;
     cluster.pause(1, 3_000);
-    await expect(job.reject()).rejects.toMatchObject({ name: "AckError", code: "REQUEST_TIMED_OUT", outcome: "unknown" });
+    await expect(job.reject()).rejects.toMatchObject({
+      name: "AckError",
+      code: "REQUEST_TIMED_OUT",
+      outcome: "unknown",
+    });
   }));
 
 test("a worker closes in bounded time while the cluster is down", () =>
   scenario({}, async ({ cluster, varve, work, until }) => {
     await varve.send("jobs", { value: "a" });
     const errors: unknown[] = [];
-    const { run, jobs } = work({ closeTimeoutMs: 1_000, onError: (error) => errors.push(error) }, () => cluster.kill(1));
+    const { run, jobs } = work({ closeTimeoutMs: 1_000, onError: (error) => errors.push(error) }, () =>
+      cluster.kill(1),
+    );
     await until(() => jobs.length === 1);
     run.close();
     expect(await Promise.race([run.then(() => "closed"), cluster.pass(3_100)])).toBe("closed");

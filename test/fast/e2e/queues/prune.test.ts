@@ -8,7 +8,11 @@ test("prune deletes idle queues with their empty dead-letter topics, and leaves 
     const { queues } = varve.admin;
     await prepare({ group: "test-behind" });
     await varve.send("jobs", { value: "a" });
-    const workers = [work({ group: "test-done" }), work({ group: "test-failed" }, (job) => job.reject()), work({ group: "mail" })];
+    const workers = [
+      work({ group: "test-done" }),
+      work({ group: "test-failed" }, (job) => job.reject()),
+      work({ group: "mail" }),
+    ];
     await cluster.pass(1_000);
     for (const { run } of workers) run.close();
     await cluster.pass(100_000);

@@ -42,33 +42,38 @@ test("a mark of release 0.2 applies only in a topic that its group reads", () =>
   }));
 
 test("a redrive's progress outlasts offsets.retention.minutes, and its plan can name the groups beside the queue", () =>
-  scenario({ config: { "offsets.retention.minutes": 1, "offsets.retention.check.interval.ms": 2_000 } }, async (fixture) => {
-    const { cluster, varve, work, until } = fixture;
-    const { queues, groups } = varve.admin;
-    await varve.send("jobs", { value: "a" });
-    const { run, jobs } = work({}, (job) => job.offset === 0 && job.reject());
-    await cluster.pass(1_000);
-    await groups.seek("billing", "earliest", { topics: ["jobs"] });
-    expect(await queues.redrive("g")).toMatchObject({ redriven: 1 });
-    expect(await queues.groupsBeside("g")).toEqual(["billing"]);
-    await until(() => jobs.length === 2);
-    run.close();
-    await cluster.pass(72_000);
-    expect((await groups.list()).map(({ groupId }) => groupId)).toEqual(["g.redrive"]);
-    expect(await queues.redrive("g")).toMatchObject({ redriven: 0 });
-  }));
+  scenario(
+    { config: { "offsets.retention.minutes": 1, "offsets.retention.check.interval.ms": 2_000 } },
+    async (fixture) => {
+      const { cluster, varve, work, until } = fixture;
+      const { queues, groups } = varve.admin;
+      await varve.send("jobs", { value: "a" });
+      const { run, jobs } = work({}, (job) => job.offset === 0 && job.reject());
+      await cluster.pass(1_000);
+      await groups.seek("billing", "earliest", { topics: ["jobs"] });
+      expect(await queues.redrive("g")).toMatchObject({ redriven: 1 });
+      expect(await queues.groupsBeside("g")).toEqual(["billing"]);
+      await until(() => jobs.length === 2);
+      run.close();
+      await cluster.pass(72_000);
+      expect((await groups.list()).map(({ groupId }) => groupId)).toEqual(["g.redrive"]);
+      expect(await queues.redrive("g")).toMatchObject({ redriven: 0 });
+    },
+  ));
 
 /** The most that the SDK sends in one batch. With a redrive's headers, the largest job exceeds it. */
 const batchBytesMax = 12_581_888;
 
-test.each([2_000_000, batchBytesMax - 100])("a job of %i bytes that fits only compressed is dead-lettered and redriven", (bytes) =>
-  scenario({}, async ({ varve, work, until, details }) => {
-    await varve.admin.createTopic({ name: "small" });
-    await varve.producer({ compression: "zstd", batchBytesMax }).send("jobs", { value: new Uint8Array(bytes) });
-    const { jobs } = work({ deadLetter: "small" }, (job) => job.offset === 0 && job.reject());
-    await until(async () => jobs.length === 1 && (await details()).deadLettered === 1);
-    expect(await varve.admin.queues.redrive("g")).toMatchObject({ redriven: 1 });
-    await until(() => jobs.length === 2);
-    expect(jobs.map(({ value }) => value?.length)).toEqual([bytes, bytes]);
-  }),
+test.each([2_000_000, batchBytesMax - 100])(
+  "a job of %i bytes that fits only compressed is dead-lettered and redriven",
+  (bytes) =>
+    scenario({}, async ({ varve, work, until, details }) => {
+      await varve.admin.createTopic({ name: "small" });
+      await varve.producer({ compression: "zstd", batchBytesMax }).send("jobs", { value: new Uint8Array(bytes) });
+      const { jobs } = work({ deadLetter: "small" }, (job) => job.offset === 0 && job.reject());
+      await until(async () => jobs.length === 1 && (await details()).deadLettered === 1);
+      expect(await varve.admin.queues.redrive("g")).toMatchObject({ redriven: 1 });
+      await until(() => jobs.length === 2);
+      expect(jobs.map(({ value }) => value?.length)).toEqual([bytes, bytes]);
+    }),
 );

@@ -8,7 +8,9 @@ import { numbered, scenario } from "./fixture.ts";
 test("concurrent requests of several clients each get their own reply", () =>
   scenario({ partitions: 2 }, async ({ cluster, varve }) => {
     const clients = [await cluster.connect(), await cluster.connect()];
-    const replies = numbered(100).map((record, at) => clients[at % 2]!.request("jobs", { ...record, headers: { unit: "m" } }));
+    const replies = numbered(100).map((record, at) =>
+      clients[at % 2]!.request("jobs", { ...record, headers: { unit: "m" } }),
+    );
     for (const _ of [1, 2]) {
       void varve.serve("jobs", async (request) => {
         await cluster.pass(request.offset % 7);
@@ -24,7 +26,9 @@ test("a handler's error or unsendable reply reaches the caller, and is not retri
     const errors: unknown[] = [];
     const replies: Record<string, unknown> = { object: { price: 1 }, huge: new Uint8Array(9_000_000), none: undefined };
     const handler = (text: string) => (text in replies ? replies[text] : Promise.reject(new Error("no such item")));
-    void varve.serve("jobs", (request) => handler(request.text()) as string, { onError: (error) => errors.push(error) });
+    void varve.serve("jobs", (request) => handler(request.text()) as string, {
+      onError: (error) => errors.push(error),
+    });
     await expect(varve.request("jobs", { value: "cake" })).rejects.toEqual(new RemoteError("no such item"));
     await expect(varve.request("jobs", { value: "object" })).rejects.toThrow("use JSON.stringify");
     await expect(varve.request("jobs", { value: "huge" })).rejects.toThrow(RemoteError);
@@ -82,7 +86,11 @@ test("a malformed request is rejected without running the handler", () =>
   scenario({}, async ({ varve, until, read }) => {
     const handled: string[] = [];
     await varve.serve("jobs", (request) => void handled.push(request.text()), { deadLetter: "malformed" }).ready();
-    const headers = { "varve.request.id": "1", "varve.request.deadline": "999999999999999", "varve.reply.partition": "0" };
+    const headers = {
+      "varve.request.id": "1",
+      "varve.request.deadline": "999999999999999",
+      "varve.reply.partition": "0",
+    };
     await varve.send("jobs", [
       { value: "plain" },
       { value: "topic", headers: { ...headers, "varve.reply.partition": "jobs" } },
@@ -103,8 +111,12 @@ test("a request ends on a missing topic, an abort, too many requests or a closin
     controller.abort(new Error("stop"));
     await expect(request).rejects.toThrow("stop");
     const client = await cluster.connect();
-    const pending = numbered(10_000).map((record) => client.request("jobs", record).catch(({ message }: Error) => message));
-    await expect(client.request("jobs", { value: "more" })).rejects.toMatchObject({ code: "THROTTLING_QUOTA_EXCEEDED" });
+    const pending = numbered(10_000).map((record) =>
+      client.request("jobs", record).catch(({ message }: Error) => message),
+    );
+    await expect(client.request("jobs", { value: "more" })).rejects.toMatchObject({
+      code: "THROTTLING_QUOTA_EXCEEDED",
+    });
     await client.close();
     expect(new Set(await Promise.all(pending))).toEqual(new Set(["the connection to the cluster is closed"]));
   }));

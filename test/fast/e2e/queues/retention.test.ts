@@ -28,7 +28,10 @@ test("a backoff or a delay that ends after the record's retention is kept", () =
     await varve.send("jobs", { value: "postponed" });
     await varve.send("jobs", { value: "delayed" }, { delayMs: 9_000 });
     await varve.admin.alterConfigs("jobs", { set: { "retention.ms": 7_000 } });
-    const { jobs } = work({}, (job) => job.text() === "postponed" && job.deliveryCount < 3 && job.release({ delayMs: 6_000 }));
+    const { jobs } = work(
+      {},
+      (job) => job.text() === "postponed" && job.deliveryCount < 3 && job.release({ delayMs: 6_000 }),
+    );
     await until(() => jobs.length === 4);
     expect(jobs.map((job) => job.text())).toEqual(["postponed", "postponed", "delayed", "postponed"]);
   }));
@@ -38,7 +41,9 @@ test("dead letters do not expire", () =>
     await varve.send("jobs", { value: "a" });
     work({}, (job) => job.reject());
     await cluster.pass(1_000);
-    expect(await varve.admin.describeConfigs("dlq.g")).toContainEqual(expect.objectContaining({ key: "retention.ms", value: "-1" }));
+    expect(await varve.admin.describeConfigs("dlq.g")).toContainEqual(
+      expect.objectContaining({ key: "retention.ms", value: "-1" }),
+    );
   }));
 
 test("deleting a queue releases the records that it kept", () =>
@@ -85,12 +90,15 @@ test("retention.bytes removes jobs too, after a warning", () =>
   }));
 
 test("while a queue coordinator is down, nothing expires, and health says why", () =>
-  scenario({ brokers: 3, config: { ...config, "share.coordinator.state.topic.replication.factor": 1 } }, async (fixture) => {
-    const { cluster, varve, prepare, findings, read } = fixture;
-    await prepare();
-    await varve.send("jobs", numbered(3));
-    await cluster.stop((await varve.admin.describeTopic("__share_group_state")).partitions[0]!.leader!);
-    await varve.admin.alterConfigs("jobs", { set: { "retention.ms": 1_000 } });
-    await cluster.pass(10_000);
-    expect([(await read("jobs")).length, await findings()]).toEqual([3, ["retention-stopped"]]);
-  }));
+  scenario(
+    { brokers: 3, config: { ...config, "share.coordinator.state.topic.replication.factor": 1 } },
+    async (fixture) => {
+      const { cluster, varve, prepare, findings, read } = fixture;
+      await prepare();
+      await varve.send("jobs", numbered(3));
+      await cluster.stop((await varve.admin.describeTopic("__share_group_state")).partitions[0]!.leader!);
+      await varve.admin.alterConfigs("jobs", { set: { "retention.ms": 1_000 } });
+      await cluster.pass(10_000);
+      expect([(await read("jobs")).length, await findings()]).toEqual([3, ["retention-stopped"]]);
+    },
+  ));

@@ -36,7 +36,9 @@ test("a worker of a prepared group needs only read permissions", () =>
     await prepared.ready();
     prepared.close();
     await prepared;
-    await expect(work({ lockMs: 5_000 }, undefined, mailer).run).rejects.toThrow("needs share.record.lock.duration.ms=5000");
+    await expect(work({ lockMs: 5_000 }, undefined, mailer).run).rejects.toThrow(
+      "needs share.record.lock.duration.ms=5000",
+    );
     const { run, jobs } = work({ lockMs: 10_000, retry: { attempts: 5 } }, undefined, mailer);
     await varve.send("jobs", { value: "a" });
     await until(() => jobs.length === 1);

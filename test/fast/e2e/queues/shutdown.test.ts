@@ -68,7 +68,10 @@ test("returning after processingTimeoutMs accepts the job, with a warning", () =
     await varve.send("jobs", { value: "a" });
     work({ processingTimeoutMs: 500 }, (job) => aborted(job.signal));
     await cluster.pass(2_000);
-    expect([await details(), warnings]).toMatchObject([{ depth: 0, deadLettered: 0 }, [expect.stringContaining("throwIfAborted")]]);
+    expect([await details(), warnings]).toMatchObject([
+      { depth: 0, deadLettered: 0 },
+      [expect.stringContaining("throwIfAborted")],
+    ]);
   }));
 
 test("a loop that is left after close() returns its unacknowledged job", () =>

@@ -27,7 +27,10 @@ test("a failing job is retried with backoff, then dead-lettered with its error",
     await varve.send("jobs", [{ value: "bad", headers: { trace: "t1" } }, { value: "good" }]);
     const errors: string[] = [];
     const onError = (error: unknown, job: Job) => errors.push(`${(error as Error).message} on ${job.deliveryCount}`);
-    const { jobs } = work({ retry: { attempts: 3 }, onError }, (job) => job.text() === "bad" && Promise.reject(new Error("boom")));
+    const { jobs } = work(
+      { retry: { attempts: 3 }, onError },
+      (job) => job.text() === "bad" && Promise.reject(new Error("boom")),
+    );
     await until(() => jobs.length === 2);
     await cluster.pass(700);
     expect(deliveries(jobs)).toEqual(["bad#1", "good#1"]);
@@ -52,7 +55,11 @@ test("a handler can reject a job or release it with its own delay", () =>
     await until(async () => (await status()).depth === 0);
     expect(deliveries(jobs)).toEqual(["poison#1", "later#1", "later#2"]);
     expect((await read("failed")).map((letter) => letter.header("varve.dlq.error"))).toEqual(["unreadable"]);
-    await expect(jobs[0]!.accept()).rejects.toMatchObject({ name: "AckError", code: "INVALID_RECORD_STATE", outcome: "refused" });
+    await expect(jobs[0]!.accept()).rejects.toMatchObject({
+      name: "AckError",
+      code: "INVALID_RECORD_STATE",
+      outcome: "refused",
+    });
   }));
 
 test("a release beyond the retention fails, and the job can still be acknowledged", () =>
@@ -60,7 +67,10 @@ test("a release beyond the retention fails, and the job can still be acknowledge
     await varve.send("jobs", { value: "a" });
     for await (const job of varve.work("jobs", { group: "g" })) {
       await expect(job.release({ delayMs: -1 })).rejects.toMatchObject({ code: "INVALID_CONFIG" });
-      await expect(job.release({ delayMs: 30 * 86_400_000 })).rejects.toMatchObject({ code: "INVALID_REQUEST", outcome: "refused" });
+      await expect(job.release({ delayMs: 30 * 86_400_000 })).rejects.toMatchObject({
+        code: "INVALID_REQUEST",
+        outcome: "refused",
+      });
       await job.accept();
       break;
     }
@@ -143,7 +153,9 @@ test("the signal aborts running jobs and fails the worker", () =>
   scenario({}, async ({ varve, work, until, status }) => {
     await varve.send("jobs", { value: "a" });
     const controller = new AbortController();
-    const { run, jobs } = work({ signal: controller.signal }, ({ signal }) => aborted(signal).then(() => signal.throwIfAborted()));
+    const { run, jobs } = work({ signal: controller.signal }, ({ signal }) =>
+      aborted(signal).then(() => signal.throwIfAborted()),
+    );
     await until(() => jobs.length === 1);
     controller.abort(new Error("stop"));
     await expect(run).rejects.toThrow("stop");
@@ -154,14 +166,21 @@ test("a job past its time limit is aborted, and one that ignores that fails the 
   scenario({}, async ({ varve, work }) => {
     await varve.send("jobs", { value: "a" });
     const errors: unknown[] = [];
-    const options = { processingTimeoutMs: 1_000, closeTimeoutMs: 1_000, onError: (error: unknown) => errors.push(error) };
+    const options = {
+      processingTimeoutMs: 1_000,
+      closeTimeoutMs: 1_000,
+      onError: (error: unknown) => errors.push(error),
+    };
     const { run, jobs } = work(options, async (job) => {
       await (job.deliveryCount === 1 ? aborted(job.signal) : new Promise(() => {}));
       throw new Error("aborted");
     });
     await expect(run).rejects.toThrow(ProcessingTimeoutError);
     expect(errors).toEqual([expect.any(ProcessingTimeoutError)]);
-    await expect(jobs[1]!.accept()).rejects.toMatchObject({ message: expect.stringContaining("the worker is closed"), outcome: "refused" });
+    await expect(jobs[1]!.accept()).rejects.toMatchObject({
+      message: expect.stringContaining("the worker is closed"),
+      outcome: "refused",
+    });
   }));
 
 test("a loop holds at most `concurrency` jobs, and leaving it releases the unacknowledged ones", () =>
@@ -208,7 +227,9 @@ test("a worker is listed while it runs", () =>
   scenario({}, async ({ varve, work }) => {
     const { run } = work({ clientId: "mailer-1" });
     await run.ready();
-    expect((await varve.admin.queues.describe("g")).members).toMatchObject([{ clientId: "mailer-1", topicNames: ["jobs"] }]);
+    expect((await varve.admin.queues.describe("g")).members).toMatchObject([
+      { clientId: "mailer-1", topicNames: ["jobs"] },
+    ]);
     run.close();
     await run;
     expect((await varve.admin.queues.describe("g")).members).toEqual([]);

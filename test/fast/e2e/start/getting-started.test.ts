@@ -11,12 +11,18 @@ import { startServer } from "../../../support/processes/server-process.ts";
 import { typeCheck, writeProject } from "./example-project.ts";
 
 /** Each example names its file in its first line. */
-const files = Object.fromEntries(examplesOf("docs/getting-started.md").map((text) => [/^\/\/ (\S+)\n/.exec(text)![1]!, text]));
+const files = Object.fromEntries(
+  examplesOf("docs/getting-started.md").map((text) => [/^\/\/ (\S+)\n/.exec(text)![1]!, text]),
+);
 
 test("the files compile, and the page's own test passes", async ({ signal }) => {
   const cwd = writeProject(files);
   expect(typeCheck(cwd)).toEqual({ output: "", status: 0 });
-  const { stdout } = await promisify(execFile)(process.execPath, ["--test", "--test-reporter=tap"], { cwd, env: {}, signal });
+  const { stdout } = await promisify(execFile)(process.execPath, ["--test", "--test-reporter=tap"], {
+    cwd,
+    env: {},
+    signal,
+  });
   expect(stdout).toContain("ok 1 - a mail that fails is sent again");
 });
 
@@ -30,7 +36,11 @@ test("the service exits cleanly on a signal, and its next start repeats no mail"
     ["tea", "SIGTERM"],
     ["cake", "SIGINT"],
   ] as const) {
-    const service = spawn(process.execPath, ["main.ts"], { cwd, env: { VARVE_BOOTSTRAP: server.address }, stdio: ["ignore", "pipe", 2] });
+    const service = spawn(process.execPath, ["main.ts"], {
+      cwd,
+      env: { VARVE_BOOTSTRAP: server.address },
+      stdio: ["ignore", "pipe", 2],
+    });
     onTestFinished(() => void service.kill("SIGKILL"));
     const exited = once(service, "exit");
     const lines: string[] = [];

@@ -19,7 +19,8 @@ test("a leader's failure neither repeats nor reorders the records in flight", ()
     const { leader } = (await varve.admin.describeTopic("out")).partitions[0]!;
     const values = Array.from({ length: 400 }, (_, at) => `${at}`.padEnd(5_000, "."));
     await varve.transaction((tx) => {
-      for (const [at, value] of values.entries()) tx.post("out", { value }, at === 100 ? () => cluster.kill(leader!) : undefined);
+      for (const [at, value] of values.entries())
+        tx.post("out", { value }, at === 100 ? () => cluster.kill(leader!) : undefined);
     });
     await until(async () => (await read("out")).length > 0);
     expect(await read("out")).toEqual(values);

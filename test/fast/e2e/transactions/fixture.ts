@@ -10,7 +10,10 @@ export interface TransactionFixture extends Fixture {
   coordinator(): Promise<number>;
 }
 
-export function scenario(options: ClusterOptions & { partitions?: number }, body: (fixture: TransactionFixture) => Promise<void>) {
+export function scenario(
+  options: ClusterOptions & { partitions?: number },
+  body: (fixture: TransactionFixture) => Promise<void>,
+) {
   const config = { "transaction.state.log.num.partitions": 1, ...options.config };
   return groupScenario({ ...options, config }, async (fixture) => {
     const { cluster, varve } = fixture;

@@ -56,7 +56,12 @@ test("a backoff longer than timeoutMs holds no transaction open, and closing end
     await write(0, 0, 3);
     const calls: number[] = [];
     const aborts: unknown[] = [];
-    const options = { ...toEnd, timeoutMs: 1_000, retry: { backoffMs: 10_000 }, onAbort: (error: unknown) => aborts.push(error) };
+    const options = {
+      ...toEnd,
+      timeoutMs: 1_000,
+      retry: { backoffMs: 10_000 },
+      onAbort: (error: unknown) => aborts.push(error),
+    };
     const pipeline = varve.pipeline(options, failing({ 1: 1, 2: 9 }, calls));
     await cluster.pass(5_000);
     expect([await read("out"), calls]).toEqual([["0:0"], [0, 1]]);
@@ -74,7 +79,10 @@ test("without a dead-letter topic the last attempt ends the pipeline, and `when`
       [{ when: () => false }, 1],
     ] as const) {
       const error = await errorOf(varve.pipeline({ ...toEnd, retry }, failing({ 0: 9 })));
-      expect(error).toMatchObject({ name: "HandlerError", message: `orders-0 offset 0: the handler failed on attempt ${attempt}: bad` });
+      expect(error).toMatchObject({
+        name: "HandlerError",
+        message: `orders-0 offset 0: the handler failed on attempt ${attempt}: bad`,
+      });
     }
     expect(await read("out")).toEqual([]);
   }));
@@ -100,7 +108,13 @@ test("output too large to hold back is aborted if its attempt fails", () =>
     await write(0, 0, 4);
     const calls: number[] = [];
     const large = Array(18).fill({ value: new Uint8Array(1_000_000) });
-    const options = { ...toEnd, deadLetter: "dead", retry: { attempts: 1 }, compression: "zstd", commitIntervalMs: 5_000 } as const;
+    const options = {
+      ...toEnd,
+      deadLetter: "dead",
+      retry: { attempts: 1 },
+      compression: "zstd",
+      commitIntervalMs: 5_000,
+    } as const;
     await varve.pipeline(options, async ({ offset, value }, tx) => {
       calls.push(offset);
       await tx.send("out", { value });
@@ -119,20 +133,24 @@ test("a dead letter that cannot be stored ends the pipeline, and names its recor
     expect(await committed()).toEqual([0]);
   }));
 
-test.each(["run", "pipeline"] as const)("without onError, %s warns of the first failure only, and keeps the stack", (kind) =>
-  scenario({}, async ({ cluster, write }) => {
-    const warnings: string[] = [];
-    const varve = await cluster.connect({ onWarning: (message) => warnings.push(message) });
-    await write(0, 0, 2);
-    const options = { from: "start", until: "end", deadLetter: "dead" } as const;
-    const parse = (record: { json(): unknown }) => record.json();
-    await (kind === "run"
-      ? varve.run("orders", { ...options, group: "g" }, parse)
-      : varve.pipeline({ ...options, id: "g", topics: "orders" }, parse));
-    expect(warnings).toEqual([expect.stringMatching(/^the handler of group g failed at orders-0 offset 0; pass onError.*SyntaxError/)]);
-    const stacks = await Array.fromAsync(varve.consume("dead", { from: "start", until: "end" }), (letter) =>
-      letter.header("varve.dlq.stack"),
-    );
-    expect(stacks).toEqual(Array(2).fill(expect.stringMatching(/^SyntaxError: .*\n {4}at JSON.parse/)));
-  }),
+test.each(["run", "pipeline"] as const)(
+  "without onError, %s warns of the first failure only, and keeps the stack",
+  (kind) =>
+    scenario({}, async ({ cluster, write }) => {
+      const warnings: string[] = [];
+      const varve = await cluster.connect({ onWarning: (message) => warnings.push(message) });
+      await write(0, 0, 2);
+      const options = { from: "start", until: "end", deadLetter: "dead" } as const;
+      const parse = (record: { json(): unknown }) => record.json();
+      await (kind === "run"
+        ? varve.run("orders", { ...options, group: "g" }, parse)
+        : varve.pipeline({ ...options, id: "g", topics: "orders" }, parse));
+      expect(warnings).toEqual([
+        expect.stringMatching(/^the handler of group g failed at orders-0 offset 0; pass onError.*SyntaxError/),
+      ]);
+      const stacks = await Array.fromAsync(varve.consume("dead", { from: "start", until: "end" }), (letter) =>
+        letter.header("varve.dlq.stack"),
+      );
+      expect(stacks).toEqual(Array(2).fill(expect.stringMatching(/^SyntaxError: .*\n {4}at JSON.parse/)));
+    }),
 );

@@ -34,7 +34,9 @@ test("an idle pipeline opens no transaction, and a lone record does not wait for
     const pipeline = varve.pipeline({ ...endless, commitIntervalMs: 5_000 }, copy);
     await pipeline.ready();
     await cluster.pass(20_000);
-    expect(await varve.admin.transactions.list()).toMatchObject([{ transactionalId: expect.stringMatching(/^g\./), state: "Empty" }]);
+    expect(await varve.admin.transactions.list()).toMatchObject([
+      { transactionalId: expect.stringMatching(/^g\./), state: "Empty" },
+    ]);
     await write(0, 0, 1);
     expect(await read("out")).toEqual(["0:0"]);
     await write(0, 1, 2);
@@ -66,7 +68,13 @@ test("a handler's error aborts the transaction and ends the pipeline", () =>
       await cluster.pass(5);
       if (record.offset === 6) throw boom;
     });
-    expect(await errorOf(failing)).toMatchObject({ name: "HandlerError", topic: "orders", partition: 0, offset: 6, cause: boom });
+    expect(await errorOf(failing)).toMatchObject({
+      name: "HandlerError",
+      topic: "orders",
+      partition: 0,
+      offset: 6,
+      cause: boom,
+    });
     expect(await errorOf(failing)).toMatchObject({ code: "E_BOOM", message: expect.stringContaining("boom") });
     expect([await read("out"), await committed()]).toEqual([values(0, 0, 4), [4]]);
   }));
@@ -106,7 +114,9 @@ test("after a timeout the pipeline rewinds, but not forever", () =>
     expect(await read("out")).toEqual(values(0, 0, 10));
 
     await write(0, 10, 11);
-    await expect(varve.pipeline(options, (_, tx) => aborted(tx.signal))).rejects.toThrow("outlasted 3 transactions in a row");
+    await expect(varve.pipeline(options, (_, tx) => aborted(tx.signal))).rejects.toThrow(
+      "outlasted 3 transactions in a row",
+    );
     const stuck = varve.pipeline({ ...options, closeTimeoutMs: 1_000 }, () => new Promise(() => {}));
     expect(await errorOf(stuck)).toBeInstanceOf(HandlerError);
   }));
@@ -133,7 +143,9 @@ test("a broker that fails at any point of a commit causes no loss or duplicate",
         return copy(record, tx);
       });
       await restarted;
-      cases.add(`${aborts[0] instanceof CommitUnknownError ? "unknown" : "known"}, ${calls === 1 ? "committed" : "aborted"}`);
+      cases.add(
+        `${aborts[0] instanceof CommitUnknownError ? "unknown" : "known"}, ${calls === 1 ? "committed" : "aborted"}`,
+      );
     }
     expect(await read("out")).toEqual(values(0, 0, 2 * steps));
     expect([...cases]).toEqual(expect.arrayContaining(["known, aborted", "unknown, aborted", "unknown, committed"]));
@@ -169,13 +181,16 @@ test("an instance whose session has expired cannot commit", () =>
   scenario({}, async ({ cluster, varve, write, read }) => {
     await write(0, 0, 5);
     const aborts: unknown[] = [];
-    await varve.pipeline({ ...toEnd, sessionTimeoutMs: 2_000, onAbort: (error) => aborts.push(error) }, async (record, tx) => {
-      await copy(record, tx);
-      if (record.offset !== 2 || aborts.length > 0) return;
-      await cluster.pass(10);
-      cluster.pause(1, 3_000);
-      await cluster.pass(4_000);
-    });
+    await varve.pipeline(
+      { ...toEnd, sessionTimeoutMs: 2_000, onAbort: (error) => aborts.push(error) },
+      async (record, tx) => {
+        await copy(record, tx);
+        if (record.offset !== 2 || aborts.length > 0) return;
+        await cluster.pass(10);
+        cluster.pause(1, 3_000);
+        await cluster.pass(4_000);
+      },
+    );
     expect(aborts).toMatchObject([{ code: "UNKNOWN_MEMBER_ID" }]);
     expect(await read("out")).toEqual(values(0, 0, 5));
   }));

@@ -90,7 +90,9 @@ test.each([
       await Promise.all([tx.send("out", { value }), cluster.pass(500)]);
       open.now -= 1;
     };
-    await Promise.all(values.map((value, at) => varve.transaction(body(value), { id, compression: at % 3 === 0 ? "gzip" : "none" })));
+    await Promise.all(
+      values.map((value, at) => varve.transaction(body(value), { id, compression: at % 3 === 0 ? "gzip" : "none" })),
+    );
     expect(open.peak).toBe(peak);
     const stored = await read("out");
     expect(id === undefined ? stored.sort() : stored).toEqual(values);
@@ -123,7 +125,10 @@ test("a timeout aborts a body that never returns, and the id keeps working", () 
       await new Promise(() => {});
     }, options);
     const error = await errorOf(stuck);
-    expect(error).toMatchObject({ code: "TRANSACTION_ABORTABLE", message: "transaction teller took longer than timeoutMs (1000 ms)" });
+    expect(error).toMatchObject({
+      code: "TRANSACTION_ABORTABLE",
+      message: "transaction teller took longer than timeoutMs (1000 ms)",
+    });
     expect(signal!.reason).toBe(error);
     await varve.transaction(one("next"), options);
     expect(await read("out")).toEqual(["next"]);
@@ -138,7 +143,10 @@ test.each(["send", "commit"])("an operator's abort fails the next %s, and the id
       await cluster.pass(100);
       if (next === "send") await tx.send("out", { value: "aborted" });
     }, options);
-    expect(await errorOf(failing)).toMatchObject({ code: "TRANSACTION_ABORTABLE", message: expect.stringContaining("an operator") });
+    expect(await errorOf(failing)).toMatchObject({
+      code: "TRANSACTION_ABORTABLE",
+      message: expect.stringContaining("an operator"),
+    });
     await varve.transaction(one("next"), options);
     expect(await read("out")).toEqual(["next"]);
   }),
@@ -148,7 +156,9 @@ test("an id that has expired is initialized again", () =>
   scenario({ config: { "transactional.id.expiration.ms": 1_000 } }, async ({ cluster, varve, read }) => {
     await varve.transaction(one("before"), { id: "teller" });
     await cluster.pass(130_000);
-    await expect(varve.admin.transactions.describe("teller")).rejects.toMatchObject({ code: "TRANSACTIONAL_ID_NOT_FOUND" });
+    await expect(varve.admin.transactions.describe("teller")).rejects.toMatchObject({
+      code: "TRANSACTIONAL_ID_NOT_FOUND",
+    });
     await varve.transaction(one("after"), { id: "teller" });
     expect(await read("out")).toEqual(["before", "after"]);
   }));
@@ -188,7 +198,9 @@ test("closing the client waits for a transaction in progress", () =>
 test("groups skip aborted records and commit past the markers", () =>
   scenario({}, async ({ varve, readRest }) => {
     await varve.transaction((tx) => tx.send("orders", { value: "kept" }));
-    await errorOf(varve.transaction((tx) => tx.send("orders", { value: "aborted" }).then(() => Promise.reject(new Error("boom")))));
+    await errorOf(
+      varve.transaction((tx) => tx.send("orders", { value: "aborted" }).then(() => Promise.reject(new Error("boom")))),
+    );
     await varve.transaction(() => {});
     expect(await readRest({ group: "dirty", isolation: "read-uncommitted" })).toEqual(["kept", "aborted"]);
     expect(await readRest()).toEqual(["kept"]);

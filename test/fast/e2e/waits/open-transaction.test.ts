@@ -9,10 +9,13 @@ const partitions = [0, 1].map((partition) => ({ topic: "orders", partition }));
 
 /** Leaves one record of the transaction "stuck" in orders-0, followed by three plain ones. */
 async function holdBack(cluster: TestCluster, varve: Varve): Promise<void> {
-  const body = varve.transaction((tx) => tx.send("orders", { partition: 0, value: "held" }).then(() => new Promise(() => {})), {
-    id: "stuck",
-    timeoutMs: 120_000,
-  });
+  const body = varve.transaction(
+    (tx) => tx.send("orders", { partition: 0, value: "held" }).then(() => new Promise(() => {})),
+    {
+      id: "stuck",
+      timeoutMs: 120_000,
+    },
+  );
   body.catch(() => {});
   await cluster.pass(2_000);
   for (const partition of [0, 0, 0, 1]) await cluster.run(varve.send("orders", { partition, value: "plain" }));
@@ -37,8 +40,12 @@ test("every broker's health warns of it after a while, and the cluster stays hea
     ]);
   }
   const held = await cluster.run(varve.admin.transactions.heldPartitions(partitions));
-  expect(held).toMatchObject([{ partition: 0, stableEnd: 0, end: 4, transaction: { transactionalId: "stuck", timeoutMs: 120_000 } }]);
-  expect(heldPartitionNotes(held)).toEqual([expect.stringMatching(/stuck, open for 1\d s.*orders-0 from offset 0.*varve txn abort stuck/)]);
+  expect(held).toMatchObject([
+    { partition: 0, stableEnd: 0, end: 4, transaction: { transactionalId: "stuck", timeoutMs: 120_000 } },
+  ]);
+  expect(heldPartitionNotes(held)).toEqual([
+    expect.stringMatching(/stuck, open for 1\d s.*orders-0 from offset 0.*varve txn abort stuck/),
+  ]);
 
   await cluster.run(varve.admin.transactions.abort("stuck"));
   await cluster.pass(1_000);

@@ -39,7 +39,9 @@ test("a member names the internal topic that is below min.insync.replicas, and t
 test("a consumer and a producer name a partition without a leader", async () => {
   await using stage = await start(3, 1);
   const { cluster, varve, warnings, drain } = stage;
-  const { partition } = (await cluster.run(varve.admin.describeTopic("t"))).partitions.find(({ leader }) => leader === 3)!;
+  const { partition } = (await cluster.run(varve.admin.describeTopic("t"))).partitions.find(
+    ({ leader }) => leader === 3,
+  )!;
   drain(varve.consume("t"));
   await cluster.pass(1_000);
   cluster.kill(3);
@@ -62,14 +64,18 @@ test("a pipeline names the transaction coordinator's problem", async () => {
   await cluster.run(cluster.stop(3));
   void Promise.resolve(varve.pipeline({ id: "p", from: "t" }, () => {})).catch(() => {});
   await cluster.pass(100_000);
-  expect(warnings).toEqual([expect.stringMatching(/initializing transaction p\..*__transaction_state-\d+ is below min.insync.replicas/)]);
+  expect(warnings).toEqual([
+    expect.stringMatching(/initializing transaction p\..*__transaction_state-\d+ is below min.insync.replicas/),
+  ]);
 });
 
 test("a member names the open transaction that holds it back", async () => {
   await using stage = await start(1);
   const { cluster, varve, warnings, drain } = stage;
   drain(varve.consume("t", { group: "g", from: "earliest" }));
-  const open = varve.transaction((tx) => tx.send("t", { partition: 1, value: "a" }).then(() => new Promise(() => {})), { id: "stuck" });
+  const open = varve.transaction((tx) => tx.send("t", { partition: 1, value: "a" }).then(() => new Promise(() => {})), {
+    id: "stuck",
+  });
   open.catch(() => {});
   await cluster.pass(25_000);
   expect(warnings).toEqual([

@@ -33,7 +33,8 @@ export const coordinationRules: Rules<GrpcClient> = {
   },
   "Transactions/EndTransaction": {
     needs: ["write transactional-id"],
-    call: ({ transactions }, { producer }) => transactions.endTransaction({ ...producer, outcome: "abort", protocol: 2 }, signal),
+    call: ({ transactions }, { producer }) =>
+      transactions.endTransaction({ ...producer, outcome: "abort", protocol: 2 }, signal),
   },
   "Transactions/ListTransactions": {
     needs: ["describe transactional-id"],
@@ -54,14 +55,27 @@ export const coordinationRules: Rules<GrpcClient> = {
     needs: ["read group", "read topic"],
     call: ({ queues }, target) =>
       queues.acquire(
-        { ...memberOf(target), partitions: [target.id], from: "earliest", maxRecords: 1, maxBytes: 1_000, maxWaitMs: 0 },
+        {
+          ...memberOf(target),
+          partitions: [target.id],
+          from: "earliest",
+          maxRecords: 1,
+          maxBytes: 1_000,
+          maxWaitMs: 0,
+        },
         signal,
       ),
   },
   "Queues/Acknowledge": {
     needs: ["read group", "read topic"],
     call({ queues }, target) {
-      const accept = { id: target.id, firstOffset: start, lastOffset: start, action: { kind: "accept" }, deliveryCount: 1 } as const;
+      const accept = {
+        id: target.id,
+        firstOffset: start,
+        lastOffset: start,
+        action: { kind: "accept" },
+        deliveryCount: 1,
+      } as const;
       return queues.acknowledge({ ...memberOf(target), acknowledgements: [accept] }, signal);
     },
   },
@@ -76,7 +90,10 @@ export const coordinationRules: Rules<GrpcClient> = {
   "Queues/QueueHeartbeat": {
     needs: ["read group", "describe topic"],
     call: ({ queues }, target) =>
-      queues.queueHeartbeat({ ...memberOf(target), clientId: "", clientHost: "", topicNames: [target.topic], isLeaving: false }, signal),
+      queues.queueHeartbeat(
+        { ...memberOf(target), clientId: "", clientHost: "", topicNames: [target.topic], isLeaving: false },
+        signal,
+      ),
   },
   "Queues/DescribeQueueConfig": {
     needs: ["describe group"],
@@ -107,6 +124,9 @@ export const coordinationRules: Rules<GrpcClient> = {
   },
   "Queues/DeleteQueue": [
     { needs: ["delete group"], call: ({ queues }, { group }) => queues.deleteQueue(group, undefined, signal) },
-    { needs: ["delete group", "read topic"], call: ({ queues }, { group, topicId }) => queues.deleteQueue(group, [topicId], signal) },
+    {
+      needs: ["delete group", "read topic"],
+      call: ({ queues }, { group, topicId }) => queues.deleteQueue(group, [topicId], signal),
+    },
   ],
 };

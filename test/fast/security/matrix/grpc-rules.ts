@@ -42,26 +42,44 @@ const join = { memberId: "member", memberEpoch: 0, assignmentVersion: 0, owned: 
 function firstEvent({ network, address }: GrpcClient, path: string, message: Uint8Array): Promise<unknown> {
   const connection = network.connect(address, { messageBytesMax: 65_536 });
   return new Promise((resolve) => {
-    const stream = connection.open(path, { message: () => resolve("a response"), room() {}, ended() {}, closed: resolve });
+    const stream = connection.open(path, {
+      message: () => resolve("a response"),
+      room() {},
+      ended() {},
+      closed: resolve,
+    });
     stream.write(message);
     if (path === Publish.path) stream.end();
   }).finally(() => connection.close());
 }
 
-export function produce(client: GrpcClient, { id }: Pick<Target, "id">, transaction?: TransactionalWrite): Promise<unknown> {
+export function produce(
+  client: GrpcClient,
+  { id }: Pick<Target, "id">,
+  transaction?: TransactionalWrite,
+): Promise<unknown> {
   const entries = [{ id, leaderEpoch: undefined, batch: batchOf(["record"]) }];
-  return new Promise((resolve) => client.openProduce(ignored).send({ acks: "all", timeoutMs: 30_000, entries, transaction }, resolve));
+  return new Promise((resolve) =>
+    client.openProduce(ignored).send({ acks: "all", timeoutMs: 30_000, entries, transaction }, resolve),
+  );
 }
 
 export const grpcRules: Rules<GrpcClient> = {
   ...coordinationRules,
   "Health/Check": { needs: "nothing", call: (client) => client.checkHealth("", signal) },
-  "Health/Watch": { needs: "nothing", call: (client) => firstEvent(client, "/grpc.health.v1.Health/Watch", new Uint8Array(0)) },
+  "Health/Watch": {
+    needs: "nothing",
+    call: (client) => firstEvent(client, "/grpc.health.v1.Health/Watch", new Uint8Array(0)),
+  },
   "Security/Login": {
     needs: "nothing",
     call(client) {
       const { path, request } = securityMethods.Login;
-      return firstEvent(client, path, request.encode({ mechanism: "SCRAM-SHA-256", message: Buffer.from("n,,n=a,r=b") }));
+      return firstEvent(
+        client,
+        path,
+        request.encode({ mechanism: "SCRAM-SHA-256", message: Buffer.from("n,,n=a,r=b") }),
+      );
     },
   },
 
@@ -76,7 +94,8 @@ export const grpcRules: Rules<GrpcClient> = {
   })),
   "Records/Subscribe": {
     needs: ["read topic"],
-    call: (client, { topic }) => firstEvent(client, Subscribe.path, Subscribe.requestSerialize({ topics: [topic], start: "start" })),
+    call: (client, { topic }) =>
+      firstEvent(client, Subscribe.path, Subscribe.requestSerialize({ topics: [topic], start: "start" })),
   },
 
   "Data/Produce": [
@@ -90,17 +109,24 @@ export const grpcRules: Rules<GrpcClient> = {
     needs: ["read topic"],
     call: (client, { id }) =>
       new Promise((resolve) =>
-        client
-          .openFetch(ignored)
-          .send(
-            { maxWaitMs: 0, minBytes: 0, maxBytes: 1_000, entries: [{ id, from: start, maxBytes: 1_000, leaderEpoch: undefined }] },
-            resolve,
-          ),
+        client.openFetch(ignored).send(
+          {
+            maxWaitMs: 0,
+            minBytes: 0,
+            maxBytes: 1_000,
+            entries: [{ id, from: start, maxBytes: 1_000, leaderEpoch: undefined }],
+          },
+          resolve,
+        ),
       ),
   },
 
   "Admin/DescribeCluster": { needs: "login", call: ({ admin }) => admin.describeCluster(signal) },
-  "Admin/ListTopics": { needs: ["describe topic"], lists: "topic", call: ({ admin }) => admin.listTopics("", undefined, signal) },
+  "Admin/ListTopics": {
+    needs: ["describe topic"],
+    lists: "topic",
+    call: ({ admin }) => admin.listTopics("", undefined, signal),
+  },
   "Admin/DescribeTopics": [
     { needs: ["describe topic"], call: ({ admin }, { topic }) => admin.describeTopics([{ name: topic }], signal) },
     { needs: ["describe topic"], call: ({ admin }, { topicId }) => admin.describeTopics([{ topicId }], signal) },
@@ -109,27 +135,51 @@ export const grpcRules: Rules<GrpcClient> = {
     needs: ["create topic"],
     or: ["create cluster"],
     call: ({ admin }, { topic }) =>
-      admin.createTopics([{ name: `${topic}-new`, partitionCount: 1, replicationFactor: 1, config: new Map() }], false, signal),
+      admin.createTopics(
+        [{ name: `${topic}-new`, partitionCount: 1, replicationFactor: 1, config: new Map() }],
+        false,
+        signal,
+      ),
   },
   "Admin/DeleteTopics": [
     { needs: ["delete topic"], call: ({ admin }, { topic }) => admin.deleteTopics([{ name: topic }], signal) },
     { needs: ["delete topic"], call: ({ admin }, { topicId }) => admin.deleteTopics([{ topicId }], signal) },
   ],
-  "Admin/CreatePartitions": { needs: ["alter topic"], call: ({ admin }, { topic }) => admin.createPartitions(topic, 2, false, signal) },
-  "Admin/DescribeConfigs": { needs: ["describe-configs topic"], call: ({ admin }, { topic }) => admin.describeConfigs(topic, signal) },
+  "Admin/CreatePartitions": {
+    needs: ["alter topic"],
+    call: ({ admin }, { topic }) => admin.createPartitions(topic, 2, false, signal),
+  },
+  "Admin/DescribeConfigs": {
+    needs: ["describe-configs topic"],
+    call: ({ admin }, { topic }) => admin.describeConfigs(topic, signal),
+  },
   "Admin/AlterConfigs": {
     needs: ["alter-configs topic"],
     call: ({ admin }, { topic }) =>
-      admin.alterConfigs({ topicName: topic, set: new Map([["retention.ms", "1000000"]]), unset: [], validateOnly: false }, signal),
+      admin.alterConfigs(
+        { topicName: topic, set: new Map([["retention.ms", "1000000"]]), unset: [], validateOnly: false },
+        signal,
+      ),
   },
-  "Admin/DeleteRecords": { needs: ["delete topic"], call: ({ admin }, { id }) => admin.deleteRecords([{ id, before: undefined }], signal) },
+  "Admin/DeleteRecords": {
+    needs: ["delete topic"],
+    call: ({ admin }, { id }) => admin.deleteRecords([{ id, before: undefined }], signal),
+  },
   "Admin/ListOffsets": {
     needs: ["describe topic"],
-    call: ({ admin }, { id }) => admin.listOffsets([{ id, position: { kind: "latest" }, leaderEpoch: undefined }], signal),
+    call: ({ admin }, { id }) =>
+      admin.listOffsets([{ id, position: { kind: "latest" }, leaderEpoch: undefined }], signal),
   },
-  "Admin/InitProducerId": { needs: ["idempotent-write cluster"], or: ["write topic"], call: ({ admin }) => admin.initProducerId(signal) },
+  "Admin/InitProducerId": {
+    needs: ["idempotent-write cluster"],
+    or: ["write topic"],
+    call: ({ admin }) => admin.initProducerId(signal),
+  },
   "Admin/DescribeHealth": { needs: ["describe cluster"], call: ({ admin }) => admin.describeHealth(signal) },
-  "Admin/ElectLeaders": { needs: ["alter cluster"], call: ({ admin }, { id }) => admin.electLeaders([id], "preferred", signal) },
+  "Admin/ElectLeaders": {
+    needs: ["alter cluster"],
+    call: ({ admin }, { id }) => admin.electLeaders([id], "preferred", signal),
+  },
   "Admin/ReassignPartitions": {
     needs: ["alter cluster"],
     call: ({ admin }, { id }) => admin.reassignPartitions([{ id, replicas: [1] }], signal),
@@ -137,26 +187,37 @@ export const grpcRules: Rules<GrpcClient> = {
   "Admin/DescribeTraffic": { needs: ["describe cluster"], call: ({ admin }) => admin.describeTraffic(1, signal) },
   "Admin/SetDraining": { needs: ["alter cluster"], call: ({ admin }) => admin.setDraining(1, false, signal) },
   "Admin/RemoveBroker": { needs: ["alter cluster"], call: ({ admin }) => admin.removeBroker(9, signal) },
-  "Admin/AddController": { needs: ["alter cluster"], call: ({ admin, address }) => admin.addController(9, address, signal) },
+  "Admin/AddController": {
+    needs: ["alter cluster"],
+    call: ({ admin, address }) => admin.addController(9, address, signal),
+  },
   "Admin/ChecksumRecords": {
     needs: ["read topic"],
     call: ({ admin }, { id }) => admin.checksumRecords(1, { id, from: start, below: toOffset(1) }, signal),
   },
 
-  "Groups/FindCoordinator": { needs: ["describe group"], call: ({ groups }, { group }) => groups.findCoordinator(group, signal) },
+  "Groups/FindCoordinator": {
+    needs: ["describe group"],
+    call: ({ groups }, { group }) => groups.findCoordinator(group, signal),
+  },
   "Groups/Heartbeat": {
     needs: ["read group", "describe topic"],
-    call: ({ groups }, target) => groups.heartbeat({ ...join, groupId: target.group, settings: settingsOf(target) }, signal),
+    call: ({ groups }, target) =>
+      groups.heartbeat({ ...join, groupId: target.group, settings: settingsOf(target) }, signal),
   },
   "Groups/CommitOffsets": [
     {
       needs: ["read group", "read topic"],
-      call: ({ groups }, target) => groups.commitOffsets({ groupId: target.group, member: undefined, offsets: offsetsOf(target) }, signal),
+      call: ({ groups }, target) =>
+        groups.commitOffsets({ groupId: target.group, member: undefined, offsets: offsetsOf(target) }, signal),
     },
     {
       needs: ["read group", "read topic"],
       call: ({ groups }, target) =>
-        groups.commitOffsets({ groupId: target.group, member: { memberId: "member", memberEpoch: 1 }, offsets: offsetsOf(target) }, signal),
+        groups.commitOffsets(
+          { groupId: target.group, member: { memberId: "member", memberEpoch: 1 }, offsets: offsetsOf(target) },
+          signal,
+        ),
     },
   ],
   "Groups/FetchOffsets": [
@@ -180,7 +241,10 @@ export const grpcRules: Rules<GrpcClient> = {
     lists: "group",
     call: ({ groups }) => groups.listGroups(0, "", signal),
   },
-  "Groups/DescribeGroup": { needs: ["describe group"], call: ({ groups }, { group }) => groups.describeGroup(group, signal) },
+  "Groups/DescribeGroup": {
+    needs: ["describe group"],
+    call: ({ groups }, { group }) => groups.describeGroup(group, signal),
+  },
   "Groups/DeleteGroup": { needs: ["delete group"], call: ({ groups }, { group }) => groups.deleteGroup(group, signal) },
 
   "Security/ListUsers": { needs: ["describe cluster"], call: ({ security }) => security.listUsers(signal) },
@@ -188,7 +252,9 @@ export const grpcRules: Rules<GrpcClient> = {
     needs: ["alter cluster"],
     call({ security }, { topic: name }) {
       const key = new Uint8Array(32);
-      const set = [{ mechanism: "SCRAM-SHA-256", salt: key, iterations: 4096, storedKey: key, serverKey: key }] as const;
+      const set = [
+        { mechanism: "SCRAM-SHA-256", salt: key, iterations: 4096, storedKey: key, serverKey: key },
+      ] as const;
       return security.alterUsers([{ name, set, remove: [], requires: undefined }], signal);
     },
   },
@@ -197,16 +263,21 @@ export const grpcRules: Rules<GrpcClient> = {
     needs: ["alter cluster"],
     call: ({ security }, target) => security.createAcls([{ ...bystanderAcl(target), operation: "write" }], signal),
   },
-  "Security/DeleteAcls": { needs: ["alter cluster"], call: ({ security }, target) => security.deleteAcls([bystanderAcl(target)], signal) },
+  "Security/DeleteAcls": {
+    needs: ["alter cluster"],
+    call: ({ security }, target) => security.deleteAcls([bystanderAcl(target)], signal),
+  },
   "Security/ListQuotas": { needs: ["describe-configs cluster"], call: ({ security }) => security.listQuotas(signal) },
   "Security/AlterQuotas": {
     needs: ["alter-configs cluster"],
-    call: ({ security }, { topic: user }) => security.alterQuotas([{ user, set: { connections: 1 }, unset: [] }], false, signal),
+    call: ({ security }, { topic: user }) =>
+      security.alterQuotas([{ user, set: { connections: 1 }, unset: [] }], false, signal),
   },
   "Security/SyncAccess": { needs: "login", call: ({ security }) => security.syncAccess(signal) },
   "Security/DescribeCaller": { needs: "login", call: ({ security }) => security.describeCaller(signal) },
   "Security/TestAccess": [undefined, "bystander"].map((user) => ({
     needs: user === undefined ? "login" : ["describe cluster"],
-    call: ({ security }) => security.testAccess({ user, host: undefined, operation: "alter", resource: clusterResource }, signal),
+    call: ({ security }) =>
+      security.testAccess({ user, host: undefined, operation: "alter", resource: clusterResource }, signal),
   })),
 };

@@ -16,7 +16,8 @@ function rule<Api extends ApiSchema>(
   return {
     needs,
     ...rest,
-    call: (client, target) => client.call(api, version ?? (handlers.get(api.key)?.versions ?? api.versions).max, request(target)),
+    call: (client, target) =>
+      client.call(api, version ?? (handlers.get(api.key)?.versions ?? api.versions).max, request(target)),
   };
 }
 
@@ -56,7 +57,10 @@ const groupResource = ({ group }: Target) => ({ resourceType: 32, resourceName: 
 const shareSession = ({ group: groupId }: Target) => ({ groupId, memberId: "member" });
 
 export const kafkaRules: Rules<WireClient> = {
-  ApiVersions: rule(schemas.ApiVersions, "nothing", () => ({ clientSoftwareName: "matrix", clientSoftwareVersion: "1" })),
+  ApiVersions: rule(schemas.ApiVersions, "nothing", () => ({
+    clientSoftwareName: "matrix",
+    clientSoftwareVersion: "1",
+  })),
   SaslHandshake: rule(schemas.SaslHandshake, "nothing", () => ({ mechanism: "SCRAM-SHA-256" })),
   SaslAuthenticate: {
     needs: "nothing",
@@ -79,7 +83,10 @@ export const kafkaRules: Rules<WireClient> = {
   ],
   Produce: [
     ...[12, 13].map((version) => rule(schemas.Produce, ["write topic"], produce, { version })),
-    rule(schemas.Produce, ["write transactional-id", "write topic"], (target) => ({ ...produce(target), ...target.producer })),
+    rule(schemas.Produce, ["write transactional-id", "write topic"], (target) => ({
+      ...produce(target),
+      ...target.producer,
+    })),
   ],
   Fetch: [12, 13].map((version) => rule(schemas.Fetch, ["read topic"], fetch, { version })),
   ListOffsets: rule(schemas.ListOffsets, ["describe topic"], ({ topic: name }) => ({
@@ -90,19 +97,25 @@ export const kafkaRules: Rules<WireClient> = {
     topics: [{ topic, partitions: [{ partition: 0, leaderEpoch: 0 }] }],
   })),
   InitProducerId: [
-    rule(schemas.InitProducerId, ["idempotent-write cluster"], () => ({ transactionalId: null }), { or: ["write topic"] }),
+    rule(schemas.InitProducerId, ["idempotent-write cluster"], () => ({ transactionalId: null }), {
+      or: ["write topic"],
+    }),
     rule(schemas.InitProducerId, ["write transactional-id"], ({ transactionalId }) => ({
       transactionalId,
       transactionTimeoutMs: timeoutMs,
     })),
   ],
 
-  AddPartitionsToTxn: rule(schemas.AddPartitionsToTxn, ["write transactional-id", "write topic"], ({ producer, topic: name }) => ({
-    v3AndBelowTransactionalId: producer.transactionalId,
-    v3AndBelowProducerId: producer.producerId,
-    v3AndBelowProducerEpoch: producer.producerEpoch,
-    v3AndBelowTopics: [{ name, partitions: [0] }],
-  })),
+  AddPartitionsToTxn: rule(
+    schemas.AddPartitionsToTxn,
+    ["write transactional-id", "write topic"],
+    ({ producer, topic: name }) => ({
+      v3AndBelowTransactionalId: producer.transactionalId,
+      v3AndBelowProducerId: producer.producerId,
+      v3AndBelowProducerEpoch: producer.producerEpoch,
+      v3AndBelowTopics: [{ name, partitions: [0] }],
+    }),
+  ),
   AddOffsetsToTxn: rule(schemas.AddOffsetsToTxn, ["write transactional-id", "read group"], ({ producer, group }) => ({
     ...producer,
     groupId: group,
@@ -115,7 +128,9 @@ export const kafkaRules: Rules<WireClient> = {
   DescribeTransactions: rule(schemas.DescribeTransactions, ["describe transactional-id"], ({ transactionalId }) => ({
     transactionalIds: [transactionalId],
   })),
-  ListTransactions: rule(schemas.ListTransactions, ["describe transactional-id"], () => ({}), { lists: "transactionalId" }),
+  ListTransactions: rule(schemas.ListTransactions, ["describe transactional-id"], () => ({}), {
+    lists: "transactionalId",
+  }),
 
   ShareGroupHeartbeat: rule(schemas.ShareGroupHeartbeat, ["read group", "describe topic"], (target) => ({
     ...shareSession(target),
@@ -130,7 +145,9 @@ export const kafkaRules: Rules<WireClient> = {
     needs: ["read group", "read topic"],
     async call(client, target) {
       await client.call(schemas.ShareFetch, 2, shareSession(target));
-      const partitions = [{ partitionIndex: 0, acknowledgementBatches: [{ firstOffset: 0, lastOffset: 0, acknowledgeTypes: [1] }] }];
+      const partitions = [
+        { partitionIndex: 0, acknowledgementBatches: [{ firstOffset: 0, lastOffset: 0, acknowledgeTypes: [1] }] },
+      ];
       return client.call(schemas.ShareAcknowledge, 2, {
         ...shareSession(target),
         shareSessionEpoch: 1,
@@ -154,14 +171,20 @@ export const kafkaRules: Rules<WireClient> = {
     groupId: group,
     topics: [{ topicName: topic, partitions: [{ partitionIndex: 0, startOffset: 1 }] }],
   })),
-  DeleteShareGroupOffsets: rule(schemas.DeleteShareGroupOffsets, ["delete group", "read topic"], ({ group, topic }) => ({
-    groupId: group,
-    topics: [{ topicName: topic }],
-  })),
+  DeleteShareGroupOffsets: rule(
+    schemas.DeleteShareGroupOffsets,
+    ["delete group", "read topic"],
+    ({ group, topic }) => ({
+      groupId: group,
+      topics: [{ topicName: topic }],
+    }),
+  ),
 
   FindCoordinator: [
     ...[3, 4].map((version) =>
-      rule(schemas.FindCoordinator, ["describe group"], ({ group }) => ({ key: group, coordinatorKeys: [group] }), { version }),
+      rule(schemas.FindCoordinator, ["describe group"], ({ group }) => ({ key: group, coordinatorKeys: [group] }), {
+        version,
+      }),
     ),
     rule(
       schemas.FindCoordinator,
@@ -177,23 +200,41 @@ export const kafkaRules: Rules<WireClient> = {
     protocolType: "consumer",
     protocols: [{ name: "range" }],
   })),
-  SyncGroup: rule(schemas.SyncGroup, ["read group"], (target) => ({ ...member(target), protocolType: "consumer", protocolName: "range" })),
-  Heartbeat: rule(schemas.Heartbeat, ["read group"], member),
-  LeaveGroup: rule(schemas.LeaveGroup, ["read group"], ({ group }) => ({ groupId: group, members: [{ memberId: "member" }] })),
-  ConsumerGroupHeartbeat: rule(schemas.ConsumerGroupHeartbeat, ["read group", "describe topic"], ({ group, topic }) => ({
-    groupId: group,
-    memberId: "member",
-    rebalanceTimeoutMs: timeoutMs,
-    subscribedTopicNames: [topic],
-    topicPartitions: [],
+  SyncGroup: rule(schemas.SyncGroup, ["read group"], (target) => ({
+    ...member(target),
+    protocolType: "consumer",
+    protocolName: "range",
   })),
+  Heartbeat: rule(schemas.Heartbeat, ["read group"], member),
+  LeaveGroup: rule(schemas.LeaveGroup, ["read group"], ({ group }) => ({
+    groupId: group,
+    members: [{ memberId: "member" }],
+  })),
+  ConsumerGroupHeartbeat: rule(
+    schemas.ConsumerGroupHeartbeat,
+    ["read group", "describe topic"],
+    ({ group, topic }) => ({
+      groupId: group,
+      memberId: "member",
+      rebalanceTimeoutMs: timeoutMs,
+      subscribedTopicNames: [topic],
+      topicPartitions: [],
+    }),
+  ),
   OffsetCommit: [9, 10].map((version) => rule(schemas.OffsetCommit, ["read group", "read topic"], commit, { version })),
   OffsetFetch: [
-    ...[7, 9, 10].map((version) => rule(schemas.OffsetFetch, ["describe group", "describe topic"], fetchOffsets, { version })),
-    rule(schemas.OffsetFetch, ["describe group", "describe topic"], ({ group }) => ({ groups: [{ groupId: group, topics: null }] }), {
-      version: 9,
-      lists: "topic",
-    }),
+    ...[7, 9, 10].map((version) =>
+      rule(schemas.OffsetFetch, ["describe group", "describe topic"], fetchOffsets, { version }),
+    ),
+    rule(
+      schemas.OffsetFetch,
+      ["describe group", "describe topic"],
+      ({ group }) => ({ groups: [{ groupId: group, topics: null }] }),
+      {
+        version: 9,
+        lists: "topic",
+      },
+    ),
   ],
   OffsetDelete: rule(schemas.OffsetDelete, ["delete group", "read topic"], ({ group, topic: name }) => ({
     groupId: group,
@@ -201,7 +242,9 @@ export const kafkaRules: Rules<WireClient> = {
   })),
   ListGroups: rule(schemas.ListGroups, ["describe group"], () => ({}), { or: ["describe cluster"], lists: "group" }),
   DescribeGroups: rule(schemas.DescribeGroups, ["describe group"], ({ group }) => ({ groups: [group] })),
-  ConsumerGroupDescribe: rule(schemas.ConsumerGroupDescribe, ["describe group"], ({ group }) => ({ groupIds: [group] })),
+  ConsumerGroupDescribe: rule(schemas.ConsumerGroupDescribe, ["describe group"], ({ group }) => ({
+    groupIds: [group],
+  })),
   DeleteGroups: rule(schemas.DeleteGroups, ["delete group"], ({ group }) => ({ groupsNames: [group] })),
 
   CreateTopics: rule(
@@ -226,7 +269,9 @@ export const kafkaRules: Rules<WireClient> = {
     rule(schemas.DescribeTopicPartitions, ["describe topic"], ({ topic: name }) => ({ topics: [{ name }] })),
     rule(schemas.DescribeTopicPartitions, ["describe topic"], () => ({ topics: [] }), { lists: "topic" }),
   ],
-  DescribeProducers: rule(schemas.DescribeProducers, ["read topic"], ({ topic: name }) => ({ topics: [{ name, partitionIndexes: [0] }] })),
+  DescribeProducers: rule(schemas.DescribeProducers, ["read topic"], ({ topic: name }) => ({
+    topics: [{ name, partitionIndexes: [0] }],
+  })),
   DescribeConfigs: [
     rule(schemas.DescribeConfigs, ["describe-configs topic"], (target) => ({
       resources: [{ ...topicResource(target), configurationKeys: null }],
@@ -234,7 +279,9 @@ export const kafkaRules: Rules<WireClient> = {
     rule(schemas.DescribeConfigs, ["describe-configs group"], (target) => ({
       resources: [{ ...groupResource(target), configurationKeys: null }],
     })),
-    rule(schemas.DescribeConfigs, ["describe-configs cluster"], () => ({ resources: [{ ...brokerResource, configurationKeys: null }] })),
+    rule(schemas.DescribeConfigs, ["describe-configs cluster"], () => ({
+      resources: [{ ...brokerResource, configurationKeys: null }],
+    })),
   ],
   AlterConfigs: rule(schemas.AlterConfigs, ["alter-configs topic"], (target) => ({
     resources: [{ ...topicResource(target), configs: [retention] }],
@@ -244,7 +291,9 @@ export const kafkaRules: Rules<WireClient> = {
       resources: [{ ...topicResource(target), configs: [{ ...retention, configOperation: 0 }] }],
     })),
     rule(schemas.IncrementalAlterConfigs, ["alter-configs group", "write topic", "read topic"], (target) => ({
-      resources: [{ ...groupResource(target), configs: [{ name: "errors.deadletterqueue.topic.name", value: target.topic }] }],
+      resources: [
+        { ...groupResource(target), configs: [{ name: "errors.deadletterqueue.topic.name", value: target.topic }] },
+      ],
     })),
   ],
   ListConfigResources: [
@@ -261,16 +310,22 @@ export const kafkaRules: Rules<WireClient> = {
   DescribeQuorum: rule(schemas.DescribeQuorum, ["describe cluster"], () => ({
     topics: [{ topicName: "__cluster_metadata", partitions: [{ partitionIndex: 0 }] }],
   })),
-  DescribeLogDirs: rule(schemas.DescribeLogDirs, ["describe cluster", "describe topic"], () => ({ topics: null }), { lists: "topic" }),
+  DescribeLogDirs: rule(schemas.DescribeLogDirs, ["describe cluster", "describe topic"], () => ({ topics: null }), {
+    lists: "topic",
+  }),
   AlterReplicaLogDirs: rule(schemas.AlterReplicaLogDirs, ["alter cluster", "describe topic"], ({ topic: name }) => ({
     dirs: [{ path: "/elsewhere", topics: [{ name, partitions: [0] }] }],
   })),
   ElectLeaders: rule(schemas.ElectLeaders, ["alter cluster", "describe topic"], ({ topic }) => ({
     topicPartitions: [{ topic, partitions: [0] }],
   })),
-  AlterPartitionReassignments: rule(schemas.AlterPartitionReassignments, ["alter cluster", "describe topic"], ({ topic: name }) => ({
-    topics: [{ name, partitions: [{ partitionIndex: 0, replicas: [1] }] }],
-  })),
+  AlterPartitionReassignments: rule(
+    schemas.AlterPartitionReassignments,
+    ["alter cluster", "describe topic"],
+    ({ topic: name }) => ({
+      topics: [{ name, partitions: [{ partitionIndex: 0, replicas: [1] }] }],
+    }),
+  ),
   ListPartitionReassignments: rule(schemas.ListPartitionReassignments, ["describe cluster"], () => ({ topics: null })),
 
   DescribeAcls: rule(schemas.DescribeAcls, ["describe cluster"], () => anyAcl),
@@ -287,13 +342,24 @@ export const kafkaRules: Rules<WireClient> = {
       },
     ],
   })),
-  DeleteAcls: rule(schemas.DeleteAcls, ["alter cluster"], () => ({ filters: [{ ...anyAcl, principalFilter: "User:bystander" }] })),
-  DescribeUserScramCredentials: rule(schemas.DescribeUserScramCredentials, ["describe cluster"], () => ({ users: null })),
+  DeleteAcls: rule(schemas.DeleteAcls, ["alter cluster"], () => ({
+    filters: [{ ...anyAcl, principalFilter: "User:bystander" }],
+  })),
+  DescribeUserScramCredentials: rule(schemas.DescribeUserScramCredentials, ["describe cluster"], () => ({
+    users: null,
+  })),
   AlterUserScramCredentials: rule(schemas.AlterUserScramCredentials, ["alter cluster"], ({ topic: name }) => ({
-    upsertions: [{ name, mechanism: 1, iterations: 4096, salt: new Uint8Array(16), saltedPassword: new Uint8Array(32) }],
+    upsertions: [
+      { name, mechanism: 1, iterations: 4096, salt: new Uint8Array(16), saltedPassword: new Uint8Array(32) },
+    ],
   })),
   DescribeClientQuotas: rule(schemas.DescribeClientQuotas, ["describe-configs cluster"], () => ({})),
   AlterClientQuotas: rule(schemas.AlterClientQuotas, ["alter-configs cluster"], ({ topic }) => ({
-    entries: [{ entity: [{ entityType: "user", entityName: topic }], ops: [{ key: "producer_byte_rate", value: 1_000, remove: false }] }],
+    entries: [
+      {
+        entity: [{ entityType: "user", entityName: topic }],
+        ops: [{ key: "producer_byte_rate", value: 1_000, remove: false }],
+      },
+    ],
   })),
 };

@@ -2,7 +2,15 @@
 // every permission but one that it needs, and as a user who has only those. The cluster listener has
 // its own matrix, in packages/transports/grpc/test.
 
-import { type Acl, type AclOperation, type AclResourceType, ClusterError, clusterResource, errorName, toOffset } from "@varve/model";
+import {
+  type Acl,
+  type AclOperation,
+  type AclResourceType,
+  ClusterError,
+  clusterResource,
+  errorName,
+  toOffset,
+} from "@varve/model";
 import { gatewayMethods, loadPackageDefinition } from "@varve/proto";
 import type { TlsMaterial } from "@varve/runtime";
 import { handlers } from "@varve/transport-kafka";
@@ -23,7 +31,10 @@ const cluster = await SecureCluster.start({
 });
 const [node] = cluster.nodes;
 const anonymous = { ca: cluster.pki.authority.cert };
-const materialOf = async (name: string): Promise<TlsMaterial> => ({ ...anonymous, ...(await cluster.pki.client(name)) });
+const materialOf = async (name: string): Promise<TlsMaterial> => ({
+  ...anonymous,
+  ...(await cluster.pki.client(name)),
+});
 const user = await materialOf("user");
 const root = grpcClient(node.address, await materialOf(adminLogin.username));
 const { signal } = new AbortController();
@@ -43,7 +54,8 @@ async function newTarget(): Promise<Target> {
   );
   const id = { topicId: value.topicId, partition: 0 };
   await root.transactions.findTransactionCoordinator(transactionalId, signal);
-  const init = () => root.transactions.initTransactions({ transactionalId, timeoutMs: 60_000, current: undefined }, signal);
+  const init = () =>
+    root.transactions.initTransactions({ transactionalId, timeoutMs: 60_000, current: undefined }, signal);
   const producer = { transactionalId, ...(await vi.waitFor(init, { timeout: 30_000 })) };
   const target = { topic, topicId: id.topicId, id, group, transactionalId, producer };
   const writer = grpcClient(node.address, await rootMaterial);
@@ -65,7 +77,9 @@ function stateOf({ topic, id, group, transactionalId }: Target): Promise<unknown
   return Promise.all([
     admin.listTopics("", undefined, signal),
     admin.describeConfigs(topic, signal),
-    ...(["earliest", "latest"] as const).map((kind) => admin.listOffsets([{ id, position: { kind }, leaderEpoch: undefined }], signal)),
+    ...(["earliest", "latest"] as const).map((kind) =>
+      admin.listOffsets([{ id, position: { kind }, leaderEpoch: undefined }], signal),
+    ),
     groups.describeGroup(group, signal),
     groups.fetchOffsets(group, undefined, signal),
     transactions.describeTransaction(transactionalId, signal),
@@ -79,7 +93,9 @@ function stateOf({ topic, id, group, transactionalId }: Target): Promise<unknown
 
 function aclOf(need: Need, permission: Acl["permission"], { topic, group, transactionalId }: Target): Acl {
   const [operation, resourceType] = need.split(" ") as [AclOperation, AclResourceType];
-  const resourceName = { topic, group, "transactional-id": transactionalId, cluster: clusterResource.name }[resourceType];
+  const resourceName = { topic, group, "transactional-id": transactionalId, cluster: clusterResource.name }[
+    resourceType
+  ];
   return {
     principal: "User:user",
     host: "*",
@@ -95,8 +111,12 @@ async function setAcls(target: Target, allowed: readonly Need[], denied: readonl
   await root.security.deleteAcls([{ principal: "User:user" }], signal);
   // A grant on any topic yields a producer id, whatever is denied.
   const grants = denied.includes("idempotent-write cluster") ? allowed.filter((need) => need !== "all topic") : allowed;
-  const acls = [...grants.map((need) => aclOf(need, "allow", target)), ...denied.map((need) => aclOf(need, "deny", target))];
-  if (acls.length > 0) expect(await root.security.createAcls(acls, signal)).toEqual(acls.map(() => ({ kind: "ok", value: undefined })));
+  const acls = [
+    ...grants.map((need) => aclOf(need, "allow", target)),
+    ...denied.map((need) => aclOf(need, "deny", target)),
+  ];
+  if (acls.length > 0)
+    expect(await root.security.createAcls(acls, signal)).toEqual(acls.map(() => ({ kind: "ok", value: undefined })));
 }
 
 /** A result or an error as text, with Kafka's error codes by name. */
@@ -117,12 +137,15 @@ type Call<Client> = (material: TlsMaterial, rule: Rule<Client>, target: Target) 
 
 /** @param rejection what an anonymous client gets. */
 function testRules<Client>(rules: Rules<Client>, rejection: RegExp, callFor: (name: string) => Call<Client>): void {
-  const rows = Object.entries(rules).flatMap(([name, forms]) => [forms].flat().map((rule, at) => ({ name, form: at + 1, rule })));
+  const rows = Object.entries(rules).flatMap(([name, forms]) =>
+    [forms].flat().map((rule, at) => ({ name, form: at + 1, rule })),
+  );
   test.each(rows)("$name, form $form", async ({ name, rule }) => {
     const { needs, or = [], lists } = rule;
     const target = await newTarget();
     const call = (material: TlsMaterial) => callFor(name)(material, rule, target);
-    const failure = /AUTHORIZATION_FAILED|AUTHENTICATION_FAILED|UNKNOWN_TOPIC|UNKNOWN_SERVER_ERROR|NETWORK_EXCEPTION|UNSUPPORTED/;
+    const failure =
+      /AUTHORIZATION_FAILED|AUTHENTICATION_FAILED|UNKNOWN_TOPIC|UNKNOWN_SERVER_ERROR|NETWORK_EXCEPTION|UNSUPPORTED/;
     if (needs === "nothing") return expect(await call(anonymous)).not.toMatch(failure);
 
     const before = await stateOf(target);
@@ -138,7 +161,9 @@ function testRules<Client>(rules: Rules<Client>, rejection: RegExp, callFor: (na
     }
     await setAcls(target, []);
     if (required.length > 0)
-      expect(await call(user)).toMatch(lists === undefined ? /AUTHORIZATION_FAILED/ : new RegExp(`^(?!.*${target[lists]})`));
+      expect(await call(user)).toMatch(
+        lists === undefined ? /AUTHORIZATION_FAILED/ : new RegExp(`^(?!.*${target[lists]})`),
+      );
     expect(await stateOf(target)).toEqual(before);
 
     await setAcls(target, required);
@@ -150,12 +175,19 @@ function testRules<Client>(rules: Rules<Client>, rejection: RegExp, callFor: (na
 
 describe("gRPC", () => {
   test("every method of the client services has a rule", async () => {
-    const services = Object.entries(await loadPackageDefinition()).filter(([, definition]) => !("format" in definition));
+    const services = Object.entries(await loadPackageDefinition()).filter(
+      ([, definition]) => !("format" in definition),
+    );
     const served = [];
-    for (const { path } of [...services.flatMap(([, methods]) => Object.values(methods)), { path: gatewayMethods.reflection }]) {
+    for (const { path } of [
+      ...services.flatMap(([, methods]) => Object.values(methods)),
+      { path: gatewayMethods.reflection },
+    ]) {
       const client = grpcClient(node.address, anonymous);
       const connection = client.network.connect(node.address, { messageBytesMax: 65_536 });
-      const { status } = await new Promise((closed) => connection.open(path, { message() {}, room() {}, ended() {}, closed }).end());
+      const { status } = await new Promise((closed) =>
+        connection.open(path, { message() {}, room() {}, ended() {}, closed }).end(),
+      );
       await connection.close();
       if (status !== "UNIMPLEMENTED") served.push(path.replace(/^.*\./, ""));
     }
@@ -185,7 +217,12 @@ describe("Kafka", () => {
 describe("HTTP", () => {
   const statusOf = async (path: string, material: TlsMaterial, header?: string) =>
     (await httpGet(node.httpAddress, path, material, header)).status;
-  const guarded: Readonly<Record<string, boolean>> = { "/livez": false, "/healthz": false, "/readyz": false, "/metrics": true };
+  const guarded: Readonly<Record<string, boolean>> = {
+    "/livez": false,
+    "/healthz": false,
+    "/readyz": false,
+    "/metrics": true,
+  };
 
   test("every route has a rule", async () => {
     const { body } = await httpGet(node.httpAddress, "/", anonymous);
@@ -202,7 +239,15 @@ describe("HTTP", () => {
 
   test("the metrics accept a password or a token", async () => {
     const basic = (password: string) => `Basic ${btoa(`${adminLogin.username}:${password}`)}`;
-    const headers = [basic(adminLogin.password), `Bearer ${await cluster.pki.token("admin")}`, basic("guess"), "Bearer guess", "Digest x"];
-    expect(await Promise.all(headers.map((header) => statusOf("/metrics", anonymous, header)))).toEqual([200, 200, 401, 401, 401]);
+    const headers = [
+      basic(adminLogin.password),
+      `Bearer ${await cluster.pki.token("admin")}`,
+      basic("guess"),
+      "Bearer guess",
+      "Digest x",
+    ];
+    expect(await Promise.all(headers.map((header) => statusOf("/metrics", anonymous, header)))).toEqual([
+      200, 200, 401, 401, 401,
+    ]);
   });
 });

@@ -5,7 +5,10 @@ import type { AclOperation, AclResourceType, PartitionId, TopicId } from "@varve
 import type { MessageNetwork } from "@varve/runtime";
 import type { GrpcCaller } from "@varve/transport-grpc";
 
-/** Made for one operation: a topic with a record, a group with an offset in it, a queue of the same name, and a transactional id. */
+/**
+ * Made for one operation: a topic with a record, a group with an offset in it, a queue of the same
+ * name, and a transactional id.
+ */
 export interface Target {
   readonly topic: string;
   readonly topicId: TopicId;

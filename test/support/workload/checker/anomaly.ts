@@ -11,7 +11,8 @@ export const anomalyTable = {
   "precommitted-read": "a value was read before its send was invoked",
   "int-poll-skip": "within one poll, values were skipped between two that were read",
   "int-nonmonotonic-poll": "within one poll, a value was read again or went backwards",
-  "int-send-skip": "within one send of a producer, another producer's value appears between two of its own; always allowed",
+  "int-send-skip":
+    "within one send of a producer, another producer's value appears between two of its own; always allowed",
   "int-nonmonotonic-send": "two values of one send are stored out of order",
   "poll-skip": "between two polls of one consumer, values were skipped",
   "nonmonotonic-poll": "between two polls of one consumer, a value was read again or went backwards",

@@ -11,9 +11,12 @@ export function whyInconclusive(events: readonly HistoryEvent[]): readonly strin
   const done = events.filter(({ type, process }) => type === "ok" && process !== "nemesis");
   const missing = needed.filter((f) => !done.some((event) => event.f === f)).map((f) => `no ${f} has succeeded`);
   const acknowledged = events.reduce((sum, event) => sum + acknowledgedBy(event), 0);
-  const few = acknowledged < acknowledgedMin ? [`${acknowledged} records were acknowledged, ${acknowledgedMin} are needed`] : [];
+  const few =
+    acknowledged < acknowledgedMin ? [`${acknowledged} records were acknowledged, ${acknowledgedMin} are needed`] : [];
   const lastFault = events.findLastIndex(({ f }) => f === "fault");
-  const isSeen = done.some((event) => event.f === "poll" && event.index > lastFault && event.value.some(({ reads }) => reads.length > 0));
+  const isSeen = done.some(
+    (event) => event.f === "poll" && event.index > lastFault && event.value.some(({ reads }) => reads.length > 0),
+  );
   return [...missing, ...few, ...(isSeen ? [] : ["nothing was read after the last fault"])];
 }
 

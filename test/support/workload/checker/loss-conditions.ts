@@ -20,7 +20,10 @@ const anyDeath: LossCondition = { by: "any-death", nodes: 1 };
 const powerCut: LossCondition = { by: "power-cut", nodes: 1 };
 
 /** @param isSynced whether records were fsynced before they were committed. */
-export function lossConditionOfCommitted(isSynced: boolean, { replicas, inSyncMin, isUnclean }: ReplicationRules): LossCondition {
+export function lossConditionOfCommitted(
+  isSynced: boolean,
+  { replicas, inSyncMin, isUnclean }: ReplicationRules,
+): LossCondition {
   if (isUnclean) return instability;
   if (isSynced) return { by: "disk-lost", nodes: inSyncMin };
   // A crashed replica cannot tell whether its page cache survived, so its peers assume it did not.
@@ -56,7 +59,9 @@ export class FaultTimeline {
 
   constructor(events: readonly HistoryEvent[]) {
     const named = (...faults: readonly string[]) =>
-      events.flatMap((event) => (event.f === "fault" && faults.includes(event.fault) ? [{ index: event.index, node: event.node }] : []));
+      events.flatMap((event) =>
+        event.f === "fault" && faults.includes(event.fault) ? [{ index: event.index, node: event.node }] : [],
+      );
     this.#faults = {
       "disk-lost": named("disk-lost"),
       "power-cut": named("disk-lost", "power-cut"),

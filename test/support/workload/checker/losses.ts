@@ -42,7 +42,9 @@ export function finalLogs(prepared: Prepared): ReadonlyMap<Key, FinalLog> {
       values: new Set(reads.map(({ value }) => value)),
       logStart: last?.logStart ?? 0,
       highWatermark: last?.highWatermark ?? undefined,
-      corruptRanges: skips.filter((skip) => skip.key === key).map((skip) => ({ from: skip.corruptFrom, to: skip.resumeAt })),
+      corruptRanges: skips
+        .filter((skip) => skip.key === key)
+        .map((skip) => ({ from: skip.corruptFrom, to: skip.resumeAt })),
     });
   }
   return finals;
@@ -61,7 +63,8 @@ export function checkLostWrites(prepared: Prepared, versions: Versions, report: 
   const fromStartByKey = Map.groupBy(fromStart, ({ key }) => key);
   for (const [key, version] of versions.settled) {
     let bound = -1;
-    for (const read of fromStartByKey.get(key) ?? []) if (read.isOk) bound = Math.max(bound, version.index(read.value) ?? -1);
+    for (const read of fromStartByKey.get(key) ?? [])
+      if (read.isOk) bound = Math.max(bound, version.index(read.value) ?? -1);
     const log = finals.get(key);
     const asked = requestedStart(prepared, key);
     const mayBeUndone = prepared.keys.get(key)?.isAlwaysDurable !== true;
@@ -72,10 +75,18 @@ export function checkLostWrites(prepared: Prepared, versions: Versions, report: 
       const send = prepared.sends.get(value);
       if (!isBelow || readOk.has(value) || send?.outcome !== "ok" || send.key !== key) continue;
       if (mayBeUndone && [...offsets].every((offset) => passed.has(offset))) continue;
-      if (corruptRanges.some(({ corruptFrom, resumeAt }) => [...offsets].some((offset) => offset >= corruptFrom && offset < resumeAt)))
+      if (
+        corruptRanges.some(({ corruptFrom, resumeAt }) =>
+          [...offsets].some((offset) => offset >= corruptFrom && offset < resumeAt),
+        )
+      )
         continue;
       if (log !== undefined && [...offsets].some((offset) => isExcused(log, offset))) continue;
-      if (log === undefined && (prepared.keys.get(key)?.isRetained !== false || [...offsets].some((offset) => offset < asked))) continue;
+      if (
+        log === undefined &&
+        (prepared.keys.get(key)?.isRetained !== false || [...offsets].some((offset) => offset < asked))
+      )
+        continue;
       report("lost-write", key, `value ${value} at ${[...offsets].join(" and ")} was never read`);
     }
   }
@@ -92,7 +103,12 @@ export function checkFinalLogs(prepared: Prepared, report: Report): void {
       if (log.values.has(send.value) || (send.offset !== null && isExcused(log, send.offset))) continue;
       if (send.offset === null && (log.rules.isRetained || log.logStart > 0)) continue;
       if (prepared.timeline.happened(send.lossCondition, send.invoked, never)) lost.push(send);
-      else report("unseen", key, `value ${send.value}, acknowledged at ${send.offset} with acks=${send.acks}, is not in the log`);
+      else
+        report(
+          "unseen",
+          key,
+          `value ${send.value}, acknowledged at ${send.offset} with acks=${send.acks}, is not in the log`,
+        );
     }
     checkHoles(prepared, log, acked, lost, report);
     for (const read of readsByKey.get(key) ?? []) {
@@ -109,7 +125,13 @@ export function checkFinalLogs(prepared: Prepared, report: Report): void {
  * A crash may lose only a suffix of the log. A later value counts only at its acked offset, because
  * a retry may also have stored it before the lost one.
  */
-function checkHoles(prepared: Prepared, log: FinalLog, acked: readonly SentValue[], lost: readonly SentValue[], report: Report): void {
+function checkHoles(
+  prepared: Prepared,
+  log: FinalLog,
+  acked: readonly SentValue[],
+  lost: readonly SentValue[],
+  report: Report,
+): void {
   for (const gone of lost) {
     if (gone.offset === null) continue;
     const later = acked.find(
@@ -120,7 +142,11 @@ function checkHoles(prepared: Prepared, log: FinalLog, acked: readonly SentValue
         !mayBeOnOtherBranch(prepared, gone, kept),
     );
     if (later === undefined) continue;
-    report("hole-below-acked", gone.key, `value ${gone.value} at ${gone.offset} is gone, value ${later.value} at ${later.offset} is there`);
+    report(
+      "hole-below-acked",
+      gone.key,
+      `value ${gone.value} at ${gone.offset} is gone, value ${later.value} at ${later.offset} is there`,
+    );
   }
 }
 

@@ -36,7 +36,8 @@ function isOnce(prepared: Prepared, value: Value): boolean {
 /** Whether consecutive skips of corrupt ranges exactly cover the gap between the two reads. */
 function isGapSkipped(consumer: Consumer, before: ReadValue, read: ReadValue): boolean {
   let offset = before.offset + 1;
-  for (let skip = skipAt(consumer, read.key, offset); skip !== undefined; skip = skipAt(consumer, read.key, offset)) offset = skip.resumeAt;
+  for (let skip = skipAt(consumer, read.key, offset); skip !== undefined; skip = skipAt(consumer, read.key, offset))
+    offset = skip.resumeAt;
   return offset > before.offset + 1 && offset === read.offset;
 }
 
@@ -50,7 +51,8 @@ export function checkSendOrder(prepared: Prepared, versions: Versions, report: R
   for (const send of prepared.sends.values()) {
     if (!send.isIdempotent || send.outcome === "fail") continue;
     // A value that is known at no offset says nothing about order: Jepsen's rule, "delta counts as 1".
-    if ((send.isPlaced && send.outcome !== "ok") || versions.settled.get(send.key)?.index(send.value) === undefined) continue;
+    if ((send.isPlaced && send.outcome !== "ok") || versions.settled.get(send.key)?.index(send.value) === undefined)
+      continue;
     const series = `${send.producer} ${send.key}`;
     const before = last.get(series);
     last.set(series, send);
@@ -71,7 +73,11 @@ export function checkAppendOrder(prepared: Prepared, report: Report): void {
     let highest: SentValue | undefined;
     let at = 0;
     for (const send of sends.toSorted((one, other) => one.invoked - other.invoked)) {
-      for (let acked = acknowledged[at]; acked !== undefined && acked.completed < send.invoked; acked = acknowledged[++at]) {
+      for (
+        let acked = acknowledged[at];
+        acked !== undefined && acked.completed < send.invoked;
+        acked = acknowledged[++at]
+      ) {
         if (highest === undefined || (acked.offset ?? 0) > (highest.offset ?? 0)) highest = acked;
       }
       if (highest === undefined || (send.offset ?? 0) > (highest.offset ?? 0)) continue;
@@ -85,7 +91,10 @@ export function checkAppendOrder(prepared: Prepared, report: Report): void {
 }
 
 /** Whether the value was acked in this incarnation of the topic and no fault can have lost it. */
-function isLasting(prepared: Prepared, { key, offset, outcome, lossCondition, invoked, completed }: SentValue): boolean {
+function isLasting(
+  prepared: Prepared,
+  { key, offset, outcome, lossCondition, invoked, completed }: SentValue,
+): boolean {
   if (outcome !== "ok" || offset === null || completed > (prepared.keys.get(key)?.deleteInvoked ?? 0)) return false;
   return !prepared.timeline.happened(lossCondition, invoked, Number.POSITIVE_INFINITY);
 }

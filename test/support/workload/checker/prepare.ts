@@ -110,7 +110,8 @@ export function prepare(events: readonly HistoryEvent[]): Prepared {
     consumers,
     reads: consumers.flatMap((consumer) => consumer.reads),
     timeline,
-    mayBeStale: (key, after, before) => (keys.get(key)?.replicas ?? 1) > 1 && timeline.happened(instability, after, before),
+    mayBeStale: (key, after, before) =>
+      (keys.get(key)?.replicas ?? 1) > 1 && timeline.happened(instability, after, before),
   };
 }
 
@@ -121,16 +122,30 @@ function pair(events: readonly HistoryEvent[]): readonly Call[] {
     if (event.process === "nemesis") continue;
     const started = open.get(event.process);
     if (event.type === "invoke") {
-      if (started !== undefined) throw new Error(`event ${event.index}: process ${event.process} has an operation under way`);
+      if (started !== undefined)
+        throw new Error(`event ${event.index}: process ${event.process} has an operation under way`);
       open.set(event.process, event);
     } else {
-      if (started?.f !== event.f) throw new Error(`event ${event.index}: completes no ${event.f} of process ${event.process}`);
+      if (started?.f !== event.f)
+        throw new Error(`event ${event.index}: completes no ${event.f} of process ${event.process}`);
       open.delete(event.process);
-      calls.push({ process: event.process, invoked: started.index, completed: event.index, type: event.type, operation: event });
+      calls.push({
+        process: event.process,
+        invoked: started.index,
+        completed: event.index,
+        type: event.type,
+        operation: event,
+      });
     }
   }
   for (const started of open.values()) {
-    calls.push({ process: started.process, invoked: started.index, completed: Number.POSITIVE_INFINITY, type: "info", operation: started });
+    calls.push({
+      process: started.process,
+      invoked: started.index,
+      completed: Number.POSITIVE_INFINITY,
+      type: "info",
+      operation: started,
+    });
   }
   return calls.sort((one, other) => one.invoked - other.invoked);
 }
@@ -143,13 +158,18 @@ function keysOf(calls: readonly Call[]): Map<Key, KeyState> {
       const deletions = callsOf({ calls }, "delete-topic").filter(
         ({ operation, type }) => type !== "fail" && operation.value.includes(rules.key),
       );
-      const alterations = callsOf({ calls }, "alter-durability").filter(({ operation }) => operation.value.includes(rules.key));
-      const isAlwaysDurable = rules.durability === "fsync" && alterations.every(({ operation }) => operation.durability === "fsync");
+      const alterations = callsOf({ calls }, "alter-durability").filter(({ operation }) =>
+        operation.value.includes(rules.key),
+      );
+      const isAlwaysDurable =
+        rules.durability === "fsync" && alterations.every(({ operation }) => operation.durability === "fsync");
       keys.set(rules.key, {
         ...rules,
         created: call.completed,
         deleteInvoked: Math.min(...deletions.map(({ invoked }) => invoked)),
-        deleted: Math.min(...deletions.map(({ completed, type }) => (type === "ok" ? completed : Number.POSITIVE_INFINITY))),
+        deleted: Math.min(
+          ...deletions.map(({ completed, type }) => (type === "ok" ? completed : Number.POSITIVE_INFINITY)),
+        ),
         isAlwaysDurable,
         lossCondition: lossConditionOfCommitted(isAlwaysDurable, rules),
       });
@@ -221,7 +241,16 @@ function consumersOf(calls: readonly Call[], keys: ReadonlyMap<Key, KeyState>): 
         const lossCondition = keys.get(key)?.lossCondition ?? lossConditionOfCommitted(false, singleReplica);
         for (const [offset, value] of reads) {
           const span = { invoked: consumer.invoked, completed };
-          consumer.reads.push({ key, offset, value, ...span, isOk: type === "ok", isFinal: operation.isFinal, poll, lossCondition });
+          consumer.reads.push({
+            key,
+            offset,
+            value,
+            ...span,
+            isOk: type === "ok",
+            isFinal: operation.isFinal,
+            poll,
+            lossCondition,
+          });
         }
       }
     }

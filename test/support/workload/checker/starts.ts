@@ -10,17 +10,28 @@ export function checkStarts(prepared: Prepared, report: Report): void {
   const boundsByKey = Map.groupBy(boundsOf(prepared), ({ key }) => key);
   const skips = callsOf(prepared, "skip").map(({ operation }) => operation);
   const ackedByKey = Map.groupBy(
-    [...prepared.sends.values()].filter((send) => send.outcome === "ok" && send.acks === "all" && isReadable(skips, send)),
+    [...prepared.sends.values()].filter(
+      (send) => send.outcome === "ok" && send.acks === "all" && isReadable(skips, send),
+    ),
     ({ key }) => key,
   );
   for (const consumer of prepared.consumers) {
     for (const key of consumer.keys) {
       const first = consumer.reads.find((read) => read.key === key);
-      if (first === undefined || (consumer.from.kind === "earliest" && prepared.mayBeStale(key, consumer.invoked, first.completed)))
+      if (
+        first === undefined ||
+        (consumer.from.kind === "earliest" && prepared.mayBeStale(key, consumer.invoked, first.completed))
+      )
         continue;
       if (consumer.skips.some((skip) => skip.key === key && skip.resumeAt === first.offset)) continue;
       const bounds = (boundsByKey.get(key) ?? []).filter((bound) => stillHolds(prepared, bound, consumer, first));
-      const problem = problemOf(prepared, consumer, first, bounds, settledBefore(prepared, ackedByKey, key, consumer, first));
+      const problem = problemOf(
+        prepared,
+        consumer,
+        first,
+        bounds,
+        settledBefore(prepared, ackedByKey, key, consumer, first),
+      );
       if (problem === undefined) continue;
       report(
         "wrong-start",
@@ -33,7 +44,10 @@ export function checkStarts(prepared: Prepared, report: Report): void {
 
 /** Whether the observed bounds constrain this consumer's start. */
 function stillHolds(prepared: Prepared, bound: Bound, { invoked }: Consumer, { key, completed }: ReadValue): boolean {
-  return bound.isRequested || !prepared.mayBeStale(key, Math.min(bound.invoked, invoked), Math.max(bound.completed, completed));
+  return (
+    bound.isRequested ||
+    !prepared.mayBeStale(key, Math.min(bound.invoked, invoked), Math.max(bound.completed, completed))
+  );
 }
 
 /** Whether the value has a known offset outside corrupt ranges, so a timestamp lookup can find it. */
@@ -51,7 +65,9 @@ function settledBefore(
   { completed }: ReadValue,
 ): readonly SentValue[] {
   const acked = ackedByKey.get(key) ?? [];
-  return acked.filter((send) => send.completed < invoked && !prepared.timeline.happened(send.lossCondition, send.invoked, completed));
+  return acked.filter(
+    (send) => send.completed < invoked && !prepared.timeline.happened(send.lossCondition, send.invoked, completed),
+  );
 }
 
 function problemOf(
@@ -62,11 +78,17 @@ function problemOf(
   acked: readonly SentValue[],
 ): string | undefined {
   if (from.kind === "offset") return first.offset === from.offset ? undefined : "another offset";
-  const startBefore = Math.max(0, ...bounds.filter(({ completed }) => completed < invoked).map(({ logStart }) => logStart ?? 0));
+  const startBefore = Math.max(
+    0,
+    ...bounds.filter(({ completed }) => completed < invoked).map(({ logStart }) => logStart ?? 0),
+  );
   if (first.offset < startBefore) return `the log started at ${startBefore} already`;
-  const startAfter = bounds.find((bound) => bound.invoked > first.completed && bound.logStart !== null)?.logStart ?? undefined;
+  const startAfter =
+    bounds.find((bound) => bound.invoked > first.completed && bound.logStart !== null)?.logStart ?? undefined;
   if (from.kind === "earliest") {
-    return startAfter !== undefined && first.offset > startAfter ? `the log started at ${startAfter} even later` : undefined;
+    return startAfter !== undefined && first.offset > startAfter
+      ? `the log started at ${startAfter} even later`
+      : undefined;
   }
   if (from.kind === "latest") {
     const passed = acked.find(({ offset }) => (offset as number) >= first.offset);
@@ -75,7 +97,10 @@ function problemOf(
   const { timestampMs } = from;
   // Without a later observation, the log start may be as high as any requested deletion.
   const keyStart =
-    startAfter ?? (prepared.keys.get(first.key)?.isRetained === false ? requestedStart(prepared, first.key) : Number.POSITIVE_INFINITY);
+    startAfter ??
+    (prepared.keys.get(first.key)?.isRetained === false
+      ? requestedStart(prepared, first.key)
+      : Number.POSITIVE_INFINITY);
   const found = acked.filter(
     (send) => (send.timestampMs ?? Number.NEGATIVE_INFINITY) >= timestampMs && (send.offset as number) >= keyStart,
   );

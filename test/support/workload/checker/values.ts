@@ -14,7 +14,8 @@ export function checkOffsets(prepared: Prepared, versions: Versions, report: Rep
     }
     for (const [value, offsets] of version.values) {
       const isOnce = prepared.sends.get(value)?.isIdempotent ?? true;
-      if (offsets.size > 1 && isOnce) report("duplicate", key, `value ${value} appears at ${[...offsets].join(" and ")}`);
+      if (offsets.size > 1 && isOnce)
+        report("duplicate", key, `value ${value} appears at ${[...offsets].join(" and ")}`);
     }
   }
 }
@@ -38,7 +39,8 @@ export function checkReads(prepared: Prepared, report: Report): void {
       );
       continue;
     }
-    if (read.completed < send.invoked) report("precommitted-read", key, `value ${value} at ${offset}, before it was sent`);
+    if (read.completed < send.invoked)
+      report("precommitted-read", key, `value ${value} at ${offset}, before it was sent`);
     if (send.outcome === "fail") report("G1a", key, `value ${value} at ${offset}, whose send failed`);
     checkDeleted(prepared, read, report);
     if (send.key !== key && isSameOrSuccessor(prepared, key, send.key)) {
@@ -46,12 +48,17 @@ export function checkReads(prepared: Prepared, report: Report): void {
       const settledBefore = send.completed < (before?.deleteInvoked ?? 0);
       // A non-idempotent retry may store the value in both incarnations of the topic.
       const wasThere = send.isIdempotent && readIn.get(value)?.has(send.key) === true;
-      if (wasThere || settledBefore) report("resurrected", key, `value ${value} of the deleted key ${send.key} at ${offset}`);
+      if (wasThere || settledBefore)
+        report("resurrected", key, `value ${value} of the deleted key ${send.key} at ${offset}`);
     }
     for (const { operation, completed } of deletions.get(key) ?? []) {
       if (operation.logStart === null || completed > read.invoked || offset >= operation.logStart) continue;
       if (prepared.mayBeStale(key, read.invoked, read.completed)) continue;
-      report("resurrected", key, `value ${value} at ${offset}, after everything below ${operation.logStart} was deleted`);
+      report(
+        "resurrected",
+        key,
+        `value ${value} at ${offset}, after everything below ${operation.logStart} was deleted`,
+      );
     }
   }
 }
@@ -68,6 +75,7 @@ function mayHold(prepared: Prepared, key: Key, send: SentValue): boolean {
 }
 
 function isSameOrSuccessor(prepared: Prepared, key: Key, sentTo: Key): boolean {
-  for (let at: Key | null = key; at !== null; at = prepared.keys.get(at)?.predecessor ?? null) if (at === sentTo) return true;
+  for (let at: Key | null = key; at !== null; at = prepared.keys.get(at)?.predecessor ?? null)
+    if (at === sentTo) return true;
   return false;
 }

@@ -13,7 +13,10 @@ const assignors = {
   },
 };
 
-export function producerConfig(library: Library, { codec = "none", acks = -1, idempotent = false }: ProducerOptions): Properties {
+export function producerConfig(
+  library: Library,
+  { codec = "none", acks = -1, idempotent = false }: ProducerOptions,
+): Properties {
   return {
     acks,
     "compression.type": codec,

@@ -23,7 +23,10 @@ export function kafkajsDriver(cluster: Pick<Cluster, "brokers">): TransactionalD
     const consumer = createClient(cluster.brokers).consumer({ groupId, heartbeatInterval: 200, maxWaitTimeInMs: 100 });
     const member = { partitions: [] as number[], records: [] as StoredRecord[], close: () => consumer.disconnect() };
     onTestFinished(member.close);
-    consumer.on(consumer.events.GROUP_JOIN, ({ payload }) => (member.partitions = payload.memberAssignment[topic] ?? []));
+    consumer.on(
+      consumer.events.GROUP_JOIN,
+      ({ payload }) => (member.partitions = payload.memberAssignment[topic] ?? []),
+    );
     await consumer.connect();
     await consumer.subscribe({ topic, fromBeginning: true });
     const joined = consumer.run({ eachMessage: async ({ message }) => void member.records.push(toRecord(message)) });
@@ -38,11 +41,15 @@ export function kafkajsDriver(cluster: Pick<Cluster, "brokers">): TransactionalD
     groupProtocols: ["eager"],
 
     async producer(topic, { codec = "none", acks = -1, idempotent = false }) {
-      const producer = createClient(cluster.brokers).producer({ idempotent, createPartitioner: kafkajs.Partitioners.DefaultPartitioner });
+      const producer = createClient(cluster.brokers).producer({
+        idempotent,
+        createPartitioner: kafkajs.Partitioners.DefaultPartitioner,
+      });
       onTestFinished(() => producer.disconnect());
       await producer.connect();
       return {
-        send: (records) => producer.send({ topic, acks, compression: codecs.indexOf(codec), messages: records.map(toMessage) }),
+        send: (records) =>
+          producer.send({ topic, acks, compression: codecs.indexOf(codec), messages: records.map(toMessage) }),
         close: () => producer.disconnect(),
       };
     },
@@ -62,7 +69,10 @@ export function kafkajsDriver(cluster: Pick<Cluster, "brokers">): TransactionalD
         begin: async () => (transaction = await producer.transaction()),
         send: (records) => transaction.send({ topic, messages: records.map(toMessage) }),
         sendOffset: (consumerGroupId, source, offset) =>
-          transaction.sendOffsets({ consumerGroupId, topics: [{ topic: source, partitions: [{ partition: 0, offset: String(offset) }] }] }),
+          transaction.sendOffsets({
+            consumerGroupId,
+            topics: [{ topic: source, partitions: [{ partition: 0, offset: String(offset) }] }],
+          }),
         commit: () => transaction.commit(),
         abort: () => transaction.abort(),
         close: () => producer.disconnect(),

@@ -52,7 +52,10 @@ export function kcatDriver(cluster: Cluster): Driver {
     async join(topic, group, protocol) {
       const member = kcat(cluster, ["-J", "-u", "-E", "-G", group, topic], memberConfig("librdkafka", group, protocol));
       return {
-        state: async () => ({ partitions: parseAssignment(member.stderr), values: parseRecords(member.stdout).map(({ value }) => value) }),
+        state: async () => ({
+          partitions: parseAssignment(member.stderr),
+          values: parseRecords(member.stdout).map(({ value }) => value),
+        }),
         close: () => member.stop("SIGTERM"),
       };
     },

@@ -6,7 +6,11 @@ import type { IssuedCertificate, Pki } from "../../../support/security/pki.ts";
 import { guideProperties } from "../guide.ts";
 
 export type Login = { readonly address: string } & (
-  | { readonly mechanism: "SCRAM-SHA-256" | "SCRAM-SHA-512" | "PLAIN"; readonly username: string; readonly password: string }
+  | {
+      readonly mechanism: "SCRAM-SHA-256" | "SCRAM-SHA-512" | "PLAIN";
+      readonly username: string;
+      readonly password: string;
+    }
   | { readonly mechanism: "OAUTHBEARER"; readonly token: string }
   | { readonly mechanism: "certificate"; readonly certificate: IssuedCertificate }
   | { readonly mechanism: "plaintext" }
@@ -25,7 +29,11 @@ export function librdkafkaConfig(pki: Pki, login: Login): Properties {
     case "OAUTHBEARER":
       return { ...tls, "security.protocol": "SASL_SSL", "sasl.mechanism": login.mechanism, "test.token": login.token };
     default: {
-      const sasl = { "sasl.mechanism": login.mechanism, "sasl.username": login.username, "sasl.password": login.password };
+      const sasl = {
+        "sasl.mechanism": login.mechanism,
+        "sasl.username": login.username,
+        "sasl.password": login.password,
+      };
       return { ...guideProperties("kcat.properties"), ...tls, ...sasl };
     }
   }
@@ -50,7 +58,9 @@ export function javaConfig(pki: Pki, login: Login, tokenFile = `${crypto.randomU
       return { ...sasl(`${module} required tokenFile="${pki.write(tokenFile, login.token)}";`), ...refresh };
     }
     default: {
-      const scram = String(guide["sasl.jaas.config"]).replace('"alice"', `"${login.username}"`).replace("alice-secret", login.password);
+      const scram = String(guide["sasl.jaas.config"])
+        .replace('"alice"', `"${login.username}"`)
+        .replace("alice-secret", login.password);
       return sasl(login.mechanism === "PLAIN" ? scram.replace("scram.Scram", "plain.Plain") : scram);
     }
   }
@@ -65,8 +75,16 @@ export function kafkajsConfig(pki: Pki, login: Login): KafkaConfig {
     case "certificate":
       return { brokers, ssl: { ...ssl, cert: login.certificate.cert, key: login.certificate.key } };
     case "OAUTHBEARER":
-      return { brokers, ssl, sasl: { mechanism: "oauthbearer", oauthBearerProvider: async () => ({ value: login.token }) } };
+      return {
+        brokers,
+        ssl,
+        sasl: { mechanism: "oauthbearer", oauthBearerProvider: async () => ({ value: login.token }) },
+      };
     default:
-      return { brokers, ssl, sasl: { mechanism: login.mechanism.toLowerCase(), username: login.username, password: login.password } };
+      return {
+        brokers,
+        ssl,
+        sasl: { mechanism: login.mechanism.toLowerCase(), username: login.username, password: login.password },
+      };
   }
 }

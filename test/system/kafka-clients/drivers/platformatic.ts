@@ -6,7 +6,13 @@ import { type Cluster, eventually } from "../cluster.ts";
 import { codecs, type Driver, type GroupProtocol, type StoredRecord, toBytes, toText } from "./driver.ts";
 
 export function clientOptions(cluster: Cluster): BaseOptions {
-  return { clientId: "platformatic", bootstrapBrokers: cluster.brokers, retries: 200, retryDelay: 250, connectTimeout: 30_000 };
+  return {
+    clientId: "platformatic",
+    bootstrapBrokers: cluster.brokers,
+    retries: 200,
+    retryDelay: 250,
+    connectTimeout: 30_000,
+  };
 }
 
 export function platformaticDriver(cluster: Cluster): Driver {
@@ -22,7 +28,12 @@ export function platformaticDriver(cluster: Cluster): Driver {
     groupProtocols: ["eager", "consumer"],
 
     async producer(topic, { codec = "none", acks = -1, idempotent = false }) {
-      const producer = new Producer({ ...clientOptions(cluster), compression: codec, idempotent, autocreateTopics: true });
+      const producer = new Producer({
+        ...clientOptions(cluster),
+        compression: codec,
+        idempotent,
+        autocreateTopics: true,
+      });
       onTestFinished(() => producer.close());
       return {
         send(records) {
@@ -59,7 +70,12 @@ export function platformaticDriver(cluster: Cluster): Driver {
 
     async join(topic, group, protocol) {
       const consumer = createConsumer(group, protocol);
-      const stream = await consumer.consume({ topics: [topic], mode: "committed", fallbackMode: "earliest", autocommit: 100 });
+      const stream = await consumer.consume({
+        topics: [topic],
+        mode: "committed",
+        fallbackMode: "earliest",
+        autocommit: 100,
+      });
       const values: (string | null)[] = [];
       stream.on("data", ({ value }) => values.push(toText(value)));
       return {

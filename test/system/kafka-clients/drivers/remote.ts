@@ -39,7 +39,10 @@ export function remoteDriver(library: Library, start: () => Subprocess | Promise
     async producer(topic, options) {
       const name = crypto.randomUUID();
       await call("open_producer", { name, config: producerConfig(library, options) });
-      return { send: (records) => call("send", { name, topic, records }), close: () => call("close_producer", { name }) };
+      return {
+        send: (records) => call("send", { name, topic, records }),
+        close: () => call("close_producer", { name }),
+      };
     },
     async transactionalProducer(topic, transactionalId) {
       const name = crypto.randomUUID();

@@ -15,43 +15,51 @@ export function testGroups(cluster: Cluster, driver: Driver): void {
     await eventually(async () => expect(await cluster.committed(group)).toEqual(partitions.map(() => offset + 1)));
   }
 
-  test.for(driver.groupProtocols)("rebalances on join and leave without repeating committed records (%s)", async (protocol) => {
-    const [topic, group] = [await cluster.createTopic(partitions.length), `rebalancing-${protocol}`];
-    const first = await driver.join(topic, group, protocol);
-    await advance(topic, group, 0);
+  test.for(driver.groupProtocols)(
+    "rebalances on join and leave without repeating committed records (%s)",
+    async (protocol) => {
+      const [topic, group] = [await cluster.createTopic(partitions.length), `rebalancing-${protocol}`];
+      const first = await driver.join(topic, group, protocol);
+      await advance(topic, group, 0);
 
-    const second = await driver.join(topic, group, protocol);
-    await untilBalanced([first, second]);
-    await advance(topic, group, 1);
-    const { classicProtocolType } = await cluster.sdk.admin.groups.describe(group);
-    expect(classicProtocolType).toBe(protocol === "consumer" ? undefined : "consumer");
+      const second = await driver.join(topic, group, protocol);
+      await untilBalanced([first, second]);
+      await advance(topic, group, 1);
+      const { classicProtocolType } = await cluster.sdk.admin.groups.describe(group);
+      expect(classicProtocolType).toBe(protocol === "consumer" ? undefined : "consumer");
 
-    await first.close();
-    await untilBalanced([second]);
-    await advance(topic, group, 2);
-    await second.close();
+      await first.close();
+      await untilBalanced([second]);
+      await advance(topic, group, 2);
+      await second.close();
 
-    const values = [...(await first.state()).values, ...(await second.state()).values];
-    expect(values.sort()).toEqual(partitions.flatMap((partition) => [0, 1, 2].map((offset) => `${partition}@${offset}`)));
-  });
+      const values = [...(await first.state()).values, ...(await second.state()).values];
+      expect(values.sort()).toEqual(
+        partitions.flatMap((partition) => [0, 1, 2].map((offset) => `${partition}@${offset}`)),
+      );
+    },
+  );
 
-  test.for(driver.groupProtocols)("a group keeps its offsets when it moves to the SDK and back (%s)", async (protocol) => {
-    const [topic, group] = [await cluster.createTopic(), `moving-${protocol}`];
-    async function readWithClient(from: number, to: number): Promise<void> {
-      await sdkWrite(cluster, topic, numbered(from, to));
-      const member = await driver.join(topic, group, protocol);
-      await eventually(async () => expect(await cluster.committed(group)).toEqual([to]));
-      await member.close();
-      expect((await member.state()).values).toEqual(valuesOf(numbered(from, to)));
+  test.for(driver.groupProtocols)(
+    "a group keeps its offsets when it moves to the SDK and back (%s)",
+    async (protocol) => {
+      const [topic, group] = [await cluster.createTopic(), `moving-${protocol}`];
+      async function readWithClient(from: number, to: number): Promise<void> {
+        await sdkWrite(cluster, topic, numbered(from, to));
+        const member = await driver.join(topic, group, protocol);
+        await eventually(async () => expect(await cluster.committed(group)).toEqual([to]));
+        await member.close();
+        expect((await member.state()).values).toEqual(valuesOf(numbered(from, to)));
+        await cluster.untilEmpty(group);
+      }
+
+      await readWithClient(0, 5);
+      await sdkWrite(cluster, topic, numbered(5, 10));
+      expect(await sdkRead(cluster, topic, { group })).toMatchObject(numbered(5, 10));
       await cluster.untilEmpty(group);
-    }
-
-    await readWithClient(0, 5);
-    await sdkWrite(cluster, topic, numbered(5, 10));
-    expect(await sdkRead(cluster, topic, { group })).toMatchObject(numbered(5, 10));
-    await cluster.untilEmpty(group);
-    await readWithClient(10, 15);
-  });
+      await readWithClient(10, 15);
+    },
+  );
 
   if (!driver.groupProtocols.includes("consumer")) return;
 
@@ -60,7 +68,9 @@ export function testGroups(cluster: Cluster, driver: Driver): void {
     const member = await driver.join(topic, group, "consumer");
     await untilBalanced([member]);
     const sdkValues: (string | null)[] = [];
-    const sdkMember = cluster.sdk.run(topic, { group, from: "earliest", commitIntervalMs: 0 }, (record) => sdkValues.push(record.text()));
+    const sdkMember = cluster.sdk.run(topic, { group, from: "earliest", commitIntervalMs: 0 }, (record) =>
+      sdkValues.push(record.text()),
+    );
     await eventually(async () => {
       const { members } = await cluster.sdk.admin.groups.describe(group);
       expect(members.map(({ assigned }) => assigned[0]?.partitions.length)).toEqual([2, 2]);

@@ -9,8 +9,11 @@ import { type Codec, codecs, type Driver, type TestRecord } from "../drivers/dri
 import { numbered, produce, sdkRead, varied, withOffsets } from "../records.ts";
 
 export function testProducing(cluster: Cluster, driver: Driver): void {
-  const expected = withOffsets(varied).map((record) => (driver.ignoresTimestamps ? { ...record, timestamp: expect.any(Number) } : record));
-  const untilStored = (topic: string) => eventually(async () => expect(await sdkRead(cluster, topic)).toEqual(expected));
+  const expected = withOffsets(varied).map((record) =>
+    driver.ignoresTimestamps ? { ...record, timestamp: expect.any(Number) } : record,
+  );
+  const untilStored = (topic: string) =>
+    eventually(async () => expect(await sdkRead(cluster, topic)).toEqual(expected));
 
   test.for(driver.codecs)("writes headers, tombstones and binary data with codec %s", async (codec) => {
     const topic = await cluster.createTopic();
@@ -35,7 +38,9 @@ export function testProducing(cluster: Cluster, driver: Driver): void {
 
   test("writes and reads a 3 MB record only where max.message.bytes allows it", async () => {
     const large = [{ ...numbered(0, 1)[0]!, value: "0123456789".repeat(300_000) }];
-    const error = await produce(driver, await cluster.createTopic(), large).catch((reason) => inspect(reason, { depth: 8 }));
+    const error = await produce(driver, await cluster.createTopic(), large).catch((reason) =>
+      inspect(reason, { depth: 8 }),
+    );
     expect(error).toMatch(/too.?large/i);
 
     const topic = await cluster.createTopic(1, { "max.message.bytes": 4_000_000 });

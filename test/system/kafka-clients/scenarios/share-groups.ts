@@ -12,14 +12,27 @@ interface WorkerEvent {
   readonly isAccepted: boolean;
 }
 
-export function testShareGroups(cluster: Cluster, driver: RemoteDriver, tool: (commandLine: string) => Promise<string>): void {
+export function testShareGroups(
+  cluster: Cluster,
+  driver: RemoteDriver,
+  tool: (commandLine: string) => Promise<string>,
+): void {
   const events = () => driver.call<WorkerEvent[]>("worker_events", {});
   const stopWorkers = () => driver.call<void>("stop_workers", {});
-  const enqueue = (topic: string, values: readonly string[]) => Promise.all(values.map((value) => cluster.sdk.send(topic, { value })));
+  const enqueue = (topic: string, values: readonly string[]) =>
+    Promise.all(values.map((value) => cluster.sdk.send(topic, { value })));
   const jobs = (from: number, to: number) => Array.from({ length: to - from }, (_, at) => `job-${from + at}`);
 
-  async function startWorkers(topic: string, group: string, count: number, settings: readonly string[], client = {}): Promise<void> {
-    await tool(`configs --group ${group} --alter --add-config ${["share.auto.offset.reset=earliest", ...settings].join()}`);
+  async function startWorkers(
+    topic: string,
+    group: string,
+    count: number,
+    settings: readonly string[],
+    client = {},
+  ): Promise<void> {
+    await tool(
+      `configs --group ${group} --alter --add-config ${["share.auto.offset.reset=earliest", ...settings].join()}`,
+    );
     const config = { "group.id": group, "share.acknowledgement.mode": "explicit", "max.poll.records": 5, ...client };
     await driver.call("start_workers", { topic, count, config });
     onTestFinished(stopWorkers);
@@ -70,7 +83,9 @@ export function testShareGroups(cluster: Cluster, driver: RemoteDriver, tool: (c
     await untilFinished(group, topic, 5);
     expect(await tool("share-groups --list --state")).toContain(`${group} Stable`);
     expect(await tool("consumer-groups --list")).not.toContain(group);
-    expect(await tool(`${groups} --describe --members`)).toMatch(new RegExp(`${group} \\S+ /127.0.0.1 \\S+ 1 ${topic}:0`));
+    expect(await tool(`${groups} --describe --members`)).toMatch(
+      new RegExp(`${group} \\S+ /127.0.0.1 \\S+ 1 ${topic}:0`),
+    );
     await stopWorkers();
     await eventually(async () => expect(await tool("share-groups --list --state")).toContain(`${group} Empty`));
 
@@ -84,7 +99,9 @@ export function testShareGroups(cluster: Cluster, driver: RemoteDriver, tool: (c
 
   test("three share consumers split one partition, and no accepted job returns after a leader kill", async () => {
     const [topic, group] = [await cluster.createTopic(), "thumbnails"];
-    await startWorkers(topic, group, 3, ["share.record.lock.duration.ms=4000"], { "share.acquire.mode": "record_limit" });
+    await startWorkers(topic, group, 3, ["share.record.lock.duration.ms=4000"], {
+      "share.acquire.mode": "record_limit",
+    });
     let count = 0;
     const enqueueMore = (more: number) => {
       count += more;
@@ -104,7 +121,11 @@ export function testShareGroups(cluster: Cluster, driver: RemoteDriver, tool: (c
 
     const history = await events();
     expect(new Set(history.map(({ value }) => value))).toEqual(new Set(jobs(0, count)));
-    const accepted = new Map(history.filter(({ isAccepted }) => isAccepted).map(({ value, deliveryCount }) => [value, deliveryCount]));
-    expect(history.filter(({ value, deliveryCount }) => deliveryCount > (accepted.get(value) ?? deliveryCount))).toEqual([]);
+    const accepted = new Map(
+      history.filter(({ isAccepted }) => isAccepted).map(({ value, deliveryCount }) => [value, deliveryCount]),
+    );
+    expect(
+      history.filter(({ value, deliveryCount }) => deliveryCount > (accepted.get(value) ?? deliveryCount)),
+    ).toEqual([]);
   });
 }

@@ -33,7 +33,8 @@ export function testStreams(cluster: Cluster, driver: RemoteDriver): void {
     function untilCounted(): Promise<void> {
       return eventually(async () => {
         const counts: Record<string, number[]> = {};
-        for (const { key, value } of await sdkRead(cluster, output)) counts[key!] = [...(counts[key!] ?? []), Number(value)];
+        for (const { key, value } of await sdkRead(cluster, output))
+          counts[key!] = [...(counts[key!] ?? []), Number(value)];
         expect(counts).toEqual(expected);
       }, slowStart);
     }

@@ -5,12 +5,16 @@ import { createRequire } from "node:module";
 
 const iteratorPrototype = Object.getPrototypeOf(Object.getPrototypeOf([].keys()));
 const builtIns = [Promise, Map, Set, Object, Array, Symbol, Error].flatMap((type) => [type, type.prototype]);
-const names = () => [globalThis, iteratorPrototype, ...builtIns].map((object) => Object.getOwnPropertyNames(object).sort());
+const names = () =>
+  [globalThis, iteratorPrototype, ...builtIns].map((object) => Object.getOwnPropertyNames(object).sort());
 const before = names();
 
 for (const name of ["@varve/client", "@varve/replay", "@varve/testing"]) {
   // One copy of each class, however the library is loaded.
-  assert.deepEqual(new Map(Object.entries(await import(name))), new Map(Object.entries(createRequire(import.meta.url)(name))));
+  assert.deepEqual(
+    new Map(Object.entries(await import(name))),
+    new Map(Object.entries(createRequire(import.meta.url)(name))),
+  );
 }
 const { runScenario } = await import("./scenario.cjs");
 await runScenario({ brokers: 3, disk: "folder", ports: true });

@@ -39,7 +39,11 @@ exports.runScenario = async (options) => {
     await cluster.restart(1);
     assert.equal(await consumeInGroup(varve), codecs);
     assert.equal(await consumeInGroup(varve), "");
-    const spec = { topic: "orders", where: 'value.codec != "gzip" && string(value.id) == "9007199254740993"', to: { topic: "copy" } };
+    const spec = {
+      topic: "orders",
+      where: 'value.codec != "gzip" && string(value.id) == "9007199254740993"',
+      to: { topic: "copy" },
+    };
     await runReplay(varve, spec, { stateDirectory: mkdtempSync("replay-") });
     const { missing, extra } = await diffTopics(varve, { topic: "orders" }, { topic: "copy" });
     assert.deepEqual([missing, extra], [1, 0]);

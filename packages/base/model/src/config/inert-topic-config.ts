@@ -36,17 +36,42 @@ export const inertTopicConfigTable = {
     restart: false,
     about: "No effect: segment files are deleted without a delay.",
   },
-  preallocate: { type: "boolean", default: false, restart: false, about: "No effect: segment files grow as they are written." },
-  "leader.replication.throttled.replicas": { type: "list", default: [], restart: false, about: "No effect: replication is not throttled." },
+  preallocate: {
+    type: "boolean",
+    default: false,
+    restart: false,
+    about: "No effect: segment files grow as they are written.",
+  },
+  "leader.replication.throttled.replicas": {
+    type: "list",
+    default: [],
+    restart: false,
+    about: "No effect: replication is not throttled.",
+  },
   "follower.replication.throttled.replicas": {
     type: "list",
     default: [],
     restart: false,
     about: "No effect: replication is not throttled.",
   },
-  "remote.storage.enable": { type: "boolean", default: false, restart: false, about: "Must be false: there is no tiered storage." },
-  "remote.log.copy.disable": { type: "boolean", default: false, restart: false, about: "No effect: there is no tiered storage." },
-  "remote.log.delete.on.disable": { type: "boolean", default: false, restart: false, about: "No effect: there is no tiered storage." },
+  "remote.storage.enable": {
+    type: "boolean",
+    default: false,
+    restart: false,
+    about: "Must be false: there is no tiered storage.",
+  },
+  "remote.log.copy.disable": {
+    type: "boolean",
+    default: false,
+    restart: false,
+    about: "No effect: there is no tiered storage.",
+  },
+  "remote.log.delete.on.disable": {
+    type: "boolean",
+    default: false,
+    restart: false,
+    about: "No effect: there is no tiered storage.",
+  },
   "local.retention.bytes": {
     type: "bytes",
     default: -2,
@@ -81,7 +106,8 @@ export const inertTopicConfigTable = {
     min: 0,
     max: 9_007_199_254_740_991,
     restart: false,
-    about: "Must be unlimited: use message.timestamp.before.max.ms and message.timestamp.after.max.ms. Removed in Kafka 4.",
+    about:
+      "Must be unlimited: use message.timestamp.before.max.ms and message.timestamp.after.max.ms. Removed in Kafka 4.",
   },
 } as const;
 inertTopicConfigTable satisfies Table;

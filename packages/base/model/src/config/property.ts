@@ -11,7 +11,12 @@ interface Common {
 
 export type Property = Common &
   (
-    | { readonly type: "bytes" | "ms" | "count" | "ratio"; readonly default: number; readonly min: number; readonly max: number }
+    | {
+        readonly type: "bytes" | "ms" | "count" | "ratio";
+        readonly default: number;
+        readonly min: number;
+        readonly max: number;
+      }
     | { readonly type: "text"; readonly default: string }
     | { readonly type: "boolean"; readonly default: boolean }
     | { readonly type: "choice"; readonly choices: readonly string[]; readonly default: string }
@@ -60,9 +65,13 @@ export function parseValue(key: string, property: Property, text: string): { val
       return { problem: `${key} must be one of ${property.choices.join(", ")}, not "${text}"` };
     case "list": {
       const items = text === "" ? [] : text.split(",").map((item) => item.trim());
-      const invalid = items.find((item) => item === "" || (property.choices !== undefined && !property.choices.includes(item)));
+      const invalid = items.find(
+        (item) => item === "" || (property.choices !== undefined && !property.choices.includes(item)),
+      );
       if (invalid === undefined) return { value: items };
-      return { problem: `${key} must be a comma-separated list of ${property.choices?.join(", ") ?? "names"}, not "${invalid}"` };
+      return {
+        problem: `${key} must be a comma-separated list of ${property.choices?.join(", ") ?? "names"}, not "${invalid}"`,
+      };
     }
     case "ratio": {
       const value = /^([0-9]+(\.[0-9]*)?|\.[0-9]+)(e-?[0-9]+)?$/i.test(text) ? Number(text) : Number.NaN;
@@ -83,7 +92,11 @@ export function parseValue(key: string, property: Property, text: string): { val
   }
 }
 
-function checkNumber(key: string, { min, max }: { min: number; max: number }, value: number): { value: number } | { problem: string } {
+function checkNumber(
+  key: string,
+  { min, max }: { min: number; max: number },
+  value: number,
+): { value: number } | { problem: string } {
   if (Number.isSafeInteger(value) && value >= min && value <= max) return { value };
   return { problem: `${key} must be between ${min} and ${max}, not ${value}` };
 }

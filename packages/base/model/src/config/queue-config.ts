@@ -10,7 +10,8 @@ export const queueConfigTable = {
     choices: ["earliest", "latest"],
     default: "latest",
     restart: false,
-    about: "Where the group starts in a topic that is new to it. Unless this is set, the SDK starts at the earliest record.",
+    about:
+      "Where the group starts in a topic that is new to it. Unless this is set, the SDK starts at the earliest record.",
   },
   "share.isolation.level": {
     type: "choice",
@@ -84,7 +85,10 @@ export function parseQueueConfig(texts: ReadonlyMap<string, string>): QueueSetti
   for (const [key, text] of texts) {
     if (!Object.hasOwn(queueConfigTable, key)) {
       const keys = Object.keys(queueConfigTable).join(", ");
-      throw new ClusterError("INVALID_CONFIG", `${JSON.stringify(key.slice(0, 100))} is not a queue setting; valid keys are ${keys}`);
+      throw new ClusterError(
+        "INVALID_CONFIG",
+        `${JSON.stringify(key.slice(0, 100))} is not a queue setting; valid keys are ${keys}`,
+      );
     }
     const parsed = parseValue(key, queueConfigTable[key as QueueConfigKey], text);
     if ("problem" in parsed) throw new ClusterError("INVALID_CONFIG", parsed.problem);

@@ -7,7 +7,8 @@ export const securityConfigTable = {
     type: "text",
     default: "",
     restart: true,
-    about: "PEM certificate chain of this node. Turns on TLS for every listener. The tls files are reloaded when they change.",
+    about:
+      "PEM certificate chain of this node. Turns on TLS for every listener. The tls files are reloaded when they change.",
   },
   "tls.key.file": { type: "text", default: "", restart: true, about: "PEM private key of tls.cert.file, unencrypted." },
   "tls.ca.file": {
@@ -27,9 +28,15 @@ export const securityConfigTable = {
     type: "text",
     default: "",
     restart: true,
-    about: "PEM certificate chain for connections between nodes, if clients get another one. Defaults to tls.cert.file.",
+    about:
+      "PEM certificate chain for connections between nodes, if clients get another one. Defaults to tls.cert.file.",
   },
-  "tls.cluster.key.file": { type: "text", default: "", restart: true, about: "PEM private key of tls.cluster.cert.file." },
+  "tls.cluster.key.file": {
+    type: "text",
+    default: "",
+    restart: true,
+    about: "PEM private key of tls.cluster.cert.file.",
+  },
   "tls.required": {
     type: "boolean",
     default: true,
@@ -41,7 +48,8 @@ export const securityConfigTable = {
     choices: ["off", "permissive", "enforce"],
     default: "off",
     restart: true,
-    about: "enforce requires a login and applies ACLs. permissive checks logins, admits anonymous clients and only logs denials.",
+    about:
+      "enforce requires a login and applies ACLs. permissive checks logins, admits anonymous clients and only logs denials.",
   },
   "super.users": {
     type: "list",
@@ -59,7 +67,8 @@ export const securityConfigTable = {
     type: "boolean",
     default: false,
     restart: true,
-    about: "Allow every logged-in user to access a topic or group to which no ACL applies. The cluster resource stays closed.",
+    about:
+      "Allow every logged-in user to access a topic or group to which no ACL applies. The cluster resource stays closed.",
   },
   "sasl.enabled.mechanisms": {
     type: "list",
@@ -98,12 +107,18 @@ export const securityConfigTable = {
     restart: true,
     about: "The JWT claim that holds the audience. For tokens without aud, name another, such as client_id.",
   },
-  "sasl.oauthbearer.sub.claim.name": { type: "text", default: "sub", restart: true, about: "The JWT claim that holds the user name." },
+  "sasl.oauthbearer.sub.claim.name": {
+    type: "text",
+    default: "sub",
+    restart: true,
+    about: "The JWT claim that holds the user name.",
+  },
   "audit.log.file": {
     type: "text",
     default: "",
     restart: true,
-    about: "File to which logins, denials and admin changes are appended as JSON lines. If empty, they go to the server's log.",
+    about:
+      "File to which logins, denials and admin changes are appended as JSON lines. If empty, they go to the server's log.",
   },
 } as const;
 securityConfigTable satisfies Table;

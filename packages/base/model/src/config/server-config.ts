@@ -26,7 +26,12 @@ const generalConfigTable = {
     restart: true,
     about: "Whether the node is a broker, a controller, or both.",
   },
-  "data.dir": { type: "text", default: ".data", restart: true, about: "Directory for all persistent data; created if missing." },
+  "data.dir": {
+    type: "text",
+    default: ".data",
+    restart: true,
+    about: "Directory for all persistent data; created if missing.",
+  },
   listener: {
     type: "list",
     default: ["127.0.0.1:7070"],
@@ -37,7 +42,8 @@ const generalConfigTable = {
     type: "list",
     default: [],
     restart: true,
-    about: "host:port advertised to the clients of each listener, in the same order. Defaults to the listeners' addresses.",
+    about:
+      "host:port advertised to the clients of each listener, in the same order. Defaults to the listeners' addresses.",
   },
   "kafka.listener": {
     type: "list",
@@ -49,7 +55,8 @@ const generalConfigTable = {
     type: "list",
     default: [],
     restart: true,
-    about: "host:port advertised to the clients of each kafka.listener, in the same order. Defaults to the listeners' addresses.",
+    about:
+      "host:port advertised to the clients of each kafka.listener, in the same order. Defaults to the listeners' addresses.",
   },
   "gateway.listener": {
     type: "text",
@@ -61,7 +68,8 @@ const generalConfigTable = {
     type: "list",
     default: [],
     restart: true,
-    about: "More host names under which gateway.listener serves callers without a login. IP addresses and localhost always work.",
+    about:
+      "More host names under which gateway.listener serves callers without a login. IP addresses and localhost always work.",
   },
   "gateway.allowed.origins": {
     type: "list",
@@ -73,13 +81,15 @@ const generalConfigTable = {
     type: "list",
     default: [],
     restart: true,
-    about: "IP addresses or CIDR ranges of the proxies whose X-Forwarded-For, -Host, -Proto and -Prefix headers gateway.listener uses.",
+    about:
+      "IP addresses or CIDR ranges of the proxies whose X-Forwarded-For, -Host, -Proto and -Prefix headers gateway.listener uses.",
   },
   "controller.quorum.voters": {
     type: "list",
     default: [],
     restart: true,
-    about: "Initial controllers, each as id@host:port of its cluster.listener. If empty, the node runs as a single-node cluster.",
+    about:
+      "Initial controllers, each as id@host:port of its cluster.listener. If empty, the node runs as a single-node cluster.",
   },
   "cluster.listener": {
     type: "text",
@@ -97,7 +107,8 @@ const generalConfigTable = {
     type: "text",
     default: "",
     restart: true,
-    about: "Name of the machine, if several brokers share one. A partition's replicas go to different machines when possible.",
+    about:
+      "Name of the machine, if several brokers share one. A partition's replicas go to different machines when possible.",
   },
   "broker.rack": {
     type: "text",
@@ -111,7 +122,8 @@ const generalConfigTable = {
     min: 100,
     max: 600_000,
     restart: true,
-    about: "The controller fences a broker after this long without a heartbeat. A process exit is detected immediately.",
+    about:
+      "The controller fences a broker after this long without a heartbeat. A process exit is detected immediately.",
   },
   "broker.heartbeat.interval.ms": {
     type: "ms",
@@ -127,7 +139,8 @@ const generalConfigTable = {
     min: 50,
     max: 60_000,
     restart: true,
-    about: "A controller starts an election after one to two times this long without a message from the active controller.",
+    about:
+      "A controller starts an election after one to two times this long without a message from the active controller.",
   },
   "replica.lag.time.max.ms": {
     type: "ms",
@@ -178,7 +191,14 @@ const generalConfigTable = {
     restart: true,
     about: "Default replication factor of new topics, capped at the number of brokers.",
   },
-  "journal.files": { type: "count", default: 8, min: 2, max: 64, restart: true, about: "Number of files in the journal ring." },
+  "journal.files": {
+    type: "count",
+    default: 8,
+    min: 2,
+    max: 64,
+    restart: true,
+    about: "Number of files in the journal ring.",
+  },
   "journal.file.bytes": {
     type: "bytes",
     default: 33_554_432,
@@ -273,7 +293,8 @@ const generalConfigTable = {
     min: 1,
     max: 1_000_000,
     restart: true,
-    about: "Maximum number of client connections per protocol. Further Kafka connections are closed, and gRPC streams rejected.",
+    about:
+      "Maximum number of client connections per protocol. Further Kafka connections are closed, and gRPC streams rejected.",
   },
   "connections.max.idle.ms": {
     type: "ms",
@@ -297,7 +318,8 @@ const generalConfigTable = {
     min: 1,
     max: 32_767,
     restart: true,
-    about: "The cluster's feature level is not raised above this. Set it to the current level during an upgrade to keep rollback possible.",
+    about:
+      "The cluster's feature level is not raised above this. Set it to the current level during an upgrade to keep rollback possible.",
   },
   "shutdown.grace.ms": {
     type: "ms",
@@ -310,11 +332,12 @@ const generalConfigTable = {
 } as const;
 generalConfigTable satisfies Table;
 
-export const serverConfigTable: typeof generalConfigTable & typeof coordinatorConfigTable & typeof securityConfigTable = {
-  ...generalConfigTable,
-  ...coordinatorConfigTable,
-  ...securityConfigTable,
-};
+export const serverConfigTable: typeof generalConfigTable & typeof coordinatorConfigTable & typeof securityConfigTable =
+  {
+    ...generalConfigTable,
+    ...coordinatorConfigTable,
+    ...securityConfigTable,
+  };
 
 export type ServerConfigKey = keyof typeof serverConfigTable;
 export type ServerConfig = Values<typeof serverConfigTable>;

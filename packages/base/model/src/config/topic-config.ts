@@ -16,7 +16,8 @@ const coreTable = {
     choices: ["compact", "delete"],
     default: ["delete"],
     restart: false,
-    about: "delete drops whole segments by age and size; compact keeps the latest record of each key; an empty list keeps everything.",
+    about:
+      "delete drops whole segments by age and size; compact keeps the latest record of each key; an empty list keeps everything.",
   },
   durability: {
     type: "choice",
@@ -31,7 +32,8 @@ const coreTable = {
     min: 61,
     max: 12_582_912,
     restart: false,
-    about: "Largest record batch that a producer may send. Above 8 MiB it needs feature level 2, and clients from 0.2.0.",
+    about:
+      "Largest record batch that a producer may send. Above 8 MiB it needs feature level 2, and clients from 0.2.0.",
   },
   "message.timestamp.after.max.ms": {
     type: "ms",
@@ -47,7 +49,8 @@ const coreTable = {
     min: 0,
     max: 9_007_199_254_740_991,
     restart: false,
-    about: "How far a record's timestamp may be behind the broker's clock. Setting it makes the broker parse every record.",
+    about:
+      "How far a record's timestamp may be behind the broker's clock. Setting it makes the broker parse every record.",
   },
   "message.timestamp.type": {
     type: "choice",
@@ -62,7 +65,8 @@ const coreTable = {
     min: 1,
     max: 32_767,
     restart: false,
-    about: "Replicas that must have a record before it is acknowledged and visible to consumers; capped at the replication factor.",
+    about:
+      "Replicas that must have a record before it is acknowledged and visible to consumers; capped at the replication factor.",
   },
   "unclean.leader.election.enable": {
     type: "boolean",
@@ -90,7 +94,8 @@ const coreTable = {
     type: "boolean",
     default: false,
     restart: false,
-    about: "Whether retention.ms also deletes records that a queue has not finished. Otherwise they are kept until it has.",
+    about:
+      "Whether retention.ms also deletes records that a queue has not finished. Otherwise they are kept until it has.",
   },
   "segment.bytes": {
     type: "bytes",
@@ -169,7 +174,8 @@ const coreTable = {
     min: 0,
     max: 9_007_199_254_740_991,
     restart: false,
-    about: "With durability=replicated, an fsync starts this long after a write, or after 5 s if that is sooner. Acks do not wait for it.",
+    about:
+      "With durability=replicated, an fsync starts this long after a write, or after 5 s if that is sooner. Acks do not wait for it.",
   },
   "flush.messages": {
     type: "count",
@@ -190,18 +196,25 @@ const coreTable = {
 } as const;
 coreTable satisfies Table;
 
-export const topicConfigTable: typeof coreTable & typeof inertTopicConfigTable = { ...coreTable, ...inertTopicConfigTable };
+export const topicConfigTable: typeof coreTable & typeof inertTopicConfigTable = {
+  ...coreTable,
+  ...inertTopicConfigTable,
+};
 
 export type TopicConfigKey = keyof typeof topicConfigTable;
 export type TopicConfig = Values<typeof topicConfigTable>;
 
 /** @returns the parsed values, or every problem at once: unknown keys and bad values. */
-export function parseTopicConfig(texts: ReadonlyMap<string, string>): { values: Partial<TopicConfig> } | { problems: readonly string[] } {
+export function parseTopicConfig(
+  texts: ReadonlyMap<string, string>,
+): { values: Partial<TopicConfig> } | { problems: readonly string[] } {
   const values: Record<string, unknown> = {};
   const problems: string[] = [];
   for (const [key, text] of texts) {
     if (!Object.hasOwn(topicConfigTable, key)) {
-      problems.push(`${JSON.stringify(key)} is not a topic configuration; valid keys are ${Object.keys(coreTable).join(", ")}`);
+      problems.push(
+        `${JSON.stringify(key)} is not a topic configuration; valid keys are ${Object.keys(coreTable).join(", ")}`,
+      );
       continue;
     }
     if (text.length > valueLengthMax) {

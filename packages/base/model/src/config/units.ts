@@ -1,12 +1,21 @@
 // Parses durations and sizes, for every flag, setting and position.
 
-const unitMs: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000, w: 604_800_000 };
+const unitMs: Readonly<Record<string, number>> = {
+  ms: 1,
+  s: 1_000,
+  m: 60_000,
+  h: 3_600_000,
+  d: 86_400_000,
+  w: 604_800_000,
+};
 const durationPart = /(\d+(?:\.\d+(?! *ms))?) *(ms|s|m|h|d|w) */gy;
 
 /** Milliseconds of `90s`, `1.5h` or `1h30m`. Every number needs a unit. */
 export function parseDuration(text: string): number | undefined {
   if (text === "" || text.replaceAll(durationPart, "") !== "") return undefined;
-  return Math.round([...text.matchAll(durationPart)].reduce((sum, [, count, unit]) => sum + Number(count) * unitMs[unit!]!, 0));
+  return Math.round(
+    [...text.matchAll(durationPart)].reduce((sum, [, count, unit]) => sum + Number(count) * unitMs[unit!]!, 0),
+  );
 }
 
 /** Bytes of `512B`, `1GB` (10^9) or `1.5GiB`. `1G` could mean either, and is not a size. */

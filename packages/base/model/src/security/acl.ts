@@ -62,23 +62,44 @@ export type AclFilter = { readonly [Field in Exclude<keyof Acl, "patternType">]?
 };
 
 /** Undefined if the ACL may be stored. */
-export function aclProblem({ principal, host, permission, operation, resourceType, resourceName, patternType }: Acl): string | undefined {
+export function aclProblem({
+  principal,
+  host,
+  permission,
+  operation,
+  resourceType,
+  resourceName,
+  patternType,
+}: Acl): string | undefined {
   const user = userOf(principal);
   if (user === undefined) return "a principal has the form User:name, or User:* for every user";
   if (host !== "*" && canonicalIp(host) === undefined) return "the host must be an IP address or *";
   if (permission !== "allow" && permission !== "deny") return "the permission must be allow or deny";
   if (!aclOperations.includes(operation)) return `the operation must be one of ${aclOperations.join(", ")}`;
-  if (!aclResourceTypes.includes(resourceType)) return `the resource type must be one of ${aclResourceTypes.join(", ")}`;
+  if (!aclResourceTypes.includes(resourceType))
+    return `the resource type must be one of ${aclResourceTypes.join(", ")}`;
   if (patternType !== "literal" && patternType !== "prefixed") return "the pattern type must be literal or prefixed";
   if (resourceType === "cluster" && resourceName !== clusterResource.name && resourceName !== "*") {
     return `the cluster's resource name is ${clusterResource.name}`;
   }
-  if (patternType === "prefixed" && resourceName === "*") return "* is not a prefix; the literal name * matches every resource";
-  return labelProblem("the user name", user, userNameBytesMax) ?? labelProblem("the resource name", resourceName, aclResourceNameBytesMax);
+  if (patternType === "prefixed" && resourceName === "*")
+    return "* is not a prefix; the literal name * matches every resource";
+  return (
+    labelProblem("the user name", user, userNameBytesMax) ??
+    labelProblem("the resource name", resourceName, aclResourceNameBytesMax)
+  );
 }
 
 /** Equal for equal ACLs. Sorts by resource, then by principal. */
-export function aclKey({ resourceType, resourceName, patternType, principal, host, operation, permission }: Acl): string {
+export function aclKey({
+  resourceType,
+  resourceName,
+  patternType,
+  principal,
+  host,
+  operation,
+  permission,
+}: Acl): string {
   return [resourceType, resourceName, patternType, principal, host, operation, permission].join("\0");
 }
 
@@ -90,7 +111,9 @@ export function aclMatchesFilter(acl: Acl, filter: AclFilter): boolean {
   if (patternType !== "match")
     return (patternType ?? acl.patternType) === acl.patternType && (name ?? acl.resourceName) === acl.resourceName;
   if (name === undefined) return true;
-  return acl.patternType === "prefixed" ? name.startsWith(acl.resourceName) : acl.resourceName === name || acl.resourceName === "*";
+  return acl.patternType === "prefixed"
+    ? name.startsWith(acl.resourceName)
+    : acl.resourceName === name || acl.resourceName === "*";
 }
 
 /** As in `topic "orders"`. A long name is shortened, since it may come from a client. */
@@ -99,7 +122,15 @@ export function describeResource({ type, name }: AclResource): string {
 }
 
 /** As in `allow User:alice read on topic prefix "orders."`. */
-export function describeAcl({ principal, host, permission, operation, resourceType: type, resourceName: name, patternType }: Acl): string {
+export function describeAcl({
+  principal,
+  host,
+  permission,
+  operation,
+  resourceType: type,
+  resourceName: name,
+  patternType,
+}: Acl): string {
   const literal = name === "*" && type !== "cluster" ? `every ${type}` : describeResource({ type, name });
   const resource = patternType === "prefixed" ? `${type} prefix ${JSON.stringify(name)}` : literal;
   return `${permission} ${principal} ${operation} on ${resource}${host === "*" ? "" : ` from ${host}`}`;

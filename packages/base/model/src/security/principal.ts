@@ -22,7 +22,8 @@ export function userOf(principal: string): string | undefined {
 /** Undefined if `text` has 1 to `bytesMax` bytes of printable, well-formed text. */
 export function labelProblem(what: string, text: string, bytesMax: number): string | undefined {
   if (text === "") return `${what} is empty`;
-  if (text.length > bytesMax || new TextEncoder().encode(text).length > bytesMax) return `${what} is longer than ${bytesMax} bytes`;
+  if (text.length > bytesMax || new TextEncoder().encode(text).length > bytesMax)
+    return `${what} is longer than ${bytesMax} bytes`;
   return /[\p{Cc}\p{Cs}]/u.test(text) ? `${what} contains a control character` : undefined;
 }
 

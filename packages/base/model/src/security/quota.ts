@@ -13,5 +13,7 @@ export const quotasMax = 10_000;
 
 /** Undefined if `value` may be stored. */
 export function quotaValueProblem(key: QuotaKey, value: number): string | undefined {
-  return Number.isSafeInteger(value) && value >= 1 ? undefined : `${key} must be a whole number of at least 1, not ${value}`;
+  return Number.isSafeInteger(value) && value >= 1
+    ? undefined
+    : `${key} must be a whole number of at least 1, not ${value}`;
 }

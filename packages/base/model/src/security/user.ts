@@ -34,12 +34,20 @@ export function scramKeyBytes(mechanism: ScramMechanism): number {
 }
 
 /** Undefined if the credential may be stored. */
-export function credentialProblem({ mechanism, salt, iterations, storedKey, serverKey }: ScramCredential): string | undefined {
+export function credentialProblem({
+  mechanism,
+  salt,
+  iterations,
+  storedKey,
+  serverKey,
+}: ScramCredential): string | undefined {
   if (!scramMechanisms.includes(mechanism)) return `the mechanism must be ${scramMechanisms.join(" or ")}`;
   if (!Number.isInteger(iterations) || iterations < scramIterationsMin || iterations > scramIterationsMax) {
     return `iterations must be ${scramIterationsMin} to ${scramIterationsMax}, not ${iterations}`;
   }
   if (salt.length === 0 || salt.length > scramSaltBytesMax) return `the salt must have 1 to ${scramSaltBytesMax} bytes`;
   const keyBytes = scramKeyBytes(mechanism);
-  return storedKey.length === keyBytes && serverKey.length === keyBytes ? undefined : `${mechanism} keys have ${keyBytes} bytes`;
+  return storedKey.length === keyBytes && serverKey.length === keyBytes
+    ? undefined
+    : `${mechanism} keys have ${keyBytes} bytes`;
 }

@@ -5,7 +5,16 @@ import { ClusterError } from "@varve/model";
 import { toField, toHeaders, toKey } from "./fields.ts";
 import { excerpt } from "./source.ts";
 
-export const envelopeFields = ["key", "value", "headers", "timestamp", "partition", "delayMs", "topic", "offset"] as const;
+export const envelopeFields = [
+  "key",
+  "value",
+  "headers",
+  "timestamp",
+  "partition",
+  "delayMs",
+  "topic",
+  "offset",
+] as const;
 export type EnvelopeField = (typeof envelopeFields)[number];
 
 /** The members of one envelope. */
@@ -49,13 +58,17 @@ export function isEnvelope(names: readonly string[]): boolean {
  */
 export function toEnvelopeField(name: string, members: Pick<EnvelopeMembers, "has">, hint: string): EnvelopeField {
   const field = name as EnvelopeField;
-  if (!envelopeFields.includes(field)) throw invalid(`the field ${excerpt(name)} is not one of ${envelopeFields.join(", ")} (${hint})`);
+  if (!envelopeFields.includes(field))
+    throw invalid(`the field ${excerpt(name)} is not one of ${envelopeFields.join(", ")} (${hint})`);
   if (members.has(field)) throw invalid(`the field "${field}" appears twice`);
   return field;
 }
 
 /** @throws {ClusterError} INVALID_RECORD. */
-export function readEnvelope(members: EnvelopeMembers, { isStrict, ignoresPartition, onDroppedField }: EnvelopeOptions): Envelope {
+export function readEnvelope(
+  members: EnvelopeMembers,
+  { isStrict, ignoresPartition, onDroppedField }: EnvelopeOptions,
+): Envelope {
   const hasValue = members.has("value");
   if (isStrict && !hasValue) throw invalid('it has no "value"; write "value":null for a tombstone');
   // Topic, partition and offset together say where an exported record came from.
@@ -71,7 +84,11 @@ export function readEnvelope(members: EnvelopeMembers, { isStrict, ignoresPartit
   };
 }
 
-function toNumber(members: EnvelopeMembers, field: "timestamp" | "partition" | "delayMs", checksRange: boolean): number | undefined {
+function toNumber(
+  members: EnvelopeMembers,
+  field: "timestamp" | "partition" | "delayMs",
+  checksRange: boolean,
+): number | undefined {
   const source = members.has(field) ? members.source(field) : "null";
   if (source === "null") return undefined;
   const number = /^[-\d]/.test(source) ? Number(source) : Number.NaN;

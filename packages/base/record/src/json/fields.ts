@@ -9,7 +9,9 @@ type Field = string | Uint8Array | null;
 /** Spacing and escapes must not move a structured key to another partition. */
 export function toKey(source: string): Field {
   if (source[0] === '"') return toField(source);
-  const unescaped = source.replaceAll(/(?:\\u[\da-f]{4})+|\\./gi, (escaped) => JSON.stringify(JSON.parse(`"${escaped}"`)).slice(1, -1));
+  const unescaped = source.replaceAll(/(?:\\u[\da-f]{4})+|\\./gi, (escaped) =>
+    JSON.stringify(JSON.parse(`"${escaped}"`)).slice(1, -1),
+  );
   return toField(compact(unescaped));
 }
 
@@ -27,7 +29,10 @@ export function toHeaders(source: string): readonly (readonly [name: string, val
   return (source[0] === "[" ? partsOf(source) : [source]).map((pair) => {
     const parts = pair[0] === "[" ? partsOf(pair) : headerObjectParts(pair);
     if (parts.length === 2 && parts[0]![0] === '"') return [toText(parts[0]!), toField(parts[1]!)];
-    throw new ClusterError("INVALID_RECORD", 'headers are pairs, as in [["tenant","a"]] or [{"key":"tenant","value":"a"}], or an object');
+    throw new ClusterError(
+      "INVALID_RECORD",
+      'headers are pairs, as in [["tenant","a"]] or [{"key":"tenant","value":"a"}], or an object',
+    );
   });
 }
 
@@ -48,7 +53,8 @@ function toText(source: string): string {
 /** Takes either alphabet, with or without padding and line ends. */
 function fromBase64(encoded: string): Uint8Array {
   const digits = encoded.replaceAll(/[\r\n]/g, "").replace(/==?$/, "");
-  if (/[^\w+/-]/.test(digits) || digits.length % 4 === 1) throw new ClusterError("INVALID_RECORD", `${excerpt(encoded)} is not base64`);
+  if (/[^\w+/-]/.test(digits) || digits.length % 4 === 1)
+    throw new ClusterError("INVALID_RECORD", `${excerpt(encoded)} is not base64`);
   const binary = atob(digits.replaceAll("-", "+").replaceAll("_", "/"));
   const bytes = new Uint8Array(binary.length);
   for (let at = 0; at < bytes.length; at += 1) bytes[at] = binary.charCodeAt(at);

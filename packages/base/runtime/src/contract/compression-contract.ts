@@ -55,7 +55,9 @@ export function compressionContract(name: string, make: () => Compression): void
         const around = new Uint8Array(compressed.length + 20).fill(7);
         around.set(compressed, 10);
         const copy = around.slice();
-        expect(compression.decompress(codec, around.subarray(10, 10 + compressed.length), mebibyte)).toEqual(pattern(5_000));
+        expect(compression.decompress(codec, around.subarray(10, 10 + compressed.length), mebibyte)).toEqual(
+          pattern(5_000),
+        );
         expect(around).toEqual(copy);
       });
 
@@ -94,7 +96,9 @@ export function compressionContract(name: string, make: () => Compression): void
             const at = ((places[place] as number) * 7919 + round) % damaged.length;
             damaged[at] = (damaged[at] as number) ^ (1 << ((places[place + 1] as number) & 7));
           }
-          expect([undefined, "damaged", "too-large"]).toContain(kindOf(() => compression.decompress(codec, damaged, mebibyte)));
+          expect([undefined, "damaged", "too-large"]).toContain(
+            kindOf(() => compression.decompress(codec, damaged, mebibyte)),
+          );
         }
         for (let length = 0; length < 200; length++) {
           expect([undefined, "damaged", "too-large"]).toContain(

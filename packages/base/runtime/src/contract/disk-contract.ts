@@ -116,7 +116,10 @@ export function diskContract(name: string, run: Rig<Disk>): void {
           const file = await disk.open("a", "create");
           file.writeSync(pattern(10_000), 0);
           const order: string[] = [];
-          const running = [file.sync().then(() => order.push("sync")), file.read(new Uint8Array(10_000), 0).then(() => order.push("read"))];
+          const running = [
+            file.sync().then(() => order.push("sync")),
+            file.read(new Uint8Array(10_000), 0).then(() => order.push("read")),
+          ];
           await file.close().then(() => order.push("close"));
           await Promise.all(running);
           expect(order.at(-1)).toBe("close");

@@ -10,7 +10,11 @@ export function keyValueStoreContract(name: string, run: Rig<OpenKeyValueStore>)
     test("a value is found under its key, bytes as they were, the empty one too; another key has none", () =>
       run(async (open) => {
         const store = await open("s");
-        await store.write([put("a", pattern(70_000)), put("empty", new Uint8Array(0)), put("ключ", Uint8Array.of(0, 255))]);
+        await store.write([
+          put("a", pattern(70_000)),
+          put("empty", new Uint8Array(0)),
+          put("ключ", Uint8Array.of(0, 255)),
+        ]);
         expect(await store.get("a")).toEqual(pattern(70_000));
         expect(await store.get("empty")).toEqual(new Uint8Array(0));
         expect(await store.get("ключ")).toEqual(Uint8Array.of(0, 255));
@@ -94,7 +98,9 @@ export function keyValueStoreContract(name: string, run: Rig<OpenKeyValueStore>)
       run(async (open) => {
         const store = await open("s");
         await Promise.all(
-          Array.from({ length: 50 }, (_, at) => store.write([put(`own/${at}`, Uint8Array.of(at)), put("shared", Uint8Array.of(at))])),
+          Array.from({ length: 50 }, (_, at) =>
+            store.write([put(`own/${at}`, Uint8Array.of(at)), put("shared", Uint8Array.of(at))]),
+          ),
         );
         expect((await pairs(store, "own/", "own0")).length).toBe(50);
         expect(await store.get("shared")).toEqual(Uint8Array.of(49));
@@ -103,11 +109,18 @@ export function keyValueStoreContract(name: string, run: Rig<OpenKeyValueStore>)
   });
 }
 
-function put(key: string, value: Uint8Array): { readonly type: "put"; readonly key: string; readonly value: Uint8Array } {
+function put(
+  key: string,
+  value: Uint8Array,
+): { readonly type: "put"; readonly key: string; readonly value: Uint8Array } {
   return { type: "put", key, value };
 }
 
-async function pairs(store: KeyValueStore, from: string, to: string): Promise<readonly (readonly [string, readonly number[]])[]> {
+async function pairs(
+  store: KeyValueStore,
+  from: string,
+  to: string,
+): Promise<readonly (readonly [string, readonly number[]])[]> {
   const found: (readonly [string, readonly number[]])[] = [];
   for await (const [key, value] of store.entries(from, to)) found.push([key, [...value]]);
   return found;

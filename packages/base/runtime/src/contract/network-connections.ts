@@ -28,7 +28,10 @@ export function connectionsContract(run: Rig<NetworkStage>): void {
       second.do((stream) => stream.finish({ status: "UNAUTHENTICATED", message: "bad token" }));
       first.do((stream) => stream.connection.close());
       expect(closes).toBe(0);
-      await harness.until("the connection closes", () => closes > 0 && anonymous.status !== undefined && bearer.status !== undefined);
+      await harness.until(
+        "the connection closes",
+        () => closes > 0 && anonymous.status !== undefined && bearer.status !== undefined,
+      );
       expect([anonymous.status?.status, bearer.status?.status]).toEqual(["UNAVAILABLE", "UNAUTHENTICATED"]);
       await harness.finish();
       expect(closes).toBe(1);

@@ -44,7 +44,8 @@ export function exchangeContract(run: Rig<NetworkStage>): void {
         client.do((stream) => stream.end());
         await harness.until("the last echo", () => client.status !== undefined);
         expect(client.messages.length).toBe(lengths.length + 500);
-        for (const [at, length] of lengths.entries()) expect(sameBytes(client.messages[at], pattern(length, at))).toBe(true);
+        for (const [at, length] of lengths.entries())
+          expect(sameBytes(client.messages[at], pattern(length, at))).toBe(true);
         for (let at = 0; at < 500; at++) expect(client.messages[lengths.length + at]).toEqual(pattern(20, at));
         expect(client.status).toMatchObject({ status: "OK" });
       }));
@@ -177,7 +178,8 @@ export function exchangeContract(run: Rig<NetworkStage>): void {
       withHarness(async (harness) => {
         let asked = 0;
         const listener = await harness.listen((end) => {
-          if (asked++ === 0) return { status: "RESOURCE_EXHAUSTED", message: "come back later", error: "THROTTLING_QUOTA_EXCEEDED" };
+          if (asked++ === 0)
+            return { status: "RESOURCE_EXHAUSTED", message: "come back later", error: "THROTTLING_QUOTA_EXCEEDED" };
           return echo(end);
         });
         const connection = harness.connect(listener.address);
@@ -210,7 +212,8 @@ export function exchangeContract(run: Rig<NetworkStage>): void {
         const listener = await harness.listen(echo);
         const connection = harness.connect(listener.address);
         const clients = Array.from({ length: 100 }, () => harness.open(connection));
-        for (let round = 0; round < 5; round++) for (const [at, client] of clients.entries()) client.write(Uint8Array.of(at, round));
+        for (let round = 0; round < 5; round++)
+          for (const [at, client] of clients.entries()) client.write(Uint8Array.of(at, round));
         for (const client of clients) client.do((stream) => stream.end());
         await harness.until("all are through", () => clients.every((client) => client.status !== undefined));
         for (const [at, client] of clients.entries())

@@ -164,7 +164,10 @@ export class NetworkHarness {
   }
 
   /** Opens a stream and waits until the server accepts it. */
-  async pair(connection: MessageConnection, method: string = methods.call): Promise<readonly [client: ClientEnd, server: ServerEnd]> {
+  async pair(
+    connection: MessageConnection,
+    method: string = methods.call,
+  ): Promise<readonly [client: ClientEnd, server: ServerEnd]> {
     const before = this.accepted.length;
     const client = this.open(connection, method);
     await this.until("the stream is accepted", () => this.accepted.length > before);

@@ -156,7 +156,10 @@ export function pressureContract(run: Rig<NetworkStage>): void {
 }
 
 /** Writes numbered messages, respecting backpressure. */
-function writeAll(end: StreamRecorder<IncomingStream> | StreamRecorder<OutgoingStream>): { go(): void; readonly written: number } {
+function writeAll(end: StreamRecorder<IncomingStream> | StreamRecorder<OutgoingStream>): {
+  go(): void;
+  readonly written: number;
+} {
   let written = 0;
   const go = () => {
     while (written < messages) {

@@ -51,7 +51,9 @@ export function tcpContract(name: string, run: Rig<TcpFixture>): void {
   const connected = (script: (context: Connected) => Promise<void>) => () =>
     run(async (fixture, clock) => {
       const [client, server] = [new Recorder(), new Recorder()];
-      const listener = await fixture.server.listen(fixture.listenAddress, (socket) => Object.assign(server, { socket }));
+      const listener = await fixture.server.listen(fixture.listenAddress, (socket) =>
+        Object.assign(server, { socket }),
+      );
       try {
         const attempt = new AbortController();
         client.socket = await fixture.client.connect(listener.address, client, attempt.signal);
@@ -64,7 +66,9 @@ export function tcpContract(name: string, run: Rig<TcpFixture>): void {
         client.socket?.destroy();
         server.socket?.destroy();
       }
-      await eventually(clock, "all callbacks", () => [client, server].every((end) => end.closes === 1 && end.pendingWrites === 0));
+      await eventually(clock, "all callbacks", () =>
+        [client, server].every((end) => end.closes === 1 && end.pendingWrites === 0),
+      );
     });
 
   describe(`TCP contract: ${name}`, () => {
@@ -141,9 +145,13 @@ export function tcpContract(name: string, run: Rig<TcpFixture>): void {
     test(
       "a listener holds its address until closed, and its sockets outlive it",
       connected(async ({ client, server, listener, fixture, clock }) => {
-        await expect(fixture.server.listen(listener.address, () => new Recorder())).rejects.toThrow(/^cannot listen on .*EADDRINUSE/);
+        await expect(fixture.server.listen(listener.address, () => new Recorder())).rejects.toThrow(
+          /^cannot listen on .*EADDRINUSE/,
+        );
         listener.close();
-        await expect(fixture.client.connect(listener.address, new Recorder(), new AbortController().signal)).rejects.toThrow(/refused/i);
+        await expect(
+          fixture.client.connect(listener.address, new Recorder(), new AbortController().signal),
+        ).rejects.toThrow(/refused/i);
         client.write(pattern(10));
         await eventually(clock, "data", () => server.bytes === 10);
       }),

@@ -67,7 +67,8 @@ export const nodeCompression: Required<Compression> = {
     let length = 0;
     for (const piece of pieces) {
       length += piece.length;
-      if (length > bound) throw new DecompressionError("damaged", `${codec}: it holds more than the ${bound} bytes that it declares`);
+      if (length > bound)
+        throw new DecompressionError("damaged", `${codec}: it holds more than the ${bound} bytes that it declares`);
       yield asUint8Array(piece);
     }
   },
@@ -115,7 +116,11 @@ function inflate<Options extends (ZlibOptions | ZstdOptions) & { readonly maxOut
   let inflated: Inflated;
   try {
     // zlib rejects a limit of 0. The length check below catches the extra byte.
-    inflated = decompress(bytes, { ...options, maxOutputLength: Math.max(1, options.maxOutputLength), info: true }) as Inflated;
+    inflated = decompress(bytes, {
+      ...options,
+      maxOutputLength: Math.max(1, options.maxOutputLength),
+      info: true,
+    }) as Inflated;
   } catch (cause) {
     const { code, message } = cause as NodeJS.ErrnoException;
     if (code === "ERR_BUFFER_TOO_LARGE") {
@@ -163,7 +168,10 @@ function loadCodec<Library>(codec: string, load: (require: NodeJS.Require) => Li
 /** In the CommonJS packages, an import that this Node lacks is undefined. */
 function assertZstd(): void {
   if (typeof zstdCompressSync === "function") return;
-  throw new ClusterError("UNSUPPORTED_COMPRESSION_TYPE", `zstd needs Node 22.15 or newer, and this is Node ${process.versions.node}`);
+  throw new ClusterError(
+    "UNSUPPORTED_COMPRESSION_TYPE",
+    `zstd needs Node 22.15 or newer, and this is Node ${process.versions.node}`,
+  );
 }
 
 function snappy(): Snappy {

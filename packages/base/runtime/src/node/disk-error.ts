@@ -26,9 +26,14 @@ export function syncError(error: unknown, path: string): DiskError {
 
 /** A failed read, usually a bad sector. */
 export function readError(error: unknown, path: string, position: number): DiskError {
-  return new DiskError("unreadable", path, `cannot read at byte ${position}: ${error instanceof Error ? error.message : String(error)}`, {
-    cause: error,
-  });
+  return new DiskError(
+    "unreadable",
+    path,
+    `cannot read at byte ${position}: ${error instanceof Error ? error.message : String(error)}`,
+    {
+      cause: error,
+    },
+  );
 }
 
 /**
@@ -38,11 +43,17 @@ export function readError(error: unknown, path: string, position: number): DiskE
 export function diskError(error: unknown, path: string, action: string, isOfDirectory = false): DiskError {
   if (error instanceof DiskError) return error;
   const kind = kindOf(error);
-  const advice = kind === "too-many-files" ? "; raise the open file limit (ulimit -n, or LimitNOFILE under systemd)" : "";
-  return new DiskError(kind, path, `cannot ${action}: ${error instanceof Error ? error.message : String(error)}${advice}`, {
-    isOfDirectory,
-    cause: error,
-  });
+  const advice =
+    kind === "too-many-files" ? "; raise the open file limit (ulimit -n, or LimitNOFILE under systemd)" : "";
+  return new DiskError(
+    kind,
+    path,
+    `cannot ${action}: ${error instanceof Error ? error.message : String(error)}${advice}`,
+    {
+      isOfDirectory,
+      cause: error,
+    },
+  );
 }
 
 function kindOf(error: unknown): DiskErrorKind {

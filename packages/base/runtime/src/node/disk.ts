@@ -41,7 +41,8 @@ export function pathBelow(root: string, path: string): string {
 
 class NodeDisk implements Disk {
   readonly descriptorLimit = descriptorLimit;
-  readonly readBuffer = (length: number): Uint8Array => new Uint8Array(Buffer.allocUnsafeSlow(length).buffer, 0, length);
+  readonly readBuffer = (length: number): Uint8Array =>
+    new Uint8Array(Buffer.allocUnsafeSlow(length).buffer, 0, length);
   readonly #root: string;
 
   constructor(root: string) {
@@ -65,7 +66,9 @@ class NodeDisk implements Disk {
   }
 
   async list(directory: string): Promise<readonly string[]> {
-    const names = await withDiskErrors(directory, "list the directory", () => readdir(this.#resolveDirectory(directory)));
+    const names = await withDiskErrors(directory, "list the directory", () =>
+      readdir(this.#resolveDirectory(directory)),
+    );
     return (directory === "" ? names.filter((name) => name !== lockFileName) : names).sort();
   }
 

@@ -49,10 +49,14 @@ export class NodeFile implements DiskFile {
   writeSync(bytes: Uint8Array, position: number): void {
     this.#requireOpen();
     const length = bytes.byteLength;
-    invariant(length <= syncWriteBytesMax, () => `${this.path}: a synchronous write of ${length} bytes, at most ${syncWriteBytesMax}`);
+    invariant(
+      length <= syncWriteBytesMax,
+      () => `${this.path}: a synchronous write of ${length} bytes, at most ${syncWriteBytesMax}`,
+    );
     let done = 0;
     try {
-      while (done < length) done += writeSync(this.#descriptor, bytes, done, Math.min(length - done, writePieceBytes), position + done);
+      while (done < length)
+        done += writeSync(this.#descriptor, bytes, done, Math.min(length - done, writePieceBytes), position + done);
     } catch (error) {
       throw diskError(error, this.path, `write ${length} bytes at ${position}`);
     } finally {
@@ -64,7 +68,9 @@ export class NodeFile implements DiskFile {
     const length = bytes.byteLength;
     return this.#run(`write ${length} bytes at ${position}`, async () => {
       for (let done = 0; done < length; this.#grow(position + done)) {
-        done += (await writeAt(this.#descriptor, bytes, done, Math.min(length - done, writePieceBytes), position + done)).bytesWritten;
+        done += (
+          await writeAt(this.#descriptor, bytes, done, Math.min(length - done, writePieceBytes), position + done)
+        ).bytesWritten;
       }
     });
   }
@@ -74,9 +80,11 @@ export class NodeFile implements DiskFile {
     return this.#run(`read ${length} bytes at ${position}`, async () => {
       let done = 0;
       while (done < length) {
-        const { bytesRead } = await readAt(this.#descriptor, into, done, length - done, position + done).catch((error: unknown) => {
-          throw readError(error, this.path, position + done);
-        });
+        const { bytesRead } = await readAt(this.#descriptor, into, done, length - done, position + done).catch(
+          (error: unknown) => {
+            throw readError(error, this.path, position + done);
+          },
+        );
         if (bytesRead === 0) break;
         done += bytesRead;
       }

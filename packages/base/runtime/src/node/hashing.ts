@@ -10,7 +10,9 @@ export const nodeHashing: Hashing = {
   hmac: (name, key, data) => new Uint8Array(createHmac(name, key).update(data).digest()),
   pbkdf2: (name, password, salt, iterations) =>
     new Promise((resolve, reject) => {
-      pbkdf2(password, salt, iterations, hashBytes[name], name, (error, key) => (error ? reject(error) : resolve(new Uint8Array(key))));
+      pbkdf2(password, salt, iterations, hashBytes[name], name, (error, key) =>
+        error ? reject(error) : resolve(new Uint8Array(key)),
+      );
     }),
   equal: (one, other) => one.length === other.length && timingSafeEqual(one, other),
 };
@@ -18,5 +20,6 @@ export const nodeHashing: Hashing = {
 /** Blocks during PBKDF2. For simulations, where a thread's timing would break determinism. */
 export const blockingHashing: Hashing = {
   ...nodeHashing,
-  pbkdf2: async (name, password, salt, iterations) => new Uint8Array(pbkdf2Sync(password, salt, iterations, hashBytes[name], name)),
+  pbkdf2: async (name, password, salt, iterations) =>
+    new Uint8Array(pbkdf2Sync(password, salt, iterations, hashBytes[name], name)),
 };

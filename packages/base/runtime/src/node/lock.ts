@@ -30,7 +30,10 @@ export async function lockDirectory(root: string): Promise<DiskLock> {
 }
 
 function cannotLock(cause: unknown): never {
-  throw new DiskError("io", lockFileName, `cannot lock the data directory: ${(cause as Error).message}`, { cause, isOfDirectory: true });
+  throw new DiskError("io", lockFileName, `cannot lock the data directory: ${(cause as Error).message}`, {
+    cause,
+    isOfDirectory: true,
+  });
 }
 
 async function lockWithSqlite(root: string): Promise<DiskLock | undefined> {
@@ -78,7 +81,8 @@ export async function lockHolder(root: string): Promise<number | "hidden" | unde
   for (const line of locks.split("\n")) {
     // 3: POSIX  ADVISORY  WRITE 4711 fe:00:1835122 1073741825 1073741825
     const [, , , access, process, file, from] = line.split(/\s+/);
-    if (access === "WRITE" && file?.endsWith(`:${found?.ino}`) && [reservedByte, 0].includes(Number(from))) return Number(process);
+    if (access === "WRITE" && file?.endsWith(`:${found?.ino}`) && [reservedByte, 0].includes(Number(from)))
+      return Number(process);
   }
   return undefined;
 }

@@ -118,7 +118,12 @@ class BoundLogger implements NodeLogger {
   }
 
   #put(level: LogLevel, message: string, fields: LogFields | undefined): void {
-    this.#sink.put({ level, message, fields: fields ? { ...this.#bound, ...serializeErrors(fields) } : this.#bound, wallMs: Date.now() });
+    this.#sink.put({
+      level,
+      message,
+      fields: fields ? { ...this.#bound, ...serializeErrors(fields) } : this.#bound,
+      wallMs: Date.now(),
+    });
   }
 }
 

@@ -26,7 +26,10 @@ export class LoopDelay {
 
   /** Includes a stall that has just ended and is not sampled yet. */
   maxMs(nowMs: number, windowMs: number): number {
-    return Math.max(this.#overdueMs(nowMs), this.#peaks.find(({ endedMs }) => endedMs >= nowMs - windowMs)?.delayMs ?? 0);
+    return Math.max(
+      this.#overdueMs(nowMs),
+      this.#peaks.find(({ endedMs }) => endedMs >= nowMs - windowMs)?.delayMs ?? 0,
+    );
   }
 
   #overdueMs(nowMs: number): number {

@@ -1,5 +1,6 @@
-// Decodes LZ4 frames block by block, to bound memory. lz4-napi decompresses the blocks.
-// Frames are read as Kafka reads them: one frame, independent blocks, no dictionary. Source: the LZ4 frame format, version 1.6.2.
+// Decodes LZ4 frames block by block, to bound memory. lz4-napi decompresses the blocks. Frames are
+// read as Kafka reads them: one frame, independent blocks, no dictionary. Source: the LZ4 frame
+// format, version 1.6.2.
 //
 //  magic 04 22 4d 18 | flags | block size | [content size, 8] | header checksum | blocks | 00 00 00 00 | [content checksum, 4]
 //  block: size, 4 bytes little-endian, the top bit set when it is uncompressed | bytes | [block checksum, 4]
@@ -54,7 +55,8 @@ export function* lz4Pieces(bytes: Uint8Array, decompressBlock: DecompressBlock):
   const hash = (flags & contentChecksumBit) === 0 ? undefined : new Xxh32();
   let length = 0;
   for (const block of blocksOf(bytes)) {
-    if (block.checksum !== undefined && xxh32(block.bytes) !== block.checksum) throw corrupt("a block does not match its checksum");
+    if (block.checksum !== undefined && xxh32(block.bytes) !== block.checksum)
+      throw corrupt("a block does not match its checksum");
     const piece = block.isStored ? new Uint8Array(block.bytes) : decodeBlock(block, decompressBlock);
     hash?.update(piece);
     length += piece.length;
@@ -63,21 +65,26 @@ export function* lz4Pieces(bytes: Uint8Array, decompressBlock: DecompressBlock):
   if ((flags & contentSizeBit) !== 0 && word(bytes, 6) + word(bytes, 10) * 2 ** 32 !== length) {
     throw corrupt(`it holds ${length} bytes, not what its header says`);
   }
-  if (hash !== undefined && hash.digest() !== word(bytes, bytes.length - 4)) throw corrupt("its content does not match its checksum");
+  if (hash !== undefined && hash.digest() !== word(bytes, bytes.length - 4))
+    throw corrupt("its content does not match its checksum");
 }
 
 function* blocksOf(bytes: Uint8Array): Generator<Block, void> {
   if (bytes.length < 7) throw corrupt(`${bytes.length} bytes are too few for a header`);
   if (word(bytes, 0) !== magic) throw corrupt("bad magic number");
   const flags = bytes[4]!;
-  if ((flags & versionMask) !== version1 || (flags & reservedFlagBits) !== 0) throw corrupt(`unsupported flags ${flags}`);
-  if ((flags & independentBit) === 0) throw corrupt("its blocks depend on each other, which Kafka's format does not allow");
+  if ((flags & versionMask) !== version1 || (flags & reservedFlagBits) !== 0)
+    throw corrupt(`unsupported flags ${flags}`);
+  if ((flags & independentBit) === 0)
+    throw corrupt("its blocks depend on each other, which Kafka's format does not allow");
   if ((flags & dictionaryBit) !== 0) throw corrupt("it needs a dictionary");
   const blockBytesMax = blockBytesMaxOf.get(bytes[5]! >> 4);
-  if (blockBytesMax === undefined || (bytes[5]! & reservedSizeBits) !== 0) throw corrupt(`block size ${bytes[5]} is invalid`);
+  if (blockBytesMax === undefined || (bytes[5]! & reservedSizeBits) !== 0)
+    throw corrupt(`block size ${bytes[5]} is invalid`);
   const headerEnd = 6 + ((flags & contentSizeBit) === 0 ? 0 : 8);
   if (bytes.length <= headerEnd) throw corrupt("truncated header");
-  if (((xxh32(bytes.subarray(4, headerEnd)) >>> 8) & 0xff) !== bytes[headerEnd]) throw corrupt("its header does not match its checksum");
+  if (((xxh32(bytes.subarray(4, headerEnd)) >>> 8) & 0xff) !== bytes[headerEnd])
+    throw corrupt("its header does not match its checksum");
 
   let at = headerEnd + 1;
   for (;;) {
@@ -88,10 +95,16 @@ function* blocksOf(bytes: Uint8Array): Generator<Block, void> {
     const size = sizeWord & ~storedBit;
     const end = at + size;
     const checksumBytes = (flags & blockChecksumBit) === 0 ? 0 : 4;
-    if (size > blockBytesMax || end + checksumBytes > bytes.length) throw corrupt(`the block at byte ${at} claims ${size} bytes`);
+    if (size > blockBytesMax || end + checksumBytes > bytes.length)
+      throw corrupt(`the block at byte ${at} claims ${size} bytes`);
     const isStored = sizeWord >= storedBit;
     const outputBytesMax = isStored ? size : Math.min(blockBytesMax, size * expansionMax);
-    yield { bytes: bytes.subarray(at, end), isStored, outputBytesMax, checksum: checksumBytes > 0 ? word(bytes, end) : undefined };
+    yield {
+      bytes: bytes.subarray(at, end),
+      isStored,
+      outputBytesMax,
+      checksum: checksumBytes > 0 ? word(bytes, end) : undefined,
+    };
     at = end + checksumBytes;
   }
   if ((flags & contentChecksumBit) !== 0) at += 4;

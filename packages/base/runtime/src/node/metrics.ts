@@ -40,10 +40,19 @@ interface Sample {
 /** An instrument as prom-client's registry reads it. */
 interface Collector {
   readonly name: string;
-  get(): Promise<{ readonly name: string; readonly help: string; readonly type: string; readonly values: readonly Sample[] }>;
+  get(): Promise<{
+    readonly name: string;
+    readonly help: string;
+    readonly type: string;
+    readonly values: readonly Sample[];
+  }>;
 }
 
-function collector({ name, help }: Description, type: "counter" | "gauge" | "histogram", read: () => readonly Sample[]): Collector {
+function collector(
+  { name, help }: Description,
+  type: "counter" | "gauge" | "histogram",
+  read: () => readonly Sample[],
+): Collector {
   return { name, get: async () => ({ name, help, type, values: read() }) };
 }
 
@@ -125,9 +134,16 @@ class NodeHistogram implements Histogram<string> {
       let cumulative = 0;
       const lines: Sample[] = counts.map((count, at) => {
         cumulative += count;
-        return { metricName: `${this.#name}_bucket`, labels: { le: String(this.#bounds[at] ?? "+Inf"), ...labels }, value: cumulative };
+        return {
+          metricName: `${this.#name}_bucket`,
+          labels: { le: String(this.#bounds[at] ?? "+Inf"), ...labels },
+          value: cumulative,
+        };
       });
-      lines.push({ metricName: `${this.#name}_sum`, labels, value: sum }, { metricName: `${this.#name}_count`, labels, value: cumulative });
+      lines.push(
+        { metricName: `${this.#name}_sum`, labels, value: sum },
+        { metricName: `${this.#name}_count`, labels, value: cumulative },
+      );
       return lines;
     });
   }
@@ -147,11 +163,16 @@ class PromMetrics implements NodeMetrics {
     return sum as Counter<Label>;
   }
 
-  gauge<Label extends string = never>(options: MetricOptions<Label>, read: () => number | readonly GaugeSeries<Label>[]): void {
+  gauge<Label extends string = never>(
+    options: MetricOptions<Label>,
+    read: () => number | readonly GaugeSeries<Label>[],
+  ): void {
     this.#gauge(options, read);
   }
 
-  histogram<Label extends string = never>(options: MetricOptions<Label> & { readonly buckets: readonly number[] }): Histogram<Label> {
+  histogram<Label extends string = never>(
+    options: MetricOptions<Label> & { readonly buckets: readonly number[] },
+  ): Histogram<Label> {
     const buckets = new NodeHistogram(options, options.buckets);
     this.#add(collector(options, "histogram", () => buckets.read()));
     return { observe: (value: number, of?: LabelValues<Label>) => buckets.observe(value, of) };
@@ -170,7 +191,10 @@ class PromMetrics implements NodeMetrics {
   }
 
   #add(instrument: Collector): void {
-    invariant(!this.#instruments.some(({ name }) => name === instrument.name), `two instruments are called ${instrument.name}`);
+    invariant(
+      !this.#instruments.some(({ name }) => name === instrument.name),
+      `two instruments are called ${instrument.name}`,
+    );
     this.#instruments.push(instrument);
     if (this.#registry !== undefined) register(this.#registry, instrument);
   }
@@ -188,7 +212,9 @@ class PromMetrics implements NodeMetrics {
     const startSeconds = performance.timeOrigin / 1_000;
     const start = { name: "process_start_time_seconds", help: "Start of the process, seconds since the Unix epoch." };
     this.#gauge(start, () => startSeconds);
-    this.#gauge({ name: "process_resident_memory_bytes", help: "Resident memory of the process." }, () => process.memoryUsage.rss());
+    this.#gauge({ name: "process_resident_memory_bytes", help: "Resident memory of the process." }, () =>
+      process.memoryUsage.rss(),
+    );
     const limit = descriptorLimit();
     this.#gauge({ name: "process_max_fds", help: "Limit on open file descriptors." }, () => limit ?? []);
     this.#gauge({ name: "process_open_fds", help: "Open file descriptors." }, () => openDescriptors(limit) ?? []);

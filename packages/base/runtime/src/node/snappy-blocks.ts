@@ -50,7 +50,11 @@ export function snappyBytesBound(bytes: Uint8Array): number {
  * Yields each block's content.
  * @throws {DecompressionError} when `bytes` is neither framing, or a block holds more than `blockBytesMax`.
  */
-export function* snappyPieces(bytes: Uint8Array, blockBytesMax: number, decompressRaw: RawBlock): Generator<Uint8Array, void> {
+export function* snappyPieces(
+  bytes: Uint8Array,
+  blockBytesMax: number,
+  decompressRaw: RawBlock,
+): Generator<Uint8Array, void> {
   for (const block of blocksOf(bytes)) yield decodeBlock(block, blockBytesMax, decompressRaw);
 }
 
@@ -64,7 +68,8 @@ function* blocksOf(bytes: Uint8Array): Generator<Uint8Array, void> {
     if (at + 4 > bytes.length) throw corrupt(`the size at byte ${at} is truncated`);
     const size = view.getInt32(at);
     at += 4;
-    if (size <= 0 || size > bytes.length - at) throw corrupt(`the block at byte ${at} claims ${size} bytes, ${bytes.length - at} are left`);
+    if (size <= 0 || size > bytes.length - at)
+      throw corrupt(`the block at byte ${at} claims ${size} bytes, ${bytes.length - at} are left`);
     yield bytes.subarray(at, at + size);
     at += size;
   }
@@ -72,8 +77,10 @@ function* blocksOf(bytes: Uint8Array): Generator<Uint8Array, void> {
 
 function decodeBlock(block: Uint8Array, bytesMax: number, decompressRaw: RawBlock): Uint8Array {
   const size = rawLength(block);
-  if (size > bytesMax) throw new DecompressionError("too-large", `a snappy block of ${size} bytes exceeds the limit of ${bytesMax}`);
-  if (size > block.length * expansionMax) throw corrupt(`${block.length} bytes cannot hold the ${size} that they claim`);
+  if (size > bytesMax)
+    throw new DecompressionError("too-large", `a snappy block of ${size} bytes exceeds the limit of ${bytesMax}`);
+  if (size > block.length * expansionMax)
+    throw corrupt(`${block.length} bytes cannot hold the ${size} that they claim`);
   try {
     return decompressRaw(block);
   } catch (cause) {

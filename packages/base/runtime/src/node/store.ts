@@ -83,7 +83,8 @@ function bytesOf(value: Uint8Array): Uint8Array {
 
 function requireOrdered(key: string): string {
   for (let at = 0; at < key.length; at++) {
-    if (key.charCodeAt(at) >= 0xd800) throw new InvariantError(`the key ${JSON.stringify(key)} has a character above U+D7FF`);
+    if (key.charCodeAt(at) >= 0xd800)
+      throw new InvariantError(`the key ${JSON.stringify(key)} has a character above U+D7FF`);
   }
   return key;
 }
@@ -92,7 +93,8 @@ function storeError(error: unknown, directory: string, action: string): DiskErro
   // abstract-level wraps the real error in a generic one.
   const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error;
   const code = cause instanceof Error && "code" in cause ? cause.code : undefined;
-  if (code === "LEVEL_LOCKED") return new DiskError("locked", directory, "the store is open in this process or another one", { cause });
+  if (code === "LEVEL_LOCKED")
+    return new DiskError("locked", directory, "the store is open in this process or another one", { cause });
   if (code === "LEVEL_CORRUPTION" || (code === "LEVEL_IO_ERROR" && String(cause).includes("No such file"))) {
     return new CorruptionError(directory, 0, `cannot ${action}: ${(cause as Error).message}`, { cause });
   }
@@ -125,7 +127,11 @@ export function nodeStores(dataFolder: string, whileOpening: () => void = () => 
       throw diskError(error, directory, "make the store's directory");
     }
     const { Level } = await import("level");
-    const level = new Level<string, Uint8Array>(path, { keyEncoding: "utf8", valueEncoding: "view", cacheSize: cacheBytes });
+    const level = new Level<string, Uint8Array>(path, {
+      keyEncoding: "utf8",
+      valueEncoding: "view",
+      cacheSize: cacheBytes,
+    });
     try {
       const opening = level.open();
       // Awaited below.

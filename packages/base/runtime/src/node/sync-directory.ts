@@ -8,7 +8,10 @@ export function canSyncDirectories(): boolean {
   return process.platform !== "win32";
 }
 
-/** @param name how an error refers to the directory. @throws {DiskError} io if the fsync fails; Node's error if the open does. */
+/**
+ * @param name how an error refers to the directory.
+ * @throws {DiskError} io if the fsync fails; Node's error if the open does.
+ */
 export async function syncDirectory(path: string, name: string = path): Promise<void> {
   if (!canSyncDirectories()) return;
   await using handle = await open(path, "r");

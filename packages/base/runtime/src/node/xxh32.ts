@@ -39,10 +39,12 @@ export class Xxh32 {
   digest(): number {
     const [lane1, lane2, lane3, lane4] = this.#lanes;
     const bytes = this.#tail;
-    let hash = this.#length < stripeBytes ? prime5 : rotate(lane1, 1) + rotate(lane2, 7) + rotate(lane3, 12) + rotate(lane4, 18);
+    let hash =
+      this.#length < stripeBytes ? prime5 : rotate(lane1, 1) + rotate(lane2, 7) + rotate(lane3, 12) + rotate(lane4, 18);
     hash = (hash + this.#length) | 0;
     let at = 0;
-    for (; at <= bytes.length - 4; at += 4) hash = Math.imul(rotate(hash + Math.imul(word(bytes, at), prime3), 17), prime4);
+    for (; at <= bytes.length - 4; at += 4)
+      hash = Math.imul(rotate(hash + Math.imul(word(bytes, at), prime3), 17), prime4);
     for (; at < bytes.length; at++) hash = Math.imul(rotate(hash + Math.imul(bytes[at]!, prime5), 11), prime1);
     hash = Math.imul(hash ^ (hash >>> 15), prime2);
     hash = Math.imul(hash ^ (hash >>> 13), prime3);

@@ -9,7 +9,15 @@ const pieceBytes = 262_144;
 
 interface ZlibInternals {
   readonly _handle: {
-    writeSync(flush: number, input: Uint8Array, at: number, length: number, output: Uint8Array, outputAt: number, free: number): void;
+    writeSync(
+      flush: number,
+      input: Uint8Array,
+      at: number,
+      length: number,
+      output: Uint8Array,
+      outputAt: number,
+      free: number,
+    ): void;
   };
   /** Unused output bytes and unused input bytes of the last write. */
   readonly _writeState: Uint32Array;
@@ -17,7 +25,11 @@ interface ZlibInternals {
 }
 
 /** @throws {DecompressionError} on corrupt input or trailing bytes. */
-export function* zlibPieces(codec: string, createStream: () => Transform, bytes: Uint8Array): Generator<Uint8Array, void> {
+export function* zlibPieces(
+  codec: string,
+  createStream: () => Transform,
+  bytes: Uint8Array,
+): Generator<Uint8Array, void> {
   // The error is read from `errored`, before the event is emitted.
   const stream = createStream().on("error", () => {});
   const { _handle: handle, _writeState: state, _finishFlushFlag: flush } = stream as unknown as ZlibInternals;

@@ -51,11 +51,13 @@ export function zstdBytesBound(bytes: Uint8Array): number {
       const size = header >> 3;
       if (type === blockTypes.reserved) throw corrupt(`the block at byte ${at - 3} has a reserved type`);
       // No block is larger than the window, which in a single segment is the content size.
-      possible += type === blockTypes.compressed ? Math.min(blockBytesMax, isSingleSegment ? declared : blockBytesMax) : size;
+      possible +=
+        type === blockTypes.compressed ? Math.min(blockBytesMax, isSingleSegment ? declared : blockBytesMax) : size;
       skip(type === blockTypes.runLength ? 1 : size);
       isLast = (header & 1) !== 0;
     }
-    if (declared > possible) throw corrupt(`a frame declares ${declared} bytes, but its blocks hold at most ${possible}`);
+    if (declared > possible)
+      throw corrupt(`a frame declares ${declared} bytes, but its blocks hold at most ${possible}`);
     if ((descriptor & checksumBit) !== 0) skip(4);
     total += possible;
   } while (at < bytes.length);

@@ -82,7 +82,8 @@ export class FileContent {
   /** @param sequence increases with every change. */
   write(sequence: number, bytes: Uint8Array, position: number): void {
     for (const sector of this.#badSectors) {
-      if (position <= sector * sectorBytes && position + bytes.length >= (sector + 1) * sectorBytes) this.#badSectors.delete(sector);
+      if (position <= sector * sectorBytes && position + bytes.length >= (sector + 1) * sectorBytes)
+        this.#badSectors.delete(sector);
     }
     this.#cached.write(bytes, position);
     this.#add({ kind: "write", sequence, position, bytes: bytes.slice() });
@@ -103,7 +104,8 @@ export class FileContent {
   /** Whether the range avoids all bad sectors. */
   canRead(bytes: number, position: number): boolean {
     const end = Math.min(position + bytes, this.#cached.size);
-    for (const sector of this.#badSectors) if (sector * sectorBytes < end && (sector + 1) * sectorBytes > position) return false;
+    for (const sector of this.#badSectors)
+      if (sector * sectorBytes < end && (sector + 1) * sectorBytes > position) return false;
     return true;
   }
 
@@ -125,7 +127,10 @@ export class FileContent {
     for (const change of this.#take(sequence)) apply(this.#durable, change);
   }
 
-  /** An interrupted fsync: a random subset of the changes up to `sequence` becomes durable, and some sectors of the others. */
+  /**
+   * An interrupted fsync: a random subset of the changes up to `sequence` becomes durable, and some
+   * sectors of the others.
+   */
   syncPartly(sequence: number, random: Random, countFault: CountFault): void {
     const covered = this.#take(sequence);
     const rest = covered.filter((change) => {
@@ -196,7 +201,12 @@ function apply(image: Image, change: Change): void {
 
 type Survivor = Change & { readonly torn?: boolean };
 
-function survivors(pending: readonly Change[], cut: PowerCut, random: Random, countFault: CountFault): readonly Survivor[] {
+function survivors(
+  pending: readonly Change[],
+  cut: PowerCut,
+  random: Random,
+  countFault: CountFault,
+): readonly Survivor[] {
   if (cut === "drop") return [];
   if (cut === "keep") return pending;
   // A disk that writes in order keeps a prefix, ending in a torn write.

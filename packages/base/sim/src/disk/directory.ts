@@ -50,7 +50,9 @@ export class Directory {
   /** Renames. Across directories this is two changes, and the new name becomes durable first. */
   move(sequence: number, name: string, to: Directory, toName: string): void {
     const entry = this.#cached.get(name);
-    const creation = this.#pending.findLast(({ steps }) => steps.some(([given, what]) => given === name && what === entry));
+    const creation = this.#pending.findLast(({ steps }) =>
+      steps.some(([given, what]) => given === name && what === entry),
+    );
     const dependsOn = creation === undefined ? [] : [creation];
     const leave = [name, undefined] as const;
     const arrive = [toName, entry] as const;
@@ -62,7 +64,11 @@ export class Directory {
 
   /** Makes the changes up to `sequence` durable. */
   sync(sequence: number): void {
-    for (let change = this.#pending[0]; change !== undefined && change.sequence <= sequence; change = this.#pending[0]) {
+    for (
+      let change = this.#pending[0];
+      change !== undefined && change.sequence <= sequence;
+      change = this.#pending[0]
+    ) {
       this.#pending.shift();
       change.targetDirectory?.sync(change.sequence);
       change.kept = true;

@@ -153,7 +153,9 @@ export class DiskPort implements Disk {
   }
 
   #change<Value>(kind: string, path: string, apply: () => Value): Promise<Value> {
-    return this.#incarnation.alive ? this.#disk.schedule(this.#incarnation, this.#disk.faults.nameMs, { kind, path, apply }) : never();
+    return this.#incarnation.alive
+      ? this.#disk.schedule(this.#incarnation, this.#disk.faults.nameMs, { kind, path, apply })
+      : never();
   }
 
   #free(content: FileContent): void {
@@ -170,6 +172,7 @@ export class DiskPort implements Disk {
   #checkReplaceable(path: string, entry: FileContent | Directory, replaced: FileContent | Directory): void {
     if (entry instanceof Directory !== replaced instanceof Directory)
       throw new DiskError("io", path, "a file and a directory cannot replace each other");
-    if (replaced instanceof Directory && !replaced.isEmpty) throw new DiskError("not-empty", path, "the directory is not empty");
+    if (replaced instanceof Directory && !replaced.isEmpty)
+      throw new DiskError("not-empty", path, "the directory is not empty");
   }
 }

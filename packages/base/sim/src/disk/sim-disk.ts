@@ -235,7 +235,11 @@ export class SimDisk {
   requireSpace(path: string, bytes: number): void {
     if (bytes > this.capacityBytes - this.usedBytes) {
       this.count("disk.fault.full");
-      throw new DiskError("no-space", path, `no space for ${bytes} more bytes, ${this.usedBytes} of ${this.capacityBytes} are used`);
+      throw new DiskError(
+        "no-space",
+        path,
+        `no space for ${bytes} more bytes, ${this.usedBytes} of ${this.capacityBytes} are used`,
+      );
     }
   }
 
@@ -310,7 +314,10 @@ export class SimDisk {
 
   /** Decides whether to inject ENOSPC or EMFILE. */
   injectsError(kind: "no-space" | "too-many-files"): boolean {
-    return this.#drawFault(kind === "no-space" ? this.faults.noSpace : this.faults.tooManyFiles, `disk.fault.refused-${kind}`);
+    return this.#drawFault(
+      kind === "no-space" ? this.faults.noSpace : this.faults.tooManyFiles,
+      `disk.fault.refused-${kind}`,
+    );
   }
 
   /** @throws {DiskError} if the fault is injected. */
@@ -350,7 +357,12 @@ export class SimDisk {
     return directory;
   }
 
-  #afterLatency<Value>(incarnation: Incarnation, meanMs: number, act: () => Value, stalledUntilMs: () => number): Promise<Value> {
+  #afterLatency<Value>(
+    incarnation: Incarnation,
+    meanMs: number,
+    act: () => Value,
+    stalledUntilMs: () => number,
+  ): Promise<Value> {
     return new Promise((resolve, reject) => {
       const attempt = (): unknown => {
         if (!incarnation.alive) return quiet;

@@ -9,7 +9,12 @@ import { SimStream } from "./stream.ts";
 const cancelled: StreamStatus = { status: "CANCELLED", message: "the connection was closed here" };
 
 /** Connects, then calls either `up` or `failed` once, in the client's process. */
-export type Dial = (address: string, owner: SideOwner, up: (side: Side) => void, failed: (reason: string) => void) => void;
+export type Dial = (
+  address: string,
+  owner: SideOwner,
+  up: (side: Side) => void,
+  failed: (reason: string) => void,
+) => void;
 
 export class ClientConnection implements MessageConnection, SideOwner {
   readonly address: string;
@@ -91,7 +96,8 @@ export class ClientConnection implements MessageConnection, SideOwner {
       },
       (reason) => {
         this.#isDialling = false;
-        for (const stream of this.#waiting.splice(0)) stream.close({ status: "UNAVAILABLE", message: `${this.address}: ${reason}` });
+        for (const stream of this.#waiting.splice(0))
+          stream.close({ status: "UNAVAILABLE", message: `${this.address}: ${reason}` });
       },
     );
   }

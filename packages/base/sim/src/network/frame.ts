@@ -4,7 +4,12 @@ import type { StreamStatus } from "@varve/runtime";
 
 /** `stream` is the stream's ID within its connection. */
 export type Frame = { readonly bytes: number } & (
-  | { readonly kind: "open"; readonly stream: number; readonly method: string; readonly authorization: string | undefined }
+  | {
+      readonly kind: "open";
+      readonly stream: number;
+      readonly method: string;
+      readonly authorization: string | undefined;
+    }
   /** The next `length` bytes of `message`, which the receiver owns after the last part. */
   | {
       readonly kind: "data";

@@ -29,7 +29,10 @@ export class Listener implements MessageListener, SideOwner {
   readonly #release: () => void;
   readonly #sides = new Set<Side>();
   /** Created with a connection's first stream. */
-  readonly #connections = new Map<Side, { readonly connection: IncomingConnection; readonly owner: ConnectionOwner | undefined }>();
+  readonly #connections = new Map<
+    Side,
+    { readonly connection: IncomingConnection; readonly owner: ConnectionOwner | undefined }
+  >();
   readonly #disconnecting = new Set<Side>();
   #isAccepting = true;
   #closeWaiters: (() => void)[] = [];
@@ -56,7 +59,8 @@ export class Listener implements MessageListener, SideOwner {
     if (!this.#isAccepting) return shutDown;
     const connection = this.#connections.get(side)?.connection ?? this.#announce(side);
     if (this.#disconnecting.has(side)) return disconnected;
-    if (!this.options.methods.includes(stream.method)) return { status: "UNIMPLEMENTED", message: `${stream.method}: no such method here` };
+    if (!this.options.methods.includes(stream.method))
+      return { status: "UNIMPLEMENTED", message: `${stream.method}: no such method here` };
     return this.#accept(Object.assign(stream, { connection }));
   }
 
@@ -72,7 +76,8 @@ export class Listener implements MessageListener, SideOwner {
     this.#disconnecting.delete(side);
     const owner = this.#connections.get(side)?.owner;
     this.#connections.delete(side);
-    if (owner !== undefined) this.incarnation.scheduler.afterInOrder(0, () => this.incarnation.deliver(() => owner.closed()));
+    if (owner !== undefined)
+      this.incarnation.scheduler.afterInOrder(0, () => this.incarnation.deliver(() => owner.closed()));
     this.#closeWhenDone();
   }
 

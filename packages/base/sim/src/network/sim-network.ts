@@ -1,6 +1,14 @@
 // The simulated network: hosts, listeners, connection handshakes and fault injection.
 
-import type { ConnectOptions, ListenOptions, MessageConnection, MessageNetwork, TcpEvents, TcpNetwork, TcpSocket } from "@varve/runtime";
+import type {
+  ConnectOptions,
+  ListenOptions,
+  MessageConnection,
+  MessageNetwork,
+  TcpEvents,
+  TcpNetwork,
+  TcpSocket,
+} from "@varve/runtime";
 import { type Death, type Incarnation, never } from "../incarnation.ts";
 import { quiet } from "../scheduler.ts";
 import { ClientConnection } from "./client-connection.ts";
@@ -57,7 +65,12 @@ export class SimNetwork {
     host.isPowered = true;
     return {
       listen: (options, accept) =>
-        this.#bind(host, incarnation, options, (address, release) => new Listener(address, incarnation, options, accept, release)),
+        this.#bind(
+          host,
+          incarnation,
+          options,
+          (address, release) => new Listener(address, incarnation, options, accept, release),
+        ),
       connect: (address, options) => this.#connect(host, incarnation, address, options),
     };
   }
@@ -67,7 +80,12 @@ export class SimNetwork {
     const host = this.#host(incarnation.node);
     return {
       listen: (requested, accept, tls) =>
-        this.#bind(host, incarnation, { address: requested, tls }, (address, close) => ({ address, incarnation, accept, close })),
+        this.#bind(host, incarnation, { address: requested, tls }, (address, close) => ({
+          address,
+          incarnation,
+          accept,
+          close,
+        })),
       connect: (address, events, signal) => this.#connectTcp(host, incarnation, address, events, signal),
     };
   }
@@ -177,7 +195,14 @@ export class SimNetwork {
     this.#handshake(host, incarnation, address, failed, (target, listener, peer) => {
       if (!(listener instanceof Listener)) return undefined;
       const { streamsPerConnectionMax } = listener.options;
-      const client = new Side(this.links, { role: "client", incarnation, host, owner, peer: address, streamsMax: streamsPerConnectionMax });
+      const client = new Side(this.links, {
+        role: "client",
+        incarnation,
+        host,
+        owner,
+        peer: address,
+        streamsMax: streamsPerConnectionMax,
+      });
       const server = new Side(this.links, {
         role: "server",
         incarnation: listener.incarnation,
@@ -195,7 +220,13 @@ export class SimNetwork {
     });
   }
 
-  #connectTcp(host: SimHost, incarnation: Incarnation, address: string, events: TcpEvents, signal: AbortSignal): Promise<TcpSocket> {
+  #connectTcp(
+    host: SimHost,
+    incarnation: Incarnation,
+    address: string,
+    events: TcpEvents,
+    signal: AbortSignal,
+  ): Promise<TcpSocket> {
     if (!incarnation.alive) return never();
     return new Promise((resolve, reject) => {
       signal.throwIfAborted();
@@ -225,7 +256,13 @@ export class SimNetwork {
     });
   }
 
-  #handshake(host: SimHost, incarnation: Incarnation, address: string, failed: (reason: string) => void, onSyn: OnSyn): void {
+  #handshake(
+    host: SimHost,
+    incarnation: Incarnation,
+    address: string,
+    failed: (reason: string) => void,
+    onSyn: OnSyn,
+  ): void {
     const { scheduler } = this.links;
     const parsed = parse(address);
     const isLocal = loopbacks.includes(parsed.host);
@@ -253,7 +290,12 @@ export class SimNetwork {
       const isRefused = target !== host && this.links.refuses(host.name, target.name);
       const isAccepted = isReachable && !isRefused;
       if (isAccepted) onSynAck ??= onSyn(target, listener, peer);
-      this.links.send(target.name, host.name, handshakeBytes, isAccepted && onSynAck ? connected : () => fail("connection refused"));
+      this.links.send(
+        target.name,
+        host.name,
+        handshakeBytes,
+        isAccepted && onSynAck ? connected : () => fail("connection refused"),
+      );
       return quiet;
     };
     const attempt = (): unknown => {

@@ -60,7 +60,13 @@ export class SimStream implements OutgoingStream {
   #otherHasEnded = false;
   #otherStatus: StreamStatus | undefined;
 
-  constructor(incarnation: Incarnation, method: string, peer: string, isCaller: boolean, authorization: string | undefined) {
+  constructor(
+    incarnation: Incarnation,
+    method: string,
+    peer: string,
+    isCaller: boolean,
+    authorization: string | undefined,
+  ) {
     this.#incarnation = incarnation;
     this.method = method;
     this.peer = peer;
@@ -74,7 +80,9 @@ export class SimStream implements OutgoingStream {
 
   /** The error passed to `finish`, if any. */
   get failure(): StreamStatus | undefined {
-    return this.#finalFrame?.kind === "status" && this.#finalFrame.status.status !== "OK" ? this.#finalFrame.status : undefined;
+    return this.#finalFrame?.kind === "status" && this.#finalFrame.status.status !== "OK"
+      ? this.#finalFrame.status
+      : undefined;
   }
 
   setEvents(events: StreamEvents): void {
@@ -184,7 +192,8 @@ export class SimStream implements OutgoingStream {
         this.#otherHasEnded = true;
         this.#otherStatus = frame.status;
         // An error status may overtake messages that a paused owner has not read.
-        if (frame.status.status !== "OK" && this.#isPaused && this.#carrier?.deliversDespitePause()) return this.close(frame.status);
+        if (frame.status.status !== "OK" && this.#isPaused && this.#carrier?.deliversDespitePause())
+          return this.close(frame.status);
         return this.#drain();
       case "cancel":
         return this.close(cancelled);
@@ -220,7 +229,8 @@ export class SimStream implements OutgoingStream {
 
   #receiveData(frame: Frame & { kind: "data" }): void {
     const { message } = frame;
-    if (frame.part === "first" && message.length > (this.#carrier?.messageBytesMax ?? 0)) return this.#rejectOversized(message.length);
+    if (frame.part === "first" && message.length > (this.#carrier?.messageBytesMax ?? 0))
+      return this.#rejectOversized(message.length);
     if (this.#isPaused) this.#heldCredit += frame.length;
     else this.#returnCredit(frame.length);
     if (!frame.isLast || this.#finalFrame?.kind === "status") return;
@@ -235,7 +245,9 @@ export class SimStream implements OutgoingStream {
     };
     const stream = this.number;
     this.#carrier?.send(
-      this.#isCaller ? { kind: "cancel", stream, bytes: frameHeaderBytes } : { kind: "status", stream, status, bytes: frameHeaderBytes },
+      this.#isCaller
+        ? { kind: "cancel", stream, bytes: frameHeaderBytes }
+        : { kind: "status", stream, status, bytes: frameHeaderBytes },
     );
     this.close(status);
   }

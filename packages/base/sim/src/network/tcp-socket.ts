@@ -136,7 +136,8 @@ export class SimSocket implements TcpSocket {
     for (const socket of [this, this.peer]) {
       socket.#isBroken = true;
       socket.#out.close();
-      if (how === "heard") scheduler.after(socket.#random.exponential(breakNoticeMsMean), () => socket.#close("aborted"));
+      if (how === "heard")
+        scheduler.after(socket.#random.exponential(breakNoticeMsMean), () => socket.#close("aborted"));
     }
   }
 
@@ -206,7 +207,9 @@ export class SimSocket implements TcpSocket {
   #read(): void {
     const random = this.#random;
     const buffered = concatBytes(this.#unread.splice(0, random.integer(1, 4)));
-    const chunk = random.chance(0.6) ? buffered : buffered.slice(0, random.integer(1, random.pick([4, buffered.length])));
+    const chunk = random.chance(0.6)
+      ? buffered
+      : buffered.slice(0, random.integer(1, random.pick([4, buffered.length])));
     if (chunk.length < buffered.length) this.#unread.unshift(buffered.subarray(chunk.length));
     this.#sendControl({ kind: "window-update", credit: chunk.length, bytes: 1 });
     this.#scheduleRead();

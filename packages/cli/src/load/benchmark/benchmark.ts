@@ -6,7 +6,13 @@ import { ClusterError, type Varve } from "@varve/client";
 import type { LatencySummary } from "../latency-histogram.ts";
 import { OpenLoop } from "../open-loop.ts";
 import { Traffic } from "./traffic.ts";
-import { type BenchmarkProgress, type BenchmarkResult, type Phase, retainedRecordsMax, type Workload } from "./workload.ts";
+import {
+  type BenchmarkProgress,
+  type BenchmarkResult,
+  type Phase,
+  retainedRecordsMax,
+  type Workload,
+} from "./workload.ts";
 
 const pollMs = 20;
 const progressMs = 1_000;
@@ -71,7 +77,11 @@ export class Benchmark {
     const acked = () => traffic.acked;
     traffic.sentMax = retainedRecordsMax(workload);
     traffic.produce(clients, undefined).catch(this.#fail);
-    await this.#phase("fill", acked, (elapsedMs) => traffic.sent === traffic.sentMax || (elapsedMs >= workload.durationMs && acked() > 0));
+    await this.#phase(
+      "fill",
+      acked,
+      (elapsedMs) => traffic.sent === traffic.sentMax || (elapsedMs >= workload.durationMs && acked() > 0),
+    );
     await this.#drain(acked);
     for (const client of clients) traffic.reread(client).catch(this.#fail);
     return this.#measure(() => traffic.received);
@@ -90,7 +100,11 @@ export class Benchmark {
     await this.#phase("drain", completed, () => completed() >= this.#traffic.sent);
   }
 
-  async #phase(phase: Phase, completed: () => number, isOver: (elapsedMs: number) => boolean): Promise<BenchmarkResult> {
+  async #phase(
+    phase: Phase,
+    completed: () => number,
+    isOver: (elapsedMs: number) => boolean,
+  ): Promise<BenchmarkResult> {
     const { timeoutMs, lingerMs, rate } = this.#options.workload;
     const stallMs = timeoutMs + lingerMs + (rate === undefined ? 0 : 1_000 / rate);
     const startMs = performance.now();
@@ -105,7 +119,10 @@ export class Benchmark {
       if (isOver(elapsedMs)) return result();
       if (records > last.records) last = { records, elapsedMs };
       if (elapsedMs - last.elapsedMs > stallMs) {
-        throw new ClusterError("REQUEST_TIMED_OUT", `no record was delivered for ${timeoutMs} ms; is a broker down, or its disk full?`);
+        throw new ClusterError(
+          "REQUEST_TIMED_OUT",
+          `no record was delivered for ${timeoutMs} ms; is a broker down, or its disk full?`,
+        );
       }
       if (elapsedMs - reportedMs < progressMs) continue;
       reportedMs = elapsedMs - (elapsedMs % progressMs);

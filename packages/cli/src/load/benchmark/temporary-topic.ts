@@ -29,10 +29,15 @@ export async function withTemporaryTopic<T>(
     admin.deleteTopic(name).catch((error: Error) => {
       if (!(error instanceof ClusterError && error.code === "UNKNOWN_TOPIC_OR_PARTITION")) onLeftBehind(name, error);
     });
-  const topic = await admin.createTopic({ name, partitions, replicationFactor, config }).catch(async (error: unknown) => {
-    const mayExist = error instanceof ChangeError ? error.outcome === "unknown" : (error as ClusterError).code === "REQUEST_TIMED_OUT";
-    if (mayExist) await remove();
-    throw error;
-  });
+  const topic = await admin
+    .createTopic({ name, partitions, replicationFactor, config })
+    .catch(async (error: unknown) => {
+      const mayExist =
+        error instanceof ChangeError
+          ? error.outcome === "unknown"
+          : (error as ClusterError).code === "REQUEST_TIMED_OUT";
+      if (mayExist) await remove();
+      throw error;
+    });
   return work(topic).finally(remove);
 }

@@ -45,7 +45,9 @@ export class Traffic {
     const { acks, compression, lingerMs, batchBytes, valueBytes } = this.#workload;
     const signal = this.#signal;
     const bufferBytes = Math.max(2 * batchBytes, Math.floor(unackedBytesMax / clients.length));
-    const producers = clients.map((client) => client.producer({ acks, compression, lingerMs, batchBytes, bufferBytes }));
+    const producers = clients.map((client) =>
+      client.producer({ acks, compression, lingerMs, batchBytes, bufferBytes }),
+    );
     const retainedMax = retainedRecordsMax(this.#workload);
     const unackedMax = Math.min(unackedRecordsMax, Math.ceil(unackedBytesMax / valueBytes));
     let sliceEndMs = 0;
@@ -64,14 +66,18 @@ export class Traffic {
       const dueMs = schedule?.take(nowMs) ?? nowMs;
       const sinceMs = nowMs - dueMs > timerSlackMs ? dueMs : nowMs;
       const producer = producers[this.sent++ % producers.length]!;
-      const hasSpace = producer.post(this.#topic, { value: this.#values.next(sinceMs) }, (error) => this.#onAck(sinceMs, error));
+      const hasSpace = producer.post(this.#topic, { value: this.#values.next(sinceMs) }, (error) =>
+        this.#onAck(sinceMs, error),
+      );
       if (!hasSpace) await producer.ready({ signal });
     }
   }
 
   /** Reads new records as they arrive, and times each from its send. */
   async tail(client: Varve, partitions: readonly number[]): Promise<void> {
-    for await (const batch of client.consume(this.#topic, { from: "earliest", partitions, signal: this.#signal }).batches()) {
+    for await (const batch of client
+      .consume(this.#topic, { from: "earliest", partitions, signal: this.#signal })
+      .batches()) {
       const nowMs = performance.now();
       batch.forEach(({ value }) => {
         this.received += 1;
@@ -84,7 +90,9 @@ export class Traffic {
   /** Decodes the whole topic, again and again. */
   async reread(client: Varve): Promise<void> {
     while (!this.#signal.aborted) {
-      for await (const batch of client.consume(this.#topic, { from: "earliest", until: "end", signal: this.#signal }).batches()) {
+      for await (const batch of client
+        .consume(this.#topic, { from: "earliest", until: "end", signal: this.#signal })
+        .batches()) {
         batch.forEach(() => {
           this.received += 1;
         });
@@ -100,7 +108,10 @@ export class Traffic {
       await sleep(trimPollMs, undefined, { signal });
       const finished = isTailed ? this.received : this.acked;
       if (finished - this.#deleted < retainedRecordsMax(this.#workload) / 2) continue;
-      const entries = this.#consumedOffsets.map((offset, partition) => ({ partition, before: isTailed ? offset : undefined }));
+      const entries = this.#consumedOffsets.map((offset, partition) => ({
+        partition,
+        before: isTailed ? offset : undefined,
+      }));
       const logStarts = await admin.deleteRecords(this.#topic, entries, { signal });
       this.#deleted = logStarts.reduce((sum: number, offset) => sum + offset, 0);
     }

@@ -25,7 +25,9 @@ const searchedLengthMax = 8;
 /** The elements of `partitions` that `others` lacks. */
 export function without<T extends PartitionId>(partitions: readonly T[], others: readonly PartitionId[]): T[] {
   if (others.length <= searchedLengthMax) {
-    return partitions.filter((id) => !others.some((other) => other.partition === id.partition && other.topicId === id.topicId));
+    return partitions.filter(
+      (id) => !others.some((other) => other.partition === id.partition && other.topicId === id.topicId),
+    );
   }
   const excluded = new Map(byTopic(others).map((topic) => [topic.topicId, new Set(topic.partitions)]));
   return partitions.filter((id) => excluded.get(id.topicId)?.has(id.partition) !== true);

@@ -86,7 +86,10 @@ export class GroupShard {
 
   /** @throws {ClusterError} if the log cannot be read or repaired. */
   static async load(log: CoordinatorLog, options: GroupShardOptions): Promise<GroupShard> {
-    return new GroupShard(options, await ReplicatedState.load(options, log, { initial: (): Groups => new Map(), replay, encode, decode }));
+    return new GroupShard(
+      options,
+      await ReplicatedState.load(options, log, { initial: (): Groups => new Map(), replay, encode, decode }),
+    );
   }
 
   /** Aborts when the shard closes, which a failed write also causes. */
@@ -111,12 +114,18 @@ export class GroupShard {
     return this.#commit(request.groupId, transaction, (groups) => commitOffsets(groups, request, this.#context()));
   }
 
-  async fetchOffsets(groupId: string, topics: readonly TopicPartitions[] | undefined): Promise<readonly CommittedOffset[]> {
+  async fetchOffsets(
+    groupId: string,
+    topics: readonly TopicPartitions[] | undefined,
+  ): Promise<readonly CommittedOffset[]> {
     const isStable = () => !hasPendingOffsets(this.#store.state.get(groupId), topics);
     if (!isStable()) await this.transactions.until(isStable, pendingOffsetsWaitMsMax);
     return this.#store.read((groups) => {
       if (isStable()) return offsetsOf(groups.get(groupId), this.#options.topics, topics);
-      throw new ClusterError("UNSTABLE_OFFSET_COMMIT", `an open transaction has offsets of group ${JSON.stringify(groupId)}`);
+      throw new ClusterError(
+        "UNSTABLE_OFFSET_COMMIT",
+        `an open transaction has offsets of group ${JSON.stringify(groupId)}`,
+      );
     });
   }
 
@@ -125,7 +134,9 @@ export class GroupShard {
   }
 
   listGroups(after: string): Promise<GroupPage> {
-    return this.#store.read((groups) => listGroups(groups, after, (group) => summaryOf(group, this.#classic.get(group.groupId))));
+    return this.#store.read((groups) =>
+      listGroups(groups, after, (group) => summaryOf(group, this.#classic.get(group.groupId))),
+    );
   }
 
   describeGroup(groupId: string): Promise<GroupDescription> {
@@ -154,13 +165,18 @@ export class GroupShard {
     if (members.length > leavingMembersMax)
       throw new ClusterError("INVALID_REQUEST", `at most ${leavingMembersMax} members can leave at once`);
     const group = this.#store.state.get(groupId);
-    const outcomes = group?.members.size ? await this.#membership.remove(groupId, members) : this.#classic.leave(groupId, members);
+    const outcomes = group?.members.size
+      ? await this.#membership.remove(groupId, members)
+      : this.#classic.leave(groupId, members);
     await this.#store.committed();
     return outcomes;
   }
 
   consumerHeartbeat(request: ConsumerHeartbeatRequest, connection: AbortSignal): Promise<ConsumerHeartbeatResponse> {
-    return this.#membership.consumerHeartbeat({ ...request, memberId: request.memberId || this.#options.uniqueId() }, connection);
+    return this.#membership.consumerHeartbeat(
+      { ...request, memberId: request.memberId || this.#options.uniqueId() },
+      connection,
+    );
   }
 
   commitNamedOffsets(
@@ -169,7 +185,14 @@ export class GroupShard {
     transaction?: CommitTransaction,
   ): Promise<readonly Outcome<void>[]> {
     return this.#commit(sender.groupId, transaction, (groups) =>
-      commitNamedOffsets(groups, this.#classic.get(sender.groupId), sender, offsets, this.#context(), transaction !== undefined),
+      commitNamedOffsets(
+        groups,
+        this.#classic.get(sender.groupId),
+        sender,
+        offsets,
+        this.#context(),
+        transaction !== undefined,
+      ),
     );
   }
 
@@ -178,11 +201,15 @@ export class GroupShard {
   }
 
   deleteNamedOffsets(groupId: string, partitions: readonly NamedPartition[]): Promise<readonly Outcome<void>[]> {
-    return this.#store.execute((groups) => deleteNamedOffsets(existingGroup(groups, groupId), partitions, this.#context()));
+    return this.#store.execute((groups) =>
+      deleteNamedOffsets(existingGroup(groups, groupId), partitions, this.#context()),
+    );
   }
 
   listLocalGroups(): Promise<readonly GroupListing[]> {
-    return this.#store.read((groups) => [...groups.values()].map((group) => listingOf(group, this.#classic.get(group.groupId))));
+    return this.#store.read((groups) =>
+      [...groups.values()].map((group) => listingOf(group, this.#classic.get(group.groupId))),
+    );
   }
 
   describeAsClassic(groupId: string): Promise<ClassicGroupDescription> {
@@ -198,7 +225,12 @@ export class GroupShard {
       for (const offset of offsetsOf(group, topics)) {
         const { topicId } = offset.id;
         const subscribedUntilMs = isInUse(topicId) ? Number.POSITIVE_INFINITY : (unsubscribedAtMs(group, topicId) ?? 0);
-        yield { groupId, ...offset, subscribedUntilMs, expiresAtMs: Math.max(subscribedUntilMs, offset.commitTimeMs) + retentionMs };
+        yield {
+          groupId,
+          ...offset,
+          subscribedUntilMs,
+          expiresAtMs: Math.max(subscribedUntilMs, offset.commitTimeMs) + retentionMs,
+        };
       }
     }
   }
@@ -233,7 +265,11 @@ export class GroupShard {
   }
 
   #delete(groupId: string, decide: (group: Group) => GroupRecord[]): Promise<void> {
-    return this.#store.execute((groups) => ({ records: decide(existingGroup(groups, groupId)), response: undefined, canSplit: true }));
+    return this.#store.execute((groups) => ({
+      records: decide(existingGroup(groups, groupId)),
+      response: undefined,
+      canSplit: true,
+    }));
   }
 
   async #refreshTopics(): Promise<void> {

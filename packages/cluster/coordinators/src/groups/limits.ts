@@ -1,6 +1,9 @@
 // Bounds on the state that clients can create in a group coordinator.
 
-/** Groups in one partition of the offsets topic. A further one evicts the longest idle group without members or offsets. */
+/**
+ * Groups in one partition of the offsets topic. A further one evicts the longest idle group without
+ * members or offsets.
+ */
 export const groupsPerShardMax = 25_000;
 /** From this many members, the joins and leaves that arrive together share a rebalance. */
 export const largeGroupSizeMin = 16;

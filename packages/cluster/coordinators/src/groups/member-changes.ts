@@ -31,7 +31,11 @@ export class MemberChanges {
   readonly #collected = new Map<string, PendingChange<void>[]>();
 
   /** @param applyBatch returns the members that it changed. */
-  constructor(clock: Clock, groups: Groups, applyBatch: (group: Group, changes: readonly MemberChange[]) => ReadonlySet<string>) {
+  constructor(
+    clock: Clock,
+    groups: Groups,
+    applyBatch: (group: Group, changes: readonly MemberChange[]) => ReadonlySet<string>,
+  ) {
     this.#clock = clock;
     this.#steps = StepQueue.of(clock);
     this.#groups = groups;
@@ -47,7 +51,9 @@ export class MemberChanges {
         this.#clock.setTimer(collectMsOf(size), () => this.#steps.push(() => this.#flush(groupId)));
       }
       return new Promise((resolve) => {
-        this.#collected.get(groupId)!.push({ ...change, finish: async (isApplied) => resolve(change.finish(isApplied)) });
+        this.#collected
+          .get(groupId)!
+          .push({ ...change, finish: async (isApplied) => resolve(change.finish(isApplied)) });
       });
     });
   }
@@ -72,6 +78,8 @@ export class MemberChanges {
     }
     // If the batch cannot be written, each change tries alone and gets its own error.
     const changed = outcomeOf(() => this.#applyBatch(group, [...batch.values()]));
-    return new Set([...batch.keys()].filter((change) => changed.kind === "ok" && changed.value.has(batch.get(change)!.memberId)));
+    return new Set(
+      [...batch.keys()].filter((change) => changed.kind === "ok" && changed.value.has(batch.get(change)!.memberId)),
+    );
   }
 }

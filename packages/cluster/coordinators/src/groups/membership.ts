@@ -63,7 +63,8 @@ export class Membership {
       return response;
     });
     for (const group of state.values()) this.#accept(group.groupId, repairMembership(group, options.context()));
-    for (const { groupId, members } of state.values()) for (const memberId of members.keys()) this.#syncSession(groupId, memberId);
+    for (const { groupId, members } of state.values())
+      for (const memberId of members.keys()) this.#syncSession(groupId, memberId);
     signal.addEventListener("abort", () => {
       for (const sessions of this.#sessions.values()) for (const session of sessions.values()) session.close();
       this.#sessions.clear();
@@ -75,16 +76,22 @@ export class Membership {
     validateHeartbeat(request);
     if (request.settings !== undefined) requireSubscription(request.settings);
     return this.#whenCommitted(
-      request.memberEpoch < joinEpoch ? this.#leave(request) : this.#schedule(request, () => this.#poll(request, connection)),
+      request.memberEpoch < joinEpoch
+        ? this.#leave(request)
+        : this.#schedule(request, () => this.#poll(request, connection)),
     );
   }
 
   /** As `CoordinatorApi.consumerHeartbeat`, for a request that has a member id. */
-  async consumerHeartbeat(request: ConsumerHeartbeatRequest, connection: AbortSignal): Promise<ConsumerHeartbeatResponse> {
+  async consumerHeartbeat(
+    request: ConsumerHeartbeatRequest,
+    connection: AbortSignal,
+  ): Promise<ConsumerHeartbeatResponse> {
     const { groupId, memberId, memberEpoch } = request;
     const heartbeat = toHeartbeat(this.#options.store.state.get(groupId), request);
     validateHeartbeat(heartbeat);
-    if (memberEpoch >= joinEpoch) return this.#whenCommitted(this.#schedule(heartbeat, () => this.#pollConsumer(request, connection)));
+    if (memberEpoch >= joinEpoch)
+      return this.#whenCommitted(this.#schedule(heartbeat, () => this.#pollConsumer(request, connection)));
     await this.#whenCommitted(this.#leave(heartbeat));
     return { memberId, memberEpoch, heartbeatIntervalMs: 0, assignment: undefined };
   }
@@ -107,7 +114,9 @@ export class Membership {
     return Promise.all(members.map(removeOne));
   }
 
-  async #whenCommitted<Response extends { readonly assignment: unknown }>(pending: Promise<Response>): Promise<Response> {
+  async #whenCommitted<Response extends { readonly assignment: unknown }>(
+    pending: Promise<Response>,
+  ): Promise<Response> {
     const { store } = this.#options;
     const response = await pending.catch(async (error) => {
       // A rejection can stem from uncommitted records too.
@@ -129,7 +138,8 @@ export class Membership {
     await this.#changes.submit(request.groupId, {
       memberId: request.memberId,
       describe: (group) => removalByLeave(group, request),
-      finish: async (isApplied) => this.#accept(request.groupId, isApplied ? [] : leave(store.state, request, context())),
+      finish: async (isApplied) =>
+        this.#accept(request.groupId, isApplied ? [] : leave(store.state, request, context())),
     });
     return { memberEpoch: request.memberEpoch, assignmentVersion: request.assignmentVersion, assignment: [] };
   }
@@ -139,7 +149,8 @@ export class Membership {
     const { groupId, memberId, memberEpoch, assignmentVersion, settings } = request;
     const stored = this.#options.store.state.get(groupId)?.members.get(memberId);
     const isJoin = memberEpoch === joinEpoch;
-    if (settings === undefined || (!isJoin && (stored === undefined || hasSameSubscription(stored, settings)))) return serve();
+    if (settings === undefined || (!isJoin && (stored === undefined || hasSameSubscription(stored, settings))))
+      return serve();
     const addition: MemberChange | undefined = isJoin && assignmentVersion === 0 ? { memberId, settings } : undefined;
     return this.#changes.submit(groupId, { memberId, describe: () => addition, finish: serve });
   }
@@ -150,7 +161,11 @@ export class Membership {
     const session = this.#apply(request, connection);
     const group = store.state.get(groupId)!;
     const { sessionTimeoutMs } = group.members.get(memberId)!;
-    if (group.current.get(memberId)!.version === request.assignmentVersion && request.waitMs > 0 && !connection.aborted) {
+    if (
+      group.current.get(memberId)!.version === request.assignmentVersion &&
+      request.waitMs > 0 &&
+      !connection.aborted
+    ) {
       await session.hold(request, Math.min(request.waitMs, sessionTimeoutMs / 3));
       store.signal.throwIfAborted();
     }
@@ -220,7 +235,8 @@ export class Membership {
     }
     const { epoch, revoking } = group.current.get(memberId)!;
     const session = sessions.get(memberId) ?? new Session(clock, (cause) => this.#expire(groupId, memberId, cause));
-    if (!sessions.has(memberId) || epoch === staticLeaveEpoch) session.setDeadline("session-timeout", settings.sessionTimeoutMs);
+    if (!sessions.has(memberId) || epoch === staticLeaveEpoch)
+      session.setDeadline("session-timeout", settings.sessionTimeoutMs);
     session.setDeadline("rebalance-timeout", revoking.length > 0 ? settings.rebalanceTimeoutMs : undefined);
     session.release();
     this.#sessions.set(groupId, sessions.set(memberId, session));
@@ -259,17 +275,23 @@ export class Membership {
       finish: async () => {
         if (!isDue()) return;
         const group = store.state.get(groupId)!;
-        const removed = outcomeOf(() => this.#accept(groupId, remove(group, removalByExpiry(group, memberId, cause), context())));
+        const removed = outcomeOf(() =>
+          this.#accept(groupId, remove(group, removalByExpiry(group, memberId, cause), context())),
+        );
         if (removed.kind === "failed" && isDue()) session.setDeadline(cause, retryBackoffMs);
       },
     });
   }
 }
 
-function responseTo({ groupId, memberId, assignmentVersion }: GroupHeartbeatRequest, groups: Groups): GroupHeartbeatResponse {
+function responseTo(
+  { groupId, memberId, assignmentVersion }: GroupHeartbeatRequest,
+  groups: Groups,
+): GroupHeartbeatResponse {
   const group = groupOfMember(groups, groupId, memberId);
   const { epoch, version, assigned } = group.current.get(memberId)!;
-  if (epoch === staticLeaveEpoch) throw new ClusterError("FENCED_MEMBER_EPOCH", `member ${memberId} has left the group`);
+  if (epoch === staticLeaveEpoch)
+    throw new ClusterError("FENCED_MEMBER_EPOCH", `member ${memberId} has left the group`);
   const assignment = version === assignmentVersion ? undefined : assignedTopics(group, assigned);
   return { memberEpoch: epoch, assignmentVersion: version, assignment };
 }

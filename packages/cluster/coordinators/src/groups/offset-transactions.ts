@@ -19,7 +19,14 @@ export interface CommitTransaction extends ProducerIdentity {
 }
 
 /** A tombstone that deletes nothing: no group has an empty id. */
-const noChange: GroupRecord = { kind: "pending", groupId: "", producerId: -1, topicName: "", partition: -1, value: undefined };
+const noChange: GroupRecord = {
+  kind: "pending",
+  groupId: "",
+  producerId: -1,
+  topicName: "",
+  partition: -1,
+  value: undefined,
+};
 
 export class OffsetTransactions {
   readonly #clock: Clock;
@@ -53,7 +60,10 @@ export class OffsetTransactions {
       this.#verifying.delete(verification);
     }
     if (transactionNumber <= verification.endedNumber) {
-      throw new ClusterError("COORDINATOR_NOT_AVAILABLE", "the transaction ended while its offsets were being verified");
+      throw new ClusterError(
+        "COORDINATOR_NOT_AVAILABLE",
+        "the transaction ended while its offsets were being verified",
+      );
     }
     return this.#store.execute((groups) => {
       const { records, response } = decide(groups);
@@ -66,9 +76,12 @@ export class OffsetTransactions {
   async end(marker: Pick<TransactionMarker, "producerId" | "transactionNumber" | "outcome">): Promise<void> {
     const { producerId, transactionNumber } = marker;
     for (const verification of this.#verifying) {
-      if (verification.producerId === producerId) verification.endedNumber = Math.max(verification.endedNumber, transactionNumber);
+      if (verification.producerId === producerId)
+        verification.endedNumber = Math.max(verification.endedNumber, transactionNumber);
     }
-    const groups = [...(this.#groupIds.get(producerId) ?? [])].flatMap((groupId) => this.#store.state.get(groupId) ?? []);
+    const groups = [...(this.#groupIds.get(producerId) ?? [])].flatMap(
+      (groupId) => this.#store.state.get(groupId) ?? [],
+    );
     const records = groups.flatMap((group) => endPending(group, marker));
     // Always write: a deposed coordinator may lack offsets that its successor has, and must not ack.
     this.#store.accept(records.length > 0 ? records : [noChange], true);

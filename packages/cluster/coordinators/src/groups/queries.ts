@@ -26,20 +26,40 @@ export function assignedTopics(group: Group, partitions: readonly PartitionId[])
 }
 
 /** A negative offset, with which a Kafka client resets a position, counts as none. */
-export function offsetsOf(group: Group | undefined, catalog: TopicCatalog, topics?: readonly TopicPartitions[]): CommittedOffset[] {
+export function offsetsOf(
+  group: Group | undefined,
+  catalog: TopicCatalog,
+  topics?: readonly TopicPartitions[],
+): CommittedOffset[] {
   const wanted = topics && new Set(flatten(topics).map(partitionKey));
-  return storedOffsets(group, catalog).filter(({ id, offset }) => offset >= 0 && (wanted?.has(partitionKey(id)) ?? true));
+  return storedOffsets(group, catalog).filter(
+    ({ id, offset }) => offset >= 0 && (wanted?.has(partitionKey(id)) ?? true),
+  );
 }
 
 export function namedOffsetsOf(group: Group | undefined, catalog: TopicCatalog): FetchedOffset[] {
   const fetched = new Map<string, FetchedOffset>();
   for (const { topicName, id, offset, leaderEpoch, metadata } of storedOffsets(group, catalog)) {
-    fetched.set(offsetKey(topicName, id.partition), { topicName, partition: id.partition, offset, leaderEpoch, metadata });
+    fetched.set(offsetKey(topicName, id.partition), {
+      topicName,
+      partition: id.partition,
+      offset,
+      leaderEpoch,
+      metadata,
+    });
   }
   for (const { topicName, partition, value } of group?.pending.values() ?? []) {
     if (catalog.get(value.topicId) === undefined) continue;
     const key = offsetKey(topicName, partition);
-    fetched.set(key, { topicName, partition, offset: -1, leaderEpoch: undefined, metadata: "", ...fetched.get(key), isPending: true });
+    fetched.set(key, {
+      topicName,
+      partition,
+      offset: -1,
+      leaderEpoch: undefined,
+      metadata: "",
+      ...fetched.get(key),
+      isPending: true,
+    });
   }
   return [...fetched.values()];
 }
@@ -48,7 +68,9 @@ export function namedOffsetsOf(group: Group | undefined, catalog: TopicCatalog):
 export function hasPendingOffsets(group: Group | undefined, topics: readonly TopicPartitions[] | undefined): boolean {
   if (group === undefined || group.pending.size === 0 || topics === undefined) return false;
   const wanted = new Set(flatten(topics).map(partitionKey));
-  return [...group.pending.values()].some(({ value, partition }) => wanted.has(partitionKey({ topicId: value.topicId, partition })));
+  return [...group.pending.values()].some(({ value, partition }) =>
+    wanted.has(partitionKey({ topicId: value.topicId, partition })),
+  );
 }
 
 /** Hides the offsets of deleted topics, which stay in the state until the next expiry pass. */
@@ -86,7 +108,8 @@ export function describeGroup(group: Group): GroupDescription {
 
 export function stateOf({ current, targets }: Group): GroupState {
   for (const [memberId, { epoch, assigned, revoking }] of current) {
-    if (epoch !== staticLeaveEpoch && (revoking.length > 0 || !isSameSet(assigned, targets.get(memberId)!))) return "reconciling";
+    if (epoch !== staticLeaveEpoch && (revoking.length > 0 || !isSameSet(assigned, targets.get(memberId)!)))
+      return "reconciling";
   }
   return current.size === 0 ? "empty" : "stable";
 }

@@ -50,7 +50,14 @@ export function pendingKey({ producerId, topicName, partition }: Omit<PendingOff
 }
 
 function emptyGroup(groupId: string): Group {
-  const maps = { members: new Map(), targets: new Map(), current: new Map(), owners: new Map(), offsets: new Map(), pending: new Map() };
+  const maps = {
+    members: new Map(),
+    targets: new Map(),
+    current: new Map(),
+    owners: new Map(),
+    offsets: new Map(),
+    pending: new Map(),
+  };
   return { groupId, metadata: undefined, classic: undefined, topics: new Map(), ...maps };
 }
 
@@ -78,7 +85,10 @@ export function groupOfMember(groups: Groups, groupId: string, memberId: string)
 }
 
 export function unknownMember(groupId: string, memberId: string): ClusterError {
-  return new ClusterError("UNKNOWN_MEMBER_ID", `group ${JSON.stringify(groupId)} has no member ${JSON.stringify(memberId.slice(0, 255))}`);
+  return new ClusterError(
+    "UNKNOWN_MEMBER_ID",
+    `group ${JSON.stringify(groupId)} has no member ${JSON.stringify(memberId.slice(0, 255))}`,
+  );
 }
 
 export function hasClassicMembers({ classic }: Group): boolean {
@@ -124,11 +134,20 @@ export function replay(groups: Groups, record: GroupRecord): void {
       break;
   }
   const entries =
-    group.offsets.size + group.pending.size + group.topics.size + group.members.size + group.targets.size + group.current.size;
+    group.offsets.size +
+    group.pending.size +
+    group.topics.size +
+    group.members.size +
+    group.targets.size +
+    group.current.size;
   put(groups, record.groupId, entries === 0 && (group.metadata ?? group.classic) === undefined ? undefined : group);
 }
 
-function committedOffsetOf({ topicName, partition, value }: Extract<GroupRecord, { kind: "offset" }>): GroupOffset | undefined {
+function committedOffsetOf({
+  topicName,
+  partition,
+  value,
+}: Extract<GroupRecord, { kind: "offset" }>): GroupOffset | undefined {
   if (value === undefined) return undefined;
   const { topicId, offset, leaderEpoch, metadata, commitTimeMs, committer } = value;
   return { id: { topicId, partition }, topicName, offset, leaderEpoch, metadata, commitTimeMs, committer };

@@ -38,7 +38,10 @@ export class TopicCatalog {
   partitionId(topicName: string, partition: number): PartitionId {
     const topic = this.named(topicName);
     if (topic?.partitions.has(partition)) return { topicId: topic.topicId, partition };
-    throw new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", `there is no partition ${topicName.slice(0, 255)}-${partition}`);
+    throw new ClusterError(
+      "UNKNOWN_TOPIC_OR_PARTITION",
+      `there is no partition ${topicName.slice(0, 255)}-${partition}`,
+    );
   }
 
   /** The existing topics of a subscription. @throws {ClusterError} INVALID_REGULAR_EXPRESSION */
@@ -66,10 +69,12 @@ export class TopicCatalog {
 
 function compile(pattern: string): RE2JS {
   const invalid = (why: string) => new ClusterError("INVALID_REGULAR_EXPRESSION", `invalid topic pattern: ${why}`);
-  if (pattern.length > patternLengthMax) throw invalid(`it has ${pattern.length} characters, the limit is ${patternLengthMax}`);
+  if (pattern.length > patternLengthMax)
+    throw invalid(`it has ${pattern.length} characters, the limit is ${patternLengthMax}`);
   // Compiling blocks the event loop: up to a second for wide Unicode classes or large repeats.
   if (/[^ -~]|\\p|\\x\{/i.test(pattern)) throw invalid("topic names are ASCII; remove Unicode characters and classes");
-  if (expandedLength(pattern) > patternExpandedLengthMax) throw invalid("its repeat counts are too large; use + or * instead");
+  if (expandedLength(pattern) > patternExpandedLengthMax)
+    throw invalid("its repeat counts are too large; use + or * instead");
   let regex: RE2JS;
   try {
     regex = RE2JS.compile(pattern);

@@ -37,7 +37,12 @@ export class ReplicatedState<State, Record> {
   readonly #pending: PendingBatch[] = [];
   #uncommittedBytes = 0;
 
-  private constructor(ports: CoordinatorPorts, log: CoordinatorLog, machine: StateMachine<State, Record>, state: State) {
+  private constructor(
+    ports: CoordinatorPorts,
+    log: CoordinatorLog,
+    machine: StateMachine<State, Record>,
+    state: State,
+  ) {
     this.#ports = ports;
     this.#log = log;
     this.#machine = machine;
@@ -60,7 +65,8 @@ export class ReplicatedState<State, Record> {
         reader.open(chunk, at);
         while (reader.next()) {
           const { key, value } = reader;
-          if (key === null) throw new ClusterError("INVALID_RECORD", `the record at offset ${reader.offset} has no key`);
+          if (key === null)
+            throw new ClusterError("INVALID_RECORD", `the record at offset ${reader.offset} has no key`);
           machine.replay(state, machine.decode({ key, value }));
         }
         if (slicer.shouldYield) await slicer.yieldNow();
@@ -111,8 +117,10 @@ export class ReplicatedState<State, Record> {
   /** @throws {ClusterError} NOT_COORDINATOR or COORDINATOR_NOT_AVAILABLE, if `accept` would now. */
   requireWritable(): void {
     this.signal.throwIfAborted();
-    const problem = this.#uncommittedBytes > uncommittedBytesMax ? "too many writes are uncommitted" : this.#log.unwritable?.message;
-    if (problem !== undefined) throw new ClusterError("COORDINATOR_NOT_AVAILABLE", `the coordinator cannot write: ${problem}`);
+    const problem =
+      this.#uncommittedBytes > uncommittedBytesMax ? "too many writes are uncommitted" : this.#log.unwritable?.message;
+    if (problem !== undefined)
+      throw new ClusterError("COORDINATOR_NOT_AVAILABLE", `the coordinator cannot write: ${problem}`);
   }
 
   /** Resolves when all records accepted so far are committed. @throws {ClusterError} NOT_COORDINATOR */
@@ -139,7 +147,9 @@ export class ReplicatedState<State, Record> {
     if (this.#builder.sizeBytes + sizeOf(records) > batchBytesTarget) this.#flush();
     this.signal.throwIfAborted();
     if (this.#builder.recordCount === 0) {
-      const timeout = clock.setTimer(commitTimeoutMs, () => this.close(`a write did not commit within ${commitTimeoutMs} ms`));
+      const timeout = clock.setTimer(commitTimeoutMs, () =>
+        this.close(`a write did not commit within ${commitTimeoutMs} ms`),
+      );
       this.#pending.push({ outcome: Promise.withResolvers(), timeout });
       clock.defer(() => this.#flush());
     }

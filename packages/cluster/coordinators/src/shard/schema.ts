@@ -24,7 +24,10 @@ class StoredReader extends ByteReader {
 }
 
 export const int8: Schema<number> = { write: (writer, value) => writer.int8(value), read: (reader) => reader.int8() };
-export const int32: Schema<number> = { write: (writer, value) => writer.int32(value), read: (reader) => reader.int32() };
+export const int32: Schema<number> = {
+  write: (writer, value) => writer.int32(value),
+  read: (reader) => reader.int32(),
+};
 
 export const int64: Schema<bigint> = {
   write: (writer, value) => writer.int64(value),

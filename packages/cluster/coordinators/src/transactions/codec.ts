@@ -21,7 +21,10 @@ const valueSchema = struct({
   transactionNumber: long,
   status: int8,
   previous: tagged(0, identity),
-  active: tagged(1, struct({ writer: identity, startTimeMs: long, topics: array(struct({ topicId, partitions: array(int32) })) })),
+  active: tagged(
+    1,
+    struct({ writer: identity, startTimeMs: long, topics: array(struct({ topicId, partitions: array(int32) })) }),
+  ),
   markerEpoch: tagged(2, int32),
   ended: tagged(3, struct({ writer: identity, isCommit: int8, response: identity })),
   producerKey: tagged(4, string),
@@ -41,7 +44,10 @@ export function decode({ key, value }: StoredRecord): TransactionRecord {
   if (type !== recordType || (value !== null && schema.prefixOf(value) !== version)) {
     throw new ClusterError("UNSUPPORTED_VERSION", `this release cannot read a transaction record of type ${type}`);
   }
-  return { ...schema.decode(keySchema, key), value: value === null ? undefined : fromStored(schema.decode(valueSchema, value)) };
+  return {
+    ...schema.decode(keySchema, key),
+    value: value === null ? undefined : fromStored(schema.decode(valueSchema, value)),
+  };
 }
 
 function toStored(entry: TransactionEntry): Stored {
@@ -79,7 +85,9 @@ function phaseOf({ status, active, markerEpoch }: Stored): Phase {
   if (state === "Empty" || state === "CompleteCommit" || state === "CompleteAbort") return { state };
   if (state !== undefined && active !== undefined) {
     const { writer, startTimeMs, topics } = active;
-    const partitions = topics.flatMap(({ topicId, partitions }) => partitions.map((partition) => ({ topicId, partition })));
+    const partitions = topics.flatMap(({ topicId, partitions }) =>
+      partitions.map((partition) => ({ topicId, partition })),
+    );
     if (state === "Ongoing") return { state, writer, startTimeMs, partitions };
     if (markerEpoch !== undefined) return { state, writer, startTimeMs, partitions, markerEpoch };
   }

@@ -8,11 +8,19 @@ import { activeOf, isSameProducer, type TransactionEntry, type Transactions } fr
 /** @throws {ClusterError} TRANSACTIONAL_ID_NOT_FOUND */
 export function existing(entry: TransactionEntry | undefined, transactionalId: string): TransactionEntry {
   if (entry !== undefined) return entry;
-  throw new ClusterError("TRANSACTIONAL_ID_NOT_FOUND", `there is no transactional id ${JSON.stringify(transactionalId)}`);
+  throw new ClusterError(
+    "TRANSACTIONAL_ID_NOT_FOUND",
+    `there is no transactional id ${JSON.stringify(transactionalId)}`,
+  );
 }
 
 export function summaryOf(transactionalId: string, entry: TransactionEntry): TransactionSummary {
-  return { transactionalId, producerId: entry.producer.producerId, state: entry.phase.state, startTimeMs: activeOf(entry)?.startTimeMs };
+  return {
+    transactionalId,
+    producerId: entry.producer.producerId,
+    state: entry.phase.state,
+    startTimeMs: activeOf(entry)?.startTimeMs,
+  };
 }
 
 export function pageOf({ entries }: Transactions, after: string): TransactionPage {
@@ -40,5 +48,7 @@ export function willEnd({ entries, active }: Transactions, open: OpenTransaction
   const transactionalId = active.get(open.producerId);
   const transaction = transactionalId === undefined ? undefined : activeOf(entries.get(transactionalId));
   if (transaction === undefined || !isSameProducer(transaction.writer, open)) return false;
-  return transaction.partitions.some(({ topicId, partition }) => topicId === open.id.topicId && partition === open.id.partition);
+  return transaction.partitions.some(
+    ({ topicId, partition }) => topicId === open.id.topicId && partition === open.id.partition,
+  );
 }

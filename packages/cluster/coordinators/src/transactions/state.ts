@@ -70,7 +70,9 @@ export function replay({ entries, active, idle }: Transactions, { transactionalI
   else if (value !== undefined) idle.add(transactionalId);
 }
 
-export function activeOf(entry: TransactionEntry | undefined): (ActiveTransaction & { readonly state: TransactionState }) | undefined {
+export function activeOf(
+  entry: TransactionEntry | undefined,
+): (ActiveTransaction & { readonly state: TransactionState }) | undefined {
   return entry !== undefined && "writer" in entry.phase ? entry.phase : undefined;
 }
 

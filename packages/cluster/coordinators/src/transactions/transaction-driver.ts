@@ -56,7 +56,13 @@ export class TransactionDriver {
       const { state, writer, markerEpoch, partitions } = entry.phase;
       const outcome = state === "PrepareCommit" ? "commit" : "abort";
       const { transactionNumber } = entry;
-      const order = { producerId: writer.producerId, producerEpoch: markerEpoch, outcome, transactionNumber, partitions } as const;
+      const order = {
+        producerId: writer.producerId,
+        producerEpoch: markerEpoch,
+        outcome,
+        transactionNumber,
+        partitions,
+      } as const;
       this.#complete(transactionalId, order).catch(failureOf);
     }
   }
@@ -79,7 +85,8 @@ export class TransactionDriver {
   #abortAfter(transactionalId: string, delayMs: number): void {
     const { clock, onTimeout } = this.#options;
     const abort = () => {
-      if (!this.#tryChange(transactionalId, abortByCoordinator)) return this.#abortAfter(transactionalId, retryBackoffMs);
+      if (!this.#tryChange(transactionalId, abortByCoordinator))
+        return this.#abortAfter(transactionalId, retryBackoffMs);
       onTimeout(transactionalId, this.#store.state.entries.get(transactionalId)!.timeoutMs);
       this.update(transactionalId);
     };

@@ -23,7 +23,14 @@ import { abortByCoordinator, end } from "./decide/end.ts";
 import { init } from "./decide/init.ts";
 import { completionWaitMsMax, transactionalIdsPerShardMax } from "./limits.ts";
 import { describe, existing, pageOf, summaryOf, willEnd } from "./queries.ts";
-import { activeOf, initial, replay, type TransactionEntry, type TransactionRecord, type Transactions } from "./state.ts";
+import {
+  activeOf,
+  initial,
+  replay,
+  type TransactionEntry,
+  type TransactionRecord,
+  type Transactions,
+} from "./state.ts";
 import { type DriverOptions, TransactionDriver } from "./transaction-driver.ts";
 
 export type { MarkerOrder } from "./transaction-driver.ts";
@@ -101,7 +108,9 @@ export class TransactionShard {
       if (entry === undefined && entries.size >= transactionalIdsPerShardMax) this.#evictLongestIdle();
       return transition;
     };
-    const spareProducerId = mayNeedProducerId(entries.get(transactionalId)) ? await this.#options.allocateProducerId() : undefined;
+    const spareProducerId = mayNeedProducerId(entries.get(transactionalId))
+      ? await this.#options.allocateProducerId()
+      : undefined;
     // A client that has given up on this attempt may have succeeded with another.
     signal.throwIfAborted();
     const producer = await this.#execute(transactionalId, decide, { spareProducerId });
@@ -121,16 +130,22 @@ export class TransactionShard {
     const { transactionalId, protocol } = request;
     // A protocol 1 write that finds its transaction decided is late, and must not wait for the next one.
     if (protocol === 2) await this.#driver.completion(transactionalId, completionWaitMsMax);
-    const transactionNumber = await this.#execute(transactionalId, (entry, context) => verify(entry, request, context), { mayBeStale });
+    const transactionNumber = await this.#execute(
+      transactionalId,
+      (entry, context) => verify(entry, request, context),
+      { mayBeStale },
+    );
     return { coordinatorEpoch: this.#options.coordinatorEpoch, transactionNumber };
   }
 
   async end(request: EndTransactionRequest): Promise<ProducerIdentity> {
     const { transactionalId } = request;
     const entry = this.#store.state.entries.get(transactionalId);
-    const needsId = entry !== undefined && mayNeedProducerId(entry) && (request.protocol === 2 || request.outcome === "abort");
+    const needsId =
+      entry !== undefined && mayNeedProducerId(entry) && (request.protocol === 2 || request.outcome === "abort");
     const spareProducerId = needsId ? await this.#options.allocateProducerId() : undefined;
-    const attempt = () => this.#execute(transactionalId, (found, context) => end(found, request, context), { spareProducerId });
+    const attempt = () =>
+      this.#execute(transactionalId, (found, context) => end(found, request, context), { spareProducerId });
     try {
       return await attempt();
     } catch (error) {
@@ -152,7 +167,9 @@ export class TransactionShard {
   }
 
   listAll(): Promise<TransactionSummary[]> {
-    return this.#store.read(({ entries }) => [...entries].map(([transactionalId, entry]) => summaryOf(transactionalId, entry)));
+    return this.#store.read(({ entries }) =>
+      [...entries].map(([transactionalId, entry]) => summaryOf(transactionalId, entry)),
+    );
   }
 
   describe(transactionalId: string): Promise<TransactionDescription> {
@@ -185,7 +202,9 @@ export class TransactionShard {
       if (failureOf(error).code !== "CONCURRENT_TRANSACTIONS") await this.#write(transactionalId, before);
       throw error;
     }
-    await (mayBeStale && transition.entry === before ? this.#store.committed() : this.#write(transactionalId, transition.entry));
+    await (mayBeStale && transition.entry === before
+      ? this.#store.committed()
+      : this.#write(transactionalId, transition.entry));
     return transition.response;
   }
 

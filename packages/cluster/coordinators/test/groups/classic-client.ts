@@ -10,7 +10,9 @@ export const codeOf = (request) =>
     (error) => failureOf(error).code,
   );
 
-export const offering = (names, metadata = encodeSubscription(["t"])) => ({ protocols: names.map((name) => ({ name, metadata })) });
+export const offering = (names, metadata = encodeSubscription(["t"])) => ({
+  protocols: names.map((name) => ({ name, metadata })),
+});
 
 export class ClassicClient {
   connection = new AbortController();
@@ -49,9 +51,14 @@ export class ClassicClient {
     const ids = this.members.map(({ memberId }) => memberId).sort();
     const assignments = ids.map((memberId, at) => ({
       memberId,
-      assignment: encodeAssignment([{ topicName: "t", partitions: [0, 1].filter((partition) => partition % ids.length === at) }]),
+      assignment: encodeAssignment([
+        { topicName: "t", partitions: [0, 1].filter((partition) => partition % ids.length === at) },
+      ]),
     }));
-    const { assignment } = await this.rig.shard.syncGroup({ ...this.request, assignments, ...overrides }, this.connection.signal);
+    const { assignment } = await this.rig.shard.syncGroup(
+      { ...this.request, assignments, ...overrides },
+      this.connection.signal,
+    );
     this.partitions = decodeAssignment("consumer", assignment)[0]?.partitions ?? [];
     return this.partitions;
   }
@@ -61,7 +68,11 @@ export class ClassicClient {
   }
 
   commit(offset, { topicName = "t", partition = 0, ...sender } = {}) {
-    return codeOf(this.rig.shard.commitNamedOffsets({ ...this.request, ...sender }, [{ topicName, partition, offset, metadata: "" }]));
+    return codeOf(
+      this.rig.shard.commitNamedOffsets({ ...this.request, ...sender }, [
+        { topicName, partition, offset, metadata: "" },
+      ]),
+    );
   }
 
   leave() {

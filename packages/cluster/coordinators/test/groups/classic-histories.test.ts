@@ -27,7 +27,8 @@ test.each(Array.from({ length: 20 }, (_, seed) => seed))(
         const { generation, partitions } = client;
         for (const partition of partitions) {
           if ((await client.commit(generation, { partition })) !== "ok") continue;
-          if (generation <= lastCommits[partition].generation) expect({ generation, name }).toEqual(lastCommits[partition]);
+          if (generation <= lastCommits[partition].generation)
+            expect({ generation, name }).toEqual(lastCommits[partition]);
           lastCommits[partition] = { generation, name };
         }
       }

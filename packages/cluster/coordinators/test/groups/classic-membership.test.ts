@@ -10,7 +10,12 @@ test(
   "members that start together share a generation, and only the leader sees the others",
   withShard(async (rig) => {
     const [a, b] = await stableGroup(rig, {}, {});
-    expect(a).toMatchObject({ generation: 1, leaderId: "a-1", members: [{ memberId: "a-1" }, { memberId: "b-2" }], partitions: [0] });
+    expect(a).toMatchObject({
+      generation: 1,
+      leaderId: "a-1",
+      members: [{ memberId: "a-1" }, { memberId: "b-2" }],
+      partitions: [0],
+    });
     expect(b).toMatchObject({ generation: 1, leaderId: "a-1", members: [], partitions: [1] });
   }),
 );
@@ -93,7 +98,12 @@ test(
   withShard(async (rig) => {
     const [a, b] = await stableGroup(rig, { instanceId: "one" }, {});
     const older = new ClassicClient(rig, "a", { instanceId: "one" });
-    expect(await older.join()).toMatchObject({ generation: 1, leaderId: a.memberId, members: [], skipAssignment: false });
+    expect(await older.join()).toMatchObject({
+      generation: 1,
+      leaderId: a.memberId,
+      members: [],
+      skipAssignment: false,
+    });
     const newer = new ClassicClient(rig, "a", { instanceId: "one", canSkipAssignment: true });
     expect(await newer.join()).toMatchObject({ generation: 1, leaderId: newer.memberId, skipAssignment: true });
     await rig.failOver();
@@ -169,11 +179,15 @@ test(
   withShard(async (rig) => {
     const join = (options) => codeOf(new ClassicClient(rig, "x", options).join());
     await stableGroup(rig, ...Array(8).fill({}));
-    expect([await join(), await join({ sessionTimeoutMs: 10 })]).toEqual(["GROUP_MAX_SIZE_REACHED", "INVALID_SESSION_TIMEOUT"]);
+    expect([await join(), await join({ sessionTimeoutMs: 10 })]).toEqual([
+      "GROUP_MAX_SIZE_REACHED",
+      "INVALID_SESSION_TIMEOUT",
+    ]);
     const large = (groupId) => ({ groupId, ...offering(["range"], new Uint8Array(3_890_000)) });
     const a = new ClassicClient(rig, "a", large("big"));
     await a.join();
-    const assign = (bytes) => codeOf(a.sync({ assignments: [{ memberId: a.memberId, assignment: new Uint8Array(bytes) }] }));
+    const assign = (bytes) =>
+      codeOf(a.sync({ assignments: [{ memberId: a.memberId, assignment: new Uint8Array(bytes) }] }));
     expect([await join(large("big")), await assign(3_900_001), await assign(3_900_000)]).toEqual([
       "GROUP_MAX_SIZE_REACHED",
       "MESSAGE_TOO_LARGE",
@@ -195,7 +209,10 @@ test(
       state: "reconciling",
       assignor: "range",
       classicProtocolType: "consumer",
-      members: [{ settings: { topicNames: ["t"] }, revoking: [{ topicName: "t", partitions: [0, 1] }] }, { revoking: [] }],
+      members: [
+        { settings: { topicNames: ["t"] }, revoking: [{ topicName: "t", partitions: [0, 1] }] },
+        { revoking: [] },
+      ],
     });
     await Promise.all([joined, rebalance(a)]);
     expect((await rig.shard.describeGroup("g")).rebalances).toMatchObject([

@@ -20,14 +20,24 @@ test(
     await a.join();
     expect([await a.commit(4), await rig.offsets()]).toEqual(["REBALANCE_IN_PROGRESS", [1]]);
     await a.sync();
-    expect([await a.commit(5), await a.commit(6, { generation: 1 }), await rig.offsets()]).toEqual(["ok", "ILLEGAL_GENERATION", [5]]);
+    expect([await a.commit(5), await a.commit(6, { generation: 1 }), await rig.offsets()]).toEqual([
+      "ok",
+      "ILLEGAL_GENERATION",
+      [5],
+    ]);
   }),
 );
 
 test(
   "a commit without membership fails per partition, and only Kafka clients see a negative offset",
   withShard(async (rig) => {
-    const entries = [{}, { partition: 2 }, { metadata: "x".repeat(4_097) }, { offset: 2 ** 63 }, { partition: 1, offset: -2 }];
+    const entries = [
+      {},
+      { partition: 2 },
+      { metadata: "x".repeat(4_097) },
+      { offset: 2 ** 63 },
+      { partition: 1, offset: -2 },
+    ];
     const offsets = entries.map((entry) => ({ topicName: "t", partition: 0, offset: 7, metadata: "", ...entry }));
     const outcomes = await rig.shard.commitNamedOffsets({ groupId: "g", memberId: "", generation: -1 }, offsets);
     expect(outcomes.map(({ failure }) => failure?.code ?? "ok")).toEqual([
@@ -70,7 +80,11 @@ test(
       ["connect", "NON_EMPTY_GROUP"],
       ["consumer", "GROUP_SUBSCRIBED_TO_TOPIC"],
     ]) {
-      const [a] = await stableGroup(rig, { ...longSession, protocolType, ...offering(["x"], Uint8Array.of(0, 0, 127, 255, 255, 255)) });
+      const [a] = await stableGroup(rig, {
+        ...longSession,
+        protocolType,
+        ...offering(["x"], Uint8Array.of(0, 0, 127, 255, 255, 255)),
+      });
       await a.commit(1);
       await rig.pass(2 * retentionMs);
       expect([await deleteOffset(rig, "t"), await rig.offsets()]).toEqual([code, [1]]);
@@ -98,6 +112,9 @@ test(
     await sdk.heartbeat({ memberEpoch: -1 });
     await stableGroup(rig, {});
     await rig.failOver();
-    expect([await rig.shard.listLocalGroups(), await rig.offsets()]).toMatchObject([[{ type: "classic", state: "Stable" }], [9]]);
+    expect([await rig.shard.listLocalGroups(), await rig.offsets()]).toMatchObject([
+      [{ type: "classic", state: "Stable" }],
+      [9],
+    ]);
   }),
 );

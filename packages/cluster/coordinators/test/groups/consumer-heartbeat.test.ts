@@ -6,7 +6,8 @@ import { withShard } from "./rig.ts";
 
 const full = { rebalanceTimeoutMs: 5_000, topicNames: ["t"], owned: [] };
 const sender = { groupId: "g", memberId: "k", clientId: "java", clientHost: "/host" };
-const send = (rig, memberEpoch, fields) => rig.shard.consumerHeartbeat({ ...sender, memberEpoch, ...fields }, new AbortController().signal);
+const send = (rig, memberEpoch, fields) =>
+  rig.shard.consumerHeartbeat({ ...sender, memberEpoch, ...fields }, new AbortController().signal);
 
 test(
   "a partition moves only when the client reports that it gave it up",
@@ -20,7 +21,11 @@ test(
     expect((await send(rig, 1, { owned: assignment })).memberEpoch).toBe(2);
     expect(await sdk.heartbeat()).toEqual(["t-1"]);
     const commit = (generation, partition) =>
-      codeOf(rig.shard.commitNamedOffsets({ ...sender, generation }, [{ topicName: "t", partition, offset: 1, metadata: "" }]));
+      codeOf(
+        rig.shard.commitNamedOffsets({ ...sender, generation }, [
+          { topicName: "t", partition, offset: 1, metadata: "" },
+        ]),
+      );
     expect([await commit(1, 0), await commit(1, 1), await commit(2, 1)]).toEqual(["ok", "STALE_MEMBER_EPOCH", "ok"]);
   }),
 );
@@ -58,7 +63,10 @@ test(
   withShard(async (rig) => {
     await send(rig, 0, { ...full, instanceId: "one" });
     expect((await send(rig, -2, { instanceId: "one" })).memberEpoch).toBe(-2);
-    expect(await send(rig, 0, { ...full, instanceId: "one" })).toMatchObject({ memberEpoch: 1, assignment: [{ partitions: [0, 1] }] });
+    expect(await send(rig, 0, { ...full, instanceId: "one" })).toMatchObject({
+      memberEpoch: 1,
+      assignment: [{ partitions: [0, 1] }],
+    });
     await rig.shard.leaveGroup("g", [{ memberId: "", instanceId: "one" }]);
     expect(await codeOf(send(rig, 1, full))).toBe("UNKNOWN_MEMBER_ID");
   }),

@@ -32,14 +32,18 @@ test(
     expect(await groupIds()).toEqual(["classic", "g", "grown", "idle-1", "joined", "live"]);
     expect(await new ClassicClient(rig, "m", { groupId: "committed" }).commit(1)).toBe("ok");
     expect(await codeOf(rig.join("m", {}, "rejected"))).toBe("POLICY_VIOLATION");
-    expect([await groupIds(), await rig.offsets()]).toEqual([["classic", "committed", "g", "grown", "joined", "live"], [5]]);
+    expect([await groupIds(), await rig.offsets()]).toEqual([
+      ["classic", "committed", "g", "grown", "joined", "live"],
+      [5],
+    ]);
   }),
 );
 
 test(
   "a classic group that fills the shard's memory keeps out only large groups",
   withShard(async (rig) => {
-    const join = (groupId, bytes) => codeOf(new ClassicClient(rig, "m", { groupId, ...offering(["range"], new Uint8Array(bytes)) }).join());
+    const join = (groupId, bytes) =>
+      codeOf(new ClassicClient(rig, "m", { groupId, ...offering(["range"], new Uint8Array(bytes)) }).join());
     expect([await join("full", 199_000), await join("large", 100_000), await join("small", 10_000)]).toEqual([
       "ok",
       "GROUP_MAX_SIZE_REACHED",

@@ -41,9 +41,11 @@ test.each(casesOf("range"))("range equals Kafka's: case $case, round $round", (l
 test.each(casesOf("uniform"))("uniform is as balanced and sticky as Kafka's: case $case, round $round", (line) => {
   const [ours, theirs] = [assign(line), kafkas(line)];
   const imbalance = (targets) => targets.reduce((sum, target) => sum + target.length ** 2, 0);
-  const moved = (targets) => line.members.flatMap(({ current }, at) => current.filter((name) => !targets[at].includes(name))).length;
+  const moved = (targets) =>
+    line.members.flatMap(({ current }, at) => current.filter((name) => !targets[at].includes(name))).length;
   expect(ours.flat().sort()).toEqual(theirs.flat().sort());
-  for (const [at, { topics }] of line.members.entries()) for (const name of ours[at]) expect(topics).toContain(parse(name).topicId);
+  for (const [at, { topics }] of line.members.entries())
+    for (const name of ours[at]) expect(topics).toContain(parse(name).topicId);
   expect(imbalance(ours)).toBeLessThanOrEqual(imbalance(theirs));
   if (imbalance(ours) === imbalance(theirs)) expect(moved(ours)).toBeLessThanOrEqual(moved(theirs));
 });
@@ -51,24 +53,32 @@ test.each(casesOf("uniform"))("uniform is as balanced and sticky as Kafka's: cas
 /** Tagged fields that Varve skips. */
 const skipped = ["_unknownTaggedFields", "metadataHash", "classicMemberMetadata"];
 const plain = (field) =>
-  field instanceof Uint8Array ? Buffer.from(field).toString("base64") : typeof field === "bigint" ? String(field) : field;
+  field instanceof Uint8Array
+    ? Buffer.from(field).toString("base64")
+    : typeof field === "bigint"
+      ? String(field)
+      : field;
 const comparable = (value) => JSON.stringify(value, (key, field) => (skipped.includes(key) ? undefined : plain(field)));
 
-test.each(lines("consumer-offsets.jsonl"))("$record $part ($kind) has Kafka's layout", ({ id, part, version, hex, json }) => {
-  const codec = layouts.find(({ type }) => type === id)[part];
-  const decoded = schema.decode(codec, Buffer.from(hex, "hex"));
-  if (part === "key") expect(Object.values(decoded)).toEqual(Object.values(json));
-  else expect(comparable(decoded)).toBe(comparable(json));
-  if (comparable(json) === JSON.stringify(json)) {
-    expect(Buffer.from(schema.encode(part === "key" ? id : version, codec, decoded)).toString("hex")).toBe(hex);
-  }
-  expect(() => schema.decode(codec, Buffer.from(hex.slice(0, -2), "hex"))).toThrow("a stored record");
-});
+test.each(lines("consumer-offsets.jsonl"))(
+  "$record $part ($kind) has Kafka's layout",
+  ({ id, part, version, hex, json }) => {
+    const codec = layouts.find(({ type }) => type === id)[part];
+    const decoded = schema.decode(codec, Buffer.from(hex, "hex"));
+    if (part === "key") expect(Object.values(decoded)).toEqual(Object.values(json));
+    else expect(comparable(decoded)).toBe(comparable(json));
+    if (comparable(json) === JSON.stringify(json)) {
+      expect(Buffer.from(schema.encode(part === "key" ? id : version, codec, decoded)).toString("hex")).toBe(hex);
+    }
+    expect(() => schema.decode(codec, Buffer.from(hex.slice(0, -2), "hex"))).toThrow("a stored record");
+  },
+);
 
 test.each(lines("consumer-protocol.jsonl"))("$record v$version is decoded", ({ hex, json }) => {
   const bytes = Buffer.from(hex, "hex");
   if (json.topics) expect(decodeSubscription("consumer", bytes)).toEqual(json.topics);
-  else expect(decodeAssignment("consumer", bytes).map(Object.values)).toEqual(json.assignedPartitions.map(Object.values));
+  else
+    expect(decodeAssignment("consumer", bytes).map(Object.values)).toEqual(json.assignedPartitions.map(Object.values));
 });
 
 test("an unknown record type fails the load instead of being skipped", () => {

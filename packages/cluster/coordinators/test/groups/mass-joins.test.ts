@@ -32,7 +32,9 @@ test(
     await rig.settle(...members);
     expect(members.map(({ partitions }) => partitions.length)).toEqual(ids.map(() => 1));
     expect(assigned()).toBeLessThan(2 * size);
-    expect((await rig.shard.describeGroup("g")).rebalances.at(-1).detail).toBe("member m16 joined, and 983 more members joined or left");
+    expect((await rig.shard.describeGroup("g")).rebalances.at(-1).detail).toBe(
+      "member m16 joined, and 983 more members joined or left",
+    );
 
     for (const member of members.slice(1)) member.connection.abort();
     await rig.pass(2_000);
@@ -57,7 +59,10 @@ test(
       rig.join("rival", { instanceId: "i" }),
       rig.join("invalid", { topicPattern: "(" }),
     ]);
-    expect(results.flatMap(({ reason }) => reason?.code ?? [])).toEqual(["UNRELEASED_INSTANCE_ID", "INVALID_REGULAR_EXPRESSION"]);
+    expect(results.flatMap(({ reason }) => reason?.code ?? [])).toEqual([
+      "UNRELEASED_INSTANCE_ID",
+      "INVALID_REGULAR_EXPRESSION",
+    ]);
     await rig.failOver();
     const { members } = await rig.shard.describeGroup("g");
     expect(members.map(({ memberId }) => memberId).sort()).toEqual([...ids.slice(1, 20), "static"].sort());

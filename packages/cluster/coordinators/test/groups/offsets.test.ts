@@ -24,7 +24,12 @@ test(
     const a = await rig.join("a");
     const id = { topicId: a.assignment[0].topicId, partition: 0 };
     const commit = async (memberId, memberEpoch, sequence, offset) => {
-      await rig.shard.commitOffsets({ groupId: "g", member: { memberId, memberEpoch }, sequence, offsets: [{ id, offset, metadata: "" }] });
+      await rig.shard.commitOffsets({
+        groupId: "g",
+        member: { memberId, memberEpoch },
+        sequence,
+        offsets: [{ id, offset, metadata: "" }],
+      });
       return rig.offsets();
     };
     await commit("a", 1, 2, 62);
@@ -43,7 +48,9 @@ test(
     const fields = { offset: Number.MAX_SAFE_INTEGER, leaderEpoch: 3, metadata: "é".repeat(2048) };
     const good = { partition: 0, ...fields };
     expect(await rig.commit([good, { partition: 2, offset: 1 }])).toBe("UNKNOWN_TOPIC_OR_PARTITION");
-    expect(await rig.commit([good, { partition: 1, offset: 1, metadata: "é".repeat(2049) }])).toBe("OFFSET_METADATA_TOO_LARGE");
+    expect(await rig.commit([good, { partition: 1, offset: 1, metadata: "é".repeat(2049) }])).toBe(
+      "OFFSET_METADATA_TOO_LARGE",
+    );
     expect(await rig.offsets()).toEqual([]);
     await rig.commit([good]);
     await rig.failOver();
@@ -113,9 +120,14 @@ test(
   "groups are listed in pages",
   withShard(async (rig) => {
     const offsets = [{ id: { topicId: rig.image.topicIds.get("t"), partition: 0 }, offset: 0, metadata: "" }];
-    await Promise.all(Array.from({ length: 1_001 }, (_, at) => rig.shard.commitOffsets({ groupId: `g${2_000 - at}`, offsets })));
+    await Promise.all(
+      Array.from({ length: 1_001 }, (_, at) => rig.shard.commitOffsets({ groupId: `g${2_000 - at}`, offsets })),
+    );
     const { groups, more } = await rig.shard.listGroups("");
     expect([groups.length, more]).toEqual([1_000, true]);
-    expect(await rig.shard.listGroups(groups.at(-1).groupId)).toMatchObject({ groups: [{ groupId: "g2000" }], more: false });
+    expect(await rig.shard.listGroups(groups.at(-1).groupId)).toMatchObject({
+      groups: [{ groupId: "g2000" }],
+      more: false,
+    });
   }),
 );

@@ -13,7 +13,8 @@ const codeOf = (promise) =>
     ({ code }) => code,
   );
 const transaction = (producerId, number = 1) => ({ producerId, producerEpoch: 0, verify: async () => number });
-const end = (rig, producerId, outcome, transactionNumber = 1) => rig.shard.transactions.end({ producerId, outcome, transactionNumber });
+const end = (rig, producerId, outcome, transactionNumber = 1) =>
+  rig.shard.transactions.end({ producerId, outcome, transactionNumber });
 const stableOffsets = (rig, partition = 0) =>
   rig.shard.fetchOffsets("g", [{ topicId: rig.image.topicIds.get("t"), partitions: [partition] }]);
 
@@ -112,9 +113,9 @@ test(
     const offsets = [{ topicName: "t", partition: 0, offset: 1, metadata: "" }];
     const named = (memberId, generation) =>
       codeOf(rig.shard.commitNamedOffsets({ groupId: "g", memberId, generation }, offsets, transaction(1)));
-    expect(await commit(rig, transaction(1), 1, { member: { memberId: "a", memberEpoch: member.memberEpoch + 1 } })).toBe(
-      "STALE_MEMBER_EPOCH",
-    );
+    expect(
+      await commit(rig, transaction(1), 1, { member: { memberId: "a", memberEpoch: member.memberEpoch + 1 } }),
+    ).toBe("STALE_MEMBER_EPOCH");
     expect(await named("gone", member.memberEpoch)).toBe("UNKNOWN_MEMBER_ID");
     expect(rig.shard.transactions.open()).toEqual([]);
     expect(await named("", -1)).toBe("ok");
@@ -142,5 +143,7 @@ test(
 );
 
 test("a group's pending offsets are bounded", () => {
-  expect(() => asPending({ pending: { size: pendingOffsetsMax } }, [{}], transaction(1), 1)).toThrow("at most 100000 offsets");
+  expect(() => asPending({ pending: { size: pendingOffsetsMax } }, [{}], transaction(1), 1)).toThrow(
+    "at most 100000 offsets",
+  );
 });

@@ -8,7 +8,13 @@ import { diskOnly } from "@varve/sim";
 import { GroupShard, TopicCatalog } from "../../src/groups/index.ts";
 
 export const retentionMs = 100_000;
-const defaults = { topicNames: ["t"], clientId: "", sessionTimeoutMs: 30_000, rebalanceTimeoutMs: 5_000, disconnectTimeoutMs: 1_000 };
+const defaults = {
+  topicNames: ["t"],
+  clientId: "",
+  sessionTimeoutMs: 30_000,
+  rebalanceTimeoutMs: 5_000,
+  disconnectTimeoutMs: 1_000,
+};
 
 class Member {
   connection = new AbortController();

@@ -24,7 +24,9 @@ class Shard {
   }
 
   load(query = {}, partitionCount = 1) {
-    return this.apply(loadState(this.state, { groupId: "g", id, leaderEpoch: 0, create: true, ...query }, partitionCount, 0));
+    return this.apply(
+      loadState(this.state, { groupId: "g", id, leaderEpoch: 0, create: true, ...query }, partitionCount, 0),
+    );
   }
 
   write(stateEpoch, ...blocks) {
@@ -39,7 +41,9 @@ class Shard {
   /** The state after loading the latest record of each key. */
   compacted() {
     const state = queueMachine.initial();
-    const latest = this.log.filter(({ key }, at) => at === this.log.findLastIndex((other) => Buffer.compare(key, other.key) === 0));
+    const latest = this.log.filter(
+      ({ key }, at) => at === this.log.findLastIndex((other) => Buffer.compare(key, other.key) === 0),
+    );
     for (const stored of latest) queueMachine.replay(state, queueMachine.decode(stored));
     return state;
   }
@@ -91,7 +95,9 @@ test.each([
   [{ set: [["errors.deadletterqueue.topic.name", "__consumer_offsets"]] }],
   [{ unset: ["toString"] }],
 ])("the change of settings %j is rejected", ({ set = [], unset = [] }) => {
-  expect(() => alterConfig(queueMachine.initial(), { groupId: "g", set: new Map(set), unset })).toThrow(failure("INVALID_CONFIG"));
+  expect(() => alterConfig(queueMachine.initial(), { groupId: "g", set: new Map(set), unset })).toThrow(
+    failure("INVALID_CONFIG"),
+  );
 });
 
 test("members are bounded in memory, and expire", () => {

@@ -31,7 +31,9 @@ class Model {
     const offsets = [];
     for (const job of this.jobs) {
       if (offsets.length === limit || this.jobs.filter((other) => other.owner).length >= 12) break;
-      const isHeld = this.jobs.some((other) => other !== job && job.keyHash !== 0 && other.keyHash === job.keyHash && other.count > 0);
+      const isHeld = this.jobs.some(
+        (other) => other !== job && job.keyHash !== 0 && other.keyHash === job.keyHash && other.count > 0,
+      );
       if (job.owner || job.isDead || job.dueMs > this.nowMs || (this.isOrdered && isHeld)) continue;
       Object.assign(job, { owner, count: job.count + 1, deadlineMs: this.nowMs + lockMs });
       offsets.push(job.offset);
@@ -46,7 +48,8 @@ class Model {
     if (kind === "release") this.fail(job, delayMs);
     if (kind === "reject") Object.assign(job, { owner: undefined, isDead: true });
     if (kind === "renew") job.deadlineMs = this.nowMs + lockMs;
-    if (kind === "return") Object.assign(job, { owner: undefined, count: job.count - 1, excused: job.excused - Number(isLate), dueMs: 0 });
+    if (kind === "return")
+      Object.assign(job, { owner: undefined, count: job.count - 1, excused: job.excused - Number(isLate), dueMs: 0 });
   }
 
   expire(job) {
@@ -67,7 +70,10 @@ function randomAction(random) {
 }
 
 function randomJobs(random) {
-  return Array.from({ length: random.integer(1, 6) }, () => ({ keyHash: random.integer(-1, 2), delayMs: random.pick([0, 0, 0, 700]) }));
+  return Array.from({ length: random.integer(1, 6) }, () => ({
+    keyHash: random.integer(-1, 2),
+    delayMs: random.pick([0, 0, 0, 700]),
+  }));
 }
 
 test.each(["none", "key"])("with share.order=%s, deliveries match the model across reloads", (order) => {
@@ -88,7 +94,13 @@ test.each(["none", "key"])("with share.order=%s, deliveries match the model acro
         const jobs = randomJobs(random);
         queue.append(...jobs);
         model.jobs.push(
-          ...jobs.map(({ keyHash, delayMs }, at) => ({ offset: first + at, keyHash, dueMs: queue.nowMs + delayMs, count: 0, excused: 0 })),
+          ...jobs.map(({ keyHash, delayMs }, at) => ({
+            offset: first + at,
+            keyHash,
+            dueMs: queue.nowMs + delayMs,
+            count: 0,
+            excused: 0,
+          })),
         );
       } else if (choice < 40) {
         const request = [random.pick(members), random.integer(1, 5)];
@@ -125,7 +137,8 @@ test("when share.order keeps changing, a key with a lock gets no other while ord
     const locked = () => queue.jobs.peek(0, 1e6).flatMap(({ offset, state }) => (state === "locked" ? [offset] : []));
     for (let step = 0; step < 150; step += 1) {
       queue.nowMs += random.pick([0, 0, 100]);
-      if (random.chance(0.1)) queue.jobs.configure(settingsOf({ ...config, "share.order": random.pick(["none", "key", "key"]) }));
+      if (random.chance(0.1))
+        queue.jobs.configure(settingsOf({ ...config, "share.order": random.pick(["none", "key", "key"]) }));
       const jobs = random.chance(0.2) ? randomJobs(random) : [];
       queue.append(...jobs);
       keys.push(...jobs.map(({ keyHash }) => keyHash));

@@ -106,7 +106,9 @@ test.each([
     queue.store(queue.jobs.takeChanges().slice(0, length));
     queue.reload();
     queue.append(...many(1_200 - queue.jobs.head.readOffset));
-    expect(queue.offsets().filter((offset) => offset >= 100)).toEqual(Array.from({ length: 1_100 }, (_, at) => 100 + at));
+    expect(queue.offsets().filter((offset) => offset >= 100)).toEqual(
+      Array.from({ length: 1_100 }, (_, at) => 100 + at),
+    );
   }
 });
 
@@ -118,7 +120,13 @@ test("the stored format is stable", () => {
   queue.store();
   expect([...queue.blocks.values()].map((bytes) => Buffer.from(bytes).toString("hex"))).toEqual([
     ["00", "0000000000000000", "4010000000000000", "00000000", "0000000000000000".repeat(5)].join(""),
-    ["00", "000d0001412e848000000000e40c292c", "01170001fffffffe00026e6f", "020a412e84b000000000", "0308412e848000000000"].join(""),
+    [
+      "00",
+      "000d0001412e848000000000e40c292c",
+      "01170001fffffffe00026e6f",
+      "020a412e84b000000000",
+      "0308412e848000000000",
+    ].join(""),
   ]);
   queue.reload();
   expect(queue.jobs.deadJobs(5)).toEqual([{ offset: 1, deliveryCount: 1, cause: "no" }]);
@@ -126,29 +134,37 @@ test("the stored format is stable", () => {
 
 test("a head of release 0.2 has no history", () => {
   const { jobs, now } = new StoredQueue();
-  jobs.restore({ index: 0, bytes: Buffer.from(["00", "0000000000000000", "4010000000000000", "00000007"].join(""), "hex") }, now);
+  jobs.restore(
+    { index: 0, bytes: Buffer.from(["00", "0000000000000000", "4010000000000000", "00000007"].join(""), "hex") },
+    now,
+  );
   expect([jobs.head, jobs.history.removed]).toEqual([{ floor: 0, readOffset: 4, readEpoch: 7 }, 0]);
 });
 
-test.each([false, true])("when the wall clock steps back, a backoff keeps its length and a delay its time (reload: %s)", (isReloaded) => {
-  const queue = new StoredQueue({ "share.retry.backoff.ms": 3_000 });
-  queue.append({}, { delayMs: 3_000 });
-  queue.jobs.noteUse(queue.nowMs);
-  queue.acquire("a", 1);
-  queue.acknowledge("a", 0, { kind: "release", cause: "" });
-  queue.store();
-  queue.wallErrorMs = -600_000;
-  if (isReloaded) queue.reload();
-  expect(queue.acquire("a", 2)).toEqual([]);
-  queue.nowMs += 2_999;
-  expect(queue.acquire("a", 2)).toEqual([]);
-  queue.nowMs += 1;
-  expect(queue.acquire("a", 2)).toEqual([0]);
-});
+test.each([false, true])(
+  "when the wall clock steps back, a backoff keeps its length and a delay its time (reload: %s)",
+  (isReloaded) => {
+    const queue = new StoredQueue({ "share.retry.backoff.ms": 3_000 });
+    queue.append({}, { delayMs: 3_000 });
+    queue.jobs.noteUse(queue.nowMs);
+    queue.acquire("a", 1);
+    queue.acknowledge("a", 0, { kind: "release", cause: "" });
+    queue.store();
+    queue.wallErrorMs = -600_000;
+    if (isReloaded) queue.reload();
+    expect(queue.acquire("a", 2)).toEqual([]);
+    queue.nowMs += 2_999;
+    expect(queue.acquire("a", 2)).toEqual([]);
+    queue.nowMs += 1;
+    expect(queue.acquire("a", 2)).toEqual([0]);
+  },
+);
 
 test.each([[[1]], [[0, 5]], [[0, 5, 0, 5, 0]], [[0, 5, 3, 0, 9, 1]]])("the malformed block %j is rejected", (bytes) => {
   const { jobs, now } = new StoredQueue();
-  expect(() => jobs.restore({ index: 1, bytes: Uint8Array.from(bytes) }, now)).toThrow(/block 1 of the queue's state is malformed/);
+  expect(() => jobs.restore({ index: 1, bytes: Uint8Array.from(bytes) }, now)).toThrow(
+    /block 1 of the queue's state is malformed/,
+  );
 });
 
 describe("a record's headers", () => {

@@ -59,7 +59,8 @@ export class StoredQueue {
   /** Continues from the stored blocks, as a new leader would. */
   reload(): void {
     this.jobs = new JobQueue(this.jobs.settings, { count() {}, finished() {} });
-    for (const [index, bytes] of [...this.blocks].sort(([one], [other]) => one - other)) this.jobs.restore({ index, bytes }, this.now);
+    for (const [index, bytes] of [...this.blocks].sort(([one], [other]) => one - other))
+      this.jobs.restore({ index, bytes }, this.now);
   }
 
   offsets(): number[] {

@@ -17,7 +17,10 @@ const machine = {
 const withStore = (body) => () =>
   diskOnly({ seed: 1, turn: () => new Promise(setImmediate) }).run(async ({ clock }) => {
     const appends = [];
-    const log = { append: (batch, done) => appends.push({ batch, done }), readAll: () => appends.map(({ batch }) => batch) };
+    const log = {
+      append: (batch, done) => appends.push({ batch, done }),
+      readAll: () => appends.map(({ batch }) => batch),
+    };
     const load = () => ReplicatedState.load({ clock, compression }, log, machine);
     const store = await load();
     const settled = [];

@@ -4,7 +4,10 @@ import { ClusterError } from "@varve/model";
 import { expect, test, vi } from "vitest";
 import { codeOf, partitionsOf, timeoutMs, withShard } from "./rig.ts";
 
-vi.mock("../../src/transactions/limits.ts", async (original) => ({ ...(await original<object>()), transactionalIdsPerShardMax: 4 }));
+vi.mock("../../src/transactions/limits.ts", async (original) => ({
+  ...(await original<object>()),
+  transactionalIdsPerShardMax: 4,
+}));
 
 test(
   "a delayed duplicate of the first init leaves its producer's transactions alone, also after a failover",
@@ -55,7 +58,12 @@ test(
     await rig.failOver();
     await rig.init(undefined, "e");
     expect(rig.evicted).toEqual(["b", "c"]);
-    expect((await rig.shard.listAll()).map(({ transactionalId }) => transactionalId).sort()).toEqual(["a", "d", "e", "id"]);
+    expect((await rig.shard.listAll()).map(({ transactionalId }) => transactionalId).sort()).toEqual([
+      "a",
+      "d",
+      "e",
+      "id",
+    ]);
     expect(await codeOf(rig.end(producer, "commit"))).toBe("ok");
   }),
 );
@@ -78,7 +86,10 @@ test(
     await rig.add(producer, 0);
     await rig.end(producer, "commit");
     for (const transactionalId of "abc") {
-      await rig.shard.addPartitions({ transactionalId, ...(await rig.init(undefined, transactionalId)) }, partitionsOf(0));
+      await rig.shard.addPartitions(
+        { transactionalId, ...(await rig.init(undefined, transactionalId)) },
+        partitionsOf(0),
+      );
     }
     expect([await codeOf(rig.init(undefined, "d")), rig.evicted]).toEqual(["POLICY_VIOLATION", []]);
   }),

@@ -11,7 +11,13 @@ import { codeOf, idExpirationMs, partitionsOf, timeoutMs, withShard } from "./ri
 async function loadWith(rig, ids, producerEpoch) {
   const builder = new BatchBuilder({ bytesTarget: 8_000_000, bytesMax: 8_000_000 }, nodeCompression);
   const producer = { producerId: 7, producerEpoch };
-  const entry = { producer, timeoutMs, updateTimeMs: rig.clock.wallMs(), transactionNumber: 0, phase: { state: "Empty" } };
+  const entry = {
+    producer,
+    timeoutMs,
+    updateTimeMs: rig.clock.wallMs(),
+    transactionNumber: 0,
+    phase: { state: "Empty" },
+  };
   const { value } = encode({ transactionalId: "", value: entry });
   for (const transactionalId of ids) builder.append(0, encode({ transactionalId }).key, value);
   rig.batches.push(builder.finish());
@@ -114,7 +120,9 @@ test(
   "timeouts, partitions and ids are bounded",
   withShard(async (rig, producer) => {
     for (const bad of [0, 60_001, 1.5]) {
-      expect(await codeOf(rig.shard.init({ transactionalId: "id", timeoutMs: bad }))).toBe("INVALID_TRANSACTION_TIMEOUT");
+      expect(await codeOf(rig.shard.init({ transactionalId: "id", timeoutMs: bad }))).toBe(
+        "INVALID_TRANSACTION_TIMEOUT",
+      );
     }
     await rig.add(producer, ...Array(transactionPartitionCountMax).keys());
     expect(await codeOf(rig.add(producer, 0, transactionPartitionCountMax))).toBe("POLICY_VIOLATION");

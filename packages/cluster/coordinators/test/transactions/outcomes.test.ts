@@ -53,7 +53,13 @@ test(
     await rig.verify(old, 2, 0);
     const successor = await rig.init();
     expect(rig.markers).toMatchObject([{ ...successor, outcome: "abort" }]);
-    const calls = [rig.add(old, 0), rig.verify(old, 2, 0), rig.end(old, "commit"), rig.end(old, "abort"), rig.init(old)];
+    const calls = [
+      rig.add(old, 0),
+      rig.verify(old, 2, 0),
+      rig.end(old, "commit"),
+      rig.end(old, "abort"),
+      rig.init(old),
+    ];
     expect(new Set(await Promise.all(calls.map(codeOf)))).toEqual(new Set(["PRODUCER_FENCED"]));
     expect(await codeOf(rig.add({ ...successor, producerId: 5 }, 0))).toBe("INVALID_PRODUCER_ID_MAPPING");
   }),
@@ -83,17 +89,19 @@ test(
   }),
 );
 
-test.each([1, 2])("a protocol %i commit that loses to the timeout is reported as aborted, and the producer recovers", (protocol) =>
-  withShard(async (rig, producer) => {
-    await rig.add(producer, 0);
-    await rig.end(producer, "commit", 1);
-    await rig.add(producer, 0);
-    await rig.pass(timeoutMs);
-    expect(await codeOf(rig.end(producer, "commit", protocol))).toBe("INVALID_PRODUCER_EPOCH");
-    expect(await rig.end(producer, "abort", protocol)).toMatchObject({ producerEpoch: 1 });
-    expect(await codeOf(rig.add(await rig.init(producer), 0))).toBe("ok");
-    expect(rig.markers.at(-1)).toMatchObject({ outcome: "abort", producerEpoch: 1 });
-  })(),
+test.each([1, 2])(
+  "a protocol %i commit that loses to the timeout is reported as aborted, and the producer recovers",
+  (protocol) =>
+    withShard(async (rig, producer) => {
+      await rig.add(producer, 0);
+      await rig.end(producer, "commit", 1);
+      await rig.add(producer, 0);
+      await rig.pass(timeoutMs);
+      expect(await codeOf(rig.end(producer, "commit", protocol))).toBe("INVALID_PRODUCER_EPOCH");
+      expect(await rig.end(producer, "abort", protocol)).toMatchObject({ producerEpoch: 1 });
+      expect(await codeOf(rig.add(await rig.init(producer), 0))).toBe("ok");
+      expect(rig.markers.at(-1)).toMatchObject({ outcome: "abort", producerEpoch: 1 });
+    })(),
 );
 
 test(
@@ -130,7 +138,12 @@ test(
     await rig.end(producer, "commit", 1);
     await rig.pass(1);
     rig.isIsolated = true;
-    const calls = [rig.end(producer, "commit", 1), rig.end(producer, "abort", 1), rig.verify(producer, 1, 0), rig.add(producer, 0)];
+    const calls = [
+      rig.end(producer, "commit", 1),
+      rig.end(producer, "abort", 1),
+      rig.verify(producer, 1, 0),
+      rig.add(producer, 0),
+    ];
     const codes = calls.map(codeOf);
     await rig.pass(1);
     codes.push(codeOf(rig.end(producer, "commit", 1)));

@@ -81,7 +81,10 @@ class Rig {
   }
 
   verify(producer, protocol, ...numbers) {
-    return this.shard.verify({ transactionalId: "id", ...producer, protocol, partitions: partitionsOf(...numbers) }, true);
+    return this.shard.verify(
+      { transactionalId: "id", ...producer, protocol, partitions: partitionsOf(...numbers) },
+      true,
+    );
   }
 
   end(producer, outcome, protocol = 2) {

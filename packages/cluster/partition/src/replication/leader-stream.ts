@@ -125,7 +125,10 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, SenderSt
   }
 
   ended(sender: ReplicaSender): void {
-    const failure: Failure = { code: "NOT_LEADER_OR_FOLLOWER", message: `${partitionKey(sender.subject.id)}: the leader epoch has ended` };
+    const failure: Failure = {
+      code: "NOT_LEADER_OR_FOLLOWER",
+      message: `${partitionKey(sender.subject.id)}: the leader epoch has ended`,
+    };
     this.#reject(sender, failure);
   }
 
@@ -168,7 +171,12 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, SenderSt
     const { nodeId, incarnation } = this.#options.follower;
     if (ends.durableEnd > ends.logEnd || ends.logEnd > sender.next) {
       const claim = `${ends.durableEnd} of ${ends.logEnd} are durable, ${sender.next} was sent`;
-      return this.close(new ClusterError("INVALID_REQUEST", `${partitionKey(sender.subject.id)}: broker ${nodeId} claims that ${claim}`));
+      return this.close(
+        new ClusterError(
+          "INVALID_REQUEST",
+          `${partitionKey(sender.subject.id)}: broker ${nodeId} claims that ${claim}`,
+        ),
+      );
     }
     if (sender.leadership.updateFollowerState(nodeId, incarnation, ends)) this.#options.mayJoin(sender.partition);
   }
@@ -260,7 +268,11 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, SenderSt
     try {
       // Cap reads at `segment.bytes`, so that the follower rolls segments near where the leader
       // does.
-      const bytesMax = Math.min(replicationMessageBytesMax, config["segment.bytes"], Math.max(this.#creditBytes, linkWindowBytesMin));
+      const bytesMax = Math.min(
+        replicationMessageBytesMax,
+        config["segment.bytes"],
+        Math.max(this.#creditBytes, linkWindowBytesMin),
+      );
       const read = log.read(sender.next, bytesMax, log.logEnd);
       if (read instanceof Promise) void this.#fetch(sender, read);
       else this.#serveResult(sender, read);
@@ -293,7 +305,10 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, SenderSt
       sender.fetched = await read;
     } catch (error) {
       const isDisk = error instanceof DiskError;
-      sender.fetched = { kind: "failed", failure: isDisk ? { code: "KAFKA_STORAGE_ERROR", message: error.message } : failureOf(error) };
+      sender.fetched = {
+        kind: "failed",
+        failure: isDisk ? { code: "KAFKA_STORAGE_ERROR", message: error.message } : failureOf(error),
+      };
     }
     sender.isReading = false;
     if (sender.isEnded) this.#releaseReadSlot(sender);

@@ -149,7 +149,8 @@ export class ReplicaFetcher {
       this.followership.updateCleaning(entry.cleaning);
       this.followership.updateWatermarks(entry.highWatermark, entry.logStart, this.#backoff);
       // Local retention may have reached the leader's log start already; report that.
-      if (this.#reportedLogStart < entry.logStart && this.followership.position.logStart >= entry.logStart) this.#stream.secured(this);
+      if (this.#reportedLogStart < entry.logStart && this.followership.position.logStart >= entry.logStart)
+        this.#stream.secured(this);
       this.#stream.consumed(entry.byteLength);
     }
   }
@@ -195,8 +196,14 @@ export class ReplicaFetcher {
     const { followership } = this;
     const { highWatermark, position } = followership;
     const end = truncation.kind === "truncate" ? truncation.end : truncation.start;
-    const fields = { partition: partitionKey(followership.id), leaderEpoch: followership.leaderEpoch, from: position.logEnd, to: end };
-    if (end < highWatermark) this.#stream.logger.error("truncating committed records that the leader lacks", { ...fields, highWatermark });
+    const fields = {
+      partition: partitionKey(followership.id),
+      leaderEpoch: followership.leaderEpoch,
+      from: position.logEnd,
+      to: end,
+    };
+    if (end < highWatermark)
+      this.#stream.logger.error("truncating committed records that the leader lacks", { ...fields, highWatermark });
     else this.#stream.logger.info("truncating log to match the leader", fields);
     this.#stop();
     await followership.truncate(truncation, this.#backoff);
@@ -206,7 +213,12 @@ export class ReplicaFetcher {
   #retryWithBackoff({ code, message }: Failure): void {
     this.#stop();
     this.#failures += 1;
-    const fields = { partition: partitionKey(this.followership.id), leader: this.followership.leader, code, reason: message };
+    const fields = {
+      partition: partitionKey(this.followership.id),
+      leader: this.followership.leader,
+      code,
+      reason: message,
+    };
     const { logger } = this.#stream;
     if (this.#failures === failuresBeforeWarning) logger.warn("partition replication keeps failing; retrying", fields);
     else logger.debug("partition replication failed; retrying", fields);

@@ -45,7 +45,13 @@ export class ReplicaSender implements LeadershipListener {
   #sentCleaning: ReplicaCleaning | undefined;
 
   /** @param next the follower's log end. Its log matches the leader's up to there. */
-  constructor(stream: SenderStream, subject: ReplicationSubject, partition: Partition, leadership: Leadership, next: Offset) {
+  constructor(
+    stream: SenderStream,
+    subject: ReplicationSubject,
+    partition: Partition,
+    leadership: Leadership,
+    next: Offset,
+  ) {
     this.#stream = stream;
     this.subject = subject;
     this.partition = partition;
@@ -72,7 +78,9 @@ export class ReplicaSender implements LeadershipListener {
   /** Whether the current watermarks have been sent. */
   get isUpToDate(): boolean {
     if (this.#sentCleaning !== this.leadership.cleaning) return false;
-    return this.#sentHighWatermark === this.leadership.highWatermark && this.#sentLogStart === this.partition.log.logStart;
+    return (
+      this.#sentHighWatermark === this.leadership.highWatermark && this.#sentLogStart === this.partition.log.logStart
+    );
   }
 
   /** Moves the pending batches and current watermarks into an entry. */
@@ -87,7 +95,16 @@ export class ReplicaSender implements LeadershipListener {
     this.#sentLogStart = logStart;
     this.#sentCleaning = cleaning;
     const { id, leaderEpoch, generation } = this.subject;
-    const entry: LeaderEntry = { kind: "batches", id, leaderEpoch, generation, highWatermark, logStart, chunks, byteLength };
+    const entry: LeaderEntry = {
+      kind: "batches",
+      id,
+      leaderEpoch,
+      generation,
+      highWatermark,
+      logStart,
+      chunks,
+      byteLength,
+    };
     return cleaning === undefined ? entry : { ...entry, cleaning };
   }
 

@@ -5,7 +5,10 @@ import type { Principal } from "@varve/security";
 import { poolReserveShare } from "../limits.ts";
 
 /** Who a share belongs to: the user, or without a login the address. It appears in errors. */
-export function holderOf({ user, mechanism, host }: Pick<Principal, "user" | "mechanism" | "host">, address: string = host): string {
+export function holderOf(
+  { user, mechanism, host }: Pick<Principal, "user" | "mechanism" | "host">,
+  address: string = host,
+): string {
   return mechanism !== "none" ? `user ${user}` : anonymousHolder(address);
 }
 
@@ -60,7 +63,8 @@ export class FairPool {
    * @throws {PoolError}
    */
   take(holder: string, amount: number, max: number = this.#max): void {
-    if (this.total + amount > max && this.#heldBy(holder) + amount > this.#capacity - this.total) throw this.#errorFor(holder);
+    if (this.total + amount > max && this.#heldBy(holder) + amount > this.#capacity - this.total)
+      throw this.#errorFor(holder);
     this.total += amount;
     add(this.#held, holder, amount);
   }

@@ -34,19 +34,27 @@ let parser: Promise<Environment> | undefined;
 
 /** @throws {ClusterError} INVALID_REQUEST if the filter is invalid or could be costly. */
 export async function compileBoundedFilter(expression: string): Promise<BoundedFilter> {
-  if (expression.length > filterLengthMax) throw costly(`it has ${expression.length} characters, the limit is ${filterLengthMax}`);
+  if (expression.length > filterLengthMax)
+    throw costly(`it has ${expression.length} characters, the limit is ${filterLengthMax}`);
   parser ??= import("@marcbachmann/cel-js").then((cel) => new cel.Environment({ enableOptionalTypes: true }));
   const environment = await parser;
   const check = new CostCheck();
   try {
     check.visit(environment.parse(expression).ast, []);
   } catch (error) {
-    throw error instanceof ClusterError ? error : new ClusterError("INVALID_REQUEST", `invalid filter: ${(error as Error).message}`);
+    throw error instanceof ClusterError
+      ? error
+      : new ClusterError("INVALID_REQUEST", `invalid filter: ${(error as Error).message}`);
   }
-  const filter = await compileFilter(expression, check.hasLoop ? filterLoopBytesMax : undefined).catch((error: Error) => {
-    throw new ClusterError("INVALID_REQUEST", error.message);
-  });
-  return { ...filter, isSimple: !check.hasLoop && check.terms <= simpleFilterTermsMax && expression.length <= simpleFilterLengthMax };
+  const filter = await compileFilter(expression, check.hasLoop ? filterLoopBytesMax : undefined).catch(
+    (error: Error) => {
+      throw new ClusterError("INVALID_REQUEST", error.message);
+    },
+  );
+  return {
+    ...filter,
+    isSimple: !check.hasLoop && check.terms <= simpleFilterTermsMax && expression.length <= simpleFilterLengthMax,
+  };
 }
 
 class CostCheck {
@@ -61,18 +69,25 @@ class CostCheck {
     if (++this.terms > filterTermsMax) throw costly(`it has more than ${filterTermsMax} terms`);
     if (node.op === "value") return;
     if (node.op === "id") return checkVariable(node.args, items);
-    if (node.op === "+" && ++this.#additions > filterAdditionsMax) throw costly(`it uses + more than ${filterAdditionsMax} times`);
+    if (node.op === "+" && ++this.#additions > filterAdditionsMax)
+      throw costly(`it uses + more than ${filterAdditionsMax} times`);
     if (node.op === "rcall" && loops.includes(node.args[0])) return this.#visitLoop(node.args, items);
     if (node.op === "rcall" && node.args[0] === "matches") this.#checkPattern(node.args[2][0]);
     if (node.op === "rcall" && node.args[0] === "contains") checkSubstring(node.args[2][0]);
     if ((node.op === "call" || node.op === "rcall") && !functions.includes(node.args[0])) {
-      throw new ClusterError("INVALID_REQUEST", `a filter cannot call ${node.args[0]}, only ${[...functions, ...loops].join(", ")}`);
+      throw new ClusterError(
+        "INVALID_REQUEST",
+        `a filter cannot call ${node.args[0]}, only ${[...functions, ...loops].join(", ")}`,
+      );
     }
     for (const child of [node.args].flat(2)) if (typeof child === "object") this.visit(child, items);
     if (node.op === "in") checkMembership(node.args, items);
   }
 
-  #visitLoop([name, list, [item, ...body]]: readonly [string, ASTNode, readonly ASTNode[]], items: readonly string[]): void {
+  #visitLoop(
+    [name, list, [item, ...body]]: readonly [string, ASTNode, readonly ASTNode[]],
+    items: readonly string[],
+  ): void {
     const root = rootOf(list);
     if (root === undefined || root !== (items.at(-1) ?? root))
       throw costly(`${name} must loop over a field of ${items.at(-1) ?? "the record"}`);
@@ -82,12 +97,15 @@ class CostCheck {
   }
 
   #checkPattern(node: ASTNode | undefined): void {
-    if (node?.op !== "value" || typeof node.args !== "string") throw costly("the pattern of matches must be a string literal");
+    if (node?.op !== "value" || typeof node.args !== "string")
+      throw costly("the pattern of matches must be a string literal");
     // Wide Unicode classes take up to a second to compile. An escaped backslash starts no class.
-    if (/\\p|\\x\{|-[^ -~]/i.test(node.args.replaceAll("\\\\", "_"))) throw costly("its pattern has a Unicode class or range");
+    if (/\\p|\\x\{|-[^ -~]/i.test(node.args.replaceAll("\\\\", "_")))
+      throw costly("its pattern has a Unicode class or range");
     this.hasLoop = true;
     this.#regexSize += expandedSize(node.args);
-    if (this.#regexSize > filterRegexSizeMax) throw costly("its patterns are too long, or their repeat counts too large");
+    if (this.#regexSize > filterRegexSizeMax)
+      throw costly("its patterns are too long, or their repeat counts too large");
   }
 }
 

@@ -15,7 +15,10 @@ export interface Cursor {
 
 export const topicTagLength = 6;
 
-/** As in `npQk3fZa.1c..0`: direction, all or some partitions, tag, and each partition's offset in base 36, if it is read. */
+/**
+ * As in `npQk3fZa.1c..0`: direction, all or some partitions, tag, and each partition's offset in
+ * base 36, if it is read.
+ */
 export function encodeCursor({ topicTag, direction, isWholeTopic, offsets }: Cursor): string {
   const parts: string[] = [];
   for (const [partition, offset] of offsets) parts[partition] = offset.toString(36);
@@ -25,9 +28,19 @@ export function encodeCursor({ topicTag, direction, isWholeTopic, offsets }: Cur
 /** @throws {ClusterError} INVALID_REQUEST */
 export function decodeCursor(text: string): Cursor {
   const [head = "", ...parts] = text.split(".");
-  const offsets = new Map(parts.flatMap((part, partition) => (part === "" ? [] : [[partition, Number.parseInt(part, 36)] as const])));
+  const offsets = new Map(
+    parts.flatMap((part, partition) => (part === "" ? [] : [[partition, Number.parseInt(part, 36)] as const])),
+  );
   if (!/^[no][ap][\w-]{6}$/.test(head) || offsets.size === 0 || !parts.every((part) => /^[\da-z]{0,10}$/.test(part))) {
-    throw new ClusterError("INVALID_REQUEST", "the cursor is malformed; pass it on exactly as the previous response gave it");
+    throw new ClusterError(
+      "INVALID_REQUEST",
+      "the cursor is malformed; pass it on exactly as the previous response gave it",
+    );
   }
-  return { topicTag: head.slice(2), direction: head[0] === "n" ? "newer" : "older", isWholeTopic: head[1] === "a", offsets };
+  return {
+    topicTag: head.slice(2),
+    direction: head[0] === "n" ? "newer" : "older",
+    isWholeTopic: head[1] === "a",
+    offsets,
+  };
 }

@@ -74,7 +74,9 @@ export async function readPage(
   const isForward = cursor.direction === "newer";
   const scanner = new Scanner(varve, range.topic, filter);
   const shares = mayBeShort ? Math.min(sharesMax, cursor.offsets.size) : 1;
-  const lanes = [...cursor.offsets].map(([partition, offset]) => new Lane(partition, offset, limit / shares, pageBytesMax / shares));
+  const lanes = [...cursor.offsets].map(
+    ([partition, offset]) => new Lane(partition, offset, limit / shares, pageBytesMax / shares),
+  );
   await (isForward ? scanForward : scanBackward)(scanner, lanes, range, signal);
   const records = merge(lanes, limit, isForward ? 1 : -1);
   const offsets = new Map(
@@ -87,12 +89,19 @@ export async function readPage(
     records: isForward ? records : records.reverse(),
     newer: { ...cursor, direction: "newer", offsets: isForward ? offsets : cursor.offsets },
     older: { ...cursor, direction: "older", offsets: isForward ? cursor.offsets : offsets },
-    more: [...bounds].some(([partition, { start, end }]) => (isForward ? offsets.get(partition)! < end : offsets.get(partition)! > start)),
+    more: [...bounds].some(([partition, { start, end }]) =>
+      isForward ? offsets.get(partition)! < end : offsets.get(partition)! > start,
+    ),
     scanned: scanner.scanned,
   };
 }
 
-async function scanForward(scanner: Scanner, lanes: readonly Lane[], { bounds }: ReadRange, signal: AbortSignal): Promise<void> {
+async function scanForward(
+  scanner: Scanner,
+  lanes: readonly Lane[],
+  { bounds }: ReadRange,
+  signal: AbortSignal,
+): Promise<void> {
   const spans = lanes.map(
     (lane): Span => ({
       partition: lane.partition,
@@ -111,7 +120,12 @@ async function scanForward(scanner: Scanner, lanes: readonly Lane[], { bounds }:
   for (const [at, lane] of lanes.entries()) lane.frontier = spans[at]!.next;
 }
 
-async function scanBackward(scanner: Scanner, lanes: readonly Lane[], { bounds }: ReadRange, signal: AbortSignal): Promise<void> {
+async function scanBackward(
+  scanner: Scanner,
+  lanes: readonly Lane[],
+  { bounds }: ReadRange,
+  signal: AbortSignal,
+): Promise<void> {
   // A window counts only once it is scanned to its end.
   const progress = ({ next, end }: Span) => {
     scanner.mayStop ||= next >= end;
@@ -154,7 +168,8 @@ function merge(lanes: readonly Lane[], limit: number, sign: 1 | -1): ConsumerRec
     const record = lane.records[lane.taken++]!;
     records.push(record);
     bytes += sizeOf(record);
-    if (lane.taken < lane.records.length) heads.splice(heads.findLastIndex((head) => rank(head) >= rank(lane)) + 1, 0, lane);
+    if (lane.taken < lane.records.length)
+      heads.splice(heads.findLastIndex((head) => rank(head) >= rank(lane)) + 1, 0, lane);
     // Its next record is not known, and may come before those of the other lanes.
     else if (lane.isFull) break;
   }

@@ -33,22 +33,31 @@ export async function locateRange({ admin }: Varve, query: RangeQuery, signal: A
   const topicTag = described.topicId.slice(0, topicTagLength);
   const given = typeof start === "object" && "cursor" in start ? start.cursor : undefined;
   if (given !== undefined && given.topicTag !== topicTag) {
-    throw new ClusterError("INCONSISTENT_TOPIC_ID", `the cursor is for another topic, or ${topic} was deleted and created again`);
+    throw new ClusterError(
+      "INCONSISTENT_TOPIC_ID",
+      `the cursor is for another topic, or ${topic} was deleted and created again`,
+    );
   }
   const explicit = given?.offsets ?? (typeof start === "object" && "offsets" in start ? start.offsets : undefined);
   const selection = given?.isWholeTopic ? undefined : (explicit?.keys() ?? query.partitions);
   const partitions = choosePartitions(topic, described.partitions.length, selection);
 
   const list = async (position: Position) =>
-    (await admin.listOffsets(topic, position, { partitions, isolation: "read-committed", signal })).map(({ offset }) => offset);
+    (await admin.listOffsets(topic, position, { partitions, isolation: "read-committed", signal })).map(
+      ({ offset }) => offset,
+    );
   const [starts, ends] = await Promise.all([list("earliest"), list("latest")]);
-  const clamp = (offset: number | undefined, at: number) => Math.min(Math.max(offset ?? ends[at]!, starts[at]!), ends[at]!);
+  const clamp = (offset: number | undefined, at: number) =>
+    Math.min(Math.max(offset ?? ends[at]!, starts[at]!), ends[at]!);
   const resolve = async (place: LogPlace): Promise<readonly number[]> => {
     if (typeof place === "string") return (place === "earliest" ? starts : ends).map(clamp);
     return ("offset" in place ? partitions.map(() => place.offset) : await list(place)).map(clamp);
   };
   const untils = await resolve(until);
-  const wanted = explicit === undefined ? await resolve(start as LogPlace) : partitions.map((partition) => explicit.get(partition) ?? 0);
+  const wanted =
+    explicit === undefined
+      ? await resolve(start as LogPlace)
+      : partitions.map((partition) => explicit.get(partition) ?? 0);
   const direction = given?.direction ?? (start === "latest" ? "older" : "newer");
   const isResumed = given?.direction === "newer";
   return {
@@ -59,7 +68,10 @@ export async function locateRange({ admin }: Varve, query: RangeQuery, signal: A
       isWholeTopic: selection === undefined,
       // A cursor never moves back, even if a new leader reports an earlier end.
       offsets: new Map(
-        partitions.map((partition, at) => [partition, Math.max(starts[at]!, isResumed ? wanted[at]! : Math.min(wanted[at]!, untils[at]!))]),
+        partitions.map((partition, at) => [
+          partition,
+          Math.max(starts[at]!, isResumed ? wanted[at]! : Math.min(wanted[at]!, untils[at]!)),
+        ]),
       ),
     },
     bounds: new Map(partitions.map((partition, at) => [partition, { start: starts[at]!, end: untils[at]! }])),
@@ -71,5 +83,8 @@ function choosePartitions(topic: string, count: number, selection: Iterable<numb
   if (selection === undefined) return Array.from({ length: count }, (_, partition) => partition);
   const chosen = [...new Set(selection)].sort((one, other) => one - other);
   if (chosen.at(-1)! < count) return chosen;
-  throw new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", `topic ${topic} has partitions 0 to ${count - 1}, not ${chosen.at(-1)}`);
+  throw new ClusterError(
+    "UNKNOWN_TOPIC_OR_PARTITION",
+    `topic ${topic} has partitions 0 to ${count - 1}, not ${chosen.at(-1)}`,
+  );
 }

@@ -105,7 +105,8 @@ export class Scanner {
       this.scanned += 1;
       this.#decodedBytes += sizeOf(record);
       span.next = offset + 1;
-      const passes = this.#filter?.matches(span.partition, { offset, timestamp, key, value, headers: () => record.headers }) ?? true;
+      const passes =
+        this.#filter?.matches(span.partition, { offset, timestamp, key, value, headers: () => record.headers }) ?? true;
       if (passes && !span.found(record)) return false;
       if (!this.#slicer.shouldYield) continue;
       progress(span);

@@ -38,19 +38,27 @@ const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
  * @param bytes valid UTF-8. The records may be views of it.
  * @throws {RecordError} for the first bad record; {ClusterError} INVALID_REQUEST, MESSAGE_TOO_LARGE.
  */
-export async function parseJsonRecords(bytes: Uint8Array, clock: Clock, options: JsonInputOptions = {}): Promise<readonly GatewayRecord[]> {
+export async function parseJsonRecords(
+  bytes: Uint8Array,
+  clock: Clock,
+  options: JsonInputOptions = {},
+): Promise<readonly GatewayRecord[]> {
   // A view of a Buffer takes much longer to create.
   const view = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
   const scanner = new JsonScanner(view);
   const reader = new RecordReader(view, scanner, options, clock.wallMs());
   const slicer = new TimeSlicer(clock);
   const records: GatewayRecord[] = [];
-  if (scanner.peek() === endOfInput) throw new ClusterError("INVALID_REQUEST", 'the body is empty; send a record, as in {"value":"hello"}');
+  if (scanner.peek() === endOfInput)
+    throw new ClusterError("INVALID_REQUEST", 'the body is empty; send a record, as in {"value":"hello"}');
   const isArray = scanner.take(ascii.openBracket);
   let sliceEnd = sliceBytes;
   for (let hasNext = !isArray || scanner.peek() !== ascii.closeBracket; hasNext; ) {
     if (records.length === produceRecordsMax) {
-      throw new ClusterError("MESSAGE_TOO_LARGE", `the request has more than ${produceRecordsMax} records, which is the limit`);
+      throw new ClusterError(
+        "MESSAGE_TOO_LARGE",
+        `the request has more than ${produceRecordsMax} records, which is the limit`,
+      );
     }
     try {
       records.push(reader.read());
@@ -164,7 +172,8 @@ class RecordReader implements EnvelopeMembers {
 
   /** Decodes only names that are unknown or have escapes. */
   #name(start: number, end: number): string {
-    for (const name of envelopeFields) if (name.length === end - start - 2 && spells(this.#bytes, start + 1, name)) return name;
+    for (const name of envelopeFields)
+      if (name.length === end - start - 2 && spells(this.#bytes, start + 1, name)) return name;
     return unquote(decoder.decode(this.#bytes.subarray(start, end)));
   }
 
@@ -182,7 +191,8 @@ class RecordReader implements EnvelopeMembers {
     const first = bytes[start];
     let name = start + 1;
     while (bytes[name]! <= 32) name += 1;
-    if (this.#spansLines || first === ascii.quote || first === nullStart || spells(bytes, name, '"b64"')) return undefined;
+    if (this.#spansLines || first === ascii.quote || first === nullStart || spells(bytes, name, '"b64"'))
+      return undefined;
     return bytes.subarray(start, this.#ends[field]);
   }
 }

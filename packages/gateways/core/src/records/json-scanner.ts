@@ -9,7 +9,21 @@ export const ascii = {
   lineFeed: 10, quote: 34, plus: 43, comma: 44, minus: 45, dot: 46, zero: 48, colon: 58,
   openBracket: 91, backslash: 92, closeBracket: 93, openBrace: 123, closeBrace: 125,
 } as const;
-const { lineFeed, quote, plus, comma, minus, dot, zero, colon, openBracket, backslash, closeBracket, openBrace, closeBrace } = ascii;
+const {
+  lineFeed,
+  quote,
+  plus,
+  comma,
+  minus,
+  dot,
+  zero,
+  colon,
+  openBracket,
+  backslash,
+  closeBracket,
+  openBrace,
+  closeBrace,
+} = ascii;
 
 /** What `peek` returns after the last byte. */
 export const endOfInput = -1;
@@ -75,7 +89,10 @@ export class JsonScanner {
 
   unexpected(expected: string, at: number = this.at): ClusterError {
     const bytes = this.#bytes;
-    const found = at < bytes.length ? JSON.stringify(new TextDecoder().decode(bytes.subarray(at, at + 20))) : "the end of the input";
+    const found =
+      at < bytes.length
+        ? JSON.stringify(new TextDecoder().decode(bytes.subarray(at, at + 20)))
+        : "the end of the input";
     const column = at === 0 ? 1 : at - bytes.lastIndexOf(lineFeed, at - 1);
     const place = `line ${this.lineFeeds + 1}, column ${column}`;
     return new ClusterError("INVALID_REQUEST", `invalid JSON at ${place}: expected ${expected}, found ${found}`);
@@ -95,15 +112,20 @@ export class JsonScanner {
     // Four bytes at a time. Subtracting n from each sets the high bit of the first that is below n.
     for (; at <= lastWord; at += 4) {
       const word = words.getInt32(at, true);
-      const found = (((word ^ 0x22222222) - 0x01010101) | ((word ^ 0x5c5c5c5c) - 0x01010101) | (word - 0x20202020)) & ~word & 0x80808080;
+      const found =
+        (((word ^ 0x22222222) - 0x01010101) | ((word ^ 0x5c5c5c5c) - 0x01010101) | (word - 0x20202020)) &
+        ~word &
+        0x80808080;
       if (found !== 0) return at + ((31 - Math.clz32(found & -found)) >> 3);
     }
-    while (at < lastWord + 4 && this.#bytes[at]! >= 32 && this.#bytes[at] !== quote && this.#bytes[at] !== backslash) at += 1;
+    while (at < lastWord + 4 && this.#bytes[at]! >= 32 && this.#bytes[at] !== quote && this.#bytes[at] !== backslash)
+      at += 1;
     return at;
   }
 
   #container(isObject: boolean, depth: number): void {
-    if (depth > jsonDepthMax) throw new ClusterError("INVALID_REQUEST", `the JSON is nested more than ${jsonDepthMax} levels deep`);
+    if (depth > jsonDepthMax)
+      throw new ClusterError("INVALID_REQUEST", `the JSON is nested more than ${jsonDepthMax} levels deep`);
     const close = isObject ? closeBrace : closeBracket;
     this.at += 1;
     if (this.take(close)) return;
@@ -122,7 +144,8 @@ export class JsonScanner {
     this.escapes += 1;
     const letter = String.fromCharCode(this.#bytes[at] ?? 0);
     if (singleEscapes.includes(letter)) return at;
-    if (letter === "u" && /^[\da-f]{4}$/i.test(String.fromCharCode(...this.#bytes.subarray(at + 1, at + 5)))) return at + 4;
+    if (letter === "u" && /^[\da-f]{4}$/i.test(String.fromCharCode(...this.#bytes.subarray(at + 1, at + 5))))
+      return at + 4;
     throw this.unexpected("an escape such as \\n or \\u00e9", at - 1);
   }
 

@@ -53,7 +53,10 @@ function recordCheck({ partitionCount, config }: KnownTopic, nowMs: number): Rec
   return (record) => {
     const { partition } = record;
     if (partition === undefined || partition < partitionCount) return rules.check(record);
-    return { code: "INVALID_RECORD", message: `there is no partition ${partition}; the topic has partitions 0 to ${partitionCount - 1}` };
+    return {
+      code: "INVALID_RECORD",
+      message: `there is no partition ${partition}; the topic has partitions 0 to ${partitionCount - 1}`,
+    };
   };
 }
 
@@ -84,7 +87,9 @@ async function withDelay(
     return await varve.delayed(topic, record, { delayMs });
   } catch (error) {
     const { code, message } = failureOf(error);
-    throw code === "INVALID_REQUEST" || code === "INVALID_CONFIG" ? new RecordError("INVALID_RECORD", index, message) : error;
+    throw code === "INVALID_REQUEST" || code === "INVALID_CONFIG"
+      ? new RecordError("INVALID_RECORD", index, message)
+      : error;
   }
 }
 

@@ -71,7 +71,9 @@ export class CatchUpReads {
   async #attempt({ feed, partition, offset }: Read): Promise<unknown> {
     if (feed.isClosed || (offset !== "start" && partition.chunkAt(offset) !== undefined)) return undefined;
     const deadline = new AbortController();
-    const timer = this.#clock.setTimer(readMsMax, () => deadline.abort(new ClusterError("REQUEST_TIMED_OUT", "the read timed out")));
+    const timer = this.#clock.setTimer(readMsMax, () =>
+      deadline.abort(new ClusterError("REQUEST_TIMED_OUT", "the read timed out")),
+    );
     try {
       if (offset === "start") await this.#checkStart(feed, partition, deadline.signal);
       else await this.#read(feed, partition, offset, deadline.signal);
@@ -86,7 +88,8 @@ export class CatchUpReads {
 
   async #read({ reader }: Feed, partition: FeedPartition, offset: number, signal: AbortSignal): Promise<void> {
     this.#started.add(1);
-    for await (const { chunk } of reader.read(new Map([[partition.partition, offset]]), signal)) return this.#cache.add(partition, chunk);
+    for await (const { chunk } of reader.read(new Map([[partition.partition, offset]]), signal))
+      return this.#cache.add(partition, chunk);
   }
 
   async #checkStart({ reader }: Feed, partition: FeedPartition, signal: AbortSignal): Promise<void> {

@@ -27,7 +27,13 @@ export interface FeedLease extends Disposable {
 }
 
 /** A subscriber's own client would let its quota or a revoked ACL stall all the others. */
-const sharedReader: Principal = { user: "(shared reader)", mechanism: "certificate", host: "", protocol: "http", isSharedReader: true };
+const sharedReader: Principal = {
+  user: "(shared reader)",
+  mechanism: "certificate",
+  host: "",
+  protocol: "http",
+  isSharedReader: true,
+};
 
 export class Feeds {
   readonly catchUp: CatchUpReads;
@@ -50,9 +56,15 @@ export class Feeds {
     this.#options = options;
     this.#liveCache = new ChunkCache(clock, cacheBytes);
     this.#catchUpCache = new ChunkCache(clock, cacheBytes);
-    const reads = metrics.counter({ name: "varve_stream_catch_up_reads_total", help: "Reads for subscribers that lag behind the cache." });
+    const reads = metrics.counter({
+      name: "varve_stream_catch_up_reads_total",
+      help: "Reads for subscribers that lag behind the cache.",
+    });
     this.catchUp = new CatchUpReads(clock, this.#catchUpCache, reads);
-    metrics.gauge({ name: "varve_stream_topics", help: "Topics that this node reads for subscribers." }, () => this.#feeds.size);
+    metrics.gauge(
+      { name: "varve_stream_topics", help: "Topics that this node reads for subscribers." },
+      () => this.#feeds.size,
+    );
     const cached = () => this.#liveCache.bytes + this.#catchUpCache.bytes;
     metrics.gauge({ name: "varve_stream_cache_bytes", help: "Records that are kept for subscribers." }, cached);
   }

@@ -11,18 +11,27 @@ export class TopicSelector {
   /** @throws {ClusterError} INVALID_REQUEST, INVALID_TOPIC_EXCEPTION */
   constructor(topics: readonly string[]) {
     if (topics.length === 0 || topics.length > subscriptionTopicsMax) {
-      throw new ClusterError("INVALID_REQUEST", `a subscription takes 1 to ${subscriptionTopicsMax} topics, not ${topics.length}`);
+      throw new ClusterError(
+        "INVALID_REQUEST",
+        `a subscription takes 1 to ${subscriptionTopicsMax} topics, not ${topics.length}`,
+      );
     }
     for (const topic of topics) {
       const problem = topicNameProblem(topic.replaceAll("*", "x"));
       if (problem !== undefined)
-        throw new ClusterError("INVALID_TOPIC_EXCEPTION", `the topic name ${excerpt(topic)} ${problem}; a pattern may also contain *`);
+        throw new ClusterError(
+          "INVALID_TOPIC_EXCEPTION",
+          `the topic name ${excerpt(topic)} ${problem}; a pattern may also contain *`,
+        );
     }
     const unique = [...new Set(topics)];
     this.names = unique.filter((topic) => !topic.includes("*"));
     this.patterns = unique.filter((topic) => topic.includes("*"));
     if (this.patterns.join("").split("*").length - 1 > subscriptionWildcardsMax) {
-      throw new ClusterError("INVALID_REQUEST", `the patterns of a subscription may contain * at most ${subscriptionWildcardsMax} times`);
+      throw new ClusterError(
+        "INVALID_REQUEST",
+        `the patterns of a subscription may contain * at most ${subscriptionWildcardsMax} times`,
+      );
     }
   }
 

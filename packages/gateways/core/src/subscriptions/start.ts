@@ -26,7 +26,10 @@ export async function locateStart(tracks: Tracks, feeds: Feeds, query: Subscript
   const { start } = query;
   const chosen = typeof start === "object" && "offsets" in start ? [...start.offsets.keys()] : query.partitions;
   if (chosen !== undefined && (selector.onlyName === undefined || chosen.length === 0)) {
-    throw new ClusterError("INVALID_REQUEST", "partitions can be chosen only in a subscription to one named topic, and at least one");
+    throw new ClusterError(
+      "INVALID_REQUEST",
+      "partitions can be chosen only in a subscription to one named topic, and at least one",
+    );
   }
   const named = await Promise.all(selector.names.map((name) => feeds.awaitTopic(name)));
   for (const [at, name] of selector.names.entries()) tracks.add(choose(name, named[at]!, chosen), named[at]);
@@ -44,7 +47,11 @@ async function forEachTrack({ all, selector }: Tracks, locate: (track: Track) =>
 }
 
 /** Undefined for a pattern's topic that is denied or gone, which the subscription then reports. */
-async function topicAt({ name, topicTag }: TopicPosition, tracks: Tracks, feeds: Feeds): Promise<KnownTopic | undefined> {
+async function topicAt(
+  { name, topicTag }: TopicPosition,
+  tracks: Tracks,
+  feeds: Feeds,
+): Promise<KnownTopic | undefined> {
   if (!tracks.allows(name)) return undefined;
   const topic = await feeds.awaitTopic(name).catch(() => undefined);
   if (topic?.topicId.startsWith(topicTag)) return topic;
@@ -54,7 +61,8 @@ async function topicAt({ name, topicTag }: TopicPosition, tracks: Tracks, feeds:
 
 /** Waiting at an offset beyond the end would silently skip the records before it. */
 async function checkResumable({ name, offsets, feed }: Track): Promise<void> {
-  if (feed === undefined || offsets.every((offset = 0, partition) => offset <= (feed.partitions[partition]?.end ?? 0))) return;
+  if (feed === undefined || offsets.every((offset = 0, partition) => offset <= (feed.partitions[partition]?.end ?? 0)))
+    return;
   for (const [partition, end] of (await feed.ends()).entries()) {
     const offset = offsets[partition] ?? 0;
     if (offset <= end) continue;
@@ -65,11 +73,20 @@ async function checkResumable({ name, offsets, feed }: Track): Promise<void> {
 
 function choose(name: string, topic: KnownTopic, partitions: readonly number[] | undefined): TopicPosition {
   if (partitions === undefined) return wholeTopic(name, topic);
-  const unknown = partitions.find((partition) => !Number.isInteger(partition) || partition < 0 || partition >= topic.partitionCount);
+  const unknown = partitions.find(
+    (partition) => !Number.isInteger(partition) || partition < 0 || partition >= topic.partitionCount,
+  );
   if (unknown !== undefined) {
-    throw new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", `topic ${name} has partitions 0 to ${topic.partitionCount - 1}, not ${unknown}`);
+    throw new ClusterError(
+      "UNKNOWN_TOPIC_OR_PARTITION",
+      `topic ${name} has partitions 0 to ${topic.partitionCount - 1}, not ${unknown}`,
+    );
   }
-  return { ...wholeTopic(name, topic), isWholeTopic: false, offsets: offsetsOf(partitions.map((partition) => [partition, 0])) };
+  return {
+    ...wholeTopic(name, topic),
+    isWholeTopic: false,
+    offsets: offsetsOf(partitions.map((partition) => [partition, 0])),
+  };
 }
 
 /** An offset beyond the end means the end. One that retention has deleted is reported as a gap. */

@@ -31,12 +31,18 @@ export function cursorTemplate(
   moving: TopicPosition,
   partition: number,
 ): (offset: number) => string {
-  const marked = positions.map((position) => encodeTopic(selector, position, position === moving ? partition : undefined));
+  const marked = positions.map((position) =>
+    encodeTopic(selector, position, position === moving ? partition : undefined),
+  );
   const [before, after] = marked.join(",").split("?");
   return (offset) => before + offset.toString(36) + after;
 }
 
-function encodeTopic({ onlyName }: TopicSelector, { name, topicTag, isWholeTopic, offsets }: TopicPosition, marked?: number): string {
+function encodeTopic(
+  { onlyName }: TopicSelector,
+  { name, topicTag, isWholeTopic, offsets }: TopicPosition,
+  marked?: number,
+): string {
   let text = `${onlyName === undefined ? `${name}:` : ""}n${isWholeTopic ? "a" : "p"}${topicTag}`;
   for (let partition = 0; partition < offsets.length; partition += 1) {
     text += partition === marked ? ".?" : `.${offsets[partition]?.toString(36) ?? ""}`;
@@ -56,7 +62,8 @@ export function decodeStreamCursor(selector: TopicSelector, text: string): reado
     return { name, topicTag, isWholeTopic, offsets: offsetsOf(offsets) };
   });
   const names = new Set(positions.map(({ name }) => name));
-  if (names.size < positions.length || !selector.names.every((name) => names.has(name))) throw invalid("is for other topics");
+  if (names.size < positions.length || !selector.names.every((name) => names.has(name)))
+    throw invalid("is for other topics");
   return positions;
 }
 

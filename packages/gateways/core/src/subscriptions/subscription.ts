@@ -175,7 +175,8 @@ export class Subscription {
       // A closed feed's topic is gone, which the next tick reports.
       const partitions = track.feed === undefined || track.feed.isClosed ? [] : track.feed.partitions;
       const end = turn === all.length ? Math.min(firstPartition, partitions.length) : partitions.length;
-      for (let at = turn === 0 ? firstPartition : 0; at < end; at += 1) if (track.offsets[at] !== undefined) yield [track, partitions[at]!];
+      for (let at = turn === 0 ? firstPartition : 0; at < end; at += 1)
+        if (track.offsets[at] !== undefined) yield [track, partitions[at]!];
     }
   }
 
@@ -192,7 +193,10 @@ export class Subscription {
     this.#endTurn(track, source);
     if (offset < source.start) return this.#skip(track, partition, source.start, "retention");
     if (chunk?.gap !== undefined) return this.#skip(track, partition, chunk.next, chunk.gap);
-    const recordsMax = Math.min(this.#sink!.credit, sampler?.allowance(this.#host.clock.monotonicMs()) ?? Number.POSITIVE_INFINITY);
+    const recordsMax = Math.min(
+      this.#sink!.credit,
+      sampler?.allowance(this.#host.clock.monotonicMs()) ?? Number.POSITIVE_INFINITY,
+    );
     const records: SharedRecord[] = [];
     let bytes = 0;
     const hasSpace = () => records.length < recordsMax && bytes < streamEventBytesMax;
@@ -248,7 +252,8 @@ export class Subscription {
       this.#isCatchingUp = false;
       if (error !== undefined) return this.end(error);
       // After a failed read, other partitions go first.
-      const hasFailed = offset === "start" ? partition.startCheckedMs === checkedMs : partition.chunkAt(offset) === undefined;
+      const hasFailed =
+        offset === "start" ? partition.startCheckedMs === checkedMs : partition.chunkAt(offset) === undefined;
       if (hasFailed && track.feed !== undefined) this.#endTurn(track, partition);
       this.resume();
     });

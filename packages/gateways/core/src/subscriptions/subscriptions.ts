@@ -58,7 +58,8 @@ export class Subscriptions {
     const { sample, filter: expression = "" } = query;
     const { holder = holderOf(subscriber.principal), fetchQuota: quota } = subscriber;
     this.#checkOpen(signal);
-    if (sample !== undefined && !(sample >= 1)) throw new ClusterError("INVALID_REQUEST", "sample must be at least 1 record per second");
+    if (sample !== undefined && !(sample >= 1))
+      throw new ClusterError("INVALID_REQUEST", "sample must be at least 1 record per second");
     const tracks = new Tracks(new TopicSelector(query.topics), this.#feeds, subscriber.permissions, holder);
     const share = this.#pool.lease(holder);
     let lease: FilterLease | undefined;

@@ -25,9 +25,17 @@ export class TopicReader {
   }
 
   /** @returns an offset per partition; undefined if no record is as new as a timestamp. */
-  async list(position: Position, partitions: readonly number[], signal: AbortSignal): Promise<readonly (number | undefined)[]> {
+  async list(
+    position: Position,
+    partitions: readonly number[],
+    signal: AbortSignal,
+  ): Promise<readonly (number | undefined)[]> {
     const varve = await this.#client();
-    const listed = await varve.admin.listOffsets(this.topic, position, { partitions, isolation: "read-committed", signal });
+    const listed = await varve.admin.listOffsets(this.topic, position, {
+      partitions,
+      isolation: "read-committed",
+      signal,
+    });
     await this.#checkIncarnation(varve, signal);
     return listed.map(({ offset }) => offset);
   }
@@ -38,7 +46,11 @@ export class TopicReader {
    * @param opened gets the consumer, to seek it and to see its lag.
    * @throws {ClusterError} OFFSET_OUT_OF_RANGE if the log was truncated; the signal's reason.
    */
-  async *read(offsets: ReadonlyMap<number, number>, signal: AbortSignal, opened?: (consumer: Consumer) => void): AsyncGenerator<ReadChunk> {
+  async *read(
+    offsets: ReadonlyMap<number, number>,
+    signal: AbortSignal,
+    opened?: (consumer: Consumer) => void,
+  ): AsyncGenerator<ReadChunk> {
     const { topic } = this;
     const varve = await this.#client();
     const assignments = [...offsets].map(([partition, offset]) => ({ topic, partition, from: { offset } }));
@@ -68,7 +80,8 @@ export class TopicReader {
         }
       }
     } catch (error) {
-      if (!(error instanceof DamagedRecordsError) && (error as ClusterError).code !== "OFFSET_OUT_OF_RANGE") throw error;
+      if (!(error instanceof DamagedRecordsError) && (error as ClusterError).code !== "OFFSET_OUT_OF_RANGE")
+        throw error;
       yield* await this.#gapsOf(error as ClusterError, consumer, signal);
     }
   }
@@ -88,7 +101,8 @@ export class TopicReader {
   /** The SDK goes by name, so it may have read a newer topic. */
   async #checkIncarnation({ admin }: Varve, signal: AbortSignal): Promise<void> {
     const { topicId } = await admin.describeTopic(this.topic, { signal });
-    if (topicId !== this.topicId) throw new ClusterError("UNKNOWN_TOPIC_ID", `topic ${this.topic} was deleted and created again`);
+    if (topicId !== this.topicId)
+      throw new ClusterError("UNKNOWN_TOPIC_ID", `topic ${this.topic} was deleted and created again`);
   }
 }
 
@@ -98,5 +112,7 @@ export function isTransient(error: unknown): boolean {
 }
 
 export function isMissingTopic(error: unknown): boolean {
-  return error instanceof ClusterError && (error.code === "UNKNOWN_TOPIC_OR_PARTITION" || error.code === "UNKNOWN_TOPIC_ID");
+  return (
+    error instanceof ClusterError && (error.code === "UNKNOWN_TOPIC_OR_PARTITION" || error.code === "UNKNOWN_TOPIC_ID")
+  );
 }

@@ -117,7 +117,8 @@ export class Tracks {
 
   #attach(track: Track, topic: KnownTopic): void {
     const { offsets, isWholeTopic } = track;
-    if (isWholeTopic) for (let partition = 0; partition < topic.partitionCount; partition += 1) offsets[partition] ??= 0;
+    if (isWholeTopic)
+      for (let partition = 0; partition < topic.partitionCount; partition += 1) offsets[partition] ??= 0;
     if (track.feed === undefined || isWholeTopic) checkCursorSize(this.all);
     if (track.feed === undefined) {
       const lease = this.#feeds.use(this.holder, track.name, topic);
@@ -135,7 +136,10 @@ export function wholeTopic(name: string, { topicId }: KnownTopic): TopicPosition
 export function goneError(name: string, successor: KnownTopic | undefined): ClusterError {
   return successor === undefined
     ? new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", `topic ${name} was deleted`)
-    : new ClusterError("INCONSISTENT_TOPIC_ID", `the cursor is for another topic, or ${name} was deleted and created again`);
+    : new ClusterError(
+        "INCONSISTENT_TOPIC_ID",
+        `the cursor is for another topic, or ${name} was deleted and created again`,
+      );
 }
 
 function detach(track: Track): void {

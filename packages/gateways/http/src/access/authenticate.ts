@@ -11,11 +11,16 @@ import { Caller, type CallerLogin } from "./caller.ts";
 import { loginIdOf } from "./cookie.ts";
 
 /** @throws {ClusterError} for a failed login. */
-export async function authenticate(context: AppContext, request: FastifyRequest, response: ServerResponse): Promise<Caller> {
+export async function authenticate(
+  context: AppContext,
+  request: FastifyRequest,
+  response: ServerResponse,
+): Promise<Caller> {
   const { gateway, connections, logins, tickets } = context;
   const { raw, source } = request;
   const gate = connections.gateOf(response, source);
-  const callerOf = (session: Session<unknown>, login?: CallerLogin) => new Caller(gateway, session, response, source.ip, login);
+  const callerOf = (session: Session<unknown>, login?: CallerLogin) =>
+    new Caller(gateway, session, response, source.ip, login);
   const { authorization } = request.headers;
   if (authorization !== undefined) return callerOf(await gate.headerSession(authorization));
   const { ticket } = request.query as { readonly ticket?: unknown };

@@ -40,14 +40,22 @@ export class BrowserLogins {
     const { user } = session;
     const own = [...this.#logins].filter(([, login]) => login.user === user);
     if (own.length >= browserLoginsPerUserMax) this.end(own[0]![0], "the user has too many logins");
-    if (this.#logins.size >= browserLoginsMax) this.end(this.#logins.keys().next().value, "the node has too many logins");
+    if (this.#logins.size >= browserLoginsMax)
+      this.end(this.#logins.keys().next().value, "the node has too many logins");
     const id = Buffer.from(this.#entropy.bytes(32)).toString("base64url");
     const nowMs = this.#clock.wallMs();
     const expiresMs = Math.min(nowMs + browserLoginMs, session.expiresMs ?? Number.POSITIVE_INFINITY);
     const ending = new AbortController();
     setMaxListeners(0, ending.signal);
     const expiry = this.#clock.setTimer(Math.max(0, expiresMs - nowMs), () => this.end(id, "the login has expired"));
-    this.#logins.set(id, { user, expiresMs, ending, expiry, isPasswordCurrent: session.watchPassword(), token: session.token() });
+    this.#logins.set(id, {
+      user,
+      expiresMs,
+      ending,
+      expiry,
+      isPasswordCurrent: session.watchPassword(),
+      token: session.token(),
+    });
     return { id, expiresMs };
   }
 

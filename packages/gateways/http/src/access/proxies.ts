@@ -46,7 +46,9 @@ export class TrustedProxies {
     const isForwarded = hops.length > 0;
     let { ip } = direct;
     while (hops.length > 0 && this.#trusts(ip)) ip = ipOf(hops.pop()!);
-    const [host, scheme, prefix = ""] = ["host", "proto", "prefix"].map((name) => valuesOf(request, `x-forwarded-${name}`).at(-1));
+    const [host, scheme, prefix = ""] = ["host", "proto", "prefix"].map((name) =>
+      valuesOf(request, `x-forwarded-${name}`).at(-1),
+    );
     if (!/^(?:\/[\w.~%-]+)*\/?$/.test(prefix)) throw malformed("X-Forwarded-Prefix", prefix, "a path");
     return {
       ip,
@@ -85,7 +87,12 @@ function familyOf(ip: string): "ipv4" | "ipv6" {
 }
 
 function malformed(header: string, value: string, expected: string): HttpError {
-  return new HttpError(400, "INVALID_REQUEST", `${header} has ${JSON.stringify(value.slice(0, 100))}, which is not ${expected}`, {
-    advice: "Fix the proxy's configuration, or remove the proxy from gateway.trusted.proxies.",
-  });
+  return new HttpError(
+    400,
+    "INVALID_REQUEST",
+    `${header} has ${JSON.stringify(value.slice(0, 100))}, which is not ${expected}`,
+    {
+      advice: "Fix the proxy's configuration, or remove the proxy from gateway.trusted.proxies.",
+    },
+  );
 }

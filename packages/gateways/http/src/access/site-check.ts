@@ -13,7 +13,10 @@ export class SiteCheck {
   readonly #origins: ReadonlySet<string>;
 
   constructor({ accessControl, allowedHosts, allowedOrigins }: HttpGatewayOptions) {
-    this.#hosts = accessControl === "enforce" ? undefined : new Set(["localhost", ...allowedHosts.map((host) => host.toLowerCase())]);
+    this.#hosts =
+      accessControl === "enforce"
+        ? undefined
+        : new Set(["localhost", ...allowedHosts.map((host) => host.toLowerCase())]);
     this.#origins = new Set(allowedOrigins);
   }
 
@@ -29,14 +32,16 @@ export class SiteCheck {
     if (origin === undefined) {
       // Browsers send no Origin for a link, an image or a script. Only the link is harmless.
       const isOtherSite = headers["sec-fetch-site"] === "cross-site" || headers["sec-fetch-site"] === "same-site";
-      if (isOtherSite && !(method === "GET" && headers["sec-fetch-dest"] === "document")) throw otherSite("another site");
+      if (isOtherSite && !(method === "GET" && headers["sec-fetch-dest"] === "document"))
+        throw otherSite("another site");
       return false;
     }
     // A proxy may have terminated TLS.
     if (origin === `https://${host}` || (!isTls && origin === `http://${host}`)) return false;
     if (!this.#origins.has(origin)) {
       // A proxy may also have replaced Host, as nginx does by default. No page can forge this header.
-      if (headers["sec-fetch-site"] !== "same-origin" || !URL.canParse(origin)) throw otherSite(JSON.stringify(origin.slice(0, 200)));
+      if (headers["sec-fetch-site"] !== "same-origin" || !URL.canParse(origin))
+        throw otherSite(JSON.stringify(origin.slice(0, 200)));
       this.#checkHost(new URL(origin).host);
       return false;
     }
@@ -62,9 +67,14 @@ export class SiteCheck {
     if (this.#hosts === undefined) return;
     const name = host.replace(/:\d*$/, "").replace(/^\[(.*)\]$/, "$1");
     if (isIP(name) !== 0 || this.#hosts.has(name) || name.endsWith(".localhost")) return;
-    throw new HttpError(403, "CLUSTER_AUTHORIZATION_FAILED", `${JSON.stringify(name.slice(0, 200))} is not a known name of this node`, {
-      advice: "Use localhost or an IP address, or add the name to gateway.allowed.hosts.",
-    });
+    throw new HttpError(
+      403,
+      "CLUSTER_AUTHORIZATION_FAILED",
+      `${JSON.stringify(name.slice(0, 200))} is not a known name of this node`,
+      {
+        advice: "Use localhost or an IP address, or add the name to gateway.allowed.hosts.",
+      },
+    );
   }
 }
 

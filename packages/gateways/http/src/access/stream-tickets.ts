@@ -40,7 +40,13 @@ export class StreamTickets {
     this.#expire();
     const ticket = Buffer.from(this.#entropy.bytes(32)).toString("base64url");
     const untilMs = this.#clock.monotonicMs() + streamTicketMs;
-    this.#tickets.set(ticket, { token: caller.token(), login, isPasswordCurrent, untilMs, share: this.#pool.lease(holder) });
+    this.#tickets.set(ticket, {
+      token: caller.token(),
+      login,
+      isPasswordCurrent,
+      untilMs,
+      share: this.#pool.lease(holder),
+    });
     return { ticket, expiresMs: Math.min(expiresMs, Math.floor(this.#clock.wallMs()) + streamTicketMs) };
   }
 
@@ -49,9 +55,15 @@ export class StreamTickets {
     this.#expire();
     const ticket = this.#tickets.get(secret);
     if (ticket !== undefined && !ticket.login?.ended.aborted && ticket.isPasswordCurrent()) return ticket;
-    throw new HttpError(401, "SASL_AUTHENTICATION_FAILED", "the ticket or its login has expired, or it is not from this node", {
-      advice: "Get a new one with POST /v1/session/tickets, and open the stream at the same node with your last cursor.",
-    });
+    throw new HttpError(
+      401,
+      "SASL_AUTHENTICATION_FAILED",
+      "the ticket or its login has expired, or it is not from this node",
+      {
+        advice:
+          "Get a new one with POST /v1/session/tickets, and open the stream at the same node with your last cursor.",
+      },
+    );
   }
 
   #expire(): void {

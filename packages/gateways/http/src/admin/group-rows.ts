@@ -8,7 +8,9 @@ import { measureEach } from "./listing.ts";
 export async function withLag(caller: Caller, groups: readonly GroupSummary[]): Promise<readonly GroupRow[]> {
   const { admin } = await caller.client();
   // Describing the cluster lists all groups. Asking for the others would fill the audit log on each poll.
-  const allowed = groups.filter(({ groupId }) => caller.permissions.allows("describe", { type: "group", name: groupId }));
+  const allowed = groups.filter(({ groupId }) =>
+    caller.permissions.allows("describe", { type: "group", name: groupId }),
+  );
   const lags = await measureEach(allowed, caller.signal, async ({ groupId }, signal) => {
     const { lag, partitions } = await admin.groups.lag(groupId, { signal, findHeld: false });
     return { lag, topics: [...new Set(partitions.map(({ topic }) => topic))] };

@@ -19,7 +19,13 @@ interface Job {
  * @returns how many it sent.
  * @throws {ClusterError} if it sent none.
  */
-export function sendJobs(reply: FastifyReply, memory: MemoryBudget, jobs: readonly Job[], values: ValueFormat, countMin: number): number {
+export function sendJobs(
+  reply: FastifyReply,
+  memory: MemoryBudget,
+  jobs: readonly Job[],
+  values: ValueFormat,
+  countMin: number,
+): number {
   const { signal, holder } = reply.request.caller;
   signal.throwIfAborted();
   const reservation = memory.reserve(holder);

@@ -15,7 +15,11 @@ export function pageOf<Row>(
   const wanted = search.toLowerCase();
   const matches = all.filter((row) => idOf(row).toLowerCase().includes(wanted));
   const rest = matches.filter((row) => idOf(row) > after);
-  return { rows: rest.slice(0, limit), total: matches.length, next: rest.length > limit ? idOf(rest[limit - 1]!) : null };
+  return {
+    rows: rest.slice(0, limit),
+    total: matches.length,
+    next: rest.length > limit ? idOf(rest[limit - 1]!) : null,
+  };
 }
 
 /** Leaves out the rows that fail or are late, so that one unavailable partition does not hide the list. */
@@ -36,7 +40,9 @@ export async function measureEach<Row, Result>(
       }
     }
   };
-  await Promise.all(Array.from({ length: concurrentMeasurements }, () => withinDeadline(listMeasureMs, "measuring", signal, work)));
+  await Promise.all(
+    Array.from({ length: concurrentMeasurements }, () => withinDeadline(listMeasureMs, "measuring", signal, work)),
+  );
   signal.throwIfAborted();
   return results;
 }

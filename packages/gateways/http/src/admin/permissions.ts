@@ -1,4 +1,5 @@
-// Checks a permission on this node, for requests that would otherwise do part of their work before a broker denies the rest.
+// Checks a permission on this node, for requests that would otherwise do part of their work before
+// a broker denies the rest.
 
 import { type AclOperation, type AclResource, ClusterError } from "@varve/model";
 import type { Caller } from "../access/caller.ts";

@@ -14,7 +14,9 @@ export function encodeReceipt({ topic, topicId, partition, offset, memberId, del
 /** @throws {ClusterError} INVALID_REQUEST */
 export function decodeReceipt(receipt: string, index: number): JobLocation {
   try {
-    const [, topic, topicId, partition, offset, memberId, deliveryCount] = layout.exec(Buffer.from(receipt, "base64url").toString())!;
+    const [, topic, topicId, partition, offset, memberId, deliveryCount] = layout.exec(
+      Buffer.from(receipt, "base64url").toString(),
+    )!;
     return {
       topic: topic!,
       topicId: toTopicId(topicId!),

@@ -6,7 +6,11 @@ import { type Page, pageRecordsMax, type ReadRange } from "@varve/gateway";
 export type ReadNextPage = (range: ReadRange, limit: number) => Promise<Page>;
 
 /** Yields the pages of a range, oldest first. A backward range stands for its newest `limit` records. */
-export async function* exportPages(given: ReadRange, limit: number, read: ReadNextPage): AsyncGenerator<readonly ConsumerRecord[]> {
+export async function* exportPages(
+  given: ReadRange,
+  limit: number,
+  read: ReadNextPage,
+): AsyncGenerator<readonly ConsumerRecord[]> {
   const range = given.cursor.direction === "older" ? await newest(given, limit, read) : given;
   for (let { cursor } = range, left = limit, more = true; more && left > 0; ) {
     const page = await read({ ...range, cursor }, Math.min(left, pageRecordsMax));
@@ -25,7 +29,10 @@ async function newest(range: ReadRange, limit: number, read: ReadNextPage): Prom
     left -= page.records.length;
   }
   const bounds = new Map(
-    [...range.bounds].map(([partition, { start }]) => [partition, { start, end: range.cursor.offsets.get(partition)! }]),
+    [...range.bounds].map(([partition, { start }]) => [
+      partition,
+      { start, end: range.cursor.offsets.get(partition)! },
+    ]),
   );
   return { ...range, bounds, cursor: { ...cursor, direction: "newer" } };
 }

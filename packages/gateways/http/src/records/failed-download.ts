@@ -41,7 +41,10 @@ export function failIfCutShort(response: ServerResponse): void {
 /** Node has no API that sends an alert. */
 function sendAlert(tcp: Socket): boolean {
   try {
-    return writeSync((tcp as unknown as { readonly _handle: { readonly fd: number } })._handle.fd, tlsAlert) === tlsAlert.length;
+    return (
+      writeSync((tcp as unknown as { readonly _handle: { readonly fd: number } })._handle.fd, tlsAlert) ===
+      tlsAlert.length
+    );
   } catch {
     return false;
   }

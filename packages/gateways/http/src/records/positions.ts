@@ -6,7 +6,9 @@ import { ClusterError, type LogPlace, parseLogPlace } from "@varve/model";
 /** Takes the command line's positions, and an offset without `@`. @throws {ClusterError} INVALID_REQUEST */
 export function parsePlace(name: string, given: string, nowMs: number): LogPlace {
   // An unescaped + in a URL arrives as a space.
-  const text = /^\d{1,9}$/.test(given) ? `@${given}` : given.slice(0, 100).replace(/(:[\d.]+) (\d\d(?::?\d\d)?)$/, "$1+$2");
+  const text = /^\d{1,9}$/.test(given)
+    ? `@${given}`
+    : given.slice(0, 100).replace(/(:[\d.]+) (\d\d(?::?\d\d)?)$/, "$1+$2");
   const parsed = parseLogPlace(name, text, nowMs);
   if ("problem" in parsed) throw new ClusterError("INVALID_REQUEST", parsed.problem);
   return parsed.place;
@@ -26,5 +28,7 @@ export function parseStart({ from, cursor, partition }: StartQuery, nowMs: numbe
   const offsets = new Map(pairs.map((pair) => [Number(pair![1]), Number(pair![2])]));
   const unlisted = partition?.find((chosen) => !offsets.has(chosen));
   if (unlisted !== undefined) throw new ClusterError("INVALID_REQUEST", `from has no offset for partition ${unlisted}`);
-  return { offsets: partition === undefined ? offsets : new Map(partition.map((chosen) => [chosen, offsets.get(chosen)!])) };
+  return {
+    offsets: partition === undefined ? offsets : new Map(partition.map((chosen) => [chosen, offsets.get(chosen)!])),
+  };
 }

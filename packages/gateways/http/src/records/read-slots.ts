@@ -32,7 +32,9 @@ export class ReadSlots {
         }
       });
     } catch (error) {
-      throw error instanceof ClusterError && error.code === "REQUEST_TIMED_OUT" ? explainTimeout(error, reader, hasWaited) : error;
+      throw error instanceof ClusterError && error.code === "REQUEST_TIMED_OUT"
+        ? explainTimeout(error, reader, hasWaited)
+        : error;
     }
   }
 
@@ -66,15 +68,23 @@ export class ReadSlots {
 }
 
 /** Each broker keeps its own account of a quota, and this node sees only its own. */
-function explainTimeout({ code, message }: ClusterError, { holder, fetchQuota }: Reader, hasWaited: boolean): HttpError {
+function explainTimeout(
+  { code, message }: ClusterError,
+  { holder, fetchQuota }: Reader,
+  hasWaited: boolean,
+): HttpError {
   const quota = `its consumer_byte_rate quota of ${fetchQuota.bytesPerSecond} bytes per second`;
   const timeout = (cause: string, advice: string) => new HttpError(504, code, `${message}: ${cause}`, { advice });
   const delayMs = fetchQuota.delayMs();
-  if (delayMs > 0) return timeout(`${holder} is over ${quota}`, `Retry in ${Math.ceil(delayMs / 1_000)} s, or have the quota raised.`);
+  if (delayMs > 0)
+    return timeout(`${holder} is over ${quota}`, `Retry in ${Math.ceil(delayMs / 1_000)} s, or have the quota raised.`);
   const causes = [
     ...(hasWaited ? ["it had to wait for other reads on this node"] : []),
     ...(Number.isFinite(fetchQuota.bytesPerSecond) ? [`${holder} may be over ${quota} at a partition's leader`] : []),
   ];
   if (causes.length > 0) return timeout(causes.join(", and "), "Retry later, with fewer reads at a time.");
-  return timeout("a partition's leader did not respond in time", "Retry, or leave the partition out. GET /v1/cluster shows what is down.");
+  return timeout(
+    "a partition's leader did not respond in time",
+    "Retry, or leave the partition out. GET /v1/cluster shows what is down.",
+  );
 }

@@ -42,7 +42,10 @@ export class ReplayRuns {
   constructor(context: AppContext) {
     this.#context = context;
     const { metrics } = context.gateway.ports;
-    metrics.gauge({ name: "varve_http_replays", help: "Running replays that were started over HTTP." }, () => this.#endings.size);
+    metrics.gauge(
+      { name: "varve_http_replays", help: "Running replays that were started over HTTP." },
+      () => this.#endings.size,
+    );
     context.draining.addEventListener("abort", () => {
       for (const { stop } of this.#endings.keys()) stop.abort(context.draining.reason);
     });
@@ -50,7 +53,9 @@ export class ReplayRuns {
 
   /** The user's runs, newest first. A new user with the name of a removed one has none. */
   of({ user, userId }: Principal): readonly Run[] {
-    return [...this.#runs].filter(({ owner, plan }) => plan !== undefined && owner.user === user && owner.userId === userId).reverse();
+    return [...this.#runs]
+      .filter(({ owner, plan }) => plan !== undefined && owner.user === user && owner.userId === userId)
+      .reverse();
   }
 
   /** Resolves once the range is known, before the first write. @throws what keeps the replay from starting. */
@@ -59,7 +64,15 @@ export class ReplayRuns {
     const { principal: owner, holder, expiresMs = Number.POSITIVE_INFINITY } = caller;
     this.#admit(holder);
     const id = uuidToText(entropy.bytes(16));
-    const run: Run = { id, owner, holder, request, startedMs: Math.floor(clock.wallMs()), stop: new AbortController(), state: "running" };
+    const run: Run = {
+      id,
+      owner,
+      holder,
+      request,
+      startedMs: Math.floor(clock.wallMs()),
+      stop: new AbortController(),
+      state: "running",
+    };
     const planned = Promise.withResolvers<Run>();
     this.#runs.add(run);
     const ending = this.#execute(run, spec, expiresMs, () => planned.resolve(run))
@@ -97,8 +110,15 @@ export class ReplayRuns {
     const { owner, stop } = run;
 
     // The request's session ends with its connection. This one reports the user's removal for the whole run.
-    const connection = { ...plaintextConnection, protocol: owner.protocol, address: formatAddress(owner.host, 0), relayed: owner };
-    const gate = options.gatekeeper.accept(connection, (cause) => stop.abort(new ClusterError("SASL_AUTHENTICATION_FAILED", cause)));
+    const connection = {
+      ...plaintextConnection,
+      protocol: owner.protocol,
+      address: formatAddress(owner.host, 0),
+      relayed: owner,
+    };
+    const gate = options.gatekeeper.accept(connection, (cause) =>
+      stop.abort(new ClusterError("SASL_AUTHENTICATION_FAILED", cause)),
+    );
     using _gate = { [Symbol.dispose]: () => gate.close() };
     const { ended } = gate.implicitSession();
     ended.addEventListener("abort", () => stop.abort(ended.reason));
@@ -117,7 +137,13 @@ export class ReplayRuns {
       compileFilter: compileBoundedFilter,
       onPlan(plan) {
         run.plan = plan;
-        logger.info("replay started", { id: run.id, user: owner.user, source: plan.source, target: plan.target, offsets: plan.total });
+        logger.info("replay started", {
+          id: run.id,
+          user: owner.user,
+          source: plan.source,
+          target: plan.target,
+          offsets: plan.total,
+        });
         onPlanned();
       },
       onProgress(progress) {

@@ -16,7 +16,8 @@ export function toSelection(caller: Caller, body: ReplayRange, nowMs: number): S
   const { topic, from = "start", until = "end", partitions, skipExpired } = body;
   requirePermission(caller, "read", { type: "topic", name: topic });
   const where = body.filter?.trim() || undefined;
-  const toBound = (name: string, given: typeof from): Bound => (typeof given === "string" ? parsePlace(name, given, nowMs) : given);
+  const toBound = (name: string, given: typeof from): Bound =>
+    typeof given === "string" ? parsePlace(name, given, nowMs) : given;
   return { topic, from: toBound("from", from), until: toBound("until", until), partitions, where, skipExpired };
 }
 
@@ -29,6 +30,10 @@ const problems: { readonly [Kind in ReplayErrorKind]?: readonly [status: number,
 
 export function rethrowAsProblem(error: unknown): never {
   if (!(error instanceof ReplayError)) throw error;
-  const [status, code, advice] = problems[error.kind] ?? [400, "INVALID_REQUEST", "Correct the request. Nothing was changed."];
+  const [status, code, advice] = problems[error.kind] ?? [
+    400,
+    "INVALID_REQUEST",
+    "Correct the request. Nothing was changed.",
+  ];
   throw new HttpError(status, code, error.message, { advice });
 }

@@ -2,7 +2,16 @@
 
 import { type AffectedPartitions, type ClusterHealth, healthProblems, healthWarnings } from "@varve/client";
 import { ClusterError, clusterResource } from "@varve/model";
-import { array, type Cluster, clusterSchema, groupRowSchema, integer, object, responses, trafficSchema } from "@varve/rest-api";
+import {
+  array,
+  type Cluster,
+  clusterSchema,
+  groupRowSchema,
+  integer,
+  object,
+  responses,
+  trafficSchema,
+} from "@varve/rest-api";
 import { withLag } from "../admin/group-rows.ts";
 import { listRowsMax } from "../admin/limits.ts";
 import { requirePermission } from "../admin/permissions.ts";
@@ -43,7 +52,9 @@ export function clusterRoutes(app: App): void {
       const { admin } = await caller.client();
       const { brokers } = await admin.describeCluster({ signal: caller.signal });
       const read = (id: number) =>
-        withinDeadline(trafficMs, "reading counters", caller.signal, (signal) => admin.describeTraffic(id, { signal })).catch((error) => {
+        withinDeadline(trafficMs, "reading counters", caller.signal, (signal) =>
+          admin.describeTraffic(id, { signal }),
+        ).catch((error) => {
           if (error instanceof ClusterError) return null;
           throw error;
         });
@@ -70,7 +81,9 @@ export function clusterRoutes(app: App): void {
     },
     async ({ caller, query }) => {
       const { admin } = await caller.client();
-      const all = (await admin.groups.list({ signal: caller.signal })).toSorted((a, b) => b.memberCount - a.memberCount);
+      const all = (await admin.groups.list({ signal: caller.signal })).toSorted(
+        (a, b) => b.memberCount - a.memberCount,
+      );
       const measured = (await withLag(caller, all)).filter(({ lag }) => lag !== null).sort((a, b) => b.lag! - a.lag!);
       return { groups: measured.slice(0, query.limit), total: all.length, measured: measured.length };
     },
@@ -78,7 +91,15 @@ export function clusterRoutes(app: App): void {
 }
 
 function describe(health: ClusterHealth): Cluster {
-  const { clusterId, featureLevel = 1, controllerId = null, partitionCount, leaderless, underReplicated, belowMinInSync } = health;
+  const {
+    clusterId,
+    featureLevel = 1,
+    controllerId = null,
+    partitionCount,
+    leaderless,
+    underReplicated,
+    belowMinInSync,
+  } = health;
   const problems = healthProblems(health);
   // One full broker among several hands its leaderships over.
   const fullDisks = health.findings?.filter(({ kind }) => kind === "disk-full").length ?? 0;

@@ -40,7 +40,12 @@ export function consoleRoutes(app: App): void {
       async ({ headers }, reply) => {
         loading ??= loadFiles();
         const { plain, gzipped, etag } = (await loading).get(name)!;
-        reply.headers({ "cache-control": "no-cache", "content-security-policy": policy, etag, vary: "accept-encoding" });
+        reply.headers({
+          "cache-control": "no-cache",
+          "content-security-policy": policy,
+          etag,
+          vary: "accept-encoding",
+        });
         if (headers["if-none-match"] === etag) return reply.code(304).send();
         reply.type(`${type}; charset=utf-8`);
         if (!/\bgzip\b(?!;\s*q=0(?:\.0*)?(?:,|$))/.test(String(headers["accept-encoding"]))) return reply.send(plain);

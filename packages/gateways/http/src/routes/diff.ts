@@ -30,11 +30,22 @@ export function diffRoute(app: App, { gateway }: AppContext): void {
     const nowMs = gateway.ports.clock.wallMs();
     const [source, target] = [toSelection(caller, body.source, nowMs), toSelection(caller, body.target, nowMs)];
     const varve = await caller.client();
-    const options = { timestamps: body.timestamps, limit: body.limit, window: windowRecords, compileFilter: compileBoundedFilter };
-    const report = await diffs.run(caller, (signal) => diffTopics(varve, source, target, { ...options, signal })).catch(rethrowAsProblem);
+    const options = {
+      timestamps: body.timestamps,
+      limit: body.limit,
+      window: windowRecords,
+      compileFilter: compileBoundedFilter,
+    };
+    const report = await diffs
+      .run(caller, (signal) => diffTopics(varve, source, target, { ...options, signal }))
+      .catch(rethrowAsProblem);
     return {
       ...report,
-      differences: report.differences.map((each) => ({ ...each, source: each.source ?? null, target: each.target ?? null })),
+      differences: report.differences.map((each) => ({
+        ...each,
+        source: each.source ?? null,
+        target: each.target ?? null,
+      })),
     };
   });
 }

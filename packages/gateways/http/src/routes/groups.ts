@@ -35,7 +35,11 @@ export function groupRoutes(app: App): void {
     },
     async ({ caller, query }) => {
       const { admin } = await caller.client();
-      const { rows, ...page } = pageOf(await admin.groups.list({ signal: caller.signal }), ({ groupId }) => groupId, query);
+      const { rows, ...page } = pageOf(
+        await admin.groups.list({ signal: caller.signal }),
+        ({ groupId }) => groupId,
+        query,
+      );
       return { groups: await withLag(caller, rows), ...page };
     },
   );
@@ -51,7 +55,8 @@ export function groupRoutes(app: App): void {
         response: responses({ 200: groupSchema }),
       },
     },
-    async ({ caller, params }) => describe(await (await caller.client()).admin.groups.describe(params.group, { signal: caller.signal })),
+    async ({ caller, params }) =>
+      describe(await (await caller.client()).admin.groups.describe(params.group, { signal: caller.signal })),
   );
 
   app.get(
@@ -68,15 +73,17 @@ export function groupRoutes(app: App): void {
     async ({ caller, params }) => {
       const { admin } = await caller.client();
       const { held: _inNotes, ...measured } = await admin.groups.lag(params.group, { signal: caller.signal });
-      const partitions = measured.partitions.map(({ topic, partition, start, end, committed = null, lag, memberId = null }) => ({
-        topic,
-        partition,
-        startOffset: start,
-        endOffset: end,
-        committed,
-        lag,
-        memberId,
-      }));
+      const partitions = measured.partitions.map(
+        ({ topic, partition, start, end, committed = null, lag, memberId = null }) => ({
+          topic,
+          partition,
+          startOffset: start,
+          endOffset: end,
+          committed,
+          lag,
+          memberId,
+        }),
+      );
       return { ...measured, partitions };
     },
   );
@@ -102,7 +109,8 @@ export function groupRoutes(app: App): void {
 
 function describe(group: GroupDescription): Group {
   const { groupId, state, groupEpoch, assignor, classicProtocolType, rebalances } = group;
-  const named = (topics: readonly AssignedTopic[]) => topics.map(({ topicName, partitions }) => ({ topic: topicName, partitions }));
+  const named = (topics: readonly AssignedTopic[]) =>
+    topics.map(({ topicName, partitions }) => ({ topic: topicName, partitions }));
   const members = group.members.map(({ memberId, settings, assigned, revoking, target }) => ({
     memberId,
     clientId: settings.clientId,

@@ -13,7 +13,8 @@ import { documentationOnly } from "../validation.ts";
 export const recordOverheadBytes = 512;
 
 const endOf1970Ms = Date.UTC(1971, 0);
-const secondsWarning = "a record is dated 1970, so retention may soon delete it; timestamps are in milliseconds, not seconds";
+const secondsWarning =
+  "a record is dated 1970, so retention may soon delete it; timestamps are in milliseconds, not seconds";
 
 const field = { description: 'A string is stored as its text, {"b64":…} as bytes, and other JSON as written.' };
 const envelope = object(
@@ -32,17 +33,25 @@ const envelope = object(
 const schema = {
   operationId: "produce",
   summary: "Store records",
-  description: "Takes one record, an array, or JSON lines, with any content type. If one record is invalid, none is stored.",
+  description:
+    "Takes one record, an array, or JSON lines, with any content type. If one record is invalid, none is stored.",
   tags: ["records"],
   params: topicParams,
   querystring: object(
     {},
     {
-      input: text("json-value stores each JSON text whole, as a record's value.", { enum: ["json", "json-value"], default: "json" }),
+      input: text("json-value stores each JSON text whole, as a record's value.", {
+        enum: ["json", "json-value"],
+        default: "json",
+      }),
       repartition: boolean("Ignores the records' partitions.", { default: false }),
     },
   ),
-  body: { [documentationOnly]: true, anyOf: [envelope, array(envelope)], examples: [{ key: "c42", value: { total: 19.9 } }] },
+  body: {
+    [documentationOnly]: true,
+    anyOf: [envelope, array(envelope)],
+    examples: [{ key: "c42", value: { total: 19.9 } }],
+  },
   response: responses({
     200: serialized(
       object(
@@ -58,7 +67,10 @@ const schema = {
 
 export function produceRoute(app: App, { gateway, memory }: AppContext): void {
   const { clock, metrics } = gateway.ports;
-  const stored = metrics.counter({ name: "varve_http_produced_records_total", help: "Records stored through the REST API." });
+  const stored = metrics.counter({
+    name: "varve_http_produced_records_total",
+    help: "Records stored through the REST API.",
+  });
   app.post(
     "/v1/topics/:topic/records",
     { schema, config: { readsBody: true } },
@@ -68,7 +80,13 @@ export function produceRoute(app: App, { gateway, memory }: AppContext): void {
       const onWarning = (warning: string) => warnings.add(warning);
       // As a chain, so that no variable keeps the body or the records alive while the acks are awaited.
       const deliveries = await readBody(raw, recordsBodyBytesMax, reservation)
-        .then((body) => parseJsonRecords(body, clock, { isPlain: query.input === "json-value", repartition: query.repartition, onWarning }))
+        .then((body) =>
+          parseJsonRecords(body, clock, {
+            isPlain: query.input === "json-value",
+            repartition: query.repartition,
+            onWarning,
+          }),
+        )
         .then((records) => {
           reservation.grow(records.length * recordOverheadBytes);
           if (records.some(isDated1970)) warnings.add(secondsWarning);

@@ -35,8 +35,18 @@ const peekQuery = object(
 );
 const peeked = serialized(object({ jobs: array(jobSchema) }));
 const peeks = [
-  { path: "jobs", deadLetters: false, operationId: "peekJobs", summary: "Show the first unfinished jobs without locking them" },
-  { path: "dead-letters", deadLetters: true, operationId: "peekDeadLetters", summary: "Show the first dead letters that await a redrive" },
+  {
+    path: "jobs",
+    deadLetters: false,
+    operationId: "peekJobs",
+    summary: "Show the first unfinished jobs without locking them",
+  },
+  {
+    path: "dead-letters",
+    deadLetters: true,
+    operationId: "peekDeadLetters",
+    summary: "Show the first dead letters that await a redrive",
+  },
 ];
 
 export function queueJobRoutes(app: App, { memory }: AppContext): void {
@@ -49,7 +59,13 @@ export function queueJobRoutes(app: App, { memory }: AppContext): void {
       { schema: { ...about, tags, params: queueParams, querystring: peekQuery, response: responses({ 200: peeked }) } },
       async ({ caller, params, query }, reply) => {
         const { admin } = await caller.client();
-        const options = { deadLetters, limit: query.limit, maxBytes: pageBytesMax, topics: query.topic, partitions: query.partition };
+        const options = {
+          deadLetters,
+          limit: query.limit,
+          maxBytes: pageBytesMax,
+          topics: query.topic,
+          partitions: query.partition,
+        };
         const found = await slots.run(caller, (signal) => admin.queues.peek(params.queue, { ...options, signal }));
         const jobs = found.map((job) => ({ ...job, dueTimeMs: job.dueTimeMs ?? null, error: job.error ?? null }));
         sendJobs(reply, memory, jobs, query.values, jobs.length);

@@ -39,11 +39,18 @@ export function queueRoutes(app: App): void {
     async ({ caller, query }) => {
       const { queues } = (await caller.client()).admin;
       const { rows, ...page } = pageOf(await queues.list({ signal: caller.signal }), ({ groupId }) => groupId, query);
-      const allowed = rows.filter(({ groupId }) => caller.permissions.allows("describe", { type: "group", name: groupId }));
+      const allowed = rows.filter(({ groupId }) =>
+        caller.permissions.allows("describe", { type: "group", name: groupId }),
+      );
       const measured = await measureEach(allowed, caller.signal, async ({ groupId }, signal) =>
         summarize(await queues.describe(groupId, { signal })),
       );
-      return { queues: rows.map((row) => measured.get(row) ?? { ...row, topics: [], deadLetterTopic: null, ...unknownFigures }), ...page };
+      return {
+        queues: rows.map(
+          (row) => measured.get(row) ?? { ...row, topics: [], deadLetterTopic: null, ...unknownFigures },
+        ),
+        ...page,
+      };
     },
   );
 
@@ -143,7 +150,10 @@ export function queueRoutes(app: App): void {
   );
 }
 
-function sumOf({ partitions }: QueueDetails, figure: "depth" | "locked" | "delayed" | "deadLettered" | "dropped" | "removed"): number {
+function sumOf(
+  { partitions }: QueueDetails,
+  figure: "depth" | "locked" | "delayed" | "deadLettered" | "dropped" | "removed",
+): number {
   return partitions.reduce((total, { status }) => total + (status?.[figure] ?? 0), 0);
 }
 

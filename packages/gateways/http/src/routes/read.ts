@@ -4,7 +4,18 @@ import { Buffer } from "node:buffer";
 import { Readable } from "node:stream";
 import type { ConsumerRecord } from "@varve/client";
 import { compileBoundedFilter, encodeCursor, locateRange, pageRecordsMax, readPage, recordJson } from "@varve/gateway";
-import { array, int32Max, integer, object, recordPageSchema, responses, serialized, text, topicParams, valueFormat } from "@varve/rest-api";
+import {
+  array,
+  int32Max,
+  integer,
+  object,
+  recordPageSchema,
+  responses,
+  serialized,
+  text,
+  topicParams,
+  valueFormat,
+} from "@varve/rest-api";
 import { type Clock, TimeSlicer } from "@varve/runtime";
 import { requirePermission } from "../admin/permissions.ts";
 import type { App, AppContext } from "../context.ts";
@@ -25,15 +36,21 @@ const schema = {
   querystring: object(
     {},
     {
-      from: text("start, end (the newest records), a time such as 2026-05-01T12:00:00Z or -2h, an offset, or offsets such as 0:17,2:40.", {
-        default: "start",
-      }),
+      from: text(
+        "start, end (the newest records), a time such as 2026-05-01T12:00:00Z or -2h, an offset, or offsets such as 0:17,2:40.",
+        {
+          default: "start",
+        },
+      ),
       until: text("A time or offset before which to stop.", { default: "end" }),
       cursor: text("The `cursor` or `previous` of another page. It replaces `from` and `partition`."),
       partition: { ...array(integer(undefined, { minimum: 0, maximum: int32Max }), "Default: all."), minItems: 1 },
-      limit: integer(`Default ${defaultLimit}, and a page has at most ${pageRecordsMax}. An export has no limit by default.`, {
-        minimum: 1,
-      }),
+      limit: integer(
+        `Default ${defaultLimit}, and a page has at most ${pageRecordsMax}. An export has no limit by default.`,
+        {
+          minimum: 1,
+        },
+      ),
       filter: text("A CEL expression over key, value, text, headers, partition, offset and timestamp."),
       values: valueFormat,
       format: text("Defaults to the accept header's type, or json.", { enum: ["json", "jsonl", "csv"] }),
@@ -71,10 +88,19 @@ export function readRoute(app: App, { gateway, memory }: AppContext): void {
     const toJson = (record: ConsumerRecord) => recordJson(record, { embedsJson: query.values === "json" });
 
     if (format === "json") {
-      const { records, newer, older, more, scanned } = await read(range, Math.min(query.limit ?? defaultLimit, pageRecordsMax));
+      const { records, newer, older, more, scanned } = await read(
+        range,
+        Math.min(query.limit ?? defaultLimit, pageRecordsMax),
+      );
       const expired = range.expired > 0 ? `retention has deleted ${range.expired} offsets after the cursor` : undefined;
       const warning = [expired, filter?.warning()].filter(Boolean).join("; ") || undefined;
-      const rest = JSON.stringify({ cursor: encodeCursor(newer), previous: encodeCursor(older), more, scanned, warning });
+      const rest = JSON.stringify({
+        cursor: encodeCursor(newer),
+        previous: encodeCursor(older),
+        more,
+        scanned,
+        warning,
+      });
       const lines = await render(clock, records, toJson);
       reply.type("application/json; charset=utf-8");
       return `{"records":[${lines.join(",\n")}],${rest.slice(1)}\n`;
@@ -93,7 +119,9 @@ export function readRoute(app: App, { gateway, memory }: AppContext): void {
         head = "";
       }
     }
-    reply.type(`${exportTypes[format]}; charset=utf-8`).header("content-disposition", `attachment; filename="${topic}.${format}"`);
+    reply
+      .type(`${exportTypes[format]}; charset=utf-8`)
+      .header("content-disposition", `attachment; filename="${topic}.${format}"`);
     failIfCutShort(reply.raw);
     return reply.send(Readable.from(request.method === "HEAD" ? [] : chunks(), { objectMode: false }));
   });
@@ -104,7 +132,11 @@ function formatOf(accept = ""): "json" | keyof typeof exportTypes {
   return accept.includes(exportTypes.csv) ? "csv" : accept.includes(exportTypes.jsonl) ? "jsonl" : "json";
 }
 
-async function render(clock: Clock, records: readonly ConsumerRecord[], toText: (record: ConsumerRecord) => string): Promise<string[]> {
+async function render(
+  clock: Clock,
+  records: readonly ConsumerRecord[],
+  toText: (record: ConsumerRecord) => string,
+): Promise<string[]> {
   const slicer = new TimeSlicer(clock);
   const texts: string[] = [];
   for (const record of records) {

@@ -28,7 +28,8 @@ export function replayRoutes(app: App, context: AppContext): void {
 
   function toSpec(caller: Caller, { to: { topic }, rate, speed, ...selection }: ReplayRequest): ReplaySpec {
     // A run would create the target before a broker denies these.
-    for (const operation of ["write", "describe-configs"] as const) requirePermission(caller, operation, { type: "topic", name: topic });
+    for (const operation of ["write", "describe-configs"] as const)
+      requirePermission(caller, operation, { type: "topic", name: topic });
     return { ...toSelection(caller, selection, ports.clock.wallMs()), to: { topic }, rate, speed };
   }
 
@@ -36,7 +37,8 @@ export function replayRoutes(app: App, context: AppContext): void {
     const run = runs.of(principal).find((each) => each.id === id);
     if (run !== undefined) return run;
     throw new HttpError(404, "RESOURCE_NOT_FOUND", `node ${nodeId} has no such replay of yours`, {
-      advice: "Ask the node that started it. A restart ends and forgets a node's replays; a diff shows what the target has.",
+      advice:
+        "Ask the node that started it. A restart ends and forgets a node's replays; a diff shows what the target has.",
     });
   }
 
@@ -45,7 +47,16 @@ export function replayRoutes(app: App, context: AppContext): void {
     const counts = progress ?? { total, remaining, written: 0, bytes: 0, filtered: 0, expired: 0 };
     const timeLeftMs = state === "running" ? (progress?.timeLeftMs ?? null) : null;
     const details = { progress: { ...counts, timeLeftMs }, warning: warning ?? null, error: error ?? null };
-    return { id, nodeId, spec: request, plan: describePlan(plan!), state, startedMs, endedMs: endedMs ?? null, ...details };
+    return {
+      id,
+      nodeId,
+      spec: request,
+      plan: describePlan(plan!),
+      state,
+      startedMs,
+      endedMs: endedMs ?? null,
+      ...details,
+    };
   }
 
   app.post(
@@ -79,7 +90,10 @@ export function replayRoutes(app: App, context: AppContext): void {
     },
     async ({ caller, body }, reply) => {
       const run = await runs.start(caller, toSpec(caller, body), body);
-      return reply.code(202).header("location", `${reply.request.source.prefix}/v1/replays/${run.id}`).send(describe(run));
+      return reply
+        .code(202)
+        .header("location", `${reply.request.source.prefix}/v1/replays/${run.id}`)
+        .send(describe(run));
     },
   );
 
@@ -130,5 +144,11 @@ export function replayRoutes(app: App, context: AppContext): void {
 }
 
 function describePlan({ source, target, total, partitions, notes }: ReplayPlan) {
-  return { source, target, total, partitions: partitions.map(({ partition, from, until }) => ({ partition, from, until })), notes };
+  return {
+    source,
+    target,
+    total,
+    partitions: partitions.map(({ partition, from, until }) => ({ partition, from, until })),
+    notes,
+  };
 }

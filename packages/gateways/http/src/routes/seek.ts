@@ -47,7 +47,10 @@ const schema = {
   body: object(
     { to: target },
     {
-      topics: { ...topicNames, description: "Default: those that the group has offsets for. Naming a topic can create the group." },
+      topics: {
+        ...topicNames,
+        description: "Default: those that the group has offsets for. Naming a topic can create the group.",
+      },
       partitions: partitionNumbers,
       dryRun: boolean("Only previews, also while the group has members."),
     },
@@ -59,7 +62,8 @@ export function seekRoute(app: App, { gateway }: AppContext): void {
   app.post("/v1/groups/:group/seek", { schema }, async ({ caller, params, body }) => {
     const { signal } = caller;
     // The schema allows exactly one field.
-    const to = typeof body.to === "string" ? parsePlace("to", body.to, gateway.ports.clock.wallMs()) : (body.to as SeekTarget);
+    const to =
+      typeof body.to === "string" ? parsePlace("to", body.to, gateway.ports.clock.wallMs()) : (body.to as SeekTarget);
     const { groups } = (await caller.client()).admin;
     const plan = await groups.planSeek(params.group, to, { topics: body.topics, partitions: body.partitions, signal });
     if (!body.dryRun) await groups.applySeek(plan, { signal });

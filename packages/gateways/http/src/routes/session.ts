@@ -14,7 +14,10 @@ const ticketSchema = object({
 });
 
 const secret = text(undefined, { minLength: 1, maxLength: 16_384 });
-const credentialsSchema = anyOf(object({ username: text(undefined, { minLength: 1 }), password: secret }), object({ token: secret }));
+const credentialsSchema = anyOf(
+  object({ username: text(undefined, { minLength: 1 }), password: secret }),
+  object({ token: secret }),
+);
 
 export function sessionRoutes(app: App, { options, gateway, connections, logins, tickets }: AppContext): void {
   const { accessControl } = options;
@@ -29,7 +32,14 @@ export function sessionRoutes(app: App, { options, gateway, connections, logins,
 
   app.get(
     "/v1/session",
-    { schema: { operationId: "getSession", summary: "Describe the caller", tags, response: responses({ 200: sessionSchema }) } },
+    {
+      schema: {
+        operationId: "getSession",
+        summary: "Describe the caller",
+        tags,
+        response: responses({ 200: sessionSchema }),
+      },
+    },
     async ({ caller }) => describe(caller.principal, caller.expiresMs),
   );
 
@@ -48,7 +58,9 @@ export function sessionRoutes(app: App, { options, gateway, connections, logins,
     },
     async ({ raw, body, source }, reply) => {
       if (accessControl === "off") {
-        throw new HttpError(409, "SECURITY_DISABLED", "this node runs with access.control=off", { advice: "Use it without a login." });
+        throw new HttpError(409, "SECURITY_DISABLED", "this node runs with access.control=off", {
+          advice: "Use it without a login.",
+        });
       }
       const session = await connections.gateOf(reply.raw, source).headerSession(authorizationOf(body));
       logins.end(loginIdOf(raw), "the browser has logged in again");
@@ -97,6 +109,7 @@ function authorizationOf(credentials: Static<typeof credentialsSchema>): string 
   if ("token" in credentials) return `Bearer ${credentials.token.trim()}`;
   const { username, password } = credentials;
   // Basic cannot carry such a name.
-  if (username.includes(":")) throw new ClusterError("SASL_AUTHENTICATION_FAILED", "a user name with a colon cannot log in over HTTP");
+  if (username.includes(":"))
+    throw new ClusterError("SASL_AUTHENTICATION_FAILED", "a user name with a colon cannot log in over HTTP");
   return `Basic ${Buffer.from(`${username}:${password}`).toString("base64")}`;
 }

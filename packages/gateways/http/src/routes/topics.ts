@@ -54,9 +54,15 @@ export function topicRoutes(app: App): void {
       const { admin } = await caller.client();
       const wanted = search.toLowerCase();
       const all = await admin.listTopics({ signal: caller.signal });
-      const matches = all.filter(({ name }) => (internal || !internalTopicNames.includes(name)) && name.toLowerCase().includes(wanted));
+      const matches = all.filter(
+        ({ name }) => (internal || !internalTopicNames.includes(name)) && name.toLowerCase().includes(wanted),
+      );
       const rest = matches.filter(({ name }) => name > after);
-      return { topics: rest.slice(0, limit), total: matches.length, next: rest.length > limit ? rest[limit - 1]!.name : null };
+      return {
+        topics: rest.slice(0, limit),
+        total: matches.length,
+        next: rest.length > limit ? rest[limit - 1]!.name : null,
+      };
     },
   );
 
@@ -81,7 +87,10 @@ export function topicRoutes(app: App): void {
     async ({ caller, body }, reply) => {
       const { admin } = await caller.client();
       const created = await admin.createTopic(body, { signal: caller.signal });
-      return reply.code(201).header("location", `${reply.request.source.prefix}/v1/topics/${created.name}`).send(created);
+      return reply
+        .code(201)
+        .header("location", `${reply.request.source.prefix}/v1/topics/${created.name}`)
+        .send(created);
     },
   );
 
@@ -178,7 +187,9 @@ async function describeTopic(varve: Varve, name: string, signal: AbortSignal) {
   const led = partitions.filter(({ leader }) => leader !== undefined);
   const offsetsAt = async (position: "earliest" | "latest") => {
     const byLeader = [...Map.groupBy(led, ({ leader }) => leader).values()];
-    return new Map((await Promise.all(byLeader.map((some) => listOffsets(varve, name, some, position, signal)))).flat());
+    return new Map(
+      (await Promise.all(byLeader.map((some) => listOffsets(varve, name, some, position, signal)))).flat(),
+    );
   };
   const [starts, ends] = await Promise.all([offsetsAt("earliest"), offsetsAt("latest")]);
   return {

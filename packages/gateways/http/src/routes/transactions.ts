@@ -1,17 +1,32 @@
 // /v1/transactions: list, describe and abort transactions.
 
 import { transactionalIdLengthMax } from "@varve/model";
-import { array, boolean, integer, listQuery, nullable, object, pageFields, responses, text, topicPartition } from "@varve/rest-api";
+import {
+  array,
+  boolean,
+  integer,
+  listQuery,
+  nullable,
+  object,
+  pageFields,
+  responses,
+  text,
+  topicPartition,
+} from "@varve/rest-api";
 import { listRowsMax } from "../admin/limits.ts";
 import { pageOf } from "../admin/listing.ts";
 import type { App } from "../context.ts";
 
 const tags = ["transactions"];
-const params = object({ id: text("The transactional id.", { minLength: 1, maxLength: transactionalIdLengthMax, examples: ["payments"] }) });
+const params = object({
+  id: text("The transactional id.", { minLength: 1, maxLength: transactionalIdLengthMax, examples: ["payments"] }),
+});
 const summary = {
   transactionalId: text(),
   producerId: integer(),
-  state: text(undefined, { enum: ["Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort"] }),
+  state: text(undefined, {
+    enum: ["Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort"],
+  }),
   startTimeMs: nullable(integer("Null unless a transaction is open or being completed.")),
 };
 
@@ -29,7 +44,11 @@ export function transactionRoutes(app: App): void {
     },
     async ({ caller, query }) => {
       const { admin } = await caller.client();
-      const { rows, ...page } = pageOf(await admin.transactions.list({ signal: caller.signal }), (row) => row.transactionalId, query);
+      const { rows, ...page } = pageOf(
+        await admin.transactions.list({ signal: caller.signal }),
+        (row) => row.transactionalId,
+        query,
+      );
       return { transactions: rows.map((row) => ({ ...row, startTimeMs: row.startTimeMs ?? null })), ...page };
     },
   );
@@ -43,14 +62,27 @@ export function transactionRoutes(app: App): void {
         tags,
         params,
         response: responses({
-          200: object({ ...summary, producerEpoch: integer(), timeoutMs: integer(), partitions: array(topicPartition) }),
+          200: object({
+            ...summary,
+            producerEpoch: integer(),
+            timeoutMs: integer(),
+            partitions: array(topicPartition),
+          }),
         }),
       },
     },
     async ({ caller, params: { id } }) => {
       const { admin } = await caller.client();
-      const { startTimeMs = null, partitions, ...rest } = await admin.transactions.describe(id, { signal: caller.signal });
-      return { ...rest, startTimeMs, partitions: partitions.map(({ topicName, partition }) => ({ topic: topicName, partition })) };
+      const {
+        startTimeMs = null,
+        partitions,
+        ...rest
+      } = await admin.transactions.describe(id, { signal: caller.signal });
+      return {
+        ...rest,
+        startTimeMs,
+        partitions: partitions.map(({ topicName, partition }) => ({ topic: topicName, partition })),
+      };
     },
   );
 

@@ -60,13 +60,23 @@ const acksSchema = {
   tags: ["queues"],
   params: queueParams,
   body: object(
-    { receipts: { ...array(text(undefined, { maxLength: 500 })), minItems: 1, maxItems: jobsPerRequestMax, uniqueItems: true } },
+    {
+      receipts: {
+        ...array(text(undefined, { maxLength: 500 })),
+        minItems: 1,
+        maxItems: jobsPerRequestMax,
+        uniqueItems: true,
+      },
+    },
     {
       action: text("release counts a failed attempt, and reject dead-letters the job at once.", {
         enum: ["accept", "release", "reject", "renew"],
         default: "accept",
       }),
-      delayMs: integer("With release: when the job returns. Defaults to the queue's backoff.", { minimum: 0, maximum: int32Max }),
+      delayMs: integer("With release: when the job returns. Defaults to the queue's backoff.", {
+        minimum: 0,
+        maximum: int32Max,
+      }),
       cause: text("With release or reject: goes into the dead letter.", { maxLength: deadLetterCauseLengthMax }),
     },
   ),
@@ -87,7 +97,11 @@ export function workerRoutes(app: App, { gateway, memory, draining }: AppContext
     using stop = firstOf([draining, caller.signal]);
     caller.signal.throwIfAborted();
     const taken = await raw.jobs.take(params.queue, topic, { limit, waitMs, from, stopWaiting: stop.signal });
-    const jobs = taken.map(({ location, ...job }) => ({ receipt: encodeReceipt(location), deliveryCount: location.deliveryCount, ...job }));
+    const jobs = taken.map(({ location, ...job }) => ({
+      receipt: encodeReceipt(location),
+      deliveryCount: location.deliveryCount,
+      ...job,
+    }));
     let delivered = 0;
     try {
       const sending = whenSent(reply.raw);
@@ -103,7 +117,9 @@ export function workerRoutes(app: App, { gateway, memory, draining }: AppContext
 
   app.post("/v1/queues/:queue/acks", { schema: acksSchema }, async ({ caller, params, body }, reply) => {
     const { raw } = await caller.client();
-    const results = await raw.jobs.acknowledge(params.queue, body.receipts.map(decodeReceipt), actionOf(body), { signal: caller.signal });
+    const results = await raw.jobs.acknowledge(params.queue, body.receipts.map(decodeReceipt), actionOf(body), {
+      signal: caller.signal,
+    });
     const failed = results.flatMap((failure, index) => (failure === undefined ? [] : [{ index, ...failure }]));
     if (failed.length === 0) return reply.code(204).send();
     const { index, code, message } = failed[0]!;
@@ -135,6 +151,7 @@ function actionOf({ action: kind, delayMs, cause }: Static<typeof acksSchema.bod
   if (kind === "release") return { kind, delayMs, cause: given ?? "released by the worker" };
   if (kind === "reject") return { kind, cause: given ?? "rejected by the worker" };
   // The default action would finish a job that the worker meant to report as failed.
-  if (cause !== undefined) throw new ClusterError("INVALID_REQUEST", `cause needs the action release or reject, not ${kind}`);
+  if (cause !== undefined)
+    throw new ClusterError("INVALID_REQUEST", `cause needs the action release or reject, not ${kind}`);
   return { kind };
 }

@@ -1,7 +1,13 @@
 // The options of a subscription that SSE and WebSocket share, and the JSON of its records.
 
 import type { ConsumerRecord } from "@varve/client";
-import { type RecordEncoder, type RecordsEvent, recordJson, type SubscriptionQuery, subscriptionTopicsMax } from "@varve/gateway";
+import {
+  type RecordEncoder,
+  type RecordsEvent,
+  recordJson,
+  type SubscriptionQuery,
+  subscriptionTopicsMax,
+} from "@varve/gateway";
 import { array, type Schema, type StreamOptions, text, type ValueFormat } from "@varve/rest-api";
 import { parseStart } from "../records/positions.ts";
 
@@ -11,7 +17,9 @@ export const topicsSchema: Schema<readonly string[]> = {
   maxItems: subscriptionTopicsMax,
 };
 
-export const ticketSchema: Schema<string> = text("From POST /v1/session/tickets, for a client that cannot send a header or the cookie.");
+export const ticketSchema: Schema<string> = text(
+  "From POST /v1/session/tickets, for a client that cannot send a header or the cookie.",
+);
 
 /** @throws {ClusterError} INVALID_REQUEST */
 export function queryOf(
@@ -33,7 +41,10 @@ export const encoders: Readonly<Record<ValueFormat, RecordEncoder<string>>> = {
 
 /** JSON strings may hold these characters, but Node's readline and Python's splitlines break lines at them. */
 function oneLine(json: string): string {
-  return json.replace(/[\u0085\u2028\u2029]/g, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`);
+  return json.replace(
+    /[\u0085\u2028\u2029]/g,
+    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`,
+  );
 }
 
 /** A JSON array on one line. */

@@ -11,16 +11,23 @@ import { sseRoute } from "./sse.ts";
 export async function streamRoutes(app: App, appContext: AppContext): Promise<void> {
   const { gateway, draining } = appContext;
   const { metrics, logger } = gateway.ports;
-  const evictions = metrics.counter({ name: "varve_stream_evictions_total", help: "Stalled streams that were closed to free memory." });
+  const evictions = metrics.counter({
+    name: "varve_stream_evictions_total",
+    help: "Stalled streams that were closed to free memory.",
+  });
   const outlets = new Outlets(streamsUnsentBytesMax, () => evictions.add(1));
-  metrics.gauge({ name: "varve_stream_unsent_bytes", help: "Events that their sockets have not taken yet." }, () => outlets.unsentBytes);
+  metrics.gauge(
+    { name: "varve_stream_unsent_bytes", help: "Events that their sockets have not taken yet." },
+    () => outlets.unsentBytes,
+  );
   const context: StreamsContext = {
     ...appContext,
     outlets,
     open: new Set(),
     report(error) {
       const problem = problemOf(error);
-      if (problem.status === 500) logger.error("a stream failed", { error: error instanceof Error ? error : String(error) });
+      if (problem.status === 500)
+        logger.error("a stream failed", { error: error instanceof Error ? error : String(error) });
       return problem;
     },
   };

@@ -14,16 +14,25 @@ const idLengthMax = 100;
 const schemas = clientMessageSchemas(topicsSchema);
 const compile = schemaValidator();
 const validators = new Map(
-  Object.entries(schemas).map(([type, schema]) => [type, compile({ schema, httpPart: "body", method: "GET", url: "" })]),
+  Object.entries(schemas).map(([type, schema]) => [
+    type,
+    compile({ schema, httpPart: "body", method: "GET", url: "" }),
+  ]),
 );
 
 /** @throws {ClusterError} if there is no id to which an error could refer. */
 export function parseEnvelope(bytes: Buffer): Envelope {
   checkJson(bytes);
   const members = membersOf(bytes.toString().trim());
-  const message = Object.fromEntries(members.map(([name, source]) => [name, name === "records" ? source : JSON.parse(source)]));
-  if (Number.isSafeInteger(message.id) || (typeof message.id === "string" && message.id.length <= idLengthMax)) return message as Envelope;
-  throw new ClusterError("INVALID_REQUEST", `a message is a JSON object whose "id" is an integer or up to ${idLengthMax} characters`);
+  const message = Object.fromEntries(
+    members.map(([name, source]) => [name, name === "records" ? source : JSON.parse(source)]),
+  );
+  if (Number.isSafeInteger(message.id) || (typeof message.id === "string" && message.id.length <= idLengthMax))
+    return message as Envelope;
+  throw new ClusterError(
+    "INVALID_REQUEST",
+    `a message is a JSON object whose "id" is an integer or up to ${idLengthMax} characters`,
+  );
 }
 
 /** Fills in defaults. @throws {ClusterError} INVALID_REQUEST */

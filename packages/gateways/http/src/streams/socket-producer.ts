@@ -34,7 +34,13 @@ export class SocketProducer {
   async produce({ topic, records: source }: ProduceMessage): Promise<string> {
     using reservation = this.#context.memory.reserve(this.#caller.holder);
     reservation.grow(2 * source.length);
-    const pending = { ...Promise.withResolvers<readonly Delivery[]>(), source, reservation, warnings: new Set<string>(), records: [] };
+    const pending = {
+      ...Promise.withResolvers<readonly Delivery[]>(),
+      source,
+      reservation,
+      warnings: new Set<string>(),
+      records: [],
+    };
     const queue = this.#queues.get(topic);
     if (queue === undefined) void this.#drain(topic, [pending]);
     else queue.push(pending);
@@ -53,7 +59,9 @@ export class SocketProducer {
     for (const message of messages) {
       try {
         const onWarning = (warning: string) => message.warnings.add(warning);
-        message.records = await parseJsonRecords(Buffer.from(message.source), this.#context.gateway.ports.clock, { onWarning });
+        message.records = await parseJsonRecords(Buffer.from(message.source), this.#context.gateway.ports.clock, {
+          onWarning,
+        });
         message.reservation.grow(message.records.length * recordOverheadBytes);
         valid.push(message);
       } catch (error) {

@@ -27,7 +27,8 @@ export async function socketRoute(app: App, context: StreamsContext): Promise<vo
   });
   // Node no longer watches the connection of an upgrade that was rejected.
   app.addHook("onSend", ({ raw }, reply, payload, done) => {
-    if ((raw as SelectiveUpgradeRequest).upgrade) reply.header("connection", "close").raw.once("finish", () => raw.socket.destroySoon());
+    if ((raw as SelectiveUpgradeRequest).upgrade)
+      reply.header("connection", "close").raw.once("finish", () => raw.socket.destroySoon());
     done(null, payload);
   });
   app.route({
@@ -40,7 +41,8 @@ export async function socketRoute(app: App, context: StreamsContext): Promise<vo
     handler: (_request, reply) => {
       reply.header("upgrade", "websocket");
       throw new HttpError(426, "INVALID_REQUEST", "this route takes only WebSocket connections", {
-        advice: "Connect with a WebSocket client, or use GET /v1/stream. A proxy must use HTTP/1.1, and pass on Upgrade and Connection.",
+        advice:
+          "Connect with a WebSocket client, or use GET /v1/stream. A proxy must use HTTP/1.1, and pass on Upgrade and Connection.",
       });
     },
   });

@@ -8,14 +8,26 @@ import type { ProduceMessage } from "@varve/rest-api";
 import type { Caller } from "../access/caller.ts";
 import type { Reservation } from "../memory-budget.ts";
 import type { StreamsContext } from "./context.ts";
-import { socketInFlightBytesMax, socketMessageBytesMax, socketPingMs, socketProducesMax, streamCloseMs } from "./limits.ts";
+import {
+  socketInFlightBytesMax,
+  socketMessageBytesMax,
+  socketPingMs,
+  socketProducesMax,
+  streamCloseMs,
+} from "./limits.ts";
 import { Outlet, type OutletTransport } from "./outlet.ts";
 import { type Envelope, parseEnvelope, validateMessage } from "./socket-messages.ts";
 import { SocketProducer } from "./socket-producer.ts";
 import { SocketSubscriptions } from "./socket-subscriptions.ts";
 
 /** RFC 6455 and the IANA registry. 4401 is our own, after the HTTP status. */
-const closeCodes = { goingAway: 1001, unsupportedData: 1003, invalidData: 1007, tryAgainLater: 1013, loginEnded: 4401 } as const;
+const closeCodes = {
+  goingAway: 1001,
+  unsupportedData: 1003,
+  invalidData: 1007,
+  tryAgainLater: 1013,
+  loginEnded: 4401,
+} as const;
 /** An incomplete message counts against the memory budget from this size on. */
 const largeMessageBytes = 65_536;
 /** The header and mask of a client's ping or pong. */
@@ -117,7 +129,8 @@ export class SocketSession implements OutletTransport {
     this.#partial?.[Symbol.dispose]();
     this.#partial = undefined;
     if (this.#closing !== undefined) return;
-    if (isBinary) return this.#close(closeCodes.unsupportedData, new ClusterError("INVALID_REQUEST", "send JSON in text frames"));
+    if (isBinary)
+      return this.#close(closeCodes.unsupportedData, new ClusterError("INVALID_REQUEST", "send JSON in text frames"));
     try {
       void this.#handle(parseEnvelope(bytes));
     } catch (error) {
@@ -168,7 +181,8 @@ export class SocketSession implements OutletTransport {
       return this.#awaitClose();
     }
     const heldBytes = Math.max(this.#produceBytes, this.#outlet.unsentBytes);
-    if (this.#closing !== undefined || this.#produces >= socketProducesMax || heldBytes >= socketInFlightBytesMax) socket.pause();
+    if (this.#closing !== undefined || this.#produces >= socketProducesMax || heldBytes >= socketInFlightBytesMax)
+      socket.pause();
     else if (socket.isPaused) socket.resume();
   }
 

@@ -38,9 +38,13 @@ export class SocketSubscriptions {
   async subscribe(message: SubscribeMessage): Promise<void> {
     const { id, topics, partitions, credit } = message;
     const { subscriptions, ports } = this.#context.gateway;
-    if (this.#entries.has(id)) throw new ClusterError("DUPLICATE_RESOURCE", "a subscription with this id is open, and stays open");
+    if (this.#entries.has(id))
+      throw new ClusterError("DUPLICATE_RESOURCE", "a subscription with this id is open, and stays open");
     if (Math.max(this.#entries.size, this.#opening) >= socketSubscriptionsMax) {
-      throw new ClusterError("THROTTLING_QUOTA_EXCEEDED", `this socket has ${socketSubscriptionsMax} subscriptions, which is the limit`);
+      throw new ClusterError(
+        "THROTTLING_QUOTA_EXCEEDED",
+        `this socket has ${socketSubscriptionsMax} subscriptions, which is the limit`,
+      );
     }
     const query = queryOf(topics, partitions, message, ports.clock.wallMs());
     const entry: Entry = { ending: new AbortController(), credit, subscription: undefined };

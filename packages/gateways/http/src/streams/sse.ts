@@ -1,7 +1,13 @@
 // GET /v1/stream: a subscription as server-sent events, which resumes from Last-Event-ID.
 
 import type { OutgoingHttpHeaders, ServerResponse } from "node:http";
-import { type RecordEncoder, type StreamEvent, type StreamSink, type Subscription, streamEventBytesMax } from "@varve/gateway";
+import {
+  type RecordEncoder,
+  type StreamEvent,
+  type StreamSink,
+  type Subscription,
+  streamEventBytesMax,
+} from "@varve/gateway";
 import { boolean, object, responses, type Static, streamOptions, streamPartitions, text } from "@varve/rest-api";
 import type { FastifyReply } from "fastify";
 import type { App } from "../context.ts";
@@ -18,7 +24,8 @@ const retryField = "retry: 1000\n";
 const schema = {
   operationId: "stream",
   summary: "Follow topics as server-sent events",
-  description: "Records are unnamed events; the others are position, gap, topic and problem. A Last-Event-ID header replaces `cursor`.",
+  description:
+    "Records are unnamed events; the others are position, gap, topic and problem. A Last-Event-ID header replaces `cursor`.",
   tags: ["streams"],
   querystring: object(
     { topic: topicsSchema },
@@ -29,7 +36,9 @@ const schema = {
       batch: boolean("Each event holds an array of records.", { default: false }),
     },
   ),
-  response: responses({ 200: { description: "Events, without an end.", content: { [eventStream]: { schema: text() } } } }),
+  response: responses({
+    200: { description: "Events, without an end.", content: { [eventStream]: { schema: text() } } },
+  }),
 };
 
 export function sseRoute(app: App, context: StreamsContext): void {
@@ -53,7 +62,9 @@ export function sseRoute(app: App, context: StreamsContext): void {
 
 function begin(reply: FastifyReply): ServerResponse {
   // The last header keeps nginx from buffering the stream.
-  reply.headers({ "content-type": `${eventStream}; charset=utf-8`, connection: "close", "x-accel-buffering": "no" }).hijack();
+  reply
+    .headers({ "content-type": `${eventStream}; charset=utf-8`, connection: "close", "x-accel-buffering": "no" })
+    .hijack();
   // The connection ends with the stream, so chunks would only add writes.
   reply.raw.useChunkedEncodingByDefault = false;
   return reply.raw.writeHead(200, reply.getHeaders() as OutgoingHttpHeaders);

@@ -15,7 +15,10 @@ export class SelectiveUpgradeRequest extends IncomingMessage {
 
   get upgrade(): boolean {
     const isSocket = () => this.method === "GET" && this.url?.split("?")[0] === socketPath;
-    return this.offersUpgrade && (this.method === "CONNECT" || (isSocket() && this.headers.upgrade?.toLowerCase() === "websocket"));
+    return (
+      this.offersUpgrade &&
+      (this.method === "CONNECT" || (isSocket() && this.headers.upgrade?.toLowerCase() === "websocket"))
+    );
   }
 
   set upgrade(offersUpgrade: boolean) {

@@ -60,7 +60,11 @@ function requestLine(route: string, { query }: Rule, target: Target): string {
 }
 
 /** A stream's response is its first event. */
-async function callAsUser(route: string, rule: Rule, target: Target): Promise<{ readonly status: number; readonly text: string }> {
+async function callAsUser(
+  route: string,
+  rule: Rule,
+  target: Target,
+): Promise<{ readonly status: number; readonly text: string }> {
   if (rule.message !== undefined) {
     using socket = await openSocket(url, basic(user));
     socket.send(rule.message(target));
@@ -83,7 +87,8 @@ async function callWith(needs: readonly Need[], route: string, rule: Rule, targe
   for (const resource of ["topic", "group", "queue", "transactionalId"] as const) {
     // A receipt and a dead letter name their topic.
     const isNamed = resource === "topic" && (route.endsWith("/acks") || needs.includes("read deadLetters"));
-    const isKnown = isNamed || request.includes(target[resource]) || needs.some((need) => need.endsWith(` ${resource}`));
+    const isKnown =
+      isNamed || request.includes(target[resource]) || needs.some((need) => need.endsWith(` ${resource}`));
     if (!isKnown) expect(response.text).not.toContain(target[resource]);
   }
   return response;
@@ -91,7 +96,9 @@ async function callWith(needs: readonly Need[], route: string, rule: Rule, targe
 
 test("every route under /v1 has a rule", () => {
   // HEAD runs the handler of GET.
-  const routes = new Set(served.filter((route) => route.includes(" /v1")).map((route) => route.replace(/^HEAD/, "GET")));
+  const routes = new Set(
+    served.filter((route) => route.includes(" /v1")).map((route) => route.replace(/^HEAD/, "GET")),
+  );
   expect([...routes].sort()).toEqual(Object.keys(rules).sort());
 });
 
@@ -110,44 +117,55 @@ test.for(rows)("$route without a login", async ({ route, rule }) => {
     expect((await anonymous(requestLine(route.replace(/^GET/, "HEAD"), rule, target))).status).toBe(status);
 });
 
-test.for(rows.filter(({ rule }) => Array.isArray(rule.needs)))("$route needs $rule.needs", async ({ route, rule, id }) => {
-  const { needs, reveals, fixture } = rule as Rule & { needs: readonly Need[] };
-  const target = await createTarget(varve, admin, id, fixture);
-  const before = await snapshot(admin, target, fixture);
-  if (needs.length > 0) {
-    expect((await callWith([], route, rule, target)).status).toBe(403);
-    // Whether a resource exists is hidden too.
-    expect((await callAsUser(route, rule, { ...namesOf("unknown"), receipt: target.receipt })).status).toBe(403);
-  }
-  for (const missing of needs) {
-    // Leaves the weakest permission in its place, so that the resource is visible.
-    const weakest = missing.replace(/^\S+/, "describe") as Need;
-    const others = needs.flatMap((need) => (need !== missing ? need : need === weakest ? [] : weakest));
-    if (others.length > 0) expect(await callWith(others, route, rule, target), `without ${missing}`).toMatchObject({ status: 403 });
-  }
-  expect(await snapshot(admin, target, fixture)).toEqual(before);
+test.for(rows.filter(({ rule }) => Array.isArray(rule.needs)))(
+  "$route needs $rule.needs",
+  async ({ route, rule, id }) => {
+    const { needs, reveals, fixture } = rule as Rule & { needs: readonly Need[] };
+    const target = await createTarget(varve, admin, id, fixture);
+    const before = await snapshot(admin, target, fixture);
+    if (needs.length > 0) {
+      expect((await callWith([], route, rule, target)).status).toBe(403);
+      // Whether a resource exists is hidden too.
+      expect((await callAsUser(route, rule, { ...namesOf("unknown"), receipt: target.receipt })).status).toBe(403);
+    }
+    for (const missing of needs) {
+      // Leaves the weakest permission in its place, so that the resource is visible.
+      const weakest = missing.replace(/^\S+/, "describe") as Need;
+      const others = needs.flatMap((need) => (need !== missing ? need : need === weakest ? [] : weakest));
+      if (others.length > 0)
+        expect(await callWith(others, route, rule, target), `without ${missing}`).toMatchObject({ status: 403 });
+    }
+    expect(await snapshot(admin, target, fixture)).toEqual(before);
 
-  const allowed = await callWith(needs, route, rule, target);
-  expect(allowed.status, allowed.text).toBeLessThan(300);
-  if (route === "POST /v1/replays") {
-    const read = async () => (await probe(`GET /v1/replays/${JSON.parse(allowed.text).id}`)).json;
-    await expect.poll(read, { interval: 5, timeout: 60_000 }).toMatchObject({ endedMs: expect.any(Number) });
-    expect(await read()).toMatchObject({ error: null, progress: { written: 3 } });
-  }
-  if (reveals !== undefined)
-    expect((await callWith([...needs, reveals], route, rule, target)).text).toContain(target[reveals.split(" ")[1]]);
-});
+    const allowed = await callWith(needs, route, rule, target);
+    expect(allowed.status, allowed.text).toBeLessThan(300);
+    if (route === "POST /v1/replays") {
+      const read = async () => (await probe(`GET /v1/replays/${JSON.parse(allowed.text).id}`)).json;
+      await expect.poll(read, { interval: 5, timeout: 60_000 }).toMatchObject({ endedMs: expect.any(Number) });
+      expect(await read()).toMatchObject({ error: null, progress: { written: 3 } });
+    }
+    if (reveals !== undefined)
+      expect((await callWith([...needs, reveals], route, rule, target)).text).toContain(target[reveals.split(" ")[1]]);
+  },
+);
 
-test.for(rows.filter(({ rule }) => rule.needs === "ownership"))("$route shows a replay only to its owner", async ({ route, id }) => {
-  const target = await createTarget(varve, admin, id, undefined);
-  const started = await admin("POST /v1/replays", { topic: target.topic, to: { topic: target.newTopic }, rate: 0.001 });
-  const { location } = started.headers;
-  const line = route.replace(":id", started.json.id);
-  await grantOnly(["all topic", "all newTopic", "all cluster"], target);
-  const { status, text } = await probe(line);
-  expect(status).toBe(route.includes(":id") ? 404 : 200);
-  expect(text).not.toContain(target.topic);
-  expect((await admin(`GET ${location}`)).json.state).toBe("running");
-  expect(await admin(line)).toMatchObject({ status: 200, text: expect.stringContaining(target.topic) });
-  await admin(`POST ${location}/cancel`);
-});
+test.for(rows.filter(({ rule }) => rule.needs === "ownership"))(
+  "$route shows a replay only to its owner",
+  async ({ route, id }) => {
+    const target = await createTarget(varve, admin, id, undefined);
+    const started = await admin("POST /v1/replays", {
+      topic: target.topic,
+      to: { topic: target.newTopic },
+      rate: 0.001,
+    });
+    const { location } = started.headers;
+    const line = route.replace(":id", started.json.id);
+    await grantOnly(["all topic", "all newTopic", "all cluster"], target);
+    const { status, text } = await probe(line);
+    expect(status).toBe(route.includes(":id") ? 404 : 200);
+    expect(text).not.toContain(target.topic);
+    expect((await admin(`GET ${location}`)).json.state).toBe("running");
+    expect(await admin(line)).toMatchObject({ status: 200, text: expect.stringContaining(target.topic) });
+    await admin(`POST ${location}/cancel`);
+  },
+);

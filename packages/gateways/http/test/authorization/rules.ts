@@ -45,7 +45,10 @@ export const rules: Readonly<Record<string, Rule | readonly Rule[]>> = {
 
   "GET /v1/stream": { needs: ["read topic"], query: ({ topic }) => `topic=${topic}&from=start` },
   "GET /v1/socket": [
-    { needs: ["read topic"], message: ({ topic }) => ({ type: "subscribe", id: 1, topics: [topic], from: "start", credit: 1 }) },
+    {
+      needs: ["read topic"],
+      message: ({ topic }) => ({ type: "subscribe", id: 1, topics: [topic], from: "start", credit: 1 }),
+    },
     { needs: ["write topic"], message: ({ topic }) => ({ type: "produce", id: 1, topic, records: [{ value: "v" }] }) },
   ],
 
@@ -59,23 +62,46 @@ export const rules: Readonly<Record<string, Rule | readonly Rule[]>> = {
   "DELETE /v1/groups/:group": { needs: ["delete group"], fixture: "group" },
   "POST /v1/groups/:group/seek": [
     { needs: ["read group", "read topic"], fixture: "group", body: ({ topic }) => ({ to: "end", topics: [topic] }) },
-    { needs: ["describe group", "describe topic"], fixture: "group", body: ({ topic }) => ({ to: "end", topics: [topic], dryRun: true }) },
+    {
+      needs: ["describe group", "describe topic"],
+      fixture: "group",
+      body: ({ topic }) => ({ to: "end", topics: [topic], dryRun: true }),
+    },
   ],
 
   "GET /v1/queues": { needs: [], reveals: "describe queue", fixture: "queue" },
   "GET /v1/queues/:queue": { needs: ["describe queue"], reveals: "describe topic", fixture: "queue" },
   "DELETE /v1/queues/:queue": { needs: ["delete queue"], fixture: "queue" },
   "GET /v1/queues/:queue/settings": { needs: ["describe queue"], fixture: "queue" },
-  "PATCH /v1/queues/:queue/settings": { needs: ["alter-configs queue"], fixture: "queue", body: () => ({ "share.order": "key" }) },
-  "GET /v1/queues/:queue/jobs": { needs: ["read queue", "read topic"], fixture: "queue", query: ({ topic }) => `topic=${topic}` },
-  "GET /v1/queues/:queue/dead-letters": { needs: ["describe queue", "describe redriveGroup", "read deadLetters"], fixture: "queue" },
+  "PATCH /v1/queues/:queue/settings": {
+    needs: ["alter-configs queue"],
+    fixture: "queue",
+    body: () => ({ "share.order": "key" }),
+  },
+  "GET /v1/queues/:queue/jobs": {
+    needs: ["read queue", "read topic"],
+    fixture: "queue",
+    query: ({ topic }) => `topic=${topic}`,
+  },
+  "GET /v1/queues/:queue/dead-letters": {
+    needs: ["describe queue", "describe redriveGroup", "read deadLetters"],
+    fixture: "queue",
+  },
   "POST /v1/queues/:queue/redrive": {
     needs: ["describe queue", "read redriveGroup", "read deadLetters", "write topic"],
     fixture: "queue",
     body: () => ({}),
   },
-  "POST /v1/queues/:queue/purge": { needs: ["read queue", "read topic"], fixture: "queue", body: ({ topic }) => ({ topics: [topic] }) },
-  "POST /v1/queues/:queue/take": { needs: ["read queue", "read topic"], fixture: "queue", body: ({ topic }) => ({ topic }) },
+  "POST /v1/queues/:queue/purge": {
+    needs: ["read queue", "read topic"],
+    fixture: "queue",
+    body: ({ topic }) => ({ topics: [topic] }),
+  },
+  "POST /v1/queues/:queue/take": {
+    needs: ["read queue", "read topic"],
+    fixture: "queue",
+    body: ({ topic }) => ({ topic }),
+  },
   "POST /v1/queues/:queue/acks": {
     needs: ["read queue", "read topic"],
     fixture: "queue",
@@ -83,7 +109,11 @@ export const rules: Readonly<Record<string, Rule | readonly Rule[]>> = {
   },
 
   "GET /v1/transactions": { needs: [], reveals: "describe transactionalId", fixture: "transaction" },
-  "GET /v1/transactions/:id": { needs: ["describe transactionalId"], reveals: "describe topic", fixture: "transaction" },
+  "GET /v1/transactions/:id": {
+    needs: ["describe transactionalId"],
+    reveals: "describe topic",
+    fixture: "transaction",
+  },
   "POST /v1/transactions/:id/abort": { needs: ["write transactionalId"], fixture: "transaction" },
 
   "POST /v1/replays/plan": replay,

@@ -39,7 +39,12 @@ export function namesOf(id: string): Target {
 }
 
 /** A queue gets a dead letter, a locked job and a ready job. A transaction stays open. */
-export async function createTarget(varve: Varve, admin: Call, id: string, fixture: Fixture | undefined): Promise<Target> {
+export async function createTarget(
+  varve: Varve,
+  admin: Call,
+  id: string,
+  fixture: Fixture | undefined,
+): Promise<Target> {
   const target = namesOf(id);
   const { topic, group, queue, transactionalId } = target;
   await varve.admin.createTopic({ name: topic, partitions: 1 });
@@ -61,11 +66,17 @@ export async function createTarget(varve: Varve, admin: Call, id: string, fixtur
   });
   const [dead, locked] = (await admin(`POST /v1/queues/${queue}/take`, { topic, limit: 2 })).json.jobs;
   await admin(`POST /v1/queues/${queue}/acks`, { receipts: [dead.receipt], action: "reject" });
-  await expect.poll(async () => (await admin(`GET /v1/queues/${queue}`)).json.depth, { interval: 5, timeout: 60_000 }).toBe(2);
+  await expect
+    .poll(async () => (await admin(`GET /v1/queues/${queue}`)).json.depth, { interval: 5, timeout: 60_000 })
+    .toBe(2);
   return { ...target, receipt: locked.receipt };
 }
 
-export function snapshot(admin: Call, { topic, newTopic, group, queue, transactionalId }: Target, fixture: Fixture | undefined) {
+export function snapshot(
+  admin: Call,
+  { topic, newTopic, group, queue, transactionalId }: Target,
+  fixture: Fixture | undefined,
+) {
   const paths = {
     none: [`topics/${topic}/settings`, `topics/${newTopic}`],
     group: [`groups/${group}/lag`],

@@ -81,7 +81,9 @@ export class BatchCleaner {
     const lastOffset = lastOffsetOf(batch, 0);
     const isMarker = isControl(attributes);
     const isStamped = hasDeleteHorizon(attributes);
-    const horizonMs = isStamped ? baseTimestampOf(batch, 0) : Math.min(Math.floor(nowMs) + deleteRetentionMs, horizonMsMax);
+    const horizonMs = isStamped
+      ? baseTimestampOf(batch, 0)
+      : Math.min(Math.floor(nowMs) + deleteRetentionMs, horizonMsMax);
     const mayExpire = isMarker || !this.#keepsTombstones;
     const hasExpired = mayExpire && isStamped && horizonMs <= nowMs && lastOffset < expireBelow;
     const keep = () => {
@@ -109,7 +111,8 @@ export class BatchCleaner {
     this.removedRecords += reader.recordCount - kept;
     if (kept === 0) return undefined;
     const expires = hasTombstone && canStamp;
-    if (expires && (this.expiry === undefined || horizonMs < this.expiry.timeMs)) this.expiry = { timeMs: horizonMs, offset: lastOffset };
+    if (expires && (this.expiry === undefined || horizonMs < this.expiry.timeMs))
+      this.expiry = { timeMs: horizonMs, offset: lastOffset };
     if (kept === reader.recordCount && (isStamped || !expires)) return batch;
     reader.rewind();
     return yield* this.#filter.filter(batch, reader, keep, expires ? horizonMs : undefined);

@@ -17,7 +17,11 @@ export interface CleanerCheckpoint extends CleaningProgress {
   readonly merge?: { readonly base: Offset; readonly end: Offset } | undefined;
 }
 
-const neverCleaned: CleanerCheckpoint = { cleanedOffset: offsetZero, targetOffset: offsetZero, sealedOffset: offsetZero };
+const neverCleaned: CleanerCheckpoint = {
+  cleanedOffset: offsetZero,
+  targetOffset: offsetZero,
+  sealedOffset: offsetZero,
+};
 const checkpointBytesMax = 4096;
 
 export class CleanerState implements CleaningProgress {
@@ -72,7 +76,12 @@ export class CleanerState implements CleaningProgress {
   /** Durable when it resolves. */
   async save(changes: Partial<Pick<CleanerCheckpoint, "cleanedOffset" | "expiry" | "merge">>): Promise<void> {
     const { sealedOffset } = this;
-    const checkpoint = { ...this.checkpoint, ...changes, sealedOffset, targetOffset: Math.min(this.targetOffset, sealedOffset) as Offset };
+    const checkpoint = {
+      ...this.checkpoint,
+      ...changes,
+      sealedOffset,
+      targetOffset: Math.min(this.targetOffset, sealedOffset) as Offset,
+    };
     const body = JSON.stringify({ version: 1, ...checkpoint });
     this.#mayHaveFile = true;
     await replaceTextFile(this.#ports.disk, this.#path, `${body}\n${this.#checksum(body)}\n`);

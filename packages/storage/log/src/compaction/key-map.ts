@@ -75,7 +75,8 @@ export class KeyMap {
   #holds(entry: number, key: Uint8Array): boolean {
     if (this.#view.getUint32(entry + 4) !== key.length) return false;
     // Backwards, because keys tend to share a prefix.
-    for (let at = key.length - 1; at >= 0; at--) if (this.#entries[entry + entryHeaderBytes + at] !== key[at]) return false;
+    for (let at = key.length - 1; at >= 0; at--)
+      if (this.#entries[entry + entryHeaderBytes + at] !== key[at]) return false;
     return true;
   }
 }

@@ -32,8 +32,14 @@ export class LogCleaner {
     this.#options = options;
     this.backoffMs = options.backoffMs;
     this.#passes = metrics.counter({ name: "varve_log_cleaner_passes_total", help: "Completed compaction passes." });
-    this.#readBytes = metrics.counter({ name: "varve_log_cleaner_read_bytes_total", help: "Bytes read by completed passes." });
-    this.#writtenBytes = metrics.counter({ name: "varve_log_cleaner_written_bytes_total", help: "Bytes written by completed passes." });
+    this.#readBytes = metrics.counter({
+      name: "varve_log_cleaner_read_bytes_total",
+      help: "Bytes read by completed passes.",
+    });
+    this.#writtenBytes = metrics.counter({
+      name: "varve_log_cleaner_written_bytes_total",
+      help: "Bytes written by completed passes.",
+    });
     this.#removedRecords = metrics.counter({
       name: "varve_log_cleaner_removed_records_total",
       help: "Records removed by completed passes.",

@@ -99,7 +99,8 @@ class Pass {
       expireBelow: isCompacted(state.config) ? state.cleaner.cleanedByAll : 0,
     };
     const batches = new BatchCleaner(rules, compression);
-    for (const group of await this.#pinned(() => groupSegments(state, rules.endOffset))) await this.#replace(group, batches);
+    for (const group of await this.#pinned(() => groupSegments(state, rules.endOffset)))
+      await this.#replace(group, batches);
     await host.exclusive(() => {
       this.#check();
       return state.cleaner.save({ cleanedOffset: rules.endOffset as Offset, expiry: batches.expiry, merge: undefined });
@@ -117,7 +118,10 @@ class Pass {
     await this.#host.advanceRecoveryPoint();
     await deleteObsolete(state);
     cleaner.targetOffset = Math.max(cleaner.targetOffset, target) as Offset;
-    cleaner.sealedOffset = Math.max(cleaner.sealedOffset, state.segments.find(({ base }) => base >= target)!.base) as Offset;
+    cleaner.sealedOffset = Math.max(
+      cleaner.sealedOffset,
+      state.segments.find(({ base }) => base >= target)!.base,
+    ) as Offset;
     await cleaner.save({ merge: undefined });
   }
 
@@ -138,7 +142,9 @@ class Pass {
       });
     }
     await this.#scan([...state.closed], range, (batch, isAborted) =>
-      isAborted || isControl(attributesOf(batch, 0)) ? undefined : runInSteps(state.context.ports.clock, mapBatch(batch)),
+      isAborted || isControl(attributesOf(batch, 0))
+        ? undefined
+        : runInSteps(state.context.ports.clock, mapBatch(batch)),
     );
     return { keys, endOffset: range.below };
   }
@@ -180,7 +186,8 @@ class Pass {
       this.#writtenBytes += copy.bytes;
     } catch (error) {
       // If this fails too, the next pass or the next start removes the file.
-      if (this.#host.isOnline()) await this.#host.pinned(() => unlinkIfExists(state.context.ports.disk, path)).catch(() => {});
+      if (this.#host.isOnline())
+        await this.#host.pinned(() => unlinkIfExists(state.context.ports.disk, path)).catch(() => {});
       throw error;
     }
   }
@@ -191,7 +198,8 @@ class Pass {
     try {
       const writer = new SegmentWriter(this.#state, base, file, this.#host.freeBytesMin);
       await this.#scan(group, { from: base, below: group.at(-1)!.end }, (batch, isAborted) => {
-        const write = (cleaned: Uint8Array | undefined) => (cleaned === undefined ? writer.remove(batch) : writer.keep(cleaned));
+        const write = (cleaned: Uint8Array | undefined) =>
+          cleaned === undefined ? writer.remove(batch) : writer.keep(cleaned);
         const cleaned = runInSteps(this.#state.context.ports.clock, batches.clean(batch, isAborted));
         return cleaned instanceof Promise ? cleaned.then(write) : write(cleaned);
       });
@@ -240,7 +248,10 @@ class Pass {
       this.#check(segment);
       // A regular read reports the corruption, which starts a repair from the other replicas.
       await readStored(state, reached, 1, end);
-      throw done.readError ?? new CorruptionError(path, done.bytes, done.problem || `the segment ends at offset ${reached}, not at ${end}`);
+      throw (
+        done.readError ??
+        new CorruptionError(path, done.bytes, done.problem || `the segment ends at offset ${reached}, not at ${end}`)
+      );
     }
   }
 

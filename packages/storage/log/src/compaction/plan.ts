@@ -17,7 +17,9 @@ export function needsRoll(state: LogState, nowMs: number, highWatermark: Offset)
   const { active, config, cleaner } = state;
   if (active.bytes === 0 || isCatchingUp(state, highWatermark)) return false;
   if (cleaner.targetOffset > active.base) return true;
-  return isCompacted(config) && nowMs - active.openedMs > Math.min(config["segment.ms"], config["max.compaction.lag.ms"]);
+  return (
+    isCompacted(config) && nowMs - active.openedMs > Math.min(config["segment.ms"], config["max.compaction.lag.ms"])
+  );
 }
 
 /**
@@ -54,7 +56,9 @@ export async function dueOffset(state: LogState, nowMs: number, highWatermark: O
   const { expiry } = cleaner.checkpoint;
   if (expiry !== undefined && expiry.timeMs <= nowMs && expiry.offset < cleaner.cleanedByAll) return end;
   if (dirtyBytes === 0) return undefined;
-  const isDue = dirtyBytes >= totalBytes * config["min.cleanable.dirty.ratio"] || (await exceedsMaxLag(state, dirtyFrom, end, nowMs));
+  const isDue =
+    dirtyBytes >= totalBytes * config["min.cleanable.dirty.ratio"] ||
+    (await exceedsMaxLag(state, dirtyFrom, end, nowMs));
   return isDue ? end : undefined;
 }
 

@@ -25,8 +25,12 @@ export async function finishMerge(
   const [first, ...others] = segments.filter(({ base }) => base >= merge.base && base < merge.end);
   if (first?.base !== merge.base || others.length === 0) return segments;
   const path = segmentPath(directory, first.base, "log");
-  const { kind, readError } = await scanBatches(context, path, { bytes: 0, offset: first.base }, first.bytes, (bytes, at) =>
-    lastOffsetOf(bytes, at) >= others[0]!.base ? "stop-before" : "continue",
+  const { kind, readError } = await scanBatches(
+    context,
+    path,
+    { bytes: 0, offset: first.base },
+    first.bytes,
+    (bytes, at) => (lastOffsetOf(bytes, at) >= others[0]!.base ? "stop-before" : "continue"),
   );
   if (readError !== undefined) throw readError;
   if (kind !== "stopped") return segments;

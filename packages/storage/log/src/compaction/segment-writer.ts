@@ -76,7 +76,11 @@ export class SegmentWriter {
     if (this.#bufferedBytes === 0) return;
     const { freeBytes } = await this.#state.context.ports.disk.space();
     if (freeBytes - this.#bufferedBytes < this.#freeBytesMin) {
-      throw new DiskError("no-space", this.#file.path, `${freeBytes} bytes are free, too few for a compacted copy of the segment`);
+      throw new DiskError(
+        "no-space",
+        this.#file.path,
+        `${freeBytes} bytes are free, too few for a compacted copy of the segment`,
+      );
     }
     await this.#file.write(this.#buffer.subarray(0, this.#bufferedBytes), this.#segment.bytes - this.#bufferedBytes);
     this.#bufferedBytes = 0;
@@ -88,7 +92,8 @@ export class SegmentWriter {
       await this.#file.sync();
     } catch (error) {
       // Only this file is affected, and it will be discarded.
-      if (error instanceof DiskError && error.wantsRoom) throw new DiskError("no-space", this.#file.path, error.message, { cause: error });
+      if (error instanceof DiskError && error.wantsRoom)
+        throw new DiskError("no-space", this.#file.path, error.message, { cause: error });
       throw error;
     }
     this.#syncedBytes = this.#segment.bytes;

@@ -12,7 +12,11 @@ import { dropCachedAborts } from "../transactions/abort-index.ts";
  * The caller keeps truncation and retention out.
  * @param copy describes the synced temporary file, which covers exactly the offsets of `group`.
  */
-export async function swapSegments(state: LogState, group: readonly ClosedSegment[], copy: ActiveSegment): Promise<void> {
+export async function swapSegments(
+  state: LogState,
+  group: readonly ClosedSegment[],
+  copy: ActiveSegment,
+): Promise<void> {
   const { files, indexes, ports } = state.context;
   const { disk } = ports;
   if (group.length > 1) await state.cleaner.save({ merge: { base: copy.base, end: copy.end } });

@@ -38,9 +38,13 @@ interface Shape {
   readonly producer?: BatchProducer;
 }
 
-function clientBatch(compression: Compression, { records = 1, valueBytes = 100, timestampMs = nowMs, producer }: Shape = {}): Uint8Array {
+function clientBatch(
+  compression: Compression,
+  { records = 1, valueBytes = 100, timestampMs = nowMs, producer }: Shape = {},
+): Uint8Array {
   const builder = new BatchBuilder({ bytesTarget: 1_000_000, bytesMax: 1_000_000 }, compression);
-  for (let record = 0; record < records; record++) builder.append(timestampMs, null, new Uint8Array(valueBytes).fill(record));
+  for (let record = 0; record < records; record++)
+    builder.append(timestampMs, null, new Uint8Array(valueBytes).fill(record));
   return builder.finish({ producer });
 }
 
@@ -60,7 +64,11 @@ async function waitForCapacity(log: PartitionLog, bytes: number): Promise<void> 
 }
 
 /** Appends as leader. @returns base and last offset. */
-async function append({ log, compression }: LogStage, shape: Shape = {}, epoch = 0): Promise<readonly [number, number]> {
+async function append(
+  { log, compression }: LogStage,
+  shape: Shape = {},
+  epoch = 0,
+): Promise<readonly [number, number]> {
   const batch = clientBatch(compression, shape);
   await waitForCapacity(log, batch.length);
   const result = log.appendAsLeader(batch, epoch, nowMs);
@@ -80,14 +88,16 @@ async function eventually({ clock }: LogStage, what: string, holds: () => boolea
 function bases(result: ReadResult): readonly number[] {
   if (result.kind !== "batches") throw new Error(`unexpected read result: ${result.kind}`);
   const found: number[] = [];
-  for (const chunk of result.chunks) for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) found.push(baseOffsetOf(chunk, at));
+  for (const chunk of result.chunks)
+    for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) found.push(baseOffsetOf(chunk, at));
   return found;
 }
 
 const at = (offset: number) => offset as Offset;
 
 export function logContract(name: string, rig: LogRig): void {
-  const run = (script: (stage: LogStage) => Promise<void>, config: Partial<TopicConfig> = {}) => rig({ ...plain, ...config }, script);
+  const run = (script: (stage: LogStage) => Promise<void>, config: Partial<TopicConfig> = {}) =>
+    rig({ ...plain, ...config }, script);
 
   describe(`log contract: ${name}`, () => {
     describe("an append as leader", () => {
@@ -135,7 +145,10 @@ export function logContract(name: string, rig: LogRig): void {
         run(async (stage) => {
           const { log, compression } = stage;
           await log.resetTo((Number.MAX_SAFE_INTEGER - 3) as Offset);
-          expect(await append(stage, { records: 2 })).toEqual([Number.MAX_SAFE_INTEGER - 3, Number.MAX_SAFE_INTEGER - 2]);
+          expect(await append(stage, { records: 2 })).toEqual([
+            Number.MAX_SAFE_INTEGER - 3,
+            Number.MAX_SAFE_INTEGER - 2,
+          ]);
           const tooMany = log.appendAsLeader(clientBatch(compression, { records: 2 }), 0, nowMs);
           expect(tooMany).toMatchObject({ kind: "refused", failure: { code: "POLICY_VIOLATION" } });
           expect(await append(stage)).toEqual([Number.MAX_SAFE_INTEGER - 1, Number.MAX_SAFE_INTEGER - 1]);
@@ -148,9 +161,14 @@ export function logContract(name: string, rig: LogRig): void {
       test("gets the original offsets when it retries one of its last five batches", () =>
         run(async (stage) => {
           const { log, compression } = stage;
-          for (let number = 0; number < 6; number++) await append(stage, { records: 2, producer: producer(2 * number) });
+          for (let number = 0; number < 6; number++)
+            await append(stage, { records: 2, producer: producer(2 * number) });
           for (const number of [1, 3, 5]) {
-            const again = log.appendAsLeader(clientBatch(compression, { records: 2, producer: producer(2 * number) }), 0, nowMs);
+            const again = log.appendAsLeader(
+              clientBatch(compression, { records: 2, producer: producer(2 * number) }),
+              0,
+              nowMs,
+            );
             expect(again).toMatchObject({ kind: "duplicate", baseOffset: 2 * number, lastOffset: 2 * number + 1 });
           }
           expect(log.logEnd).toBe(12);
@@ -192,8 +210,15 @@ export function logContract(name: string, rig: LogRig): void {
           log.appendAsFollower(stamped(compression, 0, 5, 1));
           const damaged = stamped(compression, 2, 5, 1);
           damaged[damaged.length - 1]! ^= 1;
-          for (const bytes of [stamped(compression, 3, 5, 1), stamped(compression, 1, 5, 1), stamped(compression, 2, 4, 1), damaged]) {
-            expect(() => log.appendAsFollower(bytes)).toThrowError(expect.objectContaining({ code: "CORRUPT_MESSAGE" }));
+          for (const bytes of [
+            stamped(compression, 3, 5, 1),
+            stamped(compression, 1, 5, 1),
+            stamped(compression, 2, 4, 1),
+            damaged,
+          ]) {
+            expect(() => log.appendAsFollower(bytes)).toThrowError(
+              expect.objectContaining({ code: "CORRUPT_MESSAGE" }),
+            );
           }
           expect(log.logEnd).toBe(2);
         }));
@@ -208,7 +233,11 @@ export function logContract(name: string, rig: LogRig): void {
           expect(bases(await log.read(at(3), 1, log.logEnd))).toEqual([2]);
           expect(bases(await log.read(at(0), 3 * size, log.logEnd))).toEqual([0, 2, 4]);
           expect(bases(await log.read(at(0), 3 * size - 1, log.logEnd))).toEqual([0, 2]);
-          expect(await log.read(at(2), 10_000, log.logEnd)).toMatchObject({ kind: "batches", nextOffset: 10, byteLength: 4 * size });
+          expect(await log.read(at(2), 10_000, log.logEnd)).toMatchObject({
+            kind: "batches",
+            nextOffset: 10,
+            byteLength: 4 * size,
+          });
         }));
 
       test("returns no batch that extends past the bound, and nothing at the end", () =>
@@ -340,7 +369,12 @@ export function logContract(name: string, rig: LogRig): void {
       run(async (stage) => {
         const { log } = stage;
         for (let number = 0; number < 5; number++) await append(stage, { records: 2 });
-        await Promise.all([log.truncateTo(at(8), 1), log.raiseLogStart(at(2)), log.truncateTo(at(6), 1), log.resetTo(at(20))]);
+        await Promise.all([
+          log.truncateTo(at(8), 1),
+          log.raiseLogStart(at(2)),
+          log.truncateTo(at(6), 1),
+          log.resetTo(at(20)),
+        ]);
         expect([log.logStart, log.logEnd, log.durableEnd]).toEqual([20, 20, 20]);
       }));
 

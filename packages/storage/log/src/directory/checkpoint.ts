@@ -2,7 +2,15 @@
 // and a checksum, since a wrong recovery point would truncate acked data. Format:
 // docs/formats/data-directory.md.
 
-import { type Compression, CorruptionError, type Generation, type Offset, type PartitionId, partitionKey, toTopicId } from "@varve/model";
+import {
+  type Compression,
+  CorruptionError,
+  type Generation,
+  type Offset,
+  type PartitionId,
+  partitionKey,
+  toTopicId,
+} from "@varve/model";
 import type { Disk } from "@varve/runtime";
 import { readTextFile, replaceTextFile } from "../io/text-file.ts";
 import type { RecoveryPoint } from "../journal/frame.ts";
@@ -32,7 +40,12 @@ export interface LogStartPoint {
 
 const encoder = new TextEncoder();
 
-export function render(version: number, head: readonly string[], lines: readonly string[], compression: Compression): string {
+export function render(
+  version: number,
+  head: readonly string[],
+  lines: readonly string[],
+  compression: Compression,
+): string {
   const body = `${[String(version), String(lines.length), ...head, ...lines].join("\n")}\n`;
   return `${body}crc32c ${compression.crc32c(encoder.encode(body)).toString(16).padStart(8, "0")}\n`;
 }
@@ -79,32 +92,57 @@ export function parse(
 }
 
 /** Durable when it resolves. */
-export async function writeRecoveryPoints(disk: Disk, points: RecoveryCheckpoint, compression: Compression): Promise<void> {
+export async function writeRecoveryPoints(
+  disk: Disk,
+  points: RecoveryCheckpoint,
+  compression: Compression,
+): Promise<void> {
   const { generation, floorLsn } = points;
   const lines = [...points.recoveryPoints.values()].map(
     ({ id, position, coveredLsn }) =>
       `${id.topicId} ${id.partition} ${position.offset} ${position.segmentBase} ${position.bytes} ${coveredLsn}`,
   );
-  await replaceTextFile(disk, recoveryPointFile, render(1, [`${generation.number} ${generation.salt} ${floorLsn}`], lines, compression));
+  await replaceTextFile(
+    disk,
+    recoveryPointFile,
+    render(1, [`${generation.number} ${generation.salt} ${floorLsn}`], lines, compression),
+  );
 }
 
 /**
  * @returns undefined if the file is missing.
  * @throws {CorruptionError}
  */
-export async function readRecoveryPoints(disk: Disk, compression: Compression): Promise<RecoveryCheckpoint | undefined> {
+export async function readRecoveryPoints(
+  disk: Disk,
+  compression: Compression,
+): Promise<RecoveryCheckpoint | undefined> {
   const text = await readTextFile(disk, recoveryPointFile);
   if (text === undefined) return undefined;
   const { head, rows } = parse(recoveryPointFile, text, { head: 3, row: 4 }, compression);
-  const recoveryPoints = rows.map(({ id, numbers: [offset, segmentBase, bytes, coveredLsn] }): [string, PartitionRecoveryPoint] => [
-    partitionKey(id),
-    { id, position: { offset: offset as Offset, segmentBase: segmentBase as Offset, bytes: bytes! }, coveredLsn: coveredLsn! },
-  ]);
-  return { generation: { number: head[0]!, salt: head[1]! }, floorLsn: head[2]!, recoveryPoints: new Map(recoveryPoints) };
+  const recoveryPoints = rows.map(
+    ({ id, numbers: [offset, segmentBase, bytes, coveredLsn] }): [string, PartitionRecoveryPoint] => [
+      partitionKey(id),
+      {
+        id,
+        position: { offset: offset as Offset, segmentBase: segmentBase as Offset, bytes: bytes! },
+        coveredLsn: coveredLsn!,
+      },
+    ],
+  );
+  return {
+    generation: { number: head[0]!, salt: head[1]! },
+    floorLsn: head[2]!,
+    recoveryPoints: new Map(recoveryPoints),
+  };
 }
 
 /** Durable when it resolves. */
-export async function writeLogStarts(disk: Disk, starts: Iterable<LogStartPoint>, compression: Compression): Promise<void> {
+export async function writeLogStarts(
+  disk: Disk,
+  starts: Iterable<LogStartPoint>,
+  compression: Compression,
+): Promise<void> {
   const lines = [...starts].map(({ id, offset, lsn }) => `${id.topicId} ${id.partition} ${offset} ${lsn}`);
   await replaceTextFile(disk, logStartFile, render(1, [], lines, compression));
 }
@@ -117,5 +155,7 @@ export async function readLogStarts(disk: Disk, compression: Compression): Promi
   const text = await readTextFile(disk, logStartFile);
   if (text === undefined) return new Map();
   const { rows } = parse(logStartFile, text, { head: 0, row: 2 }, compression);
-  return new Map(rows.map(({ id, numbers: [offset, lsn] }) => [partitionKey(id), { id, offset: offset as Offset, lsn: lsn! }]));
+  return new Map(
+    rows.map(({ id, numbers: [offset, lsn] }) => [partitionKey(id), { id, offset: offset as Offset, lsn: lsn! }]),
+  );
 }

@@ -31,7 +31,10 @@ export async function readGenerations(
     if (isTransient(error)) return undefined;
     throw error;
   });
-  const stored = [...(text ?? "").matchAll(/^([0-9]+) ([0-9]+)$/gm)].map((row) => ({ number: Number(row[1]), salt: Number(row[2]) }));
+  const stored = [...(text ?? "").matchAll(/^([0-9]+) ([0-9]+)$/gm)].map((row) => ({
+    number: Number(row[1]),
+    salt: Number(row[2]),
+  }));
   // Checks the checksum, and that the file does not belong to an earlier directory id.
   const isIntact = text === textOf(directoryId, stored, compression);
   const earlier = isIntact ? stored.filter(({ number }) => number < checkpointed.number) : [];
@@ -42,9 +45,18 @@ export async function readGenerations(
  * Call only once the last generation is durably checkpointed. Before that, a crash would let the
  * next process take the same number with another salt.
  */
-export async function writeGenerations(ports: HistoryPorts, directoryId: string, generations: readonly Generation[]): Promise<void> {
+export async function writeGenerations(
+  ports: HistoryPorts,
+  directoryId: string,
+  generations: readonly Generation[],
+): Promise<void> {
   try {
-    await replaceFile(ports.disk, generationHistoryFile, encoder.encode(textOf(directoryId, generations, ports.compression)), false);
+    await replaceFile(
+      ports.disk,
+      generationHistoryFile,
+      encoder.encode(textOf(directoryId, generations, ports.compression)),
+      false,
+    );
   } catch (error) {
     if (!isTransient(error)) throw error;
     ports.logger.warn("could not update the generation history", { error });

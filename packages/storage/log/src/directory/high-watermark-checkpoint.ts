@@ -79,7 +79,9 @@ export class HighWatermarkCheckpoint {
     const { disk, compression } = this.#ports;
     this.#collect();
     if (!this.#isDirty) return;
-    const lines = [...this.#entries.values()].map(({ id, offset, epoch }) => `${id.topicId} ${id.partition} ${offset} ${epoch}`);
+    const lines = [...this.#entries.values()].map(
+      ({ id, offset, epoch }) => `${id.topicId} ${id.partition} ${offset} ${epoch}`,
+    );
     try {
       await replaceTextFile(disk, fileName, render(1, [], lines, compression));
       this.#isDirty = false;

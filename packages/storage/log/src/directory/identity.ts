@@ -30,9 +30,13 @@ export async function lockDirectory(disk: Disk): Promise<DiskLock> {
     return await disk.lock();
   } catch (error) {
     if (!(error instanceof DiskError) || error.kind !== "locked") throw error;
-    throw new DataDirectoryError("locked", "another process uses this data directory; stop it, or give this one a directory of its own", {
-      cause: error,
-    });
+    throw new DataDirectoryError(
+      "locked",
+      "another process uses this data directory; stop it, or give this one a directory of its own",
+      {
+        cause: error,
+      },
+    );
   }
 }
 
@@ -56,11 +60,14 @@ export async function readIdentity(
     return undefined;
   }
   const values = new Map(
-    text.split("\n").map((line): [string, string] => [line.slice(0, line.indexOf("=")), line.slice(line.indexOf("=") + 1)]),
+    text
+      .split("\n")
+      .map((line): [string, string] => [line.slice(0, line.indexOf("=")), line.slice(line.indexOf("=") + 1)]),
   );
   const value = (key: string): string => {
     const found = values.get(key);
-    if (found === undefined) throw new DataDirectoryError("damaged", `${identityFile} has no ${key}; restore the file from a backup`);
+    if (found === undefined)
+      throw new DataDirectoryError("damaged", `${identityFile} has no ${key}; restore the file from a backup`);
     return found;
   };
   const format = value("version");
@@ -70,7 +77,11 @@ export async function readIdentity(
       `this data directory has format ${format}, but this release supports up to ${directoryFormat}; use the release that wrote it or a newer one`,
     );
   }
-  const identity = { clusterId: value("cluster.id"), nodeId: Number(value("node.id")), directoryId: value("directory.id") };
+  const identity = {
+    clusterId: value("cluster.id"),
+    nodeId: Number(value("node.id")),
+    directoryId: value("directory.id"),
+  };
   if (expected.clusterId !== undefined && identity.clusterId !== expected.clusterId) {
     throw new DataDirectoryError(
       "other-cluster",
@@ -93,7 +104,10 @@ export function generateIdentity(
 ): LogStoreIdentity {
   const clusterId = owner.clusterId ?? uuidToText(entropy.bytes(16));
   if (/[\n=]/.test(clusterId))
-    throw new ClusterError("INVALID_CONFIG", `a cluster id must not contain a line break or "=": ${JSON.stringify(clusterId)}`);
+    throw new ClusterError(
+      "INVALID_CONFIG",
+      `a cluster id must not contain a line break or "=": ${JSON.stringify(clusterId)}`,
+    );
   return { clusterId, nodeId: owner.nodeId, directoryId: uuidToText(entropy.bytes(16)) };
 }
 

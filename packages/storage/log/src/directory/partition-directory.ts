@@ -40,10 +40,12 @@ export async function listPartitionDirectories(
   for (const name of await disk.list("")) {
     const id = parseDirectoryName(name);
     if (id === undefined) continue;
-    const incarnation = await readWithRetries(clock, () => readPartitionMetadata(disk, name, id)).catch((error: unknown) => {
-      if (!hasPeers || !isCorruption(error)) throw error;
-      return undefined;
-    });
+    const incarnation = await readWithRetries(clock, () => readPartitionMetadata(disk, name, id)).catch(
+      (error: unknown) => {
+        if (!hasPeers || !isCorruption(error)) throw error;
+        return undefined;
+      },
+    );
     if (incarnation === undefined) incomplete.push(name);
     else found.push({ id, key: partitionKey(id), incarnation });
   }

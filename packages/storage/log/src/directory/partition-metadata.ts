@@ -36,7 +36,11 @@ export async function writePartitionMetadata(
  * @returns the incarnation; undefined if the file is missing.
  * @throws {CorruptionError}
  */
-export async function readPartitionMetadata(disk: Disk, directory: string, id: PartitionId): Promise<number | undefined> {
+export async function readPartitionMetadata(
+  disk: Disk,
+  directory: string,
+  id: PartitionId,
+): Promise<number | undefined> {
   const path = `${directory}/${partitionMetadataFile}`;
   const text = await readTextFile(disk, path);
   if (text === undefined) return undefined;

@@ -28,7 +28,8 @@ export async function quarantineReplicated(disk: Disk, names: readonly string[])
     return disk.syncDirectory("");
   }
   const number = await move(disk, present, "");
-  for (const old of await numbersOf(disk, "")) if (old <= number - quarantinedMax) await removeAll(disk, `${quarantineDirectory}/${old}`);
+  for (const old of await numbersOf(disk, ""))
+    if (old <= number - quarantinedMax) await removeAll(disk, `${quarantineDirectory}/${old}`);
 }
 
 /** Like `quarantineReplicated`, for data that may exist nowhere else. */

@@ -4,7 +4,10 @@ import { DiskError } from "@varve/runtime";
 
 /** Whether the failed operation lost no data and may succeed on retry. */
 export function isTransient(error: unknown): error is DiskError {
-  return error instanceof DiskError && (error.kind === "no-space" || error.kind === "too-many-files" || error.kind === "unreadable");
+  return (
+    error instanceof DiskError &&
+    (error.kind === "no-space" || error.kind === "too-many-files" || error.kind === "unreadable")
+  );
 }
 
 /**

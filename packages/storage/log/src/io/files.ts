@@ -42,7 +42,8 @@ export async function replaceFile(disk: Disk, path: string, bytes: Uint8Array, s
     if (sync) await file.sync();
   } catch (error) {
     // Even a failed fsync is transient here, because a retry rewrites the whole temporary file.
-    if (error instanceof DiskError && error.wantsRoom) throw new DiskError("no-space", path, error.message, { cause: error });
+    if (error instanceof DiskError && error.wantsRoom)
+      throw new DiskError("no-space", path, error.message, { cause: error });
     throw error;
   } finally {
     await file.close();

@@ -82,7 +82,8 @@ export class CommitBuffer {
 
   /** Releases memory left over from large commits. */
   shrink(): void {
-    if (this.length === 0 && this.bytes.length > commitBufferBytesMin) this.bytes = new Uint8Array(commitBufferBytesMin);
+    if (this.length === 0 && this.bytes.length > commitBufferBytesMin)
+      this.bytes = new Uint8Array(commitBufferBytesMin);
   }
 
   #grow(bytes: number): void {

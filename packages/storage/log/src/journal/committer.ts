@@ -178,7 +178,9 @@ export class Committer {
     const { ring, waitingBytesMax } = this.#options;
     const { length } = this.#collecting;
     // A failed journal applies no backpressure, so that waiters proceed and get the error.
-    return length === 0 || this.#state === "failed" || length + frameBytes <= Math.min(waitingBytesMax, ring.commitBytesMax);
+    return (
+      length === 0 || this.#state === "failed" || length + frameBytes <= Math.min(waitingBytesMax, ring.commitBytesMax)
+    );
   }
 
   #waitForCapacity(): Promise<void> {
@@ -231,7 +233,8 @@ export class Committer {
     if (!buffer.isDue) return;
     const { ring, tuning, stallDetector } = this.#options;
     stallDetector.commitStarted();
-    if (isDirectCommit(buffer, ring.commitBytesMax, tuning.directBytesPerPartitionMin)) return this.#commitDirect(buffer);
+    if (isDirectCommit(buffer, ring.commitBytesMax, tuning.directBytesPerPartitionMin))
+      return this.#commitDirect(buffer);
     this.#putRecoveryPoints(buffer);
     const slot = buffer.length === 0 ? undefined : ring.allocate(buffer.length, buffer.firstLsn);
     if (slot === undefined && buffer.length > 0) {
@@ -384,7 +387,8 @@ export class Committer {
   }
 
   #putRecoveryPoint(buffer: CommitBuffer, partition: JournalPartition): void {
-    if (partition.drop === undefined && isNewer(partition.synced, partition.saved)) this.#putMarkFrame(buffer, partition, partition.synced);
+    if (partition.drop === undefined && isNewer(partition.synced, partition.saved))
+      this.#putMarkFrame(buffer, partition, partition.synced);
   }
 
   #putMarkFrame(buffer: CommitBuffer, partition: JournalPartition, recoveryPoint: RecoveryPoint): void {

@@ -133,7 +133,11 @@ export class Flusher {
   }
 
   #hasPressure(): boolean {
-    return this.#ringIsFull() || this.#unjournaledBytes > this.#options.tuning.unsyncedBytesMax || this.#agedPartitions().length > 0;
+    return (
+      this.#ringIsFull() ||
+      this.#unjournaledBytes > this.#options.tuning.unsyncedBytesMax ||
+      this.#agedPartitions().length > 0
+    );
   }
 
   #ringIsFull(): boolean {

@@ -55,9 +55,13 @@ class PartitionFold {
   constructor(known: KnownPartition) {
     this.known = known;
     this.recoveryPoint =
-      known.recoveryPoint !== undefined && known.recoveryPoint.coveredLsn >= known.incarnation ? known.recoveryPoint : undefined;
+      known.recoveryPoint !== undefined && known.recoveryPoint.coveredLsn >= known.incarnation
+        ? known.recoveryPoint
+        : undefined;
     this.start =
-      known.start !== undefined && known.start.lsn >= known.incarnation ? known.start : { offset: offsetZero, lsn: known.incarnation };
+      known.start !== undefined && known.start.lsn >= known.incarnation
+        ? known.start
+        : { offset: offsetZero, lsn: known.incarnation };
     this.lastLsn = Math.max(known.incarnation, this.recoveryPoint?.coveredLsn ?? 0, this.start.lsn);
   }
 
@@ -81,7 +85,8 @@ class PartitionFold {
         if (frame.lsn > this.covered) this.truncations.push({ kind: "reset", lsn: frame.lsn, offset: frame.start });
         return;
       case "start":
-        if (frame.lsn > this.start.lsn) this.start = { offset: Math.max(frame.start, this.start.offset) as Offset, lsn: frame.lsn };
+        if (frame.lsn > this.start.lsn)
+          this.start = { offset: Math.max(frame.start, this.start.offset) as Offset, lsn: frame.lsn };
         return;
       case "mark":
         if (this.recoveryPoint !== undefined && !isNewer(frame.recoveryPoint, this.recoveryPoint)) return;
@@ -92,7 +97,9 @@ class PartitionFold {
         this.isGone = true;
         return;
       case "create":
-        throw new InvariantError(`${frame.key}: frame ${frame.lsn} creates it, but its directory is older (${this.known.incarnation})`);
+        throw new InvariantError(
+          `${frame.key}: frame ${frame.lsn} creates it, but its directory is older (${this.known.incarnation})`,
+        );
     }
   }
 
@@ -113,7 +120,12 @@ class PartitionFold {
     let resetAt: Offset | undefined;
     let redoAfterLsn = this.covered;
     for (const truncation of this.truncations) {
-      const offset = trusted.kind === "position" ? trusted.position.offset : trusted.kind === "offset" ? trusted.offset : truncation.offset;
+      const offset =
+        trusted.kind === "position"
+          ? trusted.position.offset
+          : trusted.kind === "offset"
+            ? trusted.offset
+            : truncation.offset;
       if (truncation.kind === "truncate" && truncation.offset >= offset) continue;
       trusted = { kind: "offset", offset: truncation.offset };
       redoAfterLsn = truncation.lsn;
@@ -163,7 +175,10 @@ export class Fold {
       new Map(
         [...this.#partitions]
           .filter(([, { isGone }]) => !isGone)
-          .map(([key, partition]) => [key, { afterLsn: partition.trusted().redoAfterLsn, truncations: partition.truncations }]),
+          .map(([key, partition]) => [
+            key,
+            { afterLsn: partition.trusted().redoAfterLsn, truncations: partition.truncations },
+          ]),
       ),
     );
   }
@@ -173,7 +188,9 @@ export class Fold {
 export class RedoFilter {
   readonly #partitions: ReadonlyMap<string, { readonly afterLsn: number; readonly truncations: readonly Truncation[] }>;
 
-  constructor(partitions: ReadonlyMap<string, { readonly afterLsn: number; readonly truncations: readonly Truncation[] }>) {
+  constructor(
+    partitions: ReadonlyMap<string, { readonly afterLsn: number; readonly truncations: readonly Truncation[] }>,
+  ) {
     this.#partitions = partitions;
   }
 
@@ -182,7 +199,8 @@ export class RedoFilter {
     const partition = this.#partitions.get(key);
     if (partition === undefined || lsn <= partition.afterLsn) return undefined;
     let limit = Number.POSITIVE_INFINITY;
-    for (const truncation of partition.truncations) if (truncation.lsn > lsn) limit = Math.min(limit, truncation.offset);
+    for (const truncation of partition.truncations)
+      if (truncation.lsn > lsn) limit = Math.min(limit, truncation.offset);
     return limit;
   }
 }

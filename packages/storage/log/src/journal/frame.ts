@@ -55,7 +55,9 @@ const kindAt = 52;
 
 export const frameKinds = { append: 1, truncate: 2, reset: 3, start: 4, mark: 5, create: 6, drop: 7 } as const;
 export type FrameKind = keyof typeof frameKinds;
-const kindOf: ReadonlyMap<number, FrameKind> = new Map(Object.entries(frameKinds).map(([kind, number]) => [number, kind as FrameKind]));
+const kindOf: ReadonlyMap<number, FrameKind> = new Map(
+  Object.entries(frameKinds).map(([kind, number]) => [number, kind as FrameKind]),
+);
 
 /** Payload bytes of every kind but append, which has at least `appendHeaderBytes`. */
 export const payloadBytes = { truncate: 12, reset: 8, start: 8, mark: 32, create: 0, drop: 0 } as const;
@@ -88,7 +90,14 @@ export function alignCommit(position: number): number {
 }
 
 /** Writes the header except for generation, commit and checksum, which `sealFrame` adds. */
-export function writeFrameHeader(bytes: Uint8Array, at: number, kind: FrameKind, partition: Uint8Array, lsn: number, length: number): void {
+export function writeFrameHeader(
+  bytes: Uint8Array,
+  at: number,
+  kind: FrameKind,
+  partition: Uint8Array,
+  lsn: number,
+  length: number,
+): void {
   writeInt32(bytes, at + lengthAt, length);
   writeInt64(bytes, at + lsnAt, lsn);
   bytes.set(partition, at + topicIdAt);
@@ -121,7 +130,13 @@ export function writeMark(bytes: Uint8Array, at: number, { position, coveredLsn 
  * Completes a frame when its commit starts.
  * @returns the position of the next frame.
  */
-export function sealFrame(bytes: Uint8Array, at: number, generation: Generation, commit: number, compression: Compression): number {
+export function sealFrame(
+  bytes: Uint8Array,
+  at: number,
+  generation: Generation,
+  commit: number,
+  compression: Compression,
+): number {
   const end = at + readInt32(bytes, at + lengthAt);
   writeInt32(bytes, at + generationAt, generation.number | 0);
   writeInt32(bytes, at + saltAt, generation.salt | 0);
@@ -166,13 +181,22 @@ export interface FrameHeader {
  * @param lengthMax bytes from the frame's start to the end of its file.
  * @returns undefined unless the header is plausible and belongs to `generation`.
  */
-export function readFrameHeader(bytes: Uint8Array, at: number, generation: Generation, lengthMax: number): FrameHeader | undefined {
-  if (readInt32(bytes, at + generationAt) !== (generation.number | 0) || readInt32(bytes, at + saltAt) !== (generation.salt | 0))
+export function readFrameHeader(
+  bytes: Uint8Array,
+  at: number,
+  generation: Generation,
+  lengthMax: number,
+): FrameHeader | undefined {
+  if (
+    readInt32(bytes, at + generationAt) !== (generation.number | 0) ||
+    readInt32(bytes, at + saltAt) !== (generation.salt | 0)
+  )
     return undefined;
   const length = readInt32(bytes, at + lengthAt) >>> 0;
   const lsn = readInt64(bytes, at + lsnAt);
   const commit = readInt64(bytes, at + commitAt);
-  if (length < frameHeaderBytes || length > lengthMax || !Number.isSafeInteger(lsn) || commit < 1 || commit > lsn) return undefined;
+  if (length < frameHeaderBytes || length > lengthMax || !Number.isSafeInteger(lsn) || commit < 1 || commit > lsn)
+    return undefined;
   return { length, lsn, commit };
 }
 
@@ -190,7 +214,10 @@ interface FrameOf<Kind extends FrameKind> {
 }
 
 export type Frame =
-  | (FrameOf<"append"> & { readonly segmentBase: Offset /** A view of the bytes that were read. */; readonly batches: Uint8Array })
+  | (FrameOf<"append"> & {
+      readonly segmentBase: Offset /** A view of the bytes that were read. */;
+      readonly batches: Uint8Array;
+    })
   | (FrameOf<"truncate"> & { readonly end: Offset; readonly leaderEpoch: number })
   | (FrameOf<"reset"> & { readonly start: Offset })
   | (FrameOf<"start"> & { readonly start: Offset })
@@ -212,7 +239,12 @@ export function decodeFrame(bytes: Uint8Array, at: number, { length, lsn, commit
   const offsetAt = (byte: number) => readInt64(bytes, payload + byte) as Offset;
   switch (kind) {
     case "append":
-      return { kind, ...common, segmentBase: offsetAt(0), batches: bytes.subarray(payload + appendHeaderBytes, at + length) };
+      return {
+        kind,
+        ...common,
+        segmentBase: offsetAt(0),
+        batches: bytes.subarray(payload + appendHeaderBytes, at + length),
+      };
     case "truncate":
       return { kind, ...common, end: offsetAt(0), leaderEpoch: readInt32(bytes, payload + 8) };
     case "reset":
@@ -222,7 +254,10 @@ export function decodeFrame(bytes: Uint8Array, at: number, { length, lsn, commit
       return {
         kind,
         ...common,
-        recoveryPoint: { position: { offset: offsetAt(0), segmentBase: offsetAt(8), bytes: offsetAt(16) }, coveredLsn: offsetAt(24) },
+        recoveryPoint: {
+          position: { offset: offsetAt(0), segmentBase: offsetAt(8), bytes: offsetAt(16) },
+          coveredLsn: offsetAt(24),
+        },
       };
     default:
       return { kind, ...common };

@@ -18,9 +18,15 @@ export function journalMetrics(
   ring: { readonly usedBytes: number; readonly sizeBytes: number },
   stallDetector: { readonly commitMs: number },
 ): JournalMetrics {
-  metrics.gauge({ name: "varve_journal_used_bytes", help: "Journal bytes that cannot be reused yet." }, () => ring.usedBytes);
+  metrics.gauge(
+    { name: "varve_journal_used_bytes", help: "Journal bytes that cannot be reused yet." },
+    () => ring.usedBytes,
+  );
   metrics.gauge({ name: "varve_journal_size_bytes", help: "Bytes of all journal files." }, () => ring.sizeBytes);
-  metrics.gauge({ name: "varve_journal_round_age_seconds", help: "Age of the running group commit." }, () => stallDetector.commitMs / 1000);
+  metrics.gauge(
+    { name: "varve_journal_round_age_seconds", help: "Age of the running group commit." },
+    () => stallDetector.commitMs / 1000,
+  );
   return {
     commits: metrics.counter({ name: "varve_journal_rounds_total", help: "Group commits." }),
     directCommits: metrics.counter({
@@ -31,7 +37,10 @@ export function journalMetrics(
       name: "varve_journal_syncs_total",
       help: "Journal and segment fsyncs issued by group commits.",
     }),
-    capacityWaits: metrics.counter({ name: "varve_journal_waits_total", help: "Times that appends waited for journal capacity." }),
+    capacityWaits: metrics.counter({
+      name: "varve_journal_waits_total",
+      help: "Times that appends waited for journal capacity.",
+    }),
     framesPerCommit: metrics.histogram({
       name: "varve_journal_round_frames",
       help: "Frames per group commit.",

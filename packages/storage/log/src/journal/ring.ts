@@ -91,7 +91,10 @@ export class Ring {
 
   /** Bytes that cannot be reused yet. */
   get usedBytes(): number {
-    return this.#used.reduce((sum, { usedBytes }, at) => sum + (at === this.#used.length - 1 ? usedBytes : this.#used[at]!.sizeBytes), 0);
+    return this.#used.reduce(
+      (sum, { usedBytes }, at) => sum + (at === this.#used.length - 1 ? usedBytes : this.#used[at]!.sizeBytes),
+      0,
+    );
   }
 
   /** Files that hold frames, oldest first; the last one is being written. */
@@ -158,7 +161,11 @@ export class Ring {
    * @param isStopped checked between files.
    * @param onTransientError called if a retry may succeed.
    */
-  async grow(isStopped: () => boolean, onGrown: () => void, onTransientError: (error: DiskError) => void): Promise<void> {
+  async grow(
+    isStopped: () => boolean,
+    onGrown: () => void,
+    onTransientError: (error: DiskError) => void,
+  ): Promise<void> {
     const { files, diskFreeBytesMin } = this.#options;
     const fileBytes = this.#targetBytes;
     const { disk, logger } = this.#ports;

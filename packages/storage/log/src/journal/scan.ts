@@ -75,7 +75,8 @@ export async function scanJournal(
       for (;;) {
         const found = await nextFrame(file, at, walk.lastLsn + 1, walk.commit);
         if (found === undefined) break;
-        if (found.header.commit !== walk.commit || found.at === 0) walk.lastCommit = { name, position: found.at, endBytes: 0 };
+        if (found.header.commit !== walk.commit || found.at === 0)
+          walk.lastCommit = { name, position: found.at, endBytes: 0 };
         walk.lastLsn = found.header.lsn;
         walk.commit = found.header.commit;
         at = found.at + found.header.length;
@@ -95,7 +96,12 @@ export async function scanJournal(
   } finally {
     for (const { file } of files) await file.close();
   }
-  return { runs: walk.runs, lastLsn: walk.lastLsn, newestLsn: Math.max(walk.newestLsn, walk.lastLsn), lastCommit: walk.lastCommit };
+  return {
+    runs: walk.runs,
+    lastLsn: walk.lastLsn,
+    newestLsn: Math.max(walk.newestLsn, walk.lastLsn),
+    lastCommit: walk.lastCommit,
+  };
 }
 
 /** Reads the runs of a scan again. @param visit as for `scanJournal`; awaited when it returns a promise. */
@@ -107,12 +113,22 @@ export async function replayRuns(
 ): Promise<void> {
   let lsn = scan.runs[0]?.firstLsn ?? 0;
   for (const { name, endBytes } of scan.runs) {
-    const file = new RingReader(ports, generation, name, await ports.disk.open(`${journalDirectory}/${name}`, "read"), endBytes);
+    const file = new RingReader(
+      ports,
+      generation,
+      name,
+      await ports.disk.open(`${journalDirectory}/${name}`, "read"),
+      endBytes,
+    );
     try {
       for (let at = 0; at < endBytes; lsn++) {
         const found = (await frameAt(file, at, lsn)) ?? (await frameAt(file, alignCommit(at), lsn));
         if (found === undefined)
-          throw new CorruptionError(`${journalDirectory}/${name}`, at, `frame ${lsn} became invalid between scan and replay`);
+          throw new CorruptionError(
+            `${journalDirectory}/${name}`,
+            at,
+            `frame ${lsn} became invalid between scan and replay`,
+          );
         const visited = visit(found.frame);
         if (visited !== undefined) await visited;
         at = found.at + found.header.length;
@@ -132,7 +148,8 @@ interface FoundFrame {
 /** The next frame either follows directly in the same commit, or starts one at the next boundary. */
 async function nextFrame(file: RingReader, at: number, lsn: number, commit: number): Promise<FoundFrame | undefined> {
   const same = at === 0 ? undefined : await frameAt(file, at, lsn);
-  if (same !== undefined && (same.header.commit === commit || (same.header.commit === lsn && at === alignCommit(at)))) return same;
+  if (same !== undefined && (same.header.commit === commit || (same.header.commit === lsn && at === alignCommit(at))))
+    return same;
   const next = await frameAt(file, alignCommit(at), lsn);
   return next?.header.commit === lsn ? next : undefined;
 }
@@ -153,7 +170,11 @@ async function frameAt(file: RingReader, at: number, lsn: number): Promise<Found
 }
 
 /** Finds valid frames at every commit boundary, and directly after each frame found. */
-async function findLaterFrames(file: RingReader, from: number, found: (header: FrameHeader, position: number) => void): Promise<void> {
+async function findLaterFrames(
+  file: RingReader,
+  from: number,
+  found: (header: FrameHeader, position: number) => void,
+): Promise<void> {
   for (let at = from; at + frameHeaderBytes <= file.sizeBytes; ) {
     const header = await file.header(at);
     if (header !== undefined && (await file.isValid(at, header))) {
@@ -187,7 +208,12 @@ async function openRing(ports: ScanPorts, generation: Generation, floorLsn: numb
 }
 
 function throwCorruption(
-  walk: { readonly runs: readonly ScannedRun[]; readonly lastLsn: number; readonly latestAt: string; readonly latestCommit: number },
+  walk: {
+    readonly runs: readonly ScannedRun[];
+    readonly lastLsn: number;
+    readonly latestAt: string;
+    readonly latestCommit: number;
+  },
   firstName: string,
 ): never {
   const last = walk.runs.at(-1);
@@ -233,7 +259,10 @@ class RingReader {
   }
 
   async isValid(at: number, { length }: FrameHeader): Promise<boolean> {
-    return (await this.#ensureLoaded(at, length)) && hasValidChecksum(this.bytes, at - this.start, length, this.#ports.compression);
+    return (
+      (await this.#ensureLoaded(at, length)) &&
+      hasValidChecksum(this.bytes, at - this.start, length, this.#ports.compression)
+    );
   }
 
   async isUnused(): Promise<boolean> {

@@ -46,7 +46,10 @@ export function checkStamped(batches: Uint8Array, { name, ...log }: LogEnd, comp
       throw new ClusterError("CORRUPT_MESSAGE", `${name}: ${problem}`);
     }
     if (leaderEpoch < epoch) {
-      throw new ClusterError("CORRUPT_MESSAGE", `${name}: a batch of leader epoch ${leaderEpoch} follows one of epoch ${epoch}`);
+      throw new ClusterError(
+        "CORRUPT_MESSAGE",
+        `${name}: a batch of leader epoch ${leaderEpoch} follows one of epoch ${epoch}`,
+      );
     }
     end = lastOffsetOf(batches, at) + 1;
     epoch = leaderEpoch;

@@ -1,7 +1,15 @@
 // Implements `PartitionLog` on segments and the shared journal, ordering the writes to both so that
 // a crash at any point is recoverable.
 
-import { ClusterError, type Failure, InvariantError, type Offset, type PartitionId, partitionKey, type TopicConfig } from "@varve/model";
+import {
+  ClusterError,
+  type Failure,
+  InvariantError,
+  type Offset,
+  type PartitionId,
+  partitionKey,
+  type TopicConfig,
+} from "@varve/model";
 import { checkKeys, lastOffsetDeltaOf, stampBatch, stampLogAppendTime } from "@varve/record";
 import { DiskError } from "@varve/runtime";
 import type { PassResources, PassResult } from "../compaction/pass.ts";
@@ -68,7 +76,13 @@ export class JournaledLog implements PartitionLog {
       sync: () => this.#pins.hold(() => this.#sync()),
       notifyDurable: () => this.#listener?.(),
     };
-    this.partition = new JournalPartition(id, journalView, config.durability === "fsync", options.recoveryPoint, options.start);
+    this.partition = new JournalPartition(
+      id,
+      journalView,
+      config.durability === "fsync",
+      options.recoveryPoint,
+      options.start,
+    );
     this.#truncator = new Truncator(options.journal, this.partition, () => {
       // A reset can move the log end below the high watermark.
       this.#highWatermark = Math.min(this.#highWatermark, segments.logEnd) as Offset;
@@ -129,9 +143,11 @@ export class JournaledLog implements PartitionLog {
     const invalid = isCompacted(this.#config) ? checkKeys(batch, this.#options.compression) : undefined;
     if (invalid !== undefined) return { kind: "refused", failure: invalid };
     const baseOffset = this.segments.logEnd;
-    if (baseOffset + lastOffsetDeltaOf(batch, 0) >= Number.MAX_SAFE_INTEGER) return { kind: "refused", failure: this.#offsetOverflow() };
+    if (baseOffset + lastOffsetDeltaOf(batch, 0) >= Number.MAX_SAFE_INTEGER)
+      return { kind: "refused", failure: this.#offsetOverflow() };
     stampBatch(batch, 0, baseOffset, leaderEpoch);
-    if (this.#config["message.timestamp.type"] === "LogAppendTime") stampLogAppendTime(batch, 0, nowMs, this.#options.compression);
+    if (this.#config["message.timestamp.type"] === "LogAppendTime")
+      stampLogAppendTime(batch, 0, nowMs, this.#options.compression);
     const failure = this.#write(batch, writeClass);
     if (failure !== undefined) return { kind: "refused", failure };
     return { kind: "appended", baseOffset, lastOffset: (this.segments.logEnd - 1) as Offset, appendTimeMs: nowMs };
@@ -142,7 +158,11 @@ export class JournaledLog implements PartitionLog {
     if (rejection !== undefined) throw new ClusterError(rejection.code, rejection.message);
     const { logEnd, latestEpoch } = this.segments;
     const batches = trimLeadingGap(received, logEnd, this.#options.compression);
-    checkStamped(batches, { name: partitionKey(this.id), end: logEnd, epoch: latestEpoch?.epoch ?? -1 }, this.#options.compression);
+    checkStamped(
+      batches,
+      { name: partitionKey(this.id), end: logEnd, epoch: latestEpoch?.epoch ?? -1 },
+      this.#options.compression,
+    );
     const failure = this.#write(batches, writeClass);
     if (failure !== undefined) throw new ClusterError(failure.code, failure.message);
   }
@@ -281,7 +301,10 @@ export class JournaledLog implements PartitionLog {
 
   /** Whether `compact` may have work. */
   get isCleanable(): boolean {
-    return this.#offline === undefined && (isCompacted(this.#config) || this.cleaning.cleanedOffset < this.cleaning.targetOffset);
+    return (
+      this.#offline === undefined &&
+      (isCompacted(this.#config) || this.cleaning.cleanedOffset < this.cleaning.targetOffset)
+    );
   }
 
   /** See `SegmentedLog.compact`. */
@@ -330,7 +353,10 @@ export class JournaledLog implements PartitionLog {
   quiesce(): Promise<void> {
     return this.#change(async () => {
       if (this.#blockedBy !== undefined) await this.segments.truncate(this.segments.logEnd);
-      this.#offline = { code: "BROKER_NOT_AVAILABLE", message: `${partitionKey(this.id)}: the broker is shutting down` };
+      this.#offline = {
+        code: "BROKER_NOT_AVAILABLE",
+        message: `${partitionKey(this.id)}: the broker is shutting down`,
+      };
     });
   }
 
@@ -355,7 +381,9 @@ export class JournaledLog implements PartitionLog {
       await markIncomplete();
       await this.segments.drop(dispose);
     };
-    return this.#locks.both(() => (this.partition.drop === undefined ? this.#runExclusive(remove) : this.#handleDiskErrors(remove)));
+    return this.#locks.both(() =>
+      this.partition.drop === undefined ? this.#runExclusive(remove) : this.#handleDiskErrors(remove),
+    );
   }
 
   /** The error has already been recorded, and the next append reports it. */
@@ -405,7 +433,10 @@ export class JournaledLog implements PartitionLog {
     if (this.#blockedBy === undefined) return this.#options.rejection(writeClass);
     if (this.#truncator.isUnapplied) return { code: "KAFKA_STORAGE_ERROR", message: this.#unfinishedMessage };
     const why = this.#blockedBy.kind === "no-space" ? "the disk is full" : this.#blockedBy.message;
-    return { code: "KAFKA_STORAGE_ERROR", message: `${partitionKey(this.id)}: ${why}; appends resume once that is resolved` };
+    return {
+      code: "KAFKA_STORAGE_ERROR",
+      message: `${partitionKey(this.id)}: ${why}; appends resume once that is resolved`,
+    };
   }
 
   #offsetOverflow(): Failure {
@@ -428,7 +459,8 @@ export class JournaledLog implements PartitionLog {
 
   /** Writes to the segment first, so that no frame is journaled for a failed append. */
   #write(batches: Uint8Array, writeClass: WriteClass): Failure | undefined {
-    if (!this.#locks.end.isFree) throw new InvariantError(`${partitionKey(this.id)}: append during a change to the log end`);
+    if (!this.#locks.end.isFree)
+      throw new InvariantError(`${partitionKey(this.id)}: append during a change to the log end`);
     const { segments } = this;
     const { activeBase: segmentBase, logEnd } = segments;
     try {
@@ -463,12 +495,16 @@ export class JournaledLog implements PartitionLog {
   }
 
   #changeEnd<Value>(change: () => Promise<Value>): Promise<Value> {
-    return this.#truncator.isUnfinished ? this.#change(change) : this.#locks.end.run(() => this.#runAtOneEnd(change, "block-appends"));
+    return this.#truncator.isUnfinished
+      ? this.#change(change)
+      : this.#locks.end.run(() => this.#runAtOneEnd(change, "block-appends"));
   }
 
   /** Appends and rolls continue during the change, even if it fails. The caller retries. */
   #changeStart<Value>(change: () => Promise<Value>): Promise<Value> {
-    return this.#truncator.isUnfinished ? this.#change(change) : this.#locks.start.run(() => this.#runAtOneEnd(change, "allow-appends"));
+    return this.#truncator.isUnfinished
+      ? this.#change(change)
+      : this.#locks.start.run(() => this.#runAtOneEnd(change, "allow-appends"));
   }
 
   async #runExclusive<Value>(change: () => Promise<Value>): Promise<Value> {
@@ -491,14 +527,18 @@ export class JournaledLog implements PartitionLog {
   }
 
   /** Reports disk errors to the store and rethrows them as KAFKA_STORAGE_ERROR. */
-  async #handleDiskErrors<Value>(change: () => Promise<Value>, errorPolicy: ErrorPolicy = "block-appends"): Promise<Value> {
+  async #handleDiskErrors<Value>(
+    change: () => Promise<Value>,
+    errorPolicy: ErrorPolicy = "block-appends",
+  ): Promise<Value> {
     try {
       return await change();
     } catch (error) {
       if (error instanceof DiskError) {
         if (!isTransient(error)) this.#options.onFailure(error);
         // A read error blocks appends only if it interrupted a truncation.
-        else if (errorPolicy === "block-appends" && (error.kind !== "unreadable" || this.#truncator.isUnapplied)) this.#blockAppends(error);
+        else if (errorPolicy === "block-appends" && (error.kind !== "unreadable" || this.#truncator.isUnapplied))
+          this.#blockAppends(error);
         throw new ClusterError("KAFKA_STORAGE_ERROR", `${partitionKey(this.id)}: ${error.message}`, { cause: error });
       }
       throw error;

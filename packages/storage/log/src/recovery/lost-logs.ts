@@ -26,11 +26,18 @@ export async function readLostLogs(disk: Disk): Promise<readonly string[] | unde
  * @returns all logs to report to the controller.
  * @throws {CorruptionError} if there are more than `lostLogsMax`.
  */
-export async function recordLostLogs(disk: Disk, lost: ReadonlySet<string>, present: ReadonlySet<string>): Promise<readonly PartitionId[]> {
+export async function recordLostLogs(
+  disk: Disk,
+  lost: ReadonlySet<string>,
+  present: ReadonlySet<string>,
+): Promise<readonly PartitionId[]> {
   const recorded = await readLostLogs(disk);
   if (recorded === undefined && lost.size === 0) return [];
-  const keys = [...new Set([...(recorded ?? []), ...lost])].filter((key) => parseDirectoryName(key) !== undefined && !present.has(key));
-  if (keys.length > lostLogsMax) throw new CorruptionError(keys[0]!, 0, `this and ${keys.length - 1} other partitions are missing`);
+  const keys = [...new Set([...(recorded ?? []), ...lost])].filter(
+    (key) => parseDirectoryName(key) !== undefined && !present.has(key),
+  );
+  if (keys.length > lostLogsMax)
+    throw new CorruptionError(keys[0]!, 0, `this and ${keys.length - 1} other partitions are missing`);
   await replaceTextFile(disk, lostLogsFile, keys.join("\n"));
   return keys.map((key) => parseDirectoryName(key)!);
 }
@@ -42,11 +49,21 @@ export async function clearLostLogs(disk: Disk): Promise<void> {
 
 /** Quarantines every log because shared state is corrupt. The next open assigns a new directory id. */
 export async function quarantineDataDirectory(disk: Disk, logger: Logger, error: CorruptionError): Promise<void> {
-  logger.error("the data directory is corrupt; quarantining its logs and replicating them from other brokers where possible", {
-    error,
-  });
+  logger.error(
+    "the data directory is corrupt; quarantining its logs and replicating them from other brokers where possible",
+    {
+      error,
+    },
+  );
   const directories = (await disk.list("")).filter((name) => partitionDirectoryPattern.test(name));
-  await quarantinePermanently(disk, [...directories, journalDirectory, recoveryPointFile, logStartFile, cleanMarkerFile, lostLogsFile]);
+  await quarantinePermanently(disk, [
+    ...directories,
+    journalDirectory,
+    recoveryPointFile,
+    logStartFile,
+    cleanMarkerFile,
+    lostLogsFile,
+  ]);
   // Only after the move is synced: a directory with logs but no meta.properties fails startup.
   await unlinkIfExists(disk, identityFile);
   await disk.syncDirectory("");

@@ -128,7 +128,11 @@ async function restoreDirectories(options: RecoveryOptions, logs: readonly Found
   await mapConcurrently(logs, (log) => restoreDirectory(options.ports.disk, log));
   options.logger.info("restored the directories of new partitions from the journal", { partitions: logs.length });
   const keys = new Set(logs.map(({ key }) => key));
-  return { ...options, found: [...options.found, ...logs], incomplete: options.incomplete.filter((key) => !keys.has(key)) };
+  return {
+    ...options,
+    found: [...options.found, ...logs],
+    incomplete: options.incomplete.filter((key) => !keys.has(key)),
+  };
 }
 
 /** @returns the opened logs and, if any could not be opened, the updated list of lost logs. */
@@ -150,7 +154,10 @@ async function openEach<Partition extends FoundPartition, Log>(
   });
   const logs = opened.filter((log) => log !== undefined);
   if (corrupt.size === 0) return { logs };
-  return { logs, lost: await declareLost({ ...options, found: options.found.filter(({ key }) => !corrupt.has(key)) }, corrupt) };
+  return {
+    logs,
+    lost: await declareLost({ ...options, found: options.found.filter(({ key }) => !corrupt.has(key)) }, corrupt),
+  };
 }
 
 /**
@@ -224,7 +231,12 @@ async function openAt(
     else {
       const { end, truncatedBytes, truncationReason } = await segments.adoptTail();
       if (truncatedBytes > 0)
-        options.logger.warn("truncated a torn tail", { partition: key, offset: end, bytes: truncatedBytes, because: truncationReason });
+        options.logger.warn("truncated a torn tail", {
+          partition: key,
+          offset: end,
+          bytes: truncatedBytes,
+          because: truncationReason,
+        });
     }
   } catch (error) {
     // Close the files without deleting them: a new log may soon reuse their paths.
@@ -234,7 +246,11 @@ async function openAt(
   return segments;
 }
 
-async function makeDurable(disk: Disk, segments: SegmentedLog, { logStart }: RecoveryPlan & { kind: "present" }): Promise<void> {
+async function makeDurable(
+  disk: Disk,
+  segments: SegmentedLog,
+  { logStart }: RecoveryPlan & { kind: "present" },
+): Promise<void> {
   if (logStart > segments.logEnd) await segments.reset(logStart);
   else segments.raiseStart(logStart);
   await syncActiveLength(disk, segments);
@@ -305,7 +321,10 @@ async function declareLost(
   const lost = await recordLostLogs(ports.disk, keys, new Set(found.map(({ key }) => key)));
   const [first] = keys;
   if (first === undefined) return lost;
-  logger.error("partitions are missing; replicating them from other brokers where possible", { partitions: keys.size, first });
+  logger.error("partitions are missing; replicating them from other brokers where possible", {
+    partitions: keys.size,
+    first,
+  });
   await quarantinePermanently(ports.disk, [...keys]);
   return lost;
 }
@@ -319,7 +338,10 @@ function missingDirectory(key: string): CorruptionError {
 }
 
 /** At most `recoveriesAtOnceMax` at a time; results in order. */
-async function mapConcurrently<Item, Result>(items: readonly Item[], work: (item: Item) => Promise<Result>): Promise<readonly Result[]> {
+async function mapConcurrently<Item, Result>(
+  items: readonly Item[],
+  work: (item: Item) => Promise<Result>,
+): Promise<readonly Result[]> {
   const results: Result[] = new Array(items.length);
   let next = 0;
   let failure: { readonly error: unknown } | undefined;

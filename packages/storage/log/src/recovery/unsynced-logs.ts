@@ -20,7 +20,8 @@ export class UnsyncedLogs {
 
   constructor({ recoveryPoints }: RecoveryCheckpoint) {
     this.#checkpointed = recoveryPoints;
-    for (const [key, { position, coveredLsn }] of recoveryPoints) if (position.offset === 0) this.#incarnations.set(key, coveredLsn);
+    for (const [key, { position, coveredLsn }] of recoveryPoints)
+      if (position.offset === 0) this.#incarnations.set(key, coveredLsn);
   }
 
   add(frame: Frame): void {

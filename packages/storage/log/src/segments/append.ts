@@ -9,7 +9,10 @@ import type { LogState } from "./state.ts";
 /** See `SegmentedLog.appendStamped`. */
 export function appendStamped(state: LogState, batches: Uint8Array): void {
   const { active } = state;
-  invariant(state.residue === undefined, () => `${active.path}: bytes past the log end were neither adopted nor truncated`);
+  invariant(
+    state.residue === undefined,
+    () => `${active.path}: bytes past the log end were neither adopted nor truncated`,
+  );
   invariant(
     batches.length >= batchHeaderBytes && baseOffsetOf(batches, 0) === active.end,
     () => `${active.path}: an append does not continue at ${active.end}`,

@@ -184,7 +184,10 @@ class DiskSegmentedLog implements SegmentedLog {
   raiseStart(start: Offset): void {
     const state = this.#state;
     if (start <= state.logStart) return;
-    invariant(start <= state.active.end, `${state.directory}: the log start ${start} is beyond the log end ${state.active.end}`);
+    invariant(
+      start <= state.active.end,
+      `${state.directory}: the log start ${start} is beyond the log end ${state.active.end}`,
+    );
     state.logStart = start;
     if (state.epochs.raiseStart(start)) state.unsynced.epochs = true;
     state.corruption.keepWithin(start, state.active.end);

@@ -41,7 +41,11 @@ export async function auditEpochs(state: LogState): Promise<boolean> {
     if (known !== undefined && known !== epoch) disagreeing += 1;
   });
   if (state.generation !== generation || disagreeing <= 1) return false;
-  state.context.ports.logger.warn("corrected the leader epoch checkpoint from the segments", { folder: state.directory, from, to });
+  state.context.ports.logger.warn("corrected the leader epoch checkpoint from the segments", {
+    folder: state.directory,
+    from,
+    to,
+  });
   const outside = state.epochs.entries.filter(({ startOffset }) => startOffset < from || startOffset >= to);
   state.epochs.replace([
     ...outside.filter(({ startOffset }) => startOffset < from),
@@ -69,7 +73,11 @@ export async function collectEpochs(
   const runs: EpochRun[] = [];
   for (const [index, segment] of segments.entries()) {
     const first = firsts[index];
-    if (first !== undefined && firsts[index + 1]?.epoch === first.epoch && mayBeSingleEpoch(state, segment, first.epoch)) {
+    if (
+      first !== undefined &&
+      firsts[index + 1]?.epoch === first.epoch &&
+      mayBeSingleEpoch(state, segment, first.epoch)
+    ) {
       addRun(runs, first.epoch, first.startOffset);
       continue;
     }

@@ -30,7 +30,9 @@ export async function findByTime(
     if (segment.end <= start) continue;
     if (segment.base >= below) return undefined;
     const isActive = segment === state.active;
-    const maxTimestampMs = isActive ? state.active.maxTimestampMs : await maxTimestampOfClosed(state, segment as ClosedSegment);
+    const maxTimestampMs = isActive
+      ? state.active.maxTimestampMs
+      : await maxTimestampOfClosed(state, segment as ClosedSegment);
     if (state.generation !== generation) return findByTime(state, timestampMs, below, from);
     if (maxTimestampMs < timestampMs && isActive) continue;
     const found =
@@ -47,7 +49,12 @@ export async function findByTime(
  * Reports records missing between this segment and the next, which its max timestamp does not
  * cover.
  */
-async function missingAfter(state: LogState, segment: ClosedSegment, start: Offset, below: Offset): Promise<ReadResult | undefined> {
+async function missingAfter(
+  state: LogState,
+  segment: ClosedSegment,
+  start: Offset,
+  below: Offset,
+): Promise<ReadResult | undefined> {
   if (segment.reachesEnd) return undefined;
   const last = (segment.end - 1) as Offset;
   segment.reachesEnd = (await readLog(state, last, 1, segment.end)).kind === "batches";
@@ -88,7 +95,12 @@ function firstAtOrAfter(chunks: readonly Uint8Array[], timestampMs: number): Rea
     for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) {
       if (maxTimestampOf(chunk, at) < timestampMs) continue;
       const batch = chunk.subarray(at, at + batchSize(chunk, at));
-      return { kind: "batches", chunks: [batch], byteLength: batch.length, nextOffset: (lastOffsetOf(batch, 0) + 1) as Offset };
+      return {
+        kind: "batches",
+        chunks: [batch],
+        byteLength: batch.length,
+        nextOffset: (lastOffsetOf(batch, 0) + 1) as Offset,
+      };
     }
   }
   return undefined;

@@ -24,7 +24,10 @@ export interface TimeEntry {
   readonly lastOffset: number;
 }
 
-/** @returns the last indexed batch of the segment whose last offset is at most `offset`; undefined when there is none. */
+/**
+ * @returns the last indexed batch of the segment whose last offset is at most `offset`; undefined
+ * when there is none.
+ */
 export function indexedAtOrBelow(
   state: LogState,
   segment: SegmentView,
@@ -44,7 +47,11 @@ export function indexedAtOrBelow(
 }
 
 /** @returns the first indexed batch after position `bytes`, if any. */
-export async function indexedAfter(state: LogState, segment: SegmentView, bytes: number): Promise<IndexedBatch | undefined> {
+export async function indexedAfter(
+  state: LogState,
+  segment: SegmentView,
+  bytes: number,
+): Promise<IndexedBatch | undefined> {
   const loaded = await loadIndex(state, segment, offsetFormat);
   const parts = segment === state.active ? [loaded, state.active.offsets.pending] : [loaded];
   for (const part of parts) {
@@ -62,14 +69,22 @@ export async function indexedAfter(state: LogState, segment: SegmentView, bytes:
 }
 
 /** @returns the last entry at or below `timestampMs`. All earlier batches have smaller timestamps. */
-export async function timeEntryAtOrBelow(state: LogState, segment: SegmentView, timestampMs: number): Promise<TimeEntry | undefined> {
+export async function timeEntryAtOrBelow(
+  state: LogState,
+  segment: SegmentView,
+  timestampMs: number,
+): Promise<TimeEntry | undefined> {
   if (segment === state.active) {
     const { pending } = state.active.times;
     const entry = floorEntry(timeFormat, pending, pending.length / timeFormat.entryBytes, timestampMs);
     if (entry >= 0) return timeEntryOf(segment, pending, entry);
   }
   const loaded = await loadIndex(state, segment, timeFormat);
-  return timeEntryOf(segment, loaded, floorEntry(timeFormat, loaded, loaded.length / timeFormat.entryBytes, timestampMs));
+  return timeEntryOf(
+    segment,
+    loaded,
+    floorEntry(timeFormat, loaded, loaded.length / timeFormat.entryBytes, timestampMs),
+  );
 }
 
 /** @returns the entry with a closed segment's max timestamp; undefined if no batch has a timestamp. */
@@ -102,7 +117,8 @@ export async function loadIndex(state: LogState, segment: SegmentView, format: I
   const bytesMax = (Math.floor(segment.bytes / batchHeaderBytes) + 1) * format.entryBytes;
   const bytes = await readSideFile(ports.disk, path, bytesMax);
   const valid = bytes === undefined ? undefined : validEntries(state, segment, format, bytes, flushed);
-  if (valid === undefined) return rebuildIndex(state, segment, format, `${path} is missing, unreadable or contradicts its segment`);
+  if (valid === undefined)
+    return rebuildIndex(state, segment, format, `${path} is missing, unreadable or contradicts its segment`);
   // Do not cache the result if a flush, roll or truncation happened during the read.
   if (state.generation === generation && flushedEntries(state, segment, format) === flushed) indexes.put(path, valid);
   return valid;

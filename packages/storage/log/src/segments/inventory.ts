@@ -31,7 +31,10 @@ export async function takeInventory(context: SegmentContext, directory: string):
   for (const name of await disk.list(directory)) {
     const finalName = name.endsWith(temporarySuffix) ? name.slice(0, -temporarySuffix.length) : name;
     const parsed = parseSegmentName(finalName);
-    if (name !== finalName && (parsed !== undefined || finalName === epochCheckpointName || finalName === cleanerCheckpointName)) {
+    if (
+      name !== finalName &&
+      (parsed !== undefined || finalName === epochCheckpointName || finalName === cleanerCheckpointName)
+    ) {
       await unlinkIfExists(disk, `${directory}/${name}`);
     } else if (parsed?.suffix === "log") {
       segments.push({ base: parsed.offset, bytes: await files.size(segmentPath(directory, parsed.offset, "log")) });

@@ -47,7 +47,14 @@ export async function openLog(
   const endSegment = findEndSegment(inventory, trusted, logStart);
   const nowMs = context.ports.clock.wallMs();
   const file = await context.writeFiles.open(segmentPath(directory, endSegment.base, "log"), openOrCreate);
-  const state = new LogState(context, directory, config, logStart, new ActiveSegment(directory, endSegment.base, nowMs), file);
+  const state = new LogState(
+    context,
+    directory,
+    config,
+    logStart,
+    new ActiveSegment(directory, endSegment.base, nowMs),
+    file,
+  );
   state.cleaner = inventory.cleaner;
   state.snapshots = [...inventory.snapshots];
   // After a crash, the file's end and the directory entries may exist only in the page cache.
@@ -100,7 +107,8 @@ function findEndSegment({ segments }: Inventory, trusted: Trusted, logStart: Off
   const found =
     trusted.kind === "all"
       ? segments.at(-1)
-      : (segments.findLast(({ base }) => base < trusted.offset) ?? segments.find(({ base }) => base === trusted.offset));
+      : (segments.findLast(({ base }) => base < trusted.offset) ??
+        segments.find(({ base }) => base === trusted.offset));
   const base = found?.base ?? (trusted.kind === "all" ? logStart : trusted.offset);
   return { base, found, isMissing: found === undefined };
 }
@@ -116,8 +124,14 @@ function setClosed(state: LogState, found: readonly FoundSegment[], end: Offset)
 /** Restores the active segment and the producer state up to the trusted end. */
 async function restoreActive(state: LogState, trusted: Trusted, fileBytes: number): Promise<void> {
   const { base } = state.active;
-  const offsetMax = trusted.kind === "all" ? Number.MAX_SAFE_INTEGER : trusted.kind === "offset" ? trusted.offset : trusted.position.offset;
-  const bytesMax = trusted.kind === "position" && trusted.position.segmentBase === base ? trusted.position.bytes : fileBytes;
+  const offsetMax =
+    trusted.kind === "all"
+      ? Number.MAX_SAFE_INTEGER
+      : trusted.kind === "offset"
+        ? trusted.offset
+        : trusted.position.offset;
+  const bytesMax =
+    trusted.kind === "position" && trusted.position.segmentBase === base ? trusted.position.bytes : fileBytes;
   const snapshot = await newestSnapshot(state, offsetMax);
   const isInActive = (found: ProducerSnapshot) => found.restart?.segmentBase === base;
   const restart = isInActive(snapshot) ? snapshot : await newestSnapshot(state, offsetMax, isInActive);
@@ -128,7 +142,11 @@ async function restoreActive(state: LogState, trusted: Trusted, fileBytes: numbe
   const { logger } = state.context.ports;
   if (trusted.kind === "position" && trusted.position.segmentBase !== base && offsetMax > state.logStart) {
     state.lostFrom = state.logStart;
-    logger.error("a segment of a log is missing", { folder: state.directory, base: trusted.position.segmentBase, to: offsetMax });
+    logger.error("a segment of a log is missing", {
+      folder: state.directory,
+      base: trusted.position.segmentBase,
+      to: offsetMax,
+    });
   }
   const done = await scanActive(state, snapshot, offsetMax, Math.min(bytesMax, fileBytes));
   noteOpened(state);
@@ -148,7 +166,8 @@ async function restoreActive(state: LogState, trusted: Trusted, fileBytes: numbe
   // order, whereas an unknown producer is accepted. Open transactions stay, so that none of their
   // records becomes visible without a marker.
   if (snapshot.offset < expectedEnd) state.producers.forgetIdle();
-  if (bytesMax <= fileBytes && trusted.kind !== "offset") resumeAfterCorruption(active, bytesMax, expectedEnd as Offset);
+  if (bytesMax <= fileBytes && trusted.kind !== "offset")
+    resumeAfterCorruption(active, bytesMax, expectedEnd as Offset);
   else await resumeAfterLoss(state, expectedEnd as Offset, fileBytes);
 }
 
@@ -173,17 +192,28 @@ function restartAt(state: LogState, snapshot: TakenSnapshot, bytesMax: number): 
   return new ActiveSegment(state.directory, base, nowMs, { ...restart, offset });
 }
 
-async function scanActive(state: LogState, snapshot: TakenSnapshot, offsetMax: number, bytesMax: number): Promise<ScanEnd> {
+async function scanActive(
+  state: LogState,
+  snapshot: TakenSnapshot,
+  offsetMax: number,
+  bytesMax: number,
+): Promise<ScanEnd> {
   const { active, producers } = state;
   const nowMs = state.context.ports.clock.monotonicMs();
   const view: SegmentView = { base: active.base, path: active.path, bytes: bytesMax, end: offsetMax as Offset };
-  return scanSkippingCorrupt(state, view, { bytes: active.bytes, offset: active.end }, bytesMax, (bytes, at, sizeBytes, position) => {
-    if (lastOffsetOf(bytes, at) >= offsetMax) return "stop-before";
-    if (baseOffsetOf(bytes, at) >= snapshot.offset) producers.note(bytes, at, nowMs);
-    active.bytes = position;
-    active.note(bytes, at, sizeBytes, state.config["index.interval.bytes"]);
-    return "continue";
-  });
+  return scanSkippingCorrupt(
+    state,
+    view,
+    { bytes: active.bytes, offset: active.end },
+    bytesMax,
+    (bytes, at, sizeBytes, position) => {
+      if (lastOffsetOf(bytes, at) >= offsetMax) return "stop-before";
+      if (baseOffsetOf(bytes, at) >= snapshot.offset) producers.note(bytes, at, nowMs);
+      active.bytes = position;
+      active.note(bytes, at, sizeBytes, state.config["index.interval.bytes"]);
+      return "continue";
+    },
+  );
 }
 
 function noteOpened({ active, context }: LogState): void {
@@ -205,7 +235,14 @@ async function resumeAfterLoss(state: LogState, offset: Offset, fileBytes: numbe
   const { active, context } = state;
   if (offset === active.base) return;
   await state.file.close();
-  state.closed.push({ base: active.base, path: active.path, bytes: fileBytes, end: offset, maxTimestampMs: undefined, reachesEnd: false });
+  state.closed.push({
+    base: active.base,
+    path: active.path,
+    bytes: fileBytes,
+    end: offset,
+    maxTimestampMs: undefined,
+    reachesEnd: false,
+  });
   state.closedBytes += fileBytes;
   state.active = new ActiveSegment(state.directory, offset, context.ports.clock.wallMs());
   state.producers.transactions.aborts.dropBelow(offset);
@@ -218,7 +255,9 @@ function setResidue(state: LogState, { segments }: Inventory): void {
   const later = segments.filter(({ base }) => base > state.active.base);
   const activeFileBytes = state.file.size;
   state.residue =
-    later.length > 0 || activeFileBytes > state.active.bytes ? { activeFileBytes, segments: later, isDiscardable: false } : undefined;
+    later.length > 0 || activeFileBytes > state.active.bytes
+      ? { activeFileBytes, segments: later, isDiscardable: false }
+      : undefined;
 }
 
 /**
@@ -230,7 +269,9 @@ async function loadEpochs(state: LogState, { epochs: checkpoint }: Inventory): P
   const snapshot = await newestSnapshot(state, end, ({ restart }) => restart !== undefined);
   const verified = snapshot.restart?.epochs ?? [];
   const verifiedEnd = snapshot.restart === undefined ? state.segments[0]!.base : snapshot.offset;
-  const unverified = checkpoint?.filter(({ startOffset }) => startOffset >= verifiedEnd || snapshot.restart === undefined);
+  const unverified = checkpoint?.filter(
+    ({ startOffset }) => startOffset >= verifiedEnd || snapshot.restart === undefined,
+  );
   if (unverified !== undefined) {
     state.epochs.replace([...verified, ...unverified]);
     if (verifiedEnd < end) state.unverifiedEpochs = { from: verifiedEnd, to: end };

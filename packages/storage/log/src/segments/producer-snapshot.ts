@@ -2,7 +2,15 @@
 // older batches, a restart point and ended transactions. One checksum covers both.
 // Layout: docs/formats/segment.md.
 
-import { type Compression, isTransactionalProducerId, type Offset, readInt32, readInt64, writeInt32, writeInt64 } from "@varve/model";
+import {
+  type Compression,
+  isTransactionalProducerId,
+  type Offset,
+  readInt32,
+  readInt64,
+  writeInt32,
+  writeInt64,
+} from "@varve/model";
 import { decodeEndedTransactions, encodeEndedTransactions } from "../transactions/snapshot-section.ts";
 import type { EndedTransactions } from "../transactions/transaction-tracker.ts";
 import type { EpochStart } from "./epochs.ts";
@@ -72,7 +80,11 @@ export function encodeProducerSnapshot(
   const hasExtension = restart !== undefined || older > 0 || evicted !== undefined;
   const extensionAt = entriesAt + sorted.length * entryBytes;
   const extensionBytes =
-    extensionHeaderBytes + bytesOfRestart(restart) + sorted.length + older * batchBytes + (evicted === undefined ? 0 : evictedBytes);
+    extensionHeaderBytes +
+    bytesOfRestart(restart) +
+    sorted.length +
+    older * batchBytes +
+    (evicted === undefined ? 0 : evictedBytes);
   const bytes = new Uint8Array(extensionAt + (hasExtension ? extensionBytes : 0) + section.length);
   writeInt16(bytes, 0, kafkaVersion);
   writeInt32(bytes, countAt, sorted.length);
@@ -93,7 +105,11 @@ export function encodeProducerSnapshot(
  * @param nowMs becomes each producer's `lastSeenMs`.
  * @returns undefined if the snapshot is invalid.
  */
-export function decodeProducerSnapshot(bytes: Uint8Array, compression: Compression, nowMs: number): ProducerSnapshot | undefined {
+export function decodeProducerSnapshot(
+  bytes: Uint8Array,
+  compression: Compression,
+  nowMs: number,
+): ProducerSnapshot | undefined {
   if (bytes.length < entriesAt || readInt16(bytes, 0) !== kafkaVersion) return undefined;
   if (readInt32(bytes, crcAt) >>> 0 !== compression.crc32c(bytes.subarray(countAt))) return undefined;
   const count = readInt32(bytes, countAt);
@@ -124,11 +140,17 @@ function readEntry(bytes: Uint8Array, at: number, nowMs: number): Producer {
   // Release 0.1 recorded transactions that no coordinator can end.
   if (isTransactionalProducerId(producer.id)) producer.transactionStart = readInt64(bytes, at + 38);
   const lastOffset = readInt64(bytes, at + 14);
-  if (lastOffset >= 0) addBatch(producer, readInt32(bytes, at + 10), lastOffset, readInt32(bytes, at + 22), producer.lastTimestampMs);
+  if (lastOffset >= 0)
+    addBatch(producer, readInt32(bytes, at + 10), lastOffset, readInt32(bytes, at + 22), producer.lastTimestampMs);
   return producer;
 }
 
-function writeExtension(bytes: Uint8Array, extensionAt: number, producers: readonly Producer[], restart: RestartPoint | undefined): void {
+function writeExtension(
+  bytes: Uint8Array,
+  extensionAt: number,
+  producers: readonly Producer[],
+  restart: RestartPoint | undefined,
+): void {
   let at = extensionAt;
   writeInt16(bytes, at, extensionVersion);
   bytes[at + 2] = restart === undefined ? 0 : 1;
@@ -168,7 +190,13 @@ function readExtension(bytes: Uint8Array, extensionAt: number, producers: readon
     if (older >= producerBatchesMax || at + older * batchBytes > bytes.length) return { producers, restart };
     const newest = popBatch(producer);
     for (let index = 0; index < older; index++, at += batchBytes) {
-      addBatch(producer, readInt32(bytes, at), readInt64(bytes, at + 4), readInt32(bytes, at + 12), readInt64(bytes, at + 16));
+      addBatch(
+        producer,
+        readInt32(bytes, at),
+        readInt64(bytes, at + 4),
+        readInt32(bytes, at + 12),
+        readInt64(bytes, at + 16),
+      );
     }
     if (newest !== undefined) addBatch(producer, ...newest);
   }
@@ -221,7 +249,13 @@ function bytesOfRestart(restart: RestartPoint | undefined): number {
   return restart === undefined ? 0 : restartBytes + restart.epochs.length * epochBytes;
 }
 
-function addBatch(producer: Producer, lastSequence: number, lastOffset: number, offsetDelta: number, timestampMs: number): void {
+function addBatch(
+  producer: Producer,
+  lastSequence: number,
+  lastOffset: number,
+  offsetDelta: number,
+  timestampMs: number,
+): void {
   producer.lastSequences.push(lastSequence);
   producer.lastOffsets.push(lastOffset);
   producer.offsetDeltas.push(offsetDelta);

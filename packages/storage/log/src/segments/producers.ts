@@ -30,7 +30,12 @@ export const producersMax = 10_000;
 
 export type ProducerCheck =
   | { readonly kind: "new" }
-  | { readonly kind: "duplicate"; readonly baseOffset: Offset; readonly lastOffset: Offset; readonly appendTimeMs: number }
+  | {
+      readonly kind: "duplicate";
+      readonly baseOffset: Offset;
+      readonly lastOffset: Offset;
+      readonly appendTimeMs: number;
+    }
   | { readonly kind: "refused"; readonly failure: Failure };
 
 const isNew: ProducerCheck = { kind: "new" };
@@ -84,7 +89,9 @@ export class ProducerTable {
     this.clear();
     const open: [number, number][] = [];
     // Snapshots are sorted by id, but the table evicts in insertion order.
-    for (const producer of producers.toSorted((one, other) => (one.lastOffsets.at(-1) ?? none) - (other.lastOffsets.at(-1) ?? none))) {
+    for (const producer of producers.toSorted(
+      (one, other) => (one.lastOffsets.at(-1) ?? none) - (other.lastOffsets.at(-1) ?? none),
+    )) {
       this.#add(producer);
       if (producer.transactionStart !== none) open.push([producer.id, producer.transactionStart]);
     }
@@ -116,11 +123,17 @@ export class ProducerTable {
     const epoch = producerEpochOf(batch, 0);
     const sequence = baseSequenceOf(batch, 0);
     if (epoch < producer.epoch) {
-      return rejected("INVALID_PRODUCER_EPOCH", `producer ${id} sent epoch ${epoch}, but its current epoch is ${producer.epoch}`);
+      return rejected(
+        "INVALID_PRODUCER_EPOCH",
+        `producer ${id} sent epoch ${epoch}, but its current epoch is ${producer.epoch}`,
+      );
     }
     if (epoch > producer.epoch) {
       if (sequence === 0) return isNew;
-      return rejected("OUT_OF_ORDER_SEQUENCE_NUMBER", `producer ${id} begins epoch ${epoch} with sequence ${sequence}, not 0`);
+      return rejected(
+        "OUT_OF_ORDER_SEQUENCE_NUMBER",
+        `producer ${id} begins epoch ${epoch} with sequence ${sequence}, not 0`,
+      );
     }
     const lastSequence = sequencePlus(sequence, lastOffsetDeltaOf(batch, 0));
     for (let at = producer.lastSequences.length - 1; at >= 0; at--) {
@@ -221,7 +234,8 @@ export class ProducerTable {
 
   #makeSpace(nowMs: number): void {
     if (this.#producers.size < producersMax) return;
-    for (const { id, transactionStart } of this.#producers.values()) if (transactionStart === none) return this.evict(id, nowMs);
+    for (const { id, transactionStart } of this.#producers.values())
+      if (transactionStart === none) return this.evict(id, nowMs);
   }
 }
 

@@ -22,7 +22,12 @@ const readBytesMin = 4096;
 const segmentsProbedMax = 16;
 
 /** See `PartitionLog.read`. */
-export function readLog(state: LogState, from: Offset, bytesMax: number, below: Offset): ReadResult | Promise<ReadResult> {
+export function readLog(
+  state: LogState,
+  from: Offset,
+  bytesMax: number,
+  below: Offset,
+): ReadResult | Promise<ReadResult> {
   return readFromMemory(state, from, bytesMax, below) ?? readFromDisk(state, from, bytesMax, below);
 }
 
@@ -52,7 +57,12 @@ export function isOnDiskOnly({ logStart, active, tail }: LogState, from: Offset)
  * Like `readLog`, but bypasses the tail cache.
  * @param from in [logStart, logEnd).
  */
-export async function readFromDisk(state: LogState, from: Offset, bytesMax: number, below: Offset): Promise<ReadResult> {
+export async function readFromDisk(
+  state: LogState,
+  from: Offset,
+  bytesMax: number,
+  below: Offset,
+): Promise<ReadResult> {
   const known = state.corruption.at(from);
   if (known !== undefined) return { kind: "damaged", error: known.error, from, resumeAt: known.resumeAt };
   const { generation } = state;
@@ -98,7 +108,13 @@ class DiskRead {
     const segment = this.#state.segmentOf(this.#from);
     if (segment === undefined) {
       const first = this.#state.segments[0]!;
-      return this.#reportCorruption(first.path, 0, `the segment before it, with offset ${this.#from}, is missing`, this.#from, first.base);
+      return this.#reportCorruption(
+        first.path,
+        0,
+        `the segment before it, with offset ${this.#from}, is missing`,
+        this.#from,
+        first.base,
+      );
     }
     await this.#seekToStart(segment);
     for (;;) {
@@ -142,7 +158,9 @@ class DiskRead {
     const buffer = disk.readBuffer?.(length) ?? new Uint8Array(length);
     const { files } = this.#state.context;
     const { bytes: bytesRead, readError } =
-      left > 0 ? await readUntilError((into, position) => files.read(segment.path, into, position), buffer, this.#position) : nothingRead;
+      left > 0
+        ? await readUntilError((into, position) => files.read(segment.path, into, position), buffer, this.#position)
+        : nothingRead;
     let at = 0;
     let first = -1;
     let nextOffset: number = this.#from;
@@ -196,7 +214,12 @@ class DiskRead {
     }
     const whole = buffer.subarray(first, end);
     // A small result must not keep a large buffer alive.
-    return { kind: "batches", chunks: [byteLength * 2 < buffer.length ? whole.slice() : whole], byteLength, nextOffset };
+    return {
+      kind: "batches",
+      chunks: [byteLength * 2 < buffer.length ? whole.slice() : whole],
+      byteLength,
+      nextOffset,
+    };
   }
 
   /** Whether a truncation or deletion raced with this read. Its findings must then not be recorded. */
@@ -220,7 +243,9 @@ class DiskRead {
       // The index entry may be at fault, so retry from an earlier one.
       const isFirstMismatch = !this.#indexIsSuspect;
       this.#indexIsSuspect = true;
-      const before = isFirstMismatch ? entry.lastOffset - 1 : segment.base + Math.floor((entry.lastOffset - segment.base) / 2);
+      const before = isFirstMismatch
+        ? entry.lastOffset - 1
+        : segment.base + Math.floor((entry.lastOffset - segment.base) / 2);
       this.#startAt(segment, await indexedAtOrBelow(this.#state, segment, before));
       return undefined;
     }
@@ -232,7 +257,10 @@ class DiskRead {
       throw readError;
     }
     const tailStart = this.#state.tail.start ?? segment.end;
-    const resumeAt = Math.min(next?.baseOffset ?? segment.end, tailStart > expected ? tailStart : segment.end) as Offset;
+    const resumeAt = Math.min(
+      next?.baseOffset ?? segment.end,
+      tailStart > expected ? tailStart : segment.end,
+    ) as Offset;
     const result = this.#reportCorruption(segment.path, this.#position, problem, expected, resumeAt);
     if (next === undefined || resumeAt > this.#from) return result;
     this.#seek(next.bytes, next.baseOffset);

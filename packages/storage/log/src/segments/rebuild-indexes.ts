@@ -18,7 +18,12 @@ interface Rebuilt {
  * rebuild.
  * @returns the entries of the index in `format`.
  */
-export async function rebuildIndex(state: LogState, segment: SegmentView, format: IndexFormat, because: string): Promise<Uint8Array> {
+export async function rebuildIndex(
+  state: LogState,
+  segment: SegmentView,
+  format: IndexFormat,
+  because: string,
+): Promise<Uint8Array> {
   let running = state.rebuilding.get(segment.base);
   if (running === undefined) {
     running = rebuild(state, segment, because).finally(() => state.rebuilding.delete(segment.base));

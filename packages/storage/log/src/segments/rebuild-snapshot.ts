@@ -51,13 +51,19 @@ async function replay(state: LogState, segment: SegmentView, from: Offset, produ
   const { transactions } = producers;
   transactions.aborts.dropBelow(segment.base);
   let next = Math.max(from, segment.base) as Offset;
-  const done = await scanSkippingCorrupt(state, segment, { bytes: 0, offset: segment.base }, segment.bytes, (bytes, at) => {
-    if (baseOffsetOf(bytes, at) < from) return "continue";
-    if (baseOffsetOf(bytes, at) > next && transactions.openCount > 0) return "stop-before";
-    producers.note(bytes, at, nowMs);
-    next = (lastOffsetOf(bytes, at) + 1) as Offset;
-    return "continue";
-  });
+  const done = await scanSkippingCorrupt(
+    state,
+    segment,
+    { bytes: 0, offset: segment.base },
+    segment.bytes,
+    (bytes, at) => {
+      if (baseOffsetOf(bytes, at) < from) return "continue";
+      if (baseOffsetOf(bytes, at) > next && transactions.openCount > 0) return "stop-before";
+      producers.note(bytes, at, nowMs);
+      next = (lastOffsetOf(bytes, at) + 1) as Offset;
+      return "continue";
+    },
+  );
   if (done.readError !== undefined) throw done.readError;
   // A gap is harmless only if no marker can be in it, and no readable batch behind it was missed.
   if (next >= segment.end || (done.kind === "end" && transactions.openCount === 0)) return;

@@ -44,7 +44,8 @@ export async function readSnapshot(state: LogState, offset: number): Promise<Pro
 export function loadSnapshot(state: LogState, producers: ProducerTable, snapshot: TakenSnapshot): void {
   // Compaction may have removed the markers of these transactions. All of them have ended, and their
   // aborted records below the snapshot are gone; any later record opens its transaction again.
-  if (snapshot.offset < state.cleaner.cleanedOffset) for (const producer of snapshot.producers) producer.transactionStart = -1;
+  if (snapshot.offset < state.cleaner.cleanedOffset)
+    for (const producer of snapshot.producers) producer.transactionStart = -1;
   producers.load(snapshot, state.context.ports.clock.monotonicMs());
 }
 

@@ -26,7 +26,9 @@ export async function findNextValid(
   ) {
     // Distrust a length that points past the next indexed batch.
     if (next !== undefined && next.bytes <= indexed.bytes) return next;
-    const valid = orNone(await unlessUnreadable(validBatchAt(state, segment, indexed.bytes, offset, indexed.lastOffset)));
+    const valid = orNone(
+      await unlessUnreadable(validBatchAt(state, segment, indexed.bytes, offset, indexed.lastOffset)),
+    );
     if (valid !== undefined) return valid;
     if (clock.monotonicMs() - yieldedMs < stepBudgetMs) continue;
     await turn(clock);

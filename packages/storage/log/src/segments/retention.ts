@@ -22,7 +22,8 @@ export async function retentionStart(
   const { config, generation } = state;
   if (!config["cleanup.policy"].includes("delete")) return undefined;
   // A limit that no batch fits in keeps nothing.
-  const retentionBytes = config["retention.bytes"] < batchHeaderBytes ? Math.min(0, config["retention.bytes"]) : config["retention.bytes"];
+  const retentionBytes =
+    config["retention.bytes"] < batchHeaderBytes ? Math.min(0, config["retention.bytes"]) : config["retention.bytes"];
   let bytesLeft = state.closedBytes + state.active.bytes;
   let start = state.logStart;
   const candidates = state.active.bytes === 0 ? [...state.closed] : [...state.closed, state.active.closed()];
@@ -31,7 +32,11 @@ export async function retentionStart(
     bytesLeft -= segment.bytes;
     if (segment.end <= state.logStart) continue;
     const exceedsSize = retentionBytes >= 0 && bytesLeft >= retentionBytes;
-    if (!exceedsSize && (segment.end > keepFrom || !(await isTooOld(state, segment, nowMs, segment === candidates.at(-1))))) break;
+    if (
+      !exceedsSize &&
+      (segment.end > keepFrom || !(await isTooOld(state, segment, nowMs, segment === candidates.at(-1))))
+    )
+      break;
     start = segment.end;
   }
   return state.generation === generation && start > state.logStart ? start : undefined;

@@ -93,7 +93,10 @@ export async function scanBatches(
       const problem = `the file ends ${end - position - (bytesRead - at)} bytes earlier than expected`;
       return { bytes: position, offset, kind: "bad", problem };
     }
-    const bytesWanted = Math.max(outcome.kind === "more" ? outcome.bytesWanted : 0, Math.min(scanBytes, end - position));
+    const bytesWanted = Math.max(
+      outcome.kind === "more" ? outcome.bytesWanted : 0,
+      Math.min(scanBytes, end - position),
+    );
     if (bytesWanted > buffer.length) buffer = new Uint8Array(bytesWanted);
     if (ports.clock.monotonicMs() - yieldedMs >= stepBudgetMs) {
       await turn(ports.clock);
@@ -141,7 +144,12 @@ export function inspectBatch(
  * @param offset the expected base offset, if known.
  * @returns why the batch at `at` is invalid or incomplete; undefined if it is valid.
  */
-export function batchProblem(bytes: Uint8Array, at: number, offset: number | undefined, compression: Compression): string | undefined {
+export function batchProblem(
+  bytes: Uint8Array,
+  at: number,
+  offset: number | undefined,
+  compression: Compression,
+): string | undefined {
   const failure = checkStoredBatch(bytes, at, compression);
   if (failure !== undefined) return failure.message;
   const baseOffset = baseOffsetOf(bytes, at);

@@ -22,9 +22,14 @@ export async function scrubStep(state: LogState, bytesMax: number): Promise<Scru
   }
   const { generation } = state;
   const result = await readFromDisk(state, from, bytesMax, end);
-  if (state.generation !== generation || result.kind === "out-of-range") return { readBytes: 0, corruptRanges: 0, reachedEnd: false };
+  if (state.generation !== generation || result.kind === "out-of-range")
+    return { readBytes: 0, corruptRanges: 0, reachedEnd: false };
   const next = result.kind === "damaged" ? result.resumeAt : result.nextOffset;
   const reachedEnd = next >= end;
   state.scrubFrom = reachedEnd ? state.logStart : next;
-  return { readBytes: result.kind === "damaged" ? 0 : result.byteLength, corruptRanges: result.kind === "damaged" ? 1 : 0, reachedEnd };
+  return {
+    readBytes: result.kind === "damaged" ? 0 : result.byteLength,
+    corruptRanges: result.kind === "damaged" ? 1 : 0,
+    reachedEnd,
+  };
 }

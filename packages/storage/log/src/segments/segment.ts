@@ -54,14 +54,29 @@ export class ActiveSegment {
   readonly times: GrowingIndex;
 
   /** @param restart the state to resume from; omitted for an empty segment. */
-  constructor(directory: string, base: Offset, openedMs: number, restart?: Omit<RestartPoint, "epochs"> & { readonly offset: Offset }) {
+  constructor(
+    directory: string,
+    base: Offset,
+    openedMs: number,
+    restart?: Omit<RestartPoint, "epochs"> & { readonly offset: Offset },
+  ) {
     this.base = base;
     this.path = segmentPath(directory, base, "log");
     this.openedMs = openedMs;
     this.end = restart?.offset ?? base;
     // The index files may hold stale entries past the restart point.
-    this.offsets = new GrowingIndex(offsetFormat, segmentPath(directory, base, "index"), restart?.offsetEntries ?? 0, true);
-    this.times = new GrowingIndex(timeFormat, segmentPath(directory, base, "timeindex"), restart?.timeEntries ?? 0, true);
+    this.offsets = new GrowingIndex(
+      offsetFormat,
+      segmentPath(directory, base, "index"),
+      restart?.offsetEntries ?? 0,
+      true,
+    );
+    this.times = new GrowingIndex(
+      timeFormat,
+      segmentPath(directory, base, "timeindex"),
+      restart?.timeEntries ?? 0,
+      true,
+    );
     if (restart === undefined) return;
     this.bytes = restart.bytes;
     this.firstTimestampMs = restart.firstTimestampMs;
@@ -115,7 +130,14 @@ export class ActiveSegment {
   }
 
   closed(): ClosedSegment {
-    return { base: this.base, path: this.path, bytes: this.bytes, end: this.end, maxTimestampMs: this.maxTimestampMs, reachesEnd: true };
+    return {
+      base: this.base,
+      path: this.path,
+      bytes: this.bytes,
+      end: this.end,
+      maxTimestampMs: this.maxTimestampMs,
+      reachesEnd: true,
+    };
   }
 }
 

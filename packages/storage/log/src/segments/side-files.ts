@@ -22,7 +22,10 @@ export function checkpointWhenDue(state: LogState): Promise<void> | undefined {
   const { logger } = state.context.ports;
   const done = writeCheckpoint(state).catch((error: unknown) => {
     if (!isTransient(error)) throw error;
-    logger.warn("could not write indexes or a producer snapshot; the next startup will scan more", { folder: state.directory, error });
+    logger.warn("could not write indexes or a producer snapshot; the next startup will scan more", {
+      folder: state.directory,
+      error,
+    });
   });
   state.checkpointing = done.finally(() => {
     state.checkpointing = undefined;
@@ -76,7 +79,11 @@ export async function saveRebuiltSnapshot(state: LogState, offset: Offset, bytes
   state.unsynced.directory = true;
 }
 
-export function encodeSnapshot({ context }: LogState, producers: ProducerTable, restart: RestartPoint | undefined): Uint8Array {
+export function encodeSnapshot(
+  { context }: LogState,
+  producers: ProducerTable,
+  restart: RestartPoint | undefined,
+): Uint8Array {
   const { compression, clock } = context.ports;
   const evicted = producers.evicted.bounds(clock.monotonicMs());
   return encodeProducerSnapshot(producers.all(), restart, compression, evicted, producers.transactions.ended);

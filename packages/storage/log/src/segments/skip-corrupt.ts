@@ -4,7 +4,14 @@
 import { baseOffsetOf, batchHeaderBytes, batchSize, lastOffsetOf } from "@varve/record";
 import { DiskError } from "@varve/runtime";
 import { unlessUnreadable } from "../io/partial-read.ts";
-import { type BatchVisitor, batchBytesMax, batchProblem, type ScanEnd, type ScanPosition, scanBatches } from "./scan.ts";
+import {
+  type BatchVisitor,
+  batchBytesMax,
+  batchProblem,
+  type ScanEnd,
+  type ScanPosition,
+  scanBatches,
+} from "./scan.ts";
 import type { LogState, SegmentView } from "./state.ts";
 
 /** The position of a valid batch. */
@@ -14,7 +21,11 @@ export interface ValidBatch {
 }
 
 /** @returns the unverified batch at `position`, if its length is plausible. */
-export async function readBatchAt(state: LogState, segment: SegmentView, position: number): Promise<Uint8Array | undefined> {
+export async function readBatchAt(
+  state: LogState,
+  segment: SegmentView,
+  position: number,
+): Promise<Uint8Array | undefined> {
   const { files } = state.context;
   const left = segment.bytes - position;
   if (left < batchHeaderBytes) return undefined;
@@ -52,7 +63,8 @@ export async function validBatchAt(
   lastOffset: number | undefined,
 ): Promise<ValidBatch | undefined> {
   const batch = await readBatchAt(state, segment, bytes);
-  if (batch === undefined || batchProblem(batch, 0, undefined, state.context.ports.compression) !== undefined) return undefined;
+  if (batch === undefined || batchProblem(batch, 0, undefined, state.context.ports.compression) !== undefined)
+    return undefined;
   const baseOffset = baseOffsetOf(batch, 0);
   if (baseOffset <= offset || lastOffsetOf(batch, 0) >= segment.end) return undefined;
   if (lastOffset !== undefined && lastOffsetOf(batch, 0) !== lastOffset) return undefined;

@@ -113,7 +113,12 @@ export class GrowingIndex {
    * Flushes up to entry `count`. Entries may be added meanwhile, but flushes must not overlap.
    * @throws {DiskError} and can be retried.
    */
-  async flush(disk: Disk, cache: IndexCache, count: number, sync: boolean): Promise<"untouched" | "written" | "created"> {
+  async flush(
+    disk: Disk,
+    cache: IndexCache,
+    count: number,
+    sync: boolean,
+  ): Promise<"untouched" | "written" | "created"> {
     const entries = count - this.flushed;
     if (entries <= 0 && !this.#mayBeLonger) return "untouched";
     const { entryBytes } = this.format;

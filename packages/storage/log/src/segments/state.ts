@@ -101,7 +101,14 @@ export class LogState {
   cleaner: CleanerState;
   readonly swapLock: SwapLock = new SwapLock();
 
-  constructor(context: SegmentContext, directory: string, config: TopicConfig, logStart: Offset, active: ActiveSegment, file: WriteFile) {
+  constructor(
+    context: SegmentContext,
+    directory: string,
+    config: TopicConfig,
+    logStart: Offset,
+    active: ActiveSegment,
+    file: WriteFile,
+  ) {
     this.context = context;
     this.directory = directory;
     this.config = config;
@@ -120,7 +127,13 @@ export class LogState {
 
   get isDirty(): boolean {
     const { unsynced } = this;
-    return unsynced.active || unsynced.directory || unsynced.epochs || unsynced.sealed.length > 0 || unsynced.sideFiles.length > 0;
+    return (
+      unsynced.active ||
+      unsynced.directory ||
+      unsynced.epochs ||
+      unsynced.sealed.length > 0 ||
+      unsynced.sideFiles.length > 0
+    );
   }
 
   get isCorrupt(): boolean {
@@ -134,7 +147,10 @@ export class LogState {
 
   /** See `PartitionLog.lastStableOffset`. */
   lastStableOffset(highWatermark: Offset): Offset {
-    return Math.min(highWatermark, Math.max(this.logStart, this.producers.transactions.stableBelow(highWatermark))) as Offset;
+    return Math.min(
+      highWatermark,
+      Math.max(this.logStart, this.producers.transactions.stableBelow(highWatermark)),
+    ) as Offset;
   }
 
   /** The segment that holds `offset`, or would; undefined below the first. */
@@ -152,5 +168,13 @@ export class LogState {
 }
 
 export function nothingUnsynced(): Unsynced {
-  return { contentBytes: 0, active: false, sealed: [], sideFiles: [], epochs: false, directory: false, completeDirectory: undefined };
+  return {
+    contentBytes: 0,
+    active: false,
+    sealed: [],
+    sideFiles: [],
+    epochs: false,
+    directory: false,
+    completeDirectory: undefined,
+  };
 }

@@ -60,7 +60,11 @@ async function syncFiles(state: LogState, unsynced: Unsynced, before: Promise<vo
 }
 
 /** Waits for the previous sync, which may be writing an older version of the file. */
-async function replaceEpochs({ directory, context }: LogState, epochs: Uint8Array, before: Promise<void>): Promise<void> {
+async function replaceEpochs(
+  { directory, context }: LogState,
+  epochs: Uint8Array,
+  before: Promise<void>,
+): Promise<void> {
   await before.catch(() => {});
   await replaceFile(context.ports.disk, `${directory}/${epochCheckpointName}`, epochs, true);
 }

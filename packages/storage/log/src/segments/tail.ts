@@ -166,7 +166,8 @@ export class LogTail {
 
   /** Drops the batches at and above `end`, which must be a batch boundary. */
   truncate(end: number): void {
-    while (this.#count > 0 && this.#ends[(this.#head + this.#count - 1) & (this.#ends.length - 1)]! > end) this.#count -= 1;
+    while (this.#count > 0 && this.#ends[(this.#head + this.#count - 1) & (this.#ends.length - 1)]! > end)
+      this.#count -= 1;
   }
 
   clear(): void {

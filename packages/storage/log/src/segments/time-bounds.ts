@@ -42,5 +42,7 @@ export async function contradictsBatch(
   if (result.kind === "damaged") return false;
   const batch = result.kind === "batches" ? result.chunks[0] : undefined;
   if (entry === undefined) return batch !== undefined && maxTimestampOf(batch, 0) >= 0;
-  return batch === undefined || lastOffsetOf(batch, 0) !== entry.lastOffset || maxTimestampOf(batch, 0) !== entry.timestampMs;
+  return (
+    batch === undefined || lastOffsetOf(batch, 0) !== entry.lastOffset || maxTimestampOf(batch, 0) !== entry.timestampMs
+  );
 }

@@ -54,7 +54,9 @@ export async function resetLog(state: LogState, start: Offset): Promise<void> {
   // Create the new segment first: a log needs an open file, and a segment name to record its start.
   const file = await state.context.writeFiles.open(active.path, openOrCreate);
   const merged = state.cleaner.obsolete.splice(0).map((base) => ({ base, bytes: 0 }));
-  const toDelete = [...state.segments, ...merged].filter(({ base }) => base !== start).map(({ base, bytes }) => ({ base, bytes }));
+  const toDelete = [...state.segments, ...merged]
+    .filter(({ base }) => base !== start)
+    .map(({ base, bytes }) => ({ base, bytes }));
   const handles = [state.file, ...state.unsynced.sealed];
   state.closed = [];
   state.closedBytes = 0;
@@ -103,15 +105,21 @@ async function findTruncationPoint(state: LogState, end: Offset): Promise<Trunca
   if (end === segment.base) return { segment, bytes: 0, offset: segment.base };
   const from = await findScanStart(state, segment, end - 1);
   let point: TruncationPoint = { segment, ...from };
-  const { readError } = await scanSkippingCorrupt(state, segment, from, segment.bytes, (batch, at, sizeBytes, position) => {
-    const baseOffset = baseOffsetOf(batch, at) as Offset;
-    if (lastOffsetOf(batch, at) >= end) {
-      if (baseOffset <= end) point = { segment, bytes: position, offset: baseOffset };
-      return "stop-before";
-    }
-    point = { segment, bytes: position + sizeBytes, offset: (lastOffsetOf(batch, at) + 1) as Offset };
-    return "continue";
-  });
+  const { readError } = await scanSkippingCorrupt(
+    state,
+    segment,
+    from,
+    segment.bytes,
+    (batch, at, sizeBytes, position) => {
+      const baseOffset = baseOffsetOf(batch, at) as Offset;
+      if (lastOffsetOf(batch, at) >= end) {
+        if (baseOffset <= end) point = { segment, bytes: position, offset: baseOffset };
+        return "stop-before";
+      }
+      point = { segment, bytes: position + sizeBytes, offset: (lastOffsetOf(batch, at) + 1) as Offset };
+      return "continue";
+    },
+  );
   // A read error may be transient, so it must not move the truncation point.
   if (readError !== undefined) throw readError;
   return point;
@@ -190,7 +198,10 @@ function markDirty(state: LogState, checkpointBytesMax: number): void {
 }
 
 /** @returns the file of the new active segment, and the files to close. */
-async function takeHandles(state: LogState, segment: SegmentView): Promise<{ file: WriteFile; idle: readonly WriteFile[] }> {
+async function takeHandles(
+  state: LogState,
+  segment: SegmentView,
+): Promise<{ file: WriteFile; idle: readonly WriteFile[] }> {
   const { unsynced } = state;
   if (segment === state.active) return { file: state.file, idle: [] };
   const own = unsynced.sealed.find(({ path }) => path === segment.path);
@@ -242,7 +253,8 @@ async function atLastEntry(
     return undefined;
   const times = await loadIndex(state, segment, timeFormat);
   let timeEntries = times.length / timeFormat.entryBytes;
-  while (timeEntries > 0 && segment.base + readInt32(times, timeEntries * timeFormat.entryBytes - 4) >= offset) timeEntries -= 1;
+  while (timeEntries > 0 && segment.base + readInt32(times, timeEntries * timeFormat.entryBytes - 4) >= offset)
+    timeEntries -= 1;
   const lastTime = (timeEntries - 1) * timeFormat.entryBytes;
   const maxTimestampMs = timeEntries === 0 ? -1 : readInt64(times, lastTime);
   return new ActiveSegment(state.directory, segment.base, nowMs, {

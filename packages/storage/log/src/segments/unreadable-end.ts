@@ -32,12 +32,18 @@ export class UnreadableEnd {
     this.#failures =
       known === undefined || nowMs - known.untilMs > unrelatedAfterMs
         ? { first: offset, last: offset, sinceMs: nowMs, untilMs: nowMs }
-        : { first: Math.min(known.first, offset), last: Math.max(known.last, offset), sinceMs: known.sinceMs, untilMs: nowMs };
+        : {
+            first: Math.min(known.first, offset),
+            last: Math.max(known.last, offset),
+            sinceMs: known.sinceMs,
+            untilMs: nowMs,
+          };
     return this.isPersistent;
   }
 
   /** Call when the offsets in [from, end) were read successfully, or removed from the log. */
   forget(from: number, end: number): void {
-    if (this.#failures !== undefined && from <= this.#failures.last && this.#failures.first < end) this.#failures = undefined;
+    if (this.#failures !== undefined && from <= this.#failures.last && this.#failures.first < end)
+      this.#failures = undefined;
   }
 }

@@ -66,7 +66,10 @@ export class WriteFiles {
 
   /** Starts evictions while demand exceeds the target. */
   trim(): void {
-    while (this.#evictions < evictionsAtOnceMax && this.#slotsTaken + this.#waiting.length - this.#evictions > this.#filesTarget) {
+    while (
+      this.#evictions < evictionsAtOnceMax &&
+      this.#slotsTaken + this.#waiting.length - this.#evictions > this.#filesTarget
+    ) {
       if (this.evictOne() === undefined) return;
     }
   }

@@ -59,7 +59,10 @@ export class LogCreator {
     const entry = await this.#makeDirectory(key);
     let incarnation = 0;
     const completeDirectory = () =>
-      settleUnlessFatal([writePartitionMetadata(this.#disk, key, id, topicName, incarnation), this.#entries.sync(entry)]);
+      settleUnlessFatal([
+        writePartitionMetadata(this.#disk, key, id, topicName, incarnation),
+        this.#entries.sync(entry),
+      ]);
     let segments: SegmentedLog | undefined;
     try {
       const created = await createSegmentedLog(this.#context, key, config, offsetZero, completeDirectory);
@@ -123,7 +126,10 @@ export class LogCreator {
     this.#leftovers.add(key);
     try {
       // Remove partition.metadata even if the rest fails: startup deletes incomplete directories.
-      await settleUnlessFatal([markDirectoryIncomplete(disk, key), segments?.drop() ?? removePartitionDirectory(disk, key)]);
+      await settleUnlessFatal([
+        markDirectoryIncomplete(disk, key),
+        segments?.drop() ?? removePartitionDirectory(disk, key),
+      ]);
       await disk.syncDirectory("");
       this.#leftovers.delete(key);
     } catch (error) {

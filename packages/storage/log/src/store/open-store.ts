@@ -3,7 +3,12 @@
 
 import { type Compression, CorruptionError } from "@varve/model";
 import type { Disk, DiskLock } from "@varve/runtime";
-import { type RecoveryCheckpoint, readLogStarts, readRecoveryPoints, recoveryPointFile } from "../directory/checkpoint.ts";
+import {
+  type RecoveryCheckpoint,
+  readLogStarts,
+  readRecoveryPoints,
+  recoveryPointFile,
+} from "../directory/checkpoint.ts";
 import { type CleanMarker, readCleanMarker, removeCleanMarker } from "../directory/clean-marker.ts";
 import { readGenerations, writeGenerations } from "../directory/generation-history.ts";
 import { generateIdentity, lockDirectory, readIdentity, writeIdentity } from "../directory/identity.ts";
@@ -51,7 +56,17 @@ async function open(ports: LogPorts, options: LogStoreOptions, lock: DiskLock, s
   const starts = await readLogStarts(disk, compression);
   signal.throwIfAborted();
   const { configOf } = options;
-  const recoveryOptions: RecoveryOptions = { context, ports, logger, configOf, hasPeers, isFormatRaised, points, starts, ...directories };
+  const recoveryOptions: RecoveryOptions = {
+    context,
+    ports,
+    logger,
+    configOf,
+    hasPeers,
+    isFormatRaised,
+    points,
+    starts,
+    ...directories,
+  };
   const recovery =
     storedIdentity === undefined
       ? emptyRecovery
@@ -62,7 +77,19 @@ async function open(ports: LogPorts, options: LogStoreOptions, lock: DiskLock, s
   const identity = storedIdentity ?? generateIdentity(entropy, options);
   const generation = { number: points.generation.number + 1, salt: entropy.u32() };
   const generations = hasPeers ? await readGenerations(ports, identity.directoryId, points.generation, generation) : [];
-  const opened = { ports, options, context, lock, identity, isFormatRaised, startedClean, mayLackUnsynced, generation, recovery, starts };
+  const opened = {
+    ports,
+    options,
+    context,
+    lock,
+    identity,
+    isFormatRaised,
+    startedClean,
+    mayLackUnsynced,
+    generation,
+    recovery,
+    starts,
+  };
   const store = await JournaledLogStore.start({ ...opened, generations });
   if (hasPeers) await writeGenerations(ports, identity.directoryId, generations);
   await removeCleanMarker(disk);
@@ -83,7 +110,11 @@ const emptyRecovery: Recovery = { logs: [], nextLsn: 1, lost: [] };
 async function readPoints(disk: Disk, compression: Compression): Promise<RecoveryCheckpoint> {
   const points = await readRecoveryPoints(disk, compression);
   if (points === undefined)
-    throw new CorruptionError(recoveryPointFile, 0, "the file is missing; restore it, because recovery needs it to identify acked records");
+    throw new CorruptionError(
+      recoveryPointFile,
+      0,
+      "the file is missing; restore it, because recovery needs it to identify acked records",
+    );
   return points;
 }
 

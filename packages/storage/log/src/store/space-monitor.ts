@@ -60,18 +60,24 @@ export class SpaceMonitor {
   rejectionOf(writeClass: WriteClass): Failure | undefined {
     if (this.#rejection === undefined || writeClass === "user") return this.#rejection;
     const quarter = Math.min(this.#options.freeBytesMin, reserveBytesMax) / 4;
-    const fits = writeClass === "state" ? this.#freeBytes > quarter : this.#freeBytes > 2 * quarter && this.#overflowBytes < quarter;
+    const fits =
+      writeClass === "state"
+        ? this.#freeBytes > quarter
+        : this.#freeBytes > 2 * quarter && this.#overflowBytes < quarter;
     return fits ? undefined : this.#rejection;
   }
 
   /** See `LogStore.descriptorShortage`. */
   get descriptorShortage(): string | undefined {
     const shortage = this.#shortage;
-    return shortage !== undefined && this.#options.clock.monotonicMs() < shortage.untilMs ? shortage.message : undefined;
+    return shortage !== undefined && this.#options.clock.monotonicMs() < shortage.untilMs
+      ? shortage.message
+      : undefined;
   }
 
   noteShortage({ kind, message }: DiskError): void {
-    if (kind === "too-many-files") this.#shortage = { message, untilMs: this.#options.clock.monotonicMs() + shortageReportMs };
+    if (kind === "too-many-files")
+      this.#shortage = { message, untilMs: this.#options.clock.monotonicMs() + shortageReportMs };
   }
 
   appended(bytes: number, writeClass: WriteClass): void {
@@ -102,7 +108,8 @@ export class SpaceMonitor {
     if (this.#isClosed) return;
     const { freeBytesMin } = this.#options;
     this.#freeBytes = freeBytes - (this.#totalBytes - totalBefore);
-    if (this.#rejection !== undefined && freeBytes >= freeBytesMin * resumeFactor) return this.#resumeAppends(freeBytes);
+    if (this.#rejection !== undefined && freeBytes >= freeBytesMin * resumeFactor)
+      return this.#resumeAppends(freeBytes);
     if (this.#rejection !== undefined || freeBytes < freeBytesMin) this.#rejectAppends(freeBytes);
     if (this.rejectionOf("state") === undefined) this.#retry();
   }
@@ -126,7 +133,8 @@ export class SpaceMonitor {
 
   #rejectAppends(freeBytes: number): void {
     const { logger, freeBytesMin } = this.#options;
-    if (this.#rejection === undefined) logger.warn("the disk is nearly full: rejecting appends", { freeBytes, freeBytesMin });
+    if (this.#rejection === undefined)
+      logger.warn("the disk is nearly full: rejecting appends", { freeBytes, freeBytesMin });
     this.#rejection = {
       code: "KAFKA_STORAGE_ERROR",
       message: `the disk has ${freeBytes} bytes free, and appends resume above ${freeBytesMin * resumeFactor}; delete topics or records, shorten the retention, or make the disk larger`,

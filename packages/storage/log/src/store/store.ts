@@ -10,7 +10,16 @@ import {
   partitionKey,
   type TopicConfig,
 } from "@varve/model";
-import { type Clock, type Disk, DiskError, type DiskLock, type Entropy, type Logger, type Metrics, sleep } from "@varve/runtime";
+import {
+  type Clock,
+  type Disk,
+  DiskError,
+  type DiskLock,
+  type Entropy,
+  type Logger,
+  type Metrics,
+  sleep,
+} from "@varve/runtime";
 import { LogCleaner } from "../compaction/log-cleaner.ts";
 import { type LogStartPoint, writeLogStarts, writeRecoveryPoints } from "../directory/checkpoint.ts";
 import { writeCleanMarker } from "../directory/clean-marker.ts";
@@ -109,10 +118,16 @@ export class JournaledLogStore implements LogStore {
     this.#lostLogs = opened.recovery.lost;
     this.#lostKeys = new Set(opened.recovery.lost.map(partitionKey));
     this.#savedStarts = opened.starts;
-    this.#space = new SpaceMonitor({ ...ports, freeBytesMin: options.diskFreeBytesMin, onRetry: () => this.#resumeWrites(), onFailure });
+    this.#space = new SpaceMonitor({
+      ...ports,
+      freeBytesMin: options.diskFreeBytesMin,
+      onRetry: () => this.#resumeWrites(),
+      onFailure,
+    });
     const logs = () => this.#logs.values();
     const cleaner =
-      options.cleaner && new LogCleaner({ ...ports, ...options, ...options.cleaner, logs, raiseFormat: () => this.raiseFormat() });
+      options.cleaner &&
+      new LogCleaner({ ...ports, ...options, ...options.cleaner, logs, raiseFormat: () => this.raiseFormat() });
     this.#maintenance = new Maintenance({
       ...ports,
       ...options,
@@ -200,9 +215,15 @@ export class JournaledLogStore implements LogStore {
     return this.#changing.has(key) ? undefined : this.#logs.get(key);
   }
 
-  create(id: PartitionId, topicName: string, config: TopicConfig, writeClass: WriteClass = "user"): Promise<PartitionLog> {
+  create(
+    id: PartitionId,
+    topicName: string,
+    config: TopicConfig,
+    writeClass: WriteClass = "user",
+  ): Promise<PartitionLog> {
     const key = partitionKey(id);
-    if (this.#logs.has(key)) throw new ClusterError("TOPIC_ALREADY_EXISTS", `partition ${key} already has a log on this broker`);
+    if (this.#logs.has(key))
+      throw new ClusterError("TOPIC_ALREADY_EXISTS", `partition ${key} already has a log on this broker`);
     return this.#change(key, () => this.#create(id, key, topicName, config, writeClass));
   }
 
@@ -212,7 +233,9 @@ export class JournaledLogStore implements LogStore {
 
   quarantine(id: PartitionId): Promise<void> {
     return this.#remove(id, (directory) => {
-      this.#quarantining = this.#quarantining.catch(() => {}).then(() => quarantineReplicated(this.#opened.ports.disk, [directory]));
+      this.#quarantining = this.#quarantining
+        .catch(() => {})
+        .then(() => quarantineReplicated(this.#opened.ports.disk, [directory]));
       return this.#quarantining;
     });
   }
@@ -316,7 +339,8 @@ export class JournaledLogStore implements LogStore {
       await settleUnlessFatal(logs.slice(at, at + closesAtOnceMax).map((log) => log.close()));
     await this.#journal.close();
     const lastLsn = this.#journal.nextLsn - 1;
-    for (const { partition } of logs) partition.savedUpTo({ position: partition.segments.position, coveredLsn: lastLsn });
+    for (const { partition } of logs)
+      partition.savedUpTo({ position: partition.segments.position, coveredLsn: lastLsn });
     await this.#saveCheckpoint(() => lastLsn + 1);
     const marker = { generation: generation.number, lastLsn, mayLackUnsynced: this.#mayLackUnsynced };
     if (this.#opened.recovery.lost.length > 0 && this.#lostLogs.length === 0) await clearLostLogs(ports.disk);
@@ -345,7 +369,9 @@ export class JournaledLogStore implements LogStore {
    */
   async #shutDownUncleanly(cause: DiskError): Promise<void> {
     // No acked data is lost; the next startup just has to run recovery.
-    this.#opened.ports.logger.warn("closed without a clean-shutdown marker; the next startup will run recovery", { error: cause });
+    this.#opened.ports.logger.warn("closed without a clean-shutdown marker; the next startup will run recovery", {
+      error: cause,
+    });
     const failure: Failure = { code: "BROKER_NOT_AVAILABLE", message: "the broker is shutting down" };
     const abandoned = this.#abandon(failure);
     await Promise.allSettled([abandoned, this.#maintenance.close(), ...this.#changing.values()]);
@@ -355,7 +381,13 @@ export class JournaledLogStore implements LogStore {
     await Promise.allSettled([this.#checkpoint, ...logs.map((log) => log.quiesce())]);
   }
 
-  async #create(id: PartitionId, key: string, topicName: string, config: TopicConfig, writeClass: WriteClass): Promise<PartitionLog> {
+  async #create(
+    id: PartitionId,
+    key: string,
+    topicName: string,
+    config: TopicConfig,
+    writeClass: WriteClass,
+  ): Promise<PartitionLog> {
     const rejection = this.#space.rejectionOf(writeClass);
     if (rejection !== undefined) throw new ClusterError(rejection.code, rejection.message);
     if (this.#space.rejection !== undefined) this.#space.appended(emptyLogBytes, writeClass);
@@ -391,7 +423,8 @@ export class JournaledLogStore implements LogStore {
   /** Runs a log's creation or deletion, at most one per key. */
   async #change<Value>(key: string, change: () => Promise<Value>): Promise<Value> {
     if (this.#state !== "open") throw new ClusterError("BROKER_NOT_AVAILABLE", "the broker is shutting down");
-    if (this.#changing.has(key)) throw new ClusterError("KAFKA_STORAGE_ERROR", `partition ${key} is being created or deleted`);
+    if (this.#changing.has(key))
+      throw new ClusterError("KAFKA_STORAGE_ERROR", `partition ${key} is being created or deleted`);
     const running = change();
     this.#changing.set(key, running);
     try {
@@ -418,17 +451,28 @@ export class JournaledLogStore implements LogStore {
     const { disk, compression } = ports;
     // Capture the floor, recovery points and log starts in one turn, so that they are consistent.
     const floorLsn = floorLsnOf();
-    const partitions = [...this.#logs].map(([key, { partition }]) => ({ key, partition, recoveryPoint: partition.synced }));
+    const partitions = [...this.#logs].map(([key, { partition }]) => ({
+      key,
+      partition,
+      recoveryPoint: partition.synced,
+    }));
     const unregistered = this.#creator.unregisteredBelow(floorLsn);
     const starts = new Map(
-      [...this.#logs].flatMap(([key, { id, partition }]) => (partition.start.offset > 0 ? [[key, { id, ...partition.start }]] : [])),
+      [...this.#logs].flatMap(([key, { id, partition }]) =>
+        partition.start.offset > 0 ? [[key, { id, ...partition.start }]] : [],
+      ),
     );
     // Log starts first: the recovery point checkpoint makes their frames obsolete.
-    if (starts.size !== this.#savedStarts.size || [...starts].some(([key, { lsn }]) => this.#savedStarts.get(key)?.lsn !== lsn)) {
+    if (
+      starts.size !== this.#savedStarts.size ||
+      [...starts].some(([key, { lsn }]) => this.#savedStarts.get(key)?.lsn !== lsn)
+    ) {
       await writeLogStarts(disk, starts.values(), compression);
       this.#savedStarts = starts;
     }
-    const recoveryPoints = new Map(partitions.map(({ key, partition, recoveryPoint }) => [key, { id: partition.id, ...recoveryPoint }]));
+    const recoveryPoints = new Map(
+      partitions.map(({ key, partition, recoveryPoint }) => [key, { id: partition.id, ...recoveryPoint }]),
+    );
     for (const [key, recoveryPoint] of unregistered) recoveryPoints.set(key, recoveryPoint);
     await writeRecoveryPoints(disk, { generation, floorLsn, recoveryPoints }, compression);
     for (const { partition, recoveryPoint } of partitions) partition.savedUpTo(recoveryPoint);

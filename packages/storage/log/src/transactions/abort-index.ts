@@ -18,7 +18,11 @@ const nothingAborted: readonly AbortedRange[] = [];
  * result if `state.generation` changes meanwhile.
  * @throws {ClusterError} KAFKA_STORAGE_ERROR during a truncation. Otherwise as `rebuildSnapshot`.
  */
-export function findAborted(state: LogState, from: number, below: number): readonly AbortedRange[] | Promise<readonly AbortedRange[]> {
+export function findAborted(
+  state: LogState,
+  from: number,
+  below: number,
+): readonly AbortedRange[] | Promise<readonly AbortedRange[]> {
   const found: AbortedRange[] = [];
   const missing = collectCached(state, from, below, from, found);
   return missing === undefined ? found : loadAndCollect(state, missing, below, from, found);
@@ -61,8 +65,15 @@ async function loadAndCollect(
  * Collects from the segments at and after `offset`.
  * @returns the first segment that is needed but not cached.
  */
-function collectCached(state: LogState, from: number, below: number, offset: number, found: AbortedRange[]): SegmentView | undefined {
-  if (state.isRestoringProducers) throw new ClusterError("KAFKA_STORAGE_ERROR", `${state.directory}: the log is being truncated`);
+function collectCached(
+  state: LogState,
+  from: number,
+  below: number,
+  offset: number,
+  found: AbortedRange[],
+): SegmentView | undefined {
+  if (state.isRestoringProducers)
+    throw new ClusterError("KAFKA_STORAGE_ERROR", `${state.directory}: the log is being truncated`);
   const { transactions } = state.producers;
   if (offset > transactions.lastAbortOffset) return undefined;
   let segment = state.segmentOf(offset) ?? state.segments[0]!;
@@ -77,13 +88,22 @@ function collectCached(state: LogState, from: number, below: number, offset: num
 }
 
 /** @returns true if no later segment matters. */
-function collectClosed(list: Uint8Array, segment: SegmentView, from: number, below: number, found: AbortedRange[]): boolean {
-  return collectAborted(list.subarray(entriesAt), Math.max(from, segment.base), below, found) || readInt64(list, 0) >= below;
+function collectClosed(
+  list: Uint8Array,
+  segment: SegmentView,
+  from: number,
+  below: number,
+  found: AbortedRange[],
+): boolean {
+  return (
+    collectAborted(list.subarray(entriesAt), Math.max(from, segment.base), below, found) || readInt64(list, 0) >= below
+  );
 }
 
 function listOf({ producers, ended }: ProducerSnapshot, segment: SegmentView): Uint8Array {
   let decidedBelow: number = segment.end;
-  for (const { transactionStart } of producers) if (transactionStart >= 0) decidedBelow = Math.min(decidedBelow, transactionStart);
+  for (const { transactionStart } of producers)
+    if (transactionStart >= 0) decidedBelow = Math.min(decidedBelow, transactionStart);
   const list = new Uint8Array(entriesAt + (ended?.aborts.length ?? 0));
   writeInt64(list, 0, decidedBelow);
   if (ended !== undefined) list.set(ended.aborts, entriesAt);

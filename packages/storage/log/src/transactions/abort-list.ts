@@ -67,7 +67,11 @@ export function collectAborted(entries: Uint8Array, from: number, below: number,
   for (let at = firstAtOrAbove(entries, from); at < entries.length; at += abortEntryBytes) {
     const firstOffset = readInt64(entries, at + firstOffsetAt) as Offset;
     if (firstOffset < below) {
-      into.push({ producerId: readInt64(entries, at), firstOffset, markerOffset: readInt64(entries, at + markerOffsetAt) as Offset });
+      into.push({
+        producerId: readInt64(entries, at),
+        firstOffset,
+        markerOffset: readInt64(entries, at + markerOffsetAt) as Offset,
+      });
     }
     if (readInt64(entries, at + decidedBelowAt) >= below) return true;
   }

@@ -9,7 +9,11 @@ import type { ProducerBudget } from "../segments/producer-eviction.ts";
 export const openTransactionsMax = 5000;
 
 /** Rejects a marker from an older producer or coordinator. */
-export function checkMarker(batch: Uint8Array, producer: ProducerState | undefined, compression: Compression): Failure | undefined {
+export function checkMarker(
+  batch: Uint8Array,
+  producer: ProducerState | undefined,
+  compression: Compression,
+): Failure | undefined {
   if (producer === undefined) return undefined;
   const { id } = producer;
   const epoch = producerEpochOf(batch, 0);
@@ -39,7 +43,9 @@ export function checkTransactionalBatch(
     return { code: "CONCURRENT_TRANSACTIONS", message };
   }
   if (openCount >= openTransactionsMax) return tooManyOpen("partition", openTransactionsMax);
-  return budget.openTransactions >= budget.openTransactionsMax ? tooManyOpen("broker", budget.openTransactionsMax) : undefined;
+  return budget.openTransactions >= budget.openTransactionsMax
+    ? tooManyOpen("broker", budget.openTransactionsMax)
+    : undefined;
 }
 
 /** Undefined unless the batch at `at` is a readable transaction marker. */
@@ -58,5 +64,8 @@ export function readMarker(
 }
 
 function tooManyOpen(scope: "partition" | "broker", limit: number): Failure {
-  return { code: "POLICY_VIOLATION", message: `this ${scope} has reached its limit of ${limit} open transactions; abort, and retry later` };
+  return {
+    code: "POLICY_VIOLATION",
+    message: `this ${scope} has reached its limit of ${limit} open transactions; abort, and retry later`,
+  };
 }

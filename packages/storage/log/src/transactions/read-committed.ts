@@ -26,7 +26,12 @@ export function readCommitted(
   return state.swapLock.read(() => readFromDisk(state, from, bytesMax, below));
 }
 
-async function readFromDisk(state: LogState, from: Offset, bytesMax: number, below: Offset): Promise<CommittedReadResult> {
+async function readFromDisk(
+  state: LogState,
+  from: Offset,
+  bytesMax: number,
+  below: Offset,
+): Promise<CommittedReadResult> {
   for (;;) {
     const { generation } = state;
     const read = await readStored(state, from, bytesMax, below);
@@ -44,7 +49,10 @@ async function readFromDisk(state: LogState, from: Offset, bytesMax: number, bel
  * Reports only ranges that have records in this read. Compaction may have removed the marker of any
  * other range, and a reader that waited for that marker would drop the producer's later commits.
  */
-function withAborted(read: Extract<ReadResult, { kind: "batches" }>, ranges: readonly AbortedRange[]): CommittedReadResult {
+function withAborted(
+  read: Extract<ReadResult, { kind: "batches" }>,
+  ranges: readonly AbortedRange[],
+): CommittedReadResult {
   if (ranges.length === 0) return read;
   const batches = new AbortedBatches(ranges);
   const aborted = new Set<AbortedRange>();
@@ -54,5 +62,7 @@ function withAborted(read: Extract<ReadResult, { kind: "batches" }>, ranges: rea
       if (range !== undefined && recordCountOf(chunk, at) > 0) aborted.add(range);
     }
   }
-  return aborted.size === 0 ? read : { ...read, aborted: [...aborted].sort((one, other) => one.firstOffset - other.firstOffset) };
+  return aborted.size === 0
+    ? read
+    : { ...read, aborted: [...aborted].sort((one, other) => one.firstOffset - other.firstOffset) };
 }

@@ -8,7 +8,12 @@ import type { EndedTransactions } from "./transaction-tracker.ts";
 const headerBytes = 32;
 const unreplicatedBytes = 16;
 
-export function encodeEndedTransactions({ lastAbortOffset, markerRun, unreplicated, aborts }: EndedTransactions): Uint8Array {
+export function encodeEndedTransactions({
+  lastAbortOffset,
+  markerRun,
+  unreplicated,
+  aborts,
+}: EndedTransactions): Uint8Array {
   const abortsAt = headerBytes + unreplicated.length * unreplicatedBytes;
   const bytes = new Uint8Array(abortsAt + aborts.length);
   writeInt64(bytes, 0, lastAbortOffset);

@@ -74,7 +74,8 @@ export class TransactionTracker {
   /** Replaces all state. @param open producer ids and first offsets, in any order. */
   restore(open: readonly (readonly [number, number])[], ended: EndedTransactions): void {
     this.#open.clear();
-    for (const [producerId, firstOffset] of open.toSorted((one, other) => one[1] - other[1])) this.#open.set(producerId, firstOffset);
+    for (const [producerId, firstOffset] of open.toSorted((one, other) => one[1] - other[1]))
+      this.#open.set(producerId, firstOffset);
     this.#unreplicated = [...ended.unreplicated];
     this.#lastAbortOffset = ended.lastAbortOffset;
     this.#markerRun = ended.markerRun;
@@ -102,7 +103,10 @@ export class TransactionTracker {
     let firstOffset = this.#open.get(producerId)!;
     this.#open.delete(producerId);
     if (isAborted) {
-      this.#aborts.add({ producerId, firstOffset: firstOffset as Offset, markerOffset }, this.#firstOpenOr(markerOffset + 1));
+      this.#aborts.add(
+        { producerId, firstOffset: firstOffset as Offset, markerOffset },
+        this.#firstOpenOr(markerOffset + 1),
+      );
       this.#lastAbortOffset = markerOffset;
     }
     const unreplicated = this.#unreplicated;
@@ -122,7 +126,10 @@ export class TransactionTracker {
   stableBelow(highWatermark: number): number {
     const stable = Math.min(highWatermark, this.#firstOpenOr(highWatermark));
     if (this.#unreplicated.length === 0) return stable;
-    return Math.min(stable, this.#unreplicated.find(({ markerOffset }) => markerOffset >= highWatermark)?.firstOffset ?? stable);
+    return Math.min(
+      stable,
+      this.#unreplicated.find(({ markerOffset }) => markerOffset >= highWatermark)?.firstOffset ?? stable,
+    );
   }
 
   #firstOpenOr(fallback: number): number {

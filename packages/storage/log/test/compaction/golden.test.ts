@@ -2,19 +2,30 @@
 
 import { readFileSync } from "node:fs";
 import { transactionalProducerId } from "@varve/model";
-import { buildGapBatch, hasDeleteHorizon, isTransactional, readBatchHeader, readRecords, stampProducer, walkBatches } from "@varve/record";
+import {
+  buildGapBatch,
+  hasDeleteHorizon,
+  isTransactional,
+  readBatchHeader,
+  readRecords,
+  stampProducer,
+  walkBatches,
+} from "@varve/record";
 import { expect, test, vi } from "vitest";
 import { at, machine } from "../harness.ts";
 import { compression, readAll } from "../segments/harness.ts";
 import { compact, compacted, openLog } from "./rig.ts";
 
 type Segments = readonly { readonly baseOffset: string; readonly hex: string }[];
-type Round = Record<"nowMs" | "firstDirtyOffset" | "firstUncleanableOffset", string> & Record<"before" | "after", Segments>;
+type Round = Record<"nowMs" | "firstDirtyOffset" | "firstUncleanableOffset", string> &
+  Record<"before" | "after", Segments>;
 
 const cases = readFileSync(new URL("../fixtures/compaction.jsonl", import.meta.url), "utf8")
   .trim()
   .split("\n")
-  .map((line) => JSON.parse(line) as { case: number; deleteRetentionMs: string; segmentBytes: number; rounds: Round[] });
+  .map(
+    (line) => JSON.parse(line) as { case: number; deleteRetentionMs: string; segmentBytes: number; rounds: Round[] },
+  );
 
 function batchesIn(segments: Segments): Uint8Array[] {
   const bytes = Uint8Array.from(Buffer.from(segments.map(({ hex }) => hex).join(""), "hex"));

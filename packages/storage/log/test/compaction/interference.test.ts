@@ -30,7 +30,11 @@ const actions: [string, Action, number[]][] = [
     [23, 24, 25],
   ],
   ["appends", ({ log }, ports) => fill(log, 10, 3, 0).then(() => durable(ports, log)), [33, 34, 35]],
-  ["a truncation of uncommitted records", ({ log }) => fill(log, 10, 3, 0).then(() => log.truncateTo(at(26), 1)), [23, 24, 25]],
+  [
+    "a truncation of uncommitted records",
+    ({ log }) => fill(log, 10, 3, 0).then(() => log.truncateTo(at(26), 1)),
+    [23, 24, 25],
+  ],
   [
     "a truncation into the compacted range, which empties the log",
     async ({ log }, ports) => {

@@ -60,7 +60,8 @@ class History {
       log.byteLength,
     );
     const outOfOrder = batchOf([["k", "v"]], 0, { producer: { id: 1, epoch: 0, baseSequence: log.logEnd + 1 } });
-    if (log.logEnd > 0) assert.match(JSON.stringify(log.appendAsLeader(outOfOrder, 99, 0)), new RegExp(`expects ${log.logEnd} `));
+    if (log.logEnd > 0)
+      assert.match(JSON.stringify(log.appendAsLeader(outOfOrder, 99, 0)), new RegExp(`expects ${log.logEnd} `));
   }
 
   async #write({ clock }: MachinePorts, log: JournaledLog, batches: number): Promise<void> {
@@ -68,7 +69,10 @@ class History {
     for (let count = 0; count < batches; count++) {
       const entry = (): Entry => [`k${random.below(6)}`, random.chance(0.3) ? null : `${log.logEnd}`.padEnd(40, "x")];
       const producer = { id: 1, epoch: 0, baseSequence: log.logEnd };
-      const batch = batchOf(Array.from({ length: random.integer(1, 3) }, entry), clock.wallMs(), { codec: random.pick(codecs), producer });
+      const batch = batchOf(Array.from({ length: random.integer(1, 3) }, entry), clock.wallMs(), {
+        codec: random.pick(codecs),
+        producer,
+      });
       this.#written.push(...recordsIn([batch]).map((record) => ({ ...record, offset: record.offset + log.logEnd })));
       await append(log, batch, Math.floor(log.logEnd / 8));
     }
@@ -111,22 +115,26 @@ async function retried(log: JournaledLog, work: () => Promise<unknown>): Promise
 test.each([
   ["fsync", "power"],
   ["replicated", "process"],
-] as const)("durability=%s survives a %s failure at every disk operation", { timeout: 120_000 }, async (durability, death) => {
-  let operation = 1;
-  for (; ; operation++) {
-    const history = new History(durability, operation);
-    const { world } = history;
-    const arm = () => world.disk.dieAt(world.disk.effects + operation, operation % 3 === 0 ? "torn" : "after", death);
-    if ((await world.run((ports) => history.play(ports, arm))).kind === "finished") break;
-    if (death === "process") {
-      // Recovery sees unsynced changes, and then loses power itself.
-      world.disk.dieAt(world.disk.effects + 1 + (operation % 9), "after", "power");
-      expect((await world.run((ports) => history.verify(ports))).kind).toBe("died");
+] as const)(
+  "durability=%s survives a %s failure at every disk operation",
+  { timeout: 120_000 },
+  async (durability, death) => {
+    let operation = 1;
+    for (; ; operation++) {
+      const history = new History(durability, operation);
+      const { world } = history;
+      const arm = () => world.disk.dieAt(world.disk.effects + operation, operation % 3 === 0 ? "torn" : "after", death);
+      if ((await world.run((ports) => history.play(ports, arm))).kind === "finished") break;
+      if (death === "process") {
+        // Recovery sees unsynced changes, and then loses power itself.
+        world.disk.dieAt(world.disk.effects + 1 + (operation % 9), "after", "power");
+        expect((await world.run((ports) => history.verify(ports))).kind).toBe("died");
+      }
+      expect((await world.run((ports) => history.verify(ports))).kind, `operation ${operation}`).toBe("finished");
     }
-    expect((await world.run((ports) => history.verify(ports))).kind, `operation ${operation}`).toBe("finished");
-  }
-  expect(operation).toBeGreaterThan(150);
-});
+    expect(operation).toBeGreaterThan(150);
+  },
+);
 
 test("the log stays right whichever rename or unlink of a swap is rejected", { timeout: 120_000 }, async () => {
   let rejected = 1;

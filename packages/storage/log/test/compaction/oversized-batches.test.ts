@@ -22,7 +22,14 @@ test("a tombstone stays while a batch that cannot be rewritten holds its key", (
     ["deleted", Uint8Array.of(1)],
   ]);
   const keys = { get: (key: Uint8Array) => (key.length > 1 ? 3 : -1) };
-  const rules = { keys, endOffset: 4, nowMs: 10, deleteRetentionMs: 0, expireBelow: 4, carriesProducerState: () => false };
+  const rules = {
+    keys,
+    endOffset: 4,
+    nowMs: 10,
+    deleteRetentionMs: 0,
+    expireBelow: 4,
+    carriesProducerState: () => false,
+  };
   const clean = (cleaner: BatchCleaner, batch: Uint8Array) => runAtOnce(cleaner.clean(batch, false));
   const expired = clean(new BatchCleaner(rules, nodeCompression), batchAt(3, [["deleted", null]]))!;
   expect(clean(new BatchCleaner(rules, nodeCompression), expired)).toBeUndefined();

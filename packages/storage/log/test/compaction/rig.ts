@@ -19,7 +19,12 @@ export interface Stored {
 }
 
 export function compacted(changes: Partial<TopicConfig> = {}): TopicConfig {
-  const eager = { "segment.bytes": 600, "index.interval.bytes": 100, "min.cleanable.dirty.ratio": 0, "max.compaction.lag.ms": 1 };
+  const eager = {
+    "segment.bytes": 600,
+    "index.interval.bytes": 100,
+    "min.cleanable.dirty.ratio": 0,
+    "max.compaction.lag.ms": 1,
+  };
   return topicConfig({ "cleanup.policy": ["compact"], ...eager, ...changes });
 }
 
@@ -40,8 +45,15 @@ export function batchOf(entries: readonly Entry[], timestampMs: number, options:
 }
 
 /** Appends one batch for each of `count` records, cycling through `keys` keys. */
-export async function fill(log: JournaledLog, count: number, keys: number, timestampMs: number, leaderEpoch = 0): Promise<void> {
-  for (let at = 0; at < count; at++) await append(log, batchOf([[`k${log.logEnd % keys}`, `v${log.logEnd}`]], timestampMs), leaderEpoch);
+export async function fill(
+  log: JournaledLog,
+  count: number,
+  keys: number,
+  timestampMs: number,
+  leaderEpoch = 0,
+): Promise<void> {
+  for (let at = 0; at < count; at++)
+    await append(log, batchOf([[`k${log.logEnd % keys}`, `v${log.logEnd}`]], timestampMs), leaderEpoch);
 }
 
 /** Compacts as the only replica, until the target is reached. @returns the number of passes. */
@@ -60,7 +72,12 @@ export async function compact(log: JournaledLog, highWatermark = log.logEnd, key
 export function recordsIn(batches: readonly Uint8Array[]): Stored[] {
   const text = (bytes: Uint8Array | null) => bytes && Buffer.from(bytes).toString("latin1");
   const records = batches.flatMap((batch) => [...readRecords(batch, 0, compression)]);
-  return records.map(({ offset, timestamp, key, value }) => ({ offset, timestamp, key: text(key), value: text(value) }));
+  return records.map(({ offset, timestamp, key, value }) => ({
+    offset,
+    timestamp,
+    key: text(key),
+    value: text(value),
+  }));
 }
 
 /** @throws if any part of the log is corrupt. */

@@ -137,7 +137,8 @@ test.each([1000, Number.MAX_SAFE_INTEGER])("a tombstone stays for delete.retenti
 
 test("a follower that ends inside a gap continues, with the leader's epochs and producers", () =>
   withLog({ "segment.bytes": 4096 }, async ({ log, store, nowMs, clean }) => {
-    const produced = (baseSequence: number) => batchOf([["k0", "p"]], nowMs, { producer: { id: 9, epoch: 0, baseSequence } });
+    const produced = (baseSequence: number) =>
+      batchOf([["k0", "p"]], nowMs, { producer: { id: 9, epoch: 0, baseSequence } });
     const follower = (await store.create(partition(1), "t", compacted())) as JournaledLog;
     follower.appendAsFollower(await append(log, produced(0)));
     for (let sequence = 1; sequence < 8; sequence++) await append(log, produced(sequence));

@@ -48,7 +48,8 @@ export class Looks {
         throw new Violation(`${model.name}: a read at ${from} finds corruption: ${result.error.message}`);
     } catch (error) {
       // The log may have been dropped, or the read may hit an injected error.
-      if (error instanceof Violation || !(error instanceof DiskError || log.offline !== undefined || this.#isOver())) throw error;
+      if (error instanceof Violation || !(error instanceof DiskError || log.offline !== undefined || this.#isOver()))
+        throw error;
     }
   }
 }

@@ -57,7 +57,11 @@ export function takeApart(bytes: Uint8Array): readonly StoredBatch[] {
   const batches: StoredBatch[] = [];
   for (let at = 0; at < bytes.length; ) {
     const size = batchSize(bytes, at);
-    batches.push({ base: baseOffsetOf(bytes, at), next: lastOffsetOf(bytes, at) + 1, bytes: bytes.slice(at, at + size) });
+    batches.push({
+      base: baseOffsetOf(bytes, at),
+      next: lastOffsetOf(bytes, at) + 1,
+      bytes: bytes.slice(at, at + size),
+    });
     at += size;
   }
   return batches;

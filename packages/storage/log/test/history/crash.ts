@@ -3,7 +3,15 @@
 
 import { setImmediate } from "node:timers";
 import { DiskError, sleep } from "@varve/runtime";
-import { type Death, type DiskOnly, diskOnly, type MachinePorts, type Moment, Random, type SimMetrics } from "@varve/sim";
+import {
+  type Death,
+  type DiskOnly,
+  diskOnly,
+  type MachinePorts,
+  type Moment,
+  Random,
+  type SimMetrics,
+} from "@varve/sim";
 import { isTransient } from "../../src/io/disk-errors.ts";
 import type { JournalTuning } from "../../src/journal/tuning.ts";
 import type { LogStore, LogStoreOptions } from "../../src/log.ts";
@@ -14,7 +22,14 @@ import { Driver } from "./driver.ts";
 import { DriverState, idOf } from "./driver-state.ts";
 import { Violation } from "./model.ts";
 import { drawHistory, printHistory, type Step } from "./steps.ts";
-import { beginRejections, drawRejections, endRejections, isRejecting, type Rejections, rejectionsOf } from "./transient-faults.ts";
+import {
+  beginRejections,
+  drawRejections,
+  endRejections,
+  isRejecting,
+  type Rejections,
+  rejectionsOf,
+} from "./transient-faults.ts";
 
 /** A planned crash at a disk operation. */
 export interface PlannedDeath {
@@ -58,7 +73,11 @@ export interface Crashed {
 const incarnationsMax = 60;
 /** What the page cache showed after a sync that failed must be on the disk once recovery has relied on it. */
 const afterFailure: PlannedDeath = { effect: 40, moment: "after", death: "process", thenPower: "drop" };
-const journalCounters = ["varve_journal_rounds_total", "varve_journal_direct_rounds_total", "varve_journal_waits_total"] as const;
+const journalCounters = [
+  "varve_journal_rounds_total",
+  "varve_journal_direct_rounds_total",
+  "varve_journal_waits_total",
+] as const;
 /** An incarnation that takes longer counts as hung. */
 const eventsMax = 30_000;
 const signal = new AbortController().signal;
@@ -163,7 +182,10 @@ async function live(
       fail();
     },
   };
-  const store = await unlessDiskFails(openLogStore({ ...ports, compression: scriptCompression }, options, signal), machine);
+  const store = await unlessDiskFails(
+    openLogStore({ ...ports, compression: scriptCompression }, options, signal),
+    machine,
+  );
   endRejections(machine);
   if (store === "refused") state.wasRejected = true;
   if (store === "refused") return "restart";
@@ -181,7 +203,10 @@ function unlessFailed(state: DriverState, error: unknown): "failed" {
 }
 
 /** A disk error during startup also ends the incarnation. */
-async function unlessDiskFails(opening: Promise<LogStore>, machine: DiskOnly): Promise<LogStore | "refused" | "failed"> {
+async function unlessDiskFails(
+  opening: Promise<LogStore>,
+  machine: DiskOnly,
+): Promise<LogStore | "refused" | "failed"> {
   try {
     return await opening;
   } catch (error) {
@@ -197,7 +222,9 @@ async function verify(state: DriverState, store: LogStore): Promise<void> {
 }
 
 function summary(state: DriverState): string {
-  return state.models.map(({ name, start, end, exists }) => (exists ? `${name} [${start}, ${end})` : `${name} none`)).join("; ");
+  return state.models
+    .map(({ name, start, end, exists }) => (exists ? `${name} [${start}, ${end})` : `${name} none`))
+    .join("; ");
 }
 
 async function goOn(
@@ -217,7 +244,8 @@ async function goOn(
   await store.close();
   endRejections(machine);
   const mayBeUnclean = rejectionsOf(machine) > rejected;
-  if (!mayBeUnclean && machine.disk.openFiles > 0) throw new Violation(`${machine.disk.openFiles} files are open behind a clean shutdown`);
+  if (!mayBeUnclean && machine.disk.openFiles > 0)
+    throw new Violation(`${machine.disk.openFiles} files are open behind a clean shutdown`);
   // A clean restart must find exactly the same logs.
   const again = await openLogStore({ ...ports, compression: scriptCompression }, options, signal);
   if (!again.startedClean && !mayBeUnclean) throw new Violation("a clean shutdown was not taken for one");
@@ -225,7 +253,8 @@ async function goOn(
     const log = again.get(idOf(number));
     // A creation whose rollback also failed may turn out to have succeeded.
     if (mayBeUnclean && model.mayAppear) continue;
-    if ((log !== undefined) !== model.exists) throw new Violation(`${model.name}: ${model.exists ? "gone" : "back"} after a clean restart`);
+    if ((log !== undefined) !== model.exists)
+      throw new Violation(`${model.name}: ${model.exists ? "gone" : "back"} after a clean restart`);
     if (log !== undefined) await model.same(log);
   }
   await sleep(ports.clock, 0);
@@ -244,7 +273,8 @@ export function drawCrashing(seed: number): Crashing {
   const { steps: rejected, rejections } = drawRejections(strewn, steps);
   const all = drawLooks(new Random(seed, "looks"), rejected, partitions);
   // Transient errors mean fewer disk operations, so fewer planned crashes are reached.
-  if (rejected.length > steps.length) for (let more = strewn.integer(1, 3); more > 0; more--) deaths.push(drawDeath(strewn));
+  if (rejected.length > steps.length)
+    for (let more = strewn.integer(1, 3); more > 0; more--) deaths.push(drawDeath(strewn));
   return {
     seed,
     steps: all,
@@ -297,7 +327,8 @@ function drawDeath(random: Random): PlannedDeath {
   if (random.chance(0.3)) return { effect: random.integer(1, 40), ...common };
   if (random.chance(0.3)) return { effect: random.integer(1, 250), ...common };
   // Only a power loss during a commit's fsync can leave a hole with whole frames after it.
-  if (random.chance(0.25)) return { of: "disk.sync journal/", effect: random.integer(1, 25), moment: "torn", death: "power" };
+  if (random.chance(0.25))
+    return { of: "disk.sync journal/", effect: random.integer(1, 25), moment: "torn", death: "power" };
   const [of, count] = random.pick(momentous);
   return { of, effect: random.integer(1, count), ...common };
 }

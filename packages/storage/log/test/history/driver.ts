@@ -97,7 +97,9 @@ export class Driver {
     return (
       this.#state.hasFailed ||
       (!this.#isFull &&
-        this.#logs().every(([, log]) => log.durableEnd === log.logEnd || (log as JournaledLog).partition.isJournaled === false))
+        this.#logs().every(
+          ([, log]) => log.durableEnd === log.logEnd || (log as JournaledLog).partition.isJournaled === false,
+        ))
     );
   }
 
@@ -111,7 +113,8 @@ export class Driver {
   #listen(model: PartitionModel, log: PartitionLog | undefined): void {
     log?.onDurable(() => {
       // While a reset is under way, both sides of it may be reported.
-      if (this.#machine.machine.alive && log.offline === undefined && model.pending?.kind !== "reset") model.reported(log.durableEnd);
+      if (this.#machine.machine.alive && log.offline === undefined && model.pending?.kind !== "reset")
+        model.reported(log.durableEnd);
     });
   }
 
@@ -122,7 +125,8 @@ export class Driver {
     for (const [model, log] of this.#logs()) {
       if (model.pending !== undefined || log.offline !== undefined) continue;
       const { saved: marked, synced, durable, isJournaled, isTruncating } = (log as JournaledLog).partition;
-      if (log.logEnd !== model.end) throw new Violation(`${model.name}: ends at ${log.logEnd}, the model at ${model.end}`);
+      if (log.logEnd !== model.end)
+        throw new Violation(`${model.name}: ends at ${log.logEnd}, the model at ${model.end}`);
       if (isTruncating) continue;
       this.#syncedFiles.check(model.name, log as JournaledLog);
       if (!isJournaled) continue;
@@ -131,7 +135,10 @@ export class Driver {
         throw new Violation(
           `${model.name}: recovery points are out of order: covers ${marked.coveredLsn} ${synced.coveredLsn} ${durable.coveredLsn}`,
         );
-      if (durable.coveredLsn === marked.coveredLsn && !(ends[0]! <= ends[1]! && ends[1]! <= ends[2]! && ends[2]! <= log.logEnd))
+      if (
+        durable.coveredLsn === marked.coveredLsn &&
+        !(ends[0]! <= ends[1]! && ends[1]! <= ends[2]! && ends[2]! <= log.logEnd)
+      )
         throw new Violation(`${model.name}: recovery points are out of order: ${ends} ${log.logEnd} ${isJournaled}`);
     }
   }
@@ -215,7 +222,10 @@ export class Driver {
   }
 
   async #onLog(
-    step: Exclude<Step, { kind: "wait" | "settle" | "stall" | "full" | "room" | "refuse" | "fill" | "sync-fails" | "create" | "restart" }>,
+    step: Exclude<
+      Step,
+      { kind: "wait" | "settle" | "stall" | "full" | "room" | "refuse" | "fill" | "sync-fails" | "create" | "restart" }
+    >,
   ): Promise<void> {
     const model = this.#state.models[step.partition]!;
     const log = this.store.get(idOf(step.partition));
@@ -294,14 +304,17 @@ export class Driver {
       mark: ++this.#state.marks,
     };
     const client = clientBatch(
-      producer === undefined ? shape : { ...shape, producer: { id: producer.id, epoch: 0, baseSequence: producer.nextSequence } },
+      producer === undefined
+        ? shape
+        : { ...shape, producer: { id: producer.id, epoch: 0, baseSequence: producer.nextSequence } },
     );
     do if (!(await this.#awaitCapacity(model, log, client.length))) return;
     while (log.checkCapacity(client.length) !== true);
     const batch = client.slice();
     const result = log.appendAsLeader(batch, model.epoch, shape.timestampMs);
     if (result.kind === "refused") return this.#rejected(log, result.failure.message);
-    if (result.kind === "duplicate") throw new Violation(`${model.name}: a new batch is taken for a duplicate of ${result.baseOffset}`);
+    if (result.kind === "duplicate")
+      throw new Violation(`${model.name}: a new batch is taken for a duplicate of ${result.baseOffset}`);
     if (result.baseOffset !== model.end || result.lastOffset !== model.end + records - 1)
       throw new Violation(`${model.name}: appended at ${result.baseOffset}, not ${model.end}`);
     if (producer !== undefined) model.sent(producer.id, producer.nextSequence, records, client, model.end);
@@ -330,11 +343,17 @@ export class Driver {
     const result = log.appendAsLeader(again.client.slice(), model.epoch, this.#ports.clock.wallMs());
     if (result.kind === "refused" && this.#mayReject(log)) return;
     if (result.kind !== "duplicate" || result.baseOffset !== again.base || result.lastOffset !== again.next - 1) {
-      throw new Violation(`${model.name}: a batch of [${again.base}, ${again.next}) that was retried returned ${JSON.stringify(result)}`);
+      throw new Violation(
+        `${model.name}: a batch of [${again.base}, ${again.next}) that was retried returned ${JSON.stringify(result)}`,
+      );
     }
   }
 
-  async #follow(model: PartitionModel, log: PartitionLog, { batches, valueBytes }: Extract<Step, { kind: "follow" }>): Promise<void> {
+  async #follow(
+    model: PartitionModel,
+    log: PartitionLog,
+    { batches, valueBytes }: Extract<Step, { kind: "follow" }>,
+  ): Promise<void> {
     const parts: Uint8Array[] = [];
     let base = model.end;
     for (let number = 0; number < batches; number++) {

@@ -46,7 +46,12 @@ export async function everyDeath(history: ShortHistory, seed: number): Promise<E
  * For every `stride`-th first crash, tries each second crash up to just after the first new append.
  * @param effectsMax how many operations after the restart to try.
  */
-export async function everySecondDeath(history: ShortHistory, seed: number, stride: number, effectsMax: number): Promise<Exhausted> {
+export async function everySecondDeath(
+  history: ShortHistory,
+  seed: number,
+  stride: number,
+  effectsMax: number,
+): Promise<Exhausted> {
   const whole = await crashSeed({ ...history, seed, deaths: [] });
   let histories = 1;
   for (let effect = 1; effect <= whole.effects[0]!; effect += stride) {
@@ -58,7 +63,11 @@ export async function everySecondDeath(history: ShortHistory, seed: number, stri
     for (let second = 1; second <= effectsMax; second++) {
       const kind = kinds[(second + effect) % kinds.length]!;
       const moment = moments[(second * 7 + effect) % moments.length]!;
-      const third: PlannedDeath = { effect: 1 + ((second * 5) % effectsMax), moment: "after", ...kinds[(second + 1) % kinds.length]! };
+      const third: PlannedDeath = {
+        effect: 1 + ((second * 5) % effectsMax),
+        moment: "after",
+        ...kinds[(second + 1) % kinds.length]!,
+      };
       await crashSeed({
         ...history,
         seed: seed + histories,
@@ -85,7 +94,11 @@ export async function recoveryAgain(history: ShortHistory, seed: number, stride:
     };
     const [, expected] = (await crashSeed({ ...history, seed, deaths: [first] })).found;
     for (let second = 1; ; second++) {
-      const { found } = await crashSeed({ ...history, seed, deaths: [first, { effect: second, moment: "after", death: "process" }] });
+      const { found } = await crashSeed({
+        ...history,
+        seed,
+        deaths: [first, { effect: second, moment: "after", death: "process" }],
+      });
       histories++;
       // Recovery finished before the crash, so all its operations have been tried.
       if (found[1] !== undefined || found.length < 3) break;
@@ -107,7 +120,11 @@ const append = (partition: number, valueBytes = 100, records = 2, idempotent = f
 });
 const wait = (ms: number): Step => ({ kind: "wait", ms });
 const settle: Step = { kind: "settle" };
-const create = (partition: number, durability: "fsync" | "replicated" = "fsync"): Step => ({ kind: "create", partition, durability });
+const create = (partition: number, durability: "fsync" | "replicated" = "fsync"): Step => ({
+  kind: "create",
+  partition,
+  durability,
+});
 
 /** Together these cover every kind of frame, commit and background task. */
 export const shortHistories: readonly ShortHistory[] = [
@@ -119,7 +136,20 @@ export const shortHistories: readonly ShortHistory[] = [
   {
     name: "appends of two partitions that share rounds",
     partitions: 2,
-    steps: [create(0), create(1), settle, append(0), append(1), wait(0.5), append(1), append(0), append(0), wait(3), append(1), settle],
+    steps: [
+      create(0),
+      create(1),
+      settle,
+      append(0),
+      append(1),
+      wait(0.5),
+      append(1),
+      append(0),
+      append(0),
+      wait(3),
+      append(1),
+      settle,
+    ],
   },
   {
     name: "a truncation below the recovery point, followed by appends",
@@ -240,9 +270,22 @@ export const shortHistories: readonly ShortHistory[] = [
     name: "a ring that is recycled, with a partition that rests",
     partitions: 2,
     store: { journalFiles: 3, journalFileBytes: 4_096 },
-    tuning: { firstFileBytesMax: 4_096, usedFilesTarget: 1, directBytesPerPartitionMin: 1_000_000, unsyncedMsMax: 5_000 },
+    tuning: {
+      firstFileBytesMax: 4_096,
+      usedFilesTarget: 1,
+      directBytesPerPartitionMin: 1_000_000,
+      unsyncedMsMax: 5_000,
+    },
     segmentBytes: 3_000,
-    steps: [create(0), create(1), settle, append(1), wait(3), ...Array.from({ length: 7 }, () => [append(0, 500), wait(3)]).flat(), settle],
+    steps: [
+      create(0),
+      create(1),
+      settle,
+      append(1),
+      wait(3),
+      ...Array.from({ length: 7 }, () => [append(0, 500), wait(3)]).flat(),
+      settle,
+    ],
   },
   {
     name: "relaxed durability, and a change to the strict one and back",

@@ -1,5 +1,6 @@
-// Random histories from the command line: `node packages/storage/log/test/history/main.ts [seeds] [first seed]`. Ends with a line
-// of counts. `--first` stops at the first violation, `--counts` prints what happened how often, `--verbose` each seed as it begins.
+// Random histories from the command line: `node packages/storage/log/test/history/main.ts [seeds]
+// [first seed]`. Ends with a line of counts. `--first` stops at the first violation, `--counts`
+// prints what happened how often, `--verbose` each seed as it begins.
 
 import { parseArgs } from "node:util";
 import { crashSeed, drawCrashing } from "./crash.ts";
@@ -39,10 +40,13 @@ function readArguments() {
     const options = { first: { type: "boolean" }, counts: { type: "boolean" }, verbose: { type: "boolean" } } as const;
     const { values, positionals } = parseArgs({ options, allowPositionals: true });
     const wrong = positionals.find((text, at) => at > 1 || !/^[1-9][0-9]{0,14}$/.test(text));
-    if (wrong !== undefined) throw new Error(`${JSON.stringify(wrong)} is neither how many seeds nor the first of them`);
+    if (wrong !== undefined)
+      throw new Error(`${JSON.stringify(wrong)} is neither how many seeds nor the first of them`);
     return { seeds: Number(positionals[0] ?? 1_000), first: Number(positionals[1] ?? 1), flags: values };
   } catch (error) {
-    console.error(`histories: ${(error as Error).message}; the arguments are [seeds] [first seed] [--first] [--counts] [--verbose]`);
+    console.error(
+      `histories: ${(error as Error).message}; the arguments are [seeds] [first seed] [--first] [--counts] [--verbose]`,
+    );
     process.exit(2);
   }
 }

@@ -94,7 +94,8 @@ export class PartitionModel {
 
   /** The log says that it is durable up to here. */
   reported(durableEnd: number): void {
-    if (durableEnd > this.end) throw new Violation(`${this.name}: durable end ${durableEnd} above the log's end ${this.end}`);
+    if (durableEnd > this.end)
+      throw new Violation(`${this.name}: durable end ${durableEnd} above the log's end ${this.end}`);
     this.durable = Math.max(this.durable, durableEnd);
   }
 
@@ -132,13 +133,15 @@ export class PartitionModel {
       return this.dropped();
     }
     if (!this.exists) {
-      if (pending?.kind !== "create" && !this.mayAppear) throw new Violation(`${this.name}: a log that was dropped is back`);
+      if (pending?.kind !== "create" && !this.mayAppear)
+        throw new Violation(`${this.name}: a log that was dropped is back`);
       this.created();
     }
     const found = await readAll(this.name, log);
     // Only now: a disk failure above leaves the check to the next incarnation.
     this.pending = undefined;
-    if (found.end > this.end) this.appended(joined(this.residue.filter(({ next }) => next <= found.end).map(({ bytes }) => bytes)));
+    if (found.end > this.end)
+      this.appended(joined(this.residue.filter(({ next }) => next <= found.end).map(({ bytes }) => bytes)));
     this.residue = [];
     this.#check(found, pending);
     this.batches = [...found.batches];
@@ -156,7 +159,8 @@ export class PartitionModel {
     this.pending = undefined;
     if (pending === undefined) throw new Violation(`${this.name}: nothing was refused`);
     if (log === undefined) {
-      if (this.exists && pending.kind !== "drop") throw new Violation(`${this.name}: the log is gone after a rejected ${pending.kind}`);
+      if (this.exists && pending.kind !== "drop")
+        throw new Violation(`${this.name}: the log is gone after a rejected ${pending.kind}`);
       // A creation whose rollback failed may show up after a restart.
       if (this.exists) this.dropped();
       else this.mayAppear = true;
@@ -166,9 +170,11 @@ export class PartitionModel {
     const { logStart: start, logEnd: end } = log;
     if (start !== this.start || end !== this.end) {
       if (pending.kind === "reset" && start === pending.start && end === start) this.reset(start);
-      else if (pending.kind === "truncate" && start === this.start && end === this.boundaryBelow(pending.end)) this.truncated(pending.end);
+      else if (pending.kind === "truncate" && start === this.start && end === this.boundaryBelow(pending.end))
+        this.truncated(pending.end);
       else if (pending.kind === "raise" && start === pending.start && end === this.end) this.raised(start);
-      else if (pending.kind === "retain" && start > this.start && start <= this.highWatermark && end === this.end) this.raised(start);
+      else if (pending.kind === "retain" && start > this.start && start <= this.highWatermark && end === this.end)
+        this.raised(start);
       else
         throw new Violation(
           `${this.name}: is [${start}, ${end}) after a rejected ${JSON.stringify(pending)}, was [${this.start}, ${this.end})`,
@@ -210,7 +216,9 @@ export class PartitionModel {
     const expected = this.batches.filter(({ next }) => next > start && next <= end);
     const last = expected.at(-1)?.next ?? start;
     if (last !== end) {
-      throw new Violation(`${this.name}: ends at ${end}, inside what was written ([${this.batches.map(({ next }) => next)}])`);
+      throw new Violation(
+        `${this.name}: ends at ${end}, inside what was written ([${this.batches.map(({ next }) => next)}])`,
+      );
     }
     if (batches.length !== expected.length)
       throw new Violation(`${this.name}: ${batches.length} batches in [${start}, ${end}), not ${expected.length}`);
@@ -225,7 +233,8 @@ export class PartitionModel {
   #forgetProducers(): void {
     for (const [id, { sent }] of this.producers) {
       const kept = sent.filter(
-        ({ base, next }) => this.batches.some((batch) => batch.base === base && batch.next === next) && next <= this.end,
+        ({ base, next }) =>
+          this.batches.some((batch) => batch.base === base && batch.next === next) && next <= this.end,
       );
       const last = kept.at(-1);
       if (last === undefined) this.producers.delete(id);

@@ -58,7 +58,11 @@ export type Step =
    * Fails the next file fsync, which ends the process. Directory syncs are exempt: the file
    * system's own journal never reports a failure and then carries on.
    */
-  | { readonly kind: "sync-fails"; readonly partition: number; readonly file: "segment" | "0000.journal" | "0001.journal" };
+  | {
+      readonly kind: "sync-fails";
+      readonly partition: number;
+      readonly file: "segment" | "0000.journal" | "0001.journal";
+    };
 
 type DrawnKind = Exclude<Step["kind"], "refuse">;
 

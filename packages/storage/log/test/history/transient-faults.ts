@@ -26,7 +26,9 @@ export function drawRejections(
   const kind = random.pick(["too-many-files", "too-many-files", "no-space", "both"] as const);
   const draw = (): FaultPeriod => drawSpell(random, kind);
   return {
-    steps: steps.flatMap((step): readonly Step[] => (random.chance(often) ? [{ kind: "refuse", period: draw() }, step] : [step])),
+    steps: steps.flatMap((step): readonly Step[] =>
+      random.chance(often) ? [{ kind: "refuse", period: draw() }, step] : [step],
+    ),
     rejections: {
       openings: Array.from({ length: incarnationsMax }, () => (random.chance(0.3) ? draw() : undefined)),
       closing: random.chance(0.3) ? draw() : undefined,

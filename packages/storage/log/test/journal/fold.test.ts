@@ -29,7 +29,8 @@ function fold(
   const folded = new Fold(new Map(known === undefined ? [] : [[key, known]]));
   frames.forEach((frame, index) => {
     const common = { lsn: firstLsn + index, commit: 2, key };
-    if (frame.kind === "append") folded.add({ ...common, kind: "append", segmentBase: offset(0), batches: new Uint8Array(0) });
+    if (frame.kind === "append")
+      folded.add({ ...common, kind: "append", segmentBase: offset(0), batches: new Uint8Array(0) });
     else folded.add({ ...common, leaderEpoch: 0, ...frame } as unknown as Frame);
   });
   return { fold: folded, outcome: folded.outcomes().get(key) };
@@ -52,18 +53,32 @@ test("only appends after the recovery point are replayed", () => {
     { kind: "append" },
     { kind: "append" },
   ]);
-  expect(outcome).toMatchObject({ trusted: { kind: "position", position: { offset: 5 } }, isBounded: true, lastLsn: 4 });
-  expect([2, 3, 4].map((lsn) => folded.redo().limit(key, lsn))).toEqual([undefined, undefined, Number.POSITIVE_INFINITY]);
+  expect(outcome).toMatchObject({
+    trusted: { kind: "position", position: { offset: 5 } },
+    isBounded: true,
+    lastLsn: 4,
+  });
+  expect([2, 3, 4].map((lsn) => folded.redo().limit(key, lsn))).toEqual([
+    undefined,
+    undefined,
+    Number.POSITIVE_INFINITY,
+  ]);
 });
 
 test("appends queued between a sync and its mark frame stay live", () => {
-  const { fold: folded, outcome } = fold(fresh, [{ kind: "append" }, { kind: "append" }, { kind: "mark", recoveryPoint: mark(5, 2) }]);
+  const { fold: folded, outcome } = fold(fresh, [
+    { kind: "append" },
+    { kind: "append" },
+    { kind: "mark", recoveryPoint: mark(5, 2) },
+  ]);
   expect(outcome).toMatchObject({ trusted: { kind: "position", position: { offset: 5 } }, isBounded: true });
   expect([2, 3].map((lsn) => folded.redo().limit(key, lsn))).toEqual([undefined, Number.POSITIVE_INFINITY]);
 });
 
 test("without live frames, the tail after the recovery point is adopted", () => {
-  expect(fold(fresh, [{ kind: "append" }, { kind: "mark", recoveryPoint: mark(5, 2) }]).outcome).toMatchObject({ isBounded: false });
+  expect(fold(fresh, [{ kind: "append" }, { kind: "mark", recoveryPoint: mark(5, 2) }]).outcome).toMatchObject({
+    isBounded: false,
+  });
 });
 
 test("an older recovery point does not replace a newer one", () => {
@@ -93,11 +108,10 @@ test("a truncation below the recovery point becomes the trusted end", () => {
 });
 
 test("a reset makes earlier frames obsolete and moves both ends", () => {
-  const { fold: folded, outcome } = fold({ ...fresh, recoveryPoint: mark(50, 1), start: { offset: offset(10), lsn: 1 } }, [
-    { kind: "append" },
-    { kind: "reset", start: 7 },
-    { kind: "append" },
-  ]);
+  const { fold: folded, outcome } = fold(
+    { ...fresh, recoveryPoint: mark(50, 1), start: { offset: offset(10), lsn: 1 } },
+    [{ kind: "append" }, { kind: "reset", start: 7 }, { kind: "append" }],
+  );
   expect(outcome).toMatchObject({ trusted: { kind: "offset", offset: 7 }, resetAt: 7, logStart: 7, isBounded: true });
   expect([2, 4].map((lsn) => folded.redo().limit(key, lsn))).toEqual([undefined, Number.POSITIVE_INFINITY]);
 });
@@ -109,14 +123,19 @@ test("only a reset lowers the log start, and a newer checkpoint wins", () => {
       { kind: "start", start: 3 },
     ]).outcome,
   ).toMatchObject({ logStart: 5 });
-  expect(fold({ ...fresh, start: { offset: offset(9), lsn: 2 } }, [{ kind: "start", start: 5 }]).outcome).toMatchObject({ logStart: 9 });
-  expect(fold({ ...fresh, start: { offset: offset(9), lsn: 2 } }, [{ kind: "append" }, { kind: "reset", start: 4 }]).outcome).toMatchObject(
-    { logStart: 4 },
+  expect(fold({ ...fresh, start: { offset: offset(9), lsn: 2 } }, [{ kind: "start", start: 5 }]).outcome).toMatchObject(
+    { logStart: 9 },
   );
+  expect(
+    fold({ ...fresh, start: { offset: offset(9), lsn: 2 } }, [{ kind: "append" }, { kind: "reset", start: 4 }]).outcome,
+  ).toMatchObject({ logStart: 4 });
 });
 
 test("a raised log start alone does not say where the log ends", () => {
-  expect(fold(fresh, [{ kind: "start", start: 5 }]).outcome).toMatchObject({ isBounded: false, trusted: { kind: "offset", offset: 0 } });
+  expect(fold(fresh, [{ kind: "start", start: 5 }]).outcome).toMatchObject({
+    isBounded: false,
+    trusted: { kind: "offset", offset: 0 },
+  });
 });
 
 test("a recreated partition ignores the state of its previous incarnation", () => {

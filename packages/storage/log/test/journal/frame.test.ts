@@ -34,20 +34,34 @@ const lsns = fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER });
 
 const frames: fc.Arbitrary<Frame> = fc
   .oneof(
-    fc.record({ kind: fc.constant("append" as const), segmentBase: offsets, batches: fc.uint8Array({ maxLength: 300 }) }),
-    fc.record({ kind: fc.constant("truncate" as const), end: offsets, leaderEpoch: fc.integer({ min: 0, max: 2 ** 31 - 1 }) }),
+    fc.record({
+      kind: fc.constant("append" as const),
+      segmentBase: offsets,
+      batches: fc.uint8Array({ maxLength: 300 }),
+    }),
+    fc.record({
+      kind: fc.constant("truncate" as const),
+      end: offsets,
+      leaderEpoch: fc.integer({ min: 0, max: 2 ** 31 - 1 }),
+    }),
     fc.record({ kind: fc.constantFrom("reset" as const, "start" as const), start: offsets }),
     fc.record({
       kind: fc.constant("mark" as const),
-      recoveryPoint: fc.record({ position: fc.record({ offset: offsets, segmentBase: offsets, bytes: offsets }), coveredLsn: offsets }),
+      recoveryPoint: fc.record({
+        position: fc.record({ offset: offsets, segmentBase: offsets, bytes: offsets }),
+        coveredLsn: offsets,
+      }),
     }),
     fc.record({ kind: fc.constantFrom("create" as const, "drop" as const) }),
   )
-  .chain((frame) => lsns.map((lsn) => ({ ...frame, lsn, commit: Math.max(1, lsn - 3), key: partitionKey(id) }) as Frame));
+  .chain((frame) =>
+    lsns.map((lsn) => ({ ...frame, lsn, commit: Math.max(1, lsn - 3), key: partitionKey(id) }) as Frame),
+  );
 
 /** The frame as bytes, with `before` bytes of something else in front. */
 function written(frame: Frame, before = 0): Uint8Array {
-  const length = frame.kind === "append" ? appendFrameBytes(frame.batches.length) : frameHeaderBytes + payloadBytes[frame.kind];
+  const length =
+    frame.kind === "append" ? appendFrameBytes(frame.batches.length) : frameHeaderBytes + payloadBytes[frame.kind];
   const bytes = new Uint8Array(before + length).fill(0xa5);
   writeFrameHeader(bytes, before, frame.kind, partitionBytes(id), frame.lsn, length);
   if (frame.kind === "append") writeAppend(bytes, before, frame.segmentBase, frame.batches);
@@ -77,7 +91,14 @@ test("a combined checksum equals the checksum of the frame's bytes", () => {
   fc.assert(
     fc.property(sizes, fc.nat(50), (valueBytes, before) => {
       const batches = joined(valueBytes.map((bytes, at) => batchAt(at, { valueBytes: bytes })));
-      const frame: Frame = { kind: "append", lsn: 9, commit: 9, key: partitionKey(id), segmentBase: 0 as Offset, batches };
+      const frame: Frame = {
+        kind: "append",
+        lsn: 9,
+        commit: 9,
+        key: partitionKey(id),
+        segmentBase: 0 as Offset,
+        batches,
+      };
       const bytes = written(frame, before);
       expect(new DataView(bytes.buffer).getUint32(before)).toBe(scriptCompression.crc32c(bytes.subarray(before + 4)));
     }),
@@ -86,7 +107,14 @@ test("a combined checksum equals the checksum of the frame's bytes", () => {
 });
 
 test("any bit flip invalidates a frame", () => {
-  const frame: Frame = { kind: "truncate", lsn: 12, commit: 10, key: partitionKey(id), end: 400 as Offset, leaderEpoch: 3 };
+  const frame: Frame = {
+    kind: "truncate",
+    lsn: 12,
+    commit: 10,
+    key: partitionKey(id),
+    end: 400 as Offset,
+    leaderEpoch: 3,
+  };
   const bytes = written(frame);
   for (let bit = 0; bit < 8 * bytes.length; bit++) {
     bytes[bit >> 3]! ^= 1 << (bit & 7);
@@ -113,7 +141,10 @@ test("random bytes neither throw nor decode as a frame", () => {
 test("the layout table in frame.ts matches the encoder", async () => {
   const source = await readFile(new URL("../../src/journal/frame.ts", import.meta.url), "utf8");
   const drawn = new Map(
-    [...source.matchAll(/^\/\/ {3,6}([0-9]+) {2}([a-zA-Z]+) +[a-z0-9]+ /gm)].map(([, byte, field]) => [field!, Number(byte)]),
+    [...source.matchAll(/^\/\/ {3,6}([0-9]+) {2}([a-zA-Z]+) +[a-z0-9]+ /gm)].map(([, byte, field]) => [
+      field!,
+      Number(byte),
+    ]),
   );
   expect([...drawn.keys()]).toEqual([
     "crc",
@@ -128,7 +159,13 @@ test("the layout table in frame.ts matches the encoder", async () => {
     "zero",
     "payload",
   ]);
-  const frame: Frame = { kind: "reset", lsn: 0x0102_0304_0506, commit: 0x0102_0304_0501, key: partitionKey(id), start: 9 as Offset };
+  const frame: Frame = {
+    kind: "reset",
+    lsn: 0x0102_0304_0506,
+    commit: 0x0102_0304_0501,
+    key: partitionKey(id),
+    start: 9 as Offset,
+  };
   const bytes = written(frame);
   const view = new DataView(bytes.buffer);
   const at = (field: string) => drawn.get(field)!;

@@ -33,7 +33,12 @@ function open(ports: MachinePorts): Promise<SegmentedLog> {
 interface Reading {
   readonly bases: readonly number[];
   readonly bytes: Uint8Array;
-  readonly corruption: readonly { readonly from: number; readonly resumeAt: number; readonly file: string; readonly position: number }[];
+  readonly corruption: readonly {
+    readonly from: number;
+    readonly resumeAt: number;
+    readonly file: string;
+    readonly position: number;
+  }[];
 }
 
 /** Reads the whole log, skipping corrupt ranges. */

@@ -53,7 +53,13 @@ test("Kafka's part of a snapshot matches the documented layout", () => {
   expect(snapshot.byteLength).toBe(56);
   expect([snapshot.getInt16(0), snapshot.getInt32(6)]).toEqual([1, 1]);
   expect(snapshot.getUint32(2)).toBe(compression.crc32c(new Uint8Array(snapshot.buffer, 6)));
-  const fields = [snapshot.getBigInt64(10), snapshot.getInt16(18), snapshot.getInt32(20), snapshot.getBigInt64(24), snapshot.getInt32(32)];
+  const fields = [
+    snapshot.getBigInt64(10),
+    snapshot.getInt16(18),
+    snapshot.getInt32(20),
+    snapshot.getBigInt64(24),
+    snapshot.getInt32(32),
+  ];
   expect(fields).toEqual([1000n, 4, 32, 7n, 2]);
   expect([snapshot.getBigInt64(36), snapshot.getInt32(44), snapshot.getBigInt64(48)]).toEqual([88n, -1, -1n]);
 });
@@ -66,7 +72,9 @@ test("the snapshot extension and restart point match the documented layout", () 
   ]);
   const rows = drawing("## Producer snapshots", "The **restart point**");
   const sizes = rows.map(({ bytes }) => bytes);
-  expect(rows.map(({ at }) => at)).toEqual(sizes.map((_, index) => sizes.slice(0, index).reduce((sum, bytes) => sum + bytes, 0)));
+  expect(rows.map(({ at }) => at)).toEqual(
+    sizes.map((_, index) => sizes.slice(0, index).reduce((sum, bytes) => sum + bytes, 0)),
+  );
   const restart = {
     segmentBase: 1,
     bytes: 2,
@@ -82,7 +90,9 @@ test("the snapshot extension and restart point match the documented layout", () 
   const snapshot = encodeProducerSnapshot([], restart, compression);
   const part = view(snapshot.subarray(10));
   expect([part.getInt16(0), part.getInt8(2)]).toEqual([1, 1]);
-  const numbers = rows.slice(0, -1).map(({ at, bytes }) => (bytes === 8 ? Number(part.getBigInt64(3 + at)) : part.getInt32(3 + at)));
+  const numbers = rows
+    .slice(0, -1)
+    .map(({ at, bytes }) => (bytes === 8 ? Number(part.getBigInt64(3 + at)) : part.getInt32(3 + at)));
   expect(numbers).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9, 1]);
   expect([part.getInt32(3 + 64), part.getBigInt64(3 + 68)]).toEqual([10, 11n]);
   expect(part.byteLength).toBe(3 + 64 + 12);
@@ -126,7 +136,14 @@ test("files have the documented names", async () => {
 test("a segment file name is twenty digits and a known suffix", () => {
   expect(segmentPath("p", 42, "log")).toBe("p/00000000000000000042.log");
   expect(parseSegmentName("00000000000000000042.timeindex")).toEqual({ offset: 42, suffix: "timeindex" });
-  for (const name of ["42.log", "00000000000000000042.log.tmp", "00000000000000000042.cleaned", "99999999999999999999.log", "x", ""]) {
+  for (const name of [
+    "42.log",
+    "00000000000000000042.log.tmp",
+    "00000000000000000042.cleaned",
+    "99999999999999999999.log",
+    "x",
+    "",
+  ]) {
     expect(parseSegmentName(name)).toBeUndefined();
   }
 });

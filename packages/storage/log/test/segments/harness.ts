@@ -59,7 +59,10 @@ export interface ContextOptions {
   readonly checkpointIntervalBytes?: number;
 }
 
-export function contextOf(ports: Pick<MachinePorts, "disk" | "clock" | "logger">, options: ContextOptions = {}): SegmentContext {
+export function contextOf(
+  ports: Pick<MachinePorts, "disk" | "clock" | "logger">,
+  options: ContextOptions = {},
+): SegmentContext {
   return createSegmentContext(
     { disk: ports.disk, clock: ports.clock, logger: ports.logger, compression },
     { tailBytesMax: 1_048_576, openFilesMax: 8, producerExpiryMs: 86_400_000, ...options },
@@ -79,10 +82,18 @@ export interface BatchOptions {
 
 /** One stamped batch at `base`. */
 export function batchAt(base: number, options: BatchOptions = {}): Uint8Array {
-  const { epoch = 0, records = 1, valueBytes = 20, timestampMs = 1_700_000_000_000 + base, producer, fill = base } = options;
+  const {
+    epoch = 0,
+    records = 1,
+    valueBytes = 20,
+    timestampMs = 1_700_000_000_000 + base,
+    producer,
+    fill = base,
+  } = options;
   const bytesMax = 1_000 + records * (valueBytes + 40);
   const builder = new BatchBuilder({ bytesTarget: bytesMax, bytesMax }, compression);
-  for (let record = 0; record < records; record++) builder.append(timestampMs, null, new Uint8Array(valueBytes).fill(fill & 0xff));
+  for (let record = 0; record < records; record++)
+    builder.append(timestampMs, null, new Uint8Array(valueBytes).fill(fill & 0xff));
   const batch = builder.finish({ producer });
   stampBatch(batch, 0, base, epoch);
   return batch;
@@ -104,7 +115,8 @@ export function batchesOf(result: ReadResult | undefined): readonly Uint8Array[]
     throw new Error(`not batches but ${result?.kind}: ${result?.kind === "damaged" ? result.error.message : ""}`);
   const batches: Uint8Array[] = [];
   for (const chunk of result.chunks) {
-    for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) batches.push(chunk.subarray(at, at + batchSize(chunk, at)));
+    for (let at = 0; at < chunk.length; at += batchSize(chunk, at))
+      batches.push(chunk.subarray(at, at + batchSize(chunk, at)));
   }
   return batches;
 }

@@ -80,7 +80,11 @@ export class History {
       }
       if (incarnation < livesPerSeed - 1 && random.chance(deathsIn)) {
         const effect = world.disk.effects + random.integer(1, 150);
-        world.disk.dieAt(effect, random.pick(["before", "torn", "after"] as const), random.pick(["process", "power"] as const));
+        world.disk.dieAt(
+          effect,
+          random.pick(["before", "torn", "after"] as const),
+          random.pick(["process", "power"] as const),
+        );
       } else {
         world.disk.dieAt(0, "before", "process");
       }
@@ -156,7 +160,8 @@ export class History {
    */
   lose(log: SegmentedLog): void {
     const { model } = this;
-    const isEmptied = log.logStart === log.logEnd && ![...model.producers().keys()].some((id) => this.knowsProducer(log, id));
+    const isEmptied =
+      log.logStart === log.logEnd && ![...model.producers().keys()].some((id) => this.knowsProducer(log, id));
     if (isEmptied) return model.reset(log.logStart);
     model.batches = model.batches.filter(({ end }) => end <= log.logEnd);
     model.epochs = model.epochs.filter(({ startOffset }) => startOffset < log.logEnd);
@@ -202,7 +207,8 @@ export class History {
       expect(await log.truncatedEnd(toOffset(end))).toBe(boundary);
       this.cutSinceMark ||= boundary < model.end;
       // The truncation's frame is durable before the file is truncated.
-      if (boundary < this.mark!.position.offset) this.cutBelowMark = toOffset(Math.min(boundary, this.cutBelowMark ?? boundary));
+      if (boundary < this.mark!.position.offset)
+        this.cutBelowMark = toOffset(Math.min(boundary, this.cutBelowMark ?? boundary));
       expect(await log.truncate(toOffset(end))).toBe(boundary);
       model.cut(end);
       if (boundary < this.mark!.position.offset && random.chance(0.5)) await this.sync(log);
@@ -257,7 +263,11 @@ export class History {
       const producer =
         id === 3
           ? undefined
-          : { id, epoch: known?.epoch ?? 0, baseSequence: last === undefined ? 0 : last.sequence + (last.end - last.base) };
+          : {
+              id,
+              epoch: known?.epoch ?? 0,
+              baseSequence: last === undefined ? 0 : last.sequence + (last.end - last.base),
+            };
       const timestampMs = random.chance(0.05) ? -1 : this.timeMs;
       const batch = batchAt(base, {
         epoch: this.epoch,
@@ -286,7 +296,8 @@ export class History {
     expect(reading instanceof Promise).toBe(isOnDiskOnly && from < below);
     const result = await reading;
     const got = batchesOf(result);
-    // A read may bring less than it could: it stops at the end of a segment. But what it brings is right, and never nothing.
+    // A read may bring less than it could: it stops at the end of a segment. But what it brings is
+    // right, and never nothing.
     expect(got.length).toBeLessThanOrEqual(wanted.length);
     expect(got.length > 0).toBe(wanted.length > 0);
     expect(joined(got)).toEqual(joined(wanted.slice(0, got.length).map(({ bytes }) => bytes)));
@@ -294,7 +305,9 @@ export class History {
 
     const timestampMs = this.timeMs - random.below(30_000);
     const found = await log.findByTime(timestampMs, toOffset(below));
-    expect(found === undefined ? undefined : baseOffsetOf(batchesOf(found)[0]!, 0)).toBe(model.findByTime(timestampMs, below)?.base);
+    expect(found === undefined ? undefined : baseOffsetOf(batchesOf(found)[0]!, 0)).toBe(
+      model.findByTime(timestampMs, below)?.base,
+    );
 
     this.checkEpochs(log);
     this.checkProducers(log);
@@ -305,7 +318,8 @@ export class History {
     const { model } = this;
     if (model.start === model.end) return;
     expect(log.latestEpoch).toEqual(model.epochs.at(-1));
-    for (let epoch = 0; epoch <= this.epoch + 1; epoch++) expect(log.endOfEpoch(epoch)).toEqual(model.endOfEpoch(epoch));
+    for (let epoch = 0; epoch <= this.epoch + 1; epoch++)
+      expect(log.endOfEpoch(epoch)).toEqual(model.endOfEpoch(epoch));
   }
 
   /** Every batch that should be remembered is recognised, at its place; and the next one is new. */
@@ -313,12 +327,18 @@ export class History {
     for (const [id, { epoch, batches }] of this.model.producers()) {
       for (const { sequence, base, end } of batches) {
         const repeat = batchAt(0, { records: end - base, producer: { id, epoch, baseSequence: sequence } });
-        expect(log.checkProducer(repeat, 0)).toMatchObject({ kind: "duplicate", baseOffset: base, lastOffset: end - 1 });
+        expect(log.checkProducer(repeat, 0)).toMatchObject({
+          kind: "duplicate",
+          baseOffset: base,
+          lastOffset: end - 1,
+        });
       }
       const last = batches.at(-1)!;
       const baseSequence = last.sequence + (last.end - last.base);
       expect(log.checkProducer(batchAt(0, { producer: { id, epoch, baseSequence } }), 0).kind).toBe("new");
-      expect(log.checkProducer(batchAt(0, { producer: { id, epoch, baseSequence: baseSequence + 1 } }), 0).kind).toBe("refused");
+      expect(log.checkProducer(batchAt(0, { producer: { id, epoch, baseSequence: baseSequence + 1 } }), 0).kind).toBe(
+        "refused",
+      );
     }
   }
 

@@ -48,7 +48,11 @@ const kafka = JSON.parse(readFileSync(`${fixtures}orders-0.json`, "utf8")) as {
     readonly offset: string | null;
     readonly leaderEpoch?: number;
   }[];
-  readonly endOffsetForEpoch: readonly { readonly epoch: number; readonly foundEpoch?: number; readonly endOffset: string | null }[];
+  readonly endOffsetForEpoch: readonly {
+    readonly epoch: number;
+    readonly foundEpoch?: number;
+    readonly endOffset: string | null;
+  }[];
   readonly segments: readonly { readonly baseOffset: string }[];
 };
 const lastStableOffset = toOffset(170);
@@ -65,7 +69,10 @@ async function place(ports: MachinePorts, contents: Contents): Promise<void> {
 }
 
 /** Runs `use` on an unmodified Kafka partition directory. */
-async function overKafkaDirectory(use: (log: SegmentedLog) => Promise<void>, contents: Contents = files): Promise<void> {
+async function overKafkaDirectory(
+  use: (log: SegmentedLog) => Promise<void>,
+  contents: Contents = files,
+): Promise<void> {
   await machine().run(async (ports) => {
     await place(ports, contents);
     const log = await openSegmentedLog(
@@ -98,7 +105,8 @@ test("every fetch returns the same batches as Kafka", async () => {
         continue;
       }
       const bases = basesOf(result).map(String);
-      // Kafka leaves a batch that is larger than was asked for away when it was not asked for at least one; we never do.
+      // Kafka leaves a batch that is larger than was asked for away when it was not asked for at
+      // least one; we never do.
       if (batches!.length === 0 && !atLeastOneBatch && from < below) expect(bases.length).toBe(1);
       else expect(bases).toEqual(batches);
     }
@@ -117,7 +125,9 @@ test("every search by time finds the batch in which Kafka finds its record", asy
       }
       const [batch] = batchesOf(found);
       expect(leaderEpochOf(batch!, 0)).toBe(leaderEpoch);
-      const record = [...readRecords(batch!, 0, compression)].find((candidate) => candidate.timestamp >= Number(timestamp));
+      const record = [...readRecords(batch!, 0, compression)].find(
+        (candidate) => candidate.timestamp >= Number(timestamp),
+      );
       expect([record?.offset, record?.timestamp]).toEqual([Number(offset), Number(foundTimestamp)]);
     }
   });
@@ -154,7 +164,9 @@ test("every producer's last batch is restored from Kafka's snapshot", async () =
         lastOffset: Number(last.lastOffset),
       });
       expect(log.checkProducer(repeatOf(producer, last.lastSequence + 1, last.lastSequence + 1), 0).kind).toBe("new");
-      expect(log.checkProducer(repeatOf(producer, last.lastSequence + 2, last.lastSequence + 2), 0).kind).toBe("refused");
+      expect(log.checkProducer(repeatOf(producer, last.lastSequence + 2, last.lastSequence + 2), 0).kind).toBe(
+        "refused",
+      );
     }
   });
 });
@@ -180,7 +192,8 @@ function kafkasBatches(): ReadonlyMap<number, readonly Uint8Array[]> {
     kafka.segments.map(({ baseOffset }) => {
       const bytes = files.get(`${baseOffset.padStart(20, "0")}.log`)!;
       const batches: Uint8Array[] = [];
-      for (let at = 0; at < bytes.length; at += batchSize(bytes, at)) batches.push(bytes.slice(at, at + batchSize(bytes, at)));
+      for (let at = 0; at < bytes.length; at += batchSize(bytes, at))
+        batches.push(bytes.slice(at, at + batchSize(bytes, at)));
       return [Number(baseOffset), batches];
     }),
   );
@@ -259,28 +272,42 @@ function damaged({ file, op, size, at, hex }: Damage): Map<string, Uint8Array> {
   if (op === "truncate") contents.set(file, bytes.slice(0, size));
   else if (op === "delete") contents.delete(file);
   else if (op === "append")
-    contents.set(file, Uint8Array.of(...bytes, ...Uint8Array.from(hex!.match(/../g)!, (digits) => Number.parseInt(digits, 16))));
+    contents.set(
+      file,
+      Uint8Array.of(...bytes, ...Uint8Array.from(hex!.match(/../g)!, (digits) => Number.parseInt(digits, 16))),
+    );
   else if (op === "flip") bytes[at!]! ^= 1;
   return contents;
 }
 
 /**
- * Where the log ends when nothing of it is trusted. We differ on purpose in nothing here but the epochs: Kafka keeps an epoch whose records
- * were all truncated when it began in a segment that stays; ours are those that the batches carry.
+ * Where the log ends when nothing of it is trusted. We differ on purpose in nothing here but the
+ * epochs: Kafka keeps an epoch whose records were all truncated when it began in a segment that
+ * stays; ours are those that the batches carry.
  */
 test.each(
   recoveries.map(
-    ({ damage, after }) => [`${damage.note} (${damage.file} ${damage.op} ${damage.size ?? damage.at ?? ""})`, damage, after] as const,
+    ({ damage, after }) =>
+      [`${damage.note} (${damage.file} ${damage.op} ${damage.size ?? damage.at ?? ""})`, damage, after] as const,
   ),
 )("with nothing trusted, %s: recovery keeps the same intact batches as Kafka's", async (_, damage, after) => {
   await machine().run(async (ports) => {
     await place(ports, damaged(damage));
     const context = contextOf(ports, { producerExpiryMs: Number.MAX_SAFE_INTEGER });
-    const log = await openSegmentedLog(context, logDirectory, config, { kind: "offset", offset: toOffset(0) }, toOffset(0));
+    const log = await openSegmentedLog(
+      context,
+      logDirectory,
+      config,
+      { kind: "offset", offset: toOffset(0) },
+      toOffset(0),
+    );
     const adopted = await log.adoptTail();
     expect(adopted.end).toBe(Number(after.logEndOffset));
     expect(adopted.truncationReason !== undefined).toBe(
-      ["truncate", "flip", "append"].includes(damage.op) && damage.file.endsWith(".log") && damage.size !== 0 && damage.size !== 769,
+      ["truncate", "flip", "append"].includes(damage.op) &&
+        damage.file.endsWith(".log") &&
+        damage.size !== 0 &&
+        damage.size !== 769,
     );
     const epochs = after.leaderEpochs.filter(({ startOffset }) => Number(startOffset) < log.logEnd);
     expect(log.latestEpoch).toEqual({ epoch: epochs.at(-1)!.epoch, startOffset: Number(epochs.at(-1)!.startOffset) });

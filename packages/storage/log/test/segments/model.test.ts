@@ -18,4 +18,5 @@ async function playAll(deathsIn: number): Promise<void> {
 
 test(`a log matches the model over ${seeds} histories that crash between operations`, () => playAll(0));
 
-test(`a log matches the model over ${seeds} histories that crash at any disk operation, including recovery`, () => playAll(0.7));
+test(`a log matches the model over ${seeds} histories that crash at any disk operation, including recovery`, () =>
+  playAll(0.7));

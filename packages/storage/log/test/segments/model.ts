@@ -1,7 +1,14 @@
 // The reference model of a log: a list of batches and how far they are durable.
 
 import type { Offset } from "@varve/model";
-import { baseSequenceOf, lastOffsetOf, leaderEpochOf, maxTimestampOf, producerEpochOf, producerIdOf } from "@varve/record";
+import {
+  baseSequenceOf,
+  lastOffsetOf,
+  leaderEpochOf,
+  maxTimestampOf,
+  producerEpochOf,
+  producerIdOf,
+} from "@varve/record";
 
 export interface ModelBatch {
   readonly base: number;
@@ -102,7 +109,10 @@ export class ModelLog {
       const epoch = producerEpochOf(bytes, 0);
       const known = producers.get(id);
       const kept = known?.epoch === epoch ? known.batches : [];
-      producers.set(id, { epoch, batches: [...kept, { sequence: baseSequenceOf(bytes, 0), base: base as Offset, end }].slice(-5) });
+      producers.set(id, {
+        epoch,
+        batches: [...kept, { sequence: baseSequenceOf(bytes, 0), base: base as Offset, end }].slice(-5),
+      });
     }
     return producers;
   }

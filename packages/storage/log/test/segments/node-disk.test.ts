@@ -27,7 +27,12 @@ function dataFolder(): string {
 
 function contextIn(path: string): SegmentContext {
   const ports = { disk: nodeDisk(path), clock: nodeClock, compression, logger };
-  return createSegmentContext(ports, { tailBytesMax: 0, openFilesMax: 2, producerExpiryMs: 86_400_000, checkpointIntervalBytes: 20_000 });
+  return createSegmentContext(ports, {
+    tailBytesMax: 0,
+    openFilesMax: 2,
+    producerExpiryMs: 86_400_000,
+    checkpointIntervalBytes: 20_000,
+  });
 }
 
 test("a synced log reopens without a clean close, with and without its tail", async () => {
@@ -46,7 +51,13 @@ test("a synced log reopens without a clean close, with and without its tail", as
   }
   const end = log.logEnd;
 
-  const adopting = await openSegmentedLog(contextIn(path), logDirectory, config, { kind: "position", position: mark }, zero);
+  const adopting = await openSegmentedLog(
+    contextIn(path),
+    logDirectory,
+    config,
+    { kind: "position", position: mark },
+    zero,
+  );
   expect(adopting.logEnd).toBe(mark.offset);
   expect((await adopting.adoptTail()).end).toBe(end);
   expect(joined(await readAll(adopting, 0, end))).toEqual(joined(batches));
@@ -63,7 +74,13 @@ test("a synced log reopens without a clean close, with and without its tail", as
   expect(basesOf(await clean.read(toOffset(500), 1, clean.logEnd))[0]).toBeLessThanOrEqual(500);
   await clean.close();
 
-  const cutting = await openSegmentedLog(contextIn(path), logDirectory, config, { kind: "offset", offset: mark.offset }, toOffset(500));
+  const cutting = await openSegmentedLog(
+    contextIn(path),
+    logDirectory,
+    config,
+    { kind: "offset", offset: mark.offset },
+    toOffset(500),
+  );
   expect(await cutting.truncate(cutting.logEnd)).toBe(mark.offset);
   await cutting.drop();
 });

@@ -5,7 +5,11 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { createSegmentedLog, openSegmentedLog } from "../../src/segments/disk-segmented-log.ts";
 import { producerBatchesMax } from "../../src/segments/producer.ts";
-import { decodeProducerSnapshot, encodeProducerSnapshot, type RestartPoint } from "../../src/segments/producer-snapshot.ts";
+import {
+  decodeProducerSnapshot,
+  encodeProducerSnapshot,
+  type RestartPoint,
+} from "../../src/segments/producer-snapshot.ts";
 import { ProducerTable, producersMax } from "../../src/segments/producers.ts";
 import { batchAt, compression, contextOf, logDirectory, machine, topicConfig } from "./harness.ts";
 
@@ -148,7 +152,8 @@ test("a snapshot with a valid checksum but wrong counts is never read past its e
       new DataView(bytes.buffer).setUint32(2, compression.crc32c(bytes.subarray(6)));
       const decoded = decodeProducerSnapshot(bytes, compression, 0);
       expect((decoded?.producers.length ?? 0) * 46).toBeLessThanOrEqual(rest.length);
-      for (const { lastSequences } of decoded?.producers ?? []) expect(lastSequences.length).toBeLessThanOrEqual(producerBatchesMax);
+      for (const { lastSequences } of decoded?.producers ?? [])
+        expect(lastSequences.length).toBeLessThanOrEqual(producerBatchesMax);
     }),
     { numRuns: 500 },
   );

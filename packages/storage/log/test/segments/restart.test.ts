@@ -7,7 +7,17 @@ import { expect, test } from "vitest";
 import { createSegmentedLog, openSegmentedLog } from "../../src/segments/disk-segmented-log.ts";
 import { batchBytesMax } from "../../src/segments/scan.ts";
 import type { SegmentedLog } from "../../src/segments/segmented-log.ts";
-import { basesOf, batchAt, contextOf, joined, logDirectory, machine, readAll, topicConfig, watchReads } from "./harness.ts";
+import {
+  basesOf,
+  batchAt,
+  contextOf,
+  joined,
+  logDirectory,
+  machine,
+  readAll,
+  topicConfig,
+  watchReads,
+} from "./harness.ts";
 
 const checkpointIntervalBytes = 50_000;
 const config = topicConfig({ "segment.bytes": 1_000_000, "index.interval.bytes": 4_096 });
@@ -48,13 +58,23 @@ test("after a crash, opening reads only the data after the last checkpoint", asy
     });
     await world.run(async (ports) => {
       const open = (watched: MachinePorts) =>
-        openSegmentedLog(contextOf(watched, { checkpointIntervalBytes }), logDirectory, config, { kind: "position", position: mark }, zero);
+        openSegmentedLog(
+          contextOf(watched, { checkpointIntervalBytes }),
+          logDirectory,
+          config,
+          { kind: "position", position: mark },
+          zero,
+        );
       const { log, bytes } = await readsOf(ports, open);
       expect(log.logEnd).toBe(mark.offset);
       // The reads of the last step may be longer than what they are for.
       expect(bytes).toBeLessThan(2 * checkpointIntervalBytes);
-      expect(log.checkProducer(batchAt(0, { producer: { ...producer, baseSequence: mark.offset - 5 } }), 0).kind).toBe("duplicate");
-      expect(log.checkProducer(batchAt(0, { producer: { ...producer, baseSequence: mark.offset } }), 0).kind).toBe("new");
+      expect(log.checkProducer(batchAt(0, { producer: { ...producer, baseSequence: mark.offset - 5 } }), 0).kind).toBe(
+        "duplicate",
+      );
+      expect(log.checkProducer(batchAt(0, { producer: { ...producer, baseSequence: mark.offset } }), 0).kind).toBe(
+        "new",
+      );
     });
   }
 });
@@ -69,11 +89,20 @@ test("without snapshots, a full scan restores the same state", async () => {
     mark = await log.sync();
   });
   await world.run(async (ports) => {
-    for (const name of await ports.disk.list(logDirectory)) if (!name.endsWith(".log")) await ports.disk.unlink(`${logDirectory}/${name}`);
-    const log = await openSegmentedLog(contextOf(ports), logDirectory, config, { kind: "position", position: mark }, zero);
+    for (const name of await ports.disk.list(logDirectory))
+      if (!name.endsWith(".log")) await ports.disk.unlink(`${logDirectory}/${name}`);
+    const log = await openSegmentedLog(
+      contextOf(ports),
+      logDirectory,
+      config,
+      { kind: "position", position: mark },
+      zero,
+    );
     expect(log.logEnd).toBe(mark.offset);
     expect(log.latestEpoch).toEqual({ epoch: 0, startOffset: 0 });
-    expect(log.checkProducer(batchAt(0, { producer: { ...producer, baseSequence: mark.offset - 5 } }), 0).kind).toBe("duplicate");
+    expect(log.checkProducer(batchAt(0, { producer: { ...producer, baseSequence: mark.offset - 5 } }), 0).kind).toBe(
+      "duplicate",
+    );
     expect(basesOf(await log.read(toOffset(700), 1, log.logEnd))).toEqual([700]);
     expect(basesOf(await log.findByTime(1_700_000_000_000 + 1_300, log.logEnd))).toEqual([1_300]);
   });
@@ -106,9 +135,16 @@ test("a log with arbitrary side files opens in bounded memory and serves every b
         await file.read(before, 0);
         await file.truncate(0);
         await file.write(content, 0);
-        const again = await openSegmentedLog(contextOf(ports, { tailBytesMax: 0 }), logDirectory, config, { kind: "all" }, zero);
+        const again = await openSegmentedLog(
+          contextOf(ports, { tailBytesMax: 0 }),
+          logDirectory,
+          config,
+          { kind: "all" },
+          zero,
+        );
         expect(joined(await readAll(again, 0, 30))).toEqual(joined(batches));
-        for (const base of [0, 13, 29]) expect(basesOf(await again.findByTime(1_700_000_000_000 + base, toOffset(30)))).toEqual([base]);
+        for (const base of [0, 13, 29])
+          expect(basesOf(await again.findByTime(1_700_000_000_000 + base, toOffset(30)))).toEqual([base]);
         await again.close();
         const restored = await ports.disk.open(path, "write");
         await restored.truncate(0);
@@ -134,7 +170,13 @@ test("an impossible batch length is corruption, and is not allocated", async () 
     world.disk.overwrite(path, batchAt(0).length + 8, size);
     let largest = 0;
     const watched = { ...ports, disk: watchReads(ports.disk, (_, bytes) => (largest = Math.max(largest, bytes))) };
-    const again = await openSegmentedLog(contextOf(watched), logDirectory, config, { kind: "offset", offset: zero }, zero);
+    const again = await openSegmentedLog(
+      contextOf(watched),
+      logDirectory,
+      config,
+      { kind: "offset", offset: zero },
+      zero,
+    );
     const adopted = await again.adoptTail();
     expect(adopted.end).toBe(1);
     expect(adopted.truncationReason).toContain("claims 2147483659 bytes");
@@ -176,12 +218,19 @@ test("a missing or short segment takes only its own offsets offline", async () =
         const result = await log.read(offset, 10_000, log.logEnd);
         if (result.kind === "batches") found.push(...basesOf(result));
         if (result.kind === "damaged") expect(result.resumeAt).toBe(9);
-        offset = result.kind === "damaged" ? result.resumeAt : result.kind === "batches" ? result.nextOffset : log.logEnd;
+        offset =
+          result.kind === "damaged" ? result.resumeAt : result.kind === "batches" ? result.nextOffset : log.logEnd;
       }
       expect(found).toEqual(readable);
       const position = await log.sync();
       // And the next start finds it so again.
-      const again = await openSegmentedLog(contextOf(ports), logDirectory, config, { kind: "position", position }, zero);
+      const again = await openSegmentedLog(
+        contextOf(ports),
+        logDirectory,
+        config,
+        { kind: "position", position },
+        zero,
+      );
       expect(again.logEnd).toBe(10);
       expect(basesOf(await again.read(toOffset(9), 1, again.logEnd))).toEqual([9]);
     });
@@ -213,7 +262,11 @@ test("a bit flip below the recovery point, found while opening, loses only its b
     expect(log.logEnd).toBe(6);
     expect((await log.adoptTail()).end).toBe(7);
     expect(basesOf(await log.read(zero, 10_000, log.logEnd))).toEqual([0]);
-    expect(await log.read(toOffset(1), 1, log.logEnd)).toMatchObject({ kind: "damaged", resumeAt: 2, error: { position: size } });
+    expect(await log.read(toOffset(1), 1, log.logEnd)).toMatchObject({
+      kind: "damaged",
+      resumeAt: 2,
+      error: { position: size },
+    });
     expect(basesOf(await log.read(toOffset(2), 10_000, log.logEnd))).toEqual([2]);
     const lost = await log.read(toOffset(3), 1, log.logEnd);
     expect(lost).toMatchObject({ kind: "damaged", resumeAt: 6, error: { position: 3 * size } });

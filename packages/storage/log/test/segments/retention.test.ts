@@ -5,7 +5,19 @@ import type { DiskOnly } from "@varve/sim";
 import { expect, test } from "vitest";
 import { createSegmentedLog, openSegmentedLog } from "../../src/segments/disk-segmented-log.ts";
 import type { SegmentedLog } from "../../src/segments/segmented-log.ts";
-import { basesOf, batchAt, contextOf, fill, joined, logDirectory, logFiles, machine, readAll, topicConfig, withLog } from "./harness.ts";
+import {
+  basesOf,
+  batchAt,
+  contextOf,
+  fill,
+  joined,
+  logDirectory,
+  logFiles,
+  machine,
+  readAll,
+  topicConfig,
+  withLog,
+} from "./harness.ts";
 
 const zero = toOffset(0);
 const startMs = 1_700_000_000_000;
@@ -48,7 +60,8 @@ test("a segment whose file is missing counts as expired", async () => {
     }
     await first.close();
     const log = await openSegmentedLog(contextOf(ports), logDirectory, config, { kind: "all" }, zero);
-    for (const suffix of ["log", "timeindex"]) await ports.disk.unlink(`${logDirectory}/00000000000000000000.${suffix}`);
+    for (const suffix of ["log", "timeindex"])
+      await ports.disk.unlink(`${logDirectory}/00000000000000000000.${suffix}`);
     expect(await log.retentionStart(startMs + 10_000, toOffset(3))).toBe(2);
   });
 });
@@ -107,7 +120,9 @@ test("the scrub reads the log in steps, reports corruption once per pass, and st
         steps.push(await log.scrubStep(700));
         expect(steps.length).toBeLessThan(100);
       } while (!steps.at(-1)!.reachedEnd);
-      expect(steps.reduce((sum, { readBytes }) => sum + readBytes, 0)).toBe(joined(batches).length - batches[1]!.length);
+      expect(steps.reduce((sum, { readBytes }) => sum + readBytes, 0)).toBe(
+        joined(batches).length - batches[1]!.length,
+      );
       expect(steps.reduce((sum, { corruptRanges }) => sum + corruptRanges, 0)).toBe(1);
     }
     expect(log.corruptRanges.map(({ from, resumeAt }) => [from, resumeAt])).toEqual([[1, 3]]);

@@ -71,10 +71,22 @@ test("a read starts at the offset's batch, respects the bound, and may return on
       expect(basesOf(await log.read(toOffset(4), 1, log.logEnd))).toEqual([3]);
       expect(basesOf(await log.read(toOffset(3), 1_000_000, toOffset(9)))).toEqual([3, 6, 7]);
       expect(basesOf(await log.read(toOffset(3), 1_000_000, toOffset(8)))).toEqual([3, 6]);
-      expect(await log.read(toOffset(4), 1_000_000, toOffset(5))).toMatchObject({ kind: "batches", byteLength: 0, nextOffset: 4 });
+      expect(await log.read(toOffset(4), 1_000_000, toOffset(5))).toMatchObject({
+        kind: "batches",
+        byteLength: 0,
+        nextOffset: 4,
+      });
       expect(basesOf(await log.read(zero, batches[0]!.length + batches[1]!.length, log.logEnd))).toEqual([0, 1]);
-      expect(await log.read(log.logEnd, 1_000, log.logEnd)).toMatchObject({ kind: "batches", byteLength: 0, nextOffset: 12 });
-      expect(await log.read(toOffset(13), 1_000, log.logEnd)).toEqual({ kind: "out-of-range", logStart: 0, logEnd: 12 });
+      expect(await log.read(log.logEnd, 1_000, log.logEnd)).toMatchObject({
+        kind: "batches",
+        byteLength: 0,
+        nextOffset: 12,
+      });
+      expect(await log.read(toOffset(13), 1_000, log.logEnd)).toEqual({
+        kind: "out-of-range",
+        logStart: 0,
+        logEnd: 12,
+      });
       log.raiseStart(toOffset(4));
       expect(await log.read(toOffset(3), 1_000, log.logEnd)).toEqual({ kind: "out-of-range", logStart: 4, logEnd: 12 });
       expect(basesOf(await log.read(toOffset(4), 1, log.logEnd))).toEqual([3]);
@@ -159,7 +171,12 @@ test("truncating a log with no index file yet triggers no rebuild", async () => 
   await run(async (ports) => {
     const logger = { ...ports.logger, warn: (message: string) => void warnings.push(message) };
     await ports.disk.makeDirectory(logDirectory);
-    const log = await createSegmentedLog(contextOf({ ...ports, logger }), logDirectory, topicConfig({ "index.interval.bytes": 200 }), zero);
+    const log = await createSegmentedLog(
+      contextOf({ ...ports, logger }),
+      logDirectory,
+      topicConfig({ "index.interval.bytes": 200 }),
+      zero,
+    );
     await fill(log, 100);
     const end = toOffset(log.logEnd - 1);
     expect(await log.truncate(end)).toBeLessThanOrEqual(end);

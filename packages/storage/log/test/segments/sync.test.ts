@@ -114,7 +114,9 @@ test("overlapping syncs write the epoch checkpoint in order", async () => {
         return log.sync();
       });
       await Promise.all(syncs);
-      const written = new TextDecoder().decode(world.disk.contents(`${logDirectory}/leader-epoch-checkpoint`, "durable"));
+      const written = new TextDecoder().decode(
+        world.disk.contents(`${logDirectory}/leader-epoch-checkpoint`, "durable"),
+      );
       expect(written).toBe("0\n3\n1 0\n2 1\n3 2\n");
     });
   }
@@ -186,12 +188,18 @@ test("running out of space in a side file's fsync is transient", async () => {
     const disk = watchOpens(ports.disk, (file) => {
       const sync = file.sync.bind(file);
       if (!file.path.endsWith(temporarySuffix)) return;
-      file.sync = () => (rejections++ === 0 ? Promise.reject(new DiskError("io", file.path, "cannot sync", { wantsRoom: true })) : sync());
+      file.sync = () =>
+        rejections++ === 0
+          ? Promise.reject(new DiskError("io", file.path, "cannot sync", { wantsRoom: true }))
+          : sync();
     });
     await ports.disk.makeDirectory(logDirectory);
     const log = await createSegmentedLog(contextOf({ ...ports, disk }), logDirectory, small, zero);
     log.appendStamped(batchAt(0, { epoch: 3 }));
-    await expect(log.sync()).rejects.toMatchObject({ kind: "no-space", path: `${logDirectory}/leader-epoch-checkpoint` });
+    await expect(log.sync()).rejects.toMatchObject({
+      kind: "no-space",
+      path: `${logDirectory}/leader-epoch-checkpoint`,
+    });
     expect((await log.sync()).offset).toBe(1);
     expect([rejections, log.isDirty]).toEqual([2, false]);
   });

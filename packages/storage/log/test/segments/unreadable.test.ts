@@ -27,7 +27,12 @@ async function fillTwo(log: SegmentedLog): Promise<number> {
 
 interface Reading {
   readonly bases: readonly number[];
-  readonly corruption: readonly { readonly from: number; readonly resumeAt: number; readonly file: string; readonly position: number }[];
+  readonly corruption: readonly {
+    readonly from: number;
+    readonly resumeAt: number;
+    readonly file: string;
+    readonly position: number;
+  }[];
 }
 
 async function readOver(log: SegmentedLog): Promise<Reading> {
@@ -36,7 +41,8 @@ async function readOver(log: SegmentedLog): Promise<Reading> {
   for (let offset = log.logStart; offset < log.logEnd; ) {
     const result = await log.read(offset, 8_000, log.logEnd);
     if (result.kind === "out-of-range") throw new Error("out of range");
-    if (result.kind === "damaged") corruption.push({ from: offset, resumeAt: result.resumeAt, ...placeOf(result.error) });
+    if (result.kind === "damaged")
+      corruption.push({ from: offset, resumeAt: result.resumeAt, ...placeOf(result.error) });
     else bases.push(...basesOf(result));
     offset = result.kind === "damaged" ? result.resumeAt : result.nextOffset;
   }
@@ -57,7 +63,13 @@ describe("a sector that cannot be read", () => {
         const sectors = Math.ceil((batchesPerSegment * bytes) / sectorBytes);
         for (let sector = 0; sector < sectors; sector++) {
           disk.markBadSector(segments[0], sector * sectorBytes + 5);
-          const again = await openSegmentedLog(contextOf(ports, { tailBytesMax: 0 }), logDirectory, config, { kind: "all" }, toOffset(0));
+          const again = await openSegmentedLog(
+            contextOf(ports, { tailBytesMax: 0 }),
+            logDirectory,
+            config,
+            { kind: "all" },
+            toOffset(0),
+          );
           const first = Math.floor((sector * sectorBytes) / bytes);
           const behind = Math.min(batchesPerSegment, Math.ceil(((sector + 1) * sectorBytes) / bytes));
           const { bases, corruption } = await readOver(again);
@@ -93,7 +105,8 @@ describe("a sector that cannot be read", () => {
         for (let number = 0; number < 3; number++) log.appendStamped(batchAt(log.logEnd, { valueBytes: 2_900 }));
         await log.sync();
         disk.markBadSector(segments[0], batchesPerSegment * bytes - 1);
-        for (let position = 0; position < batchesPerSegment * bytes; position += sectorBytes) disk.markBadSector(segments[1], position);
+        for (let position = 0; position < batchesPerSegment * bytes; position += sectorBytes)
+          disk.markBadSector(segments[1], position);
         const { bases, corruption } = await readOver(log);
         expect(corruption.map(({ file }) => file)).toEqual([...segments]);
         expect(bases.filter((base) => base >= batchesPerSegment)).toEqual([24, 25, 26]);
@@ -111,7 +124,9 @@ describe("a sector that cannot be read", () => {
         const last = Math.floor((Math.floor((batchesPerSegment * bytes - 1) / sectorBytes) * sectorBytes) / bytes);
         const lastReadable = toOffset(batchesPerSegment + last - 1);
         expect(basesOf(await log.read(lastReadable, 100_000, log.logEnd))).toEqual([lastReadable]);
-        await expect(log.read(toOffset(batchesPerSegment + last), 100_000, log.logEnd)).rejects.toMatchObject({ kind: "unreadable" });
+        await expect(log.read(toOffset(batchesPerSegment + last), 100_000, log.logEnd)).rejects.toMatchObject({
+          kind: "unreadable",
+        });
         expect(log.corruptRanges).toEqual([]);
         await log.roll();
         log.appendStamped(batchAt(log.logEnd));
@@ -143,7 +158,13 @@ describe("a sector that cannot be read", () => {
         disk.markBadSector(segments[0], 0);
         for (const name of await ports.disk.list(logDirectory))
           if (!name.endsWith(".log")) disk.markBadSector(`${logDirectory}/${name}`, 0);
-        const again = await openSegmentedLog(contextOf(ports, { tailBytesMax: 0 }), logDirectory, config, { kind: "all" }, toOffset(0));
+        const again = await openSegmentedLog(
+          contextOf(ports, { tailBytesMax: 0 }),
+          logDirectory,
+          config,
+          { kind: "all" },
+          toOffset(0),
+        );
         expect([again.logStart, again.logEnd, again.latestEpoch?.epoch]).toEqual([0, 2 * batchesPerSegment, 0]);
         const { bases, corruption } = await readOver(again);
         // With the index gone as well, and the length of the first batch, the next segment is the way on.
@@ -194,7 +215,12 @@ test("a log whose end is unreadable counts as corrupt after 10 s, until a read s
 test.each([
   { what: "of two readers add up", pauseMs: 10_000, isReadBetween: false, isDamaged: true },
   { what: "do not add up when the first was read after all", pauseMs: 10_000, isReadBetween: true, isDamaged: false },
-  { what: "do not add up when more than a minute lies between them", pauseMs: 60_001, isReadBetween: false, isDamaged: false },
+  {
+    what: "do not add up when more than a minute lies between them",
+    pauseMs: 60_001,
+    isReadBetween: false,
+    isDamaged: false,
+  },
 ])("failed reads $what", async ({ pauseMs, isReadBetween, isDamaged }) => {
   await withLog(
     async (log, { disk }, { clock }) => {

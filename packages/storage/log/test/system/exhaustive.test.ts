@@ -3,7 +3,11 @@
 import { expect, test } from "vitest";
 import { everyDeath, everySecondDeath, recoveryAgain, shortHistories } from "../history/exhaustive.ts";
 
-const inFormat2 = shortHistories.map((history) => ({ ...history, name: `${history.name}, in format 2`, raisesFormat: true }));
+const inFormat2 = shortHistories.map((history) => ({
+  ...history,
+  name: `${history.name}, in format 2`,
+  raisesFormat: true,
+}));
 
 for (const history of [...shortHistories, ...inFormat2]) {
   test(`${history.name}: no crash loses acked data or restores truncated data`, async () => {

@@ -57,7 +57,11 @@ export class TransactionHistory {
         await this.#check(log);
         await this.#checkNewFollower(store, log);
         if (ending !== "close")
-          world.disk.dieAt(world.disk.effects + random.integer(20, 300), random.pick(["torn", "after"] as const), ending);
+          world.disk.dieAt(
+            world.disk.effects + random.integer(20, 300),
+            random.pick(["torn", "after"] as const),
+            ending,
+          );
         for (let step = 0; ending !== "close" || step < 40; step++) await this.#step(ports, log);
         await store.close();
       });
@@ -95,7 +99,8 @@ export class TransactionHistory {
     const offset = log.logEnd;
     const entries = Array.from({ length: random.integer(1, 2) }, (): Entry => [`k${random.below(6)}`, `v${offset}`]);
     const producer = random.chance(0.15) ? undefined : producerId(random.below(3));
-    const outcome = producer !== undefined && random.chance(0.45) ? random.pick(["COMMIT", "ABORT"] as const) : undefined;
+    const outcome =
+      producer !== undefined && random.chance(0.45) ? random.pick(["COMMIT", "ABORT"] as const) : undefined;
     let batch = batchOf(entries, 0);
     if (producer !== undefined) {
       const known = log.producer(producer);
@@ -103,9 +108,13 @@ export class TransactionHistory {
       const openEpoch = known !== undefined && known.transactionStart >= 0 ? known.epoch : newest;
       // Protocol 2 bumps the epoch with each marker; protocol 1 keeps it.
       if (outcome !== undefined) this.#epochs.set(producer, newest + random.below(2));
-      batch = outcome === undefined ? dataOf(log, producer, entries, openEpoch) : markerOf(producer, outcome, this.#epochs.get(producer));
+      batch =
+        outcome === undefined
+          ? dataOf(log, producer, entries, openEpoch)
+          : markerOf(producer, outcome, this.#epochs.get(producer));
     }
-    const records = outcome === undefined ? recordsIn([batch]).map((record) => ({ ...record, offset: offset + record.offset })) : [];
+    const records =
+      outcome === undefined ? recordsIn([batch]).map((record) => ({ ...record, offset: offset + record.offset })) : [];
     this.#written.push({ offset, end: offset + Math.max(1, records.length), producer, outcome, records });
     await append(log, batch);
   }
@@ -117,18 +126,26 @@ export class TransactionHistory {
   }
 
   #markerOf({ producer, offset }: Written): Written | undefined {
-    return this.#written.find((other) => other.offset > offset && other.producer === producer && other.outcome !== undefined);
+    return this.#written.find(
+      (other) => other.offset > offset && other.producer === producer && other.outcome !== undefined,
+    );
   }
 
   async #check(log: PartitionLog): Promise<void> {
     const highWatermark = this.#highWatermark;
     const { logStart } = log;
     const data = this.#written.filter(({ outcome }) => outcome === undefined);
-    const undecided = data.filter((batch) => batch.producer !== undefined && (this.#markerOf(batch)?.offset ?? Infinity) >= highWatermark);
+    const undecided = data.filter(
+      (batch) => batch.producer !== undefined && (this.#markerOf(batch)?.offset ?? Infinity) >= highWatermark,
+    );
     const stable = log.lastStableOffset(highWatermark);
     // A replica need not know of batches below its log start.
-    const bound = (first: Written | undefined) => Math.min(highWatermark, Math.max(logStart, first?.offset ?? Infinity));
-    assert(stable >= bound(undecided[0]) && stable <= bound(undecided.find(({ end }) => end > logStart)), `last stable offset ${stable}`);
+    const bound = (first: Written | undefined) =>
+      Math.min(highWatermark, Math.max(logStart, first?.offset ?? Infinity));
+    assert(
+      stable >= bound(undecided[0]) && stable <= bound(undecided.find(({ end }) => end > logStart)),
+      `last stable offset ${stable}`,
+    );
     const from = this.#random.chance(0.5) ? logStart : this.#random.integer(logStart, stable);
     const expected = data
       .filter((batch) => batch.producer === undefined || this.#markerOf(batch)?.outcome === "COMMIT")

@@ -24,7 +24,12 @@ export function markerOf(id: number, outcome: TransactionOutcome, producerEpoch 
 }
 
 /** The visible records in [from, below), read `bytesMax` at a time. */
-export async function readCommitted(log: PartitionLog, from: number, below: Offset, bytesMax = 1_048_576): Promise<Stored[]> {
+export async function readCommitted(
+  log: PartitionLog,
+  from: number,
+  below: Offset,
+  bytesMax = 1_048_576,
+): Promise<Stored[]> {
   const visible: Uint8Array[] = [];
   for (let next = at(from); next < below; ) {
     const read = await log.readCommitted(next, bytesMax, below);

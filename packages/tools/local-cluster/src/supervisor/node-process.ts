@@ -51,7 +51,8 @@ export class NodeProcess {
     });
     // Unlike "exit", "close" fires after all output has been read.
     this.#child.on("close", (code, signal) => {
-      if (this.#child.pid === undefined) events.ended({ kind: "unstartable", message: failure ?? `${program.file} could not be started` });
+      if (this.#child.pid === undefined)
+        events.ended({ kind: "unstartable", message: failure ?? `${program.file} could not be started` });
       else events.ended(signal === null ? { kind: "exit", code: code ?? 0 } : { kind: "signal", signal });
     });
   }

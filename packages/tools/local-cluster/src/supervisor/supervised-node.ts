@@ -10,7 +10,12 @@ export type NodeEvent =
   /** `report` is the first line of the node's standard output. */
   | { readonly kind: "serving"; readonly pid: number; readonly report: string }
   /** `next` is undefined if the supervisor stopped the node. */
-  | { readonly kind: "ended"; readonly pid: number | undefined; readonly end: ProcessExit; readonly next: RestartDecision | undefined };
+  | {
+      readonly kind: "ended";
+      readonly pid: number | undefined;
+      readonly end: ProcessExit;
+      readonly next: RestartDecision | undefined;
+    };
 
 export type NodeState =
   | { readonly kind: "down"; readonly why: string }

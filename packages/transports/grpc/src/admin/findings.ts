@@ -15,7 +15,8 @@ export function toFinding({ kind, isProblem, what, next, brokerId, ...names }: c
 }
 
 export function fromFinding({ severity, resources, ...finding }: HealthFinding): contract.HealthFindingInput {
-  const named = (type: AclResourceType) => resources.filter((resource) => resource.type === type).map(({ name }) => name);
+  const named = (type: AclResourceType) =>
+    resources.filter((resource) => resource.type === type).map(({ name }) => name);
   return {
     ...finding,
     isProblem: severity === "problem",

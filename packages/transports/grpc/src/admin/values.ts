@@ -39,7 +39,10 @@ export function toPartitionId(message: { readonly topicId: Uint8Array; readonly 
   return { topicId: toTopicId(message.topicId, "topic_id"), partition: message.partition };
 }
 
-export function fromPartitionId({ topicId, partition }: PartitionId): { readonly topicId: Uint8Array; readonly partition: number } {
+export function fromPartitionId({ topicId, partition }: PartitionId): {
+  readonly topicId: Uint8Array;
+  readonly partition: number;
+} {
   return { topicId: fromTopicId(topicId), partition };
 }
 
@@ -55,7 +58,8 @@ export function toSafeInteger(value: number, field: string): number {
 
 /** @throws {ClusterError} INVALID_REQUEST unless `value` is a safe integer of at least `min`. */
 export function atLeast(min: number, value: number, field: string): number {
-  if (!Number.isSafeInteger(value) || value < min) throw invalidRequest(`${field} must be an integer in [${min}, 2^53), not ${value}`);
+  if (!Number.isSafeInteger(value) || value < min)
+    throw invalidRequest(`${field} must be an integer in [${min}, 2^53), not ${value}`);
   return value;
 }
 
@@ -79,8 +83,13 @@ export function toConfig(config: Readonly<Record<string, string>>): ReadonlyMap<
 }
 
 /** Converts the value of each outcome that has one. */
-export function mapOutcomes<From, To>(outcomes: readonly Outcome<From>[], convert: (value: From) => To): readonly Outcome<To>[] {
-  return outcomes.map((outcome) => (outcome.kind === "failed" ? outcome : { kind: "ok", value: convert(outcome.value) }));
+export function mapOutcomes<From, To>(
+  outcomes: readonly Outcome<From>[],
+  convert: (value: From) => To,
+): readonly Outcome<To>[] {
+  return outcomes.map((outcome) =>
+    outcome.kind === "failed" ? outcome : { kind: "ok", value: convert(outcome.value) },
+  );
 }
 
 /** @throws {ClusterError} INVALID_REQUEST if there are more than `max` items. */
@@ -91,7 +100,8 @@ export function bounded<T>(items: readonly T[], field: string, max: number = ent
 
 /** @throws {ClusterError} INVALID_REQUEST unless a response has one result per item of its request. */
 export function onePerItem<Result>(items: readonly unknown[], results: readonly Result[]): readonly Result[] {
-  if (results.length !== items.length) throw invalidRequest(`the response has ${results.length} results for ${items.length} items`);
+  if (results.length !== items.length)
+    throw invalidRequest(`the response has ${results.length} results for ${items.length} items`);
   return results;
 }
 

@@ -17,7 +17,9 @@ export interface UnaryCalls {
 export function operationCaller(calls: UnaryCalls): CallOperation {
   return async (operation, args, signal) => {
     const timeoutMs = calls.timeoutMs + (operation.waitMs?.(...args) ?? 0);
-    return operation.decodeResult(await callUnary({ ...calls, timeoutMs }, operation.path, operation.encodeRequest(args), signal));
+    return operation.decodeResult(
+      await callUnary({ ...calls, timeoutMs }, operation.path, operation.encodeRequest(args), signal),
+    );
   };
 }
 
@@ -25,7 +27,12 @@ export function operationCaller(calls: UnaryCalls): CallOperation {
  * Rejects with the signal's reason on abort.
  * @throws {ClusterError} the server's error, or the transport failure as mapped by `fromStatus`.
  */
-export function callUnary(calls: UnaryCalls, method: string, request: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
+export function callUnary(
+  calls: UnaryCalls,
+  method: string,
+  request: Uint8Array,
+  signal: AbortSignal,
+): Promise<Uint8Array> {
   const { connection, clock, timeoutMs, timeoutCode } = calls;
   return new Promise((resolve, reject) => {
     if (signal.aborted) {

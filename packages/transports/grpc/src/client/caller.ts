@@ -83,7 +83,8 @@ export function grpcCaller(options: GrpcCallerOptions): GrpcCaller {
     security: callerOf(securityOperations, call),
     receivedBytes: () => connection.receivedBytes ?? 0,
     openProduce: (events) => openProduceCall(connection, clock, topicIds, events),
-    openFetch: (events, windowBytes = fetchWindowBytesDefault) => openFetchCall(connection, clock, topicIds, windowBytes, events),
+    openFetch: (events, windowBytes = fetchWindowBytesDefault) =>
+      openFetchCall(connection, clock, topicIds, windowBytes, events),
     async checkHealth(service, signal) {
       const { path, request, response } = healthMethods.Check;
       const { status } = response.decode(await callUnary(calls, path, request.encode({ service }), signal));

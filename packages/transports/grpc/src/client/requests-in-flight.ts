@@ -60,7 +60,8 @@ export class RequestsInFlight<Done> {
   /** @param waitMs the server-side timeout. The deadline adds a grace period and upload time. */
   add(correlation: number, entryCount: number, waitMs: number, done: Done, requestBytes = 0): void {
     this.#requestBytes += requestBytes;
-    const deadlineMs = this.#clock.monotonicMs() + waitMs + callerResponseGraceMs + Math.floor(this.#requestBytes / uploadBytesPerMsMin);
+    const deadlineMs =
+      this.#clock.monotonicMs() + waitMs + callerResponseGraceMs + Math.floor(this.#requestBytes / uploadBytesPerMsMin);
     this.#pending.set(correlation, { done, entryCount, requestBytes, deadlineMs });
     if (deadlineMs < this.#timerMs) this.#arm(deadlineMs);
   }
@@ -115,7 +116,8 @@ export class RequestsInFlight<Done> {
     const isDownloading = this.#options.receivedBytes() - this.#receivedWhenArmed >= downloadBytesMin;
     if (!canRespond() || (isDownloading && nowMs < earliestMs + callerDownloadMsMax))
       this.#arm(Math.max(earliestMs, nowMs + callerResponseGraceMs));
-    else if (earliestMs <= nowMs) cancel(new ClusterError("NETWORK_EXCEPTION", `${address}: no response within the request timeout`));
+    else if (earliestMs <= nowMs)
+      cancel(new ClusterError("NETWORK_EXCEPTION", `${address}: no response within the request timeout`));
     // Never a short interval, in which a download could go unnoticed.
     else this.#arm(Math.max(earliestMs, nowMs + downloadBytesMin / uploadBytesPerMsMin));
   }

@@ -71,7 +71,13 @@ class FetchCallStream implements FetchCall, StreamEvents {
   /** Why the stream was cancelled locally; more specific than the resulting status. */
   #cause: ClusterError | undefined;
 
-  constructor(connection: MessageConnection, clock: Clock, topicIds: TopicIds, windowBytes: number, events: FetchCallEvents) {
+  constructor(
+    connection: MessageConnection,
+    clock: Clock,
+    topicIds: TopicIds,
+    windowBytes: number,
+    events: FetchCallEvents,
+  ) {
     invariant(
       windowBytes >= initialCreditBytes,
       `a fetch window of ${windowBytes} bytes is below the ${initialCreditBytes} bytes of initial credit`,
@@ -113,7 +119,8 @@ class FetchCallStream implements FetchCall, StreamEvents {
     this.#heldBytes -= heldBytes;
     this.#ungrantedBytes += heldBytes;
     // Credit piggybacks on requests. Send it alone only if the server might run out.
-    if (this.#state === "open" && this.#isWritable && this.#ungrantedBytes * 2 >= this.#windowBytes) this.#write(0, grantOnly);
+    if (this.#state === "open" && this.#isWritable && this.#ungrantedBytes * 2 >= this.#windowBytes)
+      this.#write(0, grantOnly);
   }
 
   end(): void {
@@ -163,7 +170,8 @@ class FetchCallStream implements FetchCall, StreamEvents {
   #write(correlation: number, request: FetchRequest): void {
     const creditBytes = this.#ungrantedBytes;
     this.#ungrantedBytes = 0;
-    if (!this.#stream.write(encodeFetchRequest(correlation, request, creditBytes, this.#topicIds))) this.#isWritable = false;
+    if (!this.#stream.write(encodeFetchRequest(correlation, request, creditBytes, this.#topicIds)))
+      this.#isWritable = false;
   }
 
   #notifyReady(): void {

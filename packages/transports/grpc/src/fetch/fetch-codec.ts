@@ -7,12 +7,25 @@ import { entriesMax, fetchBytesMax, fetchWaitMsMax } from "../limits.ts";
 import { invalid, repeatedPartition } from "../server/request-validation.ts";
 import type { TopicIds } from "../wire/topic-ids.ts";
 import { WireReader } from "../wire/wire-reader.ts";
-import { copiedSize, int32Size, int64Size, lengthSize, uint32Size, utf8Bytes, WireWriter } from "../wire/wire-writer.ts";
+import {
+  copiedSize,
+  int32Size,
+  int64Size,
+  lengthSize,
+  uint32Size,
+  utf8Bytes,
+  WireWriter,
+} from "../wire/wire-writer.ts";
 
 /** A client message: a credit grant, a valid request, or an invalid request whose entries all fail. */
 export type DecodedFetch =
   | { readonly kind: "credit"; readonly creditBytes: number }
-  | { readonly kind: "request"; readonly correlation: number; readonly creditBytes: number; readonly request: FetchRequest }
+  | {
+      readonly kind: "request";
+      readonly correlation: number;
+      readonly creditBytes: number;
+      readonly request: FetchRequest;
+    }
   | {
       readonly kind: "invalid";
       readonly correlation: number;
@@ -31,7 +44,15 @@ const invalidTopicId = "" as TopicId;
 const noBytes = new Uint8Array(0);
 
 /** Protobuf tags: field number * 8 + wire type. */
-const requestTag = { correlation: 8, maxWaitMs: 16, minBytes: 24, maxBytes: 32, entries: 42, creditBytes: 48, readCommitted: 56 } as const;
+const requestTag = {
+  correlation: 8,
+  maxWaitMs: 16,
+  minBytes: 24,
+  maxBytes: 32,
+  entries: 42,
+  creditBytes: 48,
+  readCommitted: 56,
+} as const;
 const entryTag = { topicId: 10, partition: 16, from: 24, maxBytes: 32, leaderEpoch: 40 } as const;
 const responseTag = { correlation: 8, results: 18 } as const;
 const resultTag = {
@@ -76,11 +97,13 @@ export function decodeFetchRequest(message: Uint8Array, topicIds: TopicIds): Dec
         isReadCommitted = reader.uint64() !== 0;
         break;
       case requestTag.entries: {
-        if (entries.length === entriesMax) throw new ClusterError("INVALID_REQUEST", `more than ${entriesMax} entries in a fetch request`);
+        if (entries.length === entriesMax)
+          throw new ClusterError("INVALID_REQUEST", `more than ${entriesMax} entries in a fetch request`);
         const outer = reader.enter();
         const entry = decodeEntry(reader, topicIds);
         reader.leave(outer);
-        if (entry.id.topicId === invalidTopicId) failure ??= invalid(`entry ${entries.length}: a topic id must have 16 bytes`);
+        if (entry.id.topicId === invalidTopicId)
+          failure ??= invalid(`entry ${entries.length}: a topic id must have 16 bytes`);
         if (!(entry.from >= 0)) failure ??= invalid(`entry ${entries.length}: from_offset is not in [0, 2^53)`);
         entries.push(entry);
         break;
@@ -98,8 +121,18 @@ export function decodeFetchRequest(message: Uint8Array, topicIds: TopicIds): Dec
   if (entries.length === 0) return { kind: "credit", creditBytes };
   failure ??= repeatedPartition(entries);
   if (failure !== undefined) return { kind: "invalid", correlation, creditBytes, entryCount: entries.length, failure };
-  const request = { maxWaitMs: Math.min(maxWaitMs, fetchWaitMsMax), minBytes, maxBytes: Math.min(maxBytes, fetchBytesMax), entries };
-  return { kind: "request", correlation, creditBytes, request: isReadCommitted ? { ...request, isolation: "read-committed" } : request };
+  const request = {
+    maxWaitMs: Math.min(maxWaitMs, fetchWaitMsMax),
+    minBytes,
+    maxBytes: Math.min(maxBytes, fetchBytesMax),
+    entries,
+  };
+  return {
+    kind: "request",
+    correlation,
+    creditBytes,
+    request: isReadCommitted ? { ...request, isolation: "read-committed" } : request,
+  };
 }
 
 function decodeEntry(reader: WireReader, topicIds: TopicIds): FetchEntry {
@@ -134,7 +167,12 @@ function decodeEntry(reader: WireReader, topicIds: TopicIds): FetchEntry {
 }
 
 /** A request without entries only grants credit and gets no response. */
-export function encodeFetchRequest(correlation: number, request: FetchRequest, creditBytes: number, topicIds: TopicIds): OutgoingMessage {
+export function encodeFetchRequest(
+  correlation: number,
+  request: FetchRequest,
+  creditBytes: number,
+  topicIds: TopicIds,
+): OutgoingMessage {
   let size = 1 + uint32Size(correlation) + 1 + uint32Size(request.maxWaitMs) + 1 + uint32Size(request.minBytes);
   size += 1 + uint32Size(request.maxBytes);
   for (const entry of request.entries) size += 1 + lengthSize(entrySize(entry));
@@ -178,11 +216,24 @@ export function encodeFetchRequest(correlation: number, request: FetchRequest, c
 
 function entrySize(entry: FetchEntry): number {
   const epoch = entry.leaderEpoch === undefined ? 0 : 1 + int32Size(entry.leaderEpoch);
-  return 1 + lengthSize(16) + 1 + int32Size(entry.id.partition) + 1 + int64Size(entry.from) + 1 + uint32Size(entry.maxBytes) + epoch;
+  return (
+    1 +
+    lengthSize(16) +
+    1 +
+    int32Size(entry.id.partition) +
+    1 +
+    int64Size(entry.from) +
+    1 +
+    uint32Size(entry.maxBytes) +
+    epoch
+  );
 }
 
 /** The returned message references large batches instead of copying them. */
-export function encodeFetchResponse(response: FetchResponse): { readonly message: OutgoingMessage; readonly byteLength: number } {
+export function encodeFetchResponse(response: FetchResponse): {
+  readonly message: OutgoingMessage;
+  readonly byteLength: number;
+} {
   let byteLength = 1 + uint32Size(response.correlation);
   let attached = 0;
   for (const result of response.results) {
@@ -209,7 +260,9 @@ function resultSize(result: FetchResult): number {
     return size;
   }
   const text = lengthSize(utf8Bytes(result.failure.message).length);
-  return 1 + int32Size(errorTable[result.failure.code].code) + 1 + text + offsetsSize + offsetFieldSize(result.resumeAt);
+  return (
+    1 + int32Size(errorTable[result.failure.code].code) + 1 + text + offsetsSize + offsetFieldSize(result.resumeAt)
+  );
 }
 
 function abortedSize({ producerId, firstOffset }: AbortedTransaction): number {

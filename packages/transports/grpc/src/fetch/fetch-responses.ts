@@ -18,7 +18,10 @@ export function failures(count: number, failure: Failure): readonly FetchResult[
 
 /** Keeps the offsets and failures. */
 export function withoutBatches({ correlation, results }: FetchResponse): FetchResponse {
-  return { correlation, results: results.map((result) => (result.kind === "batches" ? { ...result, chunks: [], byteLength: 0 } : result)) };
+  return {
+    correlation,
+    results: results.map((result) => (result.kind === "batches" ? { ...result, chunks: [], byteLength: 0 } : result)),
+  };
 }
 
 /** The batch bytes that one response may hold, given the server's unsent bytes and the user's quota. */

@@ -5,7 +5,13 @@
 import type { ClusterApi, FetchRequest } from "@varve/api";
 import { ClusterError, type ErrorCode, invariant } from "@varve/model";
 import type { IncomingStream, StreamStatus, Timer } from "@varve/runtime";
-import { busyStreamsShare, fetchCreditBytesMax, fetchInFlightMax, initialCreditBytes, throttledFetchMsMax } from "../limits.ts";
+import {
+  busyStreamsShare,
+  fetchCreditBytesMax,
+  fetchInFlightMax,
+  initialCreditBytes,
+  throttledFetchMsMax,
+} from "../limits.ts";
 import { drainingStatus, type GrpcSession, type ServedContext, type ServedStream } from "../server/served-stream.ts";
 import type { Throttle } from "../server/throttle.ts";
 import type { RejectionReason } from "../server/transport-metrics.ts";
@@ -58,7 +64,12 @@ export class FetchStream implements ServedStream {
   #lastActivityMs: number;
   #overdueCheck: Timer | undefined;
 
-  constructor(stream: IncomingStream, context: ServedContext, onClosed: (stream: ServedStream) => void, session: GrpcSession) {
+  constructor(
+    stream: IncomingStream,
+    context: ServedContext,
+    onClosed: (stream: ServedStream) => void,
+    session: GrpcSession,
+  ) {
     this.#stream = stream;
     this.#context = context;
     this.#onClosed = onClosed;
@@ -123,15 +134,22 @@ export class FetchStream implements ServedStream {
       return;
     }
     const { correlation } = decoded;
-    if (this.#correlations.has(correlation)) throw new ClusterError("INVALID_REQUEST", `correlation ${correlation} is already in flight`);
+    if (this.#correlations.has(correlation))
+      throw new ClusterError("INVALID_REQUEST", `correlation ${correlation} is already in flight`);
     if (this.#correlations.size === fetchInFlightMax) {
-      this.#reject("in-flight", "THROTTLING_QUOTA_EXCEEDED", `more than ${fetchInFlightMax} fetch requests are in flight on one stream`);
+      this.#reject(
+        "in-flight",
+        "THROTTLING_QUOTA_EXCEEDED",
+        `more than ${fetchInFlightMax} fetch requests are in flight on one stream`,
+      );
       return;
     }
     this.#context.metrics.requests.add(1, labels);
     this.#correlations.add(correlation);
     this.#context.fetches.count += 1;
-    const countMax = Math.ceil(this.#context.limits.fetchesInProcessMax * (this.#correlations.size > 1 ? busyStreamsShare : 1));
+    const countMax = Math.ceil(
+      this.#context.limits.fetchesInProcessMax * (this.#correlations.size > 1 ? busyStreamsShare : 1),
+    );
     if (decoded.kind === "invalid") {
       this.#respond({ correlation, results: failures(decoded.entryCount, decoded.failure) }, undefined);
     } else if (this.#context.fetches.count > countMax) {
@@ -141,7 +159,11 @@ export class FetchStream implements ServedStream {
       this.#respond({ correlation, results: failures(decoded.request.entries.length, failure) }, undefined);
     } else {
       const { request } = decoded;
-      this.#queued.push({ correlation, request, overdueMs: this.#lastActivityMs + request.maxWaitMs + throttledFetchMsMax });
+      this.#queued.push({
+        correlation,
+        request,
+        overdueMs: this.#lastActivityMs + request.maxWaitMs + throttledFetchMsMax,
+      });
     }
     this.#advance();
   }
@@ -198,13 +220,19 @@ export class FetchStream implements ServedStream {
       this.#rereads = this.#rereads.filter(({ overdueMs }) => overdueMs > nowMs);
       this.#queued = this.#queued.filter(({ overdueMs }) => overdueMs > nowMs);
       // The smallest read that still yields each partition's offsets.
-      for (const pending of overdue) this.#read(pending, { ...pending.request, maxWaitMs: 0, maxBytes: 1 }, () => {}, withoutBatches);
+      for (const pending of overdue)
+        this.#read(pending, { ...pending.request, maxWaitMs: 0, maxBytes: 1 }, () => {}, withoutBatches);
       this.#advance();
     });
   }
 
   /** @param onSettled called when the read completes, before its response is handled. */
-  #read(pending: PendingFetch, request: FetchRequest, onSettled: () => void, filter = (response: FetchResponse) => response): void {
+  #read(
+    pending: PendingFetch,
+    request: FetchRequest,
+    onSettled: () => void,
+    filter = (response: FetchResponse) => response,
+  ): void {
     const entryCount = request.entries.length;
     const limitedRequest = { ...request, bytesMaxNow: this.#bytesMaxNow };
     // Invariant and corruption errors stay unhandled on purpose, to end the process.
@@ -217,7 +245,10 @@ export class FetchStream implements ServedStream {
       },
       (error: unknown) => {
         onSettled();
-        this.#respond({ correlation: pending.correlation, results: failures(entryCount, toClusterError(error)) }, pending);
+        this.#respond(
+          { correlation: pending.correlation, results: failures(entryCount, toClusterError(error)) },
+          pending,
+        );
         this.#advance();
       },
     );

@@ -32,7 +32,10 @@ export class HeartbeatCall implements StreamEvents {
   async send(request: GroupHeartbeatRequest, signal: AbortSignal): Promise<GroupHeartbeatResponse> {
     signal.throwIfAborted();
     if (this.#pending.size >= heartbeatsPerStreamMax) {
-      throw new ClusterError("THROTTLING_QUOTA_EXCEEDED", `${this.#address}: ${heartbeatsPerStreamMax} heartbeats are already pending`);
+      throw new ClusterError(
+        "THROTTLING_QUOTA_EXCEEDED",
+        `${this.#address}: ${heartbeatsPerStreamMax} heartbeats are already pending`,
+      );
     }
     const correlation = ++this.#lastCorrelation >>> 0;
     const bytes = encodeHeartbeat(correlation, request);
@@ -59,7 +62,12 @@ export class HeartbeatCall implements StreamEvents {
         else response?.reject(new ClusterError(outcome.failure.code, outcome.failure.message));
       }
     } catch (error) {
-      this.#fail(new ClusterError("NETWORK_EXCEPTION", `${this.#address}: invalid heartbeat response: ${toClusterError(error).message}`));
+      this.#fail(
+        new ClusterError(
+          "NETWORK_EXCEPTION",
+          `${this.#address}: invalid heartbeat response: ${toClusterError(error).message}`,
+        ),
+      );
       this.#stream.cancel();
     }
   }
@@ -76,7 +84,8 @@ export class HeartbeatCall implements StreamEvents {
   }
 
   #flush(): void {
-    while (this.#unsent.size > 0 && !this.#isFull) this.#isFull = !this.#stream.write(takeMessage(this.#unsent, (bytes) => bytes));
+    while (this.#unsent.size > 0 && !this.#isFull)
+      this.#isFull = !this.#stream.write(takeMessage(this.#unsent, (bytes) => bytes));
   }
 
   #fail(error: ClusterError): void {

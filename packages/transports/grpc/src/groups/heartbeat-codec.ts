@@ -47,7 +47,10 @@ export function toHeartbeatRequest(message: contract.MemberHeartbeat): GroupHear
 }
 
 export function encodeResult({ correlation, outcome }: HeartbeatResult): Uint8Array {
-  const result = fromOutcome(outcome, (value) => ({ ...value, assignment: value.assignment && { topics: fromTopics(value.assignment) } }));
+  const result = fromOutcome(outcome, (value) => ({
+    ...value,
+    assignment: value.assignment && { topics: fromTopics(value.assignment) },
+  }));
   return codec.response.encode({ results: [{ ...result, correlation }] });
 }
 

@@ -14,7 +14,13 @@ import {
 } from "../limits.ts";
 import { drainingStatus, type ServedContext, type ServedStream } from "../server/served-stream.ts";
 import { failedStatus, okStatus, toClusterError } from "../wire/status.ts";
-import { decodeHeartbeats, encodeResult, type HeartbeatResult, takeMessage, toHeartbeatRequest } from "./heartbeat-codec.ts";
+import {
+  decodeHeartbeats,
+  encodeResult,
+  type HeartbeatResult,
+  takeMessage,
+  toHeartbeatRequest,
+} from "./heartbeat-codec.ts";
 
 const labels = { method: "heartbeat" } as const;
 
@@ -33,7 +39,12 @@ export class HeartbeatStream implements ServedStream {
   #activeAtMs: number;
   #fullSinceMs: number | undefined;
 
-  constructor(stream: IncomingStream, context: ServedContext, onClosed: (stream: ServedStream) => void, groups: GroupApi) {
+  constructor(
+    stream: IncomingStream,
+    context: ServedContext,
+    onClosed: (stream: ServedStream) => void,
+    groups: GroupApi,
+  ) {
     this.#stream = stream;
     this.#context = context;
     this.#onClosed = onClosed;
@@ -83,7 +94,9 @@ export class HeartbeatStream implements ServedStream {
     const { limits, metrics } = this.#context;
     if (nowMs - (this.#fullSinceMs ?? nowMs) >= limits.streamStallMsMax) {
       metrics.rejections.add(1, { reason: "stalled" });
-      this.#finish(failedStatus("THROTTLING_QUOTA_EXCEEDED", `the client read no responses for ${limits.streamStallMsMax} ms`));
+      this.#finish(
+        failedStatus("THROTTLING_QUOTA_EXCEEDED", `the client read no responses for ${limits.streamStallMsMax} ms`),
+      );
     } else if (this.#pending === 0 && this.#unsent.size === 0 && nowMs - this.#activeAtMs >= limits.streamIdleMsMax) {
       metrics.rejections.add(1, { reason: "idle" });
       this.#finish({ status: "UNAVAILABLE", message: `the stream was idle for ${limits.streamIdleMsMax} ms` });

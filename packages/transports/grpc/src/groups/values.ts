@@ -11,7 +11,8 @@ export function checkPartitions(topics: readonly TopicPartitions[]): readonly To
   let count = 0;
   for (const { partitions } of topics) {
     count += partitions.length;
-    if (count > groupPartitionsMax) throw invalidRequest(`the request names more than ${groupPartitionsMax} partitions`);
+    if (count > groupPartitionsMax)
+      throw invalidRequest(`the request names more than ${groupPartitionsMax} partitions`);
     for (const partition of partitions) atLeast(0, partition, "partition");
   }
   return topics;
@@ -19,7 +20,10 @@ export function checkPartitions(topics: readonly TopicPartitions[]): readonly To
 
 export function toTopicPartitions(topics: readonly contract.TopicPartitions[]): readonly TopicPartitions[] {
   return checkPartitions(
-    bounded(topics, "topics", groupTopicsMax).map(({ topicId, partitions }) => ({ topicId: toTopicId(topicId, "topic_id"), partitions })),
+    bounded(topics, "topics", groupTopicsMax).map(({ topicId, partitions }) => ({
+      topicId: toTopicId(topicId, "topic_id"),
+      partitions,
+    })),
   );
 }
 
@@ -27,14 +31,19 @@ export function toAssignedTopics(topics: readonly contract.AssignedTopic[]): rea
   return topics.map((topic) => ({ ...topic, topicId: toTopicId(topic.topicId, "topic_id") }));
 }
 
-export function fromTopics(topics: readonly (TopicPartitions | AssignedTopic)[]): readonly contract.AssignedTopicInput[] {
+export function fromTopics(
+  topics: readonly (TopicPartitions | AssignedTopic)[],
+): readonly contract.AssignedTopicInput[] {
   return topics.map((topic) => ({ ...topic, topicId: fromTopicId(topic.topicId) }));
 }
 
 export function toSettings(message: contract.MemberSettings): MemberSettings {
   const { assignor } = message;
   if (assignor !== undefined && assignor !== "uniform" && assignor !== "range") {
-    throw new ClusterError("UNSUPPORTED_ASSIGNOR", `the assignor must be uniform or range, not ${JSON.stringify(assignor.slice(0, 100))}`);
+    throw new ClusterError(
+      "UNSUPPORTED_ASSIGNOR",
+      `the assignor must be uniform or range, not ${JSON.stringify(assignor.slice(0, 100))}`,
+    );
   }
   return {
     topicNames: bounded(message.topicNames, "topic_names", groupTopicsMax),

@@ -19,7 +19,10 @@ export const connectMsMaxDefault = 5_000;
  * ms round trip and 100 MB/s at 10 ms.
  */
 export const receiveWindowBytesDefault = 1_048_576;
-/** The same on a data connection's client. It holds a fetch response, which can then arrive while the client is busy. */
+/**
+ * The same on a data connection's client. It holds a fetch response, which can then arrive while
+ * the client is busy.
+ */
 export const downloadWindowBytes = 4_194_304;
 /** A connection's window for all its streams together, as a multiple of one stream's. */
 export const streamsPerConnectionWindow = 4;

@@ -15,7 +15,10 @@ export interface TlsDial {
 /** `startTls` for HTTP/2, with the connect timeout. */
 export async function secureSocket(raw: Socket, { address, tls, connectMsMax, closing }: TlsDial): Promise<Socket> {
   const attempt = new AbortController();
-  const timer = setTimeout(() => attempt.abort(new Error(`no connection within ${connectMsMax} ms`)), connectMsMax).unref();
+  const timer = setTimeout(
+    () => attempt.abort(new Error(`no connection within ${connectMsMax} ms`)),
+    connectMsMax,
+  ).unref();
   const abort = (): void => attempt.abort(closing.reason);
   if (closing.aborted) abort();
   closing.addEventListener("abort", abort);

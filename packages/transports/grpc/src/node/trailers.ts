@@ -31,7 +31,11 @@ export function toStatus(code: number, message: string, trailer: (name: string) 
   const status = { status: names[code] ?? "UNKNOWN", message };
   const error = trailer(errorTrailer);
   if (typeof error !== "string") return status;
-  const named: StreamStatus = { ...status, error, ...(trailer(tlsFailureTrailer) !== undefined && { isTlsFailure: true }) };
+  const named: StreamStatus = {
+    ...status,
+    error,
+    ...(trailer(tlsFailureTrailer) !== undefined && { isTlsFailure: true }),
+  };
   const reason = (trailer(reasonTrailer) as ErrorReason | undefined) ?? releasedStatusReason(named);
   return reason === undefined ? named : { ...named, reason };
 }
@@ -42,13 +46,21 @@ export interface TlsFailure {
 }
 
 export function tlsFailure({ message, reason }: TlsFailure): StreamStatus {
-  return { status: "UNAUTHENTICATED", error: "SASL_AUTHENTICATION_FAILED", isTlsFailure: true, message, ...(reason && { reason }) };
+  return {
+    status: "UNAUTHENTICATED",
+    error: "SASL_AUTHENTICATION_FAILED",
+    isTlsFailure: true,
+    message,
+    ...(reason && { reason }),
+  };
 }
 
 /** @param cause an error message of Node or grpc-js, which quotes Node's errors only as text. */
 export function connectionFailure(cause: string): StreamStatus {
   const status = { status: "UNAVAILABLE", message: `the connection failed: ${cause}` } as const;
-  return /HTTP\/2 handshake|ECONNRESET|EPIPE|Protocol error/.test(cause) ? { ...status, reason: "connection-broken" } : status;
+  return /HTTP\/2 handshake|ECONNRESET|EPIPE|Protocol error/.test(cause)
+    ? { ...status, reason: "connection-broken" }
+    : status;
 }
 
 /** Percent-encodes the message, and truncates the result between two characters. */

@@ -13,104 +13,119 @@ export type AdminApi = Omit<ClusterApi, "produce" | "fetch">;
 
 const noPartitions = { count: 0, first: [] };
 
-export const adminOperations: Operations<AdminApi> = defineOperations<AdminApi, AdminService, keyof ControllerApi>(adminService(), {
-  describeCluster: { route: "any", request: [], result: "*" },
-  initProducerId: { route: "any", request: [], result: "*" },
-  listTopics: { route: "any", request: ["after", "limit"], result: "*" },
-  describeTopics: { route: "any", request: { decode: toReferences, encode: fromReferences }, result: "topics", send: inRequestOrder },
-  createTopics: {
-    route: "forward to controller",
-    request: ["topics", "validateOnly"],
-    bounds: { topics: entriesMax, replicas: entriesMax },
-    result: "topics",
-  },
-  deleteTopics: {
-    route: "forward to controller",
-    request: { decode: toReferences, encode: fromReferences },
-    result: "topics",
-    send: inRequestOrder,
-  },
-  createPartitions: {
-    route: "forward to controller",
-    request: {
-      decode: ({ name, partitionCount, assignments, validateOnly }) => [
-        name,
-        assignments.length === 0 ? partitionCount : { partitionCount, assignments },
-        validateOnly,
-      ],
-      encode: (name, target, validateOnly) => ({
-        name,
-        ...(typeof target === "number" ? { partitionCount: target } : target),
-        validateOnly,
-      }),
+export const adminOperations: Operations<AdminApi> = defineOperations<AdminApi, AdminService, keyof ControllerApi>(
+  adminService(),
+  {
+    describeCluster: { route: "any", request: [], result: "*" },
+    initProducerId: { route: "any", request: [], result: "*" },
+    listTopics: { route: "any", request: ["after", "limit"], result: "*" },
+    describeTopics: {
+      route: "any",
+      request: { decode: toReferences, encode: fromReferences },
+      result: "topics",
+      send: inRequestOrder,
     },
-    bounds: { replicas: entriesMax },
-    result: "nothing",
-  },
-  describeConfigs: { route: "any", request: ["topicName"], result: "entries" },
-  alterConfigs: { route: "forward to controller", request: ["*"], bounds: { unset: entriesMax }, result: "nothing" },
-  deleteRecords: {
-    route: "leader",
-    request: ["entries"],
-    bounds: { entries: entriesMax },
-    result: {
-      decode: ({ results }) => mapOutcomes(results, ({ logStartOffset }) => logStartOffset),
-      encode: (outcomes) => ({ results: mapOutcomes(outcomes, (logStartOffset) => ({ logStartOffset })) }),
+    createTopics: {
+      route: "forward to controller",
+      request: ["topics", "validateOnly"],
+      bounds: { topics: entriesMax, replicas: entriesMax },
+      result: "topics",
+    },
+    deleteTopics: {
+      route: "forward to controller",
+      request: { decode: toReferences, encode: fromReferences },
+      result: "topics",
+      send: inRequestOrder,
+    },
+    createPartitions: {
+      route: "forward to controller",
+      request: {
+        decode: ({ name, partitionCount, assignments, validateOnly }) => [
+          name,
+          assignments.length === 0 ? partitionCount : { partitionCount, assignments },
+          validateOnly,
+        ],
+        encode: (name, target, validateOnly) => ({
+          name,
+          ...(typeof target === "number" ? { partitionCount: target } : target),
+          validateOnly,
+        }),
+      },
+      bounds: { replicas: entriesMax },
+      result: "nothing",
+    },
+    describeConfigs: { route: "any", request: ["topicName"], result: "entries" },
+    alterConfigs: { route: "forward to controller", request: ["*"], bounds: { unset: entriesMax }, result: "nothing" },
+    deleteRecords: {
+      route: "leader",
+      request: ["entries"],
+      bounds: { entries: entriesMax },
+      result: {
+        decode: ({ results }) => mapOutcomes(results, ({ logStartOffset }) => logStartOffset),
+        encode: (outcomes) => ({ results: mapOutcomes(outcomes, (logStartOffset) => ({ logStartOffset })) }),
+      },
+    },
+    listOffsets: {
+      route: "leader",
+      request: {
+        decode: ({ entries }) => [entries.map(toLookup)],
+        encode: (entries) => ({ entries: entries.map(fromLookup) }),
+      },
+      bounds: { entries: entriesMax },
+      result: "results",
+    },
+    describeHealth: {
+      route: "any",
+      request: [],
+      result: {
+        decode: (health) => ({
+          ...health,
+          leaderless: health.leaderless ?? noPartitions,
+          underReplicated: health.underReplicated ?? noPartitions,
+          belowMinInSync: health.belowMinInSync ?? noPartitions,
+          findings: health.findings.map(toFinding),
+        }),
+        encode: (health) => ({ ...health, findings: health.findings?.map(fromFinding) }),
+      },
+    },
+    describeTraffic: { route: "broker", request: ["brokerId"], result: "*" },
+    electLeaders: {
+      route: "forward to controller",
+      request: {
+        decode: ({ partitions, isUnclean }) => [partitions, isUnclean ? "unclean" : "preferred"],
+        encode: (partitions, kind) => ({ partitions, isUnclean: kind === "unclean" }),
+      },
+      bounds: { partitions: entriesMax },
+      result: "results",
+    },
+    reassignPartitions: {
+      route: "forward to controller",
+      request: ["changes"],
+      bounds: { changes: entriesMax, replicas: entriesMax },
+      result: "results",
+    },
+    setDraining: { route: "broker", request: ["brokerId", "isDraining"], result: "nothing" },
+    removeBroker: { route: "forward to controller", request: ["brokerId"], result: "nothing" },
+    addController: { route: "forward to controller", request: ["nodeId", "address"], result: "nothing" },
+    checksumRecords: {
+      route: "broker",
+      request: {
+        decode: ({ brokerId, id, fromOffset, belowOffset }) => [brokerId, { id, from: fromOffset, below: belowOffset }],
+        encode: (brokerId, { id, from, below }) => ({ brokerId, id, fromOffset: from, belowOffset: below }),
+      },
+      result: "*",
     },
   },
-  listOffsets: {
-    route: "leader",
-    request: { decode: ({ entries }) => [entries.map(toLookup)], encode: (entries) => ({ entries: entries.map(fromLookup) }) },
-    bounds: { entries: entriesMax },
-    result: "results",
-  },
-  describeHealth: {
-    route: "any",
-    request: [],
-    result: {
-      decode: (health) => ({
-        ...health,
-        leaderless: health.leaderless ?? noPartitions,
-        underReplicated: health.underReplicated ?? noPartitions,
-        belowMinInSync: health.belowMinInSync ?? noPartitions,
-        findings: health.findings.map(toFinding),
-      }),
-      encode: (health) => ({ ...health, findings: health.findings?.map(fromFinding) }),
-    },
-  },
-  describeTraffic: { route: "broker", request: ["brokerId"], result: "*" },
-  electLeaders: {
-    route: "forward to controller",
-    request: {
-      decode: ({ partitions, isUnclean }) => [partitions, isUnclean ? "unclean" : "preferred"],
-      encode: (partitions, kind) => ({ partitions, isUnclean: kind === "unclean" }),
-    },
-    bounds: { partitions: entriesMax },
-    result: "results",
-  },
-  reassignPartitions: {
-    route: "forward to controller",
-    request: ["changes"],
-    bounds: { changes: entriesMax, replicas: entriesMax },
-    result: "results",
-  },
-  setDraining: { route: "broker", request: ["brokerId", "isDraining"], result: "nothing" },
-  removeBroker: { route: "forward to controller", request: ["brokerId"], result: "nothing" },
-  addController: { route: "forward to controller", request: ["nodeId", "address"], result: "nothing" },
-  checksumRecords: {
-    route: "broker",
-    request: {
-      decode: ({ brokerId, id, fromOffset, belowOffset }) => [brokerId, { id, from: fromOffset, below: belowOffset }],
-      encode: (brokerId, { id, from, below }) => ({ brokerId, id, fromOffset: from, belowOffset: below }),
-    },
-    result: "*",
-  },
-});
+);
 
 function toReferences({ names, topicIds }: values.DescribeTopicsRequest): [readonly TopicReference[]] {
-  const references = bounded([...names.map((name) => ({ name })), ...topicIds.map((topicId) => ({ topicId }))], "names and topic_ids");
+  const references = bounded(
+    [...names.map((name) => ({ name })), ...topicIds.map((topicId) => ({ topicId }))],
+    "names and topic_ids",
+  );
   // Repeating a large topic 1,000 times would produce a response of gigabytes.
-  if (new Set([...names, ...topicIds]).size < references.length) throw invalidRequest("names and topic_ids name a topic twice");
+  if (new Set([...names, ...topicIds]).size < references.length)
+    throw invalidRequest("names and topic_ids name a topic twice");
   return [references];
 }
 
@@ -133,7 +148,13 @@ async function inRequestOrder<T>(
   return topics.flatMap((topic) => ("name" in topic ? names : ids).next().value ?? []);
 }
 
-function toLookup({ id, position: kind, timestampMs = 0, leaderEpoch, readCommitted }: values.ListOffsetsEntry): ListOffsetsEntry {
+function toLookup({
+  id,
+  position: kind,
+  timestampMs = 0,
+  leaderEpoch,
+  readCommitted,
+}: values.ListOffsetsEntry): ListOffsetsEntry {
   if (kind === undefined) throw invalidRequest("position must be one of earliest, latest, timestamp_ms");
   const position: OffsetPosition = kind === "timestampMs" ? { kind: "timestamp", timestampMs } : { kind };
   return { id, position, leaderEpoch, ...(readCommitted && { isolation: "read-committed" }) };

@@ -14,45 +14,50 @@ const service = clusterService();
 export const controllerOperations: Operations<ControllerApi> = {
   ...forwarded(adminOperations, service),
   ...forwarded(securityOperations, service),
-  ...defineOperations<Omit<ControllerApi, keyof AdminApi | keyof SecurityApi>, ClusterService, "removeController">(service, {
-    // A step of a client's `removeBroker`.
-    removeController: { route: "forward to controller", request: ["nodeId"], result: "removed" },
-    registerBroker: {
-      route: "controller",
-      request: ["*"],
-      bounds: { addresses: entriesMax, generations: entriesMax, lostPartitions: entriesMax },
-      result: "*",
-      actsAs: ({ brokerId }) => brokerId,
+  ...defineOperations<Omit<ControllerApi, keyof AdminApi | keyof SecurityApi>, ClusterService, "removeController">(
+    service,
+    {
+      // A step of a client's `removeBroker`.
+      removeController: { route: "forward to controller", request: ["nodeId"], result: "removed" },
+      registerBroker: {
+        route: "controller",
+        request: ["*"],
+        bounds: { addresses: entriesMax, generations: entriesMax, lostPartitions: entriesMax },
+        result: "*",
+        actsAs: ({ brokerId }) => brokerId,
+      },
+      heartbeat: { route: "controller", request: ["*"], result: "*", actsAs: ({ brokerId }) => brokerId },
+      confirmRemoval: {
+        route: "controller",
+        request: ["brokerId", "topicIds"],
+        bounds: { topicIds: entriesMax },
+        result: "nothing",
+        actsAs: (brokerId) => brokerId,
+        send: async (call, brokerId, topicIds) => void (await inChunks(topicIds, (chunk) => call(brokerId, chunk))),
+      },
+      alterInSync: {
+        route: "controller",
+        request: ["brokerId", "brokerEpoch", "changes"],
+        bounds: { changes: entriesMax, inSyncReplicas: entriesMax },
+        result: "results",
+        actsAs: (brokerId) => brokerId,
+        send: async (call, brokerId, epoch, changes) =>
+          (await inChunks(changes, (chunk) => call(brokerId, epoch, chunk))).flat(),
+      },
+      reportDamage: {
+        route: "controller",
+        request: ["brokerId", "brokerEpoch", "replicas"],
+        bounds: { replicas: entriesMax },
+        result: "results",
+        actsAs: (brokerId) => brokerId,
+        send: async (call, brokerId, epoch, replicas) =>
+          (await inChunks(replicas, (chunk) => call(brokerId, epoch, chunk))).flat(),
+      },
+      allocateProducerIds: { route: "controller", request: [], result: "*" },
+      committedIndex: { route: "controller", request: [], result: "index" },
+      describeQuorum: { route: "controller", request: [], result: "*", resultBounds: { replicas: entriesMax } },
     },
-    heartbeat: { route: "controller", request: ["*"], result: "*", actsAs: ({ brokerId }) => brokerId },
-    confirmRemoval: {
-      route: "controller",
-      request: ["brokerId", "topicIds"],
-      bounds: { topicIds: entriesMax },
-      result: "nothing",
-      actsAs: (brokerId) => brokerId,
-      send: async (call, brokerId, topicIds) => void (await inChunks(topicIds, (chunk) => call(brokerId, chunk))),
-    },
-    alterInSync: {
-      route: "controller",
-      request: ["brokerId", "brokerEpoch", "changes"],
-      bounds: { changes: entriesMax, inSyncReplicas: entriesMax },
-      result: "results",
-      actsAs: (brokerId) => brokerId,
-      send: async (call, brokerId, epoch, changes) => (await inChunks(changes, (chunk) => call(brokerId, epoch, chunk))).flat(),
-    },
-    reportDamage: {
-      route: "controller",
-      request: ["brokerId", "brokerEpoch", "replicas"],
-      bounds: { replicas: entriesMax },
-      result: "results",
-      actsAs: (brokerId) => brokerId,
-      send: async (call, brokerId, epoch, replicas) => (await inChunks(replicas, (chunk) => call(brokerId, epoch, chunk))).flat(),
-    },
-    allocateProducerIds: { route: "controller", request: [], result: "*" },
-    committedIndex: { route: "controller", request: [], result: "index" },
-    describeQuorum: { route: "controller", request: [], result: "*", resultBounds: { replicas: entriesMax } },
-  }),
+  ),
 };
 
 /** The other two are served by the Coordination service. */
@@ -62,7 +67,10 @@ export const nodeOperations: Operations<OwnNodeApi> = defineOperations<OwnNodeAp
   describeNode: {
     route: "any",
     request: [],
-    result: { decode: (node) => ({ ...node, featureLevels: node.featureLevels ?? baseFeatureLevels }), encode: (node) => node },
+    result: {
+      decode: (node) => ({ ...node, featureLevels: node.featureLevels ?? baseFeatureLevels }),
+      encode: (node) => node,
+    },
   },
   logBounds: {
     route: "leader",
@@ -83,14 +91,21 @@ export const nodeOperations: Operations<OwnNodeApi> = defineOperations<OwnNodeAp
   healthFindings: {
     route: "any",
     request: [],
-    result: { decode: ({ findings }) => findings.map(toFinding), encode: (findings) => ({ findings: findings.map(fromFinding) }) },
+    result: {
+      decode: ({ findings }) => findings.map(toFinding),
+      encode: (findings) => ({ findings: findings.map(fromFinding) }),
+    },
     resultBounds: { findings: entriesMax },
   },
 });
 
 /** Sends independent items in requests of at most `entriesMax`, and in at least one. Returns each request's result. */
-async function inChunks<Item, Result>(items: readonly Item[], call: (chunk: readonly Item[]) => Promise<Result>): Promise<Result[]> {
+async function inChunks<Item, Result>(
+  items: readonly Item[],
+  call: (chunk: readonly Item[]) => Promise<Result>,
+): Promise<Result[]> {
   const results = [await call(items.slice(0, entriesMax))];
-  for (let at = entriesMax; at < items.length; at += entriesMax) results.push(await call(items.slice(at, at + entriesMax)));
+  for (let at = entriesMax; at < items.length; at += entriesMax)
+    results.push(await call(items.slice(at, at + entriesMax)));
   return results;
 }

@@ -10,59 +10,59 @@ import { type CoordinationService, coordinationService } from "./values.gen.ts";
 
 const service = coordinationService();
 
-export const transactionPeerOperations: Operations<TransactionPeerApi> = defineOperations<TransactionPeerApi, CoordinationService>(
-  service,
-  {
-    verifyTransactions: {
-      route: "coordinator",
-      request: {
-        decode: ({ transactions }) => [
-          transactions.map(({ transactionalId, producer, protocol, partitions }) => ({
-            transactionalId,
-            // The identity is a client's claim. The coordinator rejects a bad one without failing the others.
-            ...(producer ?? { producerId: -1, producerEpoch: -1 }),
-            protocol: toProtocol(protocol),
-            partitions,
-          })),
-        ],
-        encode: (requests) => ({ transactions: requests.map((request) => ({ ...request, producer: request })) }),
-      },
-      bounds: { transactions: entriesMax, partitions: groupPartitionsMax },
-      result: "results",
-      send: inBatches,
+export const transactionPeerOperations: Operations<TransactionPeerApi> = defineOperations<
+  TransactionPeerApi,
+  CoordinationService
+>(service, {
+  verifyTransactions: {
+    route: "coordinator",
+    request: {
+      decode: ({ transactions }) => [
+        transactions.map(({ transactionalId, producer, protocol, partitions }) => ({
+          transactionalId,
+          // The identity is a client's claim. The coordinator rejects a bad one without failing the others.
+          ...(producer ?? { producerId: -1, producerEpoch: -1 }),
+          protocol: toProtocol(protocol),
+          partitions,
+        })),
+      ],
+      encode: (requests) => ({ transactions: requests.map((request) => ({ ...request, producer: request })) }),
     },
-    writeMarkers: {
-      route: "leader",
-      request: {
-        decode: ({ markers }) => [
-          markers.map(({ producer, outcome, ...marker }) => ({
-            ...marker,
-            ...toProducer(producer),
-            outcome: toTransactionOutcome(outcome),
-          })),
-        ],
-        encode: (markers) => ({ markers: markers.map((marker) => ({ ...marker, producer: marker })) }),
-      },
-      bounds: { markers: entriesMax },
-      result: "results",
-      send: inBatches,
-    },
-    checkTransactions: {
-      route: "coordinator",
-      request: {
-        decode: ({ transactions }) => [transactions.map(({ id, producer }) => ({ id, ...toProducer(producer) }))],
-        encode: (open) => ({ transactions: open.map(({ id, ...producer }) => ({ id, producer })) }),
-      },
-      bounds: { transactions: entriesMax },
-      // Inverted, so that an empty result cannot abort a transaction.
-      result: {
-        decode: ({ results }) => mapOutcomes(results, ({ isOrphaned }) => !isOrphaned),
-        encode: (outcomes) => ({ results: mapOutcomes(outcomes, (isKnown) => ({ isOrphaned: !isKnown })) }),
-      },
-      send: inBatches,
-    },
+    bounds: { transactions: entriesMax, partitions: groupPartitionsMax },
+    result: "results",
+    send: inBatches,
   },
-);
+  writeMarkers: {
+    route: "leader",
+    request: {
+      decode: ({ markers }) => [
+        markers.map(({ producer, outcome, ...marker }) => ({
+          ...marker,
+          ...toProducer(producer),
+          outcome: toTransactionOutcome(outcome),
+        })),
+      ],
+      encode: (markers) => ({ markers: markers.map((marker) => ({ ...marker, producer: marker })) }),
+    },
+    bounds: { markers: entriesMax },
+    result: "results",
+    send: inBatches,
+  },
+  checkTransactions: {
+    route: "coordinator",
+    request: {
+      decode: ({ transactions }) => [transactions.map(({ id, producer }) => ({ id, ...toProducer(producer) }))],
+      encode: (open) => ({ transactions: open.map(({ id, ...producer }) => ({ id, producer })) }),
+    },
+    bounds: { transactions: entriesMax },
+    // Inverted, so that an empty result cannot abort a transaction.
+    result: {
+      decode: ({ results }) => mapOutcomes(results, ({ isOrphaned }) => !isOrphaned),
+      encode: (outcomes) => ({ results: mapOutcomes(outcomes, (isKnown) => ({ isOrphaned: !isKnown })) }),
+    },
+    send: inBatches,
+  },
+});
 
 export const queuePeerOperations: Operations<QueuePeerApi> = {
   ...forwarded(queueOperations, service),

@@ -12,38 +12,44 @@ import { type GroupService, groupService } from "./values.gen.ts";
 /** Heartbeats share a stream. */
 type UnaryGroupApi = Omit<GroupApi, "heartbeat">;
 
-export const groupOperations: Operations<UnaryGroupApi> = defineOperations<UnaryGroupApi, GroupService>(groupService(), {
-  findCoordinator: { route: "any", request: ["groupId"], result: "*" },
-  commitOffsets: {
-    route: "coordinator",
-    request: ["*"],
-    bounds: { offsets: commitOffsetsMax },
-    result: "results",
-    send: async (call, request) => onePerItem(request.offsets, await call(request)),
-  },
-  fetchOffsets: {
-    route: "coordinator",
-    request: {
-      decode: ({ groupId, partitions }) => [groupId, partitions && checkPartitions(partitions)],
-      encode: (groupId, partitions) => ({ groupId, partitions }),
+export const groupOperations: Operations<UnaryGroupApi> = defineOperations<UnaryGroupApi, GroupService>(
+  groupService(),
+  {
+    findCoordinator: { route: "any", request: ["groupId"], result: "*" },
+    commitOffsets: {
+      route: "coordinator",
+      request: ["*"],
+      bounds: { offsets: commitOffsetsMax },
+      result: "results",
+      send: async (call, request) => onePerItem(request.offsets, await call(request)),
     },
-    bounds: { topics: groupTopicsMax },
-    result: "offsets",
+    fetchOffsets: {
+      route: "coordinator",
+      request: {
+        decode: ({ groupId, partitions }) => [groupId, partitions && checkPartitions(partitions)],
+        encode: (groupId, partitions) => ({ groupId, partitions }),
+      },
+      bounds: { topics: groupTopicsMax },
+      result: "offsets",
+    },
+    deleteOffsets: {
+      route: "coordinator",
+      request: {
+        decode: ({ groupId, topics }) => [groupId, checkPartitions(topics)],
+        encode: (groupId, topics) => ({ groupId, topics }),
+      },
+      bounds: { topics: groupTopicsMax },
+      result: "nothing",
+    },
+    listGroups: { route: "leader", request: ["partition", "after"], result: "*" },
+    describeGroup: {
+      route: "coordinator",
+      request: ["groupId"],
+      result: { decode: (group) => ({ ...group, members: group.members.map(toMember) }), encode: (group) => group },
+    },
+    deleteGroup: { route: "coordinator", request: ["groupId"], result: "nothing" },
   },
-  deleteOffsets: {
-    route: "coordinator",
-    request: { decode: ({ groupId, topics }) => [groupId, checkPartitions(topics)], encode: (groupId, topics) => ({ groupId, topics }) },
-    bounds: { topics: groupTopicsMax },
-    result: "nothing",
-  },
-  listGroups: { route: "leader", request: ["partition", "after"], result: "*" },
-  describeGroup: {
-    route: "coordinator",
-    request: ["groupId"],
-    result: { decode: (group) => ({ ...group, members: group.members.map(toMember) }), encode: (group) => group },
-  },
-  deleteGroup: { route: "coordinator", request: ["groupId"], result: "nothing" },
-});
+);
 
 function toMember(member: values.MemberDescription): MemberDescription {
   if (member.settings === undefined) throw invalidRequest("a member description has no settings");

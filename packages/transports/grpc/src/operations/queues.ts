@@ -11,81 +11,105 @@ import { defineOperations, type Operations } from "./table.ts";
 import type * as values from "./values.gen.ts";
 import { type QueueService, queueService } from "./values.gen.ts";
 
-export const queueOperations: Operations<QueueApi> = defineOperations<QueueApi, QueueService, keyof QueuePeerApi>(queueService(), {
-  acquire: {
-    route: "leader",
-    request: {
-      decode: (request) => [toAcquireRequest(request)],
-      encode: (request) => ({ ...request, fromLatest: request.from === "latest", ...withinLimits(request) }),
-    },
-    bounds: { partitions: entriesMax },
-    result: {
-      decode: ({ results }) => mapOutcomes(results, (jobs) => ({ ...jobs, ranges: jobs.ranges.map(checkRange) })),
-      encode: (results) => ({ results }),
-    },
-    send: async (call, request) => onePerItem(request.partitions, await call(request)),
-    waitMs: ({ maxWaitMs }) => Math.min(maxWaitMs, acquireWaitMsMax) + throttledFetchMsMax,
-  },
-  acknowledge: {
-    route: "leader",
-    request: {
-      decode: (request) => [{ ...request, acknowledgements: request.acknowledgements.map(toAcknowledgement) }],
-      encode: (request) => ({ ...request, acknowledgements: request.acknowledgements.map(fromAcknowledgement) }),
-    },
-    bounds: { acknowledgements: acknowledgementsMax },
-    result: "results",
-    async send(call, request) {
-      const outcomes = [];
-      for (const acknowledgements of withinRequestLimits(request.acknowledgements)) {
-        outcomes.push(onePerItem(acknowledgements, await call({ ...request, acknowledgements })));
-      }
-      return outcomes.flat();
-    },
-  },
-  peekQueue: {
-    route: "leader",
-    request: {
-      decode: ({ groupId, id, fromOffset, limit }) => [groupId, id, fromOffset, Math.min(limit, acquireRecordsMax)],
-      encode: (groupId, id, fromOffset, limit) => ({ groupId, id, fromOffset, limit: Math.min(limit, acquireRecordsMax) }),
-    },
-    result: "jobs",
-  },
-  resetQueue: {
-    route: "forward to leader",
-    request: {
-      decode({ groupId, id, position, offset }) {
-        const to = position === "latest" ? position : offset;
-        if (to === undefined) throw invalidRequest("position must be one of offset, latest");
-        return [groupId, id, to];
+export const queueOperations: Operations<QueueApi> = defineOperations<QueueApi, QueueService, keyof QueuePeerApi>(
+  queueService(),
+  {
+    acquire: {
+      route: "leader",
+      request: {
+        decode: (request) => [toAcquireRequest(request)],
+        encode: (request) => ({ ...request, fromLatest: request.from === "latest", ...withinLimits(request) }),
       },
-      encode: (groupId, id, to) => ({ groupId, id, ...(to === "latest" ? { latest: {} } : { offset: to }) }),
+      bounds: { partitions: entriesMax },
+      result: {
+        decode: ({ results }) => mapOutcomes(results, (jobs) => ({ ...jobs, ranges: jobs.ranges.map(checkRange) })),
+        encode: (results) => ({ results }),
+      },
+      send: async (call, request) => onePerItem(request.partitions, await call(request)),
+      waitMs: ({ maxWaitMs }) => Math.min(maxWaitMs, acquireWaitMsMax) + throttledFetchMsMax,
     },
-    result: "startOffset",
-  },
-  listQueues: { route: "any", request: ["after"], result: "*" },
-  queueHeartbeat: {
-    route: "forward to coordinator",
-    request: {
-      decode: ({ groupId, member, isLeaving }) => [{ groupId, ...required(member, "member"), isLeaving }],
-      encode: (request) => ({ ...request, member: request }),
+    acknowledge: {
+      route: "leader",
+      request: {
+        decode: (request) => [{ ...request, acknowledgements: request.acknowledgements.map(toAcknowledgement) }],
+        encode: (request) => ({ ...request, acknowledgements: request.acknowledgements.map(fromAcknowledgement) }),
+      },
+      bounds: { acknowledgements: acknowledgementsMax },
+      result: "results",
+      async send(call, request) {
+        const outcomes = [];
+        for (const acknowledgements of withinRequestLimits(request.acknowledgements)) {
+          outcomes.push(onePerItem(acknowledgements, await call({ ...request, acknowledgements })));
+        }
+        return outcomes.flat();
+      },
     },
-    bounds: { topicNames: groupTopicsMax },
-    result: { decode: (response) => ({ ...response, assignment: checkPartitions(response.assignment) }), encode: (response) => response },
-    resultBounds: { assignment: groupTopicsMax },
-  },
-  describeQueueConfig: { route: "forward to coordinator", request: ["groupId"], result: "config" },
-  alterQueueConfig: { route: "forward to coordinator", request: ["*"], bounds: { unset: entriesMax }, result: "nothing" },
-  describeQueue: {
-    route: "forward to coordinator",
-    request: ["groupId"],
-    result: {
-      decode: (queue) => ({ ...queue, partitions: queue.partitions.map((each) => ({ ...each, status: required(each.status, "status") })) }),
-      encode: (queue) => queue,
+    peekQueue: {
+      route: "leader",
+      request: {
+        decode: ({ groupId, id, fromOffset, limit }) => [groupId, id, fromOffset, Math.min(limit, acquireRecordsMax)],
+        encode: (groupId, id, fromOffset, limit) => ({
+          groupId,
+          id,
+          fromOffset,
+          limit: Math.min(limit, acquireRecordsMax),
+        }),
+      },
+      result: "jobs",
     },
-    resultBounds: { topicNames: groupTopicsMax },
+    resetQueue: {
+      route: "forward to leader",
+      request: {
+        decode({ groupId, id, position, offset }) {
+          const to = position === "latest" ? position : offset;
+          if (to === undefined) throw invalidRequest("position must be one of offset, latest");
+          return [groupId, id, to];
+        },
+        encode: (groupId, id, to) => ({ groupId, id, ...(to === "latest" ? { latest: {} } : { offset: to }) }),
+      },
+      result: "startOffset",
+    },
+    listQueues: { route: "any", request: ["after"], result: "*" },
+    queueHeartbeat: {
+      route: "forward to coordinator",
+      request: {
+        decode: ({ groupId, member, isLeaving }) => [{ groupId, ...required(member, "member"), isLeaving }],
+        encode: (request) => ({ ...request, member: request }),
+      },
+      bounds: { topicNames: groupTopicsMax },
+      result: {
+        decode: (response) => ({ ...response, assignment: checkPartitions(response.assignment) }),
+        encode: (response) => response,
+      },
+      resultBounds: { assignment: groupTopicsMax },
+    },
+    describeQueueConfig: { route: "forward to coordinator", request: ["groupId"], result: "config" },
+    alterQueueConfig: {
+      route: "forward to coordinator",
+      request: ["*"],
+      bounds: { unset: entriesMax },
+      result: "nothing",
+    },
+    describeQueue: {
+      route: "forward to coordinator",
+      request: ["groupId"],
+      result: {
+        decode: (queue) => ({
+          ...queue,
+          partitions: queue.partitions.map((each) => ({ ...each, status: required(each.status, "status") })),
+        }),
+        encode: (queue) => queue,
+      },
+      resultBounds: { topicNames: groupTopicsMax },
+    },
+    deleteQueue: {
+      route: "forward to coordinator",
+      request: ["groupId", "topics"],
+      bounds: { topicIds: entriesMax },
+      result: "nothing",
+    },
   },
-  deleteQueue: { route: "forward to coordinator", request: ["groupId", "topics"], bounds: { topicIds: entriesMax }, result: "nothing" },
-});
+);
 
 function toAcquireRequest(request: values.AcquireRequest): AcquireRequest {
   const { groupId, memberId, partitions } = request;
@@ -94,7 +118,14 @@ function toAcquireRequest(request: values.AcquireRequest): AcquireRequest {
   if (partitions.length === 0) throw invalidRequest("partitions is empty");
   atLeast(1, request.maxRecords, "max_records");
   const from = request.fromLatest ? "latest" : "earliest";
-  return { groupId, memberId, partitions, from, concurrency: request.concurrency || undefined, ...withinLimits(request) };
+  return {
+    groupId,
+    memberId,
+    partitions,
+    from,
+    concurrency: request.concurrency || undefined,
+    ...withinLimits(request),
+  };
 }
 
 type AcquireLimits = Pick<AcquireRequest, "maxRecords" | "maxBytes" | "maxWaitMs">;

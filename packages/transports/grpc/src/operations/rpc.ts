@@ -27,7 +27,11 @@ export function rpc<A, B, C, D, RequestInput, Request, ResponseInput, Response>(
   toResponse: (message: D, bounds: Bounds) => Response,
   fromResponse: (value: ResponseInput) => C,
 ): Rpc<ValueCodec<RequestInput, Request, string>, ValueCodec<ResponseInput, Response, string>> {
-  return { path, request: valueCodec(request, toRequest, fromRequest), response: valueCodec(response, toResponse, fromResponse) };
+  return {
+    path,
+    request: valueCodec(request, toRequest, fromRequest),
+    response: valueCodec(response, toResponse, fromResponse),
+  };
 }
 
 function valueCodec<MessageInput, Message, Input, Value>(
@@ -35,7 +39,10 @@ function valueCodec<MessageInput, Message, Input, Value>(
   toValue: (message: Message, bounds: Bounds) => Value,
   fromValue: (value: Input) => MessageInput,
 ): ValueCodec<Input, Value, string> {
-  return { encode: (value) => codec.encode(fromValue(value)), decode: (bytes, bounds) => toValue(codec.decode(bytes), bounds) };
+  return {
+    encode: (value) => codec.encode(fromValue(value)),
+    decode: (bytes, bounds) => toValue(codec.decode(bytes), bounds),
+  };
 }
 
 export function withinBound<T>(items: readonly T[], field: string, max: number | undefined): readonly T[] {

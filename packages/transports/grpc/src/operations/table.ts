@@ -57,7 +57,9 @@ type Row<Method, Messages> = [Method, Messages] extends [
   >,
 ]
   ? Behaviour<Args, Result> & {
-      readonly request: { [At in keyof Args]: Field<Args[At], RequestInput, Request> } | RequestConversion<Args, RequestInput, Request>;
+      readonly request:
+        | { [At in keyof Args]: Field<Args[At], RequestInput, Request> }
+        | RequestConversion<Args, RequestInput, Request>;
       readonly result: Promise<Result> extends Promise<void>
         ? "nothing"
         : Field<Result, ResponseInput, Response> | ResultConversion<Result, ResponseInput, Response>;
@@ -129,7 +131,8 @@ function toOperation(name: string, row: AnyRow, rpc: AnyRpc): Operation {
 function argumentFields(names: readonly string[]): RequestConversion<unknown[], unknown, Fields> {
   return {
     decode: (request) => names.map((name) => (name === "*" ? request : request[name])),
-    encode: (...args) => Object.assign({}, ...names.map((name, at) => (name === "*" ? args[at] : { [name]: args[at] }))),
+    encode: (...args) =>
+      Object.assign({}, ...names.map((name, at) => (name === "*" ? args[at] : { [name]: args[at] }))),
   };
 }
 
@@ -140,7 +143,10 @@ function resultField(name: string): ResultConversion<unknown, unknown, Fields> {
 }
 
 /** The operations with a "forward to" route, at their paths in a service of the cluster listener. */
-export function forwarded<Table extends object, Service>(operations: Table, service: Service): Pick<Table, keyof Table & keyof Service> {
+export function forwarded<Table extends object, Service>(
+  operations: Table,
+  service: Service,
+): Pick<Table, keyof Table & keyof Service> {
   const rows = Object.entries(operations).filter(([, { route }]) => route.startsWith("forward"));
   return mapValues(Object.fromEntries(rows), (name, operation: Operation) => ({
     ...operation,
@@ -161,7 +167,12 @@ export function callerOf<Api>(operations: Operations<Api>, call: CallOperation):
 }
 
 /** The server's side: calls the operation's method of `api`. */
-export function invoke(api: object, { name }: Operation, args: readonly unknown[], signal: AbortSignal): Promise<unknown> {
+export function invoke(
+  api: object,
+  { name }: Operation,
+  args: readonly unknown[],
+  signal: AbortSignal,
+): Promise<unknown> {
   return Reflect.apply(Reflect.get(api, name), api, [...args, signal]);
 }
 

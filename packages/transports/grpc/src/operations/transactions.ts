@@ -3,7 +3,13 @@
 import type { TransactionApi } from "@varve/api";
 import { commitOffsetsMax } from "@varve/model";
 import { onePerItem, required } from "../admin/values.ts";
-import { toProducer, toProducerKey, toProtocol, toTransactionalId, toTransactionOutcome } from "../transactions/values.ts";
+import {
+  toProducer,
+  toProducerKey,
+  toProtocol,
+  toTransactionalId,
+  toTransactionOutcome,
+} from "../transactions/values.ts";
 import { defineOperations, type Operations } from "./table.ts";
 import type * as values from "./values.gen.ts";
 import { type TransactionService, transactionService } from "./values.gen.ts";

@@ -24,7 +24,11 @@ export interface AcceptedStreamContext extends CallContext {
   identify(hello: contract.Hello | null, connection: IncomingConnection): PeerIdentity;
 }
 
-const identityErrors: readonly ErrorCode[] = ["INCONSISTENT_CLUSTER_ID", "BROKER_NOT_AVAILABLE", "CLUSTER_AUTHORIZATION_FAILED"];
+const identityErrors: readonly ErrorCode[] = [
+  "INCONSISTENT_CLUSTER_ID",
+  "BROKER_NOT_AVAILABLE",
+  "CLUSTER_AUTHORIZATION_FAILED",
+];
 
 export class AcceptedStream<Up, Down> implements PeerStream<Down>, StreamEvents {
   readonly #stream: IncomingStream;
@@ -74,7 +78,10 @@ export class AcceptedStream<Up, Down> implements PeerStream<Down>, StreamEvents 
 
   /** Closes the stream for shutdown. */
   drain(): void {
-    this.#finish({ status: "UNAVAILABLE", message: drainingMessage }, new ClusterError("NETWORK_EXCEPTION", "this node is shutting down"));
+    this.#finish(
+      { status: "UNAVAILABLE", message: drainingMessage },
+      new ClusterError("NETWORK_EXCEPTION", "this node is shutting down"),
+    );
   }
 
   message(bytes: Uint8Array): void {

@@ -100,8 +100,9 @@ class ConnectedPeers implements Peers {
   #connect(address: string, nodeId: NodeId, options: ConnectOptions): MessageConnection {
     const { network, identity, tls } = this.#options;
     // Without `tls` too, since the peer may require it.
-    return retryingTlsFailures(network.connect(address, { ...options, tls: tls && diallerTls(tls, nodeId, identity.clusterId) }), (cause) =>
-      this.#failures.warn("cannot authenticate with a node; retrying", nodeId, address, cause),
+    return retryingTlsFailures(
+      network.connect(address, { ...options, tls: tls && diallerTls(tls, nodeId, identity.clusterId) }),
+      (cause) => this.#failures.warn("cannot authenticate with a node; retrying", nodeId, address, cause),
     );
   }
 }
@@ -166,7 +167,11 @@ class Peer implements PeerConnection {
     return this.#closed;
   }
 
-  #open<Up, Down>(kind: StreamKind<Up, Down>, events: PeerStreamEvents<Down>, connection = this.#connections.control): PeerStream<Up> {
+  #open<Up, Down>(
+    kind: StreamKind<Up, Down>,
+    events: PeerStreamEvents<Down>,
+    connection = this.#connections.control,
+  ): PeerStream<Up> {
     const stream = new OpenedStream(connection, this.#clock, kind, this.#handshake, events, () => {
       this.#streams.delete(stream);
       if (this.#streams.size === 0) this.#whenEmpty?.();

@@ -98,7 +98,10 @@ export function decodeFollowerMessage(message: Uint8Array, topicIds: TopicIds): 
     switch (tag) {
       case messageTag.entries: {
         if (entries.length === replicationEntriesMax) {
-          throw new ClusterError("INVALID_REQUEST", `more than ${replicationEntriesMax} entries in a replication message`);
+          throw new ClusterError(
+            "INVALID_REQUEST",
+            `more than ${replicationEntriesMax} entries in a replication message`,
+          );
         }
         const outer = reader.enter();
         entries.push(decodeEntry(reader, subject));

@@ -37,5 +37,10 @@ export function verifyHello(hello: contract.Hello | null, self: PeerIdentity): P
   const { address } = hello;
   if (address.length > addressLengthMax)
     throw invalidRequest(`the caller's address has ${address.length} characters, the limit is ${addressLengthMax}`);
-  return { clusterId, nodeId, incarnation: toUuid(hello.incarnation, "incarnation"), ...(address === "" ? {} : { address }) };
+  return {
+    clusterId,
+    nodeId,
+    incarnation: toUuid(hello.incarnation, "incarnation"),
+    ...(address === "" ? {} : { address }),
+  };
 }

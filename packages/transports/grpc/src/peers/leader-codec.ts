@@ -6,7 +6,15 @@ import { ClusterError, invariant, type Offset } from "@varve/model";
 import { replicationEntriesMax, replicationErrorCharactersMax, replicationMessageBytesMax } from "../limits.ts";
 import type { TopicIds } from "../wire/topic-ids.ts";
 import { WireReader } from "../wire/wire-reader.ts";
-import { copiedSize, type EncodedMessage, int32Size, int64Size, lengthSize, utf8Bytes, WireWriter } from "../wire/wire-writer.ts";
+import {
+  copiedSize,
+  type EncodedMessage,
+  int32Size,
+  int64Size,
+  lengthSize,
+  utf8Bytes,
+  WireWriter,
+} from "../wire/wire-writer.ts";
 import { failureSize, readFailure, writeFailure } from "./failure-codec.ts";
 import { malformed, readOffset, SubjectReader, subjectSize, writeSubject } from "./subject-codec.ts";
 
@@ -77,7 +85,8 @@ function bodySize(entry: LeaderEntry, texts: Uint8Array[]): number {
   switch (entry.kind) {
     case "batches": {
       const { cleaning } = entry;
-      const cleaned = cleaning === undefined ? 0 : 2 + int64Size(cleaning.targetOffset) + int64Size(cleaning.cleanedByAll);
+      const cleaned =
+        cleaning === undefined ? 0 : 2 + int64Size(cleaning.targetOffset) + int64Size(cleaning.cleanedByAll);
       const offsetsSize = cleaned + 1 + int64Size(entry.highWatermark) + 1 + int64Size(entry.logStart);
       return entry.byteLength === 0 ? offsetsSize : offsetsSize + 1 + lengthSize(entry.byteLength);
     }
@@ -185,7 +194,16 @@ function decodeEntry(reader: WireReader, subject: SubjectReader): LeaderEntry {
   if (!hasBatches) throw malformed("unknown kind");
   const chunks = batches === undefined || batches.length === 0 ? [] : [batches];
   const byteLength = batches?.length ?? 0;
-  const entry: LeaderEntry = { id, leaderEpoch, generation, kind: "batches", highWatermark, logStart, chunks, byteLength };
+  const entry: LeaderEntry = {
+    id,
+    leaderEpoch,
+    generation,
+    kind: "batches",
+    highWatermark,
+    logStart,
+    chunks,
+    byteLength,
+  };
   return targetOffset === 0 ? entry : { ...entry, cleaning: { targetOffset, cleanedByAll } };
 }
 
@@ -197,7 +215,11 @@ function decodeControlBody(reader: WireReader, tag: number): ControlBody | undef
   }
   const outer = reader.enter();
   const body =
-    tag === entryTag.diverging ? readDiverging(reader) : tag === entryTag.outOfRange ? readOutOfRange(reader) : readRejection(reader);
+    tag === entryTag.diverging
+      ? readDiverging(reader)
+      : tag === entryTag.outOfRange
+        ? readOutOfRange(reader)
+        : readRejection(reader);
   reader.leave(outer);
   return body;
 }

@@ -111,7 +111,9 @@ export class OpenedStream<Up, Down> implements PeerStream<Up>, StreamEvents {
   #cancelAfter(delayMs: number): void {
     this.#deadline?.cancel();
     this.#deadline = this.#clock.setTimer(delayMs, () => {
-      this.#cancelWith(new ClusterError("NETWORK_EXCEPTION", `${this.#address}: the stream did not end within ${delayMs} ms`));
+      this.#cancelWith(
+        new ClusterError("NETWORK_EXCEPTION", `${this.#address}: the stream did not end within ${delayMs} ms`),
+      );
     });
   }
 

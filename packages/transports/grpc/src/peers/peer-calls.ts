@@ -36,7 +36,8 @@ export function peerCalls(
   const forward = callOn(control, forwardedCallMsMax);
   const upload = callOn(coordination, coordinationCallMsMax);
   const download = callOn(control, coordinationCallMsMax);
-  const coordinate: CallOperation = (operation, ...rest) => (operation.large === "response" ? download : upload)(operation, ...rest);
+  const coordinate: CallOperation = (operation, ...rest) =>
+    (operation.large === "response" ? download : upload)(operation, ...rest);
 
   let forwardedCalls = 0;
   const controller = callerOf(controllerOperations, async (operation, args, signal) => {

@@ -33,7 +33,11 @@ export function listenerTls(tls: ServerTls, clusterId: string): ServerTls {
 }
 
 /** Requires the certificate of `nodeId`, whatever its host name. */
-export function diallerTls(tls: Pick<ClientTls, "material" | "allowPlaintext">, nodeId: NodeId, clusterId: string): ClientTls {
+export function diallerTls(
+  tls: Pick<ClientTls, "material" | "allowPlaintext">,
+  nodeId: NodeId,
+  clusterId: string,
+): ClientTls {
   return {
     material: () => tls.material(),
     allowPlaintext: tls.allowPlaintext,
@@ -45,10 +49,16 @@ export function diallerTls(tls: Pick<ClientTls, "material" | "allowPlaintext">, 
 }
 
 /** @returns why a TLS caller may not act as the node that its `Hello` names, or undefined. */
-export function checkCaller({ isTls, certificate }: IncomingConnection, { nodeId, clusterId }: PeerIdentity): ClusterError | undefined {
+export function checkCaller(
+  { isTls, certificate }: IncomingConnection,
+  { nodeId, clusterId }: PeerIdentity,
+): ClusterError | undefined {
   if (!isTls || certifiesNode(certificate?.uris ?? [], nodeId, clusterId)) return undefined;
   const actual = certificate === undefined ? "is missing" : describe(certificate, clusterId);
-  return new ClusterError("CLUSTER_AUTHORIZATION_FAILED", `the caller claims to be node ${nodeId}, but its certificate ${actual}`);
+  return new ClusterError(
+    "CLUSTER_AUTHORIZATION_FAILED",
+    `the caller claims to be node ${nodeId}, but its certificate ${actual}`,
+  );
 }
 
 function describe({ uris }: PeerCertificate, clusterId: string): string {
@@ -62,7 +72,10 @@ function describe({ uris }: PeerCertificate, clusterId: string): string {
  * Reports a rejected certificate or caller as UNAVAILABLE. A node then retries until the certificate is
  * fixed, and does not pass the error on to a client as if that client's login had failed.
  */
-export function retryingTlsFailures(connection: MessageConnection, onFailure: (cause: string) => void): MessageConnection {
+export function retryingTlsFailures(
+  connection: MessageConnection,
+  onFailure: (cause: string) => void,
+): MessageConnection {
   const convert = (status: StreamStatus): StreamStatus => {
     if (status.isTlsFailure !== true && status.error !== "CLUSTER_AUTHORIZATION_FAILED") return status;
     onFailure(status.message);

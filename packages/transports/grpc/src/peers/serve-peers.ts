@@ -16,7 +16,13 @@ import type {
   StreamEvents,
   StreamStatus,
 } from "@varve/runtime";
-import { controllerRequestBytesMax, defaultPeerLimits, type PeerLimits, peerContentBytesMax, peerMessageBytesMax } from "../limits.ts";
+import {
+  controllerRequestBytesMax,
+  defaultPeerLimits,
+  type PeerLimits,
+  peerContentBytesMax,
+  peerMessageBytesMax,
+} from "../limits.ts";
 import { controllerOperations, nodeOperations } from "../operations/cluster.ts";
 import { queuePeerOperations, transactionPeerOperations } from "../operations/coordination.ts";
 import { invoke, type Operation } from "../operations/table.ts";
@@ -166,7 +172,10 @@ class PeerServer implements PeerListener {
     const { connectionsMax } = this.#limits;
     if (streams === 0 && this.#streamsOfPeer.size >= connectionsMax) {
       this.#context.metrics.rejections.add(1, { reason: "streams" });
-      return failedStatus("THROTTLING_QUOTA_EXCEEDED", `the node has ${connectionsMax} connections with open streams, which is the limit`);
+      return failedStatus(
+        "THROTTLING_QUOTA_EXCEEDED",
+        `the node has ${connectionsMax} connections with open streams, which is the limit`,
+      );
     }
     const serve = this.#handlers.get(method);
     if (serve === undefined) return { status: "UNIMPLEMENTED", message: `unknown method ${method.slice(0, 100)}` };
@@ -201,7 +210,8 @@ class PeerServer implements PeerListener {
   }
 
   #stream<Up, Down>(kind: StreamKind<Up, Down>, accept: AcceptPeerStream<Up, Down>): readonly [string, Serve] {
-    const serve: Serve = (stream) => new AcceptedStream(stream, this.#context, kind, accept, (ended) => this.#ended(ended, stream.peer));
+    const serve: Serve = (stream) =>
+      new AcceptedStream(stream, this.#context, kind, accept, (ended) => this.#ended(ended, stream.peer));
     return [kind.method, serve];
   }
 
@@ -211,7 +221,8 @@ class PeerServer implements PeerListener {
     label: PeerMethod,
     apiOf: () => NoInfer<Record<Name, unknown>>,
   ): readonly (readonly [string, Serve])[] {
-    const context: CallContext = label === "coordination" ? { ...this.#context, callBytesMax: peerContentBytesMax } : this.#context;
+    const context: CallContext =
+      label === "coordination" ? { ...this.#context, callBytesMax: peerContentBytesMax } : this.#context;
     return Object.values<Operation>(operations).map((operation) => {
       if (operation.large === "request") this.#largeRequests.push(operation.path);
       const handler =
@@ -231,5 +242,6 @@ class PeerServer implements PeerListener {
 }
 
 function requireOwnId({ nodeId }: PeerIdentity, brokerId: NodeId): void {
-  if (brokerId !== nodeId) throw new ClusterError("CLUSTER_AUTHORIZATION_FAILED", `node ${nodeId} may not act as broker ${brokerId}`);
+  if (brokerId !== nodeId)
+    throw new ClusterError("CLUSTER_AUTHORIZATION_FAILED", `node ${nodeId} may not act as broker ${brokerId}`);
 }

@@ -3,7 +3,15 @@
 
 import type { FollowerMessage, LeaderMessage, MetadataUpdate } from "@varve/api";
 import { ClusterError, type Failure, invariant } from "@varve/model";
-import { callerMessage, metadataMethod, metadataUpdate, presenceMethod, quorumMethod, replicateMethod, snapshotMethod } from "@varve/proto";
+import {
+  callerMessage,
+  metadataMethod,
+  metadataUpdate,
+  presenceMethod,
+  quorumMethod,
+  replicateMethod,
+  snapshotMethod,
+} from "@varve/proto";
 import { fromFailure, invalidRequest, toFailure, toOffset } from "../admin/values.ts";
 import { peerContentBytesMax } from "../limits.ts";
 import type { PeerMethod } from "../server/transport-metrics.ts";
@@ -101,7 +109,8 @@ const nothingDown: Pick<StreamKind<never, never>, "encodeDown" | "decodeDown"> =
 function encodeUpdate(update: MetadataUpdate): EncodedMessage {
   const { index, records } = update;
   checkContent(records);
-  const message = update.kind === "entry" ? { entry: { index, records } } : { snapshot: { index, records, last: update.isLast } };
+  const message =
+    update.kind === "entry" ? { entry: { index, records } } : { snapshot: { index, records, last: update.isLast } };
   return encoded(metadataUpdate.encode(message));
 }
 
@@ -109,11 +118,19 @@ function decodeUpdate(bytes: Uint8Array): MetadataUpdate {
   const { entry, snapshot } = metadataUpdate.decode(bytes);
   if (entry != null) return { kind: "entry", index: toOffset(entry.index, "index"), records: entry.records };
   if (snapshot == null) throw invalidRequest("unknown kind of metadata update");
-  return { kind: "snapshot", index: toOffset(snapshot.index, "index"), records: snapshot.records, isLast: snapshot.last };
+  return {
+    kind: "snapshot",
+    index: toOffset(snapshot.index, "index"),
+    records: snapshot.records,
+    isLast: snapshot.last,
+  };
 }
 
 function checkContent({ length }: Uint8Array): void {
-  invariant(length <= peerContentBytesMax, () => `a message for another node has ${length} bytes, the limit is ${peerContentBytesMax}`);
+  invariant(
+    length <= peerContentBytesMax,
+    () => `a message for another node has ${length} bytes, the limit is ${peerContentBytesMax}`,
+  );
 }
 
 function encoded(message: Uint8Array): EncodedMessage {

@@ -11,10 +11,16 @@ const subjectTag = { topicId: 10, partition: 16, leaderEpoch: 24, generation: 32
 const idLength = 16;
 
 export function subjectSize({ id, leaderEpoch, generation }: ReplicationSubject): number {
-  return 1 + lengthSize(idLength) + 1 + int32Size(id.partition) + 1 + int32Size(leaderEpoch) + 1 + uint32Size(generation);
+  return (
+    1 + lengthSize(idLength) + 1 + int32Size(id.partition) + 1 + int32Size(leaderEpoch) + 1 + uint32Size(generation)
+  );
 }
 
-export function writeSubject(writer: WireWriter, { id, leaderEpoch, generation }: ReplicationSubject, topicIds: TopicIds): void {
+export function writeSubject(
+  writer: WireWriter,
+  { id, leaderEpoch, generation }: ReplicationSubject,
+  topicIds: TopicIds,
+): void {
   writer.tag(subjectTag.topicId);
   writer.bytes(topicIds.bytes(id.topicId));
   writer.tag(subjectTag.partition);

@@ -43,7 +43,12 @@ export interface ProduceCall {
   cancel(): void;
 }
 
-export function openProduceCall(connection: MessageConnection, clock: Clock, topicIds: TopicIds, events: ProduceCallEvents): ProduceCall {
+export function openProduceCall(
+  connection: MessageConnection,
+  clock: Clock,
+  topicIds: TopicIds,
+  events: ProduceCallEvents,
+): ProduceCall {
   return new ProduceCallStream(connection, clock, topicIds, events);
 }
 
@@ -74,7 +79,12 @@ class ProduceCallStream implements ProduceCall, StreamEvents {
   }
 
   get isReady(): boolean {
-    return this.#state === "open" && this.#isWritable && this.#creditBytes > 0 && this.#inFlight.size < callerProduceInFlightMax;
+    return (
+      this.#state === "open" &&
+      this.#isWritable &&
+      this.#creditBytes > 0 &&
+      this.#inFlight.size < callerProduceInFlightMax
+    );
   }
 
   get uploadMsMax(): number {
@@ -96,7 +106,8 @@ class ProduceCallStream implements ProduceCall, StreamEvents {
       );
     }
     this.#creditBytes -= byteLength;
-    if (request.acks !== "none") this.#inFlight.add(correlation, request.entries.length, request.timeoutMs, done, byteLength);
+    if (request.acks !== "none")
+      this.#inFlight.add(correlation, request.entries.length, request.timeoutMs, done, byteLength);
     if (!this.#stream.write(message)) this.#isWritable = false;
     this.#wasReady = this.isReady;
     if (request.acks === "none") done([]);
@@ -121,7 +132,8 @@ class ProduceCallStream implements ProduceCall, StreamEvents {
       return;
     }
     this.#creditBytes += response.creditBytes;
-    for (const { correlation, results } of response.answers) this.#inFlight.take(correlation, results.length)?.(results);
+    for (const { correlation, results } of response.answers)
+      this.#inFlight.take(correlation, results.length)?.(results);
     this.#notifyReady();
   }
 

@@ -2,7 +2,16 @@
 // leave topic-level validation to the API.
 
 import type { Acks, ProduceEntry, ProduceRequest, ProduceResult, TransactionalWrite } from "@varve/api";
-import { ClusterError, type ErrorDetails, errorName, errorTable, type Failure, type Offset, type TopicId, toFailure } from "@varve/model";
+import {
+  ClusterError,
+  type ErrorDetails,
+  errorName,
+  errorTable,
+  type Failure,
+  type Offset,
+  type TopicId,
+  toFailure,
+} from "@varve/model";
 import type { OutgoingMessage } from "@varve/runtime";
 import { entriesMax, produceTimeoutMsDefault, produceTimeoutMsMax } from "../limits.ts";
 import { invalid, repeatedPartition } from "../server/request-validation.ts";
@@ -11,12 +20,26 @@ import { decodeErrorDetails, encodeErrorDetails } from "../wire/error-details.ts
 import { releasedProduceDetails } from "../wire/released-errors.ts";
 import type { TopicIds } from "../wire/topic-ids.ts";
 import { WireReader } from "../wire/wire-reader.ts";
-import { copiedSize, int32Size, int64Size, lengthSize, uint32Size, utf8Bytes, WireWriter } from "../wire/wire-writer.ts";
+import {
+  copiedSize,
+  int32Size,
+  int64Size,
+  lengthSize,
+  uint32Size,
+  utf8Bytes,
+  WireWriter,
+} from "../wire/wire-writer.ts";
 
 /** A valid request, or an invalid one whose entries all fail. */
 export type DecodedProduce =
   | { readonly kind: "request"; readonly correlation: number; readonly request: ProduceRequest }
-  | { readonly kind: "invalid"; readonly correlation: number; readonly acks: Acks; readonly entryCount: number; readonly failure: Failure };
+  | {
+      readonly kind: "invalid";
+      readonly correlation: number;
+      readonly acks: Acks;
+      readonly entryCount: number;
+      readonly failure: Failure;
+    };
 
 /** The results of one request. A `ProduceResponse` carries several. */
 export interface ProduceAnswer {
@@ -38,11 +61,25 @@ const invalidTopicId = "" as TopicId;
 const noBytes = new Uint8Array(0);
 
 /** Protobuf tags: field number * 8 + wire type. */
-const requestTag = { correlation: 8, acks: 16, timeoutMs: 24, entries: 34, transactionalId: 42, transactionProtocol: 48 } as const;
+const requestTag = {
+  correlation: 8,
+  acks: 16,
+  timeoutMs: 24,
+  entries: 34,
+  transactionalId: 42,
+  transactionProtocol: 48,
+} as const;
 const entryTag = { topicId: 10, partition: 16, leaderEpoch: 24, batch: 34 } as const;
 const responseTag = { answers: 10, creditBytes: 16 } as const;
 const answerTag = { correlation: 8, results: 18 } as const;
-const resultTag = { errorCode: 8, errorMessage: 18, baseOffset: 24, appendTimeMs: 32, logStart: 40, errorDetails: 50 } as const;
+const resultTag = {
+  errorCode: 8,
+  errorMessage: 18,
+  baseOffset: 24,
+  appendTimeMs: 32,
+  logStart: 40,
+  errorDetails: 50,
+} as const;
 
 /**
  * Takes ownership of `message`: the batches are views into it.
@@ -81,7 +118,8 @@ export function decodeProduceRequest(message: Uint8Array, topicIds: TopicIds): D
         const outer = reader.enter();
         const entry = decodeEntry(reader, topicIds);
         reader.leave(outer);
-        if (entry.id.topicId === invalidTopicId) failure ??= invalid(`entry ${entries.length}: a topic id must have 16 bytes`);
+        if (entry.id.topicId === invalidTopicId)
+          failure ??= invalid(`entry ${entries.length}: a topic id must have 16 bytes`);
         entries.push(entry);
         break;
       }
@@ -100,7 +138,8 @@ export function decodeProduceRequest(message: Uint8Array, topicIds: TopicIds): D
   } catch (error) {
     failure ??= toFailure(error);
   }
-  if (failure !== undefined) return { kind: "invalid", correlation, acks: acks ?? "all", entryCount: entries.length, failure };
+  if (failure !== undefined)
+    return { kind: "invalid", correlation, acks: acks ?? "all", entryCount: entries.length, failure };
   const limitedMs = timeoutMs === 0 ? produceTimeoutMsDefault : Math.min(timeoutMs, produceTimeoutMsMax);
   const request = { acks: acks ?? "all", timeoutMs: limitedMs, entries };
   return { kind: "request", correlation, request: transaction === undefined ? request : { ...request, transaction } };
@@ -144,7 +183,10 @@ export function encodeProduceRequest(
 ): { readonly message: OutgoingMessage; readonly byteLength: number } {
   const expectsResponse = request.acks !== "none";
   let byteLength = 1 + uint32Size(correlation) + 1 + 1 + 1 + uint32Size(request.timeoutMs);
-  const transaction = request.transaction && { id: utf8Bytes(request.transaction.transactionalId), protocol: request.transaction.protocol };
+  const transaction = request.transaction && {
+    id: utf8Bytes(request.transaction.transactionalId),
+    protocol: request.transaction.protocol,
+  };
   if (transaction !== undefined) byteLength += 1 + lengthSize(transaction.id.length) + 1 + 1;
   let attached = 0;
   for (const entry of request.entries) {
@@ -188,7 +230,10 @@ function entrySize(entry: ProduceEntry): number {
   return 1 + lengthSize(16) + 1 + int32Size(entry.id.partition) + epoch + 1 + lengthSize(entry.batch.length);
 }
 
-export function encodeProduceResponse(response: ProduceResponse): { readonly message: OutgoingMessage; readonly byteLength: number } {
+export function encodeProduceResponse(response: ProduceResponse): {
+  readonly message: OutgoingMessage;
+  readonly byteLength: number;
+} {
   const credit = response.creditBytes === 0 ? 0 : 1 + int64Size(response.creditBytes);
   const sizes: number[] = [];
   let size = credit;

@@ -43,7 +43,12 @@ export class ProduceStream implements ServedStream {
   #isWritable = true;
   #lastActivityMs: number;
 
-  constructor(stream: IncomingStream, context: ServedContext, onClosed: (stream: ServedStream) => void, session: GrpcSession) {
+  constructor(
+    stream: IncomingStream,
+    context: ServedContext,
+    onClosed: (stream: ServedStream) => void,
+    session: GrpcSession,
+  ) {
     this.#stream = stream;
     this.#context = context;
     this.#onClosed = onClosed;
@@ -161,7 +166,10 @@ export class ProduceStream implements ServedStream {
     // Invariant and corruption errors stay unhandled on purpose, to end the process.
     void this.#api.produce(request, this.#abort.signal).then(
       (results) => {
-        invariant(acks === "none" || results.length === entryCount, () => `${entryCount} produce entries had ${results.length} results`);
+        invariant(
+          acks === "none" || results.length === entryCount,
+          () => `${entryCount} produce entries had ${results.length} results`,
+        );
         this.#respond(correlation, acks, byteLength, results);
       },
       (error: unknown) => this.#respond(correlation, acks, byteLength, failures(entryCount, toClusterError(error))),
@@ -210,7 +218,10 @@ export class ProduceStream implements ServedStream {
 
   /** Tops the credit up to the stream's share of memory, or to one second of its quota. */
   #grant(): number {
-    const targetBytes = Math.min(this.#share.windowBytes - this.#share.heldBytes, Math.ceil(this.#throttle.quota.bytesPerSecond));
+    const targetBytes = Math.min(
+      this.#share.windowBytes - this.#share.heldBytes,
+      Math.ceil(this.#throttle.quota.bytesPerSecond),
+    );
     const grantedBytes = Math.max(0, targetBytes - this.#creditBytes);
     this.#creditBytes += grantedBytes;
     return grantedBytes;

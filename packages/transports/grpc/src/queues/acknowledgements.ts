@@ -27,7 +27,11 @@ function toAction({ action, delayMs, cause, stack, isLeaving }: values.Acknowled
     case jobActions.JOB_ACTION_ACCEPT:
       return { kind: "accept" };
     case jobActions.JOB_ACTION_RELEASE:
-      return { kind: "release", delayMs: delayMs === undefined ? undefined : atLeast(0, delayMs, "delay_ms"), ...shortened(cause, stack) };
+      return {
+        kind: "release",
+        delayMs: delayMs === undefined ? undefined : atLeast(0, delayMs, "delay_ms"),
+        ...shortened(cause, stack),
+      };
     case jobActions.JOB_ACTION_REJECT:
       return { kind: "reject", ...shortened(cause, stack) };
     case jobActions.JOB_ACTION_RENEW:
@@ -47,11 +51,27 @@ const actionNumbers: Readonly<Record<JobAction["kind"], contract.JobAction>> = {
   return: jobActions.JOB_ACTION_RETURN,
 };
 
-export function fromAcknowledgement({ id, firstOffset, lastOffset, action, deliveryCount }: Acknowledgement): values.AcknowledgementInput {
+export function fromAcknowledgement({
+  id,
+  firstOffset,
+  lastOffset,
+  action,
+  deliveryCount,
+}: Acknowledgement): values.AcknowledgementInput {
   const delayMs = action.kind === "release" ? action.delayMs : undefined;
   const { cause, stack } = "cause" in action ? shortened(action.cause, action.stack) : noFailure;
   const isLeaving = (action.kind === "renew" && action.isLeaving) || undefined;
-  return { id, firstOffset, lastOffset, action: actionNumbers[action.kind], deliveryCount, delayMs, cause, stack, isLeaving };
+  return {
+    id,
+    firstOffset,
+    lastOffset,
+    action: actionNumbers[action.kind],
+    deliveryCount,
+    delayMs,
+    cause,
+    stack,
+    isLeaving,
+  };
 }
 
 const noFailure = { cause: undefined, stack: undefined };
@@ -59,16 +79,22 @@ const noFailure = { cause: undefined, stack: undefined };
 /** A surrogate pair that is split here must not make the message invalid UTF-8. */
 function shortened(cause: string, stack: string | undefined): { cause: string; stack: string | undefined } {
   const shorten = (text: string, lengthMax: number) => text.slice(0, lengthMax).replaceAll(/\p{Cs}/gu, "\uFFFD");
-  return { cause: shorten(cause, deadLetterCauseLengthMax), stack: stack ? shorten(stack, deadLetterStackLengthMax) : undefined };
+  return {
+    cause: shorten(cause, deadLetterCauseLengthMax),
+    stack: stack ? shorten(stack, deadLetterStackLengthMax) : undefined,
+  };
 }
 
 /** Splits acknowledgements into requests. A few dozen long stacks are enough to fill one. */
-export function* withinRequestLimits(acknowledgements: readonly Acknowledgement[]): Iterable<readonly Acknowledgement[]> {
+export function* withinRequestLimits(
+  acknowledgements: readonly Acknowledgement[],
+): Iterable<readonly Acknowledgement[]> {
   let start = 0;
   let bytes = requestHeadBytes;
   for (const [at, { action }] of acknowledgements.entries()) {
     const { cause = "", stack = "" } = "cause" in action ? action : noFailure;
-    const characters = Math.min(cause.length, deadLetterCauseLengthMax) + Math.min(stack.length, deadLetterStackLengthMax);
+    const characters =
+      Math.min(cause.length, deadLetterCauseLengthMax) + Math.min(stack.length, deadLetterStackLengthMax);
     const size = acknowledgementBytes + 3 * characters;
     if (bytes + size > adminRequestBytesMax || at - start === acknowledgementsMax) {
       yield acknowledgements.slice(start, at);

@@ -87,7 +87,9 @@ export class AcquireCall extends UnaryCall {
     return (await this.#queues.acquire(limited, signal)).map((outcome) => {
       if (outcome.kind === "failed") return outcome;
       quota.charge(outcome.value.batches.length);
-      return throttledMs === 0 ? outcome : { kind: "ok", value: { ...outcome.value, waitedMs: outcome.value.waitedMs + throttledMs } };
+      return throttledMs === 0
+        ? outcome
+        : { kind: "ok", value: { ...outcome.value, waitedMs: outcome.value.waitedMs + throttledMs } };
     });
   }
 

@@ -34,7 +34,15 @@ function optionalOneOf<const Choice extends string>(
   return value === undefined ? undefined : oneOf(choices, value, field);
 }
 
-export function toAcl({ principal, host, permission, operation, resourceType, resourceName, patternType }: wire.Acl): Acl {
+export function toAcl({
+  principal,
+  host,
+  permission,
+  operation,
+  resourceType,
+  resourceName,
+  patternType,
+}: wire.Acl): Acl {
   return {
     principal,
     host,

@@ -52,7 +52,8 @@ function statusOf(health: Health): 1 | 2 {
 export function checkHealth(health: Health): UnaryHandler {
   return (request) => {
     const { service } = healthMethods.Check.request.decode(request);
-    if (!services.has(service)) return { status: "NOT_FOUND", message: `unknown service ${JSON.stringify(service.slice(0, 100))}` };
+    if (!services.has(service))
+      return { status: "NOT_FOUND", message: `unknown service ${JSON.stringify(service.slice(0, 100))}` };
     return healthMethods.Check.response.encode({ status: statusOf(health) });
   };
 }

@@ -117,7 +117,10 @@ class GrpcServer implements GrpcListener {
       streams: () => this.#streams.size,
       connections: () => counts.connections,
     });
-    const held = { name: "varve_grpc_produce_held_bytes", help: "Bytes of pending gRPC produce requests and Kafka requests." } as const;
+    const held = {
+      name: "varve_grpc_produce_held_bytes",
+      help: "Bytes of pending gRPC produce requests and Kafka requests.",
+    } as const;
     options.metrics.gauge(held, () => producePool.heldBytes);
     this.#options = options;
     const fetches = { count: 0, unsentBytes: 0 };
@@ -170,7 +173,9 @@ class GrpcServer implements GrpcListener {
       for (const endpoint of this.#endpoints) {
         const { address, gatekeeper, tls } = endpoint;
         const onConnection = (connection: IncomingConnection) => this.#connected(connection, gatekeeper);
-        endpoint.listener = await network.listen({ ...common, address, tls, onConnection }, (stream) => this.#accept(stream));
+        endpoint.listener = await network.listen({ ...common, address, tls, onConnection }, (stream) =>
+          this.#accept(stream),
+        );
         logger.info("gRPC listener started", { address: endpoint.listener.address });
       }
     } catch (error) {
@@ -235,7 +240,10 @@ class GrpcServer implements GrpcListener {
     this.#host.context.metrics.rejections.add(1, { reason: "resets" });
     if (clock.monotonicMs() - this.#resetsLoggedMs < resetsLogIntervalMs) return;
     this.#resetsLoggedMs = clock.monotonicMs();
-    logger.warn("a gRPC connection cancelled too many calls; its client must reconnect for new ones", { address, limit });
+    logger.warn("a gRPC connection cancelled too many calls; its client must reconnect for new ones", {
+      address,
+      limit,
+    });
   }
 
   #accept(stream: IncomingStream): StreamEvents | StreamStatus {

@@ -37,7 +37,8 @@ function routeTable(): ReadonlyMap<string, Route> {
     [fetchMethod, (stream, context, session, onClosed) => new FetchStream(stream, context, onClosed, session)],
     [
       groupMethods.Heartbeat.path,
-      (stream, context, { services: { groups } }, onClosed) => groups && new HeartbeatStream(stream, context, onClosed, groups),
+      (stream, context, { services: { groups } }, onClosed) =>
+        groups && new HeartbeatStream(stream, context, onClosed, groups),
     ],
     ...unaryRoutes(adminOperations, "admin", ({ services }) => services.api),
     ...unaryRoutes(groupOperations, "groups", ({ services }) => services.groups),
@@ -48,7 +49,11 @@ function routeTable(): ReadonlyMap<string, Route> {
         queues && new AcquireCall(stream, context, onClosed, queues, context.throttles.of(fetchQuota)),
     ],
     ...unaryRoutes(otherQueueOperations, "queues", ({ services }) => services.queues),
-    ...unaryRoutes({ queueHeartbeat }, "queues", ({ services: { queues } }, stream) => queues && withClientHost(queues, stream)),
+    ...unaryRoutes(
+      { queueHeartbeat },
+      "queues",
+      ({ services: { queues } }, stream) => queues && withClientHost(queues, stream),
+    ),
     ...unaryRoutes(securityOperations, "security", ({ services }) => services.security),
   ]);
   return routes;
@@ -74,7 +79,10 @@ export function serveMethod(
 }
 
 /** A member's host comes from its connection, whatever the request claims. */
-function withClientHost(queues: ForwardedQueueApi, { connection }: IncomingStream): Pick<ForwardedQueueApi, "queueHeartbeat"> {
+function withClientHost(
+  queues: ForwardedQueueApi,
+  { connection }: IncomingStream,
+): Pick<ForwardedQueueApi, "queueHeartbeat"> {
   const clientHost = hostOf(connection.address) ?? "";
   return { queueHeartbeat: (request, signal) => queues.queueHeartbeat({ ...request, clientHost }, signal) };
 }

@@ -8,7 +8,10 @@ import { drainingStatus, type ServedContext, type ServedStream } from "./served-
 import type { ServedMethod } from "./transport-metrics.ts";
 
 /** Returns the encoded response or a failure status. A thrown `ClusterError` becomes a status. */
-export type UnaryHandler = (request: Uint8Array, signal: AbortSignal) => Uint8Array | StreamStatus | Promise<Uint8Array | StreamStatus>;
+export type UnaryHandler = (
+  request: Uint8Array,
+  signal: AbortSignal,
+) => Uint8Array | StreamStatus | Promise<Uint8Array | StreamStatus>;
 
 export type CallContext = Pick<ServedContext, "clock" | "metrics" | "callBytesMax">;
 
@@ -36,7 +39,12 @@ export class UnaryCall implements ServedStream {
     this.#labels = { method };
     this.#handler = handler;
     this.#deadline = context.clock.setTimer(unaryCallMsMax, () => {
-      this.finish(failedStatus("REQUEST_TIMED_OUT", `no response within ${unaryCallMsMax} ms; whether the call took effect is unknown`));
+      this.finish(
+        failedStatus(
+          "REQUEST_TIMED_OUT",
+          `no response within ${unaryCallMsMax} ms; whether the call took effect is unknown`,
+        ),
+      );
     });
   }
 

@@ -25,7 +25,8 @@ export class StreamCounts {
       const isFull = this.#byPeer.size >= connectionsMax;
       return isFull ? `the server has ${connectionsMax} connections with open streams, which is the limit` : undefined;
     }
-    if (counts.all >= streamsPerConnectionMax) return `the connection has ${streamsPerConnectionMax} open streams, which is the limit`;
+    if (counts.all >= streamsPerConnectionMax)
+      return `the connection has ${streamsPerConnectionMax} open streams, which is the limit`;
     if (isData && counts.data >= dataStreamsPerConnectionMax) {
       return `the connection has ${dataStreamsPerConnectionMax} produce and fetch streams, which is the limit`;
     }

@@ -19,7 +19,16 @@ export type ServedMethod =
   | "subscribe"
   | "reflection"
   | PeerMethod;
-export type RejectionReason = "malformed" | "credit" | "memory" | "in-flight" | "streams" | "resets" | "idle" | "stalled" | "stranger";
+export type RejectionReason =
+  | "malformed"
+  | "credit"
+  | "memory"
+  | "in-flight"
+  | "streams"
+  | "resets"
+  | "idle"
+  | "stalled"
+  | "stranger";
 
 export interface TransportMetrics {
   readonly requests: Counter<"method">;
@@ -39,8 +48,16 @@ export function transportMetrics(
   metrics.gauge({ name: `${prefix}_connections`, help: "Connections that have an open stream." }, gauges.connections);
   return {
     requests: metrics.counter({ name: `${prefix}_requests_total`, help: "Requests accepted.", labels: ["method"] }),
-    receivedBytes: metrics.counter({ name: `${prefix}_received_bytes_total`, help: "Bytes of messages received.", labels: ["method"] }),
-    sentBytes: metrics.counter({ name: `${prefix}_sent_bytes_total`, help: "Bytes of messages sent.", labels: ["method"] }),
+    receivedBytes: metrics.counter({
+      name: `${prefix}_received_bytes_total`,
+      help: "Bytes of messages received.",
+      labels: ["method"],
+    }),
+    sentBytes: metrics.counter({
+      name: `${prefix}_sent_bytes_total`,
+      help: "Bytes of messages sent.",
+      labels: ["method"],
+    }),
     rejections: metrics.counter({
       name: `${prefix}_refusals_total`,
       help: "Requests rejected and streams closed for a protocol violation or an exceeded limit.",

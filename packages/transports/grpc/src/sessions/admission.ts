@@ -48,7 +48,8 @@ export class Admission {
     const { context, gateway, health } = this.#host;
     const gate = this.#gate;
     const { authorization, method } = stream;
-    if (method === securityMethods.Login.path) return this.#sessionless((onClosed) => new LoginStream(stream, context, onClosed, gate));
+    if (method === securityMethods.Login.path)
+      return this.#sessionless((onClosed) => new LoginStream(stream, context, onClosed, gate));
     if (isHealthMethod(method)) {
       const serve: Serve = (onClosed) =>
         method === healthMethods.Watch.path
@@ -66,7 +67,11 @@ export class Admission {
   }
 
   /** Only the transport's limit on streams per connection applies while the header is verified or the gateway loads. */
-  #await(stream: IncomingStream, verifying: GrpcSession | Promise<GrpcSession>, ready: Promise<GrpcSession>): ServedStream {
+  #await(
+    stream: IncomingStream,
+    verifying: GrpcSession | Promise<GrpcSession>,
+    ready: Promise<GrpcSession>,
+  ): ServedStream {
     const pending = new PendingStream(stream, (closed) => this.#host.closed(closed));
     this.#host.opened(pending);
     const retaining = Promise.resolve(verifying).then((session) => session.retain());
@@ -117,7 +122,9 @@ export class Admission {
   /** Limited per connection only, so that a flood of such streams blocks no other client. */
   #sessionless(serve: Serve): Admitted {
     const isFull = this.#sessionlessStreams >= sessionlessStreamsMax;
-    const exceeded = isFull ? `the connection has ${sessionlessStreamsMax} streams without a login, which is the limit` : undefined;
+    const exceeded = isFull
+      ? `the connection has ${sessionlessStreamsMax} streams without a login, which is the limit`
+      : undefined;
     return this.#open(exceeded, serve, (change) => {
       this.#sessionlessStreams += change;
     });

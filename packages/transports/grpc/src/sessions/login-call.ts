@@ -25,7 +25,11 @@ export interface SessionToken {
 const nonceBytes = 24;
 
 /** Resolves with the token, or with the status that streams waiting for it should end with. Never rejects. */
-export function callLogin(connection: MessageConnection, options: LoginOptions, signal: AbortSignal): Promise<SessionToken | LocalStatus> {
+export function callLogin(
+  connection: MessageConnection,
+  options: LoginOptions,
+  signal: AbortSignal,
+): Promise<SessionToken | LocalStatus> {
   const { clock, entropy, hashing } = options;
   const { path, request, response } = securityMethods.Login;
   return new Promise((resolve) => {
@@ -74,7 +78,9 @@ export function callLogin(connection: MessageConnection, options: LoginOptions, 
       let handled = Promise.resolve();
       stream = connection.open(path, {
         message: (bytes) => {
-          handled = handled.then(() => onResponse(exchange, bytes)).catch((error: unknown) => settle(errorStatus(error)));
+          handled = handled
+            .then(() => onResponse(exchange, bytes))
+            .catch((error: unknown) => settle(errorStatus(error)));
         },
         room: () => {},
         ended: () => {},
@@ -84,7 +90,10 @@ export function callLogin(connection: MessageConnection, options: LoginOptions, 
     }
 
     start().catch((cause: unknown) => {
-      settle({ ...failedStatus("SASL_AUTHENTICATION_FAILED", `the token function failed: ${toFailure(cause).message}`), cause });
+      settle({
+        ...failedStatus("SASL_AUTHENTICATION_FAILED", `the token function failed: ${toFailure(cause).message}`),
+        cause,
+      });
     });
   });
 }

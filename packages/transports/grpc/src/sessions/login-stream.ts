@@ -21,7 +21,12 @@ export class LoginStream implements ServedStream {
   #state: "open" | "verifying" | "finished" = "open";
   #isHalfClosed = false;
 
-  constructor(stream: IncomingStream, context: ServedContext, onClosed: (stream: ServedStream) => void, gate: Gate<unknown>) {
+  constructor(
+    stream: IncomingStream,
+    context: ServedContext,
+    onClosed: (stream: ServedStream) => void,
+    gate: Gate<unknown>,
+  ) {
     this.#stream = stream;
     this.#context = context;
     this.#onClosed = onClosed;
@@ -33,7 +38,8 @@ export class LoginStream implements ServedStream {
   }
 
   message(bytes: Uint8Array): void {
-    if (this.#state === "verifying") this.#finish(failedStatus("ILLEGAL_SASL_STATE", "a login message arrived before the last response"));
+    if (this.#state === "verifying")
+      this.#finish(failedStatus("ILLEGAL_SASL_STATE", "a login message arrived before the last response"));
     if (this.#state === "finished") return;
     this.#state = "verifying";
     this.#context.metrics.receivedBytes.add(bytes.length, labels);
@@ -46,7 +52,8 @@ export class LoginStream implements ServedStream {
 
   ended(): void {
     this.#isHalfClosed = true;
-    if (this.#state === "open") this.#finish(failedStatus("ILLEGAL_SASL_STATE", "the stream ended before the login was complete"));
+    if (this.#state === "open")
+      this.#finish(failedStatus("ILLEGAL_SASL_STATE", "the stream ended before the login was complete"));
   }
 
   closed(): void {
@@ -64,7 +71,10 @@ export class LoginStream implements ServedStream {
 
   async #step(bytes: Uint8Array): Promise<void> {
     if (bytes.length > requestBytesMax) {
-      throw new ClusterError("INVALID_REQUEST", `the login request has ${bytes.length} bytes, the limit is ${requestBytesMax}`);
+      throw new ClusterError(
+        "INVALID_REQUEST",
+        `the login request has ${bytes.length} bytes, the limit is ${requestBytesMax}`,
+      );
     }
     const { clock, metrics } = this.#context;
     const request = securityMethods.Login.request.decode(bytes);

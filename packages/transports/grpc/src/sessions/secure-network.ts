@@ -36,7 +36,8 @@ export function secureNetwork(network: MessageNetwork, { clock, tls, login }: Se
         get receivedBytes() {
           return connection.receivedBytes ?? 0;
         },
-        open: (method, events) => (isClosed ? connection.open(method, events) : new SessionStream(host, method, events)),
+        open: (method, events) =>
+          isClosed ? connection.open(method, events) : new SessionStream(host, method, events),
         close() {
           isClosed = true;
           for (const stream of [...host.waiting]) stream.cancel();

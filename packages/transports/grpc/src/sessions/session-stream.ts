@@ -2,7 +2,15 @@
 // its first response. That is safe: a produce stream responds before it ends if it ran any request,
 // a unary call that has started runs to its end, and fetches and heartbeats may be repeated.
 
-import type { Clock, MessageConnection, OutgoingMessage, OutgoingStream, StreamEvents, StreamStatus, Timer } from "@varve/runtime";
+import type {
+  Clock,
+  MessageConnection,
+  OutgoingMessage,
+  OutgoingStream,
+  StreamEvents,
+  StreamStatus,
+  Timer,
+} from "@varve/runtime";
 import type { LocalStatus } from "../wire/status.ts";
 import type { HeldToken, TokenSource } from "./token-source.ts";
 
@@ -102,7 +110,8 @@ export class SessionStream implements OutgoingStream {
     this.#stream = stream;
     waiting.delete(this);
     // An expiring JWT ends the stream. A group member then has only its disconnect timeout to reopen it.
-    if (token !== undefined) this.#renewal = clock.setTimer(Math.max(0, token.renewMs - clock.monotonicMs()), () => void tokens!.get(true));
+    if (token !== undefined)
+      this.#renewal = clock.setTimer(Math.max(0, token.renewMs - clock.monotonicMs()), () => void tokens!.get(true));
     let hasCapacity = true;
     for (const message of this.#unanswered!) hasCapacity = stream.write(message) && hasCapacity;
     if (this.#isPaused) stream.pause();
@@ -119,7 +128,8 @@ export class SessionStream implements OutgoingStream {
   #closed(status: StreamStatus, token: HeldToken | undefined): void {
     this.#stream = undefined;
     this.#renewal?.cancel();
-    if (token === undefined || status.error !== "SASL_AUTHENTICATION_FAILED" || status.isTlsFailure) return this.#retryOrClose(status);
+    if (token === undefined || status.error !== "SASL_AUTHENTICATION_FAILED" || status.isTlsFailure)
+      return this.#retryOrClose(status);
     token.isRevoked = true;
     this.#rejectedTokens += 1;
     if (this.#canReopen && this.#rejectedTokens < tokensMax) this.#authenticate();

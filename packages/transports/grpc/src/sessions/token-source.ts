@@ -60,7 +60,8 @@ export class TokenSource {
   async #logIn(previous: HeldToken | undefined): Promise<HeldToken | LocalStatus> {
     const { clock } = this.#options;
     const shared = this.#shared;
-    const recent = clock.monotonicMs() < (shared.rejection?.untilMs ?? Number.NEGATIVE_INFINITY) ? shared.rejection : undefined;
+    const recent =
+      clock.monotonicMs() < (shared.rejection?.untilMs ?? Number.NEGATIVE_INFINITY) ? shared.rejection : undefined;
     const result = recent?.status ?? (await callLogin(this.#connection, this.#options, this.#closing.signal));
     const nowMs = clock.monotonicMs();
     const renewalOf = ({ expiresMs }: SessionToken) => nowMs + (expiresMs - nowMs) * renewalShare;
@@ -70,7 +71,8 @@ export class TokenSource {
       return this.#own;
     }
     if (result.status === "CANCELLED" || result.isTlsFailure) return result;
-    if (result.status === "UNAUTHENTICATED" && recent === undefined) shared.rejection = { status: result, untilMs: nowMs + rejectionMs };
+    if (result.status === "UNAUTHENTICATED" && recent === undefined)
+      shared.rejection = { status: result, untilMs: nowMs + rejectionMs };
     if (previous === undefined || previous.isRevoked || nowMs >= previous.expiresMs) return result;
     previous.renewMs = renewalOf(previous);
     return previous;

@@ -16,12 +16,14 @@ export function toTransactionalId(id: string): string {
 
 export function toProducer(producer: ProducerIdentity | undefined): ProducerIdentity {
   const { producerId, producerEpoch } = required(producer, "producer");
-  if (producerEpoch < 0 || producerEpoch > producerEpochMax) throw invalidRequest(`producer_epoch is not in [0, ${producerEpochMax}]`);
+  if (producerEpoch < 0 || producerEpoch > producerEpochMax)
+    throw invalidRequest(`producer_epoch is not in [0, ${producerEpochMax}]`);
   return { producerId: atLeast(0, producerId, "producer_id"), producerEpoch };
 }
 
 export function toProtocol(protocol: number): TransactionProtocol {
-  if (protocol !== 1 && protocol !== 2) throw invalidRequest(`the transaction protocol must be 1 or 2, not ${protocol}`);
+  if (protocol !== 1 && protocol !== 2)
+    throw invalidRequest(`the transaction protocol must be 1 or 2, not ${protocol}`);
   return protocol;
 }
 
@@ -31,6 +33,7 @@ export function toTransactionOutcome(outcome: string): TransactionOutcome {
 }
 
 export function toProducerKey(key: string): string | undefined {
-  if (key.length > producerKeyLengthMax) throw invalidRequest(`a producer key has at most ${producerKeyLengthMax} characters`);
+  if (key.length > producerKeyLengthMax)
+    throw invalidRequest(`a producer key has at most ${producerKeyLengthMax} characters`);
   return key === "" ? undefined : key;
 }

@@ -33,7 +33,11 @@ export class ConnectionQuotaError extends ClusterError {
   }
 }
 
-const loginCodes: ReadonlySet<ErrorCode> = new Set(["SASL_AUTHENTICATION_FAILED", "UNSUPPORTED_SASL_MECHANISM", "ILLEGAL_SASL_STATE"]);
+const loginCodes: ReadonlySet<ErrorCode> = new Set([
+  "SASL_AUTHENTICATION_FAILED",
+  "UNSUPPORTED_SASL_MECHANISM",
+  "ILLEGAL_SASL_STATE",
+]);
 
 /** Whether TLS, the login or the connection quota failed. */
 export function isAccessError(error: unknown): error is ClusterError {

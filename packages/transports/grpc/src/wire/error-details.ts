@@ -11,7 +11,9 @@ export function encodeErrorDetails(details: ErrorDetails): Uint8Array {
   const fields = (["limit", "nowMs", "allowsAnyRatio"] as const)
     .map((name) => ({ tag: detailsTag[name], value: Math.floor(Number(details[name])) }))
     .filter(({ value }) => Number.isSafeInteger(value));
-  const writer = new WireWriter(fields.reduce((size, { value }) => size + 1 + int64Size(value), 1 + lengthSize(reason.length)));
+  const writer = new WireWriter(
+    fields.reduce((size, { value }) => size + 1 + int64Size(value), 1 + lengthSize(reason.length)),
+  );
   writer.tag(detailsTag.reason);
   writer.bytes(reason);
   for (const { tag, value } of fields) {

@@ -10,12 +10,18 @@ export function releasedProduceDetails({ code, message }: Failure): ErrorDetails
   if (key !== undefined) return { reason: key as ErrorReason, limit: Number(bytes) };
   const [, limit, direction, nowMs] = /more than (\d+) ms (ahead of|behind) (\d+)/.exec(message) ?? [];
   if (limit === undefined) return undefined;
-  return { reason: `message.timestamp.${direction === "behind" ? "before" : "after"}.max.ms`, limit: Number(limit), nowMs: Number(nowMs) };
+  return {
+    reason: `message.timestamp.${direction === "behind" ? "before" : "after"}.max.ms`,
+    limit: Number(limit),
+    nowMs: Number(nowMs),
+  };
 }
 
 export function releasedStatusReason({ error, message, isTlsFailure }: StreamStatus): ErrorReason | undefined {
   if (isTlsFailure) return message.includes("client's certificate") ? "client-certificate" : undefined;
-  return error === "THROTTLING_QUOTA_EXCEEDED" && /quota of \d+ connections/.test(message) ? "connection-quota" : undefined;
+  return error === "THROTTLING_QUOTA_EXCEEDED" && /quota of \d+ connections/.test(message)
+    ? "connection-quota"
+    : undefined;
 }
 
 /** Whether the peer lacks `method` itself, and not one that `method` relays. */

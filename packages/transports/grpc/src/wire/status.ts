@@ -79,7 +79,9 @@ export function errorStatus(error: unknown): StreamStatus {
 export function toClusterError(error: unknown): ClusterError {
   if (error instanceof ClusterError) return error;
   if (error instanceof InvariantError || error instanceof CorruptionError) throw error;
-  return new ClusterError("UNKNOWN_SERVER_ERROR", error instanceof Error ? error.message : String(error), { cause: error });
+  return new ClusterError("UNKNOWN_SERVER_ERROR", error instanceof Error ? error.message : String(error), {
+    cause: error,
+  });
 }
 
 /**
@@ -90,7 +92,8 @@ export function fromStatus(status: LocalStatus, address: string): ClusterError {
   const details = status.reason && { reason: status.reason };
   if (status.isTlsFailure) return new TlsError(`${address}: ${status.message}`, details);
   if (status.reason === "connection-quota") return new ConnectionQuotaError(`${address}: ${status.message}`);
-  const named = status.error !== undefined && Object.hasOwn(errorTable, status.error) ? (status.error as ErrorCode) : undefined;
+  const named =
+    status.error !== undefined && Object.hasOwn(errorTable, status.error) ? (status.error as ErrorCode) : undefined;
   const code = named ?? errorCodes[status.status] ?? "NETWORK_EXCEPTION";
   const text = `${address}: ${status.message === "" ? `the stream ended with ${status.status}` : status.message}`;
   if (named === undefined && status.status === "UNIMPLEMENTED") {

@@ -8,7 +8,9 @@ export const topicIdsCachedMax = 256;
 const idLength = 16;
 
 export class TopicIds {
-  readonly #texts = new Array<{ readonly bytes: Uint8Array; readonly text: TopicId } | undefined>(topicIdsCachedMax).fill(undefined);
+  readonly #texts = new Array<{ readonly bytes: Uint8Array; readonly text: TopicId } | undefined>(
+    topicIdsCachedMax,
+  ).fill(undefined);
   readonly #bytes = new Map<TopicId, Uint8Array>();
 
   /**

@@ -144,13 +144,15 @@ export class WireReader {
   }
 
   #skipBytes(length: number): void {
-    if (length > this.#end - this.#position) this.#malformed(`${length} bytes where ${this.#end - this.#position} are left`);
+    if (length > this.#end - this.#position)
+      this.#malformed(`${length} bytes where ${this.#end - this.#position} are left`);
     this.#position += length;
   }
 
   #lengthEnd(): number {
     const length = this.uint32();
-    if (length > this.#end - this.#position) this.#malformed(`a length of ${length} where ${this.#end - this.#position} bytes are left`);
+    if (length > this.#end - this.#position)
+      this.#malformed(`a length of ${length} where ${this.#end - this.#position} bytes are left`);
     return this.#position + length;
   }
 
@@ -186,7 +188,10 @@ export class WireReader {
   }
 
   #malformed(detail: string): never {
-    throw new ClusterError("INVALID_REQUEST", `not a protobuf message: ${detail}, at byte ${this.#position} of ${this.#bytes.length}`);
+    throw new ClusterError(
+      "INVALID_REQUEST",
+      `not a protobuf message: ${detail}, at byte ${this.#position} of ${this.#bytes.length}`,
+    );
   }
 }
 

@@ -85,7 +85,8 @@ export class WireWriter {
 
   /** @param value a safe integer. */
   int64(value: number): void {
-    if (!Number.isSafeInteger(value)) throw new InvariantError(`${value} is not a safe integer, as an int64 field requires`);
+    if (!Number.isSafeInteger(value))
+      throw new InvariantError(`${value} is not a safe integer, as an int64 field requires`);
     let low = (value % twoTo32) >>> 0;
     // Two's complement: for a negative value the upper word is rounded down, and `low` above is already its lower word.
     let high = Math.floor(value / twoTo32) >>> 0;
@@ -123,7 +124,10 @@ export class WireWriter {
 
   /** Returns the message. The buffer must be exactly full. */
   finish(): OutgoingMessage {
-    invariant(this.#position === this.#bytes.length, () => `a message of ${this.#bytes.length} bytes was written with ${this.#position}`);
+    invariant(
+      this.#position === this.#bytes.length,
+      () => `a message of ${this.#bytes.length} bytes was written with ${this.#position}`,
+    );
     if (this.#parts.length === 0) return this.#bytes;
     this.#endPart();
     return this.#parts;

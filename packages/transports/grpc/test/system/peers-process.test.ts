@@ -43,7 +43,8 @@ function connect(address: string): PeerConnection {
   const network = grpcNetwork();
   const patient = {
     listen: network.listen,
-    connect: (to: string, options: object) => network.connect(to, { messageBytesMax: 1_000, ...options, silenceMsMax: 3_600_000 }),
+    connect: (to: string, options: object) =>
+      network.connect(to, { messageBytesMax: 1_000, ...options, silenceMsMax: 3_600_000 }),
   };
   const peers = connectPeers({ network: patient, clock: nodeClock, identity: identityOf(1) });
   closers.push(() => peers.close());
@@ -114,7 +115,9 @@ test("a connect attempt times out, and the next stream retries", async () => {
   });
   closers.push(() => connection.close());
   for (const attempt of [1, 2]) {
-    const status = await new Promise((closed) => connection.open("/a.B/C", { message() {}, room() {}, ended() {}, closed }));
+    const status = await new Promise((closed) =>
+      connection.open("/a.B/C", { message() {}, room() {}, ended() {}, closed }),
+    );
     expect([status, attempts]).toEqual([expect.objectContaining({ status: "UNAVAILABLE" }), attempt]);
   }
 });

@@ -9,7 +9,11 @@ import { operationCodes } from "./security/acl-codes.ts";
 type Access = Pick<RequestContext, "api" | "permissions">;
 
 /** A name is checked whether or not the topic exists. An unknown id has no denial. */
-export function topicDenial({ api, permissions }: Access, operation: AclOperation, topic: TopicReference): Failure | undefined {
+export function topicDenial(
+  { api, permissions }: Access,
+  operation: AclOperation,
+  topic: TopicReference,
+): Failure | undefined {
   if ("name" in topic) return permissions.check(operation, { type: "topic", name: topic.name });
   const name = api.findTopic(topic)?.name;
   if (name !== undefined) return permissions.check(operation, { type: "topic", name });
@@ -26,7 +30,11 @@ export function clusterDenial({ permissions }: Access, operation: AclOperation):
  * Anticipates a check that the service makes, so that a denial comes before any validation error.
  * In permissive mode, only the service's check is audited.
  */
-export function earlyDenial({ permissions }: Access, operation: AclOperation, resource: AclResource): Failure | undefined {
+export function earlyDenial(
+  { permissions }: Access,
+  operation: AclOperation,
+  resource: AclResource,
+): Failure | undefined {
   return permissions.allows(operation, resource) ? undefined : permissions.check(operation, resource);
 }
 

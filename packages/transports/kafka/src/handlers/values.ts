@@ -28,7 +28,10 @@ export function isolationOf(isolationLevel: number): Isolation {
 }
 
 /** Kafka clients cannot dial a wildcard host, so it becomes the one this client connected to. */
-export function endpointOf(address: string, { connection }: RequestContext): { readonly host: string; readonly port: number } {
+export function endpointOf(
+  address: string,
+  { connection }: RequestContext,
+): { readonly host: string; readonly port: number } {
   return {
     host: hostOf(replaceWildcard(address, connection.localAddress)) ?? "",
     port: Number(address.slice(address.lastIndexOf(":") + 1)),

@@ -29,12 +29,18 @@ export const AddPartitionsToTxn = {
       arrayOf: {
         transactionalId: "string",
         topicResults: {
-          arrayOf: { name: "string", resultsByPartition: { arrayOf: { partitionIndex: "int32", partitionErrorCode: "int16" } } },
+          arrayOf: {
+            name: "string",
+            resultsByPartition: { arrayOf: { partitionIndex: "int32", partitionErrorCode: "int16" } },
+          },
         },
       },
     },
     resultsByTopicV3AndBelow: {
-      arrayOf: { name: "string", resultsByPartition: { arrayOf: { partitionIndex: "int32", partitionErrorCode: "int16" } } },
+      arrayOf: {
+        name: "string",
+        resultsByPartition: { arrayOf: { partitionIndex: "int32", partitionErrorCode: "int16" } },
+      },
       until: 3,
     },
   },

@@ -18,7 +18,12 @@ export const AlterConfigs = {
   response: {
     throttleTimeMs: "int32",
     responses: {
-      arrayOf: { errorCode: "int16", errorMessage: { type: "string", nullable: true }, resourceType: "int8", resourceName: "string" },
+      arrayOf: {
+        errorCode: "int16",
+        errorMessage: { type: "string", nullable: true },
+        resourceType: "int8",
+        resourceName: "string",
+      },
     },
   },
 } as const;

@@ -11,7 +11,9 @@ export const AlterPartitionReassignments = {
     topics: {
       arrayOf: {
         name: "string",
-        partitions: { arrayOf: { partitionIndex: "int32", replicas: { arrayOf: "int32", nullable: true, default: null } } },
+        partitions: {
+          arrayOf: { partitionIndex: "int32", replicas: { arrayOf: "int32", nullable: true, default: null } },
+        },
       },
     },
   },
@@ -23,7 +25,9 @@ export const AlterPartitionReassignments = {
     responses: {
       arrayOf: {
         name: "string",
-        partitions: { arrayOf: { partitionIndex: "int32", errorCode: "int16", errorMessage: { type: "string", nullable: true } } },
+        partitions: {
+          arrayOf: { partitionIndex: "int32", errorCode: "int16", errorMessage: { type: "string", nullable: true } },
+        },
       },
     },
   },

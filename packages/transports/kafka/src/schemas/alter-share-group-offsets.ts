@@ -7,7 +7,9 @@ export const AlterShareGroupOffsets = {
   flexibleSince: 0,
   request: {
     groupId: "string",
-    topics: { arrayOf: { topicName: "string", partitions: { arrayOf: { partitionIndex: "int32", startOffset: "int64" } } } },
+    topics: {
+      arrayOf: { topicName: "string", partitions: { arrayOf: { partitionIndex: "int32", startOffset: "int64" } } },
+    },
   },
   response: {
     throttleTimeMs: "int32",
@@ -18,7 +20,11 @@ export const AlterShareGroupOffsets = {
         topicName: "string",
         topicId: "uuid",
         partitions: {
-          arrayOf: { partitionIndex: "int32", errorCode: "int16", errorMessage: { type: "string", nullable: true, default: null } },
+          arrayOf: {
+            partitionIndex: "int32",
+            errorCode: "int16",
+            errorMessage: { type: "string", nullable: true, default: null },
+          },
         },
       },
     },

@@ -7,7 +7,9 @@ export const AlterUserScramCredentials = {
   flexibleSince: 0,
   request: {
     deletions: { arrayOf: { name: "string", mechanism: "int8" } },
-    upsertions: { arrayOf: { name: "string", mechanism: "int8", iterations: "int32", salt: "bytes", saltedPassword: "bytes" } },
+    upsertions: {
+      arrayOf: { name: "string", mechanism: "int8", iterations: "int32", salt: "bytes", saltedPassword: "bytes" },
+    },
   },
   response: {
     throttleTimeMs: "int32",

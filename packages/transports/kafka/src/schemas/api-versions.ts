@@ -12,7 +12,11 @@ export const ApiVersions = {
     throttleTimeMs: { type: "int32", since: 1 },
     supportedFeatures: { tag: 0, since: 3, arrayOf: { name: "string", minVersion: "int16", maxVersion: "int16" } },
     finalizedFeaturesEpoch: { type: "int64", tag: 1, since: 3, default: -1 },
-    finalizedFeatures: { tag: 2, since: 3, arrayOf: { name: "string", maxVersionLevel: "int16", minVersionLevel: "int16" } },
+    finalizedFeatures: {
+      tag: 2,
+      since: 3,
+      arrayOf: { name: "string", maxVersionLevel: "int16", minVersionLevel: "int16" },
+    },
     zkMigrationReady: { type: "boolean", tag: 3, since: 3 },
   },
 } as const;

@@ -28,10 +28,18 @@ export const ConsumerGroupDescribe = {
             subscribedTopicNames: { arrayOf: "string" },
             subscribedTopicRegex: { type: "string", nullable: true, default: null },
             assignment: {
-              type: { topicPartitions: { arrayOf: { topicId: "uuid", topicName: "string", partitions: { arrayOf: "int32" } } } },
+              type: {
+                topicPartitions: {
+                  arrayOf: { topicId: "uuid", topicName: "string", partitions: { arrayOf: "int32" } },
+                },
+              },
             },
             targetAssignment: {
-              type: { topicPartitions: { arrayOf: { topicId: "uuid", topicName: "string", partitions: { arrayOf: "int32" } } } },
+              type: {
+                topicPartitions: {
+                  arrayOf: { topicId: "uuid", topicName: "string", partitions: { arrayOf: "int32" } },
+                },
+              },
             },
             memberType: { type: "int8", since: 1, default: -1 },
           },

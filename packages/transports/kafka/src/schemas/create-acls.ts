@@ -18,5 +18,8 @@ export const CreateAcls = {
       },
     },
   },
-  response: { throttleTimeMs: "int32", results: { arrayOf: { errorCode: "int16", errorMessage: { type: "string", nullable: true } } } },
+  response: {
+    throttleTimeMs: "int32",
+    results: { arrayOf: { errorCode: "int16", errorMessage: { type: "string", nullable: true } } },
+  },
 } as const;

@@ -12,7 +12,10 @@ export const DeleteRecords = {
   response: {
     throttleTimeMs: "int32",
     topics: {
-      arrayOf: { name: "string", partitions: { arrayOf: { partitionIndex: "int32", lowWatermark: "int64", errorCode: "int16" } } },
+      arrayOf: {
+        name: "string",
+        partitions: { arrayOf: { partitionIndex: "int32", lowWatermark: "int64", errorCode: "int16" } },
+      },
     },
   },
 } as const;

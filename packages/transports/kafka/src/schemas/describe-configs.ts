@@ -6,7 +6,13 @@ export const DescribeConfigs = {
   versions: { min: 1, max: 4 },
   flexibleSince: 4,
   request: {
-    resources: { arrayOf: { resourceType: "int8", resourceName: "string", configurationKeys: { arrayOf: "string", nullable: true } } },
+    resources: {
+      arrayOf: {
+        resourceType: "int8",
+        resourceName: "string",
+        configurationKeys: { arrayOf: "string", nullable: true },
+      },
+    },
     includeSynonyms: "boolean",
     includeDocumentation: { type: "boolean", since: 3 },
   },

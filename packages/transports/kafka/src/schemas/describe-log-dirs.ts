@@ -16,7 +16,9 @@ export const DescribeLogDirs = {
         topics: {
           arrayOf: {
             name: "string",
-            partitions: { arrayOf: { partitionIndex: "int32", partitionSize: "int64", offsetLag: "int64", isFutureKey: "boolean" } },
+            partitions: {
+              arrayOf: { partitionIndex: "int32", partitionSize: "int64", offsetLag: "int64", isFutureKey: "boolean" },
+            },
           },
         },
         totalBytes: { type: "int64", since: 4, default: -1 },

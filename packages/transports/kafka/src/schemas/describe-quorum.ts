@@ -42,6 +42,9 @@ export const DescribeQuorum = {
         },
       },
     },
-    nodes: { since: 2, arrayOf: { nodeId: "int32", listeners: { arrayOf: { name: "string", host: "string", port: "uint16" } } } },
+    nodes: {
+      since: 2,
+      arrayOf: { nodeId: "int32", listeners: { arrayOf: { name: "string", host: "string", port: "uint16" } } },
+    },
   },
 } as const;

@@ -7,7 +7,10 @@ export const DescribeShareGroupOffsets = {
   flexibleSince: 0,
   request: {
     groups: {
-      arrayOf: { groupId: "string", topics: { nullable: true, arrayOf: { topicName: "string", partitions: { arrayOf: "int32" } } } },
+      arrayOf: {
+        groupId: "string",
+        topics: { nullable: true, arrayOf: { topicName: "string", partitions: { arrayOf: "int32" } } },
+      },
     },
   },
   response: {

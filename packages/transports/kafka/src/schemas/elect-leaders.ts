@@ -16,7 +16,9 @@ export const ElectLeaders = {
     replicaElectionResults: {
       arrayOf: {
         topic: "string",
-        partitionResult: { arrayOf: { partitionId: "int32", errorCode: "int16", errorMessage: { type: "string", nullable: true } } },
+        partitionResult: {
+          arrayOf: { partitionId: "int32", errorCode: "int16", errorMessage: { type: "string", nullable: true } },
+        },
       },
     },
   },

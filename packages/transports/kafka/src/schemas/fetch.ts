@@ -8,7 +8,11 @@ export const Fetch = {
   request: {
     clusterId: { type: "string", tag: 0, since: 12, nullable: true, default: null },
     replicaId: { type: "int32", until: 14, default: -1 },
-    replicaState: { tag: 1, since: 15, type: { replicaId: { type: "int32", default: -1 }, replicaEpoch: { type: "int64", default: -1 } } },
+    replicaState: {
+      tag: 1,
+      since: 15,
+      type: { replicaId: { type: "int32", default: -1 }, replicaEpoch: { type: "int64", default: -1 } },
+    },
     maxWaitMs: "int32",
     minBytes: "int32",
     maxBytes: { type: "int32", default: 0x7fffffff },
@@ -35,7 +39,11 @@ export const Fetch = {
     },
     forgottenTopicsData: {
       since: 7,
-      arrayOf: { topic: { type: "string", since: 7, until: 12 }, topicId: { type: "uuid", since: 13 }, partitions: { arrayOf: "int32" } },
+      arrayOf: {
+        topic: { type: "string", since: 7, until: 12 },
+        topicId: { type: "uuid", since: 13 },
+        partitions: { arrayOf: "int32" },
+      },
     },
     rackId: { type: "string", since: 11 },
   },
@@ -64,7 +72,11 @@ export const Fetch = {
               since: 12,
               type: { leaderId: { type: "int32", default: -1 }, leaderEpoch: { type: "int32", default: -1 } },
             },
-            snapshotId: { tag: 2, since: 12, type: { endOffset: { type: "int64", default: -1 }, epoch: { type: "int32", default: -1 } } },
+            snapshotId: {
+              tag: 2,
+              since: 12,
+              type: { endOffset: { type: "int64", default: -1 }, epoch: { type: "int32", default: -1 } },
+            },
             abortedTransactions: { nullable: true, arrayOf: { producerId: "int64", firstOffset: "int64" } },
             preferredReadReplica: { type: "int32", since: 11, default: -1 },
             records: { type: "records", nullable: true },
@@ -75,7 +87,12 @@ export const Fetch = {
     nodeEndpoints: {
       tag: 0,
       since: 16,
-      arrayOf: { nodeId: "int32", host: "string", port: "int32", rack: { type: "string", nullable: true, default: null } },
+      arrayOf: {
+        nodeId: "int32",
+        host: "string",
+        port: "int32",
+        rack: { type: "string", nullable: true, default: null },
+      },
     },
   },
 } as const;

@@ -5,7 +5,11 @@ export const FindCoordinator = {
   key: 10,
   versions: { min: 0, max: 6 },
   flexibleSince: 3,
-  request: { key: { type: "string", until: 3 }, keyType: { type: "int8", since: 1 }, coordinatorKeys: { arrayOf: "string", since: 4 } },
+  request: {
+    key: { type: "string", until: 3 },
+    keyType: { type: "int8", since: 1 },
+    coordinatorKeys: { arrayOf: "string", since: 4 },
+  },
   response: {
     throttleTimeMs: { type: "int32", since: 1 },
     errorCode: { type: "int16", until: 3 },

@@ -25,7 +25,11 @@ export const JoinGroup = {
     skipAssignment: { type: "boolean", since: 9 },
     memberId: "string",
     members: {
-      arrayOf: { memberId: "string", groupInstanceId: { type: "string", since: 5, nullable: true, default: null }, metadata: "bytes" },
+      arrayOf: {
+        memberId: "string",
+        groupInstanceId: { type: "string", since: 5, nullable: true, default: null },
+        metadata: "bytes",
+      },
     },
   },
 } as const;

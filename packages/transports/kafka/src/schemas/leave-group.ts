@@ -20,6 +20,9 @@ export const LeaveGroup = {
   response: {
     throttleTimeMs: { type: "int32", since: 1 },
     errorCode: "int16",
-    members: { since: 3, arrayOf: { memberId: "string", groupInstanceId: { type: "string", nullable: true }, errorCode: "int16" } },
+    members: {
+      since: 3,
+      arrayOf: { memberId: "string", groupInstanceId: { type: "string", nullable: true }, errorCode: "int16" },
+    },
   },
 } as const;

@@ -12,7 +12,11 @@ export const ListOffsets = {
       arrayOf: {
         name: "string",
         partitions: {
-          arrayOf: { partitionIndex: "int32", currentLeaderEpoch: { type: "int32", since: 4, default: -1 }, timestamp: "int64" },
+          arrayOf: {
+            partitionIndex: "int32",
+            currentLeaderEpoch: { type: "int32", since: 4, default: -1 },
+            timestamp: "int64",
+          },
         },
       },
     },

@@ -17,7 +17,12 @@ export const Metadata = {
   response: {
     throttleTimeMs: { type: "int32", since: 3 },
     brokers: {
-      arrayOf: { nodeId: "int32", host: "string", port: "int32", rack: { type: "string", since: 1, nullable: true, default: null } },
+      arrayOf: {
+        nodeId: "int32",
+        host: "string",
+        port: "int32",
+        rack: { type: "string", since: 1, nullable: true, default: null },
+      },
     },
     clusterId: { type: "string", since: 2, nullable: true, default: null },
     controllerId: { type: "int32", since: 1, default: -1 },

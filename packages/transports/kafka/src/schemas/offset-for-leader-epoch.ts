@@ -10,7 +10,9 @@ export const OffsetForLeaderEpoch = {
     topics: {
       arrayOf: {
         topic: "string",
-        partitions: { arrayOf: { partition: "int32", currentLeaderEpoch: { type: "int32", default: -1 }, leaderEpoch: "int32" } },
+        partitions: {
+          arrayOf: { partition: "int32", currentLeaderEpoch: { type: "int32", default: -1 }, leaderEpoch: "int32" },
+        },
       },
     },
   },

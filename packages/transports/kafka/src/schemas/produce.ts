@@ -31,7 +31,10 @@ export const Produce = {
             logStartOffset: { type: "int64", since: 5, default: -1 },
             recordErrors: {
               since: 8,
-              arrayOf: { batchIndex: "int32", batchIndexErrorMessage: { type: "string", nullable: true, default: null } },
+              arrayOf: {
+                batchIndex: "int32",
+                batchIndexErrorMessage: { type: "string", nullable: true, default: null },
+              },
             },
             errorMessage: { type: "string", since: 8, nullable: true, default: null },
             currentLeader: {
@@ -47,7 +50,12 @@ export const Produce = {
     nodeEndpoints: {
       tag: 0,
       since: 10,
-      arrayOf: { nodeId: "int32", host: "string", port: "int32", rack: { type: "string", nullable: true, default: null } },
+      arrayOf: {
+        nodeId: "int32",
+        host: "string",
+        port: "int32",
+        rack: { type: "string", nullable: true, default: null },
+      },
     },
   },
 } as const;

@@ -16,7 +16,9 @@ export const ShareAcknowledge = {
         partitions: {
           arrayOf: {
             partitionIndex: "int32",
-            acknowledgementBatches: { arrayOf: { firstOffset: "int64", lastOffset: "int64", acknowledgeTypes: { arrayOf: "int8" } } },
+            acknowledgementBatches: {
+              arrayOf: { firstOffset: "int64", lastOffset: "int64", acknowledgeTypes: { arrayOf: "int8" } },
+            },
           },
         },
       },
@@ -40,6 +42,13 @@ export const ShareAcknowledge = {
         },
       },
     },
-    nodeEndpoints: { arrayOf: { nodeId: "int32", host: "string", port: "int32", rack: { type: "string", nullable: true, default: null } } },
+    nodeEndpoints: {
+      arrayOf: {
+        nodeId: "int32",
+        host: "string",
+        port: "int32",
+        rack: { type: "string", nullable: true, default: null },
+      },
+    },
   },
 } as const;

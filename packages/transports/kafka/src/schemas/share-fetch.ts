@@ -22,7 +22,9 @@ export const ShareFetch = {
         partitions: {
           arrayOf: {
             partitionIndex: "int32",
-            acknowledgementBatches: { arrayOf: { firstOffset: "int64", lastOffset: "int64", acknowledgeTypes: { arrayOf: "int8" } } },
+            acknowledgementBatches: {
+              arrayOf: { firstOffset: "int64", lastOffset: "int64", acknowledgeTypes: { arrayOf: "int8" } },
+            },
           },
         },
       },
@@ -51,6 +53,13 @@ export const ShareFetch = {
         },
       },
     },
-    nodeEndpoints: { arrayOf: { nodeId: "int32", host: "string", port: "int32", rack: { type: "string", nullable: true, default: null } } },
+    nodeEndpoints: {
+      arrayOf: {
+        nodeId: "int32",
+        host: "string",
+        port: "int32",
+        rack: { type: "string", nullable: true, default: null },
+      },
+    },
   },
 } as const;

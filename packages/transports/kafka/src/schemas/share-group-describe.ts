@@ -26,7 +26,11 @@ export const ShareGroupDescribe = {
             clientHost: "string",
             subscribedTopicNames: { arrayOf: "string" },
             assignment: {
-              type: { topicPartitions: { arrayOf: { topicId: "uuid", topicName: "string", partitions: { arrayOf: "int32" } } } },
+              type: {
+                topicPartitions: {
+                  arrayOf: { topicId: "uuid", topicName: "string", partitions: { arrayOf: "int32" } },
+                },
+              },
             },
           },
         },

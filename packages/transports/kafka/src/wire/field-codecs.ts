@@ -44,13 +44,21 @@ const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 export function primitiveCodec(type: keyof Primitives, encoding: Encoding): Codec {
   switch (type) {
     case "boolean":
-      return { zero: false, read: (reader) => reader.int8() !== 0, write: (writer, value) => writer.int8(value ? 1 : 0) };
+      return {
+        zero: false,
+        read: (reader) => reader.int8() !== 0,
+        write: (writer, value) => writer.int8(value ? 1 : 0),
+      };
     case "int8":
       return { zero: 0, read: (reader) => reader.int8(), write: (writer, value: number) => writer.int8(value) };
     case "int16":
       return { zero: 0, read: (reader) => reader.int16(), write: (writer, value: number) => writer.int16(value) };
     case "uint16":
-      return { zero: 0, read: (reader) => reader.int16() & 0xffff, write: (writer, value: number) => writer.int16(value) };
+      return {
+        zero: 0,
+        read: (reader) => reader.int16() & 0xffff,
+        write: (writer, value: number) => writer.int16(value),
+      };
     case "int32":
       return { zero: 0, read: (reader) => reader.int32(), write: (writer, value: number) => writer.int32(value) };
     case "int64":
@@ -167,6 +175,8 @@ function lengthPrefixed<T>(encoding: Encoding, classicLength: ClassicLength, con
       return length === null ? null : content.read(reader, length);
     },
     write: (writer, value) =>
-      value === null && encoding.isNullable ? writePrefix(writer, -1) : content.write(writer, value ?? content.zero, writePrefix),
+      value === null && encoding.isNullable
+        ? writePrefix(writer, -1)
+        : content.write(writer, value ?? content.zero, writePrefix),
   };
 }

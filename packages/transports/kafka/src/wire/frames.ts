@@ -21,7 +21,12 @@ const clientIdCodec = stringCodec({ isFlexible: false, isNullable: true });
 
 /** Reads the part of the header that is the same for every API and version. */
 export function readRequestHeader(reader: Reader): RequestHeader {
-  return { apiKey: reader.int16(), version: reader.int16(), correlationId: reader.int32(), clientId: clientIdCodec.read(reader) };
+  return {
+    apiKey: reader.int16(),
+    version: reader.int16(),
+    correlationId: reader.int32(),
+    clientId: clientIdCodec.read(reader),
+  };
 }
 
 /** Continues after `readRequestHeader`. Like Kafka, it ignores trailing bytes. */

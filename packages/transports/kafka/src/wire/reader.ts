@@ -17,7 +17,8 @@ export class Reader extends ByteReader {
   charge(count: number): void {
     if (count > this.remaining) throw this.error(`${count} elements cannot fit in ${this.remaining} bytes`);
     this.#elements += count;
-    if (this.#elements > elementsPerMessageMax) throw this.error(`the message has more than ${elementsPerMessageMax} elements`);
+    if (this.#elements > elementsPerMessageMax)
+      throw this.error(`the message has more than ${elementsPerMessageMax} elements`);
   }
 
   error(problem: string): ProtocolError {

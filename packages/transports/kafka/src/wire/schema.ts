@@ -53,10 +53,16 @@ export interface ApiSchema {
   readonly response: Struct;
 }
 
-type Value<Type, IsDraft> = Type extends keyof Primitives ? Primitives[Type] : IsDraft extends true ? Draft<Type> : Decoded<Type>;
+type Value<Type, IsDraft> = Type extends keyof Primitives
+  ? Primitives[Type]
+  : IsDraft extends true
+    ? Draft<Type>
+    : Decoded<Type>;
 
 type FieldValue<F, IsDraft> =
-  | (F extends { arrayOf: infer Type } ? readonly Value<Type, IsDraft>[] : Value<F extends { type: infer Type } ? Type : F, IsDraft>)
+  | (F extends { arrayOf: infer Type }
+      ? readonly Value<Type, IsDraft>[]
+      : Value<F extends { type: infer Type } ? Type : F, IsDraft>)
   | (F extends { nullable: unknown } ? null : never);
 
 /** A decoded struct. Fields that its version lacks hold their defaults. */

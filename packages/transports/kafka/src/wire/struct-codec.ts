@@ -46,7 +46,8 @@ function structCodec(struct: Struct, version: number, flexible: boolean): Codec<
     return fromStepped(defaults, {
       *read(reader, steps) {
         const values = { ...defaults };
-        for (const { name, codec } of fields) values[name] = codec.stepped ? yield* codec.stepped.read(reader, steps) : codec.read(reader);
+        for (const { name, codec } of fields)
+          values[name] = codec.stepped ? yield* codec.stepped.read(reader, steps) : codec.read(reader);
         if (flexible) readTaggedFields(reader, tagged, values);
         return values;
       },

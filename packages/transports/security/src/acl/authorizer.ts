@@ -78,7 +78,10 @@ export class Authorizer {
     }
     if (allowing !== undefined) return { allowed: true, reason: "acl", acl: allowing };
     // Unlike in Kafka the cluster stays closed, or every user could write ACLs.
-    const isOpen = this.#options.allowWithoutAcl && type !== "cluster" && this.#types.get(type)!.anyPrincipal.matching(name).next().done;
+    const isOpen =
+      this.#options.allowWithoutAcl &&
+      type !== "cluster" &&
+      this.#types.get(type)!.anyPrincipal.matching(name).next().done;
     return isOpen ? { allowed: true, reason: "no-acl-found" } : { allowed: false, reason: "default-deny" };
   }
 
@@ -86,7 +89,8 @@ export class Authorizer {
   grantsAny({ user, host }: Requester, operation: AclOperation, type: AclResourceType): boolean {
     if (this.isSuperUser(user) || this.#options.allowWithoutAcl) return true;
     for (const index of this.#indexesOf(user, type)) {
-      for (const entry of index.all()) if (entry.acl.permission === "allow" && covers(entry, host, operation)) return true;
+      for (const entry of index.all())
+        if (entry.acl.permission === "allow" && covers(entry, host, operation)) return true;
     }
     return false;
   }

@@ -57,7 +57,12 @@ export class Caller implements Permissions, Requester {
 
   describe(): CallerDescription {
     const { mode, authorizer } = this.policy;
-    return { user: this.user, mechanism: this.#mechanism, isSuperUser: authorizer.isSuperUser(this.user), accessControl: mode };
+    return {
+      user: this.user,
+      mechanism: this.#mechanism,
+      isSuperUser: authorizer.isSuperUser(this.user),
+      accessControl: mode,
+    };
   }
 
   /** Denies everything from now on, also to requests that the transport has already received. */
@@ -104,7 +109,12 @@ export class Caller implements Permissions, Requester {
     return this.#isRevoked ? revoked : this.policy.authorizer.decide(this, operation, resource);
   }
 
-  #check(operation: AclOperation, resource: AclResource, isEnforced: boolean, label: string | undefined): Failure | undefined {
+  #check(
+    operation: AclOperation,
+    resource: AclResource,
+    isEnforced: boolean,
+    label: string | undefined,
+  ): Failure | undefined {
     if (this.policy.mode === "off" || this.#decide(operation, resource).allowed) return undefined;
     this.policy.audit.denied(this.#connection, this.user, operation, resource, isEnforced);
     if (!isEnforced) return undefined;

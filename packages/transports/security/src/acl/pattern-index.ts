@@ -10,7 +10,10 @@ export interface IndexedAcl {
 
 export class PatternIndex {
   /** By resource name or prefix, then by `aclKey`. */
-  readonly #patterns = { literal: new Map<string, Map<string, IndexedAcl>>(), prefixed: new Map<string, Map<string, IndexedAcl>>() };
+  readonly #patterns = {
+    literal: new Map<string, Map<string, IndexedAcl>>(),
+    prefixed: new Map<string, Map<string, IndexedAcl>>(),
+  };
   /** The number of prefixed ACLs with each length of prefix. */
   readonly #prefixLengths = new Map<number, number>();
 
@@ -38,12 +41,14 @@ export class PatternIndex {
   *matching(name: string): Generator<IndexedAcl> {
     const { literal, prefixed } = this.#patterns;
     yield* literal.get(name)?.values() ?? [];
-    for (const length of this.#prefixLengths.keys()) if (length <= name.length) yield* prefixed.get(name.slice(0, length))?.values() ?? [];
+    for (const length of this.#prefixLengths.keys())
+      if (length <= name.length) yield* prefixed.get(name.slice(0, length))?.values() ?? [];
     yield* literal.get("*")?.values() ?? [];
   }
 
   *all(): Generator<IndexedAcl> {
-    for (const patterns of Object.values(this.#patterns)) for (const bucket of patterns.values()) yield* bucket.values();
+    for (const patterns of Object.values(this.#patterns))
+      for (const bucket of patterns.values()) yield* bucket.values();
   }
 
   #countPrefix({ patternType, resourceName: { length } }: Acl, change: number): void {

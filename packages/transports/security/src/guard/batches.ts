@@ -40,7 +40,8 @@ export async function auditEach<Result extends Outcome<unknown>>(
   change: Promise<readonly Result[]>,
 ): Promise<readonly Result[]> {
   const audit = (failureAt: (at: number) => Failure | undefined) => {
-    for (const [at, target] of targets.entries()) caller.auditChange(action, target.slice(0, targetLengthMax), failureAt(at)?.code ?? "ok");
+    for (const [at, target] of targets.entries())
+      caller.auditChange(action, target.slice(0, targetLengthMax), failureAt(at)?.code ?? "ok");
   };
   try {
     const results = await change;
@@ -53,7 +54,12 @@ export async function auditEach<Result extends Outcome<unknown>>(
 }
 
 /** Writes one audit record for a change that succeeds or fails as a whole. */
-export async function auditOne<Result>(caller: Caller, action: string, target: string, change: Promise<Result>): Promise<Result> {
+export async function auditOne<Result>(
+  caller: Caller,
+  action: string,
+  target: string,
+  change: Promise<Result>,
+): Promise<Result> {
   await auditEach(
     caller,
     action,

@@ -1,7 +1,13 @@
 // The permission that each topic and cluster operation needs. The rules are Kafka's (KIP-11).
 
 import type { AffectedPartitions, BrokerApi, FetchResult, TopicPage, TopicReference, TopicSummary } from "@varve/api";
-import { type AclOperation, clusterResource, offsetsTopicName, type PartitionId, transactionTopicName } from "@varve/model";
+import {
+  type AclOperation,
+  clusterResource,
+  offsetsTopicName,
+  type PartitionId,
+  transactionTopicName,
+} from "@varve/model";
 import { type Caller, throwIfFailed } from "../acl/caller.ts";
 import { auditEach, auditOne, describeSettings, runAllowed } from "./batches.ts";
 import { guardInspection } from "./inspection.ts";
@@ -12,9 +18,11 @@ import { visiblePage } from "./visible-page.ts";
 const coordinatorTopics: readonly string[] = [offsetsTopicName, transactionTopicName];
 
 export function guardBroker(api: BrokerApi, caller: Caller, topics: TopicAccess): BrokerApi {
-  const onPartition = (operation: AclOperation) => (entry: { readonly id: PartitionId }) => topics.check(operation, entry.id);
+  const onPartition = (operation: AclOperation) => (entry: { readonly id: PartitionId }) =>
+    topics.check(operation, entry.id);
   const requireTopic = (operation: AclOperation, name: string) => caller.require(operation, { type: "topic", name });
-  const topicLabel = (topic: TopicReference) => ("name" in topic ? topic.name : (topics.nameOf(topic.topicId) ?? topic.topicId));
+  const topicLabel = (topic: TopicReference) =>
+    "name" in topic ? topic.name : (topics.nameOf(topic.topicId) ?? topic.topicId);
   const partitionLabel = (id: PartitionId) => `${topicLabel(id)}-${id.partition}`;
   const visible = ({ count, first }: AffectedPartitions) => ({
     count,
@@ -28,7 +36,9 @@ export function guardBroker(api: BrokerApi, caller: Caller, topics: TopicAccess)
 
   const operations: Omit<BrokerApi, keyof ReturnType<typeof guardInspection>> = {
     produce(request, signal) {
-      const denial = request.transaction && caller.check("write", { type: "transactional-id", name: request.transaction.transactionalId });
+      const denial =
+        request.transaction &&
+        caller.check("write", { type: "transactional-id", name: request.transaction.transactionalId });
       const check = denial === undefined ? onPartition("write") : () => denial;
       return runAllowed(request.entries, check, (entries) => api.produce({ ...request, entries }, signal));
     },
@@ -38,11 +48,13 @@ export function guardBroker(api: BrokerApi, caller: Caller, topics: TopicAccess)
         if (caller.isUnrestricted) return results;
         // The permission may have been revoked during a long poll.
         return results.map((result, at): FetchResult => {
-          const failure = result.kind === "batches" && result.byteLength > 0 ? topics.check("read", entries[at]!.id) : undefined;
+          const failure =
+            result.kind === "batches" && result.byteLength > 0 ? topics.check("read", entries[at]!.id) : undefined;
           return failure === undefined ? result : { kind: "failed", failure };
         });
       }),
-    listOffsets: (entries, signal) => runAllowed(entries, onPartition("describe"), (allowed) => api.listOffsets(allowed, signal)),
+    listOffsets: (entries, signal) =>
+      runAllowed(entries, onPartition("describe"), (allowed) => api.listOffsets(allowed, signal)),
     endOfEpoch(lookup) {
       const failure = topics.check("describe", lookup.id);
       return failure === undefined ? api.endOfEpoch(lookup) : { kind: "failed", failure };
@@ -104,11 +116,15 @@ export function guardBroker(api: BrokerApi, caller: Caller, topics: TopicAccess)
       const { topicName, validateOnly } = request;
       requireTopic("alter-configs", topicName);
       const change = api.alterConfigs(request, signal);
-      return validateOnly ? change : auditOne(caller, "alter-configs", `${topicName}: ${describeSettings(request)}`, change);
+      return validateOnly
+        ? change
+        : auditOne(caller, "alter-configs", `${topicName}: ${describeSettings(request)}`, change);
     },
     deleteRecords: (entries, signal) =>
       runAllowed(entries, onPartition("delete"), (allowed) => {
-        const targets = allowed.map(({ id, before }) => `${partitionLabel(id)} before ${before ?? "the high watermark"}`);
+        const targets = allowed.map(
+          ({ id, before }) => `${partitionLabel(id)} before ${before ?? "the high watermark"}`,
+        );
         return auditEach(caller, "delete-records", targets, api.deleteRecords(allowed, signal));
       }),
 
@@ -121,7 +137,9 @@ export function guardBroker(api: BrokerApi, caller: Caller, topics: TopicAccess)
         leaderless: visible(leaderless),
         underReplicated: visible(underReplicated),
         belowMinInSync: visible(belowMinInSync),
-        findings: health.findings?.filter(({ resources }) => resources.every((resource) => caller.allows("describe", resource))),
+        findings: health.findings?.filter(({ resources }) =>
+          resources.every((resource) => caller.allows("describe", resource)),
+        ),
       };
     },
     async describeTraffic(brokerId, signal) {
@@ -129,15 +147,20 @@ export function guardBroker(api: BrokerApi, caller: Caller, topics: TopicAccess)
       return api.describeTraffic(brokerId, signal);
     },
     electLeaders: (partitions, kind, signal) =>
-      alterCluster(`elect-${kind}`, partitions.map(partitionLabel).join(", ") || "all", () => api.electLeaders(partitions, kind, signal)),
+      alterCluster(`elect-${kind}`, partitions.map(partitionLabel).join(", ") || "all", () =>
+        api.electLeaders(partitions, kind, signal),
+      ),
     async reassignPartitions(changes, signal) {
       caller.require("alter", clusterResource);
       const targets = changes.map(({ id, replicas }) => `${partitionLabel(id)} to [${replicas.join(",")}]`);
       return auditEach(caller, "reassign-partition", targets, api.reassignPartitions(changes, signal));
     },
     setDraining: (brokerId, isDraining, signal) =>
-      alterCluster(isDraining ? "drain-broker" : "resume-broker", String(brokerId), () => api.setDraining(brokerId, isDraining, signal)),
-    removeBroker: (brokerId, signal) => alterCluster("remove-broker", String(brokerId), () => api.removeBroker(brokerId, signal)),
+      alterCluster(isDraining ? "drain-broker" : "resume-broker", String(brokerId), () =>
+        api.setDraining(brokerId, isDraining, signal),
+      ),
+    removeBroker: (brokerId, signal) =>
+      alterCluster("remove-broker", String(brokerId), () => api.removeBroker(brokerId, signal)),
     addController: (nodeId, address, signal) =>
       alterCluster("add-controller", `${nodeId}@${address}`, () => api.addController(nodeId, address, signal)),
   };

@@ -22,7 +22,10 @@ export function guardGroups(groups: CoordinatorApi, caller: Caller, topics: Topi
     for (const name of topicNames) caller.require("describe", { type: "topic", name });
   }
 
-  async function commitAsAdmin(request: CommitOffsetsRequest, signal: AbortSignal): ReturnType<CoordinatorApi["commitOffsets"]> {
+  async function commitAsAdmin(
+    request: CommitOffsetsRequest,
+    signal: AbortSignal,
+  ): ReturnType<CoordinatorApi["commitOffsets"]> {
     await topics.learn(
       request.offsets.map(({ id }) => id),
       signal,
@@ -97,7 +100,8 @@ export function guardGroups(groups: CoordinatorApi, caller: Caller, topics: Topi
     async fetchOffsets(groupId, wanted, signal) {
       requireGroup("describe", groupId);
       // Leaving out an offset that was asked for would make a consumer reset its position.
-      for (const { topicId } of wanted ?? []) if (!topics.isIdVisible(topicId)) throwIfFailed(topics.check("describe", { topicId }));
+      for (const { topicId } of wanted ?? [])
+        if (!topics.isIdVisible(topicId)) throwIfFailed(topics.check("describe", { topicId }));
       return (await groups.fetchOffsets(groupId, wanted, signal)).filter(isNameVisible);
     },
     async fetchNamedOffsets(groupId, signal) {
@@ -139,11 +143,16 @@ export function guardGroups(groups: CoordinatorApi, caller: Caller, topics: Topi
       const { classicProtocolType, members } = await groups.describeGroup(groupId, signal);
       const isShown = (memberId: string) =>
         members.some(
-          (member) => member.memberId === memberId && [...member.assigned, ...member.revoking, ...member.target].every(isNameVisible),
+          (member) =>
+            member.memberId === memberId &&
+            [...member.assigned, ...member.revoking, ...member.target].every(isNameVisible),
         );
       if (classicProtocolType !== undefined) return described;
       const none = { metadata: new Uint8Array(0), assignment: new Uint8Array(0) };
-      return { ...described, members: described.members.map((member) => (isShown(member.memberId) ? member : { ...member, ...none })) };
+      return {
+        ...described,
+        members: described.members.map((member) => (isShown(member.memberId) ? member : { ...member, ...none })),
+      };
     },
     async deleteGroup(groupId, signal) {
       requireGroup("delete", groupId);

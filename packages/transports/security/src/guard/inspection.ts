@@ -22,7 +22,9 @@ export function guardInspection(api: InspectionApi, caller: Caller, topics: Topi
     get settings() {
       if (caller.allows("describe-configs", clusterResource)) return api.settings;
       const directory =
-        caller.allows("describe", clusterResource) || caller.allows("alter", clusterResource) ? api.settings["data.dir"] : "";
+        caller.allows("describe", clusterResource) || caller.allows("alter", clusterResource)
+          ? api.settings["data.dir"]
+          : "";
       return { ...defaultSettings, "node.id": api.settings["node.id"], "data.dir": directory };
     },
     viewTopic: (name) => restrict(api.viewTopic(name)),

@@ -33,7 +33,10 @@ export function guardQueues(queues: BrokerQueueApi, caller: Caller, topics: Topi
   }
 
   /** A permission may have been revoked during the long poll. Its jobs then go back to the queue. */
-  async function acquireIfStillAllowed(request: AcquireRequest, signal: AbortSignal): Promise<readonly Outcome<AcquiredJobs>[]> {
+  async function acquireIfStillAllowed(
+    request: AcquireRequest,
+    signal: AbortSignal,
+  ): Promise<readonly Outcome<AcquiredJobs>[]> {
     const { groupId, memberId, partitions } = request;
     const outcomes = [...(await queues.acquire(request, signal))];
     if (caller.isUnrestricted) return outcomes;
@@ -43,7 +46,11 @@ export function guardQueues(queues: BrokerQueueApi, caller: Caller, topics: Topi
       const failure = caller.check("read", { type: "group", name: groupId }) ?? topics.check("read", id);
       if (failure === undefined) continue;
       outcomes[at] = { kind: "failed", failure };
-      const acknowledgements = outcome.value.ranges.map((range) => ({ ...range, id, action: { kind: "return" } as const }));
+      const acknowledgements = outcome.value.ranges.map((range) => ({
+        ...range,
+        id,
+        action: { kind: "return" } as const,
+      }));
       await queues.acknowledge({ groupId, memberId, acknowledgements }, signal);
     }
     return outcomes;
@@ -121,7 +128,10 @@ export function guardQueues(queues: BrokerQueueApi, caller: Caller, topics: Topi
           : { ...row, status: { ...row.status, value: { ...row.status.value, lastError: "" } } };
       return {
         ...queue,
-        members: queue.members.map((member) => ({ ...member, topicNames: member.topicNames.filter((name) => topics.isVisible(name)) })),
+        members: queue.members.map((member) => ({
+          ...member,
+          topicNames: member.topicNames.filter((name) => topics.isVisible(name)),
+        })),
         partitions: queue.partitions.filter(({ topicName }) => topics.isVisible(topicName)).map(redacted),
       };
     },
@@ -130,7 +140,8 @@ export function guardQueues(queues: BrokerQueueApi, caller: Caller, topics: Topi
       const references = (topicIds ?? []).map((topicId) => ({ topicId }));
       await topics.learn(references, signal);
       for (const topic of references) throwIfFailed(topics.check("read", topic));
-      const target = topicIds === undefined ? groupId : `${groupId}: ${topicIds.map((id) => topics.nameOf(id) ?? id).join(", ")}`;
+      const target =
+        topicIds === undefined ? groupId : `${groupId}: ${topicIds.map((id) => topics.nameOf(id) ?? id).join(", ")}`;
       return auditOne(caller, "delete-queue", target, queues.deleteQueue(groupId, topicIds, signal));
     },
   };

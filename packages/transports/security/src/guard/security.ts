@@ -7,7 +7,8 @@ import { auditEach } from "./batches.ts";
 
 export function guardSecurity(store: SecurityStore, caller: Caller): SecurityApi {
   function requireEnabled(): void {
-    if (caller.policy.mode === "off") throw new ClusterError("SECURITY_DISABLED", "this broker runs with access.control=off");
+    if (caller.policy.mode === "off")
+      throw new ClusterError("SECURITY_DISABLED", "this broker runs with access.control=off");
   }
 
   function requireAdmin(operation: AclOperation): void {

@@ -1,7 +1,14 @@
 // Wraps a broker's APIs for one session. Every method is spelled out in the guards, so a new
 // operation does not compile until it has a rule.
 
-import type { BrokerApi, BrokerQueueApi, BrokerTransactionApi, CoordinatorApi, SecurityApi, SecurityStore } from "@varve/api";
+import type {
+  BrokerApi,
+  BrokerQueueApi,
+  BrokerTransactionApi,
+  CoordinatorApi,
+  SecurityApi,
+  SecurityStore,
+} from "@varve/api";
 import type { Caller } from "../acl/caller.ts";
 import { guardBroker } from "./broker.ts";
 import { guardGroups } from "./groups.ts";
@@ -23,8 +30,12 @@ export interface ClientServices extends BrokerServices {
   readonly security: SecurityApi;
 }
 
-export function guardServices({ api, groups, transactions, queues, security }: BrokerServices, caller: Caller): ClientServices {
-  if (caller.policy.mode === "off") return { api, groups, transactions, queues, security: guardSecurity(security, caller) };
+export function guardServices(
+  { api, groups, transactions, queues, security }: BrokerServices,
+  caller: Caller,
+): ClientServices {
+  if (caller.policy.mode === "off")
+    return { api, groups, transactions, queues, security: guardSecurity(security, caller) };
   const topics = new TopicAccess(api, caller);
   return {
     api: guardBroker(api, caller, topics),

@@ -21,10 +21,14 @@ export class TopicAccess {
     if ("name" in topic) return this.#caller.check(operation, { type: "topic", name: topic.name });
     const name = this.nameOf(topic.topicId);
     if (name === undefined) {
-      return this.#caller.isUnrestricted ? undefined : { code: "UNKNOWN_TOPIC_ID", message: `no topic has the id ${topic.topicId}` };
+      return this.#caller.isUnrestricted
+        ? undefined
+        : { code: "UNKNOWN_TOPIC_ID", message: `no topic has the id ${topic.topicId}` };
     }
     const failure = this.#caller.check(operation, { type: "topic", name }, `the topic with id ${topic.topicId}`);
-    return failure !== undefined && this.isVisible(name) ? { ...failure, message: `${failure.message} (${name})` } : failure;
+    return failure !== undefined && this.isVisible(name)
+      ? { ...failure, message: `${failure.message} (${name})` }
+      : failure;
   }
 
   isVisible(name: string): boolean {

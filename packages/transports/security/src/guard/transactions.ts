@@ -7,7 +7,11 @@ import { auditOne, runAllowed } from "./batches.ts";
 import type { TopicAccess } from "./topic-access.ts";
 import { visiblePage } from "./visible-page.ts";
 
-export function guardTransactions(transactions: BrokerTransactionApi, caller: Caller, topics: TopicAccess): BrokerTransactionApi {
+export function guardTransactions(
+  transactions: BrokerTransactionApi,
+  caller: Caller,
+  topics: TopicAccess,
+): BrokerTransactionApi {
   const resourceOf = (name: string): AclResource => ({ type: "transactional-id", name });
   const isListed = ({ transactionalId }: TransactionSummary) => caller.allows("describe", resourceOf(transactionalId));
 
@@ -72,12 +76,19 @@ export function guardTransactions(transactions: BrokerTransactionApi, caller: Ca
     async describeTransaction(transactionalId, signal) {
       caller.require("describe", resourceOf(transactionalId));
       const described = await transactions.describeTransaction(transactionalId, signal);
-      const partitions = described.partitions.filter(({ topicName }) => topicName === offsetsTopicName || topics.isVisible(topicName));
+      const partitions = described.partitions.filter(
+        ({ topicName }) => topicName === offsetsTopicName || topics.isVisible(topicName),
+      );
       return { ...described, partitions };
     },
     async abortTransaction(transactionalId, signal) {
       requireUnlessOperator("write", transactionalId);
-      return auditOne(caller, "abort-transaction", transactionalId, transactions.abortTransaction(transactionalId, signal));
+      return auditOne(
+        caller,
+        "abort-transaction",
+        transactionalId,
+        transactions.abortTransaction(transactionalId, signal),
+      );
     },
   };
 }

@@ -1,6 +1,13 @@
 // Verifies SASL logins and authorization headers, and delays and audits the failures.
 
-import { ClusterError, hostOf, type SaslMechanism, saslMechanisms, userNameBytesMax, userNameProblem } from "@varve/model";
+import {
+  ClusterError,
+  hostOf,
+  type SaslMechanism,
+  saslMechanisms,
+  userNameBytesMax,
+  userNameProblem,
+} from "@varve/model";
 import { type Clock, type Entropy, type Hashing, sleep } from "@varve/runtime";
 import type { AuditLog } from "../audit-log.ts";
 import type { ClientConnection } from "../gatekeeper.ts";
@@ -23,7 +30,9 @@ export interface AuthenticatorOptions {
 }
 
 /** Takes the client's next message. `identity` is set when the exchange is complete. */
-export type SaslStep = (message: Uint8Array) => Promise<{ readonly response: Uint8Array; readonly identity?: Identity }>;
+export type SaslStep = (
+  message: Uint8Array,
+) => Promise<{ readonly response: Uint8Array; readonly identity?: Identity }>;
 
 const nonceBytes = 24;
 
@@ -42,7 +51,9 @@ export class Authenticator {
   mechanisms({ isTls, isLoopback = false }: ClientConnection): readonly SaslMechanism[] {
     const isPrivate = isTls || isLoopback;
     const { mechanisms, verifyToken } = this.#options;
-    return mechanisms.filter((name) => name.startsWith("SCRAM") || (isPrivate && (name === "PLAIN" || verifyToken !== undefined)));
+    return mechanisms.filter(
+      (name) => name.startsWith("SCRAM") || (isPrivate && (name === "PLAIN" || verifyToken !== undefined)),
+    );
   }
 
   /** @throws {ClusterError} UNSUPPORTED_SASL_MECHANISM */
@@ -90,7 +101,10 @@ export class Authenticator {
       mechanism: saslMechanisms.find((known) => known === name),
       cause: "the mechanism is not offered",
     });
-    throw new ClusterError("UNSUPPORTED_SASL_MECHANISM", `${problem}; this connection offers ${offered.join(", ") || "no mechanism"}`);
+    throw new ClusterError(
+      "UNSUPPORTED_SASL_MECHANISM",
+      `${problem}; this connection offers ${offered.join(", ") || "no mechanism"}`,
+    );
   }
 
   #attempt({ address }: ClientConnection, mechanism: SaslMechanism): Attempt {
@@ -101,7 +115,11 @@ export class Authenticator {
   async *#exchange(mechanism: SaslMechanism, attempt: Attempt, message: Uint8Array): ServerExchange {
     const { hashing, directory, entropy } = this.#options;
     if (mechanism !== "PLAIN" && mechanism !== "OAUTHBEARER") {
-      return yield* scramServer({ hashing, directory, mechanism, nonce: toBase64(entropy.bytes(nonceBytes)) }, attempt, message);
+      return yield* scramServer(
+        { hashing, directory, mechanism, nonce: toBase64(entropy.bytes(nonceBytes)) },
+        attempt,
+        message,
+      );
     }
     const text = fromUtf8(message);
     const { identity } = await (mechanism === "PLAIN" ? this.#plain(attempt, text) : this.#bearer(attempt, text));
@@ -111,7 +129,8 @@ export class Authenticator {
   /** RFC 4616. */
   #plain(attempt: Attempt, message: string): Promise<Verified> {
     const [actAs, user, password, extra] = message.split("\0", 4);
-    if (!user || !password || extra !== undefined) throw loginFailure("a PLAIN message needs a user name and a password");
+    if (!user || !password || extra !== undefined)
+      throw loginFailure("a PLAIN message needs a user name and a password");
     if (actAs !== "" && actAs !== user) throw loginFailure("a user cannot act as another one");
     return this.#passwords.check(attempt, user, password);
   }
@@ -123,7 +142,8 @@ export class Authenticator {
     const token = pairs.map((pair) => /^auth=bearer +(\S+)$/i.exec(pair)?.[1]).find((value) => value !== undefined);
     if (gs2 === null || token === undefined) throw loginFailure("the OAUTHBEARER message is malformed");
     const verified = await this.#verifyToken(attempt, token);
-    if (gs2[1] && fromSaslName(gs2[1]) !== verified.identity.user) throw loginFailure("a user cannot act as another one");
+    if (gs2[1] && fromSaslName(gs2[1]) !== verified.identity.user)
+      throw loginFailure("a user cannot act as another one");
     return verified;
   }
 
@@ -147,7 +167,11 @@ export class Authenticator {
       return await work();
     } catch (error) {
       if (!(error instanceof ClusterError)) throw error;
-      this.#options.audit.loginFailed(connection, { user: attempt.user?.slice(0, userNameBytesMax), mechanism, cause: error.message });
+      this.#options.audit.loginFailed(connection, {
+        user: attempt.user?.slice(0, userNameBytesMax),
+        mechanism,
+        cause: error.message,
+      });
       await sleep(this.#options.clock, failedLoginDelayMs);
       throw error;
     }
@@ -155,5 +179,6 @@ export class Authenticator {
 }
 
 function requireSmall(bytes: number): void {
-  if (bytes > loginMessageBytesMax) throw loginFailure(`the login message has ${bytes} bytes, the limit is ${loginMessageBytesMax}`);
+  if (bytes > loginMessageBytesMax)
+    throw loginFailure(`the login message has ${bytes} bytes, the limit is ${loginMessageBytesMax}`);
 }

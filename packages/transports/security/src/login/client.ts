@@ -35,14 +35,19 @@ async function* scramClient(
   if (!fullNonce.startsWith(nonce)) throw loginFailure("the broker sent an invalid SCRAM challenge");
   const iterations = Number(count);
   if (iterations < scramIterationsMin || iterations > scramIterationsMax) {
-    throw loginFailure(`the broker asked for ${iterations} SCRAM iterations; the range is ${scramIterationsMin} to ${scramIterationsMax}`);
+    throw loginFailure(
+      `the broker asked for ${iterations} SCRAM iterations; the range is ${scramIterationsMin} to ${scramIterationsMax}`,
+    );
   }
   const parameters = { mechanism, salt: fromBase64(salt), iterations };
   const saltedPassword = await saltPassword(hashing, parameters, password);
   const { storedKey, serverKey } = credentialOfSaltedPassword(hashing, parameters, saltedPassword);
   const final = `c=biws,r=${fullNonce}`;
   const signed = toUtf8(`${first},${challenge},${final}`);
-  const proof = xor(clientKeyOf(hashing, mechanism, saltedPassword), hashing.hmac(hashOf(mechanism), storedKey, signed));
+  const proof = xor(
+    clientKeyOf(hashing, mechanism, saltedPassword),
+    hashing.hmac(hashOf(mechanism), storedKey, signed),
+  );
   const verifier = fromUtf8(yield toUtf8(`${final},p=${toBase64(proof)}`));
   const signature = fromBase64(/^v=([^,]+)/.exec(verifier)?.[1] ?? "");
   if (!hashing.equal(signature, hashing.hmac(hashOf(mechanism), serverKey, signed))) {

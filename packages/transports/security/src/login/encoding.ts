@@ -25,7 +25,8 @@ export function toBase64(bytes: Uint8Array): string {
 
 /** @throws {ClusterError} SASL_AUTHENTICATION_FAILED */
 export function fromBase64(text: string): Uint8Array {
-  if (text.length % 4 !== 0 || !/^[A-Za-z0-9+/]*={0,2}$/.test(text)) throw loginFailure("a login message is not valid base64");
+  if (text.length % 4 !== 0 || !/^[A-Za-z0-9+/]*={0,2}$/.test(text))
+    throw loginFailure("a login message is not valid base64");
   return Uint8Array.from(atob(text), (character) => character.charCodeAt(0));
 }
 

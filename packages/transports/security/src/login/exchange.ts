@@ -8,7 +8,10 @@ export interface Identity {
   readonly mechanism: CallerDescription["mechanism"];
   /** Set for a stored user, whose removal ends the session. */
   readonly userId?: string | undefined;
-  /** `UserDirectory.passwordVersion` at the login. Session tokens carry it, so that one cannot renew the login of an old password. */
+  /**
+   * `UserDirectory.passwordVersion` at the login. Session tokens carry it, so that one cannot renew
+   * the login of an old password.
+   */
   readonly passwordVersion?: string | undefined;
   /** Unix time. */
   readonly expiresMs?: number | undefined;
@@ -40,4 +43,8 @@ export interface Attempt {
 }
 
 /** Starts with the client's first message, yields challenges and is resumed with their responses. */
-export type ServerExchange = AsyncGenerator<Uint8Array, { readonly identity: Identity; readonly response: Uint8Array }, Uint8Array>;
+export type ServerExchange = AsyncGenerator<
+  Uint8Array,
+  { readonly identity: Identity; readonly response: Uint8Array },
+  Uint8Array
+>;

@@ -44,7 +44,12 @@ export class PasswordChecker {
     // The password may have changed while it was being hashed.
     if (!isCurrent()) return this.#verify(user, password);
     return {
-      identity: { user, mechanism: "PLAIN", userId: stored.userId, passwordVersion: this.#directory.passwordVersion(user) },
+      identity: {
+        user,
+        mechanism: "PLAIN",
+        userId: stored.userId,
+        passwordVersion: this.#directory.passwordVersion(user),
+      },
       isCurrent,
     };
   }

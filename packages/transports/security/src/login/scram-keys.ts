@@ -12,7 +12,11 @@ export function hashOf(mechanism: ScramMechanism): HashName {
   return mechanism === "SCRAM-SHA-256" ? "sha256" : "sha512";
 }
 
-export function saltPassword(hashing: Hashing, { mechanism, salt, iterations }: ScramParameters, password: string): Promise<Uint8Array> {
+export function saltPassword(
+  hashing: Hashing,
+  { mechanism, salt, iterations }: ScramParameters,
+  password: string,
+): Promise<Uint8Array> {
   return hashing.pbkdf2(hashOf(mechanism), toUtf8(password), salt, iterations);
 }
 
@@ -26,7 +30,13 @@ export function credentialOfSaltedPassword(
   saltedPassword: Uint8Array,
 ): ScramCredential {
   const storedKey = hashing.hash(hashOf(mechanism), clientKeyOf(hashing, mechanism, saltedPassword));
-  return { mechanism, salt, iterations, storedKey, serverKey: hashing.hmac(hashOf(mechanism), saltedPassword, toUtf8("Server Key")) };
+  return {
+    mechanism,
+    salt,
+    iterations,
+    storedKey,
+    serverKey: hashing.hmac(hashOf(mechanism), saltedPassword, toUtf8("Server Key")),
+  };
 }
 
 /** A credential with a new salt. */

@@ -38,7 +38,8 @@ export async function* scramServer(
   if (final === undefined) throw loginFailure("the final SCRAM message is malformed");
   // librdkafka before 2.6.1 repeats its own nonce in front of the full one.
   const isFresh = echoedNonce === fullNonce || echoedNonce === clientNonce + fullNonce;
-  if (!isFresh || binding !== toBase64(toUtf8(header))) throw loginFailure("the final SCRAM message does not match the first");
+  if (!isFresh || binding !== toBase64(toUtf8(header)))
+    throw loginFailure("the final SCRAM message does not match the first");
   const proof = fromBase64(proofText!);
   const signed = toUtf8(`${first},${challenge},${final}`);
   const hash = hashOf(mechanism);

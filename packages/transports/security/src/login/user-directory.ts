@@ -1,6 +1,13 @@
 // Looks up stored credentials without revealing which users exist.
 
-import { type ClusterError, type ScramCredential, type ScramMechanism, scramIterationsMax, scramKeyBytes, type User } from "@varve/model";
+import {
+  type ClusterError,
+  type ScramCredential,
+  type ScramMechanism,
+  scramIterationsMax,
+  scramKeyBytes,
+  type User,
+} from "@varve/model";
 import type { Hashing } from "@varve/runtime";
 import { loginFailure, toBase64, toUtf8 } from "./encoding.ts";
 import { saltBytes } from "./scram-keys.ts";
@@ -53,7 +60,9 @@ export class UserDirectory {
   }
 
   #decoy(name: string, mechanism: ScramMechanism): StoredCredential {
-    const salt = this.#hashing.hmac("sha256", toUtf8(this.clusterSecret), toUtf8(`${mechanism} ${name}`)).slice(0, saltBytes);
+    const salt = this.#hashing
+      .hmac("sha256", toUtf8(this.clusterSecret), toUtf8(`${mechanism} ${name}`))
+      .slice(0, saltBytes);
     const key = new Uint8Array(scramKeyBytes(mechanism));
     return { mechanism, salt, iterations: scramIterationsMax, storedKey: key, serverKey: key, userId: undefined };
   }

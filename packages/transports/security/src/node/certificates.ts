@@ -17,7 +17,12 @@ export interface Validity {
 
 export type CertificateRequest =
   /** @param hosts the names and IP addresses by which clients reach the node. */
-  | { readonly kind: "node"; readonly nodeId: number; readonly hosts: readonly string[]; readonly clusterId?: string | undefined }
+  | {
+      readonly kind: "node";
+      readonly nodeId: number;
+      readonly hosts: readonly string[];
+      readonly clusterId?: string | undefined;
+    }
   | { readonly kind: "client"; readonly user: string };
 
 const algorithm = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
@@ -79,7 +84,9 @@ export async function issueCertificate(
   const certificate = await x509.X509CertificateGenerator.create({
     ...validity,
     serialNumber: serialNumber(),
-    subject: new x509.Name([{ CN: [{ utf8String: request.kind === "node" ? `varve-node-${request.nodeId}` : request.user }] }]),
+    subject: new x509.Name([
+      { CN: [{ utf8String: request.kind === "node" ? `varve-node-${request.nodeId}` : request.user }] },
+    ]),
     issuer: issuer.subjectName,
     publicKey: keys.publicKey,
     signingKey,
@@ -98,8 +105,11 @@ function signingKeyOf({ cert, key }: CertificatePair): Promise<webcrypto.CryptoK
   const privateKey = createPrivateKey(key);
   if (!certificate.ca) throw new Error("the CA certificate is not marked as a CA");
   if (!certificate.checkPrivateKey(privateKey)) throw new Error("the CA key does not belong to the CA certificate");
-  if (privateKey.asymmetricKeyDetails?.namedCurve !== "prime256v1") throw new Error("the CA key must be an ECDSA P-256 key");
-  return webcrypto.subtle.importKey("pkcs8", privateKey.export({ type: "pkcs8", format: "der" }), algorithm, false, ["sign"]);
+  if (privateKey.asymmetricKeyDetails?.namedCurve !== "prime256v1")
+    throw new Error("the CA key must be an ECDSA P-256 key");
+  return webcrypto.subtle.importKey("pkcs8", privateKey.export({ type: "pkcs8", format: "der" }), algorithm, false, [
+    "sign",
+  ]);
 }
 
 /** Positive, and without a leading zero (RFC 5280, 4.1.2.2). */

@@ -21,7 +21,19 @@ export interface JwtOptions extends Omit<SigningKeysOptions, "load"> {
 }
 
 /** Only public-key algorithms, so neither `none` nor an HMAC keyed with the public key passes. */
-const algorithms = ["RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA", "Ed25519"];
+const algorithms = [
+  "RS256",
+  "RS384",
+  "RS512",
+  "PS256",
+  "PS384",
+  "PS512",
+  "ES256",
+  "ES384",
+  "ES512",
+  "EdDSA",
+  "Ed25519",
+];
 /** Source: Kafka's sasl.oauthbearer.clock.skew.seconds. */
 const clockSkewSeconds = 30;
 
@@ -40,17 +52,24 @@ export async function jwtVerifier(options: JwtOptions): Promise<VerifyToken> {
   return async (token) => {
     const { payload } = await jwtVerify(token, keys.find, checks).catch((error: Error) => {
       if (error instanceof ClusterError) throw error;
-      throw error instanceof errors.JWTExpired ? loginFailure("the token has expired") : invalidToken(error.message.slice(0, 200));
+      throw error instanceof errors.JWTExpired
+        ? loginFailure("the token has expired")
+        : invalidToken(error.message.slice(0, 200));
     });
     const { [audienceClaim]: intended, [userClaim]: user } = payload;
     if (intended === undefined) {
-      throw invalidToken(`it has no "${audienceClaim}" claim; the broker's sasl.oauthbearer.audience.claim.name can select another`);
+      throw invalidToken(
+        `it has no "${audienceClaim}" claim; the broker's sasl.oauthbearer.audience.claim.name can select another`,
+      );
     }
     if (!audience.some((name) => (Array.isArray(intended) ? intended.includes(name) : intended === name))) {
       throw invalidToken(`its "${audienceClaim}" claim names no expected audience`);
     }
     if (typeof user !== "string") throw invalidToken(`it has no "${userClaim}" claim with a user name`);
-    return { user, expiresMs: Math.min(Math.floor((payload.exp! + clockSkewSeconds) * 1_000), Number.MAX_SAFE_INTEGER) };
+    return {
+      user,
+      expiresMs: Math.min(Math.floor((payload.exp! + clockSkewSeconds) * 1_000), Number.MAX_SAFE_INTEGER),
+    };
   };
 }
 

@@ -30,8 +30,9 @@ export class SigningKeys {
   constructor(options: SigningKeysOptions, initial: JWTVerifyGetKey | undefined) {
     const { metrics } = options;
     this.#options = options;
-    metrics.gauge({ name: "varve_jwks_refresh_failed", help: "1 while the keys that sign tokens cannot be loaded." }, () =>
-      this.#problem === undefined ? 0 : 1,
+    metrics.gauge(
+      { name: "varve_jwks_refresh_failed", help: "1 while the keys that sign tokens cannot be loaded." },
+      () => (this.#problem === undefined ? 0 : 1),
     );
     metrics.gauge(
       {

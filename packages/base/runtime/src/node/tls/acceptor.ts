@@ -71,7 +71,10 @@ class Acceptor implements TlsAcceptor {
     if (this.#pending.size >= pendingMax) {
       this.#drop(this.#pending.keys().next().value!, `more than ${pendingMax} TLS handshakes are pending`);
     }
-    const deadline = setTimeout(() => this.#drop(raw, `no TLS handshake within ${handshakeMsMax} ms`), handshakeMsMax).unref();
+    const deadline = setTimeout(
+      () => this.#drop(raw, `no TLS handshake within ${handshakeMsMax} ms`),
+      handshakeMsMax,
+    ).unref();
     this.#pending.set(raw, { address: formatAddress(raw.remoteAddress, raw.remotePort), deadline, isReported: false });
     // Deferred, because Node reports a failed handshake only after it has closed the socket.
     raw.once("close", () => setImmediate(() => this.#forget(raw)));

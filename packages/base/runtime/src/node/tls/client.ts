@@ -64,7 +64,10 @@ async function handshake(raw: Socket, tls: ClientTls, { host, protocol, signal }
     // Explicit, so that NODE_TLS_REJECT_UNAUTHORIZED cannot turn it off.
     rejectUnauthorized: true,
     checkServerIdentity: (_, certificate) => {
-      wrongIdentity = tls.checkIdentity === undefined ? checkName(name, certificate) : tls.checkIdentity(toPeerCertificate(certificate));
+      wrongIdentity =
+        tls.checkIdentity === undefined
+          ? checkName(name, certificate)
+          : tls.checkIdentity(toPeerCertificate(certificate));
       return wrongIdentity === undefined ? undefined : new Error(wrongIdentity);
     },
   });
@@ -91,7 +94,10 @@ function contextOf(tls: ClientTls): SecureContext {
     return context;
   } catch (error) {
     const reason = opensslReason(error as Error) ?? (error as Error).message;
-    throw new TlsHandshakeError(`cannot load the client's certificate and key: ${reason}${advice}`, "client-certificate");
+    throw new TlsHandshakeError(
+      `cannot load the client's certificate and key: ${reason}${advice}`,
+      "client-certificate",
+    );
   }
 }
 

@@ -14,4 +14,7 @@ export interface AssignorMember {
  * Gives every partition of a subscribed topic to exactly one of its subscribers.
  * @returns an entry for every member.
  */
-export type Assignor = (members: readonly AssignorMember[], partitionCounts: ReadonlyMap<TopicId, number>) => Map<string, PartitionId[]>;
+export type Assignor = (
+  members: readonly AssignorMember[],
+  partitionCounts: ReadonlyMap<TopicId, number>,
+) => Map<string, PartitionId[]>;

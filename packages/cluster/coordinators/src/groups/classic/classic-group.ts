@@ -78,7 +78,9 @@ export class ClassicGroup {
     this.#options = options;
     this.#phaseStartMs = this.#nowMs;
     for (const member of classic?.members ?? []) this.#add(loadedMember(member, this.#nowMs));
-    this.#history = new RebalanceHistory(metadata?.rebalances ?? [], isRebalancing, (entry) => options.onRebalance(groupId, entry));
+    this.#history = new RebalanceHistory(metadata?.rebalances ?? [], isRebalancing, (entry) =>
+      options.onRebalance(groupId, entry),
+    );
     this.#state = this.#members.size === 0 ? "Empty" : isRebalancing ? "PreparingRebalance" : "Stable";
     this.#generation = classic?.generation ?? epochOf(group);
     this.#protocolType = classic?.protocolType ?? "";
@@ -130,7 +132,9 @@ export class ClassicGroup {
     } else if (newId !== undefined && this.#state === "Stable" && this.#keepsProtocol(previous, member)) {
       const joined = this.#joined(member);
       // An older client must not learn that it leads, or it would compute an assignment in vain.
-      const role = request.canSkipAssignment ? { skipAssignment: member.memberId === this.#leaderId } : { leaderId, members: [] };
+      const role = request.canSkipAssignment
+        ? { skipAssignment: member.memberId === this.#leaderId }
+        : { leaderId, members: [] };
       return Promise.resolve({ ...joined, ...role });
     } else if (newId === undefined && this.#isRetriedJoin(previous, member)) {
       return Promise.resolve(this.#joined(member));
@@ -150,7 +154,10 @@ export class ClassicGroup {
     const { protocolType = this.#protocolType, protocolName = this.#protocolName } = request;
     if (this.#state === "PreparingRebalance") throw rebalanceInProgress();
     if (protocolType !== this.#protocolType || protocolName !== this.#protocolName) {
-      throw new ClusterError("INCONSISTENT_GROUP_PROTOCOL", `the group uses ${this.#protocolType} protocol ${this.#protocolName}`);
+      throw new ClusterError(
+        "INCONSISTENT_GROUP_PROTOCOL",
+        `the group uses ${this.#protocolType} protocol ${this.#protocolName}`,
+      );
     }
     if (this.#state === "CompletingRebalance" && member.memberId === this.#leaderId) this.#assign(request.assignments);
     member.owesSync = false;
@@ -173,7 +180,8 @@ export class ClassicGroup {
   }
 
   leave(leaving: LeavingMember): void {
-    const member = (leaving.memberId === "" ? this.#members.holderOf(leaving.instanceId) : undefined) ?? this.#find(leaving);
+    const member =
+      (leaving.memberId === "" ? this.#members.holderOf(leaving.instanceId) : undefined) ?? this.#find(leaving);
     this.#evict(member, "member-left", leaving.reason ? `left: ${leaving.reason}` : "left");
     this.#completeJoinIfReady();
   }
@@ -205,7 +213,11 @@ export class ClassicGroup {
       members: members.map((member) => storedMember(member, protocolName)),
     };
     return [
-      { kind: "group", groupId, value: { epoch: this.#generation, rebalances: this.#history.entries, lastPattern: undefined } },
+      {
+        kind: "group",
+        groupId,
+        value: { epoch: this.#generation, rebalances: this.#history.entries, lastPattern: undefined },
+      },
       { kind: "classic", groupId, value },
     ];
   }
@@ -216,15 +228,21 @@ export class ClassicGroup {
 
   #find(sender: MemberIdentity): ClassicMember {
     const member = this.#members.get(sender.memberId);
-    if (member !== undefined && (sender.instanceId === undefined || sender.instanceId === member.instanceId)) return member;
-    throw this.#members.holderOf(sender.instanceId) === undefined ? unknownMember(this.groupId, sender.memberId) : fenced(sender);
+    if (member !== undefined && (sender.instanceId === undefined || sender.instanceId === member.instanceId))
+      return member;
+    throw this.#members.holderOf(sender.instanceId) === undefined
+      ? unknownMember(this.groupId, sender.memberId)
+      : fenced(sender);
   }
 
   /** Finds a member of the current generation and renews its session. */
   #authenticate(sender: MemberGeneration): ClassicMember {
     const member = this.#find(sender);
     if (sender.generation !== this.#generation) {
-      throw new ClusterError("ILLEGAL_GENERATION", `the group is in generation ${this.#generation}, not ${sender.generation}`);
+      throw new ClusterError(
+        "ILLEGAL_GENERATION",
+        `the group is in generation ${this.#generation}, not ${sender.generation}`,
+      );
     }
     member.lastSeenMs = this.#nowMs;
     return member;
@@ -233,17 +251,26 @@ export class ClassicGroup {
   #checkJoin(protocolType: string, member: ClassicMember, previous: ClassicMember | undefined): void {
     const name = `group ${JSON.stringify(this.groupId)}`;
     if (this.#state !== "Empty" && protocolType !== this.#protocolType) {
-      throw new ClusterError("INCONSISTENT_GROUP_PROTOCOL", `${name} has the protocol type ${this.#protocolType}, not ${protocolType}`);
+      throw new ClusterError(
+        "INCONSISTENT_GROUP_PROTOCOL",
+        `${name} has the protocol type ${this.#protocolType}, not ${protocolType}`,
+      );
     }
     if (!this.#members.sharesProtocol(member, previous)) {
-      throw new ClusterError("INCONSISTENT_GROUP_PROTOCOL", `the client has no assignor that all members of ${name} support`);
+      throw new ClusterError(
+        "INCONSISTENT_GROUP_PROTOCOL",
+        `the client has no assignor that all members of ${name} support`,
+      );
     }
     if (previous === undefined && this.#members.size >= this.#options.groupSizeMax) {
       throw new ClusterError("GROUP_MAX_SIZE_REACHED", `${name} already has ${this.#members.size} members`);
     }
     const growth = sizeOf(member) - (previous === undefined ? 0 : sizeOf(previous));
     if (growth > Math.min(classicGroupBytesMax - this.#members.sizeBytes, this.#options.freeBytes(this.sizeBytes))) {
-      throw new ClusterError("GROUP_MAX_SIZE_REACHED", `${name} has no capacity for ${growth} more bytes of member metadata`);
+      throw new ClusterError(
+        "GROUP_MAX_SIZE_REACHED",
+        `${name} has no capacity for ${growth} more bytes of member metadata`,
+      );
     }
   }
 
@@ -253,7 +280,8 @@ export class ClassicGroup {
 
   /** An unchanged join repeats a lost response, except that a stable group's leader uses it to reassign. */
   #isRetriedJoin(previous: ClassicMember, member: ClassicMember): boolean {
-    const canRepeat = this.#state === "CompletingRebalance" || (this.#state === "Stable" && member.memberId !== this.#leaderId);
+    const canRepeat =
+      this.#state === "CompletingRebalance" || (this.#state === "Stable" && member.memberId !== this.#leaderId);
     return canRepeat && hasSameProtocols(previous, member);
   }
 
@@ -311,7 +339,9 @@ export class ClassicGroup {
     const isWaiting = members.some(({ join, instanceId, owesSync }) =>
       this.#state === "PreparingRebalance" ? join !== undefined || instanceId === undefined : owesSync,
     );
-    return isWaiting ? this.#phaseStartMs + Math.max(...members.map((member) => member.rebalanceTimeoutMs)) : Number.POSITIVE_INFINITY;
+    return isWaiting
+      ? this.#phaseStartMs + Math.max(...members.map((member) => member.rebalanceTimeoutMs))
+      : Number.POSITIVE_INFINITY;
   }
 
   #expirePhase(): void {
@@ -320,7 +350,11 @@ export class ClassicGroup {
       isPreparing ? join === undefined && instanceId === undefined : owesSync,
     );
     for (const member of late) {
-      this.#evict(member, "rebalance-timeout", `did not ${isPreparing ? "rejoin" : "sync"} within ${member.rebalanceTimeoutMs} ms`);
+      this.#evict(
+        member,
+        "rebalance-timeout",
+        `did not ${isPreparing ? "rejoin" : "sync"} within ${member.rebalanceTimeoutMs} ms`,
+      );
     }
     if (this.#joiningCount > 0) this.#completeJoin();
   }
@@ -350,7 +384,8 @@ export class ClassicGroup {
   #assign(assignments: SyncGroupRequest["assignments"]): void {
     const bytes = assignments.reduce((sum, { assignment }) => sum + assignment.length, 0);
     const bytesMax = Math.min(classicGroupBytesMax, this.#assignmentBytes + this.#options.freeBytes(this.sizeBytes));
-    if (bytes > bytesMax) throw new ClusterError("MESSAGE_TOO_LARGE", `the assignments have ${bytes} bytes, the limit is ${bytesMax}`);
+    if (bytes > bytesMax)
+      throw new ClusterError("MESSAGE_TOO_LARGE", `the assignments have ${bytes} bytes, the limit is ${bytesMax}`);
     const byMember = new Map(assignments.map(({ memberId, assignment }) => [memberId, assignment]));
     let movedPartitions = 0;
     for (const member of this.members) {
@@ -398,5 +433,8 @@ function rebalanceInProgress(): ClusterError {
 }
 
 function fenced({ instanceId }: MemberIdentity): ClusterError {
-  return new ClusterError("FENCED_INSTANCE_ID", `another member has taken over the instance id ${JSON.stringify(instanceId)}`);
+  return new ClusterError(
+    "FENCED_INSTANCE_ID",
+    `another member has taken over the instance id ${JSON.stringify(instanceId)}`,
+  );
 }

@@ -38,7 +38,10 @@ export interface ClassicMembershipOptions extends Omit<ClassicGroupOptions, "fre
 
 export class ClassicMembership {
   readonly #options: ClassicMembershipOptions & ClassicGroupOptions;
-  readonly #hosted = new Map<string, { readonly group: ClassicGroup; readonly timer: Timer; readonly sizeBytes: number }>();
+  readonly #hosted = new Map<
+    string,
+    { readonly group: ClassicGroup; readonly timer: Timer; readonly sizeBytes: number }
+  >();
   /** Group ids by the member ids that were issued but have not joined yet, oldest first. */
   readonly #pending = new Map<string, string>();
   #sizeBytes = 0;
@@ -50,7 +53,8 @@ export class ClassicMembership {
     };
     this.#options = { ...options, freeBytes };
     const { state, signal } = options.store;
-    for (const group of state.values()) if (hasClassicMembers(group)) this.#host(new ClassicGroup(group, this.#options));
+    for (const group of state.values())
+      if (hasClassicMembers(group)) this.#host(new ClassicGroup(group, this.#options));
     signal.addEventListener("abort", () => {
       for (const { group, timer } of this.#hosted.values()) {
         timer.cancel();
@@ -86,7 +90,9 @@ export class ClassicMembership {
       const group = this.get(groupId) ?? new ClassicGroup(stored, this.#options);
       const join = () => group.join(request, newId);
       const mayReplaceMember = instanceId !== undefined && newId !== undefined && group.state === "Stable";
-      return mayReplaceMember && group.size >= largeGroupSizeMin ? this.#changeWithSharedWrite(group, join) : this.#change(group, join);
+      return mayReplaceMember && group.size >= largeGroupSizeMin
+        ? this.#changeWithSharedWrite(group, join)
+        : this.#change(group, join);
     });
   }
 
@@ -188,7 +194,9 @@ export class ClassicMembership {
     this.#sizeBytes += sizeBytes - (before?.sizeBytes ?? 0);
     this.#hosted.delete(groupId);
     if (group.state === "Empty") return;
-    const timer = clock.setTimer(Math.max(delayMsMin, Math.ceil(group.deadlineMs - clock.monotonicMs())), () => this.#expire(group));
+    const timer = clock.setTimer(Math.max(delayMsMin, Math.ceil(group.deadlineMs - clock.monotonicMs())), () =>
+      this.#expire(group),
+    );
     this.#hosted.set(groupId, { group, timer, sizeBytes });
   }
 

@@ -15,7 +15,10 @@ export interface NamedTopicPartitions {
 }
 
 const subscription = keyArray(keyString, groupTopicsMax);
-const assignment = keyArray(keyStruct({ topicName: keyString, partitions: keyArray(int32, classicPartitionsMax) }), groupTopicsMax);
+const assignment = keyArray(
+  keyStruct({ topicName: keyString, partitions: keyArray(int32, classicPartitionsMax) }),
+  groupTopicsMax,
+);
 
 /** @returns undefined for another protocol type, or if the bytes are malformed. */
 export function decodeSubscription(protocolType: string, bytes: Uint8Array): readonly string[] | undefined {
@@ -37,7 +40,9 @@ export function encodeAssignment(topics: readonly NamedTopicPartitions[]): Uint8
 
 /** The number of partitions that only the second assignment has. */
 export function countGained(protocolType: string, before: Uint8Array, after: Uint8Array): number {
-  const owned = new Map(decodeAssignment(protocolType, before).map(({ topicName, partitions }) => [topicName, new Set(partitions)]));
+  const owned = new Map(
+    decodeAssignment(protocolType, before).map(({ topicName, partitions }) => [topicName, new Set(partitions)]),
+  );
   let count = 0;
   for (const { topicName, partitions } of decodeAssignment(protocolType, after)) {
     count += partitions.filter((partition) => !owned.get(topicName)?.has(partition)).length;

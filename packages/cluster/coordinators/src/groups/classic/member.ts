@@ -43,13 +43,25 @@ export function joiningMember(
 }
 
 /** Only the selected protocol's metadata is stored. It stands in for the rest until the member rejoins. */
-export function loadedMember({ subscription, protocolNames, ...stored }: StoredClassicMember, nowMs: number): ClassicMember {
-  return { ...stored, protocols: protocolNames.map((name) => ({ name, metadata: subscription })), lastSeenMs: nowMs, owesSync: false };
+export function loadedMember(
+  { subscription, protocolNames, ...stored }: StoredClassicMember,
+  nowMs: number,
+): ClassicMember {
+  return {
+    ...stored,
+    protocols: protocolNames.map((name) => ({ name, metadata: subscription })),
+    lastSeenMs: nowMs,
+    owesSync: false,
+  };
 }
 
 export function storedMember(member: ClassicMember, protocolName: string): StoredClassicMember {
   const { protocols, lastSeenMs, owesSync, join, sync, ...stored } = member;
-  return { ...stored, subscription: metadataOf(member, protocolName), protocolNames: protocols.map(({ name }) => name) };
+  return {
+    ...stored,
+    subscription: metadataOf(member, protocolName),
+    protocolNames: protocols.map(({ name }) => name),
+  };
 }
 
 export function metadataOf({ protocols }: ClassicMember, protocolName: string): Uint8Array {

@@ -18,19 +18,25 @@ export function selectProtocol(members: readonly ClassicMember[]): string | unde
   return [...votes.keys()].sort().reduce((best, next) => (votes.get(next)! > votes.get(best)! ? next : best));
 }
 
-export function hasSameProtocolNames({ protocols: before }: ClassicMember, { protocols: after }: ClassicMember): boolean {
+export function hasSameProtocolNames(
+  { protocols: before }: ClassicMember,
+  { protocols: after }: ClassicMember,
+): boolean {
   return before.length === after.length && before.every(({ name }, at) => name === after[at]!.name);
 }
 
 export function hasSameProtocols(before: ClassicMember, after: ClassicMember): boolean {
-  const isSame = (one: Uint8Array, other: Uint8Array) => one.length === other.length && one.every((byte, at) => byte === other[at]);
+  const isSame = (one: Uint8Array, other: Uint8Array) =>
+    one.length === other.length && one.every((byte, at) => byte === other[at]);
   return (
-    hasSameProtocolNames(before, after) && before.protocols.every(({ metadata }, at) => isSame(metadata, after.protocols[at]!.metadata))
+    hasSameProtocolNames(before, after) &&
+    before.protocols.every(({ metadata }, at) => isSame(metadata, after.protocols[at]!.metadata))
   );
 }
 
 /** Also true if neither subscription can be decoded. */
 export function hasSameTopics(protocolType: string, before: ClassicMember, after: ClassicMember): boolean {
-  const topicsOf = (member: ClassicMember) => decodeSubscription(protocolType, member.protocols[0]!.metadata)?.toSorted().join();
+  const topicsOf = (member: ClassicMember) =>
+    decodeSubscription(protocolType, member.protocols[0]!.metadata)?.toSorted().join();
   return topicsOf(before) === topicsOf(after);
 }

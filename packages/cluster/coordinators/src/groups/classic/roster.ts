@@ -39,7 +39,9 @@ export class Roster {
   sharesProtocol(member: ClassicMember, replaced: ClassicMember | undefined): boolean {
     const others = this.size - (replaced === undefined ? 0 : 1);
     const replacedNames = replaced && namesOf(replaced);
-    return member.protocols.some(({ name }) => (this.#protocols.get(name) ?? 0) - (replacedNames?.has(name) ? 1 : 0) === others);
+    return member.protocols.some(
+      ({ name }) => (this.#protocols.get(name) ?? 0) - (replacedNames?.has(name) ? 1 : 0) === others,
+    );
   }
 
   add(member: ClassicMember): void {

@@ -1,11 +1,24 @@
 // Describes a group of either protocol in the terms of the other, so that every tool sees every group.
 
-import type { AssignedTopic, ClassicGroupDescription, GroupDescription, GroupListing, GroupState, GroupSummary } from "@varve/api";
+import type {
+  AssignedTopic,
+  ClassicGroupDescription,
+  GroupDescription,
+  GroupListing,
+  GroupState,
+  GroupSummary,
+} from "@varve/api";
 import { describeGroup, stateOf } from "../queries.ts";
 import type { Group } from "../state.ts";
 import type { TopicCatalog } from "../topic-catalog.ts";
 import type { ClassicGroup } from "./classic-group.ts";
-import { consumerProtocolType, decodeAssignment, decodeSubscription, encodeAssignment, encodeSubscription } from "./consumer-protocol.ts";
+import {
+  consumerProtocolType,
+  decodeAssignment,
+  decodeSubscription,
+  encodeAssignment,
+  encodeSubscription,
+} from "./consumer-protocol.ts";
 import { metadataOf, noBytes } from "./member.ts";
 
 const classicStates = { empty: "Empty", reconciling: "CompletingRebalance", stable: "Stable" } as const;
@@ -20,10 +33,18 @@ export function listingOf(group: Group, live: ClassicGroup | undefined): GroupLi
 }
 
 export function summaryOf(group: Group, live: ClassicGroup | undefined): GroupSummary {
-  return { groupId: group.groupId, state: consumerStateOf(group, live), memberCount: live?.members.length ?? group.members.size };
+  return {
+    groupId: group.groupId,
+    state: consumerStateOf(group, live),
+    memberCount: live?.members.length ?? group.members.size,
+  };
 }
 
-export function describeAsConsumer(group: Group, live: ClassicGroup | undefined, catalog: TopicCatalog): GroupDescription {
+export function describeAsConsumer(
+  group: Group,
+  live: ClassicGroup | undefined,
+  catalog: TopicCatalog,
+): GroupDescription {
   const description = describeGroup(group);
   if (group.classic === undefined) return description;
   const { protocolType, protocolName, generation } = group.classic;
@@ -34,27 +55,47 @@ export function describeAsConsumer(group: Group, live: ClassicGroup | undefined,
     const settings = { topicNames, topicPattern: undefined, assignor: undefined, instanceId, clientId, ...timeouts };
     const target = existingPartitions(protocolType, member.assignment, catalog);
     const isAwaited = live?.state === "PreparingRebalance" && member.join === undefined;
-    return { memberId, memberEpoch: generation, settings, assigned: isAwaited ? [] : target, revoking: isAwaited ? target : [], target };
+    return {
+      memberId,
+      memberEpoch: generation,
+      settings,
+      assigned: isAwaited ? [] : target,
+      revoking: isAwaited ? target : [],
+      target,
+    };
   });
   members.sort((one, other) => (one.memberId < other.memberId ? -1 : 1));
-  return { ...description, state: consumerStateOf(group, live), assignor: protocolName, classicProtocolType: protocolType, members };
+  return {
+    ...description,
+    state: consumerStateOf(group, live),
+    assignor: protocolName,
+    classicProtocolType: protocolType,
+    members,
+  };
 }
 
 export function describeAsClassic(group: Group, live: ClassicGroup | undefined): ClassicGroupDescription {
   const { type, state, protocolType } = listingOf(group, live);
   if (type === "consumer") {
     const description = describeGroup(group);
-    const members = description.members.map(({ memberId, settings: { instanceId, clientId, clientHost = "", topicNames }, assigned }) => {
-      return {
-        memberId,
-        instanceId,
-        clientId,
-        clientHost,
-        metadata: encodeSubscription(topicNames),
-        assignment: encodeAssignment(assigned),
-      };
-    });
-    return { state: classicStates[state], protocolType, protocolName: state === "empty" ? "" : description.assignor, members };
+    const members = description.members.map(
+      ({ memberId, settings: { instanceId, clientId, clientHost = "", topicNames }, assigned }) => {
+        return {
+          memberId,
+          instanceId,
+          clientId,
+          clientHost,
+          metadata: encodeSubscription(topicNames),
+          assignment: encodeAssignment(assigned),
+        };
+      },
+    );
+    return {
+      state: classicStates[state],
+      protocolType,
+      protocolName: state === "empty" ? "" : description.assignor,
+      members,
+    };
   }
   const protocolName = state === "Stable" ? group.classic!.protocolName : "";
   const members = (live?.members ?? []).map((member) => {
@@ -73,7 +114,9 @@ function consumerStateOf(group: Group, live: ClassicGroup | undefined): GroupSta
 function existingPartitions(protocolType: string, assignment: Uint8Array, catalog: TopicCatalog): AssignedTopic[] {
   return decodeAssignment(protocolType, assignment).flatMap(({ topicName, partitions: named }) => {
     const topic = catalog.named(topicName);
-    const partitions = [...new Set(named)].filter((partition) => topic?.partitions.has(partition)).sort((a, b) => a - b);
+    const partitions = [...new Set(named)]
+      .filter((partition) => topic?.partitions.has(partition))
+      .sort((a, b) => a - b);
     if (topic === undefined || partitions.length === 0) return [];
     return [{ topicId: topic.topicId, topicName, partitions, firstAddedPartition: topic.partitions.size }];
   });

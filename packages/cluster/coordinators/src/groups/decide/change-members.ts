@@ -33,7 +33,8 @@ export function changeMembers(
   let first: { readonly cause: RebalanceCause; readonly detail: string } | undefined;
 
   function reserveFor(memberId: string, settings: MemberSettings): boolean {
-    const isTaken = members.has(memberId) || (settings.instanceId !== undefined && instanceIds.has(settings.instanceId));
+    const isTaken =
+      members.has(memberId) || (settings.instanceId !== undefined && instanceIds.has(settings.instanceId));
     if (isTaken || members.size >= context.groupSizeMax) return false;
     const resolved = outcomeOf(() => [...topicIdsOf([settings], context)].filter((topicId) => !topicIds.has(topicId)));
     if (resolved.kind === "failed" || topicIds.size + resolved.value.length > groupTopicsMax) return false;
@@ -59,6 +60,9 @@ export function changeMembers(
   }
   if (first === undefined) return { records, response: changed };
   const others = changed.size - 1;
-  const detail = others === 0 ? first.detail : `${first.detail}, and ${others} more ${others === 1 ? "member" : "members"} joined or left`;
+  const detail =
+    others === 0
+      ? first.detail
+      : `${first.detail}, and ${others} more ${others === 1 ? "member" : "members"} joined or left`;
   return { records: records.concat(rebalance(group, members, first.cause, detail, context)), response: changed };
 }

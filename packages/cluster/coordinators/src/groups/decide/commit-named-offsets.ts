@@ -27,7 +27,9 @@ export function commitNamedOffsets(
   const isFenceable = !isTransactional || generation >= 0;
   if (isFenceable) classic?.checkCommit(sender, isTransactional);
   const needsEpoch = isFenceable && classic === undefined && (generation >= 0 || group.members.size > 0);
-  const isStale = needsEpoch && (groupOfMember(groups, groupId, memberId).current.get(memberId)!.epoch !== generation || generation < 0);
+  const isStale =
+    needsEpoch &&
+    (groupOfMember(groups, groupId, memberId).current.get(memberId)!.epoch !== generation || generation < 0);
   // With an older epoch, a member may still commit the partitions that it has owned since then.
   const owner = isStale ? { memberId, memberEpoch: generation } : undefined;
 
@@ -37,7 +39,8 @@ export function commitNamedOffsets(
       const id = context.topics.partitionId(topicName, partition);
       const failure = checkCommit(group, owner, { id, metadata }, context);
       if (failure !== undefined) throw new ClusterError(failure.code, failure.message);
-      if (!Number.isSafeInteger(offset)) throw new ClusterError("INVALID_COMMIT_OFFSET_SIZE", `offset ${offset} is beyond 2^53`);
+      if (!Number.isSafeInteger(offset))
+        throw new ClusterError("INVALID_COMMIT_OFFSET_SIZE", `offset ${offset} is beyond 2^53`);
       const value = {
         topicId: id.topicId,
         offset: offset as Offset,

@@ -19,7 +19,8 @@ export function commitOffsets(
   const group = member === undefined ? groupOrNew(groups, groupId) : groupOfMember(groups, groupId, member.memberId);
   if (member === undefined) requireNoMembers(group);
 
-  const committer = member === undefined || sequence === undefined ? undefined : { memberId: member.memberId, sequence };
+  const committer =
+    member === undefined || sequence === undefined ? undefined : { memberId: member.memberId, sequence };
   const records: OffsetRecord[] = [];
   const response = offsets.map((commit): Outcome<void> => {
     const failure = checkCommit(group, member, commit, context);
@@ -31,7 +32,8 @@ export function commitOffsets(
     const topicName = context.topics.get(id.topicId)!.name;
     const previous = group.offsets.get(offsetKey(topicName, id.partition));
     const value = { topicId: id.topicId, offset, leaderEpoch, metadata, commitTimeMs: context.nowMs, committer };
-    if (!isOvertaken(value, previous)) records.push({ kind: "offset", groupId, topicName, partition: id.partition, value });
+    if (!isOvertaken(value, previous))
+      records.push({ kind: "offset", groupId, topicName, partition: id.partition, value });
     return { kind: "ok", value: undefined };
   });
   return { records, response };
@@ -39,13 +41,20 @@ export function commitOffsets(
 
 /** An attempt that the client gave up on can arrive after the member's next commit. */
 export function isOvertaken({ committer }: StoredOffset, stored: Pick<StoredOffset, "committer"> | undefined): boolean {
-  return committer !== undefined && stored?.committer?.memberId === committer.memberId && stored.committer.sequence > committer.sequence;
+  return (
+    committer !== undefined &&
+    stored?.committer?.memberId === committer.memberId &&
+    stored.committer.sequence > committer.sequence
+  );
 }
 
 /** @throws {ClusterError} INVALID_COMMIT_OFFSET_SIZE */
 export function checkCommitSize(count: number): void {
   if (count <= commitOffsetsMax) return;
-  throw new ClusterError("INVALID_COMMIT_OFFSET_SIZE", `the commit has ${count} offsets, the limit is ${commitOffsetsMax}`);
+  throw new ClusterError(
+    "INVALID_COMMIT_OFFSET_SIZE",
+    `the commit has ${count} offsets, the limit is ${commitOffsetsMax}`,
+  );
 }
 
 /** @param member must own the partition, if given. */
@@ -62,13 +71,20 @@ export function checkCommit(
   }
   const name = `${topic.name}-${id.partition}`;
   if (metadata !== "" && encoder.encode(metadata).length > offsetMetadataBytesMax) {
-    return { code: "OFFSET_METADATA_TOO_LARGE", message: `${name}: the metadata exceeds ${offsetMetadataBytesMax} bytes` };
+    return {
+      code: "OFFSET_METADATA_TOO_LARGE",
+      message: `${name}: the metadata exceeds ${offsetMetadataBytesMax} bytes`,
+    };
   }
   if (member === undefined) return undefined;
   // A commit may race with an epoch bump, but must not date from an earlier ownership.
   const { memberId, memberEpoch } = member;
   const owner = group.owners.get(partitionKey(id));
-  if (owner?.memberId === memberId && owner.sinceEpoch <= memberEpoch && memberEpoch <= group.current.get(memberId)!.epoch)
+  if (
+    owner?.memberId === memberId &&
+    owner.sinceEpoch <= memberEpoch &&
+    memberEpoch <= group.current.get(memberId)!.epoch
+  )
     return undefined;
   return { code: "STALE_MEMBER_EPOCH", message: `member ${memberId} has not owned ${name} since epoch ${memberEpoch}` };
 }

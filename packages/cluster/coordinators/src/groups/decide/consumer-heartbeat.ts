@@ -32,33 +32,49 @@ export function toHeartbeat(group: Group | undefined, request: ConsumerHeartbeat
 }
 
 /** A Kafka client keeps its member id when it resubscribes after a static leave. */
-export function resumeStaticMember(group: Group | undefined, { groupId, memberId, memberEpoch }: GroupHeartbeatRequest): GroupRecord[] {
+export function resumeStaticMember(
+  group: Group | undefined,
+  { groupId, memberId, memberEpoch }: GroupHeartbeatRequest,
+): GroupRecord[] {
   const current = group?.current.get(memberId);
   if (group === undefined || memberEpoch !== joinEpoch || current?.epoch !== staticLeaveEpoch) return [];
   return [{ kind: "current", groupId, memberId, value: { ...current, epoch: epochOf(group) } }];
 }
 
 /** @param versionBefore the member's assignment version when the request arrived. */
-export function consumerResponse(group: Group, request: ConsumerHeartbeatRequest, versionBefore: number): ConsumerHeartbeatResponse {
+export function consumerResponse(
+  group: Group,
+  request: ConsumerHeartbeatRequest,
+  versionBefore: number,
+): ConsumerHeartbeatResponse {
   const { memberId, memberEpoch, owned, rebalanceTimeoutMs } = request;
   const { epoch, version, assigned } = group.current.get(memberId)!;
   // After a lost response a client sends all its fields again.
   const mayBeBehind =
-    epoch !== memberEpoch || rebalanceTimeoutMs !== undefined || (owned !== undefined && !isSameSet(assigned, flatten(owned)));
+    epoch !== memberEpoch ||
+    rebalanceTimeoutMs !== undefined ||
+    (owned !== undefined && !isSameSet(assigned, flatten(owned)));
   return {
     memberId,
     memberEpoch: epoch,
-    heartbeatIntervalMs: assigned.length < group.targets.get(memberId)!.length ? reconcilingIntervalMs : stableIntervalMs,
+    heartbeatIntervalMs:
+      assigned.length < group.targets.get(memberId)!.length ? reconcilingIntervalMs : stableIntervalMs,
     assignment: version !== versionBefore || mayBeBehind ? byTopic(assigned) : undefined,
   };
 }
 
 /** @returns undefined if there is nothing to update. */
-function mergeSettings(stored: MemberSettings | undefined, request: ConsumerHeartbeatRequest): MemberSettings | undefined {
+function mergeSettings(
+  stored: MemberSettings | undefined,
+  request: ConsumerHeartbeatRequest,
+): MemberSettings | undefined {
   const { memberEpoch, topicNames, topicPattern, assignor, rackId, rebalanceTimeoutMs } = request;
   const isJoin = memberEpoch === joinEpoch;
   if (isJoin && (rebalanceTimeoutMs === undefined || (topicNames ?? topicPattern) === undefined)) {
-    throw new ClusterError("INVALID_REQUEST", "a heartbeat that joins must carry a rebalance timeout and a subscription");
+    throw new ClusterError(
+      "INVALID_REQUEST",
+      "a heartbeat that joins must carry a rebalance timeout and a subscription",
+    );
   }
   const hasUpdate = (topicNames ?? topicPattern ?? assignor ?? rackId ?? rebalanceTimeoutMs) !== undefined;
   if (memberEpoch < joinEpoch || !hasUpdate || (!isJoin && stored === undefined)) return undefined;

@@ -2,7 +2,14 @@
 // valid state, so a large deletion can span batches.
 
 import type { CommittedOffset, NamedPartition, Outcome, TopicPartitions } from "@varve/api";
-import { ClusterError, commitOffsetsMax, type PartitionId, partitionKey, redriveProgressSuffix, type TopicId } from "@varve/model";
+import {
+  ClusterError,
+  commitOffsetsMax,
+  type PartitionId,
+  partitionKey,
+  redriveProgressSuffix,
+  type TopicId,
+} from "@varve/model";
 import type { Decision } from "../../shard/index.ts";
 import { byTopic, flatten } from "../assignment.ts";
 import { consumerProtocolType, decodeSubscription } from "../classic/consumer-protocol.ts";
@@ -15,7 +22,11 @@ import { pendingTombstones } from "./pending-offsets.ts";
 import { isSubscribed } from "./subscribed-topics.ts";
 
 /** Deletes all the offsets or none. @throws {ClusterError} GROUP_SUBSCRIBED_TO_TOPIC, NON_EMPTY_GROUP */
-export function deleteOffsets(group: Group, topics: readonly TopicPartitions[], context: DecisionContext): GroupRecord[] {
+export function deleteOffsets(
+  group: Group,
+  topics: readonly TopicPartitions[],
+  context: DecisionContext,
+): GroupRecord[] {
   const requireUnsubscribed = deletionGuard(group, context);
   for (const { topicId } of topics) requireUnsubscribed(topicId);
   return offsetDeletions(group, topics);
@@ -55,14 +66,18 @@ function deletionGuard(group: Group, { topics }: DecisionContext): (topicId: Top
 /** A classic group counts as subscribed to every topic while its subscriptions are changing or unreadable. */
 export function subscriptionTest({ classic, topics }: Group, catalog: TopicCatalog): (topicId: TopicId) => boolean {
   if (classic === undefined) return (topicId) => isSubscribed(topics.get(topicId));
-  const names = new Set(classic.members.flatMap(({ subscription }) => decodeSubscription(classic.protocolType, subscription)));
+  const names = new Set(
+    classic.members.flatMap(({ subscription }) => decodeSubscription(classic.protocolType, subscription)),
+  );
   return (topicId) => classic.isRebalancing || names.has(undefined) || names.has(catalog.get(topicId)?.name);
 }
 
 function offsetDeletions(group: Group, topics: readonly TopicPartitions[]): GroupRecord[] {
   const keys = new Set(flatten(topics).map(partitionKey));
   const ids = new Set(topics.map((topic) => topic.topicId));
-  const pending = pendingTombstones(group, ({ value, partition }) => keys.has(partitionKey({ topicId: value.topicId, partition })));
+  const pending = pendingTombstones(group, ({ value, partition }) =>
+    keys.has(partitionKey({ topicId: value.topicId, partition })),
+  );
   return [
     ...pending,
     ...offsetTombstones(group, ({ id }) => keys.has(partitionKey(id))),
@@ -93,12 +108,14 @@ export function expireOffsets(group: Group, { nowMs, offsetsRetentionMs, topics 
   if (group.pending.size > 0) return [];
   const isOld = (timeMs: number | undefined) => timeMs === undefined || nowMs - timeMs >= offsetsRetentionMs;
   const isInUse = subscriptionTest(group, topics);
-  const isAbandoned = (topicId: TopicId) => canExpire(group) && !isInUse(topicId) && isOld(unsubscribedAtMs(group, topicId));
+  const isAbandoned = (topicId: TopicId) =>
+    canExpire(group) && !isInUse(topicId) && isOld(unsubscribedAtMs(group, topicId));
   const expired = offsetTombstones(
     group,
     ({ id, commitTimeMs }) => topics.get(id.topicId) === undefined || (isAbandoned(id.topicId) && isOld(commitTimeMs)),
   );
-  const isUnused = isEmpty(group) && expired.length === group.offsets.size && isOld(group.metadata?.rebalances.at(-1)?.timeMs);
+  const isUnused =
+    isEmpty(group) && expired.length === group.offsets.size && isOld(group.metadata?.rebalances.at(-1)?.timeMs);
   return isUnused ? deleteGroup(group) : [...expired, ...forgetTopics(group, isAbandoned)];
 }
 

@@ -34,7 +34,10 @@ export function admit(
   const holder = instanceId === undefined ? undefined : holderOf(group, instanceId);
   if (holder === undefined) return addMember(group, memberId, settings, context);
   if (group.current.get(holder)!.epoch !== staticLeaveEpoch && !isPresumedDead(holder)) {
-    throw new ClusterError("UNRELEASED_INSTANCE_ID", `instance id ${JSON.stringify(instanceId)} is in use by member ${holder}`);
+    throw new ClusterError(
+      "UNRELEASED_INSTANCE_ID",
+      `instance id ${JSON.stringify(instanceId)} is in use by member ${holder}`,
+    );
   }
   return replaceStaticMember(group, holder, memberId, settings, context);
 }
@@ -42,14 +45,24 @@ export function admit(
 /** Any epoch since the join is valid, because the responses that raised it may have been lost. */
 function checkEpoch(group: Group, { memberId, memberEpoch, assignmentVersion }: GroupHeartbeatRequest): void {
   const { epoch, joinedInEpoch, version } = group.current.get(memberId)!;
-  if (memberEpoch > epoch || assignmentVersion > version || (memberEpoch !== joinEpoch && memberEpoch < joinedInEpoch)) {
-    throw new ClusterError("FENCED_MEMBER_EPOCH", `member ${memberId} sent epoch ${memberEpoch}, but its epoch is ${epoch}`);
+  if (
+    memberEpoch > epoch ||
+    assignmentVersion > version ||
+    (memberEpoch !== joinEpoch && memberEpoch < joinedInEpoch)
+  ) {
+    throw new ClusterError(
+      "FENCED_MEMBER_EPOCH",
+      `member ${memberId} sent epoch ${memberEpoch}, but its epoch is ${epoch}`,
+    );
   }
 }
 
 function addMember(group: Group, memberId: string, settings: MemberSettings, context: DecisionContext): GroupRecord[] {
   if (group.members.size >= context.groupSizeMax) {
-    throw new ClusterError("GROUP_MAX_SIZE_REACHED", `group ${JSON.stringify(group.groupId)} already has ${group.members.size} members`);
+    throw new ClusterError(
+      "GROUP_MAX_SIZE_REACHED",
+      `group ${JSON.stringify(group.groupId)} already has ${group.members.size} members`,
+    );
   }
   const members = withMember(group, memberId, settings, context);
   return [
@@ -80,23 +93,44 @@ function replaceStaticMember(
   ];
 }
 
-export function newMemberRecords(groupId: string, memberId: string, settings: MemberSettings, epoch: number): GroupRecord[] {
+export function newMemberRecords(
+  groupId: string,
+  memberId: string,
+  settings: MemberSettings,
+  epoch: number,
+): GroupRecord[] {
   return [
     { kind: "member", groupId, memberId, value: settings },
-    { kind: "current", groupId, memberId, value: { epoch, joinedInEpoch: epoch, version: 1, assigned: [], revoking: [] } },
+    {
+      kind: "current",
+      groupId,
+      memberId,
+      value: { epoch, joinedInEpoch: epoch, version: 1, assigned: [], revoking: [] },
+    },
   ];
 }
 
-function updateSettings(group: Group, memberId: string, settings: MemberSettings, context: DecisionContext): GroupRecord[] {
+function updateSettings(
+  group: Group,
+  memberId: string,
+  settings: MemberSettings,
+  context: DecisionContext,
+): GroupRecord[] {
   const before = group.members.get(memberId)!;
-  if (before.instanceId !== settings.instanceId) throw new ClusterError("INVALID_REQUEST", "a member cannot change its instance id");
+  if (before.instanceId !== settings.instanceId)
+    throw new ClusterError("INVALID_REQUEST", "a member cannot change its instance id");
   const differs = (...keys: (keyof MemberSettings)[]) => keys.some((key) => before[key] !== settings[key]);
   const record: GroupRecord = { kind: "member", groupId: group.groupId, memberId, value: settings };
   if (!hasSameSubscription(before, settings)) {
     const detail = `${memberLabel(memberId, settings)} changed its subscription`;
-    return [record, ...rebalance(group, withMember(group, memberId, settings, context), "subscription-changed", detail, context)];
+    return [
+      record,
+      ...rebalance(group, withMember(group, memberId, settings, context), "subscription-changed", detail, context),
+    ];
   }
-  return differs("clientId", "clientHost", "rackId", "sessionTimeoutMs", "rebalanceTimeoutMs", "disconnectTimeoutMs") ? [record] : [];
+  return differs("clientId", "clientHost", "rackId", "sessionTimeoutMs", "rebalanceTimeoutMs", "disconnectTimeoutMs")
+    ? [record]
+    : [];
 }
 
 export function hasSameSubscription(before: MemberSettings, after: MemberSettings): boolean {
@@ -105,11 +139,19 @@ export function hasSameSubscription(before: MemberSettings, after: MemberSetting
   return oldNames.size === new Set(after.topicNames).size && after.topicNames.every((name) => oldNames.has(name));
 }
 
-function withMember(group: Group, memberId: string, settings: MemberSettings, context: DecisionContext): Map<string, MemberSettings> {
+function withMember(
+  group: Group,
+  memberId: string,
+  settings: MemberSettings,
+  context: DecisionContext,
+): Map<string, MemberSettings> {
   const members = new Map(group.members).set(memberId, settings);
   const { size } = topicIdsOf(members.values(), context);
   if (size > groupTopicsMax) {
-    throw new ClusterError("POLICY_VIOLATION", `the group would subscribe to ${size} topics, the limit is ${groupTopicsMax}`);
+    throw new ClusterError(
+      "POLICY_VIOLATION",
+      `the group would subscribe to ${size} topics, the limit is ${groupTopicsMax}`,
+    );
   }
   return members;
 }

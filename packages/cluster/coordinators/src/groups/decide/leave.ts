@@ -1,6 +1,12 @@
 // Removes members: at their own request, or when one of their timeouts expires.
 
-import { type GroupHeartbeatRequest, type LeavingMember, type MemberSettings, type RebalanceCause, staticLeaveEpoch } from "@varve/api";
+import {
+  type GroupHeartbeatRequest,
+  type LeavingMember,
+  type MemberSettings,
+  type RebalanceCause,
+  staticLeaveEpoch,
+} from "@varve/api";
 import { ClusterError } from "@varve/model";
 import type { GroupRecord } from "../records/record.ts";
 import { type Group, type Groups, unknownMember } from "../state.ts";
@@ -17,9 +23,13 @@ export interface Removal {
 }
 
 /** Undefined if the group does not know the member, or a static member keeps its place. */
-export function removalByLeave(group: Group, { memberId, memberEpoch, reason }: GroupHeartbeatRequest): Removal | undefined {
+export function removalByLeave(
+  group: Group,
+  { memberId, memberEpoch, reason }: GroupHeartbeatRequest,
+): Removal | undefined {
   const settings = group.members.get(memberId);
-  if (settings === undefined || (memberEpoch === staticLeaveEpoch && settings.instanceId !== undefined)) return undefined;
+  if (settings === undefined || (memberEpoch === staticLeaveEpoch && settings.instanceId !== undefined))
+    return undefined;
   return removalOf(group, memberId, "member-left", reason ? `left: ${reason}` : "left");
 }
 
@@ -39,7 +49,8 @@ export function leave(groups: Groups, request: GroupHeartbeatRequest, context: D
 export function removalByOperator(group: Group, { memberId, instanceId, reason }: LeavingMember): Removal {
   const found = instanceId === undefined ? memberId : holderOf(group, instanceId);
   if (found === undefined || !group.members.has(found)) throw unknownMember(group.groupId, instanceId ?? memberId);
-  if (memberId !== "" && memberId !== found) throw new ClusterError("FENCED_INSTANCE_ID", `the instance id belongs to member ${found}`);
+  if (memberId !== "" && memberId !== found)
+    throw new ClusterError("FENCED_INSTANCE_ID", `the instance id belongs to member ${found}`);
   return removalOf(group, found, "member-left", reason ? `was removed: ${reason}` : "was removed");
 }
 
@@ -64,7 +75,10 @@ export function memberTombstones(groupId: string, memberId: string): GroupRecord
 }
 
 /** How the rebalance history names a member. */
-export function memberLabel(memberId: string, { instanceId, clientId }: Pick<MemberSettings, "instanceId" | "clientId">): string {
+export function memberLabel(
+  memberId: string,
+  { instanceId, clientId }: Pick<MemberSettings, "instanceId" | "clientId">,
+): string {
   const name = instanceId ?? clientId;
   return name === "" ? `member ${memberId}` : `member ${memberId} (${name})`;
 }

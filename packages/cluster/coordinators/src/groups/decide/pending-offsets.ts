@@ -16,7 +16,10 @@ export function asPending(
   transactionNumber: number,
 ): GroupRecord[] {
   if ((group?.pending.size ?? 0) + commits.length > pendingOffsetsMax) {
-    throw new ClusterError("POLICY_VIOLATION", `a group can have at most ${pendingOffsetsMax} offsets in open transactions`);
+    throw new ClusterError(
+      "POLICY_VIOLATION",
+      `a group can have at most ${pendingOffsetsMax} offsets in open transactions`,
+    );
   }
   return commits.flatMap((commit): GroupRecord[] => {
     if (isOvertaken(commit.value, group?.pending.get(pendingKey({ ...commit, producerId }))?.value)) return [];
@@ -58,7 +61,13 @@ export function endPending(
       continue;
     }
     if (marker.outcome === "commit" && value.transactionNumber === marker.transactionNumber) {
-      records.push(...(earlier.get(key) ?? []).map(tombstoneOf), { kind: "offset", groupId, topicName, partition, value });
+      records.push(...(earlier.get(key) ?? []).map(tombstoneOf), {
+        kind: "offset",
+        groupId,
+        topicName,
+        partition,
+        value,
+      });
     }
     records.push(tombstoneOf(offset));
   }

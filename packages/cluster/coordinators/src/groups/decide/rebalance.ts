@@ -43,7 +43,8 @@ export function rebalance(
   const resolved = new Map<string, ReadonlySet<TopicId>>();
   const topicsOf = (settings: MemberSettings) => {
     const key = subscriptionKey(settings);
-    if (!resolved.has(key)) resolved.set(key, new Set([...topicIdsOf([settings], context)].filter((id) => partitionCounts.has(id))));
+    if (!resolved.has(key))
+      resolved.set(key, new Set([...topicIdsOf([settings], context)].filter((id) => partitionCounts.has(id))));
     return resolved.get(key)!;
   };
   const subscribers = [...members].map(([memberId, settings]) => ({
@@ -69,7 +70,9 @@ export function rebalance(
 
 /** Appends to a history and keeps it within its limits. */
 export function withRebalance(history: readonly Rebalance[], entry: Rebalance): Rebalance[] {
-  return [...history, { ...entry, detail: entry.detail.slice(0, rebalanceDetailLengthMax).toWellFormed() }].slice(-rebalanceHistoryMax);
+  return [...history, { ...entry, detail: entry.detail.slice(0, rebalanceDetailLengthMax).toWellFormed() }].slice(
+    -rebalanceHistoryMax,
+  );
 }
 
 /** Rebalances if a subscribed topic was created, extended or deleted. */

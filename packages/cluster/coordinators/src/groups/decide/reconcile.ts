@@ -30,7 +30,12 @@ export function reconcile(group: Group, request: GroupHeartbeatRequest): GroupRe
   return update({ epoch, assigned: [...current.assigned, ...gained], revoking: [] });
 }
 
-function acksRevocation({ version, revoking }: CurrentAssignment, { assignmentVersion, owned }: GroupHeartbeatRequest): boolean {
+function acksRevocation(
+  { version, revoking }: CurrentAssignment,
+  { assignmentVersion, owned }: GroupHeartbeatRequest,
+): boolean {
   // An older heartbeat may omit a partition only because its assignment was still in flight.
-  return assignmentVersion === version && owned !== undefined && without(revoking, flatten(owned)).length === revoking.length;
+  return (
+    assignmentVersion === version && owned !== undefined && without(revoking, flatten(owned)).length === revoking.length
+  );
 }

@@ -11,9 +11,16 @@ import { rebalance } from "./rebalance.ts";
 export function repairMembership(group: Group, context: DecisionContext): GroupRecord[] {
   const maps = [group.members, group.targets, group.current];
   const memberIds = new Set(maps.flatMap((map) => [...map.keys()]));
-  if (memberIds.size === 0 || (group.metadata !== undefined && maps.every(({ size }) => size === memberIds.size))) return [];
+  if (memberIds.size === 0 || (group.metadata !== undefined && maps.every(({ size }) => size === memberIds.size)))
+    return [];
   return [
     ...[...memberIds].flatMap((memberId) => memberTombstones(group.groupId, memberId)),
-    ...rebalance(group, new Map(), "state-lost", "the offsets topic lost records of this group, so all members must rejoin", context),
+    ...rebalance(
+      group,
+      new Map(),
+      "state-lost",
+      "the offsets topic lost records of this group, so all members must rejoin",
+      context,
+    ),
   ];
 }

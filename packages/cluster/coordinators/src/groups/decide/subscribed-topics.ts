@@ -12,7 +12,8 @@ const keys = new WeakMap<Subscription, string>();
 
 /** Equal for equal subscriptions, which most members of a group have, so that each is resolved once. */
 export function subscriptionKey(subscription: Subscription): string {
-  if (!keys.has(subscription)) keys.set(subscription, JSON.stringify([subscription.topicPattern, subscription.topicNames]));
+  if (!keys.has(subscription))
+    keys.set(subscription, JSON.stringify([subscription.topicPattern, subscription.topicNames]));
   return keys.get(subscription)!;
 }
 
@@ -30,7 +31,10 @@ export function isSubscribed(topic: GroupTopic | undefined): boolean {
 /** The group's topics once it has `members`. Unchanged entries keep their identity. */
 export function nextTopics(group: Group, members: Iterable<MemberSettings>, context: DecisionContext): GroupTopic[] {
   const wanted = topicIdsOf(members, context);
-  const wantedBefore = topicIdsOf([...group.members.values(), { topicNames: [], topicPattern: group.metadata?.lastPattern }], context);
+  const wantedBefore = topicIdsOf(
+    [...group.members.values(), { topicNames: [], topicPattern: group.metadata?.lastPattern }],
+    context,
+  );
   const knownNames = new Set([...group.topics.values()].map((topic) => topic.topicName));
   const subscribed: GroupTopic[] = [];
   const unsubscribed: GroupTopic[] = [];
@@ -46,7 +50,13 @@ export function nextTopics(group: Group, members: Iterable<MemberSettings>, cont
     if (known === undefined) {
       // A topic that an earlier subscription covers must have been created after it.
       const firstAddedPartition = wantedBefore.has(topicId) || knownNames.has(image.name) ? 0 : partitionCount;
-      subscribed.push({ topicId, topicName: image.name, partitionCount, firstAddedPartition, unsubscribedAtMs: undefined });
+      subscribed.push({
+        topicId,
+        topicName: image.name,
+        partitionCount,
+        firstAddedPartition,
+        unsubscribedAtMs: undefined,
+      });
     } else {
       const isCurrent = isSubscribed(known) && known.partitionCount === partitionCount;
       subscribed.push(isCurrent ? known : { ...known, partitionCount, unsubscribedAtMs: undefined });
@@ -59,7 +69,8 @@ export function nextTopics(group: Group, members: Iterable<MemberSettings>, cont
 export function topicChanges(group: Group, context: DecisionContext): string[] {
   const changes: string[] = [];
   for (const topic of group.topics.values()) {
-    if (isSubscribed(topic) && context.topics.get(topic.topicId) === undefined) changes.push(`topic ${topic.topicName} was deleted`);
+    if (isSubscribed(topic) && context.topics.get(topic.topicId) === undefined)
+      changes.push(`topic ${topic.topicName} was deleted`);
   }
   const next = nextTopics(group, group.members.values(), context).filter(isSubscribed);
   for (const topic of next) {

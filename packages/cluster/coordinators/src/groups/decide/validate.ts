@@ -1,7 +1,19 @@
 // Checks the fields of a heartbeat or a join that do not depend on the group's state.
 
-import { type GroupHeartbeatRequest, type JoinGroupRequest, joinEpoch, type MemberSettings, staticLeaveEpoch } from "@varve/api";
-import { ClusterError, groupIdLengthMax, sessionTimeoutMsMax, sessionTimeoutMsMin, validateTopicName } from "@varve/model";
+import {
+  type GroupHeartbeatRequest,
+  type JoinGroupRequest,
+  joinEpoch,
+  type MemberSettings,
+  staticLeaveEpoch,
+} from "@varve/api";
+import {
+  ClusterError,
+  groupIdLengthMax,
+  sessionTimeoutMsMax,
+  sessionTimeoutMsMin,
+  validateTopicName,
+} from "@varve/model";
 import { classicProtocolsMax, groupTopicsMax, timeoutMsMax } from "../limits.ts";
 import { assignors } from "./rebalance.ts";
 
@@ -24,7 +36,9 @@ export function requireSubscription({ topicNames, topicPattern }: MemberSettings
 export function validateJoin({ instanceId, sessionTimeoutMs, protocolType, protocols }: JoinGroupRequest): void {
   if (instanceId !== undefined) checkId("instance id", instanceId);
   checkSessionTimeout(sessionTimeoutMs);
-  const hasShortNames = [protocolType, ...protocols.map(({ name }) => name)].every((name) => name.length <= groupIdLengthMax);
+  const hasShortNames = [protocolType, ...protocols.map(({ name }) => name)].every(
+    (name) => name.length <= groupIdLengthMax,
+  );
   if (protocolType === "" || !hasShortNames || !isWithin(protocols.length, 1, classicProtocolsMax)) {
     const message = `a join needs a protocol type and 1 to ${classicProtocolsMax} protocols, named in up to ${groupIdLengthMax} characters`;
     throw new ClusterError("INCONSISTENT_GROUP_PROTOCOL", message);
@@ -47,8 +61,14 @@ function validateSettings(settings: MemberSettings): void {
     throw new ClusterError("UNSUPPORTED_ASSIGNOR", `there is no assignor ${JSON.stringify(assignor.slice(0, 64))}`);
   }
   checkSessionTimeout(sessionTimeoutMs);
-  check(isWithin(settings.rebalanceTimeoutMs, 1, timeoutMsMax), `the rebalance timeout must be 1 to ${timeoutMsMax} ms`);
-  check(isWithin(settings.disconnectTimeoutMs, 0, timeoutMsMax), `the disconnect timeout must be 0 to ${timeoutMsMax} ms`);
+  check(
+    isWithin(settings.rebalanceTimeoutMs, 1, timeoutMsMax),
+    `the rebalance timeout must be 1 to ${timeoutMsMax} ms`,
+  );
+  check(
+    isWithin(settings.disconnectTimeoutMs, 0, timeoutMsMax),
+    `the disconnect timeout must be 0 to ${timeoutMsMax} ms`,
+  );
 }
 
 function checkSessionTimeout(sessionTimeoutMs: number): void {

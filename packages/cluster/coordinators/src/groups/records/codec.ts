@@ -8,7 +8,8 @@ import { byTopic, flatten, type OwnedPartition } from "../assignment.ts";
 import { fromOffsetValue, offsetValue, toOffsetValue } from "./offset-value.ts";
 import type { GroupRecord } from "./record.ts";
 
-const { array, blob, int8, int32, int64, keyString, keyStruct, nullableString, string, struct, tagged, topicId } = schema;
+const { array, blob, int8, int32, int64, keyString, keyStruct, nullableString, string, struct, tagged, topicId } =
+  schema;
 
 type Kind = GroupRecord["kind"];
 type ValueOf<K extends Kind> = NonNullable<Extract<GroupRecord, { kind: K }>["value"]>;
@@ -29,7 +30,8 @@ function layout<K extends Kind, Stored>(definition: Layout<K, Stored>): Layout {
 }
 
 function required<T>(value: T | undefined): T {
-  if (value === undefined) throw new ClusterError("INVALID_RECORD", "a group record lacks a tagged field that Varve always writes");
+  if (value === undefined)
+    throw new ClusterError("INVALID_RECORD", "a group record lacks a tagged field that Varve always writes");
   return value;
 }
 
@@ -69,7 +71,11 @@ export const layouts: readonly Layout[] = [
     key: keyStruct({ groupId: keyString, producerId: schema.long, topicName: keyString, partition: int32 }),
     value: struct({ producerEpoch: int32, transactionNumber: schema.long, commit: offsetValue }),
     toStored: (value) => ({ ...value, commit: toOffsetValue(value) }),
-    fromStored: ({ producerEpoch, transactionNumber, commit }) => ({ ...fromOffsetValue(commit), producerEpoch, transactionNumber }),
+    fromStored: ({ producerEpoch, transactionNumber, commit }) => ({
+      ...fromOffsetValue(commit),
+      producerEpoch,
+      transactionNumber,
+    }),
   }),
   layout({
     kind: "classic",
@@ -117,13 +123,15 @@ export const layouts: readonly Layout[] = [
       leaderId: stored.leader ?? "",
       changedAtMs: Number(stored.currentStateTimestamp),
       isRebalancing: stored.rebalancing === 1,
-      members: stored.members.map(({ groupInstanceId, rebalanceTimeout, sessionTimeout, protocolNames, ...member }) => ({
-        ...member,
-        instanceId: groupInstanceId ?? undefined,
-        rebalanceTimeoutMs: rebalanceTimeout,
-        sessionTimeoutMs: sessionTimeout,
-        protocolNames: required(protocolNames),
-      })),
+      members: stored.members.map(
+        ({ groupInstanceId, rebalanceTimeout, sessionTimeout, protocolNames, ...member }) => ({
+          ...member,
+          instanceId: groupInstanceId ?? undefined,
+          rebalanceTimeoutMs: rebalanceTimeout,
+          sessionTimeoutMs: sessionTimeout,
+          protocolNames: required(protocolNames),
+        }),
+      ),
     }),
   }),
   layout({
@@ -133,7 +141,10 @@ export const layouts: readonly Layout[] = [
     key: groupKey,
     value: struct({
       epoch: int32,
-      rebalances: tagged(1000, array(struct({ groupEpoch: int32, timeMs: int64, cause: string, detail: string, movedPartitions: int32 }))),
+      rebalances: tagged(
+        1000,
+        array(struct({ groupEpoch: int32, timeMs: int64, cause: string, detail: string, movedPartitions: int32 })),
+      ),
       lastPattern: tagged(1001, string),
     }),
     toStored: ({ epoch, rebalances, lastPattern }) => ({
@@ -144,7 +155,11 @@ export const layouts: readonly Layout[] = [
     fromStored: ({ epoch, rebalances = [], lastPattern }) => ({
       epoch,
       lastPattern,
-      rebalances: rebalances.map((entry) => ({ ...entry, timeMs: Number(entry.timeMs), cause: entry.cause as RebalanceCause })),
+      rebalances: rebalances.map((entry) => ({
+        ...entry,
+        timeMs: Number(entry.timeMs),
+        cause: entry.cause as RebalanceCause,
+      })),
     }),
   }),
   layout({
@@ -272,8 +287,11 @@ export function encode(record: GroupRecord): StoredRecord {
 /** @throws {ClusterError} INVALID_RECORD; UNSUPPORTED_VERSION for a record of a newer release. */
 export function decode({ key, value }: StoredRecord): GroupRecord {
   const type = schema.prefixOf(key);
-  const found = layouts.find((known) => known.type === type && (value === null || known.version === schema.prefixOf(value)));
-  if (found === undefined) throw new ClusterError("UNSUPPORTED_VERSION", `this release cannot read a group record of type ${type}`);
+  const found = layouts.find(
+    (known) => known.type === type && (value === null || known.version === schema.prefixOf(value)),
+  );
+  if (found === undefined)
+    throw new ClusterError("UNSUPPORTED_VERSION", `this release cannot read a group record of type ${type}`);
   const decoded = value === null ? undefined : found.fromStored(schema.decode(found.value, value));
   return { kind: found.kind, ...schema.decode(found.key, key), value: decoded } as GroupRecord;
 }

@@ -86,7 +86,12 @@ export interface PendingOffsetRecord extends OffsetPlace {
 }
 
 export type GroupRecord = { readonly groupId: string } & (
-  | { readonly kind: "offset"; readonly topicName: string; readonly partition: number; readonly value: StoredOffset | undefined }
+  | {
+      readonly kind: "offset";
+      readonly topicName: string;
+      readonly partition: number;
+      readonly value: StoredOffset | undefined;
+    }
   | PendingOffsetRecord
   | { readonly kind: "classic"; readonly value: StoredClassicGroup | undefined }
   | { readonly kind: "group"; readonly value: GroupMetadata | undefined }

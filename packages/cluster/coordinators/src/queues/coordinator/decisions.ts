@@ -1,7 +1,21 @@
 // The queue coordinator's decisions: pure functions from state and request to records and response.
 
-import type { QueueConfig, QueueConfigChange, QueueStateBlock, QueueStatePage, QueueStateQuery, QueueStateWrite } from "@varve/api";
-import { ClusterError, internalTopicNames, type PartitionId, parseQueueConfig, queueConfigTable, type TopicId } from "@varve/model";
+import type {
+  QueueConfig,
+  QueueConfigChange,
+  QueueStateBlock,
+  QueueStatePage,
+  QueueStateQuery,
+  QueueStateWrite,
+} from "@varve/api";
+import {
+  ClusterError,
+  internalTopicNames,
+  type PartitionId,
+  parseQueueConfig,
+  queueConfigTable,
+  type TopicId,
+} from "@varve/model";
 import type { Decision } from "../../shard/index.ts";
 import { guaranteedBlocks, queuePartitionsPerShardMax, queueShardBytesMax, queuesPerShardMax } from "../limits.ts";
 import type { QueueRecord } from "./records.ts";
@@ -18,9 +32,13 @@ export function groupNotFound(groupId: string): ClusterError {
   return new ClusterError("GROUP_ID_NOT_FOUND", `queue group ${groupId} does not exist`);
 }
 
-export function alterConfig(state: ShardState, { groupId, set, unset, validateOnly }: QueueConfigChange): Decision<QueueRecord, void> {
+export function alterConfig(
+  state: ShardState,
+  { groupId, set, unset, validateOnly }: QueueConfigChange,
+): Decision<QueueRecord, void> {
   const unknown = unset.find((key) => !Object.hasOwn(queueConfigTable, key));
-  if (unknown !== undefined) throw new ClusterError("INVALID_CONFIG", `${JSON.stringify(unknown.slice(0, 100))} is not a queue setting`);
+  if (unknown !== undefined)
+    throw new ClusterError("INVALID_CONFIG", `${JSON.stringify(unknown.slice(0, 100))} is not a queue setting`);
   const config = new Map([...[...configOf(state, groupId)].filter(([key]) => !unset.includes(key)), ...set]);
   const settings = parseQueueConfig(config);
   if (internalTopicNames.includes(settings["errors.deadletterqueue.topic.name"])) {
@@ -32,7 +50,11 @@ export function alterConfig(state: ShardState, { groupId, set, unset, validateOn
   return { records: validateOnly ? [] : [record], response: undefined };
 }
 
-function groupRecord(state: ShardState, groupId: string, config: readonly { key: string; value: string }[]): QueueRecord {
+function groupRecord(
+  state: ShardState,
+  groupId: string,
+  config: readonly { key: string; value: string }[],
+): QueueRecord {
   if (!state.groups.has(groupId) && state.groups.size >= queuesPerShardMax) {
     throw new ClusterError(
       "POLICY_VIOLATION",
@@ -54,16 +76,26 @@ export function loadState(
   const partition = topic?.partitions.get(id.partition);
   const isAddedPartition = id.partition >= (topic?.firstAddedPartition ?? Number.POSITIVE_INFINITY);
   const page = (stateEpoch: number, afterIndex: number): QueueStatePage => {
-    const indexes = [...(partition?.blocks.keys() ?? [])].filter((index) => index > afterIndex).sort((one, other) => one - other);
+    const indexes = [...(partition?.blocks.keys() ?? [])]
+      .filter((index) => index > afterIndex)
+      .sort((one, other) => one - other);
     const blocks = takeBlocks(blocksAt(partition!, indexes), pageBytes);
-    return { stateEpoch, config: configOf(state, groupId), isAddedPartition, blocks, more: blocks.length < indexes.length };
+    return {
+      stateEpoch,
+      config: configOf(state, groupId),
+      isAddedPartition,
+      blocks,
+      more: blocks.length < indexes.length,
+    };
   };
   if (resume !== undefined) {
     requireEpoch(state, groupId, id, resume.stateEpoch);
     return { records: [], response: page(resume.stateEpoch, resume.afterIndex) };
   }
   if (!create && !isAddedPartition && !partition?.blocks.size) {
-    throw group ? new ClusterError("GROUP_ID_NOT_FOUND", `queue group ${groupId} has not read this partition`) : groupNotFound(groupId);
+    throw group
+      ? new ClusterError("GROUP_ID_NOT_FOUND", `queue group ${groupId} has not read this partition`)
+      : groupNotFound(groupId);
   }
   if (partition?.epochs !== undefined && leaderEpoch < partition.epochs.leaderEpoch) {
     throw new ClusterError(
@@ -71,7 +103,10 @@ export function loadState(
       `leader epoch ${partition.epochs.leaderEpoch} has loaded the queue, after ${leaderEpoch}`,
     );
   }
-  if (partition === undefined && (state.partitionCount >= queuePartitionsPerShardMax || state.bytes > queueShardBytesMax)) {
+  if (
+    partition === undefined &&
+    (state.partitionCount >= queuePartitionsPerShardMax || state.bytes > queueShardBytesMax)
+  ) {
     throw shardFull(groupId);
   }
   // The clock keeps epochs unique even if an unclean election loses the shard's latest records.
@@ -82,7 +117,11 @@ export function loadState(
   ];
   if (group?.config === undefined) records.push(groupRecord(state, groupId, []));
   if (topic?.firstAddedPartition === undefined) {
-    records.push({ kind: "topic", key: { groupId, topicId: id.topicId }, value: { firstAddedPartition: partitionCount } });
+    records.push({
+      kind: "topic",
+      key: { groupId, topicId: id.topicId },
+      value: { firstAddedPartition: partitionCount },
+    });
   }
   return { records, response: page(stateEpoch, -1) };
 }
@@ -91,10 +130,16 @@ function* blocksAt(partition: StoredPartition, indexes: readonly number[]): Iter
   for (const index of indexes) yield { index, bytes: partition.blocks.get(index)! };
 }
 
-export function writeState(state: ShardState, { groupId, id, stateEpoch, blocks }: QueueStateWrite): Decision<QueueRecord, QueueConfig> {
+export function writeState(
+  state: ShardState,
+  { groupId, id, stateEpoch, blocks }: QueueStateWrite,
+): Decision<QueueRecord, QueueConfig> {
   const stored = requireEpoch(state, groupId, id, stateEpoch).blocks;
   if (state.bytes > queueShardBytesMax) {
-    const growth = blocks.reduce((sum, { index, bytes }) => sum + Number(bytes.length > 0) - Number(stored.has(index)), 0);
+    const growth = blocks.reduce(
+      (sum, { index, bytes }) => sum + Number(bytes.length > 0) - Number(stored.has(index)),
+      0,
+    );
     if (growth > 0 && stored.size > guaranteedBlocks) throw shardFull(groupId);
   }
   // The copy keeps a stored block from pinning the buffer of a whole request.
@@ -115,7 +160,10 @@ function requireEpoch(state: ShardState, groupId: string, id: PartitionId, state
 }
 
 function shardFull(groupId: string): ClusterError {
-  return new ClusterError("POLICY_VIOLATION", `the coordinator of ${groupId} is full; purge or delete queues that are no longer needed`);
+  return new ClusterError(
+    "POLICY_VIOLATION",
+    `the coordinator of ${groupId} is full; purge or delete queues that are no longer needed`,
+  );
 }
 
 /**

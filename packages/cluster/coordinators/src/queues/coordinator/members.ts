@@ -35,9 +35,13 @@ export class Members {
     const bytes = texts.reduce((sum, text) => sum + nameOverheadBytes + text.length, sessionOverheadBytes);
     const sessions = this.#groups.get(groupId) ?? new Map<string, Session>();
     const total = this.#bytes + bytes - (sessions.get(member.memberId)?.bytes ?? 0);
-    if (total > queueMemberBytesMax) throw new ClusterError("GROUP_MAX_SIZE_REACHED", `the coordinator of ${groupId} has too many members`);
+    if (total > queueMemberBytesMax)
+      throw new ClusterError("GROUP_MAX_SIZE_REACHED", `the coordinator of ${groupId} has too many members`);
     this.#bytes = total;
-    this.#groups.set(groupId, sessions.set(member.memberId, { member, bytes, deadlineMs: nowMs + queueSessionTimeoutMs }));
+    this.#groups.set(
+      groupId,
+      sessions.set(member.memberId, { member, bytes, deadlineMs: nowMs + queueSessionTimeoutMs }),
+    );
   }
 
   remove(groupId: string, memberId: string): void {

@@ -62,7 +62,10 @@ export class QueueShard {
 
   /** Includes uncommitted changes; for monitoring. */
   queues(): StoredQueue[] {
-    return [...this.#replicated.state.groups].map(([groupId, { topics }]) => ({ groupId, topicIds: [...topics.keys()] }));
+    return [...this.#replicated.state.groups].map(([groupId, { topics }]) => ({
+      groupId,
+      topicIds: [...topics.keys()],
+    }));
   }
 
   hasMembers(groupId: string): boolean {
@@ -106,7 +109,10 @@ export class QueueShard {
     this.#members.renew(groupId, { memberId, clientId, clientHost, topicNames }, this.#options.clock.monotonicMs());
     this.#sweepLater();
     const topics = [...new Set(topicNames)].flatMap((name) => topicByName(this.#options.image(), name) ?? []);
-    return { heartbeatIntervalMs, assignment: topics.map(({ topicId, partitions }) => ({ topicId, partitions: [...partitions.keys()] })) };
+    return {
+      heartbeatIntervalMs,
+      assignment: topics.map(({ topicId, partitions }) => ({ topicId, partitions: [...partitions.keys()] })),
+    };
   }
 
   config(groupId: string): Promise<QueueConfig> {
@@ -118,7 +124,9 @@ export class QueueShard {
   }
 
   /** @throws {ClusterError} GROUP_ID_NOT_FOUND */
-  describe(groupId: string): Promise<StoredQueue & { readonly config: QueueConfig; readonly members: readonly QueueMember[] }> {
+  describe(
+    groupId: string,
+  ): Promise<StoredQueue & { readonly config: QueueConfig; readonly members: readonly QueueMember[] }> {
     return this.#replicated.read((state) => {
       const group = state.groups.get(groupId);
       const members = this.#members.of(groupId);
@@ -129,8 +137,12 @@ export class QueueShard {
 
   list(after: string): Promise<QueuePage> {
     return this.#replicated.read(({ groups }) => {
-      const ids = [...new Set([...groups.keys(), ...this.#members.groupIds()])].filter((groupId) => groupId > after).sort();
-      const queues = ids.slice(0, queuesPerPageMax).map((groupId) => ({ groupId, memberCount: this.#members.of(groupId).length }));
+      const ids = [...new Set([...groups.keys(), ...this.#members.groupIds()])]
+        .filter((groupId) => groupId > after)
+        .sort();
+      const queues = ids
+        .slice(0, queuesPerPageMax)
+        .map((groupId) => ({ groupId, memberCount: this.#members.of(groupId).length }));
       return { queues, more: ids.length > queues.length };
     });
   }
@@ -139,7 +151,8 @@ export class QueueShard {
   delete(groupId: string, topicIds: readonly TopicId[] | undefined): Promise<void> {
     return this.#replicated.execute(({ groups }) => {
       const { length } = this.#members.of(groupId);
-      if (length > 0) throw new ClusterError("NON_EMPTY_GROUP", `queue group ${groupId} has ${length} workers; stop them first`);
+      if (length > 0)
+        throw new ClusterError("NON_EMPTY_GROUP", `queue group ${groupId} has ${length} workers; stop them first`);
       const group = groups.get(groupId);
       if (group === undefined) throw groupNotFound(groupId);
       const records = topicTombstones(groupId, group, topicIds ?? group.topics.keys());

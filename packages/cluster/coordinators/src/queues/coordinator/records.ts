@@ -29,7 +29,9 @@ interface Layouts {
 type Kind = keyof Layouts;
 
 /** A null value is a tombstone. */
-export type QueueRecord = { [K in Kind]: { readonly kind: K; readonly key: Layouts[K][0]; readonly value: Layouts[K][1] | null } }[Kind];
+export type QueueRecord = {
+  [K in Kind]: { readonly kind: K; readonly key: Layouts[K][0]; readonly value: Layouts[K][1] | null };
+}[Kind];
 
 interface Codec<Key, Value> {
   readonly type: number;
@@ -44,7 +46,11 @@ const valueVersion = 0;
 /** The types start at 1000 because the layouts are not those of Kafka's topic of the same name. */
 const codecs: { readonly [K in Kind]: Codec<Layouts[K][0], Layouts[K][1]> } = {
   epoch: { type: 1000, key: keyStruct({}), value: struct({ stateEpoch: long }) },
-  group: { type: 1001, key: keyStruct({ groupId: keyString }), value: struct({ config: array(struct({ key: string, value: string })) }) },
+  group: {
+    type: 1001,
+    key: keyStruct({ groupId: keyString }),
+    value: struct({ config: array(struct({ key: string, value: string })) }),
+  },
   topic: { type: 1002, key: keyStruct({ groupId: keyString, topicId }), value: struct({ firstAddedPartition: int32 }) },
   partition: { type: 1003, key: keyStruct(partitionFields), value: struct({ stateEpoch: long, leaderEpoch: int32 }) },
   block: { type: 1004, key: keyStruct({ ...partitionFields, index: long }), value: struct({ bytes: blob }) },
@@ -53,7 +59,10 @@ const kindsByType = new Map(Object.entries(codecs).map(([kind, { type }]) => [ty
 
 export function encodeRecord({ kind, key, value }: QueueRecord): StoredRecord {
   const codec = codecs[kind] as Codec<unknown, unknown>;
-  return { key: schema.encode(codec.type, codec.key, key), value: value && schema.encode(valueVersion, codec.value, value) };
+  return {
+    key: schema.encode(codec.type, codec.key, key),
+    value: value && schema.encode(valueVersion, codec.value, value),
+  };
 }
 
 /** @throws {ClusterError} INVALID_RECORD */
@@ -62,7 +71,10 @@ export function decodeRecord({ key, value }: StoredRecord): QueueRecord {
   const kind = kindsByType.get(type);
   const version = value === null ? valueVersion : schema.prefixOf(value);
   if (kind === undefined || version !== valueVersion) {
-    throw new ClusterError("INVALID_RECORD", `unknown queue record type ${type}, version ${version}; was it written by a newer release?`);
+    throw new ClusterError(
+      "INVALID_RECORD",
+      `unknown queue record type ${type}, version ${version}; was it written by a newer release?`,
+    );
   }
   const codec = codecs[kind] as Codec<unknown, unknown>;
   return { kind, key: schema.decode(codec.key, key), value: value && schema.decode(codec.value, value) } as QueueRecord;

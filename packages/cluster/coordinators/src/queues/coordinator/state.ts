@@ -62,19 +62,28 @@ function replay(state: ShardState, record: QueueRecord): void {
     return;
   }
   const group = state.groups.get(record.key.groupId) ?? { config: undefined, topics: new Map() };
-  if (record.kind === "group") group.config = record.value ? new Map(record.value.config.map(({ key, value }) => [key, value])) : undefined;
+  if (record.kind === "group")
+    group.config = record.value ? new Map(record.value.config.map(({ key, value }) => [key, value])) : undefined;
   else replayInGroup(state, group, record);
   keepIf(group.config !== undefined || group.topics.size > 0, state.groups, record.key.groupId, group);
 }
 
-function replayInGroup(state: ShardState, group: StoredGroup, record: QueueRecord & { kind: "topic" | "partition" | "block" }): void {
+function replayInGroup(
+  state: ShardState,
+  group: StoredGroup,
+  record: QueueRecord & { kind: "topic" | "partition" | "block" },
+): void {
   const topic = group.topics.get(record.key.topicId) ?? { firstAddedPartition: undefined, partitions: new Map() };
   if (record.kind === "topic") topic.firstAddedPartition = record.value?.firstAddedPartition;
   else replayInTopic(state, topic, record);
   keepIf(topic.firstAddedPartition !== undefined || topic.partitions.size > 0, group.topics, record.key.topicId, topic);
 }
 
-function replayInTopic(state: ShardState, { partitions }: StoredTopic, record: QueueRecord & { kind: "partition" | "block" }): void {
+function replayInTopic(
+  state: ShardState,
+  { partitions }: StoredTopic,
+  record: QueueRecord & { kind: "partition" | "block" },
+): void {
   const partition = partitions.get(record.key.partition) ?? { epochs: undefined, blocks: new Map() };
   if (record.kind === "partition") {
     partition.epochs = record.value ?? undefined;

@@ -80,7 +80,8 @@ export class Acknowledgements {
   noteFailed({ offset, excused }: Job): void {
     const { store } = this.#options;
     // Only after an expiry can a worker still be running the job, and send its accept to the next leader.
-    if (excused > 0) store.history = { ...store.history, lapsed: [...store.history.lapsed, offset].slice(-storedFailuresMax) };
+    if (excused > 0)
+      store.history = { ...store.history, lapsed: [...store.history.lapsed, offset].slice(-storedFailuresMax) };
     this.#failed.add(offset);
     if (this.#failed.size > rememberedFailuresMax) this.#failed.delete(this.#failed.values().next().value!);
   }
@@ -94,10 +95,16 @@ export class Acknowledgements {
 
   #wasAccepted(offset: number): boolean {
     const { head, history } = this.#options.store;
-    return head.floor <= offset && offset < head.readOffset && !this.#failed.has(offset) && !history.lapsed.includes(offset);
+    return (
+      head.floor <= offset && offset < head.readOffset && !this.#failed.has(offset) && !history.lapsed.includes(offset)
+    );
   }
 
-  #mayAcknowledge(owner: number, job: Job, { action, deliveryCount = job.deliveryCount }: Omit<Acknowledgement, "id">): boolean {
+  #mayAcknowledge(
+    owner: number,
+    job: Job,
+    { action, deliveryCount = job.deliveryCount }: Omit<Acknowledgement, "id">,
+  ): boolean {
     const holder = this.#options.store.index.locks.ownerOf(job.offset);
     if (holder === owner && deliveryCount === job.deliveryCount) return true;
     // Otherwise the acknowledgement is late: a lock has expired, and no other worker has the job.
@@ -120,7 +127,8 @@ export class Acknowledgements {
       case "reject": {
         const failure: JobFailure = { cause: action.cause, stack: action.stack };
         this.#countFailure(action.cause, now);
-        if (action.kind === "reject" || isExhausted(job, settings())) return index.unlock({ ...job, state: "dead" }, failure);
+        if (action.kind === "reject" || isExhausted(job, settings()))
+          return index.unlock({ ...job, state: "dead" }, failure);
         return this.#retry(job, action.delayMs, now);
       }
       case "renew":
@@ -137,7 +145,9 @@ export class Acknowledgements {
   #retry(job: Job, delayMs: number | undefined, now: Instant): void {
     const { store, settings } = this.#options;
     const waitMs = delayMs ?? backoffMsOf(job, settings());
-    store.index.unlock(waitMs > 0 ? { ...job, state: "delayed", dueMs: now.wallMs + waitMs } : { ...job, state: "ready" });
+    store.index.unlock(
+      waitMs > 0 ? { ...job, state: "delayed", dueMs: now.wallMs + waitMs } : { ...job, state: "ready" },
+    );
   }
 
   #countFailure(lastCause: string, now: Instant): void {

@@ -33,7 +33,11 @@ export function isExhausted({ deliveryCount, excused }: Deliveries, settings: Qu
 }
 
 /** After the worker has vanished. @returns undefined if the job has no attempt left. */
-export function excusedAfterExpiry({ deliveryCount, excused }: Deliveries, settings: QueueSettings, ranAlone: boolean): number | undefined {
+export function excusedAfterExpiry(
+  { deliveryCount, excused }: Deliveries,
+  settings: QueueSettings,
+  ranAlone: boolean,
+): number | undefined {
   if (excused < excusedMax && !ranAlone) return excused + 1;
   return deliveryCount < settings["share.delivery.count.limit"] ? excused : undefined;
 }

@@ -95,7 +95,8 @@ export function encodeJobs(
   let at = 1;
   let previousDueMs = 0;
   for (const { offset, state, deliveryCount, excused, dueMs, keyHash } of jobs) {
-    const fields = (deliveryCount > 0 ? hasCount : 0) | (dueMs !== previousDueMs ? hasDueTime : 0) | (keyHash !== 0 ? hasKey : 0);
+    const fields =
+      (deliveryCount > 0 ? hasCount : 0) | (dueMs !== previousDueMs ? hasDueTime : 0) | (keyHash !== 0 ? hasKey : 0);
     view.setUint8(at, offset % blockOffsets);
     view.setUint8(at + 1, (excused << excusedShift) | fields | states.indexOf(state === "blocked" ? "ready" : state));
     at += 2;
@@ -144,8 +145,13 @@ export function decodeJobs(block: QueueStateBlock): StoredJob[] {
       if (flags & hasDueTime) dueMs = view.getFloat64(advance(8));
       const keyHash = flags & hasKey ? view.getInt32(advance(4)) : 0;
       const owner = state === "locked" ? view.getInt32(advance(4)) : 0;
-      const cause = state === "dead" ? decoder.decode(block.bytes.subarray(advance(view.getUint16(advance(2))), at)) : "";
-      jobs.push({ job: { offset, state, deliveryCount, excused: flags >> excusedShift, dueMs, keyHash }, owner, cause });
+      const cause =
+        state === "dead" ? decoder.decode(block.bytes.subarray(advance(view.getUint16(advance(2))), at)) : "";
+      jobs.push({
+        job: { offset, state, deliveryCount, excused: flags >> excusedShift, dueMs, keyHash },
+        owner,
+        cause,
+      });
     }
     return jobs;
   });

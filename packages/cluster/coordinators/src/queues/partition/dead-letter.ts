@@ -19,10 +19,15 @@ const decoder = new TextDecoder();
  * The queue headers are left out, so that any group can read the dead letter at once.
  * @returns undefined if the record has been through so many dead-letter topics that they must form a loop.
  */
-export function deadLetterHeaders({ offset, timestamp, headers }: LogRecord, origin: DeadLetterOrigin): HeaderField[] | undefined {
+export function deadLetterHeaders(
+  { offset, timestamp, headers }: LogRecord,
+  origin: DeadLetterOrigin,
+): HeaderField[] | undefined {
   const field = (name: string) => headers.findLast(({ key }) => key === deadLetterHeaderPrefix + name)?.value;
   const storedHops = field("hops");
-  const earlierHops = field("topic") ? Math.max(1, (storedHops && Number.parseInt(decoder.decode(storedHops), 10)) || 1) : 0;
+  const earlierHops = field("topic")
+    ? Math.max(1, (storedHops && Number.parseInt(decoder.decode(storedHops), 10)) || 1)
+    : 0;
   if (earlierHops >= deadLetterHopsMax) return undefined;
   const { topic, partition, group, attempts, error, stack } = origin;
   const fields = {

@@ -2,7 +2,13 @@
 // job to deliver, expire or dead-letter never scans the backlog.
 
 import { deadLetterCauseLengthMax, deadLetterStackLengthMax } from "@varve/model";
-import { blockedJobsMax, deadCauseCharactersMax, deadStackCharactersMax, hotKeysMax, trackedJobsMax } from "../limits.ts";
+import {
+  blockedJobsMax,
+  deadCauseCharactersMax,
+  deadStackCharactersMax,
+  hotKeysMax,
+  trackedJobsMax,
+} from "../limits.ts";
 import { type Job, JobTable } from "./job-table.ts";
 import { KeyOrder } from "./key-order.ts";
 import { Locks } from "./locks.ts";
@@ -38,7 +44,10 @@ export class JobIndex {
   }
 
   get isFull(): boolean {
-    return this.table.size >= trackedJobsMax || (this.#blockedCount >= blockedJobsMax && this.#order!.waitingKeys >= hotKeysMax);
+    return (
+      this.table.size >= trackedJobsMax ||
+      (this.#blockedCount >= blockedJobsMax && this.#order!.waitingKeys >= hotKeysMax)
+    );
   }
 
   get hasReady(): boolean {
@@ -164,8 +173,12 @@ export class JobIndex {
       this.#delayedCount += 1;
     }
     if (job.state === "dead") {
-      const cause = (this.#causeCharacters < deadCauseCharactersMax ? failure : causeNotKept).cause.slice(0, deadLetterCauseLengthMax);
-      const stack = this.#stackCharacters < deadStackCharactersMax ? failure.stack?.slice(0, deadLetterStackLengthMax) : undefined;
+      const cause = (this.#causeCharacters < deadCauseCharactersMax ? failure : causeNotKept).cause.slice(
+        0,
+        deadLetterCauseLengthMax,
+      );
+      const stack =
+        this.#stackCharacters < deadStackCharactersMax ? failure.stack?.slice(0, deadLetterStackLengthMax) : undefined;
       this.#causeCharacters += cause.length;
       this.#stackCharacters += stack?.length ?? 0;
       this.dead.set(job.offset, { cause, stack });

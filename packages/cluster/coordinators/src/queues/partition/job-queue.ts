@@ -32,7 +32,11 @@ const clockStepMsMin = 1_000;
 export class JobQueue {
   readonly #observer: JobQueueObserver;
   readonly #store = new JobStore();
-  readonly #acks = new Acknowledgements({ store: this.#store, settings: () => this.#settings, finish: (offset) => this.#finish(offset) });
+  readonly #acks = new Acknowledgements({
+    store: this.#store,
+    settings: () => this.#settings,
+    finish: (offset) => this.#finish(offset),
+  });
   #settings: QueueSettings;
   /** Wall time less monotonic time, at the last `advance`. */
   #wallOffsetMs: number | undefined;
@@ -130,7 +134,10 @@ export class JobQueue {
   append(jobs: readonly NewJob[], readOffset: number, readEpoch: number): void {
     for (const { offset, keyHash, dueMs, isDelayed, cause } of jobs) {
       const state = cause !== undefined ? "dead" : isDelayed ? "delayed" : "ready";
-      this.#index.add({ offset, state, deliveryCount: 0, excused: 0, dueMs, keyHash }, cause === undefined ? undefined : { cause });
+      this.#index.add(
+        { offset, state, deliveryCount: 0, excused: 0, dueMs, keyHash },
+        cause === undefined ? undefined : { cause },
+      );
       this.#store.touch(offset);
     }
     this.#store.head = { floor: this.#store.head.floor, readOffset, readEpoch };
@@ -193,7 +200,8 @@ export class JobQueue {
   deadJobs(limit: number): DeadJob[] {
     const jobs = [];
     for (const [offset, failure] of this.#index.dead) {
-      if (jobs.push({ offset, ...failure, deliveryCount: this.#index.table.get(offset)!.deliveryCount }) === limit) break;
+      if (jobs.push({ offset, ...failure, deliveryCount: this.#index.table.get(offset)!.deliveryCount }) === limit)
+        break;
     }
     return jobs;
   }
@@ -230,7 +238,11 @@ export class JobQueue {
     const { floor, readOffset, readEpoch } = this.#store.head;
     if (logStart <= floor) return 0;
     const unread = Math.max(0, logStart - readOffset);
-    this.#store.head = { floor: logStart, readOffset: readOffset + unread, readEpoch: unread > 0 ? leaderEpoch : readEpoch };
+    this.#store.head = {
+      floor: logStart,
+      readOffset: readOffset + unread,
+      readEpoch: unread > 0 ? leaderEpoch : readEpoch,
+    };
     const lost = unread + this.finishRange(0, logStart);
     this.#index.trim(logStart);
     return lost;
@@ -272,7 +284,10 @@ export class JobQueue {
     return this.#settings["share.record.lock.duration.ms"];
   }
 
-  /** A backoff is a duration, so it must not grow when the wall clock steps back, or a leader with an earlier one takes over. */
+  /**
+   * A backoff is a duration, so it must not grow when the wall clock steps back, or a leader with
+   * an earlier one takes over.
+   */
   #followClock(now: Instant): void {
     const { usedAtMs } = this.history;
     const stepMs = (this.#wallOffsetMs === undefined ? usedAtMs : now.monotonicMs + this.#wallOffsetMs) - now.wallMs;

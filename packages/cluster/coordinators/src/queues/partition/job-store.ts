@@ -1,7 +1,16 @@
 // Maps a partition's head and jobs to stored blocks: restores them, and tracks which have changed.
 
 import type { QueueStateBlock } from "@varve/api";
-import { decodeHead, decodeJobs, encodeHead, encodeJobs, type Head, type History, headIndex, noHistory } from "./block-codec.ts";
+import {
+  decodeHead,
+  decodeJobs,
+  encodeHead,
+  encodeJobs,
+  type Head,
+  type History,
+  headIndex,
+  noHistory,
+} from "./block-codec.ts";
 import { JobIndex } from "./job-index.ts";
 import { blockOf } from "./job-table.ts";
 

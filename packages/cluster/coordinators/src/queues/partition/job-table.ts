@@ -57,7 +57,10 @@ export class JobTable {
   put({ offset, state, deliveryCount, excused, dueMs, keyHash }: Job): void {
     const entries = this.#blocks.get(blockOf(offset));
     const packed =
-      (offset % blockOffsets) | (states.indexOf(state) << stateShift) | (excused << excusedShift) | (deliveryCount << countShift);
+      (offset % blockOffsets) |
+      (states.indexOf(state) << stateShift) |
+      (excused << excusedShift) |
+      (deliveryCount << countShift);
     const at = find(entries, offset);
     if (at >= 0) {
       entries![at] = packed;

@@ -20,13 +20,23 @@ const quotedBytesMax = 40;
 export function toJob(record: LogRecord, delayMsMax: number, nowMs: number): NewJob {
   const { offset, timestamp, key, headers } = record;
   const writtenMs = timestamp < 0 ? nowMs : timestamp;
-  const job = { offset, keyHash: key === null ? 0 : hashBytes(key), dueMs: Math.min(writtenMs, nowMs), isDelayed: false, cause: undefined };
+  const job = {
+    offset,
+    keyHash: key === null ? 0 : hashBytes(key),
+    dueMs: Math.min(writtenMs, nowMs),
+    isDelayed: false,
+    cause: undefined,
+  };
   const delay = headers.findLast((header) => header.key === queueHeaders.deliverAt);
   if (delay === undefined) return job;
   const text = decoder.decode(delay.value?.subarray(0, quotedBytesMax) ?? new Uint8Array(0));
-  if (!/^\d{1,15}$/.test(text)) return { ...job, cause: `${queueHeaders.deliverAt} is ${JSON.stringify(text)}, not a Unix time in ms` };
+  if (!/^\d{1,15}$/.test(text))
+    return { ...job, cause: `${queueHeaders.deliverAt} is ${JSON.stringify(text)}, not a Unix time in ms` };
   const dueMs = Number(text);
   if (dueMs <= nowMs) return { ...job, dueMs: Math.max(dueMs, job.dueMs) };
   if (dueMs - writtenMs <= delayMsMax) return { ...job, dueMs, isDelayed: true };
-  return { ...job, cause: `the delay of ${dueMs - writtenMs} ms exceeds the ${delayMsMax} ms for which the topic's retention keeps a job` };
+  return {
+    ...job,
+    cause: `the delay of ${dueMs - writtenMs} ms exceeds the ${delayMsMax} ms for which the topic's retention keeps a job`,
+  };
 }

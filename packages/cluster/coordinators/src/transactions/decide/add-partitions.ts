@@ -20,21 +20,37 @@ export function addPartitions(
   if (added.length === 0) return { entry, response: entry.transactionNumber };
   const all = [...(open?.partitions ?? []), ...added];
   if (all.length > transactionPartitionCountMax) {
-    throw new ClusterError("POLICY_VIOLATION", `a transaction can write to at most ${transactionPartitionCountMax} partitions`);
+    throw new ClusterError(
+      "POLICY_VIOLATION",
+      `a transaction can write to at most ${transactionPartitionCountMax} partitions`,
+    );
   }
   const transactionNumber = entry.transactionNumber + (open === undefined ? 1 : 0);
-  const phase = { state: "Ongoing", writer: entry.producer, startTimeMs: open?.startTimeMs ?? nowMs, partitions: all } as const;
+  const phase = {
+    state: "Ongoing",
+    writer: entry.producer,
+    startTimeMs: open?.startTimeMs ?? nowMs,
+    partitions: all,
+  } as const;
   // With protocol 1 the identity stays, so the next EndTxn must not be taken for a retry.
   const ended = isSameProducer(entry.ended?.writer, sender) ? undefined : entry.ended;
   return { entry: { ...entry, phase, transactionNumber, ended, updateTimeMs: nowMs }, response: transactionNumber };
 }
 
 /** Responds with the transaction's number. */
-export function verify(found: TransactionEntry | undefined, request: VerifyRequest, context: DecisionContext): Transition<number> {
-  if (request.protocol === 2 && request.partitions.length > 0) return addPartitions(found, request, request.partitions, context);
+export function verify(
+  found: TransactionEntry | undefined,
+  request: VerifyRequest,
+  context: DecisionContext,
+): Transition<number> {
+  if (request.protocol === 2 && request.partitions.length > 0)
+    return addPartitions(found, request, request.partitions, context);
   const entry = requireCurrent(found, request);
   if (entry.phase.state !== "Ongoing" || missingFrom(entry.phase, request.partitions).length > 0) {
-    throw new ClusterError("INVALID_TXN_STATE", `no open transaction of ${JSON.stringify(request.transactionalId)} has this partition`);
+    throw new ClusterError(
+      "INVALID_TXN_STATE",
+      `no open transaction of ${JSON.stringify(request.transactionalId)} has this partition`,
+    );
   }
   return { entry, response: entry.transactionNumber };
 }

@@ -22,7 +22,8 @@ export function mayNeedProducerId(entry: TransactionEntry | undefined): boolean 
 }
 
 export function newProducer({ spareProducerId }: DecisionContext): ProducerIdentity {
-  if (spareProducerId === undefined) throw new ClusterError("COORDINATOR_NOT_AVAILABLE", "the coordinator has no producer id yet");
+  if (spareProducerId === undefined)
+    throw new ClusterError("COORDINATOR_NOT_AVAILABLE", "the coordinator has no producer id yet");
   return { producerId: spareProducerId, producerEpoch: 0 };
 }
 
@@ -48,11 +49,17 @@ export function requireCurrent(entry: TransactionEntry | undefined, sender: Tran
     throw new ClusterError("INVALID_PRODUCER_EPOCH", message);
   }
   if (entry?.producer.producerId === sender.producerId) throw fenced(sender.transactionalId);
-  throw new ClusterError("INVALID_PRODUCER_ID_MAPPING", `transactional id ${id} does not have producer id ${sender.producerId}`);
+  throw new ClusterError(
+    "INVALID_PRODUCER_ID_MAPPING",
+    `transactional id ${id} does not have producer id ${sender.producerId}`,
+  );
 }
 
 export function fenced(transactionalId: string): ClusterError {
-  return new ClusterError("PRODUCER_FENCED", `a newer producer uses transactional id ${JSON.stringify(transactionalId)}`);
+  return new ClusterError(
+    "PRODUCER_FENCED",
+    `a newer producer uses transactional id ${JSON.stringify(transactionalId)}`,
+  );
 }
 
 /** @throws {ClusterError} CONCURRENT_TRANSACTIONS */

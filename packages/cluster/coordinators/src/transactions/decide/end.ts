@@ -3,7 +3,15 @@
 import type { EndTransactionRequest, ProducerIdentity } from "@varve/api";
 import { ClusterError } from "@varve/model";
 import { isSameProducer, type Phase, type TransactionEntry } from "../state.ts";
-import { bumped, type DecisionContext, isCurrent, requireCurrent, requireNotCompleting, type Transition, usable } from "./context.ts";
+import {
+  bumped,
+  type DecisionContext,
+  isCurrent,
+  requireCurrent,
+  requireNotCompleting,
+  type Transition,
+  usable,
+} from "./context.ts";
 
 /** Responds with the identity for the next transaction. */
 export function end(
@@ -18,18 +26,32 @@ export function end(
   const { outcome, protocol } = request;
   const { producer: writer } = entry;
   if (entry.phase.state !== "Ongoing" && outcome === "commit") {
-    throw new ClusterError("INVALID_TXN_STATE", `${JSON.stringify(request.transactionalId)} has no open transaction to commit`);
+    throw new ClusterError(
+      "INVALID_TXN_STATE",
+      `${JSON.stringify(request.transactionalId)} has no open transaction to commit`,
+    );
   }
   // Protocol 2 bumps the epoch even if nothing was added, because a write may still be in flight.
   const next = protocol === 2 ? bumped(writer) : writer;
   const phase: Phase =
     entry.phase.state === "Ongoing"
-      ? { ...entry.phase, state: outcome === "commit" ? "PrepareCommit" : "PrepareAbort", markerEpoch: next.producerEpoch }
+      ? {
+          ...entry.phase,
+          state: outcome === "commit" ? "PrepareCommit" : "PrepareAbort",
+          markerEpoch: next.producerEpoch,
+        }
       : { state: "CompleteAbort" };
   const response = usable(next, context);
   const previous = protocol === 2 ? writer : entry.previous;
   return {
-    entry: { ...entry, producer: response, previous, phase, ended: { writer, outcome, response }, updateTimeMs: context.nowMs },
+    entry: {
+      ...entry,
+      producer: response,
+      previous,
+      phase,
+      ended: { writer, outcome, response },
+      updateTimeMs: context.nowMs,
+    },
     response,
   };
 }

@@ -28,7 +28,12 @@ const readMs = 15_000;
  * @param path from `url`, such as `/topics/orders`.
  * @throws {ApiError}
  */
-export async function request<T = void>(method: string, path: string, body?: unknown, signal?: AbortSignal): Promise<T> {
+export async function request<T = void>(
+  method: string,
+  path: string,
+  body?: unknown,
+  signal?: AbortSignal,
+): Promise<T> {
   const timeout = AbortSignal.timeout(method === "GET" ? readMs : changeMs);
   let response: Response;
   let text: string;
@@ -41,15 +46,24 @@ export async function request<T = void>(method: string, path: string, body?: unk
     text = await response.text();
   } catch {
     if (!signal?.aborted) isReachable.set(false);
-    const advice = method === "GET" ? "Check that the node is running." : "The request may have taken effect. Check before you repeat it.";
+    const advice =
+      method === "GET"
+        ? "Check that the node is running."
+        : "The request may have taken effect. Check before you repeat it.";
     throw new ApiError({ status: 0, code: "NETWORK_EXCEPTION", detail: "the node did not respond", advice });
   }
   isReachable.set(true);
   if (response.ok) return (text === "" ? undefined : JSON.parse(text)) as T;
   if (response.status === 401) needsLogin.set(true);
-  if (response.headers.get("content-type")?.startsWith("application/problem+json")) throw new ApiError(JSON.parse(text) as Problem);
+  if (response.headers.get("content-type")?.startsWith("application/problem+json"))
+    throw new ApiError(JSON.parse(text) as Problem);
   const { status } = response;
-  throw new ApiError({ status, code: `HTTP ${status}`, detail: "the response is not from Varve", advice: "Check the proxy." });
+  throw new ApiError({
+    status,
+    code: `HTTP ${status}`,
+    detail: "the response is not from Varve",
+    advice: "Check the proxy.",
+  });
 }
 
 /** Relative, so that the console also works below a proxy's path prefix. */

@@ -39,7 +39,11 @@ export function useResource<T>(path: string, intervalMs?: number): Resource<T> {
       } catch (error) {
         if (signal.aborted) return;
         const problem = problemOf(error);
-        setLoaded((last) => ({ path, problem, data: isTransient(problem) && last.path === path ? last.data : undefined }));
+        setLoaded((last) => ({
+          path,
+          problem,
+          data: isTransient(problem) && last.path === path ? last.data : undefined,
+        }));
         schedule(isTransient(problem) ? pollMs : undefined);
       }
     };

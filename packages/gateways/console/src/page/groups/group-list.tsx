@@ -27,7 +27,11 @@ export function GroupList() {
       <PageHeader title="Groups">
         <CopyCli command={() => ({ path: "group list" })} />
       </PageHeader>
-      <SearchList kind="group" columns={groupColumns} emptyHint="A group appears when a consumer joins it or commits an offset." />
+      <SearchList
+        kind="group"
+        columns={groupColumns}
+        emptyHint="A group appears when a consumer joins it or commits an offset."
+      />
     </>
   );
 }

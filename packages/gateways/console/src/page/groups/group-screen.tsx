@@ -40,14 +40,23 @@ export function GroupScreen({ id }: { id: string }) {
           <>
             <Notes notes={[...new Set([...notes, ...(lag.data?.notes ?? [])])]} />
             <Figures
-              figures={{ Lag: count(lag.data?.lag), Members: count(members.length), Epoch: count(groupEpoch), Protocol: protocol }}
+              figures={{
+                Lag: count(lag.data?.lag),
+                Members: count(members.length),
+                Epoch: count(groupEpoch),
+                Protocol: protocol,
+              }}
             />
             <Loaded resource={lag}>{(data) => <Lag lag={data} members={members} />}</Loaded>
             <Card title="Members">
               <Table columns={memberColumns} rows={members} empty={<Empty title="No members" />} />
             </Card>
             <Card title="Rebalances">
-              <Table columns={rebalanceColumns} rows={rebalances.toReversed()} empty={<Empty title="No recent rebalances" />} />
+              <Table
+                columns={rebalanceColumns}
+                rows={rebalances.toReversed()}
+                empty={<Empty title="No recent rebalances" />}
+              />
             </Card>
           </>
         )}
@@ -78,7 +87,8 @@ function Lag({ lag, members }: { lag: GroupLag; members: readonly Member[] }) {
   );
 }
 
-const listed = (assignment: Assignment) => assignment.map(({ topic, partitions }) => `${topic} ${partitions.join(", ")}`).join("; ");
+const listed = (assignment: Assignment) =>
+  assignment.map(({ topic, partitions }) => `${topic} ${partitions.join(", ")}`).join("; ");
 
 const memberColumns = [
   column<Member>("Client", ({ clientId, memberId }) => (

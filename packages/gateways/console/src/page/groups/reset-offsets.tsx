@@ -47,11 +47,17 @@ export function ResetOffsets({
     if (seek === undefined) {
       setPreviewed({
         fields,
-        seek: await request<SeekResult>("POST", path, { to, topics: fields.topic ? [fields.topic] : undefined, dryRun: true }),
+        seek: await request<SeekResult>("POST", path, {
+          to,
+          topics: fields.topic ? [fields.topic] : undefined,
+          dryRun: true,
+        }),
       });
       return "stay";
     }
-    await request("POST", path, { to: { offsets: seek.partitions.map(({ topic, partition, offset }) => ({ topic, partition, offset })) } });
+    await request("POST", path, {
+      to: { offsets: seek.partitions.map(({ topic, partition, offset }) => ({ topic, partition, offset })) },
+    });
     showToast(`Reset ${plural(seek.partitions.length, "offset")}`);
     onApplied();
     return undefined;
@@ -62,7 +68,11 @@ export function ResetOffsets({
       submitLabel={seek ? `Reset ${plural(seek.partitions.length, "offset")}` : "Preview"}
       isDestructive={seek !== undefined}
       isDisabled={seek?.partitions.length === 0}
-      command={() => ({ path: "group seek", args: [id], flags: { to: cliPosition(to), topic: fields.topic, yes: seek !== undefined } })}
+      command={() => ({
+        path: "group seek",
+        args: [id],
+        flags: { to: cliPosition(to), topic: fields.topic, yes: seek !== undefined },
+      })}
       onSubmit={submit}
       onClose={onClose}
     >

@@ -21,7 +21,13 @@ export function Export({ topic, search, onClose }: { topic: string; search: Sear
     const href = apiUrl(pathOf({ format: extensions[format] }));
     Object.assign(document.createElement("a"), { href, download: `${topic}.${extensions[format]}` }).click();
   };
-  const flags = { from: cliPosition(range.from), until: cliPosition(range.until), partition, where: range.filter, format: "json" };
+  const flags = {
+    from: cliPosition(range.from),
+    until: cliPosition(range.until),
+    partition,
+    where: range.filter,
+    format: "json",
+  };
   return (
     <FormDialog
       title={`Export ${partition && `partition ${partition} of `}${topic}`}

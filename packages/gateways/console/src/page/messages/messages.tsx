@@ -22,7 +22,13 @@ const limit = 100;
 export function Messages({ topic }: { topic: Topic }) {
   const { from = "", partition = "", filter = "", until, newer, older, record } = useRoute().query;
   const search = { from, partition, filter };
-  const path = withQuery(url`/topics/${topic.name}/records`, { ...search, from: from || "end", until, cursor: newer ?? older, limit });
+  const path = withQuery(url`/topics/${topic.name}/records`, {
+    ...search,
+    from: from || "end",
+    until,
+    cursor: newer ?? older,
+    limit,
+  });
   const start = from === "" || from === "end" ? "newest" : "position";
   const view = newer || older || until ? (newer ? "newer" : "older") : start;
   return (
@@ -58,11 +64,15 @@ function Records({ path, topic, search, view, isNewestFirst, opened }: RecordsPr
   const [isPaused, setPaused] = useState(false);
   const isLive = view === "newest" && !isPaused;
   const tail = useTail({ topic, partition, filter }, page, isLive, reload);
-  const records = useMemo(() => (isNewestFirst ? tail.records.toReversed() : tail.records), [tail.records, isNewestFirst]);
+  const records = useMemo(
+    () => (isNewestFirst ? tail.records.toReversed() : tail.records),
+    [tail.records, isNewestFirst],
+  );
   if (page === undefined) return <Card>{problem ? <Failed problem={problem} onRetry={reload} /> : <Loading />}</Card>;
 
   const isForward = view === "position" || view === "newer";
-  const move = (query: Query) => () => setQuery({ newer: undefined, older: undefined, until: undefined, record: undefined, ...query });
+  const move = (query: Query) => () =>
+    setQuery({ newer: undefined, older: undefined, until: undefined, record: undefined, ...query });
   // The page's cursor is useless once the tail has dropped the page's records.
   const olderQuery = tail.isTrimmed ? { until: tail.records[0]!.timestamp + 1 } : { older: page.previous };
   const Older = (isForward || page.more || tail.isTrimmed) && move(olderQuery);
@@ -85,7 +95,9 @@ function Records({ path, topic, search, view, isNewestFirst, opened }: RecordsPr
         )}
         <span class="grow" />
         <CopyCli command={() => ({ path: "consume", args: [topic], flags })} />
-        <DialogButton label="Export">{(close) => <Export topic={topic} search={search} onClose={close} />}</DialogButton>
+        <DialogButton label="Export">
+          {(close) => <Export topic={topic} search={search} onClose={close} />}
+        </DialogButton>
       </div>
       <ProblemNotice problem={tail.problem} />
       {page.warning && <Notice tone="warn">{sentence(page.warning)}</Notice>}
@@ -120,5 +132,9 @@ function TailStatus({ tail: { state, skipped }, isPaused }: { tail: Tail; isPaus
 function NoRecords({ page: { more, scanned }, filter, isLive }: { page: RecordPage; filter: string; isLive: boolean }) {
   const hint = isLive ? "New records appear here as they are committed." : "Try another position.";
   if (filter === "") return <Empty title="No records">{hint}</Empty>;
-  return <Empty title={`No match in ${plural(scanned, "record")}`}>{more ? "The search continues on the next page." : hint}</Empty>;
+  return (
+    <Empty title={`No match in ${plural(scanned, "record")}`}>
+      {more ? "The search continues on the next page." : hint}
+    </Empty>
+  );
 }

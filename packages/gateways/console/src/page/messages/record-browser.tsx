@@ -94,7 +94,12 @@ function Cells({ record, note, isTabStop }: { record: LogRecord; note: string | 
         </td>
         <td class="numeric">{record.partition}</td>
         <td class="numeric">
-          <button type="button" class="link" tabIndex={isTabStop ? 0 : -1} aria-label={`Open record ${placeOf(record)}`}>
+          <button
+            type="button"
+            class="link"
+            tabIndex={isTabStop ? 0 : -1}
+            aria-label={`Open record ${placeOf(record)}`}
+          >
             {record.offset}
           </button>
         </td>

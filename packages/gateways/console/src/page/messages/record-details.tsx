@@ -20,7 +20,15 @@ export function recordHref({ topic, partition, offset }: Pick<LogRecord, "topic"
   return url`#/topics/${topic}?partition=${partition}&from=@${offset}&record=${partition}:${offset}`;
 }
 
-export function RecordDetails({ record, note, onClose }: { record: LogRecord; note: string | undefined; onClose(): void }) {
+export function RecordDetails({
+  record,
+  note,
+  onClose,
+}: {
+  record: LogRecord;
+  note: string | undefined;
+  onClose(): void;
+}) {
   const { partition, offset, timestamp, key, value, headers } = record;
   const [format, setFormat] = useState<Format>("JSON");
   return (
@@ -38,7 +46,9 @@ export function RecordDetails({ record, note, onClose }: { record: LogRecord; no
           <Segmented label="Format" options={formats} value={format} onChange={setFormat} />
           <span class="grow" />
           <CopyButton label="Copy link" text={() => new URL(recordHref(record), location.href).href} />
-          {value !== null && <CopyButton label="Copy value" text={() => (typeof value === "string" ? value : value.b64)} />}
+          {value !== null && (
+            <CopyButton label="Copy value" text={() => (typeof value === "string" ? value : value.b64)} />
+          )}
         </div>
         <p class="muted">
           {time(timestamp)} UTC{note && ` · ${visible(note)}`}
@@ -65,7 +75,10 @@ export function RecordDetails({ record, note, onClose }: { record: LogRecord; no
 
 function FieldView({ title, field, format }: { title: string; field: Field; format: Format }) {
   const size = useMemo(() => (field === null ? 0 : bytesOf(field).length), [field]);
-  const content = useMemo(() => (field === null ? <span class="muted">null</span> : render(field, format)), [field, format]);
+  const content = useMemo(
+    () => (field === null ? <span class="muted">null</span> : render(field, format)),
+    [field, format],
+  );
   return (
     <section aria-label={title}>
       <h3>

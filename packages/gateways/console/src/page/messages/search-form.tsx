@@ -13,7 +13,10 @@ export const filterExample = 'value.total > 100 && text.contains("EUR")';
 export function SearchForm({ search, partitionCount }: { search: Search; partitionCount: number }) {
   const [typed, bind, setTyped] = useFields(search);
   useLayoutEffect(() => setTyped(search), [search.from, search.filter]);
-  const partitions = useMemo(() => Array.from({ length: partitionCount }, (_, partition) => String(partition)), [partitionCount]);
+  const partitions = useMemo(
+    () => Array.from({ length: partitionCount }, (_, partition) => String(partition)),
+    [partitionCount],
+  );
   const apply = (partition: string) => {
     const paging = { newer: undefined, older: undefined, until: undefined, record: undefined };
     setQuery({ ...paging, from: typed.from.trim(), filter: typed.filter.trim(), partition });

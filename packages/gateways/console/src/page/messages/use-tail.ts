@@ -29,22 +29,38 @@ const isVisible = new Store(!document.hidden);
 document.addEventListener("visibilitychange", () => isVisible.set(!document.hidden));
 
 /** @param reload reads the page again, which reveals why the node rejected the stream. */
-export function useTail(query: Query, page: RecordPage | undefined, isLive: boolean, reload: () => void): Readonly<Tail> {
+export function useTail(
+  query: Query,
+  page: RecordPage | undefined,
+  isLive: boolean,
+  reload: () => void,
+): Readonly<Tail> {
   const tail = useMemo(
-    (): Tail => ({ records: page?.records ?? [], cursor: page?.cursor ?? "", state: "connecting", skipped: 0, isTrimmed: false }),
+    (): Tail => ({
+      records: page?.records ?? [],
+      cursor: page?.cursor ?? "",
+      state: "connecting",
+      skipped: 0,
+      isTrimmed: false,
+    }),
     [page],
   );
   const [, setRenders] = useState(0);
   // A browser allows six connections to a node, so a hidden tab gives its own up.
   const isWanted = useStore(isVisible) && isLive && page !== undefined;
-  useEffect(() => (isWanted ? follow(query, tail, () => setRenders((last) => last + 1), reload) : undefined), [tail, isWanted]);
+  useEffect(
+    () => (isWanted ? follow(query, tail, () => setRenders((last) => last + 1), reload) : undefined),
+    [tail, isWanted],
+  );
   return tail;
 }
 
 /** @returns a function that stops it. Records that were not rendered yet are read again later. */
 function follow(query: Query, tail: Tail, render: () => void, reload: () => void): () => void {
   const capacity = capacityFor(tail.records);
-  const source = new EventSource(apiUrl(withQuery("/stream", { ...query, cursor: tail.cursor, batch: true, sample: capacity })));
+  const source = new EventSource(
+    apiUrl(withQuery("/stream", { ...query, cursor: tail.cursor, batch: true, sample: capacity })),
+  );
   const next: Tail = { ...tail, state: "connecting", problem: undefined };
   let isChanged = true;
   let retry: number | undefined;

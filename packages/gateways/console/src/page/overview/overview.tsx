@@ -28,7 +28,10 @@ export function Overview() {
             <Health cluster={data} />
             <Throughput />
             <Card title="Nodes" actions={<code class="muted">{data.clusterId}</code>}>
-              <Table columns={data.nodes.some(({ rack }) => rack) ? [...nodeColumns, rackColumn] : nodeColumns} rows={data.nodes} />
+              <Table
+                columns={data.nodes.some(({ rack }) => rack) ? [...nodeColumns, rackColumn] : nodeColumns}
+                rows={data.nodes}
+              />
             </Card>
           </>
         )}
@@ -38,9 +41,16 @@ export function Overview() {
   );
 }
 
-function Health({ cluster: { status, problems, warnings, nodes, partitionCount, underReplicated, leaderless } }: { cluster: Cluster }) {
+function Health({
+  cluster: { status, problems, warnings, nodes, partitionCount, underReplicated, leaderless },
+}: {
+  cluster: Cluster;
+}) {
   const notices = [
-    ...problems.map((problem) => ({ ...problem, tone: status === "unavailable" ? ("bad" as const) : ("warn" as const) })),
+    ...problems.map((problem) => ({
+      ...problem,
+      tone: status === "unavailable" ? ("bad" as const) : ("warn" as const),
+    })),
     ...warnings.map((warning) => ({ ...warning, tone: "warn" as const })),
   ];
   return (
@@ -72,20 +82,29 @@ const nodeColumns = [
     return isDraining ? <Badge tone="warn">Draining</Badge> : <Badge tone="good">Up</Badge>;
   }),
   column<ClusterNode>("Roles", ({ isBroker, isController, isActiveController }) =>
-    [isBroker && "broker", isActiveController ? "active controller" : isController && "controller"].filter(Boolean).join(", "),
+    [isBroker && "broker", isActiveController ? "active controller" : isController && "controller"]
+      .filter(Boolean)
+      .join(", "),
   ),
   column<ClusterNode>("Address", ({ address }) => <code>{address ?? "–"}</code>),
 ];
 const rackColumn = column<ClusterNode>("Rack", ({ rack }) => rack || "–");
 
 function WorstLag() {
-  const lag = useResource<{ groups: readonly GroupRow[]; total: number; measured: number }>("/cluster/lag?limit=5", slowPollMs);
+  const lag = useResource<{ groups: readonly GroupRow[]; total: number; measured: number }>(
+    "/cluster/lag?limit=5",
+    slowPollMs,
+  );
   const { measured = 0, total = 0 } = lag.data ?? {};
-  const link = <a href="#/groups">{measured < total ? `Measured ${count(measured)} of ${count(total)} groups` : "All groups"}</a>;
+  const link = (
+    <a href="#/groups">{measured < total ? `Measured ${count(measured)} of ${count(total)} groups` : "All groups"}</a>
+  );
   return (
     <Card title="Worst lag" actions={link}>
       <Loaded resource={lag}>
-        {({ groups }) => <Table columns={groupColumns} rows={groups} empty={<Empty title="No consumer groups to show" />} />}
+        {({ groups }) => (
+          <Table columns={groupColumns} rows={groups} empty={<Empty title="No consumer groups to show" />} />
+        )}
       </Loaded>
     </Card>
   );

@@ -21,7 +21,9 @@ function Charts({ traffic }: { traffic: Traffic }) {
   const rates = useMemo(() => {
     const before = previous.current;
     previous.current = traffic;
-    return (["producedRecords", "producedBytes", "fetchedBytes"] as const).map((counter) => rateOf(counter, before, traffic));
+    return (["producedRecords", "producedBytes", "fetchedBytes"] as const).map((counter) =>
+      rateOf(counter, before, traffic),
+    );
   }, [traffic]);
   return (
     <div class="columns">

@@ -48,7 +48,17 @@ function PendingLetters({ id, topic }: { id: string; topic: string }) {
   );
 }
 
-function JobTable({ jobs, noun, noteTitle, describe }: { jobs: JobList; noun: string; noteTitle: string; describe(job: Job): string }) {
+function JobTable({
+  jobs,
+  noun,
+  noteTitle,
+  describe,
+}: {
+  jobs: JobList;
+  noun: string;
+  noteTitle: string;
+  describe(job: Job): string;
+}) {
   const noteOf = (job: Job) => describe(job) + (job.deliveryCount ? `, ${plural(job.deliveryCount, "attempt")}` : "");
   return (
     <Loaded resource={jobs}>
@@ -58,7 +68,9 @@ function JobTable({ jobs, noun, noteTitle, describe }: { jobs: JobList; noun: st
           noteTitle={noteTitle}
           empty={<Empty title={`No ${noun}s`} />}
         >
-          {all.length > 0 && <Pager summary={`${all.length === limit ? "The first " : ""}${plural(all.length, noun)}`} />}
+          {all.length > 0 && (
+            <Pager summary={`${all.length === limit ? "The first " : ""}${plural(all.length, noun)}`} />
+          )}
         </RecordBrowser>
       )}
     </Loaded>

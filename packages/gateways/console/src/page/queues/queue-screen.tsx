@@ -34,9 +34,17 @@ export function QueueScreen({ id, tab }: { id: string; tab: string | undefined }
         {resource.data && (
           <>
             <CopyCli
-              command={() => ({ path: isPeek ? "queue peek" : "queue describe", args: [id], flags: { dead: tab === "dead-letters" } })}
+              command={() => ({
+                path: isPeek ? "queue peek" : "queue describe",
+                args: [id],
+                flags: { dead: tab === "dead-letters" },
+              })}
             />
-            <DeleteButton kind="queue" name={id} effect="The queue forgets which jobs are done. Their records stay in the topics." />
+            <DeleteButton
+              kind="queue"
+              name={id}
+              effect="The queue forgets which jobs are done. Their records stay in the topics."
+            />
           </>
         )}
       </PageHeader>
@@ -48,7 +56,10 @@ export function QueueScreen({ id, tab }: { id: string; tab: string | undefined }
 
 function Status({ queue }: { queue: Queue }) {
   const { depth, locked, delayed, oldestAgeMs, deadLettered, removed, problems, partitions, members } = queue;
-  const endings = { "Dead-lettered": count(deadLettered), ...(removed > 0 && { "Removed unfinished": count(removed) }) };
+  const endings = {
+    "Dead-lettered": count(deadLettered),
+    ...(removed > 0 && { "Removed unfinished": count(removed) }),
+  };
   return (
     <>
       {problems.map(({ what, next }) => (
@@ -57,13 +68,23 @@ function Status({ queue }: { queue: Queue }) {
         </Notice>
       ))}
       <Figures
-        figures={{ Depth: count(depth), Locked: count(locked), Delayed: count(delayed), "Oldest job": duration(oldestAgeMs), ...endings }}
+        figures={{
+          Depth: count(depth),
+          Locked: count(locked),
+          Delayed: count(delayed),
+          "Oldest job": duration(oldestAgeMs),
+          ...endings,
+        }}
       />
       <Card title="Unfinished jobs">
         <Chart labels={["Depth", "Locked"]} values={[depth, locked]} sampleKey={queue} format={compact} />
       </Card>
       <Card title="Partitions">
-        <Table<SharePartition> columns={partitionColumns} rows={partitions} empty={<Empty title="The queue has not read a topic yet" />} />
+        <Table<SharePartition>
+          columns={partitionColumns}
+          rows={partitions}
+          empty={<Empty title="The queue has not read a topic yet" />}
+        />
       </Card>
       <Card title="Workers">
         <Table columns={workerColumns} rows={members} empty={<Empty title="No workers" />} />

@@ -14,7 +14,10 @@ export function RedriveDialog({ id, onDone, onClose }: { id: string; onDone(): v
   const path = url`/queues/${id}/redrive`;
   const [plan, setPlan] = useState<Redrive>();
   const counting = useAction();
-  useEffect(() => counting.run(async () => setPlan(await request<Redrive>("POST", path, { dryRun: true, skipOrphans: true }))), []);
+  useEffect(
+    () => counting.run(async () => setPlan(await request<Redrive>("POST", path, { dryRun: true, skipOrphans: true }))),
+    [],
+  );
   const skipOrphans = plan !== undefined && plan.orphans > 0;
   const redrive = async () => {
     const { redriven, more } = await request<Redrive>("POST", path, { limit: plan!.redriven, skipOrphans });
@@ -30,10 +33,14 @@ export function RedriveDialog({ id, onDone, onClose }: { id: string; onDone(): v
       onSubmit={redrive}
       onClose={onClose}
     >
-      <p>Each dead letter is copied back to its topic as a new job. Consumer groups of that topic see it as a new record.</p>
+      <p>
+        Each dead letter is copied back to its topic as a new job. Consumer groups of that topic see it as a new record.
+      </p>
       {plan === undefined && !counting.problem && <Loading />}
       {skipOrphans && (
-        <Notice tone="warn">This skips {plural(plan.orphans, "dead letter")} from topics that the queue no longer reads.</Notice>
+        <Notice tone="warn">
+          This skips {plural(plan.orphans, "dead letter")} from topics that the queue no longer reads.
+        </Notice>
       )}
       <ProblemNotice problem={counting.problem} />
     </FormDialog>

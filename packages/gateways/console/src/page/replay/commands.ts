@@ -3,9 +3,21 @@
 import type { ReplayRange, ReplayRequest } from "@varve/rest-api";
 import { type Command, cliPosition } from "../text/cli.ts";
 
-export function selectionFlags({ from, until, partitions, filter, skipExpired }: ReplayRange): NonNullable<Command["flags"]> {
+export function selectionFlags({
+  from,
+  until,
+  partitions,
+  filter,
+  skipExpired,
+}: ReplayRange): NonNullable<Command["flags"]> {
   const bound = (given: typeof from) => (typeof given === "object" ? `group:${given.group}` : cliPosition(given));
-  return { from: bound(from), until: bound(until), partition: partitions?.join(","), where: filter, "skip-expired": skipExpired };
+  return {
+    from: bound(from),
+    until: bound(until),
+    partition: partitions?.join(","),
+    where: filter,
+    "skip-expired": skipExpired,
+  };
 }
 
 /** Without `--yes`, it prints the plan. */

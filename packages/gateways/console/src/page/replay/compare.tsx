@@ -23,7 +23,11 @@ export function Compare() {
     const target = { topic: fields.target, filter: selection.filter };
     setResult({ fields, diff: await request<Diff>("POST", "/replays/diff", { source: selection, target }) });
   };
-  const flags = { ...selectionFlags(selection), "target-from": selection.from && "start", "target-until": selection.until && "end" };
+  const flags = {
+    ...selectionFlags(selection),
+    "target-from": selection.from && "start",
+    "target-until": selection.until && "end",
+  };
   return (
     <>
       <SelectionForm
@@ -50,11 +54,13 @@ function Result({ diff, source, target }: { diff: Diff; source: string; target: 
   return (
     <>
       <Notice tone={equal ? "good" : "warn"}>
-        <strong>{equal ? "The topics match." : "The topics differ."}</strong> Compared {plural(diff.sourceRecords, "record")} of {source}{" "}
-        with {count(diff.targetRecords)} of {target}.
+        <strong>{equal ? "The topics match." : "The topics differ."}</strong> Compared{" "}
+        {plural(diff.sourceRecords, "record")} of {source} with {count(diff.targetRecords)} of {target}.
       </Notice>
       <Notes notes={diff.notes} />
-      <Figures figures={{ Missing: count(missing), Extra: count(extra), Changed: count(changed), Reordered: count(reordered) }} />
+      <Figures
+        figures={{ Missing: count(missing), Extra: count(extra), Changed: count(changed), Reordered: count(reordered) }}
+      />
       {differences.length > 0 && (
         <Card title="Examples">
           <Table columns={columns} rows={differences} />

@@ -45,7 +45,13 @@ function Plan({ spec, plan }: { spec: ReplayRequest; plan: ReplayPlan }) {
     note.replace(/^\S+/, (word) => (word === spec.topic || word === spec.to.topic ? `\`${word}\`` : word)),
   );
   const button = (
-    <button type="button" class="primary" disabled={plan.total === 0} aria-busy={action.isBusy} onClick={() => action.run(start)}>
+    <button
+      type="button"
+      class="primary"
+      disabled={plan.total === 0}
+      aria-busy={action.isBusy}
+      onClick={() => action.run(start)}
+    >
       Run replay
     </button>
   );

@@ -32,10 +32,18 @@ export function RunScreen({ id }: { id: string }) {
   const stopping = useAction();
   return (
     <>
-      <PageHeader title={run ? `${run.spec.topic} → ${run.spec.to.topic}` : "Run"} parent="Replay" badge={run && <RunState run={run} />}>
+      <PageHeader
+        title={run ? `${run.spec.topic} → ${run.spec.to.topic}` : "Run"}
+        parent="Replay"
+        badge={run && <RunState run={run} />}
+      >
         {run && <CopyCli command={() => replayCommand(run.spec, false)} />}
         {run?.state === "running" && (
-          <button type="button" aria-busy={stopping.isBusy} onClick={() => stopping.run(() => request("POST", url`/replays/${id}/cancel`))}>
+          <button
+            type="button"
+            aria-busy={stopping.isBusy}
+            onClick={() => stopping.run(() => request("POST", url`/replays/${id}/cancel`))}
+          >
             Stop replay
           </button>
         )}
@@ -54,7 +62,13 @@ export function RunScreen({ id }: { id: string }) {
 function diffLink({ spec: { topic, to, from, until, filter } }: ReplayRun): string {
   // A run that was started through the API may begin or end at a group's offsets, which the form lacks.
   const position = (given: unknown) => (typeof given === "string" ? given : undefined);
-  return withQuery("#/replay/diff", { source: topic, target: to.topic, from: position(from), until: position(until), filter });
+  return withQuery("#/replay/diff", {
+    source: topic,
+    target: to.topic,
+    from: position(from),
+    until: position(until),
+    filter,
+  });
 }
 
 function Run({ run }: { run: ReplayRun }) {
@@ -64,7 +78,14 @@ function Run({ run }: { run: ReplayRun }) {
     <>
       {run.warning && <Notice tone="warn">{sentence(run.warning)}</Notice>}
       <RunProgress run={run} />
-      <Figures figures={{ Written: count(written), "Filtered out": count(filtered), Remaining: count(remaining), "Time left": timeLeft }} />
+      <Figures
+        figures={{
+          Written: count(written),
+          "Filtered out": count(filtered),
+          Remaining: count(remaining),
+          "Time left": timeLeft,
+        }}
+      />
       <Card title="Plan">
         <PlanTable plan={run.plan} />
       </Card>

@@ -40,7 +40,13 @@ export function Login() {
         ) : (
           <>
             <TextField label="User name" autocomplete="username" required {...bind("username")} />
-            <TextField label="Password" type="password" autocomplete="current-password" required {...bind("password")} />
+            <TextField
+              label="Password"
+              type="password"
+              autocomplete="current-password"
+              required
+              {...bind("password")}
+            />
           </>
         )}
         <ProblemNotice problem={action.problem} />

@@ -43,7 +43,11 @@ export function Sidebar({ session, isOnline }: { session: Session; isOnline: boo
         <div class="row">
           <Shortcuts />
           {session.accessControl !== "off" && session.mechanism !== "certificate" && (
-            <button type="button" class="link" onClick={() => (isAnonymous ? needsLogin.set(true) : logout.run(logOut))}>
+            <button
+              type="button"
+              class="link"
+              onClick={() => (isAnonymous ? needsLogin.set(true) : logout.run(logOut))}
+            >
               {isAnonymous ? "Log in" : "Log out"}
             </button>
           )}

@@ -3,12 +3,17 @@
 import type { Field } from "@varve/rest-api";
 
 export function bytesOf(field: NonNullable<Field>): Uint8Array {
-  return typeof field === "string" ? new TextEncoder().encode(field) : Uint8Array.from(atob(field.b64), (char) => char.charCodeAt(0));
+  return typeof field === "string"
+    ? new TextEncoder().encode(field)
+    : Uint8Array.from(atob(field.b64), (char) => char.charCodeAt(0));
 }
 
 /** Replaces control characters, and those that reorder text, with escapes. Keeps tabs and line ends. */
 export function visible(text: string): string {
-  return text.replace(/(?![\t\n]|\r\n)[\p{Cc}\p{Bidi_Control}]/gu, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`);
+  return text.replace(
+    /(?![\t\n]|\r\n)[\p{Cc}\p{Bidi_Control}]/gu,
+    (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`,
+  );
 }
 
 /** Bytes that are not UTF-8 become U+FFFD. */

@@ -7,10 +7,20 @@ import { optionalNumber, pairsOf, TextField, useFields } from "../ui/controls.ts
 import { FormDialog } from "../ui/dialog.tsx";
 
 export function CreateTopic({ onClose }: { onClose(): void }) {
-  const [{ name, partitions, replicas, settings }, bind] = useFields({ name: "", partitions: "", replicas: "", settings: "" });
+  const [{ name, partitions, replicas, settings }, bind] = useFields({
+    name: "",
+    partitions: "",
+    replicas: "",
+    settings: "",
+  });
   const create = async () => {
     const config = Object.fromEntries(pairsOf(settings));
-    await request("POST", "/topics", { name, partitions: optionalNumber(partitions), replicationFactor: optionalNumber(replicas), config });
+    await request("POST", "/topics", {
+      name,
+      partitions: optionalNumber(partitions),
+      replicationFactor: optionalNumber(replicas),
+      config,
+    });
     navigate(url`#/topics/${name}`);
   };
   const command = () => ({
@@ -25,7 +35,13 @@ export function CreateTopic({ onClose }: { onClose(): void }) {
         <TextField label="Partitions" type="number" placeholder="Cluster default" {...bind("partitions")} />
         <TextField label="Replication factor" type="number" placeholder="Cluster default" {...bind("replicas")} />
       </div>
-      <TextField label="Settings" rows={3} placeholder="retention.ms=7d" hint="One name=value per line." {...bind("settings")} />
+      <TextField
+        label="Settings"
+        rows={3}
+        placeholder="retention.ms=7d"
+        hint="One name=value per line."
+        {...bind("settings")}
+      />
     </FormDialog>
   );
 }

@@ -7,7 +7,9 @@ import { column, numberColumn, Table } from "../ui/table.tsx";
 
 export function Partitions({ topic: { name, partitions } }: { topic: Topic }) {
   const columns = [
-    column<Partition>("Partition", ({ partition }) => <a href={url`#/topics/${name}?partition=${partition}`}>{partition}</a>),
+    column<Partition>("Partition", ({ partition }) => (
+      <a href={url`#/topics/${name}?partition=${partition}`}>{partition}</a>
+    )),
     column("State", stateOf),
     column<Partition>("Leader", ({ leader }) => (leader === null ? "–" : `Node ${leader}`)),
     column<Partition>("Replicas", ({ replicas }) => replicas.join(", ")),
@@ -26,5 +28,9 @@ export function Partitions({ topic: { name, partitions } }: { topic: Topic }) {
 function stateOf({ leader, replicas, inSyncReplicas, targetReplicas }: Partition) {
   if (leader === null) return <Badge tone="bad">No leader</Badge>;
   if (targetReplicas.length > 0) return <Badge tone="info">Moving to {targetReplicas.join(", ")}</Badge>;
-  return inSyncReplicas.length < replicas.length ? <Badge tone="warn">Under-replicated</Badge> : <Badge tone="good">In sync</Badge>;
+  return inSyncReplicas.length < replicas.length ? (
+    <Badge tone="warn">Under-replicated</Badge>
+  ) : (
+    <Badge tone="good">In sync</Badge>
+  );
 }

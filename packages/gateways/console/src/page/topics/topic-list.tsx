@@ -28,7 +28,11 @@ export function TopicList() {
       </PageHeader>
       <SearchList kind="topic" columns={columns} query={{ internal }} emptyHint="Create a topic to store records in.">
         <label class="row">
-          <input type="checkbox" checked={internal} onChange={() => setQuery({ internal: !internal, after: undefined })} />
+          <input
+            type="checkbox"
+            checked={internal}
+            onChange={() => setQuery({ internal: !internal, after: undefined })}
+          />
           Show internal topics
         </label>
       </SearchList>

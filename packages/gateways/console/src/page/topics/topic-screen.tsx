@@ -25,10 +25,16 @@ export function TopicScreen({ name, tab }: { name: string; tab: string | undefin
   };
   return (
     <>
-      <PageHeader title={name} parent="Topics" badge={data && <span class="muted">{plural(data.partitions.length, "partition")}</span>}>
+      <PageHeader
+        title={name}
+        parent="Topics"
+        badge={data && <span class="muted">{plural(data.partitions.length, "partition")}</span>}
+      >
         {data && (
           <>
-            {(tab === "partitions" || tab === "settings") && <CopyCli command={() => ({ path: "topic describe", args: [name] })} />}
+            {(tab === "partitions" || tab === "settings") && (
+              <CopyCli command={() => ({ path: "topic describe", args: [name] })} />
+            )}
             <DeleteButton kind="topic" name={name} effect="All its records are deleted from every replica." />
             <DialogButton label="Produce" class="primary">
               {(close) => <Produce topic={name} onClose={close} />}

@@ -50,7 +50,11 @@ export function Chart({ labels, values, sampleKey, format }: ChartProps) {
 }
 
 function optionsOf(labels: readonly string[], format: (value: number) => string, width: number): uPlot.Options {
-  const axis = { stroke: colors.axis, font: `11px ${getComputedStyle(document.body).fontFamily}`, ticks: { show: false } };
+  const axis = {
+    stroke: colors.axis,
+    font: `11px ${getComputedStyle(document.body).fontFamily}`,
+    ticks: { show: false },
+  };
   const clock = (seconds: number) => new Date(seconds * 1_000).toISOString().slice(11, 19);
   const lines = labels.map((label, line): uPlot.Series => {
     const stroke = colors.lines[line]!;
@@ -64,7 +68,12 @@ function optionsOf(labels: readonly string[], format: (value: number) => string,
       stroke,
       fill: `${stroke}1f`,
       width: 2,
-      points: { show: true, size: 6, fill: stroke, filter: ({ data: [times] }) => (times.length > 0 ? [times.length - 1] : null) },
+      points: {
+        show: true,
+        size: 6,
+        fill: stroke,
+        filter: ({ data: [times] }) => (times.length > 0 ? [times.length - 1] : null),
+      },
       value,
     };
   });
@@ -80,7 +89,13 @@ function optionsOf(labels: readonly string[], format: (value: number) => string,
     },
     axes: [
       { ...axis, size: 26, space: 90, grid: { show: false }, values: (_, ticks) => ticks.map(clock) },
-      { ...axis, size: 68, space: 34, grid: { stroke: colors.grid, width: 1 }, values: (_, ticks) => ticks.map(format) },
+      {
+        ...axis,
+        size: 68,
+        space: 34,
+        grid: { stroke: colors.grid, width: 1 },
+        values: (_, ticks) => ticks.map(format),
+      },
     ],
     series: [{ class: "time" }, ...lines],
   };

@@ -11,7 +11,10 @@ interface Binding {
 /** Holds the text of a form's fields. The second result gives the props that bind a control to one. */
 export function useFields<Name extends string>(initial: Readonly<Record<Name, string>>) {
   const [values, setValues] = useState(initial);
-  const bind = (name: Name): Binding => ({ value: values[name], onChange: (value) => setValues((last) => ({ ...last, [name]: value })) });
+  const bind = (name: Name): Binding => ({
+    value: values[name],
+    onChange: (value) => setValues((last) => ({ ...last, [name]: value })),
+  });
   return [values, bind, setValues] as const;
 }
 
@@ -52,7 +55,12 @@ export function TextField({ label, hint, onChange, rows, type, autocomplete = "o
 }
 
 /** The empty value stands for "All". */
-export function SelectField({ label, options, value, onChange }: Binding & { label: string; options: readonly string[] }) {
+export function SelectField({
+  label,
+  options,
+  value,
+  onChange,
+}: Binding & { label: string; options: readonly string[] }) {
   const id = useId();
   return (
     <div class="field">
@@ -69,7 +77,12 @@ export function SelectField({ label, options, value, onChange }: Binding & { lab
   );
 }
 
-export function Segmented<T extends string>(props: { label: string; options: readonly T[]; value: T; onChange(value: NoInfer<T>): void }) {
+export function Segmented<T extends string>(props: {
+  label: string;
+  options: readonly T[];
+  value: T;
+  onChange(value: NoInfer<T>): void;
+}) {
   return (
     <fieldset class="segmented" aria-label={props.label}>
       {props.options.map((option) => (

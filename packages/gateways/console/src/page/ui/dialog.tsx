@@ -44,7 +44,16 @@ interface FormDialogProps extends DialogProps {
   onSubmit(): Promise<unknown>;
 }
 
-export function FormDialog({ title, children, onClose, submitLabel, isDestructive, isDisabled, command, onSubmit }: FormDialogProps) {
+export function FormDialog({
+  title,
+  children,
+  onClose,
+  submitLabel,
+  isDestructive,
+  isDisabled,
+  command,
+  onSubmit,
+}: FormDialogProps) {
   const action = useAction();
   const submit = async () => {
     if ((await onSubmit()) !== "stay") onClose();
@@ -58,7 +67,12 @@ export function FormDialog({ title, children, onClose, submitLabel, isDestructiv
           <button type="button" onClick={onClose}>
             Cancel
           </button>
-          <button type="submit" class={isDestructive ? "danger" : "primary"} disabled={isDisabled} aria-busy={action.isBusy}>
+          <button
+            type="submit"
+            class={isDestructive ? "danger" : "primary"}
+            disabled={isDisabled}
+            aria-busy={action.isBusy}
+          >
             {submitLabel}
           </button>
           <CopyCli command={command} />

@@ -34,7 +34,15 @@ export function PageHeader({ title, parent, badge, children }: HeaderProps) {
 }
 
 /** `tabs` maps a path segment below `base` to its label. The empty segment is the default tab. */
-export function Tabs({ base, tabs, current = "" }: { base: string; tabs: Readonly<Record<string, string>>; current: string | undefined }) {
+export function Tabs({
+  base,
+  tabs,
+  current = "",
+}: {
+  base: string;
+  tabs: Readonly<Record<string, string>>;
+  current: string | undefined;
+}) {
   const selected = Object.hasOwn(tabs, current) ? current : "";
   return (
     <nav class="tabs" aria-label="Views">
@@ -47,7 +55,15 @@ export function Tabs({ base, tabs, current = "" }: { base: string; tabs: Readonl
   );
 }
 
-export function Card({ title, actions, children }: { title?: string; actions?: ComponentChildren; children: ComponentChildren }) {
+export function Card({
+  title,
+  actions,
+  children,
+}: {
+  title?: string;
+  actions?: ComponentChildren;
+  children: ComponentChildren;
+}) {
   return (
     <section class="card" aria-label={title}>
       {title && (

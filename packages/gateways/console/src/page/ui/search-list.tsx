@@ -11,7 +11,10 @@ import { Empty, Loaded } from "./states.tsx";
 import { type Column, Pager, Table } from "./table.tsx";
 
 type Kind = "topic" | "group" | "queue";
-type Listing<Row> = Readonly<Record<`${Kind}s`, readonly Row[]>> & { readonly total: number; readonly next: string | null };
+type Listing<Row> = Readonly<Record<`${Kind}s`, readonly Row[]>> & {
+  readonly total: number;
+  readonly next: string | null;
+};
 
 interface SearchListProps<Row> {
   readonly kind: Kind;
@@ -52,7 +55,11 @@ export function SearchList<Row>({ kind, columns, emptyHint, query, children }: S
                 columns={columns}
                 rows={rows}
                 empty={
-                  search ? <Empty title={`No ${kind} matches “${search}”`} /> : <Empty title={`No ${kind}s to show`}>{emptyHint}</Empty>
+                  search ? (
+                    <Empty title={`No ${kind} matches “${search}”`} />
+                  ) : (
+                    <Empty title={`No ${kind}s to show`}>{emptyHint}</Empty>
+                  )
                 }
               />
               {total > 0 && (
@@ -60,7 +67,10 @@ export function SearchList<Row>({ kind, columns, emptyHint, query, children }: S
                   summary={plural(total, kind)}
                   moves={
                     after || next
-                      ? { Previous: !!after && (() => setQuery({ after: earlier.get(after) })), Next: !!next && (() => showNext(next)) }
+                      ? {
+                          Previous: !!after && (() => setQuery({ after: earlier.get(after) })),
+                          Next: !!next && (() => showNext(next)),
+                        }
                       : {}
                   }
                 />

@@ -54,7 +54,13 @@ function readable({ key, value }: Setting): string {
   return key.endsWith(".bytes") ? bytes(number) : "";
 }
 
-function EditSetting({ kind, name, setting, onSaved, onClose }: Owner & { setting: Setting; onSaved(): void; onClose(): void }) {
+function EditSetting({
+  kind,
+  name,
+  setting,
+  onSaved,
+  onClose,
+}: Owner & { setting: Setting; onSaved(): void; onClose(): void }) {
   const { key, about, defaultValue } = setting;
   const [value, setValue] = useState(setting.isSet ? setting.value : "");
   const save = async () => {
@@ -72,8 +78,16 @@ function EditSetting({ kind, name, setting, onSaved, onClose }: Owner & { settin
       onClose={onClose}
     >
       <p>{about}</p>
-      <TextField label="Value" placeholder={defaultValue} hint="Leave it empty for the default." value={value} onChange={setValue} />
-      {/^(retention|cleanup)\./.test(key) && <Notice tone="warn">Changing this setting can delete existing records.</Notice>}
+      <TextField
+        label="Value"
+        placeholder={defaultValue}
+        hint="Leave it empty for the default."
+        value={value}
+        onChange={setValue}
+      />
+      {/^(retention|cleanup)\./.test(key) && (
+        <Notice tone="warn">Changing this setting can delete existing records.</Notice>
+      )}
     </FormDialog>
   );
 }

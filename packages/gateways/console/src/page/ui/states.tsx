@@ -13,7 +13,9 @@ export function Loaded<T>({ resource, children }: { resource: Resource<T>; child
   return (
     <>
       {/* The banner already reports a node that does not respond. */}
-      {problem !== undefined && problem.status !== 0 && <Notice tone="warn">Not up to date, retrying. {sentence(problem.detail)}</Notice>}
+      {problem !== undefined && problem.status !== 0 && (
+        <Notice tone="warn">Not up to date, retrying. {sentence(problem.detail)}</Notice>
+      )}
       {children(data)}
     </>
   );
@@ -37,7 +39,12 @@ export function Empty({ title, children }: { title: string; children?: Component
   );
 }
 
-const titles: Readonly<Record<number, string>> = { 0: "No connection", 400: "Invalid request", 403: "Access denied", 404: "Not found" };
+const titles: Readonly<Record<number, string>> = {
+  0: "No connection",
+  400: "Invalid request",
+  403: "Access denied",
+  404: "Not found",
+};
 
 export function Failed({ problem, onRetry }: { problem: Problem; onRetry(): void }) {
   return (

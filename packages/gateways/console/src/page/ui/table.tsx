@@ -14,13 +14,25 @@ export function column<Row>(title: string, cell: (row: Row) => ComponentChildren
   return { title, cell };
 }
 
-export function numberColumn<Row>(title: string, value: (row: Row) => number | null | undefined, format = count): Column<Row> {
+export function numberColumn<Row>(
+  title: string,
+  value: (row: Row) => number | null | undefined,
+  format = count,
+): Column<Row> {
   return { title, isNumeric: true, cell: (row) => format(value(row)) };
 }
 
 const pageRows = 100;
 
-export function Table<Row>({ columns, rows, empty }: { columns: readonly Column<Row>[]; rows: readonly Row[]; empty?: ComponentChildren }) {
+export function Table<Row>({
+  columns,
+  rows,
+  empty,
+}: {
+  columns: readonly Column<Row>[];
+  rows: readonly Row[];
+  empty?: ComponentChildren;
+}) {
   const [wanted, setStart] = useState(0);
   if (rows.length === 0) return empty;
   const start = wanted < rows.length ? wanted : 0;
@@ -55,7 +67,10 @@ export function Table<Row>({ columns, rows, empty }: { columns: readonly Column<
       {rows.length > pageRows && (
         <Pager
           summary={`${count(start + 1)}–${count(end)} of ${count(rows.length)}`}
-          moves={{ Previous: start > 0 && (() => setStart(start - pageRows)), Next: end < rows.length && (() => setStart(end)) }}
+          moves={{
+            Previous: start > 0 && (() => setStart(start - pageRows)),
+            Next: end < rows.length && (() => setStart(end)),
+          }}
         />
       )}
     </>
@@ -63,7 +78,13 @@ export function Table<Row>({ columns, rows, empty }: { columns: readonly Column<
 }
 
 /** `moves` maps each button's label to its effect, or to false if it is disabled. */
-export function Pager({ summary, moves = {} }: { summary: string; moves?: Readonly<Record<string, (() => void) | false>> }) {
+export function Pager({
+  summary,
+  moves = {},
+}: {
+  summary: string;
+  moves?: Readonly<Record<string, (() => void) | false>>;
+}) {
   return (
     <footer class="pager">
       <span class="grow">{summary}</span>

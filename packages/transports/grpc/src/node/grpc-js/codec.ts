@@ -4,7 +4,9 @@
 import type { OutgoingMessage } from "@varve/runtime";
 
 export function toBuffer(message: OutgoingMessage): Buffer {
-  return message instanceof Uint8Array ? Buffer.from(message.buffer, message.byteOffset, message.byteLength) : Buffer.concat(message);
+  return message instanceof Uint8Array
+    ? Buffer.from(message.buffer, message.byteOffset, message.byteLength)
+    : Buffer.concat(message);
 }
 
 export function toBytes(buffer: Buffer): Uint8Array {

@@ -1,7 +1,13 @@
 // Client connection for control calls: one grpc-js channel, with at most one TCP connection.
 
 import { isIP, type Socket } from "node:net";
-import { type ChannelCredentials, Client, credentials as channelCredentials, connectivityState, Metadata } from "@grpc/grpc-js";
+import {
+  type ChannelCredentials,
+  Client,
+  credentials as channelCredentials,
+  connectivityState,
+  Metadata,
+} from "@grpc/grpc-js";
 import type { ClientTls, ConnectOptions, MessageConnection, OutgoingStream, StreamEvents } from "@varve/runtime";
 import { TlsHandshakeError } from "@varve/runtime/node";
 import { failedStream } from "../failed-stream.ts";
@@ -102,7 +108,12 @@ export class GrpcConnection implements MessageConnection {
 
   async #secure(raw: Socket, tls: ClientTls): Promise<Socket> {
     try {
-      return await secureSocket(raw, { address: this.address, tls, connectMsMax: this.#connectMsMax, closing: this.#closing.signal });
+      return await secureSocket(raw, {
+        address: this.address,
+        tls,
+        connectMsMax: this.#connectMsMax,
+        closing: this.#closing.signal,
+      });
     } catch (error) {
       if (error instanceof TlsHandshakeError) this.#lastTlsFailure = error;
       throw error;

@@ -23,7 +23,11 @@ export class GrpcOutgoingStream implements OutgoingStream {
   /** The final status, while messages that came before it are still to be delivered. */
   #status: StreamStatus | undefined;
 
-  constructor(call: ClientDuplexStream<OutgoingMessage, Uint8Array>, events: StreamEvents, options: GrpcOutgoingStreamOptions) {
+  constructor(
+    call: ClientDuplexStream<OutgoingMessage, Uint8Array>,
+    events: StreamEvents,
+    options: GrpcOutgoingStreamOptions,
+  ) {
     this.#call = call;
     this.#events = events;
     this.#options = options;
@@ -88,7 +92,9 @@ export class GrpcOutgoingStream implements OutgoingStream {
     if (status.status !== "UNAVAILABLE") return status;
     const cause = this.#options.lastTlsFailure();
     // grpc-js reports every failure to connect as UNAVAILABLE, and quotes the error.
-    return cause !== undefined && details.includes(cause.message) ? tlsFailure(cause) : { ...status, ...describeGrpcFailure(details) };
+    return cause !== undefined && details.includes(cause.message)
+      ? tlsFailure(cause)
+      : { ...status, ...describeGrpcFailure(details) };
   }
 
   #close(status: StreamStatus): void {

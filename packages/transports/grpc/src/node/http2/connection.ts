@@ -3,12 +3,25 @@
 
 import { type ClientHttp2Session, connect as connectHttp2 } from "node:http2";
 import { connect as connectTcp, type Socket } from "node:net";
-import type { ClientTls, ConnectOptions, MessageConnection, OutgoingStream, StreamEvents, StreamStatus } from "@varve/runtime";
+import type {
+  ClientTls,
+  ConnectOptions,
+  MessageConnection,
+  OutgoingStream,
+  StreamEvents,
+  StreamStatus,
+} from "@varve/runtime";
 import { splitAddress } from "@varve/runtime";
 import { TlsHandshakeError } from "@varve/runtime/node";
 import { failedStream } from "../failed-stream.ts";
 import { watchLiveness } from "../liveness.ts";
-import { downloadWindowBytes, lingerMsMax, sessionMegabytesMax, silenceMsMaxDefault, streamsPerConnectionWindow } from "../settings.ts";
+import {
+  downloadWindowBytes,
+  lingerMsMax,
+  sessionMegabytesMax,
+  silenceMsMaxDefault,
+  streamsPerConnectionWindow,
+} from "../settings.ts";
 import { secureSocket } from "../tls-dial.ts";
 import { connectionFailure, tlsFailure } from "../trailers.ts";
 import { Http2OutgoingStream } from "./outgoing-stream.ts";
@@ -75,22 +88,37 @@ export class Http2Connection implements MessageConnection {
 
   #openOn(link: Link, method: string, events: StreamEvents, authorization: string | undefined): OutgoingStream {
     const { socket, session, streams } = link;
-    const headers = { ":method": "POST", ":path": method, ":authority": this.address, "content-type": "application/grpc", te: "trailers" };
-    const stream = new Http2OutgoingStream(session.request(authorization === undefined ? headers : { ...headers, authorization }), events, {
-      messageBytesMax: this.#options.messageBytesMax,
-      connectionError: () => (session.destroyed || socket.destroyed ? lossStatus(link.error) : undefined),
-      onClosed: (closed) => {
-        streams.delete(closed);
-        // An idle connection does not keep the process alive.
-        if (streams.size === 0) socket.unref();
+    const headers = {
+      ":method": "POST",
+      ":path": method,
+      ":authority": this.address,
+      "content-type": "application/grpc",
+      te: "trailers",
+    };
+    const stream = new Http2OutgoingStream(
+      session.request(authorization === undefined ? headers : { ...headers, authorization }),
+      events,
+      {
+        messageBytesMax: this.#options.messageBytesMax,
+        connectionError: () => (session.destroyed || socket.destroyed ? lossStatus(link.error) : undefined),
+        onClosed: (closed) => {
+          streams.delete(closed);
+          // An idle connection does not keep the process alive.
+          if (streams.size === 0) socket.unref();
+        },
       },
-    });
+    );
     streams.add(stream);
     socket.ref();
     return stream;
   }
 
-  #openAfterHandshake(tls: ClientTls, method: string, events: StreamEvents, authorization: string | undefined): OutgoingStream {
+  #openAfterHandshake(
+    tls: ClientTls,
+    method: string,
+    events: StreamEvents,
+    authorization: string | undefined,
+  ): OutgoingStream {
     if (this.#waiting === undefined) {
       const raw = this.#dial();
       this.#waiting = [];
@@ -121,7 +149,11 @@ export class Http2Connection implements MessageConnection {
   }
 
   #dial(): Socket {
-    return connectTcp({ ...splitAddress(this.address), noDelay: true, autoSelectFamilyAttemptTimeout: addressAttemptMs });
+    return connectTcp({
+      ...splitAddress(this.address),
+      noDelay: true,
+      autoSelectFamilyAttemptTimeout: addressAttemptMs,
+    });
   }
 
   #startSession(socket: Socket): Link {
@@ -136,7 +168,10 @@ export class Http2Connection implements MessageConnection {
       link.error ??= error;
       socket.destroy();
     };
-    const connectTimer = setTimeout(() => fail(new Error(`no connection within ${connectMsMax} ms`)), connectMsMax).unref();
+    const connectTimer = setTimeout(
+      () => fail(new Error(`no connection within ${connectMsMax} ms`)),
+      connectMsMax,
+    ).unref();
     session.once("remoteSettings", () => clearTimeout(connectTimer));
     session.once("connect", () => {
       if (!session.destroyed) session.setLocalWindowSize(downloadWindowBytes * streamsPerConnectionWindow);

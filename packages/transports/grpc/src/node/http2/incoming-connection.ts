@@ -1,6 +1,12 @@
 // The server's end of an HTTP/2 connection: its streams, receive window and timeouts.
 
-import { constants, type IncomingHttpHeaders, performServerHandshake, type ServerHttp2Session, type ServerHttp2Stream } from "node:http2";
+import {
+  constants,
+  type IncomingHttpHeaders,
+  performServerHandshake,
+  type ServerHttp2Session,
+  type ServerHttp2Stream,
+} from "node:http2";
 import type { Socket } from "node:net";
 import {
   type ConnectionOwner,
@@ -73,8 +79,10 @@ export class Http2IncomingConnection implements IncomingConnection {
       settings: { maxConcurrentStreams: Math.min(streamsPerConnectionMax, streamsMax) },
     });
     this.#session = session;
-    const heldBytes = (): number => [...this.#streams].reduce((bytes, stream) => bytes + stream.unauthenticatedBytes, 0);
-    if (unauthenticatedBytesMax !== undefined) this.#loginWindow = new LoginWindow(session, unauthenticatedBytesMax, heldBytes);
+    const heldBytes = (): number =>
+      [...this.#streams].reduce((bytes, stream) => bytes + stream.unauthenticatedBytes, 0);
+    if (unauthenticatedBytesMax !== undefined)
+      this.#loginWindow = new LoginWindow(session, unauthenticatedBytesMax, heldBytes);
     this.#idleTimer = setTimeout(() => this.#streams.size === 0 && this.drain(), idleConnectionMs).unref();
     // The socket's "close" follows every error.
     session.on("error", ignoreError);

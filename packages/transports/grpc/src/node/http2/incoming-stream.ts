@@ -17,7 +17,11 @@ export interface IncomingStreamOptions {
   readonly flushStallMsMax: number;
 }
 
-const responseHeaders = { ":status": 200, "content-type": "application/grpc+proto", "grpc-accept-encoding": "identity,deflate,gzip" };
+const responseHeaders = {
+  ":status": 200,
+  "content-type": "application/grpc+proto",
+  "grpc-accept-encoding": "identity,deflate,gzip",
+};
 const cancelledStatus: StreamStatus = { status: "CANCELLED", message: "the caller cancelled or disconnected" };
 const reserveFactor = 64;
 const timeoutUnitsMs: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1_000, m: 1, u: 1e-3, n: 1e-6 };
@@ -72,7 +76,10 @@ export class Http2IncomingStream implements IncomingStream {
     });
     const timeoutMs = parseTimeout(headers["grpc-timeout"]?.toString());
     if (timeoutMs > timerMsMax) return;
-    this.#timer = setTimeout(() => this.finish({ status: "DEADLINE_EXCEEDED", message: "the caller's deadline has passed" }), timeoutMs);
+    this.#timer = setTimeout(
+      () => this.finish({ status: "DEADLINE_EXCEEDED", message: "the caller's deadline has passed" }),
+      timeoutMs,
+    );
   }
 
   /** The input that the stream or its owner may still hold from before the login. */
@@ -150,7 +157,10 @@ export class Http2IncomingStream implements IncomingStream {
     const leftMs = (this.#writer.waitsSinceMs ?? finishedMs) + this.#flushStallMsMax - performance.now();
     if (leftMs > 0) this.#timer = setTimeout(() => this.#resetIfStalled(finishedMs), leftMs).unref();
     else if (this.#stream.closed) this.#stream.destroy();
-    else this.#stream.close(this.#writer.waitsSinceMs === undefined ? constants.NGHTTP2_NO_ERROR : constants.NGHTTP2_ENHANCE_YOUR_CALM);
+    else
+      this.#stream.close(
+        this.#writer.waitsSinceMs === undefined ? constants.NGHTTP2_NO_ERROR : constants.NGHTTP2_ENHANCE_YOUR_CALM,
+      );
   }
 }
 

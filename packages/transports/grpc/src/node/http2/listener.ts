@@ -15,7 +15,12 @@ import {
 import { type TlsAcceptor, tlsAcceptor } from "@varve/runtime/node";
 import { explainMsMax } from "../settings.ts";
 import { tlsFailure } from "../trailers.ts";
-import { type Accept, Http2IncomingConnection, type IncomingConnectionOptions, type ListenerSettings } from "./incoming-connection.ts";
+import {
+  type Accept,
+  Http2IncomingConnection,
+  type IncomingConnectionOptions,
+  type ListenerSettings,
+} from "./incoming-connection.ts";
 import { initialWindowBytes } from "./login-window.ts";
 
 const closing: StreamStatus = { status: "UNAVAILABLE", message: "the listener is closing" };
@@ -31,13 +36,15 @@ export class Http2Listener implements MessageListener {
   private constructor(options: ListenOptions, accept: Accept, settings: ListenerSettings) {
     const methods = new Set(options.methods);
     const admit: Accept = (stream) => {
-      if (!methods.has(stream.method)) return { status: "UNIMPLEMENTED", message: `the server does not implement ${stream.method}` };
+      if (!methods.has(stream.method))
+        return { status: "UNIMPLEMENTED", message: `the server does not implement ${stream.method}` };
       return this.#closed === undefined ? accept(stream) : closing;
     };
     this.#options = { ...options, ...settings, accept: admit };
     const explain = (socket: Socket, cause: string): void => this.#explain(socket, cause);
     this.#acceptor =
-      options.tls && tlsAcceptor(options.tls, { alpn: ["h2"], explain }, (socket, security) => this.#serve(socket, security));
+      options.tls &&
+      tlsAcceptor(options.tls, { alpn: ["h2"], explain }, (socket, security) => this.#serve(socket, security));
   }
 
   /**
@@ -67,7 +74,9 @@ export class Http2Listener implements MessageListener {
   async #close(graceMs: number): Promise<void> {
     for (const server of this.#servers) server.close();
     this.#acceptor?.close();
-    const closed = [...this.#connections.keys()].map((socket) => new Promise((resolve) => socket.once("close", resolve)));
+    const closed = [...this.#connections.keys()].map(
+      (socket) => new Promise((resolve) => socket.once("close", resolve)),
+    );
     for (const connection of this.#connections.values()) connection.drain();
     const timer = setTimeout(() => {
       for (const socket of this.#connections.keys()) socket.destroy();

@@ -62,7 +62,8 @@ export class LoginWindow {
    */
   reject(stream: ServerHttp2Stream, headers: IncomingHttpHeaders): void {
     stream.resume();
-    if (headers.authorization === undefined || keptBytes(headers) > delayedHeaderBytesMax) stream.close(constants.NGHTTP2_REFUSED_STREAM);
+    if (headers.authorization === undefined || keptBytes(headers) > delayedHeaderBytesMax)
+      stream.close(constants.NGHTTP2_REFUSED_STREAM);
     else this.#rejectAfterLogin(stream);
   }
 
@@ -74,7 +75,8 @@ export class LoginWindow {
     this.#renewal ??= setImmediate(() => {
       this.#renewal = undefined;
       if (this.#session.destroyed) return;
-      const freeBytes = Math.min(this.#bytesMax, initialWindowBytes) - this.#heldBytes() - (this.#session.state.localWindowSize ?? 0);
+      const freeBytes =
+        Math.min(this.#bytesMax, initialWindowBytes) - this.#heldBytes() - (this.#session.state.localWindowSize ?? 0);
       if (freeBytes < initialWindowBytes / 4 || this.#grantedBytes > grantedBytesMax) return;
       this.#grant(freeBytes);
       this.#session.setLocalWindowSize(0);

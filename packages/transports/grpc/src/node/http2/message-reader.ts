@@ -177,7 +177,10 @@ export class MessageReader {
       if (this.#filled > 0) grown.set(this.#message.subarray(0, this.#filled));
       this.#message = grown;
     }
-    this.#message.set(count === chunk.length ? chunk : new Uint8Array(chunk.buffer, chunk.byteOffset + this.#at, count), this.#filled);
+    this.#message.set(
+      count === chunk.length ? chunk : new Uint8Array(chunk.buffer, chunk.byteOffset + this.#at, count),
+      this.#filled,
+    );
     this.#filled = filled;
     this.#at += count;
   }
@@ -198,7 +201,10 @@ export class MessageReader {
     const { encoding = "identity", messageBytesMax } = this.#options;
     if (encoding !== "gzip" && encoding !== "deflate") {
       const status = encoding === "identity" ? "INTERNAL" : "UNIMPLEMENTED";
-      return this.#fail({ status, message: `a message is compressed, but grpc-encoding is ${encoding}; use gzip or deflate` });
+      return this.#fail({
+        status,
+        message: `a message is compressed, but grpc-encoding is ${encoding}; use gzip or deflate`,
+      });
     }
     if (this.#loginLimit !== undefined) return this.#inflateBeforeLogin(message);
     this.#isInflating = true;
@@ -217,7 +223,9 @@ export class MessageReader {
   #inflateBeforeLogin(message: Uint8Array): void {
     let inflated: Uint8Array;
     try {
-      inflated = process.getBuiltinModule("node:zlib").unzipSync(message, { maxOutputLength: unauthenticatedInflatedBytesMax });
+      inflated = process
+        .getBuiltinModule("node:zlib")
+        .unzipSync(message, { maxOutputLength: unauthenticatedInflatedBytesMax });
     } catch (error) {
       return this.#fail(inflateFailure(error as Error, unauthenticatedInflatedBytesMax));
     }

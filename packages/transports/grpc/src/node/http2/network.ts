@@ -9,7 +9,12 @@ import type {
   StreamEvents,
   StreamStatus,
 } from "@varve/runtime";
-import { connectMsMaxDefault, flushStallMsMaxDefault, partialMessageBytesMaxDefault, receiveWindowBytesDefault } from "../settings.ts";
+import {
+  connectMsMaxDefault,
+  flushStallMsMaxDefault,
+  partialMessageBytesMaxDefault,
+  receiveWindowBytesDefault,
+} from "../settings.ts";
 import { Http2Connection } from "./connection.ts";
 import { Http2Listener } from "./listener.ts";
 import { PartialMessages } from "./partial-messages.ts";
@@ -45,7 +50,10 @@ export function http2Network(options: GrpcNetworkOptions = {}): GrpcNetwork {
     get widenedConnections() {
       return widened;
     },
-    listen(listening: ListenOptions, accept: (stream: IncomingStream) => StreamEvents | StreamStatus): Promise<MessageListener> {
+    listen(
+      listening: ListenOptions,
+      accept: (stream: IncomingStream) => StreamEvents | StreamStatus,
+    ): Promise<MessageListener> {
       const partialMessages = new PartialMessages(partialMessageBytesMax);
       return Http2Listener.bind(listening, accept, { receiveWindowBytes, onWidened, flushStallMsMax, partialMessages });
     },

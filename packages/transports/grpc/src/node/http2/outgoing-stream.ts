@@ -114,7 +114,10 @@ export class Http2OutgoingStream implements OutgoingStream {
     const lost = this.#options.connectionError();
     if (lost !== undefined) return lost;
     const code = this.#stream.rstCode ?? constants.NGHTTP2_NO_ERROR;
-    return { status: resetStatuses[code] ?? "INTERNAL", message: `the stream ended without a status (HTTP/2 error code ${code})` };
+    return {
+      status: resetStatuses[code] ?? "INTERNAL",
+      message: `the stream ended without a status (HTTP/2 error code ${code})`,
+    };
   }
 
   #close(status: StreamStatus): void {

@@ -25,6 +25,8 @@ export class ResetBudget {
     const { burst, perSecond } = isAuthenticated && canRaiseLimit ? streamResets : unauthenticatedStreamResets;
     const nowMs = performance.now();
     this.#bucket.take(1, nowMs, perSecond);
-    return this.#bucket.usedAt(nowMs, perSecond) > burst ? `${burst} cancelled calls, plus ${perSecond} per second` : undefined;
+    return this.#bucket.usedAt(nowMs, perSecond) > burst
+      ? `${burst} cancelled calls, plus ${perSecond} per second`
+      : undefined;
   }
 }

@@ -36,11 +36,18 @@ export const alterPartitionReassignments: Handler<typeof AlterPartitionReassignm
 };
 
 /** @param replicas null cancels. */
-function toReassignment({ id, state }: FoundPartition, replicas: readonly number[] | null, mayResize: boolean): Outcome<Reassignment> {
+function toReassignment(
+  { id, state }: FoundPartition,
+  replicas: readonly number[] | null,
+  mayResize: boolean,
+): Outcome<Reassignment> {
   if (replicas === null) return ok({ id, replicas: [] });
   const problem = replicaListProblem(replicas);
   if (problem !== undefined) return failed("INVALID_REPLICA_ASSIGNMENT", problem);
   const factor = state.targetReplicas.length || state.replicas.length;
   if (mayResize || replicas.length === factor) return ok({ id, replicas });
-  return failed("INVALID_REPLICATION_FACTOR", `the replication factor would change from ${factor} to ${replicas.length}`);
+  return failed(
+    "INVALID_REPLICATION_FACTOR",
+    `the replication factor would change from ${factor} to ${replicas.length}`,
+  );
 }

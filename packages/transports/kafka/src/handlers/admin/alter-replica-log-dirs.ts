@@ -15,7 +15,10 @@ export const alterReplicaLogDirs: Handler<typeof AlterReplicaLogDirs> = {
   async handle({ dirs }, context) {
     const { api } = context;
     const requested = dirs.flatMap(({ path, topics }) =>
-      topics.map(({ name, partitions }) => ({ name, partitions: partitions.map((partitionIndex) => ({ partitionIndex, path })) })),
+      topics.map(({ name, partitions }) => ({
+        name,
+        partitions: partitions.map((partitionIndex) => ({ partitionIndex, path })),
+      })),
     );
     const denial = clusterDenial(context, "alter");
     const results = await eachPartition(context, requested, {
@@ -26,7 +29,10 @@ export const alterReplicaLogDirs: Handler<typeof AlterReplicaLogDirs> = {
     return {
       results: results.map(({ name, partitions }) => ({
         topicName: name,
-        partitions: partitions.map(({ partitionIndex, outcome }) => ({ partitionIndex, errorCode: errorFields(outcome).errorCode })),
+        partitions: partitions.map(({ partitionIndex, outcome }) => ({
+          partitionIndex,
+          errorCode: errorFields(outcome).errorCode,
+        })),
       })),
     };
   },

@@ -25,7 +25,9 @@ export const createPartitions: Handler<typeof CreatePartitions> = {
         name: boundedName(name),
         target: assignments?.length ? { partitionCount: count, assignments: toAssignments(assignments) } : count,
       }),
-      ...singly(({ name, target }: Increase, signal) => context.api.createPartitions(name, target, validateOnly, signal)),
+      ...singly(({ name, target }: Increase, signal) =>
+        context.api.createPartitions(name, target, validateOnly, signal),
+      ),
     });
     return { results: results.map(({ item, error }) => ({ name: item.name, ...error })) };
   },

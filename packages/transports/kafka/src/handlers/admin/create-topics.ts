@@ -38,7 +38,8 @@ export const createTopics: Handler<typeof CreateTopics> = {
           return { name, topicId, ...error, topicConfigErrorCode: errorNumber("TOPIC_AUTHORIZATION_FAILED") };
         }
         const created = { name, topicId, numPartitions: partitionCount, replicationFactor, ...error };
-        if (++createdCount > createdConfigsMax) return { ...created, topicConfigErrorCode: errorNumber("POLICY_VIOLATION") };
+        if (++createdCount > createdConfigsMax)
+          return { ...created, topicConfigErrorCode: errorNumber("POLICY_VIOLATION") };
         return { ...created, configs: topicEntries(parseSettings(configs)) };
       }),
     };
@@ -50,7 +51,11 @@ function toNewTopic(topic: RequestedTopic, { api }: RequestContext): NewTopic {
   validateTopicName(name);
   try {
     checkSettingCount(configs);
-    return { name, config: parseSettings(configs), ...(topic.assignments.length === 0 ? automaticLayout(topic) : manualLayout(topic)) };
+    return {
+      name,
+      config: parseSettings(configs),
+      ...(topic.assignments.length === 0 ? automaticLayout(topic) : manualLayout(topic)),
+    };
   } catch (error) {
     // Kafka checks this first, and applications that create their topics at startup rely on it.
     if (error instanceof ClusterError && api.viewTopic(name) !== undefined)
@@ -61,7 +66,10 @@ function toNewTopic(topic: RequestedTopic, { api }: RequestContext): NewTopic {
 
 function automaticLayout({ numPartitions, replicationFactor }: RequestedTopic): Omit<NewTopic, "name" | "config"> {
   if (replicationFactor === 0 || replicationFactor < -1) {
-    throw new ClusterError("INVALID_REPLICATION_FACTOR", "the replication factor must be positive, or -1 for the default");
+    throw new ClusterError(
+      "INVALID_REPLICATION_FACTOR",
+      "the replication factor must be positive, or -1 for the default",
+    );
   }
   if (numPartitions === 0 || numPartitions < -1) {
     throw new ClusterError("INVALID_PARTITIONS", "the partition count must be positive, or -1 for the default");
@@ -72,13 +80,23 @@ function automaticLayout({ numPartitions, replicationFactor }: RequestedTopic): 
   };
 }
 
-function manualLayout({ numPartitions, replicationFactor, assignments }: RequestedTopic): Omit<NewTopic, "name" | "config"> {
+function manualLayout({
+  numPartitions,
+  replicationFactor,
+  assignments,
+}: RequestedTopic): Omit<NewTopic, "name" | "config"> {
   if (numPartitions !== -1 || replicationFactor !== -1) {
-    throw new ClusterError("INVALID_REQUEST", "with a manual assignment, the partition count and the replication factor must be -1");
+    throw new ClusterError(
+      "INVALID_REQUEST",
+      "with a manual assignment, the partition count and the replication factor must be -1",
+    );
   }
   const sorted = assignments.toSorted((a, b) => a.partitionIndex - b.partitionIndex);
   if (sorted.some(({ partitionIndex }, at) => partitionIndex !== at)) {
-    throw new ClusterError("INVALID_REPLICA_ASSIGNMENT", "the assigned partitions must be numbered consecutively from 0");
+    throw new ClusterError(
+      "INVALID_REPLICA_ASSIGNMENT",
+      "the assigned partitions must be numbered consecutively from 0",
+    );
   }
   return { partitionCount: undefined, replicationFactor: undefined, assignments: toAssignments(sorted) };
 }

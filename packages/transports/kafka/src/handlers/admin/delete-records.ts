@@ -41,7 +41,8 @@ export const deleteRecords: Handler<typeof DeleteRecords> = {
 
 function toEntry({ id, topic }: FoundPartition, offset: number): Outcome<DeleteRecordsEntry> {
   const policy = topic.config["cleanup.policy"];
-  if (policy.includes("compact") && !policy.includes("delete")) return failed("POLICY_VIOLATION", "cleanup.policy does not include delete");
+  if (policy.includes("compact") && !policy.includes("delete"))
+    return failed("POLICY_VIOLATION", "cleanup.policy does not include delete");
   if (offset === highWatermark) return ok({ id, before: undefined });
   if (offset < 0 || !Number.isSafeInteger(offset)) return failed("OFFSET_OUT_OF_RANGE", "not a valid offset");
   return ok({ id, before: toOffset(offset) });

@@ -18,11 +18,14 @@ export const deleteTopics: Handler<typeof DeleteTopics> = {
       toEntry: toReference,
       call: (entries, signal) => context.api.deleteTopics(entries, signal),
     });
-    return { responses: results.map(({ item, error, value: { name, topicId } = item }) => ({ name, topicId, ...error })) };
+    return {
+      responses: results.map(({ item, error, value: { name, topicId } = item }) => ({ name, topicId, ...error })),
+    };
   },
 };
 
 function toReference({ name, topicId }: Request<typeof DeleteTopics>["topics"][number]): TopicReference {
-  if ((name === null) === (topicId === zeroUuid)) throw new ClusterError("INVALID_REQUEST", "give either a topic name or a topic id");
+  if ((name === null) === (topicId === zeroUuid))
+    throw new ClusterError("INVALID_REQUEST", "give either a topic name or a topic id");
   return name === null ? { topicId } : { name: boundedName(name) };
 }

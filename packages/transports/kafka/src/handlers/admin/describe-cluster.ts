@@ -29,7 +29,9 @@ export const describeCluster: Handler<typeof DescribeCluster> = {
         rack: rack || null,
         isFenced,
       })),
-      clusterAuthorizedOperations: includeClusterAuthorizedOperations ? authorizedOperations(context, clusterResource) : undefined,
+      clusterAuthorizedOperations: includeClusterAuthorizedOperations
+        ? authorizedOperations(context, clusterResource)
+        : undefined,
     };
   },
 };

@@ -67,6 +67,7 @@ async function entriesOf(
   // The empty name selects the dynamic cluster-wide defaults.
   if (resourceName === "") return ok([]);
   const nodeId = api.settings["node.id"];
-  if (resourceName !== String(nodeId)) return failed("INVALID_REQUEST", `this is broker ${nodeId}; each broker describes only itself`);
+  if (resourceName !== String(nodeId))
+    return failed("INVALID_REQUEST", `this is broker ${nodeId}; each broker describes only itself`);
   return ok(brokerEntries(api));
 }

@@ -33,6 +33,15 @@ export const describeLogDirs: Handler<typeof DescribeLogDirs> = {
       };
     });
     const { totalBytes, freeBytes } = space.value;
-    return { results: [{ logDir, totalBytes, usableBytes: freeBytes, topics: topics.filter(({ partitions }) => partitions.length > 0) }] };
+    return {
+      results: [
+        {
+          logDir,
+          totalBytes,
+          usableBytes: freeBytes,
+          topics: topics.filter(({ partitions }) => partitions.length > 0),
+        },
+      ],
+    };
   },
 };

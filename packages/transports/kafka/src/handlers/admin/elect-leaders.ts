@@ -28,9 +28,11 @@ async function elect(
   if (kind === undefined) return { errorCode: errorNumber("INVALID_REQUEST") };
   const denial = earlyDenial(context, "alter", clusterResource);
   const ready = denial === undefined ? await attempt(() => api.syncMetadata(signal)) : denied(denial);
-  const needsElection = ({ leader, replicas }: PartitionView) => (kind === "preferred" ? leader !== replicas[0] : leader === undefined);
+  const needsElection = ({ leader, replicas }: PartitionView) =>
+    kind === "preferred" ? leader !== replicas[0] : leader === undefined;
   const topics =
-    topicPartitions?.map(({ topic, partitions }) => topicItems(topic, partitions)) ?? (await partitionsWhere(context, needsElection));
+    topicPartitions?.map(({ topic, partitions }) => topicItems(topic, partitions)) ??
+    (await partitionsWhere(context, needsElection));
   const results = await eachPartition(context, topics, {
     denialOf: (name) => denial ?? topicDenial(context, "describe", { name }),
     // Version 0 has no top-level error.
@@ -42,7 +44,10 @@ async function elect(
     errorCode: errorFields(ready).errorCode,
     replicaElectionResults: results.map(({ name, partitions }) => ({
       topic: name,
-      partitionResult: partitions.map(({ partitionIndex, outcome }) => ({ partitionId: partitionIndex, ...errorOf(outcome) })),
+      partitionResult: partitions.map(({ partitionIndex, outcome }) => ({
+        partitionId: partitionIndex,
+        ...errorOf(outcome),
+      })),
     })),
   };
 }

@@ -30,9 +30,13 @@ export const incrementalAlterConfigs: Handler<typeof IncrementalAlterConfigs> = 
         const topic = context.api.viewTopic(topicName);
         const written = settings.filter((setting) => !isDeletion(setting));
         return {
-          set: parseSettings(written.map((setting) => (setting.configOperation === operations.set ? setting : editList(topic, setting)))),
+          set: parseSettings(
+            written.map((setting) => (setting.configOperation === operations.set ? setting : editList(topic, setting))),
+          ),
           // An unknown key cannot be set, so deleting it does nothing.
-          unset: settings.filter((setting) => isDeletion(setting) && topicProperties.has(setting.name)).map(({ name }) => name),
+          unset: settings
+            .filter((setting) => isDeletion(setting) && topicProperties.has(setting.name))
+            .map(({ name }) => name),
         };
       },
     }),
@@ -47,7 +51,9 @@ function toGroupEdit(settings: readonly Operation[]): Pick<QueueConfigChange, "s
   parseQueueConfig(set);
   return {
     set,
-    unset: settings.filter((setting) => isDeletion(setting) && Object.hasOwn(queueConfigTable, setting.name)).map(({ name }) => name),
+    unset: settings
+      .filter((setting) => isDeletion(setting) && Object.hasOwn(queueConfigTable, setting.name))
+      .map(({ name }) => name),
   };
 }
 

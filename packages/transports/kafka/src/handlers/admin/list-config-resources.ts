@@ -21,12 +21,16 @@ export const listConfigResources: Handler<typeof ListConfigResources> = {
     const brokers = wanted.includes(resourceTypes.broker) ? api.registeredBrokers() : [];
     const topics = wanted.includes(resourceTypes.topic) ? [...api.viewTopics()] : [];
     const groups = await attempt(() => (wanted.includes(resourceTypes.group) ? shareGroupIds(context) : []));
-    if (groups.kind === "failed" && groups.failure.code !== "UNSUPPORTED_VERSION") return { errorCode: errorNumber(groups.failure.code) };
+    if (groups.kind === "failed" && groups.failure.code !== "UNSUPPORTED_VERSION")
+      return { errorCode: errorNumber(groups.failure.code) };
     return {
       configResources: [
         ...brokers.map(({ id }) => ({ resourceType: resourceTypes.broker, resourceName: String(id) })),
         ...topics.map(({ name }) => ({ resourceType: resourceTypes.topic, resourceName: name })),
-        ...(groups.kind === "ok" ? groups.value : []).map((resourceName) => ({ resourceType: resourceTypes.group, resourceName })),
+        ...(groups.kind === "ok" ? groups.value : []).map((resourceName) => ({
+          resourceType: resourceTypes.group,
+          resourceName,
+        })),
       ],
     };
   },

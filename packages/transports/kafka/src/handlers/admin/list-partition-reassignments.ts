@@ -17,7 +17,9 @@ export const listPartitionReassignments: Handler<typeof ListPartitionReassignmen
     const denial = clusterDenial(context, "describe");
     if (denial !== undefined) return errorFields(denied(denial));
     // With stale metadata, a reassignment that has just started would look complete.
-    const synced = await attempt(() => withTimeout(context, request.timeoutMs, ({ signal }) => api.syncMetadata(signal)));
+    const synced = await attempt(() =>
+      withTimeout(context, request.timeoutMs, ({ signal }) => api.syncMetadata(signal)),
+    );
     if (synced.kind === "failed") return errorFields(synced);
     const named = request.topics?.map(({ name, partitionIndexes }) => topicItems(name, partitionIndexes));
     const wanted = await (named ? distinctPartitions(context, named) : partitionsWhere(context, isReassigning));
@@ -36,7 +38,9 @@ export const listPartitionReassignments: Handler<typeof ListPartitionReassignmen
           const { replicas, targetReplicas, addingReplicas } = state;
           const removingReplicas = replicas.filter((id) => !targetReplicas.includes(id));
           // Kafka lists the target first, and tools read its order from here.
-          return [{ partitionIndex, replicas: [...targetReplicas, ...removingReplicas], addingReplicas, removingReplicas }];
+          return [
+            { partitionIndex, replicas: [...targetReplicas, ...removingReplicas], addingReplicas, removingReplicas },
+          ];
         }),
       };
     });

@@ -28,8 +28,14 @@ export const metadata: Handler<typeof Metadata> = {
     return {
       clusterId: cluster.clusterId,
       controllerId: advertisedController(cluster),
-      brokers: cluster.brokers.map(({ id, address, rack }) => ({ nodeId: id, ...endpointOf(address, context), rack: rack || null })),
-      clusterAuthorizedOperations: request.includeClusterAuthorizedOperations ? authorizedOperations(context, clusterResource) : undefined,
+      brokers: cluster.brokers.map(({ id, address, rack }) => ({
+        nodeId: id,
+        ...endpointOf(address, context),
+        rack: rack || null,
+      })),
+      clusterAuthorizedOperations: request.includeClusterAuthorizedOperations
+        ? authorizedOperations(context, clusterResource)
+        : undefined,
       topics: await mapSliced(context.clock, outcomes.entries(), ([at, described]) => {
         const outcome = hideInternalTopic(described, context);
         if (outcome.kind === "ok") {
@@ -62,7 +68,9 @@ async function describeInSteps(
   const outcomes = [...(await api.describeTopics(references.slice(0, elementsPerStep), signal))];
   while (outcomes.length < references.length) {
     await turn(clock);
-    outcomes.push(...(await api.describeTopics(references.slice(outcomes.length, outcomes.length + elementsPerStep), signal)));
+    outcomes.push(
+      ...(await api.describeTopics(references.slice(outcomes.length, outcomes.length + elementsPerStep), signal)),
+    );
   }
   return outcomes;
 }
@@ -77,7 +85,10 @@ function hideInternalTopic(outcome: Outcome<TopicDescription>, context: RequestC
 }
 
 /** Without duplicates, so a small request cannot multiply the size of its response. */
-async function requestedTopics({ topics }: Request<typeof Metadata>, context: RequestContext): Promise<readonly TopicReference[]> {
+async function requestedTopics(
+  { topics }: Request<typeof Metadata>,
+  context: RequestContext,
+): Promise<readonly TopicReference[]> {
   const wantsAll = topics === null || (context.version === 0 && topics.length === 0);
   if (wantsAll) return (await allTopicNames(context)).map((name) => ({ name }));
   const references = new Map<string, TopicReference>();
@@ -104,7 +115,12 @@ async function createMissing(
     if (names.length < autoCreatedTopicsMax) names.push(name);
   });
   if (names.length === 0) return errors;
-  const topics = names.map((name) => ({ name, partitionCount: undefined, replicationFactor: undefined, config: new Map() }));
+  const topics = names.map((name) => ({
+    name,
+    partitionCount: undefined,
+    replicationFactor: undefined,
+    config: new Map(),
+  }));
   const timeout = Promise.withResolvers<undefined>();
   const timer = clock.setTimer(autoCreateWaitMs, () => timeout.resolve(undefined));
   const created = await Promise.race([attempt(() => api.createTopics(topics, false, signal)), timeout.promise]);

@@ -9,7 +9,9 @@ export async function confirmLeader<Entry extends Omit<OffsetLookup, "position">
   entries: readonly Entry[],
   { api, signal }: RequestContext,
 ): Promise<ReadonlyMap<Entry, Outcome<ListedOffset>>> {
-  const lookups = entries.map(({ id, leaderEpoch }): OffsetLookup => ({ id, leaderEpoch, position: { kind: "latest" } }));
+  const lookups = entries.map(
+    ({ id, leaderEpoch }): OffsetLookup => ({ id, leaderEpoch, position: { kind: "latest" } }),
+  );
   const ends = lookups.length === 0 ? [] : await api.listOffsets(lookups, signal);
   return new Map(ends.map((end, at) => [entries[at]!, end]));
 }

@@ -4,7 +4,11 @@ import { ClusterError, type Compression, type Offset, type Steps } from "@varve/
 import { baseOffsetOf, batchSize, lastOffsetOf, RecordReader, recordCountOf } from "@varve/record";
 
 /** @returns the offset after the batches, or undefined if they hold a record at or above `from`. */
-export function* endOfEmptyBatches(chunks: readonly Uint8Array[], from: Offset, compression: Compression): Steps<Offset | undefined> {
+export function* endOfEmptyBatches(
+  chunks: readonly Uint8Array[],
+  from: Offset,
+  compression: Compression,
+): Steps<Offset | undefined> {
   let end: Offset | undefined;
   /** A batch whose remaining records may all be below `from`. */
   let doubtful: Uint8Array | undefined;

@@ -26,7 +26,8 @@ export const fetch: Handler<typeof Fetch> = {
   schema: Fetch,
   async handle(request, context) {
     const { version, throttle, fetchQuota } = context;
-    if (request.sessionId !== 0 && request.sessionEpoch > 0) return { errorCode: errorNumber("FETCH_SESSION_ID_NOT_FOUND") };
+    if (request.sessionId !== 0 && request.sessionEpoch > 0)
+      return { errorCode: errorNumber("FETCH_SESSION_ID_NOT_FOUND") };
     const inheritedMs = throttle.inheritDebt(fetchQuota);
     // Clients accept a response without topics if it has a throttle time (KIP-219).
     if (inheritedMs > 0) return { throttleTimeMs: inheritedMs };
@@ -60,7 +61,8 @@ export const fetch: Handler<typeof Fetch> = {
       ({ partitions }) => partitions,
       ({ partition: partitionIndex }) => {
         const result = nextResult();
-        if (result.kind === "failed") return { partitionIndex, errorCode: fetchError(result.failure.code, version), highWatermark: -1 };
+        if (result.kind === "failed")
+          return { partitionIndex, errorCode: fetchError(result.failure.code, version), highWatermark: -1 };
         const { highWatermark, lastStableOffset = highWatermark, logStart, chunks, aborted } = result;
         fetchedBytes += byteLengthOf(chunks);
         return {

@@ -33,15 +33,20 @@ export const listOffsets: Handler<typeof ListOffsets> = {
       const topic = { name };
       for (const { partitionIndex, timestamp, currentLeaderEpoch } of partitions) {
         if (steps.isDue()) await turn(context.clock);
-        const position = timestamp < 0 ? specialPositions.get(timestamp) : { kind: "timestamp" as const, timestampMs: timestamp };
+        const position =
+          timestamp < 0 ? specialPositions.get(timestamp) : { kind: "timestamp" as const, timestampMs: timestamp };
         call.add(topic, partitionIndex, (id) =>
-          position === undefined ? unknownPosition : { id, position, isolation, leaderEpoch: optionalEpoch(currentLeaderEpoch) },
+          position === undefined
+            ? unknownPosition
+            : { id, position, isolation, leaderEpoch: optionalEpoch(currentLeaderEpoch) },
         );
       }
     }
     const nextResult = await call.run(async (entries) => {
       const results = await api.listOffsets(entries, signal);
-      return results.map((result, at) => (result.kind === "ok" ? withRecordEpoch(api, entries[at]!.id, result.value) : result));
+      return results.map((result, at) =>
+        result.kind === "ok" ? withRecordEpoch(api, entries[at]!.id, result.value) : result,
+      );
     });
     return {
       topics: await mapTopics(
@@ -51,9 +56,14 @@ export const listOffsets: Handler<typeof ListOffsets> = {
         ({ partitionIndex }) => {
           const result = nextResult();
           if (result.kind === "failed")
-            return { partitionIndex, errorCode: partitionError(result.failure.code, version >= 5 ? ["OFFSET_NOT_AVAILABLE"] : []) };
+            return {
+              partitionIndex,
+              errorCode: partitionError(result.failure.code, version >= 5 ? ["OFFSET_NOT_AVAILABLE"] : []),
+            };
           const { offset, timestampMs, leaderEpoch } = result.value;
-          return offset === undefined ? { partitionIndex } : { partitionIndex, offset, timestamp: timestampMs, leaderEpoch };
+          return offset === undefined
+            ? { partitionIndex }
+            : { partitionIndex, offset, timestamp: timestampMs, leaderEpoch };
         },
         ({ name }, partitions) => ({ name, partitions }),
       ),

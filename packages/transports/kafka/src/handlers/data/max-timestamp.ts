@@ -2,7 +2,14 @@
 // Retention and seeks by time read only that header field.
 
 import type { Compression, Failure, Steps } from "@varve/model";
-import { baseTimestampOf, batchHeaderBytes, checkRecords, checkStoredBatch, maxTimestampOf, stampMaxTimestamp } from "@varve/record";
+import {
+  baseTimestampOf,
+  batchHeaderBytes,
+  checkRecords,
+  checkStoredBatch,
+  maxTimestampOf,
+  stampMaxTimestamp,
+} from "@varve/record";
 
 export function lacksMaxTimestamp(batch: Uint8Array): boolean {
   return batch.length >= batchHeaderBytes && maxTimestampOf(batch, 0) < baseTimestampOf(batch, 0);

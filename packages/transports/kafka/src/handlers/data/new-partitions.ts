@@ -22,7 +22,9 @@ export function awaitNewPartitions(topics: Topics, context: RequestContext): Pro
   // The wait is a courtesy, so a huge request gets it only for its first topics and partitions.
   const pending = topics
     .slice(0, elementsPerStep)
-    .filter((topic) => isPending(topic, context) && topicDenial(context, "write", referenceOf(topic, context)) === undefined);
+    .filter(
+      (topic) => isPending(topic, context) && topicDenial(context, "write", referenceOf(topic, context)) === undefined,
+    );
   if (pending.length === 0 || context.clock.monotonicMs() < (nextWaitMs.get(context.connection) ?? 0)) return undefined;
   return poll(pending, context);
 }
@@ -47,8 +49,11 @@ function isPending(requested: Topics[number], context: RequestContext): boolean 
   const { api } = context;
   const topic = api.findTopic(referenceOf(requested, context));
   if (topic === undefined) return true;
-  const isLeader = (partition: number) => api.viewTopic(topic.name)?.partitions.get(partition)?.leader === api.settings["node.id"];
+  const isLeader = (partition: number) =>
+    api.viewTopic(topic.name)?.partitions.get(partition)?.leader === api.settings["node.id"];
   return requested.partitionData
     .slice(0, elementsPerStep)
-    .some(({ index }) => api.replicaBytes({ topicId: topic.topicId, partition: index }) === undefined && isLeader(index));
+    .some(
+      ({ index }) => api.replicaBytes({ topicId: topic.topicId, partition: index }) === undefined && isLeader(index),
+    );
 }

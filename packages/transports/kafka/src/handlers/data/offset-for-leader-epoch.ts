@@ -21,7 +21,11 @@ export const offsetForLeaderEpoch: Handler<typeof OffsetForLeaderEpoch> = {
       const reference = { name: topic };
       for (const { partition, leaderEpoch, currentLeaderEpoch } of partitions) {
         if (steps.isDue()) await turn(context.clock);
-        call.add(reference, partition, (id) => ({ id, epoch: leaderEpoch, leaderEpoch: optionalEpoch(currentLeaderEpoch) }));
+        call.add(reference, partition, (id) => ({
+          id,
+          epoch: leaderEpoch,
+          leaderEpoch: optionalEpoch(currentLeaderEpoch),
+        }));
       }
     }
     const nextResult = await call.run(async (entries) => {

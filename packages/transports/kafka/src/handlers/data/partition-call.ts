@@ -48,7 +48,8 @@ export class PartitionCall<Entry extends { readonly id: PartitionId }> {
 
   /** Adds a partition that fails without being part of the call. A denial replaces the failure. */
   reject(topic: TopicReference, failure: Failure): void {
-    if (this.#lastChecked?.topic !== topic) this.#lastChecked = { topic, denial: topicDenial(this.#context, this.#operation, topic) };
+    if (this.#lastChecked?.topic !== topic)
+      this.#lastChecked = { topic, denial: topicDenial(this.#context, this.#operation, topic) };
     this.#slots.push(this.#lastChecked.denial ?? failure);
   }
 

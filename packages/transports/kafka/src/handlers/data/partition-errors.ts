@@ -4,7 +4,11 @@
 import { type ErrorCode, errorTable } from "@varve/model";
 import { errorNumber } from "../values.ts";
 
-const expectedByAll: readonly ErrorCode[] = ["UNKNOWN_TOPIC_OR_PARTITION", "FENCED_LEADER_EPOCH", "UNKNOWN_LEADER_EPOCH"];
+const expectedByAll: readonly ErrorCode[] = [
+  "UNKNOWN_TOPIC_OR_PARTITION",
+  "FENCED_LEADER_EPOCH",
+  "UNKNOWN_LEADER_EPOCH",
+];
 
 /**
  * Other transient errors become NOT_LEADER_OR_FOLLOWER, on which every client refreshes its

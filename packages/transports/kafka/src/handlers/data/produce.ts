@@ -66,10 +66,15 @@ export const produce: Handler<typeof Produce> = {
       }
     }
     // As in Kafka, the timeout bounds only the wait for replicas.
-    const timeoutMs = acks === "all" && request.timeoutMs > 0 ? Math.min(request.timeoutMs, produceTimeoutMsMax) : produceTimeoutMsMax;
+    const timeoutMs =
+      acks === "all" && request.timeoutMs > 0 ? Math.min(request.timeoutMs, produceTimeoutMsMax) : produceTimeoutMsMax;
     const { transactionalId } = request;
-    const transaction: TransactionalWrite | undefined = transactionalId ? { transactionalId, protocol: version >= 12 ? 2 : 1 } : undefined;
-    const appending = call.run((entries) => api.produce({ acks: acks ?? "all", timeoutMs, entries, transaction }, signal));
+    const transaction: TransactionalWrite | undefined = transactionalId
+      ? { transactionalId, protocol: version >= 12 ? 2 : 1 }
+      : undefined;
+    const appending = call.run((entries) =>
+      api.produce({ acks: acks ?? "all", timeoutMs, entries, transaction }, signal),
+    );
     if (!hasFirstBatch) allowPipelining();
     const nextResult = await appending;
 
@@ -84,7 +89,12 @@ export const produce: Handler<typeof Produce> = {
         if (isFirstBatch(batch) && name.length <= topicNameLengthMax)
           guard.settle(`${name || topicId}-${index}`, batch, retriableFailure(result));
         if (result.kind === "stored")
-          return { index, baseOffset: result.baseOffset, logAppendTimeMs: result.appendTimeMs, logStartOffset: result.logStart };
+          return {
+            index,
+            baseOffset: result.baseOffset,
+            logAppendTimeMs: result.appendTimeMs,
+            logStartOffset: result.logStart,
+          };
         const { code, message } = result.failure;
         // Closing is the only way to make an acks=0 producer refresh its metadata.
         if (acks === "none") throw new ProtocolError(`a write with acks=0 failed with ${code}: ${message}`);
@@ -115,12 +125,20 @@ function retriableFailure(result: ProduceResult): Failure | undefined {
   if (result.kind === "stored") return undefined;
   const { code } = result.failure;
   if (!errorTable[code].retriable && code !== "BROKER_NOT_AVAILABLE") return undefined;
-  return { code: "NOT_LEADER_OR_FOLLOWER", message: `the producer's first batch failed with ${code} and must be retried first` };
+  return {
+    code: "NOT_LEADER_OR_FOLLOWER",
+    message: `the producer's first batch failed with ${code} and must be retried first`,
+  };
 }
 
 function produceError(code: ErrorCode, version: number): number {
   if (code === "TRANSACTION_ABORTABLE" && version < 11) return errorNumber("INVALID_TXN_STATE");
-  const expected: ErrorCode[] = ["CORRUPT_MESSAGE", "REQUEST_TIMED_OUT", "NOT_ENOUGH_REPLICAS", "NOT_ENOUGH_REPLICAS_AFTER_APPEND"];
+  const expected: ErrorCode[] = [
+    "CORRUPT_MESSAGE",
+    "REQUEST_TIMED_OUT",
+    "NOT_ENOUGH_REPLICAS",
+    "NOT_ENOUGH_REPLICAS_AFTER_APPEND",
+  ];
   if (version >= 4) expected.push("KAFKA_STORAGE_ERROR");
   if (version >= 13) expected.push("UNKNOWN_TOPIC_ID");
   return partitionError(code, expected);

@@ -20,17 +20,30 @@ export const consumerGroupDescribe: Handler<typeof ConsumerGroupDescribe> = {
     const groups = await eachGroup(groupIds, context, async (groupId) => {
       const outcome = await attempt(() => context.groups.describeGroup(groupId, context.signal));
       if (outcome.kind === "failed") return { groupId, ...errorOf(outcome) };
-      const operations = includeAuthorizedOperations ? authorizedOperations(context, { type: "group", name: groupId }) : undefined;
+      const operations = includeAuthorizedOperations
+        ? authorizedOperations(context, { type: "group", name: groupId })
+        : undefined;
       return { ...describe(outcome.value), authorizedOperations: operations };
     });
     return { groups };
   },
 };
 
-function describe({ groupId, state, groupEpoch, assignor, classicProtocolType, members }: GroupDescription): DescribedGroup {
+function describe({
+  groupId,
+  state,
+  groupEpoch,
+  assignor,
+  classicProtocolType,
+  members,
+}: GroupDescription): DescribedGroup {
   // A group that never had a member counts as classic. Clients fall back to DescribeGroups.
   if (classicProtocolType !== undefined || groupEpoch === 0) {
-    return { groupId, errorCode: errorNumber("GROUP_ID_NOT_FOUND"), errorMessage: `group ${JSON.stringify(groupId)} is a classic group` };
+    return {
+      groupId,
+      errorCode: errorNumber("GROUP_ID_NOT_FOUND"),
+      errorMessage: `group ${JSON.stringify(groupId)} is a classic group`,
+    };
   }
   return {
     groupId,

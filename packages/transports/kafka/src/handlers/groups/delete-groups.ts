@@ -30,9 +30,12 @@ async function deleteGroup(groupId: string, context: RequestContext): Promise<Ou
   if (denial !== undefined) return denied(denial);
   const shareGroup = await attempt(() => queues.describeQueue(groupId, signal));
   if (shareGroup.kind === "failed") {
-    return errorTable[shareGroup.failure.code].retriable ? shareGroup : attempt(() => groups.deleteGroup(groupId, signal));
+    return errorTable[shareGroup.failure.code].retriable
+      ? shareGroup
+      : attempt(() => groups.deleteGroup(groupId, signal));
   }
   const consumerGroup = await attempt(() => groups.describeAsClassic(groupId, signal));
-  if (failedWith(consumerGroup, "GROUP_ID_NOT_FOUND")) return attempt(() => queues.deleteQueue(groupId, undefined, signal));
+  if (failedWith(consumerGroup, "GROUP_ID_NOT_FOUND"))
+    return attempt(() => queues.deleteQueue(groupId, undefined, signal));
   return consumerGroup.kind === "ok" ? ambiguous : consumerGroup;
 }

@@ -13,10 +13,16 @@ export const describeGroups: Handler<typeof DescribeGroups> = {
   async handle(request, context) {
     const groups = await eachGroup(request.groups, context, async (groupId) => {
       const outcome = await attempt(() => context.groups.describeAsClassic(groupId, context.signal));
-      const operations = request.includeAuthorizedOperations ? authorizedOperations(context, { type: "group", name: groupId }) : undefined;
+      const operations = request.includeAuthorizedOperations
+        ? authorizedOperations(context, { type: "group", name: groupId })
+        : undefined;
       if (failedWith(outcome, "GROUP_ID_NOT_FOUND")) {
         // An error only since version 6 (KIP-1043).
-        return { groupId, groupState: "Dead", ...(context.version >= 6 ? errorOf(outcome) : { authorizedOperations: operations }) };
+        return {
+          groupId,
+          groupState: "Dead",
+          ...(context.version >= 6 ? errorOf(outcome) : { authorizedOperations: operations }),
+        };
       }
       if (outcome.kind === "failed") return { groupId, ...errorOf(outcome) };
       const { state, protocolType, protocolName, members } = outcome.value;

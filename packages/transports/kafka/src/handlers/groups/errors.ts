@@ -23,7 +23,10 @@ export function errorOf(
   outcome: Outcome<unknown>,
   replacements?: Replacements,
 ): { readonly errorCode: number; readonly errorMessage: string | null } {
-  return { errorCode: errorCodeOf(outcome, replacements), errorMessage: outcome.kind === "ok" ? null : outcome.failure.message };
+  return {
+    errorCode: errorCodeOf(outcome, replacements),
+    errorMessage: outcome.kind === "ok" ? null : outcome.failure.message,
+  };
 }
 
 export function failedWith(outcome: Outcome<unknown>, code: ErrorCode): boolean {

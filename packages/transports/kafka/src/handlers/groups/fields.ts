@@ -6,7 +6,11 @@ import type { RequestContext } from "../../handler.ts";
 import type { Heartbeat } from "../../schemas/index.ts";
 import type { Request } from "../../wire/schema.ts";
 
-export const consumerStateNames: Readonly<Record<GroupState, string>> = { empty: "Empty", reconciling: "Reconciling", stable: "Stable" };
+export const consumerStateNames: Readonly<Record<GroupState, string>> = {
+  empty: "Empty",
+  reconciling: "Reconciling",
+  stable: "Stable",
+};
 
 export function shareStateName(memberCount: number): string {
   return memberCount === 0 ? "Empty" : "Stable";
@@ -17,6 +21,11 @@ export function clientOf({ clientId, connection }: RequestContext): ClientIdenti
   return { clientId, clientHost: `/${hostOf(connection.remoteAddress) ?? ""}` };
 }
 
-export function senderOf({ groupId, memberId, groupInstanceId, generationId }: Request<typeof Heartbeat>): MemberGeneration {
+export function senderOf({
+  groupId,
+  memberId,
+  groupInstanceId,
+  generationId,
+}: Request<typeof Heartbeat>): MemberGeneration {
   return { groupId, memberId, instanceId: groupInstanceId || undefined, generation: generationId };
 }

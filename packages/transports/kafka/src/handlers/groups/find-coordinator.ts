@@ -29,6 +29,7 @@ async function locate(key: string, keyType: number, context: RequestContext): Pr
     // Only Kafka's brokers look for a share coordinator.
     throw new ClusterError("INVALID_REQUEST", `coordinator key type ${keyType} is not supported; use 0 or 1`);
   });
-  const node = outcome.kind === "ok" ? { nodeId: outcome.value.nodeId, ...endpointOf(outcome.value.address, context) } : noNode;
+  const node =
+    outcome.kind === "ok" ? { nodeId: outcome.value.nodeId, ...endpointOf(outcome.value.address, context) } : noNode;
   return { key, ...node, ...errorOf(outcome, { NOT_COORDINATOR: "COORDINATOR_NOT_AVAILABLE" }) };
 }

@@ -20,9 +20,15 @@ export const joinGroup: Handler<typeof JoinGroup> = {
       canSkipAssignment: version >= 9,
     };
     const outcome = await attempt(() => groups.joinGroup(join, signal));
-    const rejection = (errorCode: number, memberId: string) => ({ errorCode, memberId, protocolName: version >= 7 ? null : "" });
-    if (outcome.kind === "failed") return rejection(errorCodeOf(outcome, { POLICY_VIOLATION: "GROUP_MAX_SIZE_REACHED" }), request.memberId);
-    if (outcome.value.kind === "member-id-required") return rejection(errorNumber("MEMBER_ID_REQUIRED"), outcome.value.memberId);
+    const rejection = (errorCode: number, memberId: string) => ({
+      errorCode,
+      memberId,
+      protocolName: version >= 7 ? null : "",
+    });
+    if (outcome.kind === "failed")
+      return rejection(errorCodeOf(outcome, { POLICY_VIOLATION: "GROUP_MAX_SIZE_REACHED" }), request.memberId);
+    if (outcome.value.kind === "member-id-required")
+      return rejection(errorNumber("MEMBER_ID_REQUIRED"), outcome.value.memberId);
     const { memberId, generation, protocolName, leaderId, skipAssignment, members } = outcome.value;
     return {
       memberId,

@@ -8,7 +8,8 @@ import { errorCodeOf } from "./errors.ts";
 export const leaveGroup: Handler<typeof LeaveGroup> = {
   schema: LeaveGroup,
   async handle(request, { groups, version }) {
-    const members = version < 3 ? [{ memberId: request.memberId, groupInstanceId: null, reason: null }] : request.members;
+    const members =
+      version < 3 ? [{ memberId: request.memberId, groupInstanceId: null, reason: null }] : request.members;
     const leaving = members.map(({ memberId, groupInstanceId, reason }) => ({
       memberId,
       instanceId: groupInstanceId || undefined,

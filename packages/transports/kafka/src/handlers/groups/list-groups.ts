@@ -19,7 +19,8 @@ export const listGroups: Handler<typeof ListGroups> = {
       ...(await consumerGroups(context)),
       ...(hasType("share") ? await shareGroups(context) : []),
     ]);
-    if (outcome.kind === "failed") return { errorCode: errorCodeOf(outcome, { NOT_COORDINATOR: "COORDINATOR_LOAD_IN_PROGRESS" }) };
+    if (outcome.kind === "failed")
+      return { errorCode: errorCodeOf(outcome, { NOT_COORDINATOR: "COORDINATOR_LOAD_IN_PROGRESS" }) };
     return { groups: outcome.value.filter(({ groupState, groupType }) => hasState(groupState) && hasType(groupType)) };
   },
 };

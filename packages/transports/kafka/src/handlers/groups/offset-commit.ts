@@ -38,7 +38,10 @@ export const offsetCommit: Handler<typeof OffsetCommit> = {
     const outcome = await attempt(() => groups.commitNamedOffsets(sender, offsets, signal, allowPipelining));
     let next = 0;
     const nextErrorCode = () =>
-      errorCodeOf(outcome.kind === "ok" ? outcome.value[next++]! : outcome, version < 9 ? beforeVersion9 : commitReplacements);
+      errorCodeOf(
+        outcome.kind === "ok" ? outcome.value[next++]! : outcome,
+        version < 9 ? beforeVersion9 : commitReplacements,
+      );
     const unresolvedError = (topicId: TopicId) =>
       failedWith(outcome, "GROUP_AUTHORIZATION_FAILED")
         ? errorCodeOf(outcome)

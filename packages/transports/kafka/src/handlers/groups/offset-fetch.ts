@@ -1,4 +1,5 @@
-// OffsetFetch: reads committed offsets. Clients outside the group may, so the member fields of version 9 are not checked.
+// OffsetFetch: reads committed offsets. Clients outside the group may, so the member fields of
+// version 9 are not checked.
 
 import type { FetchedOffset, TopicReference } from "@varve/api";
 import type { Failure, Steps } from "@varve/model";
@@ -39,13 +40,18 @@ async function fetchGroup(
 ): Promise<GroupResult> {
   // The offsets of a hidden topic are left out, and a consumer that finds none resets its position.
   // Permissions can change during the call, so they are checked before and after it.
-  const denials = await mapInSteps(context.clock, wanted ?? [], (topic) => topicDenial(context, "describe", referenceOf(topic, context)));
+  const denials = await mapInSteps(context.clock, wanted ?? [], (topic) =>
+    topicDenial(context, "describe", referenceOf(topic, context)),
+  );
   const outcome = await attempt(() => context.groups.fetchNamedOffsets(groupId, context.signal));
   if (outcome.kind === "ok") {
     const offsets = requireStable ? outcome.value : outcome.value.flatMap(ignorePending);
     return {
       groupId,
-      topics: wanted === null ? all(offsets, context) : await runInTurns(context.clock, select(offsets, wanted, denials, context)),
+      topics:
+        wanted === null
+          ? all(offsets, context)
+          : await runInTurns(context.clock, select(offsets, wanted, denials, context)),
     };
   }
   // Older Java consumers do not retry COORDINATOR_NOT_AVAILABLE here.
@@ -70,7 +76,9 @@ function all(offsets: readonly FetchedOffset[], { api }: RequestContext): TopicR
   return [...Map.groupBy(offsets, ({ topicName }) => topicName)].map(([name, ofTopic]) => ({
     name,
     topicId: api.findTopic({ name })?.topicId,
-    partitions: ofTopic.sort((a, b) => a.partition - b.partition).map((offset) => partitionResult(offset.partition, offset)),
+    partitions: ofTopic
+      .sort((a, b) => a.partition - b.partition)
+      .map((offset) => partitionResult(offset.partition, offset)),
   }));
 }
 
@@ -90,7 +98,9 @@ function* select(
     const reference = referenceOf(topic, context);
     const name = context.api.findTopic(reference)?.name;
     const denial = denials[at] ?? (name === undefined ? topicDenial(context, "describe", reference) : undefined);
-    const errorCode = errorNumber(denial?.code ?? (name === undefined && !("name" in reference) ? "UNKNOWN_TOPIC_ID" : undefined));
+    const errorCode = errorNumber(
+      denial?.code ?? (name === undefined && !("name" in reference) ? "UNKNOWN_TOPIC_ID" : undefined),
+    );
     const partitions: PartitionResult[] = [];
     for (const partition of topic.partitionIndexes) {
       if (steps.isDue()) yield;
@@ -116,7 +126,8 @@ function withoutOffset(partition: number, errorCode: number): PartitionResult {
 }
 
 function partitionResult(partitionIndex: number, committed: FetchedOffset | undefined): PartitionResult {
-  if (committed?.isPending) return { ...partitionResult(partitionIndex, undefined), errorCode: errorNumber("UNSTABLE_OFFSET_COMMIT") };
+  if (committed?.isPending)
+    return { ...partitionResult(partitionIndex, undefined), errorCode: errorNumber("UNSTABLE_OFFSET_COMMIT") };
   return {
     partitionIndex,
     committedOffset: committed?.offset ?? -1,

@@ -10,11 +10,19 @@ export const syncGroup: Handler<typeof SyncGroup> = {
   schema: SyncGroup,
   async handle(request, { groups, signal }) {
     const { protocolType, protocolName, assignments } = request;
-    const sync = { ...senderOf(request), protocolType: protocolType ?? undefined, protocolName: protocolName ?? undefined, assignments };
+    const sync = {
+      ...senderOf(request),
+      protocolType: protocolType ?? undefined,
+      protocolName: protocolName ?? undefined,
+      assignments,
+    };
     const outcome = await attempt(() => groups.syncGroup(sync, signal));
     if (outcome.kind === "ok") return outcome.value;
     return {
-      errorCode: errorCodeOf(outcome, { COORDINATOR_LOAD_IN_PROGRESS: "REBALANCE_IN_PROGRESS", MESSAGE_TOO_LARGE: "UNKNOWN_SERVER_ERROR" }),
+      errorCode: errorCodeOf(outcome, {
+        COORDINATOR_LOAD_IN_PROGRESS: "REBALANCE_IN_PROGRESS",
+        MESSAGE_TOO_LARGE: "UNKNOWN_SERVER_ERROR",
+      }),
     };
   },
 };

@@ -1,11 +1,21 @@
 // Converts ACLs and ACL filters from and to Kafka's numeric codes.
 
-import { type Acl, type AclFilter, type AclOperation, type AclResourceType, aclProblem, ClusterError } from "@varve/model";
+import {
+  type Acl,
+  type AclFilter,
+  type AclOperation,
+  type AclResourceType,
+  aclProblem,
+  ClusterError,
+} from "@varve/model";
 import type { CreateAcls, DeleteAcls, DescribeAcls } from "../../schemas/index.ts";
 import type { Decoded, Request } from "../../wire/schema.ts";
 
 type Codes<Name extends string> = Readonly<Record<Name, number>>;
-type WireAcl = Omit<Decoded<typeof DeleteAcls.response>["filterResults"][number]["matchingAcls"][number], "errorCode" | "errorMessage">;
+type WireAcl = Omit<
+  Decoded<typeof DeleteAcls.response>["filterResults"][number]["matchingAcls"][number],
+  "errorCode" | "errorMessage"
+>;
 
 export const operationCodes: Codes<AclOperation> = {
   all: 2,
@@ -29,7 +39,15 @@ const anyCode = 1;
 const unsupportedResourceTypes: readonly number[] = [6, 7];
 const unsupportedOperations: readonly number[] = [13, 14, 15];
 
-export function toWireAcl({ principal, host, permission, operation, resourceType, resourceName, patternType }: Acl): WireAcl {
+export function toWireAcl({
+  principal,
+  host,
+  permission,
+  operation,
+  resourceType,
+  resourceName,
+  patternType,
+}: Acl): WireAcl {
   return {
     resourceType: resourceTypeCodes[resourceType],
     resourceName,
@@ -63,8 +81,17 @@ export function toAcl(creation: Request<typeof CreateAcls>["creations"][number])
  * @throws {ClusterError} INVALID_REQUEST for an unknown code.
  */
 export function toAclFilter(filter: Request<typeof DescribeAcls>): AclFilter | undefined {
-  const { resourceTypeFilter, resourceNameFilter, patternTypeFilter, principalFilter, hostFilter, operation, permissionType } = filter;
-  if (unsupportedResourceTypes.includes(resourceTypeFilter) || unsupportedOperations.includes(operation)) return undefined;
+  const {
+    resourceTypeFilter,
+    resourceNameFilter,
+    patternTypeFilter,
+    principalFilter,
+    hostFilter,
+    operation,
+    permissionType,
+  } = filter;
+  if (unsupportedResourceTypes.includes(resourceTypeFilter) || unsupportedOperations.includes(operation))
+    return undefined;
   const selected = <Name extends string>(what: string, codes: Codes<Name>, code: number) =>
     code === anyCode ? undefined : nameOf(what, codes, code);
   const converted = {
@@ -83,5 +110,8 @@ function nameOf<Name extends string>(what: string, codes: Codes<Name>, code: num
   const names = Object.keys(codes) as Name[];
   const name = names.find((candidate) => codes[candidate] === code);
   if (name !== undefined) return name;
-  throw new ClusterError("INVALID_REQUEST", `the ${what} with code ${code} is not supported; use one of ${names.join(", ")}`);
+  throw new ClusterError(
+    "INVALID_REQUEST",
+    `the ${what} with code ${code} is not supported; use one of ${names.join(", ")}`,
+  );
 }

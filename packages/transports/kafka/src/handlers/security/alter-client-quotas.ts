@@ -1,7 +1,15 @@
 // AlterClientQuotas (KIP-546), for a user or the default user.
 
 import type { QuotaChange } from "@varve/api";
-import { ClusterError, defaultQuotaUser, labelProblem, type QuotaKey, quotaKeys, quotaValueProblem, userNameBytesMax } from "@varve/model";
+import {
+  ClusterError,
+  defaultQuotaUser,
+  labelProblem,
+  type QuotaKey,
+  quotaKeys,
+  quotaValueProblem,
+  userNameBytesMax,
+} from "@varve/model";
 import type { Handler } from "../../handler.ts";
 import { AlterClientQuotas } from "../../schemas/index.ts";
 import type { Request } from "../../wire/schema.ts";
@@ -19,7 +27,8 @@ export const alterClientQuotas: Handler<typeof AlterClientQuotas> = {
     );
     const outcomes = await changeSecurity(context, entities, {
       needs: "alter-configs",
-      toEntry: ([entry, repeat]) => (repeat === undefined ? toQuotaChange(entry) : reject("the request names this entity more than once")),
+      toEntry: ([entry, repeat]) =>
+        repeat === undefined ? toQuotaChange(entry) : reject("the request names this entity more than once"),
       bytesOf: ({ user }) => user.length,
       call: (changes, signal) => context.security.alterQuotas(changes, validateOnly, signal),
     });

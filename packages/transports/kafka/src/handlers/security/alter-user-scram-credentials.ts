@@ -22,7 +22,8 @@ export const alterUserScramCredentials: Handler<typeof AlterUserScramCredentials
     const outcomes = await changeSecurity(context, users, {
       needs: "alter",
       toEntry: (alterations) => toUserChange(alterations, context.hashing),
-      bytesOf: ({ name, set }) => set.reduce((bytes, { salt, storedKey }) => bytes + salt.length + 2 * storedKey.length, name.length),
+      bytesOf: ({ name, set }) =>
+        set.reduce((bytes, { salt, storedKey }) => bytes + salt.length + 2 * storedKey.length, name.length),
       call: (changes, signal) => context.security.alterUsers(changes, signal),
     });
     const errorOf = itemErrors();
@@ -44,7 +45,10 @@ function toUserChange(alterations: readonly [Alteration, ...Alteration[]], hashi
   };
 }
 
-function toCredential({ mechanism: code, salt, iterations, saltedPassword }: Upsertion, hashing: Hashing): ScramCredential {
+function toCredential(
+  { mechanism: code, salt, iterations, saltedPassword }: Upsertion,
+  hashing: Hashing,
+): ScramCredential {
   const mechanism = toMechanism(code);
   const keyBytes = scramKeyBytes(mechanism);
   rejectIf(saltedPassword.length === keyBytes ? undefined : `a salted password for ${mechanism} has ${keyBytes} bytes`);

@@ -20,7 +20,10 @@ export const describeUserScramCredentials: Handler<typeof DescribeUserScramCrede
     const describe = ({ name, credentials }: UserDescription) => ({
       user: name,
       ...noError,
-      credentialInfos: credentials.map(({ mechanism, iterations }) => ({ mechanism: mechanismCodes[mechanism], iterations })),
+      credentialInfos: credentials.map(({ mechanism, iterations }) => ({
+        mechanism: mechanismCodes[mechanism],
+        iterations,
+      })),
     });
     if (wanted.length === 0) return { ...noError, results: await mapSliced(context.clock, listed.value, describe) };
     const users = new Map(listed.value.map((user) => [user.name, user]));

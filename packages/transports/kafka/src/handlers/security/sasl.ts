@@ -18,7 +18,8 @@ export const saslAuthenticate: LoginHandler<typeof SaslAuthenticate> = {
   needsSession: false,
   async handle({ authBytes }, { login }) {
     const step = await attempt(() => login.authenticate(authBytes));
-    if (step.kind === "failed") return { errorCode: errorNumber(step.failure.code), errorMessage: step.failure.message };
+    if (step.kind === "failed")
+      return { errorCode: errorNumber(step.failure.code), errorMessage: step.failure.message };
     return { errorMessage: null, authBytes: step.value.response, sessionLifetimeMs: step.value.lifetimeMs };
   },
 };

@@ -7,6 +7,7 @@ export const mechanismCodes: Readonly<Record<ScramMechanism, number>> = { "SCRAM
 /** @throws {ClusterError} UNSUPPORTED_SASL_MECHANISM */
 export function toMechanism(code: number): ScramMechanism {
   const mechanism = scramMechanisms.find((candidate) => mechanismCodes[candidate] === code);
-  if (mechanism === undefined) throw new ClusterError("UNSUPPORTED_SASL_MECHANISM", `${code} is not the code of a SCRAM mechanism`);
+  if (mechanism === undefined)
+    throw new ClusterError("UNSUPPORTED_SASL_MECHANISM", `${code} is not the code of a SCRAM mechanism`);
   return mechanism;
 }

@@ -38,8 +38,13 @@ export async function acknowledge(
     for (const { partitionIndex, acknowledgementBatches: batches } of partitions) {
       if (batches.length === 0) continue;
       const id = { topicId, partition: partitionIndex };
-      const problem = results.has(partitionKey(id)) ? "the request names this partition twice" : problemOf(batches, isRenewAck);
-      results.set(partitionKey(id), { id, failure: problem === undefined ? undefined : { code: "INVALID_REQUEST", message: problem } });
+      const problem = results.has(partitionKey(id))
+        ? "the request names this partition twice"
+        : problemOf(batches, isRenewAck);
+      results.set(partitionKey(id), {
+        id,
+        failure: problem === undefined ? undefined : { code: "INVALID_REQUEST", message: problem },
+      });
       if (problem === undefined) for (const batch of batches) appendRanges(ranges, id, batch);
     }
   }
@@ -63,21 +68,32 @@ function problemOf(batches: readonly Batch[], mayRenew: boolean): string | undef
     if (acknowledgeTypes.length !== 1 && acknowledgeTypes.length !== lastOffset - firstOffset + 1) {
       return "an acknowledgement batch needs one type, or one per offset";
     }
-    if (acknowledgeTypes.some((type) => type < 0 || type > typeMax)) return "an acknowledge type must be 0 to 3, or 4 with isRenewAck";
+    if (acknowledgeTypes.some((type) => type < 0 || type > typeMax))
+      return "an acknowledge type must be 0 to 3, or 4 with isRenewAck";
     previousOffset = lastOffset;
   }
   return undefined;
 }
 
 /** One range per run of equal types. Gaps need no action, because only records are acquired. */
-function appendRanges(ranges: Acknowledgement[], id: PartitionId, { firstOffset, lastOffset, acknowledgeTypes }: Batch): void {
+function appendRanges(
+  ranges: Acknowledgement[],
+  id: PartitionId,
+  { firstOffset, lastOffset, acknowledgeTypes }: Batch,
+): void {
   let runStart = 0;
   for (const [at, type] of acknowledgeTypes.entries()) {
     if (acknowledgeTypes[at + 1] === type) continue;
     const action = actions.get(type);
     const last = at === acknowledgeTypes.length - 1 ? lastOffset : firstOffset + at;
     if (action !== undefined) {
-      ranges.push({ id, action, firstOffset: (firstOffset + runStart) as Offset, lastOffset: last as Offset, deliveryCount: undefined });
+      ranges.push({
+        id,
+        action,
+        firstOffset: (firstOffset + runStart) as Offset,
+        lastOffset: last as Offset,
+        deliveryCount: undefined,
+      });
     }
     runStart = at + 1;
   }

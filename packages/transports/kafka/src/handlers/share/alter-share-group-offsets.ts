@@ -31,7 +31,9 @@ export const alterShareGroupOffsets: Handler<typeof AlterShareGroupOffsets> = {
     const results = await eachPartition(context, requested, {
       denialOf: (name) => earlyDenial(context, "read", { type: "topic", name }),
       toEntry: ({ id }, { startOffset }) =>
-        startOffset >= 0 && Number.isSafeInteger(startOffset) ? ok({ id, offset: startOffset as Offset }) : invalidOffset,
+        startOffset >= 0 && Number.isSafeInteger(startOffset)
+          ? ok({ id, offset: startOffset as Offset })
+          : invalidOffset,
       ...singly(({ id, offset }: Reset) => queues.resetQueue(groupId, id, offset, signal)),
     });
     const partitionErrorOf = itemErrors();

@@ -32,7 +32,8 @@ export const describeShareGroupOffsets: Handler<typeof DescribeShareGroupOffsets
     const groups = await eachGroup(wanted.keys(), context, async (groupId): Promise<GroupResult> => {
       const outcome = await attempt(() => context.queues.describeQueue(groupId, context.signal));
       // As in Kafka, an unknown group has no offsets.
-      if (outcome.kind === "failed" && !failedWith(outcome, "GROUP_ID_NOT_FOUND")) return { groupId, ...errorOf(outcome) };
+      if (outcome.kind === "failed" && !failedWith(outcome, "GROUP_ID_NOT_FOUND"))
+        return { groupId, ...errorOf(outcome) };
       const known = outcome.kind === "ok" ? outcome.value.partitions : [];
       const statuses = new Map(known.map(({ topicName, id, status }) => [`${topicName}/${id.partition}`, status]));
       const checked = await mapInSteps(context.clock, wanted.get(groupId) ?? topicsOf(known), (topic) => ({
@@ -47,7 +48,11 @@ export const describeShareGroupOffsets: Handler<typeof DescribeShareGroupOffsets
           partitionIndex,
           ...fieldsOf(denial ? denied(denial) : statuses.get(`${topicName}/${partitionIndex}`)),
         }),
-        ({ topicName }, partitions) => ({ topicName, topicId: context.api.findTopic({ name: topicName })?.topicId, partitions }),
+        ({ topicName }, partitions) => ({
+          topicName,
+          topicId: context.api.findTopic({ name: topicName })?.topicId,
+          partitions,
+        }),
       );
       return { groupId, topics };
     });

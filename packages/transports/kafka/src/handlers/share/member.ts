@@ -17,7 +17,10 @@ export function memberOf(
   if (denial !== undefined) throw new ClusterError(denial.code, denial.message);
   validateGroupId(groupId);
   if (memberId.length === 0 || memberId.length > memberIdLengthMax) {
-    throw new ClusterError("INVALID_REQUEST", `a member id has 1 to ${memberIdLengthMax} characters, not ${memberId.length}`);
+    throw new ClusterError(
+      "INVALID_REQUEST",
+      `a member id has 1 to ${memberIdLengthMax} characters, not ${memberId.length}`,
+    );
   }
   return { groupId, memberId, user: context.user };
 }

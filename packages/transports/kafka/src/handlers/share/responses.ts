@@ -26,7 +26,10 @@ export function shareErrors(): (failure: Failure | undefined) => ErrorFields {
 export function byTopic<Fields>(
   ids: Iterable<PartitionId>,
   fieldsOf: (id: PartitionId) => Fields,
-): readonly { readonly topicId: TopicId; readonly partitions: readonly (Fields & { readonly partitionIndex: number })[] }[] {
+): readonly {
+  readonly topicId: TopicId;
+  readonly partitions: readonly (Fields & { readonly partitionIndex: number })[];
+}[] {
   return [...Map.groupBy(ids, ({ topicId }) => topicId)].map(([topicId, ofTopic]) => ({
     topicId,
     partitions: ofTopic.map((id) => ({ partitionIndex: id.partition, currentLeader, ...fieldsOf(id) })),

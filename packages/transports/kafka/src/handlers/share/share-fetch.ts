@@ -32,7 +32,8 @@ export const shareFetch: Handler<typeof ShareFetch> = {
     const session = entered.value;
     const isClosing = request.shareSessionEpoch === closingEpoch;
     const inheritedMs = throttle.inheritDebt(fetchQuota);
-    const wantsJobs = !isClosing && !request.isRenewAck && request.maxRecords > 0 && session.partitions.size > 0 && inheritedMs === 0;
+    const wantsJobs =
+      !isClosing && !request.isRenewAck && request.maxRecords > 0 && session.partitions.size > 0 && inheritedMs === 0;
     // Started together, the two calls can share one state write.
     const [acknowledged, acquired] = await Promise.all([
       acknowledge(request, session, context),
@@ -41,7 +42,9 @@ export const shareFetch: Handler<typeof ShareFetch> = {
     if (isClosing) shareSessions.close(session);
 
     const partitionErrorOf = shareErrors();
-    const ids = [...new Map<string, { readonly id: PartitionId }>([...acknowledged, ...acquired]).values()].map(({ id }) => id);
+    const ids = [...new Map<string, { readonly id: PartitionId }>([...acknowledged, ...acquired]).values()].map(
+      ({ id }) => id,
+    );
     let fetchedBytes = 0;
     const responses = byTopic(ids, (id) => {
       const { errorCode, errorMessage } = partitionErrorOf(acknowledged.get(partitionKey(id))?.failure);
@@ -53,7 +56,11 @@ export const shareFetch: Handler<typeof ShareFetch> = {
       session.lockMs = lockMs;
       return { ...acknowledgeFields, records: [batches], acquiredRecords: ranges };
     });
-    return { throttleTimeMs: throttle.charge(fetchQuota, fetchedBytes), acquisitionLockTimeoutMs: session.lockMs, responses };
+    return {
+      throttleTimeMs: throttle.charge(fetchQuota, fetchedBytes),
+      acquisitionLockTimeoutMs: session.lockMs,
+      responses,
+    };
   },
 };
 
@@ -63,7 +70,10 @@ function enterSession(request: Request<typeof ShareFetch>, context: RequestConte
   const { shareSessionEpoch, topics, forgottenTopicsData } = request;
   const member = memberOf(request, context);
   const isOpening = shareSessionEpoch === openingEpoch;
-  if (isOpening && topics.some(({ partitions }) => partitions.some(({ acknowledgementBatches }) => acknowledgementBatches.length > 0))) {
+  if (
+    isOpening &&
+    topics.some(({ partitions }) => partitions.some(({ acknowledgementBatches }) => acknowledgementBatches.length > 0))
+  ) {
     throw new ClusterError("INVALID_REQUEST", "the request that opens a share session cannot acknowledge records");
   }
   const session = isOpening
@@ -71,7 +81,9 @@ function enterSession(request: Request<typeof ShareFetch>, context: RequestConte
     : shareSessions.resume(member, shareSessionEpoch);
   shareSessions.changePartitions(
     session,
-    topics.flatMap(({ topicId, partitions }) => partitions.map(({ partitionIndex }) => ({ topicId, partition: partitionIndex }))),
+    topics.flatMap(({ topicId, partitions }) =>
+      partitions.map(({ partitionIndex }) => ({ topicId, partition: partitionIndex })),
+    ),
     forgottenTopicsData.flatMap(({ topicId, partitions }) => partitions.map((partition) => ({ topicId, partition }))),
   );
   return session;
@@ -90,7 +102,9 @@ async function acquire(
     bytesMaxNow: () => (sendPressure() > 1 ? fetchBytesUnderPressureMax : fetchBytesMax),
     maxWaitMs: Math.min(Math.max(0, request.maxWaitMs), fetchWaitMsMax),
   };
-  const called = await attempt(() => queues.acquire({ groupId, memberId, partitions: ids, from: "latest", ...bounds }, signal));
+  const called = await attempt(() =>
+    queues.acquire({ groupId, memberId, partitions: ids, from: "latest", ...bounds }, signal),
+  );
   const results = ids
     .map((id, at) => ({ id, outcome: called.kind === "ok" ? called.value[at]! : called }))
     .filter(({ outcome }) => outcome.kind === "failed" || outcome.value.ranges.length > 0);

@@ -22,7 +22,9 @@ export const shareGroupDescribe: Handler<typeof ShareGroupDescribe> = {
         groupEpoch: 1,
         assignmentEpoch: 1,
         assignorName: "simple",
-        authorizedOperations: includeAuthorizedOperations ? authorizedOperations(context, { type: "group", name: groupId }) : undefined,
+        authorizedOperations: includeAuthorizedOperations
+          ? authorizedOperations(context, { type: "group", name: groupId })
+          : undefined,
         members: members.map(({ topicNames, ...member }) => ({
           ...member,
           memberEpoch: 1,
@@ -35,8 +37,17 @@ export const shareGroupDescribe: Handler<typeof ShareGroupDescribe> = {
   },
 };
 
-function allPartitions(topicName: string, { api }: RequestContext): readonly (TopicPartitions & { readonly topicName: string })[] {
+function allPartitions(
+  topicName: string,
+  { api }: RequestContext,
+): readonly (TopicPartitions & { readonly topicName: string })[] {
   const topic = api.findTopic({ name: topicName });
   if (topic === undefined) return [];
-  return [{ topicName, topicId: topic.topicId, partitions: Array.from({ length: topic.partitionCount }, (_, partition) => partition) }];
+  return [
+    {
+      topicName,
+      topicId: topic.topicId,
+      partitions: Array.from({ length: topic.partitionCount }, (_, partition) => partition),
+    },
+  ];
 }

@@ -48,7 +48,10 @@ async function heartbeat(
   if (memberEpoch === 0 && subscribedTopicNames === null)
     throw new ClusterError("INVALID_REQUEST", "a joining member must name its topics");
   if ((subscribedTopicNames?.join().length ?? 0) > shareSubscriptionLengthMax) {
-    throw new ClusterError("INVALID_REQUEST", `the subscribed topic names exceed ${shareSubscriptionLengthMax} characters`);
+    throw new ClusterError(
+      "INVALID_REQUEST",
+      `the subscribed topic names exceed ${shareSubscriptionLengthMax} characters`,
+    );
   }
   const isLeaving = memberEpoch === leavingEpoch;
   const last = subscriptions.get(connection);

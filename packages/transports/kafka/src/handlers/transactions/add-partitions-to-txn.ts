@@ -16,7 +16,11 @@ export const addPartitionsToTxn: Handler<typeof AddPartitionsToTxn> = {
   versions: { min: 0, max: 3 },
   async handle(request, context) {
     const { v3AndBelowTransactionalId: transactionalId, v3AndBelowTopics: topics } = request;
-    const producer = { transactionalId, producerId: request.v3AndBelowProducerId, producerEpoch: request.v3AndBelowProducerEpoch };
+    const producer = {
+      transactionalId,
+      producerId: request.v3AndBelowProducerId,
+      producerEpoch: request.v3AndBelowProducerEpoch,
+    };
     const denial = earlyDenial(context, "write", { type: "transactional-id", name: transactionalId });
     const distinct = new Map<string, PartitionId>();
     let hasFailed = false;
@@ -38,8 +42,12 @@ export const addPartitionsToTxn: Handler<typeof AddPartitionsToTxn> = {
     );
     let errorCode = errorNumber("OPERATION_NOT_ATTEMPTED");
     if (!hasFailed) {
-      const outcome = await attempt(() => context.transactions.addPartitions(producer, [...distinct.values()], context.signal));
-      errorCode = transactionError(outcome, context.version, errorVersions, { UNKNOWN_TOPIC_ID: "UNKNOWN_TOPIC_OR_PARTITION" });
+      const outcome = await attempt(() =>
+        context.transactions.addPartitions(producer, [...distinct.values()], context.signal),
+      );
+      errorCode = transactionError(outcome, context.version, errorVersions, {
+        UNKNOWN_TOPIC_ID: "UNKNOWN_TOPIC_OR_PARTITION",
+      });
     }
     let next = 0;
     return {

@@ -11,7 +11,11 @@ const errorVersions = { producerFenced: 2, abortable: 4 };
 export const endTxn: Handler<typeof EndTxn> = {
   schema: EndTxn,
   async handle({ committed, ...producer }, { transactions, version, signal }) {
-    const request: EndTransactionRequest = { ...producer, outcome: committed ? "commit" : "abort", protocol: version >= 5 ? 2 : 1 };
+    const request: EndTransactionRequest = {
+      ...producer,
+      outcome: committed ? "commit" : "abort",
+      protocol: version >= 5 ? 2 : 1,
+    };
     const identity = await attempt(() => transactions.endTransaction(request, signal));
     return identity.kind === "ok" ? identity.value : { errorCode: transactionError(identity, version, errorVersions) };
   },

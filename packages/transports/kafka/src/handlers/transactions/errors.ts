@@ -9,7 +9,12 @@ export interface ErrorVersions {
   readonly abortable: number;
 }
 
-export function transactionError(outcome: Outcome<unknown>, version: number, since: ErrorVersions, others: Replacements = {}): number {
+export function transactionError(
+  outcome: Outcome<unknown>,
+  version: number,
+  since: ErrorVersions,
+  others: Replacements = {},
+): number {
   return errorCodeOf(outcome, {
     ...(version < since.producerFenced && { PRODUCER_FENCED: "INVALID_PRODUCER_EPOCH" }),
     ...(version < since.abortable && { TRANSACTION_ABORTABLE: "INVALID_TXN_STATE" }),

@@ -32,5 +32,8 @@ async function initIdempotent({ api, signal }: RequestContext): Promise<Response
   if (identity.kind === "ok") return identity.value;
   const { code } = identity.failure;
   // COORDINATOR_LOAD_IN_PROGRESS is the one error of this API that every client retries.
-  return { errorCode: errorNumber(code === "CLUSTER_AUTHORIZATION_FAILED" ? code : "COORDINATOR_LOAD_IN_PROGRESS"), producerEpoch: -1 };
+  return {
+    errorCode: errorNumber(code === "CLUSTER_AUTHORIZATION_FAILED" ? code : "COORDINATOR_LOAD_IN_PROGRESS"),
+    producerEpoch: -1,
+  };
 }

@@ -24,15 +24,22 @@ export const listTransactions: Handler<typeof ListTransactions> = {
   versions: { min: 0, max: 1 },
   async handle({ stateFilters, producerIdFilters, durationFilter }, { transactions, clock }) {
     const outcome = await attempt(() => transactions.listLocalTransactions());
-    if (outcome.kind === "failed") return { errorCode: errorCodeOf(outcome, { NOT_COORDINATOR: "COORDINATOR_LOAD_IN_PROGRESS" }) };
-    const [states, producerIds] = [await distinctInSteps(clock, stateFilters), await distinctInSteps(clock, producerIdFilters)];
+    if (outcome.kind === "failed")
+      return { errorCode: errorCodeOf(outcome, { NOT_COORDINATOR: "COORDINATOR_LOAD_IN_PROGRESS" }) };
+    const [states, producerIds] = [
+      await distinctInSteps(clock, stateFilters),
+      await distinctInSteps(clock, producerIdFilters),
+    ];
     const nowMs = clock.wallMs();
     return {
       unknownStateFilters: [...states].filter((state) => !knownStates.has(state)),
       transactionStates: outcome.value
         .filter(({ state }) => states.size === 0 || states.has(state))
         .filter(({ producerId }) => producerIds.size === 0 || producerIds.has(producerId))
-        .filter(({ startTimeMs }) => durationFilter < 0 || (startTimeMs !== undefined && nowMs - startTimeMs > durationFilter))
+        .filter(
+          ({ startTimeMs }) =>
+            durationFilter < 0 || (startTimeMs !== undefined && nowMs - startTimeMs > durationFilter),
+        )
         .map(({ transactionalId, producerId, state }) => ({ transactionalId, producerId, transactionState: state })),
     };
   },

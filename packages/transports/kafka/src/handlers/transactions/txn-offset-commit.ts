@@ -22,7 +22,9 @@ export const txnOffsetCommit: Handler<typeof TxnOffsetCommit> = {
       ({ partitions }) => partitions,
       (commit, { name }) => namedOffset(name, commit),
     );
-    const outcome = await attempt(() => transactions.commitNamedOffsetsInTransaction(producer, senderOf(request), offsets, signal));
+    const outcome = await attempt(() =>
+      transactions.commitNamedOffsetsInTransaction(producer, senderOf(request), offsets, signal),
+    );
     // Clients before version 2 do not retry COORDINATOR_LOAD_IN_PROGRESS here (KAFKA-7296).
     const retry = version < 2 ? "COORDINATOR_NOT_AVAILABLE" : "COORDINATOR_LOAD_IN_PROGRESS";
     const replacements = {

@@ -31,15 +31,20 @@ export async function alterResources<Item extends Setting>(
   { resources, validateOnly }: AlterRequest<Item>,
   { isDeletion, toEdit, toGroupEdit }: Alteration<Item>,
 ): Promise<{ readonly responses: readonly (Resource & ErrorFields)[] }> {
-  async function alter({ resourceType, resourceName, configs }: (typeof resources)[number], signal: AbortSignal): Promise<void> {
+  async function alter(
+    { resourceType, resourceName, configs }: (typeof resources)[number],
+    signal: AbortSignal,
+  ): Promise<void> {
     const written = configs.filter((setting) => !isDeletion(setting));
     checkSettings(configs, written);
     if (resourceType === resourceTypes.broker) return rejectBrokerWrites(written);
     if (resourceType === resourceTypes.group) {
-      if (toGroupEdit === undefined) throw new ClusterError("INVALID_REQUEST", "change a group's settings with IncrementalAlterConfigs");
+      if (toGroupEdit === undefined)
+        throw new ClusterError("INVALID_REQUEST", "change a group's settings with IncrementalAlterConfigs");
       return context.queues.alterQueueConfig({ groupId: resourceName, validateOnly, ...toGroupEdit(configs) }, signal);
     }
-    if (resourceType !== resourceTypes.topic) throw new ClusterError("INVALID_REQUEST", unsupportedResource.failure.message);
+    if (resourceType !== resourceTypes.topic)
+      throw new ClusterError("INVALID_REQUEST", unsupportedResource.failure.message);
     const topicName = boundedName(resourceName);
     await context.api.alterConfigs({ topicName, validateOnly, ...(await toEdit(configs, topicName, signal)) }, signal);
   }
@@ -51,7 +56,13 @@ export async function alterResources<Item extends Setting>(
     toEntry: (resource) => resource,
     ...singly(alter),
   });
-  return { responses: results.map(({ item: { resourceType, resourceName }, error }) => ({ resourceType, resourceName, ...error })) };
+  return {
+    responses: results.map(({ item: { resourceType, resourceName }, error }) => ({
+      resourceType,
+      resourceName,
+      ...error,
+    })),
+  };
 }
 
 function checkSettings(all: readonly Setting[], written: readonly Setting[]): void {

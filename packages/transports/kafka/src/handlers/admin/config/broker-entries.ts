@@ -1,7 +1,14 @@
 // Describes a broker's settings under Kafka's keys. All are read-only.
 
 import type { InspectionApi } from "@varve/api";
-import { type Property, printValue, type ServerConfig, type ServerConfigKey, serverConfigTable, topicConfigTable } from "@varve/model";
+import {
+  type Property,
+  printValue,
+  type ServerConfig,
+  type ServerConfigKey,
+  serverConfigTable,
+  topicConfigTable,
+} from "@varve/model";
 import { describedPartitionsMax, fetchBytesMax, requestBytesMax } from "../../../limits.ts";
 import { type ConfigEntry, configSources, defaultEntry, overridden } from "./entries.ts";
 import { brokerSynonyms } from "./synonyms.ts";
@@ -65,7 +72,9 @@ const fixedValues: Readonly<Record<string, boolean | number>> = {
 
 export function brokerEntries(api: InspectionApi): readonly ConfigEntry[] {
   const { settings } = api;
-  const advertised = api.registeredBrokers().flatMap(({ id, address }) => (id === settings["node.id"] ? [address] : []));
+  const advertised = api
+    .registeredBrokers()
+    .flatMap(({ id, address }) => (id === settings["node.id"] ? [address] : []));
   const protocol = securityProtocol(settings);
   const listeners = [
     listenerEntry("listeners", "kafka.listener", protocol, settings["kafka.listener"]),
@@ -91,7 +100,12 @@ function securityProtocol(settings: ServerConfig): string {
   return settings["access.control"] === "off" ? transport : `SASL_${transport}`;
 }
 
-function listenerEntry(name: string, key: ServerConfigKey, protocol: string, addresses: readonly string[]): ConfigEntry {
+function listenerEntry(
+  name: string,
+  key: ServerConfigKey,
+  protocol: string,
+  addresses: readonly string[],
+): ConfigEntry {
   const urls = addresses.map((address) => `${protocol}://${address}`);
   return overridden(defaultEntry(name, serverConfigTable[key], undefined), urls, configSources.staticBroker);
 }

@@ -4,7 +4,9 @@ import type { QueueConfig } from "@varve/api";
 import { queueConfigTable } from "@varve/model";
 import { type ConfigEntry, configSources, defaultEntry, overridden } from "./entries.ts";
 
-const defaultEntries = Object.entries(queueConfigTable).map(([key, property]) => defaultEntry(key, property, undefined));
+const defaultEntries = Object.entries(queueConfigTable).map(([key, property]) =>
+  defaultEntry(key, property, undefined),
+);
 
 export function groupEntries(overrides: QueueConfig): readonly ConfigEntry[] {
   return defaultEntries.map((entry) =>

@@ -10,7 +10,10 @@ export interface Resource {
   readonly resourceName: string;
 }
 
-export const unsupportedResource: Failed = failed("INVALID_REQUEST", "only topics, brokers and share groups have settings");
+export const unsupportedResource: Failed = failed(
+  "INVALID_REQUEST",
+  "only topics, brokers and share groups have settings",
+);
 
 /** The resource whose ACLs govern the settings. */
 export function aclResourceOf({ resourceType, resourceName: name }: Resource): AclResource {

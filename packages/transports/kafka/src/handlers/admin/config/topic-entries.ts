@@ -11,10 +11,14 @@ const removedFromKafka: ReadonlySet<string> = new Set([
   "message.timestamp.difference.max.ms",
 ]);
 
-const defaultEntries = Object.entries(topicConfigTable).map(([key, property]) => defaultEntry(key, property, brokerSynonyms.get(key)));
+const defaultEntries = Object.entries(topicConfigTable).map(([key, property]) =>
+  defaultEntry(key, property, brokerSynonyms.get(key)),
+);
 
 export function topicEntries(overrides: ReadonlyMap<string, string>): readonly ConfigEntry[] {
   return defaultEntries
     .filter(({ name }) => overrides.has(name) || !removedFromKafka.has(name))
-    .map((entry) => (overrides.has(entry.name) ? overridden(entry, overrides.get(entry.name), configSources.topic) : entry));
+    .map((entry) =>
+      overrides.has(entry.name) ? overridden(entry, overrides.get(entry.name), configSources.topic) : entry,
+    );
 }

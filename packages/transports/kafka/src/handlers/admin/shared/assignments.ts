@@ -20,7 +20,9 @@ export function toAssignments(partitions: readonly { readonly brokerIds: readonl
   return partitions.map(({ brokerIds }) => {
     replicaCount += brokerIds.length;
     const problem =
-      replicaCount > assignedReplicasMax ? `more than ${assignedReplicasMax} replicas are assigned` : replicaListProblem(brokerIds);
+      replicaCount > assignedReplicasMax
+        ? `more than ${assignedReplicasMax} replicas are assigned`
+        : replicaListProblem(brokerIds);
     if (problem !== undefined) throw new ClusterError("INVALID_REPLICA_ASSIGNMENT", problem);
     return brokerIds;
   });

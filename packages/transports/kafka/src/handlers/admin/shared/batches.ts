@@ -19,8 +19,13 @@ export interface BatchCall<Entry, Value> {
 }
 
 /** Adapts an operation that takes a single entry. */
-export function singly<Entry, Value>(call: (entry: Entry, signal: AbortSignal) => Promise<Value>): BatchCall<Entry, Value> {
-  return { entriesMax: concurrency, call: (entries, signal) => Promise.all(entries.map((entry) => attempt(() => call(entry, signal)))) };
+export function singly<Entry, Value>(
+  call: (entry: Entry, signal: AbortSignal) => Promise<Value>,
+): BatchCall<Entry, Value> {
+  return {
+    entriesMax: concurrency,
+    call: (entries, signal) => Promise.all(entries.map((entry) => attempt(() => call(entry, signal)))),
+  };
 }
 
 /** @returns one outcome per entry. Entries that have already failed keep their error. */

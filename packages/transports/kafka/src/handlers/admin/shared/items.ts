@@ -16,7 +16,10 @@ export function checkNameCount(count: number, what: string): void {
 }
 
 /** Groups items with the same key, in order of first occurrence. */
-export function groupBy<Item>(items: Iterable<Item>, keyOf: (item: Item) => string): readonly (readonly [Item, ...Item[]])[] {
+export function groupBy<Item>(
+  items: Iterable<Item>,
+  keyOf: (item: Item) => string,
+): readonly (readonly [Item, ...Item[]])[] {
   const groups = new Map<string, [Item, ...Item[]]>();
   for (const item of items) {
     const key = keyOf(item).slice(0, keyLengthMax);
@@ -28,7 +31,11 @@ export function groupBy<Item>(items: Iterable<Item>, keyOf: (item: Item) => stri
   return [...groups.values()];
 }
 
-export async function mapSliced<Item, Result>(clock: Clock, items: Iterable<Item>, map: (item: Item) => Result): Promise<Result[]> {
+export async function mapSliced<Item, Result>(
+  clock: Clock,
+  items: Iterable<Item>,
+  map: (item: Item) => Result,
+): Promise<Result[]> {
   const slicer = new TimeSlicer(clock);
   const results: Result[] = [];
   for (const item of items) {

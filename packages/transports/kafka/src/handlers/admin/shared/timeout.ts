@@ -18,7 +18,9 @@ export async function withTimeout<T>(
   const waitMs = timeoutMs > 0 ? Math.min(timeoutMs, adminTimeoutMsMax) : adminTimeoutMsMax;
   const timeout = new AbortController();
   const timer = clock.setTimer(waitMs, () => {
-    timeout.abort(new ClusterError("REQUEST_TIMED_OUT", `not completed within ${waitMs} ms; a change may still take effect`));
+    timeout.abort(
+      new ClusterError("REQUEST_TIMED_OUT", `not completed within ${waitMs} ms; a change may still take effect`),
+    );
   });
   const abort = () => timeout.abort(signal.reason);
   signal.addEventListener("abort", abort);
