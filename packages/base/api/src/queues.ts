@@ -146,7 +146,7 @@ export interface QueuePartitionStatus {
   readonly dropped: number;
   /** Unfinished jobs whose records were deleted, compacted or lost. */
   readonly removed: number;
-  /** Since a worker last asked for jobs. It can be up to a minute too long. */
+  /** Since a worker last asked for jobs. */
   readonly idleMs: number;
   readonly problems: readonly QueueProblem[];
   /** The cause of the last failure, if no job was accepted since. Empty for a caller who may not read the jobs. */

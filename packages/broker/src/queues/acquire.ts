@@ -53,7 +53,7 @@ export class Acquirer {
     const claim = { queue: undefined, taken: [], hasSuspects: false, settings: undefined, error: undefined };
     return this.#registry.get(groupId, id, from).then(
       (queue) => {
-        queue.jobs.noteUse(this.#clock.wallMs());
+        queue.jobs.times.noteUse(instant(this.#clock));
         return { ...claim, queue };
       },
       (error) => ({ ...claim, error }),

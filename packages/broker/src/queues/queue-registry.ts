@@ -183,7 +183,6 @@ export class QueueRegistry {
     }
     if (truncation !== undefined) queue.source.reportLoss(voided, "truncated", truncation);
     if (!queue.jobs.isStarted) queue.reset(startsAtEarliest(queue, first, from) ? 0 : "latest");
-    if (queue.jobs.history.usedAtMs === 0) queue.jobs.noteUse(broker.clock.wallMs());
     queue.activate();
     // Pins a new group's start before any request can observe it.
     if (queue.jobs.hasChanges) await queue.commit();

@@ -119,7 +119,7 @@ test("the stored format is stable", () => {
   queue.acknowledge("a", 1, { kind: "reject", cause: "no" });
   queue.store();
   expect([...queue.blocks.values()].map((bytes) => Buffer.from(bytes).toString("hex"))).toEqual([
-    ["00", "0000000000000000", "4010000000000000", "00000000", "0000000000000000".repeat(5)].join(""),
+    ["00", "0000000000000000", "4010000000000000", "00000000", "0000000000000000".repeat(6)].join(""),
     [
       "00",
       "000d0001412e848000000000e40c292c",
@@ -146,7 +146,6 @@ test.each([false, true])(
   (isReloaded) => {
     const queue = new StoredQueue({ "share.retry.backoff.ms": 3_000 });
     queue.append({}, { delayMs: 3_000 });
-    queue.jobs.noteUse(queue.nowMs);
     queue.acquire("a", 1);
     queue.acknowledge("a", 0, { kind: "release", cause: "" });
     queue.store();

@@ -6,12 +6,7 @@ import { backoffMsOf, excusedAfterExpiry, isExhausted } from "./attempts.ts";
 import type { JobFailure } from "./job-index.ts";
 import type { JobStore } from "./job-store.ts";
 import type { Job } from "./job-table.ts";
-
-/** Due times are wall time, since producers set them. Locks use monotonic time. */
-export interface Instant {
-  readonly wallMs: number;
-  readonly monotonicMs: number;
-}
+import type { Instant, Timekeeper } from "./timekeeper.ts";
 
 /** Deliveries that failed since the last accept. */
 export interface FailureRun {
@@ -23,6 +18,7 @@ export interface FailureRun {
 
 export interface AcknowledgementsOptions {
   readonly store: JobStore;
+  readonly times: Timekeeper;
   settings(): QueueSettings;
   /** Removes an accepted job. */
   finish(offset: number): void;
@@ -80,15 +76,14 @@ export class Acknowledgements {
   noteFailed({ offset, excused }: Job): void {
     const { store } = this.#options;
     // Only after an expiry can a worker still be running the job, and send its accept to the next leader.
-    if (excused > 0)
-      store.history = { ...store.history, lapsed: [...store.history.lapsed, offset].slice(-storedFailuresMax) };
+    if (excused > 0) store.record({ lapsed: [...store.history.lapsed, offset].slice(-storedFailuresMax) });
     this.#failed.add(offset);
     if (this.#failed.size > rememberedFailuresMax) this.#failed.delete(this.#failed.values().next().value!);
   }
 
   clear(): void {
     const { store } = this.#options;
-    store.history = { ...store.history, lapsed: [] };
+    store.record({ lapsed: [] });
     this.#failed.clear();
     this.failures = undefined;
   }
@@ -145,6 +140,7 @@ export class Acknowledgements {
   #retry(job: Job, delayMs: number | undefined, now: Instant): void {
     const { store, settings } = this.#options;
     const waitMs = delayMs ?? backoffMsOf(job, settings());
+    if (waitMs > 0) this.#options.times.noteBackoff(now);
     store.index.unlock(
       waitMs > 0 ? { ...job, state: "delayed", dueMs: now.wallMs + waitMs } : { ...job, state: "ready" },
     );

@@ -23,13 +23,23 @@ export interface History {
   readonly removed: number;
   /** When a job was last removed, other than by compaction; 0 if never. */
   readonly removedAtMs: number;
-  /** About when a worker last asked for jobs; 0 if unknown. */
-  readonly usedAtMs: number;
+  /** When a worker last asked for jobs; 0 while the partition is in use. */
+  readonly idleSinceMs: number;
+  /** About when the last backoff began. */
+  readonly backoffAtMs: number;
   /** The offsets of the latest jobs that were dead-lettered or dropped after a lock had expired. */
   readonly lapsed: readonly number[];
 }
 
-export const noHistory: History = { deadLettered: 0, dropped: 0, removed: 0, removedAtMs: 0, usedAtMs: 0, lapsed: [] };
+export const noHistory: History = {
+  deadLettered: 0,
+  dropped: 0,
+  removed: 0,
+  removedAtMs: 0,
+  idleSinceMs: 0,
+  backoffAtMs: 0,
+  lapsed: [],
+};
 
 export interface StoredJob {
   readonly job: Job;
@@ -44,7 +54,7 @@ export const headIndex = 0;
 const version = 0;
 /** Release 0.2 writes no history, and ignores one. */
 const historyAt = 21;
-const historyFields = ["deadLettered", "dropped", "removed", "removedAtMs", "usedAtMs"] as const;
+const historyFields = ["deadLettered", "dropped", "removed", "removedAtMs", "idleSinceMs", "backoffAtMs"] as const;
 const lapsedAt = historyAt + 8 * historyFields.length;
 const states: readonly JobState[] = ["ready", "locked", "delayed", "dead"];
 const stateMask = 3;

@@ -3,13 +3,14 @@
 
 import type { Acknowledgement, JobSummary, QueuePartitionStatus, QueueStateBlock } from "@varve/api";
 import type { Failure, Offset, QueueSettings } from "@varve/model";
-import { Acknowledgements, type FailureRun, type Instant } from "./acknowledgements.ts";
+import { Acknowledgements, type FailureRun } from "./acknowledgements.ts";
 import type { Head, History } from "./block-codec.ts";
 import { hashText } from "./hash.ts";
 import type { JobFailure, JobIndex } from "./job-index.ts";
 import { JobStore } from "./job-store.ts";
 import type { Job } from "./job-table.ts";
 import type { NewJob } from "./new-job.ts";
+import { type Instant, Timekeeper } from "./timekeeper.ts";
 
 export type JobEvent = "accepted" | "released" | "expired";
 
@@ -24,22 +25,17 @@ export interface DeadJob extends JobFailure {
   readonly deliveryCount: number;
 }
 
-/** Keeps the writes of a busy queue's history rare. */
-const useResolutionMs = 60_000;
-/** Smaller steps of the wall clock are ignored. */
-const clockStepMsMin = 1_000;
-
 export class JobQueue {
   readonly #observer: JobQueueObserver;
   readonly #store = new JobStore();
+  readonly times: Timekeeper = new Timekeeper(this.#store);
   readonly #acks = new Acknowledgements({
     store: this.#store,
+    times: this.times,
     settings: () => this.#settings,
     finish: (offset) => this.#finish(offset),
   });
   #settings: QueueSettings;
-  /** Wall time less monotonic time, at the last `advance`. */
-  #wallOffsetMs: number | undefined;
 
   constructor(settings: QueueSettings, observer: JobQueueObserver) {
     this.#settings = settings;
@@ -145,7 +141,7 @@ export class JobQueue {
 
   /** Expires locks and makes due jobs ready. */
   advance(now: Instant): void {
-    this.#followClock(now);
+    this.times.advance(now);
     const expired = this.#index.locks.expired(now.monotonicMs);
     this.#acks.expire(expired, undefined, "the job's lock expired", now);
     if (expired.length > 0) this.#observer.count("expired", expired.length);
@@ -182,14 +178,9 @@ export class JobQueue {
     this.#observer.count("released", offsets.length);
   }
 
-  /** A worker has asked for jobs. */
-  noteUse(wallMs: number): void {
-    if (wallMs - this.history.usedAtMs >= useResolutionMs) this.#record({ usedAtMs: wallMs });
-  }
-
   /** @param atMs undefined if the removal needs no warning. */
   noteRemoved(jobs: number, atMs: number = this.history.removedAtMs): void {
-    this.#record({ removed: this.history.removed + jobs, removedAtMs: atMs });
+    this.#store.record({ removed: this.history.removed + jobs, removedAtMs: atMs });
   }
 
   has(offset: number): boolean {
@@ -218,7 +209,7 @@ export class JobQueue {
     if (!this.#index.dead.has(offset)) return false;
     this.#acks.noteFailed(this.#index.table.get(offset)!);
     this.#finish(offset);
-    this.#record({ [ending]: this.history[ending] + 1 });
+    this.#store.record({ [ending]: this.history[ending] + 1 });
     return true;
   }
 
@@ -250,7 +241,7 @@ export class JobQueue {
 
   /** @param end the offset after the last acknowledged record. */
   status(end: number, now: Instant): Omit<QueuePartitionStatus, "heldBack" | "problems" | "lastError"> {
-    const { deadLettered, dropped, removed, usedAtMs } = this.history;
+    const { deadLettered, dropped, removed } = this.history;
     const { table, locks, delayedCount } = this.#index;
     const [first] = table.from(0);
     return {
@@ -262,7 +253,7 @@ export class JobQueue {
       deadLettered,
       dropped,
       removed,
-      idleMs: Math.max(0, now.wallMs - usedAtMs),
+      idleMs: this.times.idleMs(now),
     };
   }
 
@@ -282,23 +273,6 @@ export class JobQueue {
 
   get #lockMs(): number {
     return this.#settings["share.record.lock.duration.ms"];
-  }
-
-  /**
-   * A backoff is a duration, so it must not grow when the wall clock steps back, or a leader with
-   * an earlier one takes over.
-   */
-  #followClock(now: Instant): void {
-    const { usedAtMs } = this.history;
-    const stepMs = (this.#wallOffsetMs === undefined ? usedAtMs : now.monotonicMs + this.#wallOffsetMs) - now.wallMs;
-    this.#wallOffsetMs = now.wallMs - now.monotonicMs;
-    if (stepMs < clockStepMsMin) return;
-    for (const offset of this.#index.hastenRetries(stepMs)) this.#store.touch(offset);
-    this.#record({ usedAtMs: Math.max(0, usedAtMs - stepMs) });
-  }
-
-  #record(change: Partial<History>): void {
-    this.#store.history = { ...this.history, ...change };
   }
 
   #finish(offset: number): void {

@@ -35,6 +35,10 @@ export class JobStore {
     return this.#dirtyBlocks.size > 0 || this.head !== this.#storedHead || this.history !== this.#storedHistory;
   }
 
+  record(change: Partial<History>): void {
+    this.history = { ...this.history, ...change };
+  }
+
   touch(offset: number): void {
     this.#dirtyBlocks.add(blockOf(offset));
   }
