@@ -76,6 +76,7 @@ describe.each(each)("varve %s", (words, command) => {
         "queue redrive",
         "queue purge",
         "queue remove",
+        "queue prune",
         "txn abort",
         "topic remove",
         "group seek",

@@ -93,9 +93,9 @@ async function start(world, { mode = "enforce", limits = {} }) {
       await sleep(ports.clock, broker.ackDelayMs);
       return [{ kind: "stored", baseOffset: 0, logStart: 0 }];
     },
-    async fetch({ maxBytes }) {
+    async fetch({ maxBytes, entries }) {
       const chunks = Array(Math.max(1, Math.floor(maxBytes / fetched.length))).fill(fetched);
-      return [{ kind: "batches", highWatermark: 1 << 30, logStart: 0, chunks }];
+      return entries.map(() => ({ kind: "batches", highWatermark: 1 << 30, logStart: 0, chunks }));
     },
   };
   const guarded = access.gatekeeper({

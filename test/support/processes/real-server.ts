@@ -45,7 +45,7 @@ export async function onRealServer(
   } as ServerConfig;
   const network = await loadGrpcNetwork();
   const ports = nodePorts({
-    dataDirectory,
+    dataFolder: dataDirectory,
     compression: nodeCompression,
     logger: loggerInto(errors),
     metrics: metricsInto(gauges),

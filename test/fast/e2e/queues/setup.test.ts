@@ -86,5 +86,5 @@ test("invalid options are rejected at once", () =>
     ];
     for (const [options, message] of cases) expect(() => work(options)).toThrow(message);
     expect(() => varve.work(/jobs/ as never, { group: "g" })).toThrow("needs a topic name");
-    await expect(work({ group: "my group" }).run).rejects.toThrow("set the deadLetter option");
+    await expect(work({ group: "my group" }).run).rejects.toThrow("deadLetter option");
   }));
