@@ -77,9 +77,11 @@ export function platformaticDriver(cluster: Cluster): Driver {
         autocommit: 100,
       });
       const values: (string | null)[] = [];
-      stream.on("data", ({ value }) => values.push(toText(value)));
+      const assigned = () => consumer.assignments?.[0]?.partitions ?? [];
+      // This client delivers the result of a fetch that was in flight when the partition was revoked.
+      stream.on("data", ({ partition, value }) => assigned().includes(partition) && values.push(toText(value)));
       return {
-        state: async () => ({ partitions: consumer.assignments?.[0]?.partitions ?? [], values }),
+        state: async () => ({ partitions: assigned(), values }),
         close: () => consumer.close(true),
       };
     },
