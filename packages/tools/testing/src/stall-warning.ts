@@ -1,4 +1,4 @@
-// Explains the hang of a test that awaits a client call while virtual time stands still.
+// Explains the hang of a test that awaits a client call without advancing virtual time.
 
 import { emitWarning } from "@varve/runtime/node";
 import { realTimers } from "./real-timers.ts";
