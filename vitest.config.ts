@@ -18,6 +18,7 @@ export default defineConfig({
     include: tier === "system" ? systemTests : allTests,
     exclude: [...configDefaults.exclude, ...(tier === "fast" ? systemTests : [])],
     globalSetup: "test/runner/bundle.ts",
+    setupFiles: "test/runner/poison-slabs.ts",
     pool: "forks",
     maxWorkers: 2,
     testTimeout: TEST_MS_MAX,

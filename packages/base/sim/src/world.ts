@@ -12,7 +12,7 @@
 // store batch.
 
 import type { Compression } from "@varve/model";
-import type { Ports } from "@varve/runtime";
+import { type Ports, slabs } from "@varve/runtime";
 import { type DiskFaults, drawDiskFaults, healthyDisk } from "./disk/faults.ts";
 import type { Incarnation } from "./incarnation.ts";
 import { drawNetworkFaults, healthyNetwork, type NetworkFaults } from "./network/faults.ts";
@@ -104,6 +104,7 @@ export class World {
   #failure: SimulationError | undefined;
 
   constructor(options: WorldOptions) {
+    slabs.poison();
     this.seed = options.seed;
     this.#options = options;
     this.#faults = options.faults ?? noFaults;

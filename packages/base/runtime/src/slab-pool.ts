@@ -1,0 +1,82 @@
+// Reusable buffers for bulk data. A new buffer per message costs page faults, and makes V8 mark the
+// whole heap after every 64 MB.
+
+import { isLeased, lease, retain } from "./leases.ts";
+
+/** Shorter messages are not worth a slab, and longer ones are too rare. Both get ordinary memory. */
+export const slabBytesMin = 16_384;
+export const slabBytesMax = 8_388_608;
+/** The unused slabs of one size. */
+const spareBytesMax = 16_777_216;
+/** Invalid as a batch length, a magic byte and a protobuf tag. */
+const poisonByte = 0xdf;
+/** The most memory that a kept view may pin, as a multiple of its length. */
+const pinFactorMax = 16;
+
+export class SlabPool {
+  /**
+   * By size, most recently used last. They are held weakly, so a full garbage collection frees those
+   * that the load no longer needs.
+   */
+  readonly #spares = new Map<number, WeakRef<ArrayBuffer>[]>();
+  #isPoisoning = false;
+
+  /**
+   * A leased view with arbitrary content, possibly another client's: fill it before passing it on.
+   * If it is never released, the garbage collector frees it.
+   */
+  take(length: number): Uint8Array {
+    if (length < slabBytesMin || length > slabBytesMax) return new Uint8Array(length);
+    const size = slabSizeFor(length);
+    if (this.#isPoisoning) return poisonedSlab(size).subarray(0, length);
+    const spares = this.#spares.get(size) ?? [];
+    this.#spares.set(size, spares);
+    let slab: ArrayBuffer | undefined;
+    while (slab === undefined && spares.length > 0) slab = spares.pop()!.deref();
+    const buffer = slab ?? new ArrayBuffer(size);
+    lease(buffer, () => {
+      if (spares.length * size < spareBytesMax) spares.push(new WeakRef(buffer));
+    });
+    return new Uint8Array(buffer, 0, length);
+  }
+
+  /** For tests: from now on a released slab is overwritten and never reused, so any later use fails. */
+  poison(): void {
+    this.#isPoisoning = true;
+  }
+}
+
+/** The pool of this process. */
+export const slabs: SlabPool = new SlabPool();
+
+/** Whether retaining these bytes would pin a much larger buffer. */
+export function isSliver(bytes: Uint8Array): boolean {
+  return bytes.length * pinFactorMax < bytes.buffer.byteLength;
+}
+
+/**
+ * Holds borrowed bytes for a queue that limits only their length: retains them, or copies a sliver.
+ * @returns the bytes to use, and to release afterwards.
+ */
+export function keep(bytes: Uint8Array): Uint8Array {
+  if (!isLeased(bytes)) return bytes;
+  if (!isSliver(bytes)) {
+    retain(bytes);
+    return bytes;
+  }
+  const copy = slabs.take(bytes.length);
+  copy.set(bytes);
+  return copy;
+}
+
+/** Sizes rise in quarters of a power of two, so a slab wastes less than a fifth. */
+function slabSizeFor(length: number): number {
+  const step = 1 << (29 - Math.clz32(length - 1));
+  return Math.ceil(length / step) * step;
+}
+
+function poisonedSlab(size: number): Uint8Array {
+  const slab = new Uint8Array(size).fill(poisonByte);
+  lease(slab.buffer, () => slab.fill(poisonByte));
+  return slab;
+}

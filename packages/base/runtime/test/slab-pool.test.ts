@@ -1,0 +1,67 @@
+import { InvariantError } from "@varve/model";
+import { expect, test, vi } from "vitest";
+import { isLeased, lease, release, retain } from "../src/leases.ts";
+import { keep, SlabPool, slabBytesMax, slabBytesMin, slabs } from "../src/slab-pool.ts";
+
+test("a buffer is freed by its last release, through any view", () => {
+  const bytes = new Uint8Array(100);
+  const free = vi.fn();
+  lease(bytes.buffer, free);
+  retain(bytes.subarray(10, 20));
+  release(bytes);
+  expect(free).not.toHaveBeenCalled();
+  release(bytes.subarray(50));
+  expect(free).toHaveBeenCalledOnce();
+  expect(() => retain(bytes)).toThrow(InvariantError);
+  expect(() => release(bytes)).toThrow(InvariantError);
+});
+
+test("a slab is reused only after its last release", () => {
+  const pool = new SlabPool();
+  const first = pool.take(100_000);
+  retain(first);
+  release(first);
+  expect(pool.take(100_000).buffer === first.buffer).toBe(false);
+  release(first);
+  const again = pool.take(99_000);
+  expect([again.buffer === first.buffer, again.length]).toEqual([true, 99_000]);
+});
+
+test.each([slabBytesMin, slabBytesMin + 1, 262_144, 262_145, 1_000_000, slabBytesMax])(
+  "a slab for %i bytes wastes less than a fifth",
+  (length) => {
+    const slab = new SlabPool().take(length);
+    expect([slab.length, isLeased(slab)]).toEqual([length, true]);
+    expect(length / slab.buffer.byteLength).toBeGreaterThan(0.8);
+  },
+);
+
+test.each([0, slabBytesMin - 1, slabBytesMax + 1])("%i bytes get ordinary memory", (length) => {
+  const bytes = new SlabPool().take(length);
+  release(bytes);
+  release(bytes);
+  expect([bytes.length, isLeased(bytes)]).toEqual([length, false]);
+});
+
+test("the pool keeps a bounded number of unused slabs", () => {
+  const pool = new SlabPool();
+  const taken = Array.from({ length: 4 }, () => pool.take(slabBytesMax));
+  for (const slab of taken) release(slab);
+  const buffers = new Set(taken.map(({ buffer }) => buffer));
+  expect(taken.filter(() => buffers.has(pool.take(slabBytesMax).buffer)).length).toBe(2);
+});
+
+test("keeping a view retains its slab, unless the view is a small part of it", () => {
+  const slab = slabs.take(1_000_000).fill(1);
+  const [half, sliver] = [keep(slab.subarray(500_000)), keep(slab.subarray(0, 20_000))];
+  release(slab);
+  expect([half.buffer === slab.buffer, half.at(-1)]).toEqual([true, 1]);
+  release(half);
+  expect([slab.includes(1), sliver.length, sliver.every((byte) => byte === 1)]).toEqual([false, 20_000, true]);
+});
+
+test("in tests, a released slab no longer holds its bytes", () => {
+  const slab = slabs.take(slabBytesMin).fill(1);
+  release(slab);
+  expect(slab.includes(1)).toBe(false);
+});
