@@ -1,6 +1,6 @@
 // Produce and fetch: record batches in and out of partitions.
 
-import type { Failure, Offset, PartitionId } from "@varve/model";
+import type { Failure, Offset, PartitionId, ReadMemory } from "@varve/model";
 import type { TransactionalWrite } from "./transactions.ts";
 
 /** When a write is acknowledged: never, once the leader appends it, or once the ISR commits it. */
@@ -51,6 +51,8 @@ export interface FetchRequest {
   readonly maxBytes: number;
   /** The transport's current capacity, which may lower `maxBytes`. Called on each read attempt. */
   readonly bytesMaxNow?: () => number;
+  /** Set by a transport that releases the chunks of the results. Default "owned". */
+  readonly memory?: ReadMemory;
   readonly entries: readonly FetchEntry[];
 }
 

@@ -24,6 +24,7 @@ export * from "./listeners.ts";
 export * from "./offset.ts";
 export * from "./position.ts";
 export * from "./queues.ts";
+export * from "./read-memory.ts";
 export * from "./security/acl.ts";
 export * from "./security/ip-address.ts";
 export * from "./security/node-uri.ts";

@@ -9,6 +9,7 @@ export * from "./hashing.ts";
 export * from "./key-value-store.ts";
 export * from "./leases.ts";
 export * from "./logger.ts";
+export * from "./mappings.ts";
 export * from "./memory-pool.ts";
 export * from "./metrics.ts";
 export * from "./network.ts";

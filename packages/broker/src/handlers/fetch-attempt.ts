@@ -4,6 +4,7 @@
 import type { FetchEntry, FetchRequest, FetchResult } from "@varve/api";
 import type { CommittedReadResult } from "@varve/log";
 import type { Leadership, Partition } from "@varve/partition";
+import { releaseAll } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import type { WaitLimit } from "../fetch-budget.ts";
 import { readableEnd } from "./readable-end.ts";
@@ -92,7 +93,7 @@ export class FetchAttempt {
     const led = this.#led(entry);
     if (led.kind === "failed") return led;
     const { leadership, partition } = led;
-    const { isolation } = this.#request;
+    const { isolation, memory } = this.#request;
     const end = readableEnd(leadership, isolation);
     if (entry.from > leadership.highWatermark) {
       // A new leader's high watermark may trail the consumer's offset, so wait instead of failing.
@@ -101,8 +102,8 @@ export class FetchAttempt {
     const bytesMax = Math.min(entry.maxBytes, left);
     const reading =
       isolation === "read-committed"
-        ? partition.readCommitted(leadership, entry.from, bytesMax)
-        : partition.read(leadership, entry.from, bytesMax);
+        ? partition.readCommitted(leadership, entry.from, bytesMax, memory)
+        : partition.read(leadership, entry.from, bytesMax, memory);
     // Await only disk reads, so that cached reads finish in this turn.
     const read = reading instanceof Promise ? await reading.catch(unreadable) : reading;
     if ("code" in read) return { kind: "failed", failure: read };
@@ -111,7 +112,9 @@ export class FetchAttempt {
     const isTooMuch = this.#bytes > 0 && read.byteLength > left;
     // Committed data did not fit, so waiting would add nothing.
     if (isTooMuch || (read.byteLength > 0 && read.nextOffset < end)) this.#isFull = true;
-    return isTooMuch ? this.#emptyResult(entry) : resultOf(leadership, partition, entry, read);
+    if (!isTooMuch) return resultOf(leadership, partition, entry, read);
+    releaseAll(read.chunks);
+    return this.#emptyResult(entry);
   }
 
   /** Charges the excess of an oversized first batch, which is always returned whole. */

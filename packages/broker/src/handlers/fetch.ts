@@ -3,6 +3,7 @@
 import type { FetchRequest, FetchResult, Isolation } from "@varve/api";
 import type { Failure } from "@varve/model";
 import type { Partition } from "@varve/partition";
+import { releaseAll } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import { FetchAttempt } from "./fetch-attempt.ts";
 import { readableEnd } from "./readable-end.ts";
@@ -21,6 +22,7 @@ export async function fetch(
       context.metrics.fetchedBytes.add(attempt.bytes);
       return results;
     }
+    for (const result of results) if (result.kind === "batches") releaseAll(result.chunks);
     await waitForData(context, request, attempt.bytes, waitMs, signal);
   }
 }

@@ -1,7 +1,7 @@
 // A local partition: its log, its current role, and the appends and fetches waiting on it.
 
 import type { CommittedReadResult, PartitionLog, ReadResult } from "@varve/log";
-import type { Failure, Offset, PartitionId, TopicConfig } from "@varve/model";
+import type { Failure, Offset, PartitionId, ReadMemory, TopicConfig } from "@varve/model";
 import { internalTopicNames, invariant, partitionKey } from "@varve/model";
 import type { ProduceBounds } from "@varve/record";
 import { type FollowerState, Followership } from "./followership.ts";
@@ -189,8 +189,8 @@ export class Partition {
   }
 
   /** Reads batches below the high watermark. */
-  read(leadership: Leadership, from: Offset, bytesMax: number): ReadResult | Promise<ReadResult> {
-    return this.log.read(from, bytesMax, leadership.highWatermark);
+  read(leadership: Leadership, from: Offset, bytesMax: number, memory?: ReadMemory): ReadResult | Promise<ReadResult> {
+    return this.log.read(from, bytesMax, leadership.highWatermark, memory);
   }
 
   /** Reads batches below the last stable offset, and reports which of them were aborted. */
@@ -198,8 +198,9 @@ export class Partition {
     leadership: Leadership,
     from: Offset,
     bytesMax: number,
+    memory?: ReadMemory,
   ): CommittedReadResult | Promise<CommittedReadResult> {
-    return this.log.readCommitted(from, bytesMax, leadership.lastStableOffset);
+    return this.log.readCommitted(from, bytesMax, leadership.lastStableOffset, memory);
   }
 
   /** Calls `wake` whenever the high watermark or the role changes, until the returned function is called. */

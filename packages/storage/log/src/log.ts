@@ -1,7 +1,16 @@
 // The storage interfaces: one partition's log, and the store of all logs on a broker. A log has two
 // ends: `logEnd` (in the page cache) and `durableEnd` (survives power loss).
 
-import type { CorruptionError, Failure, Generation, NodeId, Offset, PartitionId, TopicConfig } from "@varve/model";
+import type {
+  CorruptionError,
+  Failure,
+  Generation,
+  NodeId,
+  Offset,
+  PartitionId,
+  ReadMemory,
+  TopicConfig,
+} from "@varve/model";
 import type { JournalTuning } from "./journal/tuning.ts";
 import type { AbortedRange } from "./transactions/abort-list.ts";
 
@@ -134,14 +143,20 @@ export interface PartitionLog {
    * @param from in [logStart, logEnd].
    * @param bytesMax only the first batch may exceed it.
    * @param below no batch extends past this offset: the high watermark, or `logEnd` for a follower.
+   * @param memory unless it is "owned", the default, the caller releases each chunk.
    */
-  read(from: Offset, bytesMax: number, below: Offset): ReadResult | Promise<ReadResult>;
+  read(from: Offset, bytesMax: number, below: Offset, memory?: ReadMemory): ReadResult | Promise<ReadResult>;
 
   /**
    * Like `read`, but also reports which batches were aborted. See `CommittedFilter`.
    * @param below at most the last stable offset.
    */
-  readCommitted(from: Offset, bytesMax: number, below: Offset): CommittedReadResult | Promise<CommittedReadResult>;
+  readCommitted(
+    from: Offset,
+    bytesMax: number,
+    below: Offset,
+    memory?: ReadMemory,
+  ): CommittedReadResult | Promise<CommittedReadResult>;
 
   /** Like `read`, but bypasses the tail cache to check what is stored. */
   readStored(from: Offset, bytesMax: number, below: Offset): Promise<ReadResult>;

@@ -8,6 +8,7 @@ import {
   type Offset,
   type PartitionId,
   partitionKey,
+  type ReadMemory,
   type TopicConfig,
 } from "@varve/model";
 import { checkKeys, lastOffsetDeltaOf, stampBatch, stampLogAppendTime } from "@varve/record";
@@ -167,12 +168,17 @@ export class JournaledLog implements PartitionLog {
     if (failure !== undefined) throw new ClusterError(failure.code, failure.message);
   }
 
-  read(from: Offset, bytesMax: number, below: Offset): ReadResult | Promise<ReadResult> {
-    return this.#rejectStalled(from) ?? this.#track(this.segments.read(from, bytesMax, below));
+  read(from: Offset, bytesMax: number, below: Offset, memory?: ReadMemory): ReadResult | Promise<ReadResult> {
+    return this.#rejectStalled(from) ?? this.#track(this.segments.read(from, bytesMax, below, memory));
   }
 
-  readCommitted(from: Offset, bytesMax: number, below: Offset): CommittedReadResult | Promise<CommittedReadResult> {
-    return this.#rejectStalled(from) ?? this.#track(this.segments.readCommitted(from, bytesMax, below));
+  readCommitted(
+    from: Offset,
+    bytesMax: number,
+    below: Offset,
+    memory?: ReadMemory,
+  ): CommittedReadResult | Promise<CommittedReadResult> {
+    return this.#rejectStalled(from) ?? this.#track(this.segments.readCommitted(from, bytesMax, below, memory));
   }
 
   async readStored(from: Offset, bytesMax: number, below: Offset): Promise<ReadResult> {

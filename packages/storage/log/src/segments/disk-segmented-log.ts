@@ -1,7 +1,7 @@
 // Implements `SegmentedLog` by delegating to one module per operation, and asserts that changes to
 // the same end of the log never overlap.
 
-import { invariant, type Offset, type TopicConfig } from "@varve/model";
+import { invariant, type Offset, type ReadMemory, type TopicConfig } from "@varve/model";
 import type { CleanerState } from "../compaction/cleaner-state.ts";
 import { compactIfDue, type PassHost, type PassResult } from "../compaction/pass.ts";
 import type { CommittedReadResult, EpochEnd, ProducerState, ReadResult } from "../log.ts";
@@ -108,12 +108,21 @@ class DiskSegmentedLog implements SegmentedLog {
     appendStamped(this.#state, batches);
   }
 
-  read(from: Offset, bytesMax: number, below: Offset): ReadResult | Promise<ReadResult> {
-    return readFromMemory(this.#state, from, bytesMax, below) ?? this.readStored(from, bytesMax, below);
+  read(from: Offset, bytesMax: number, below: Offset, memory?: ReadMemory): ReadResult | Promise<ReadResult> {
+    const state = this.#state;
+    return (
+      readFromMemory(state, from, bytesMax, below, memory) ??
+      state.swapLock.read(() => readStored(state, from, bytesMax, below, memory))
+    );
   }
 
-  readCommitted(from: Offset, bytesMax: number, below: Offset): CommittedReadResult | Promise<CommittedReadResult> {
-    return readCommitted(this.#state, from, bytesMax, below);
+  readCommitted(
+    from: Offset,
+    bytesMax: number,
+    below: Offset,
+    memory?: ReadMemory,
+  ): CommittedReadResult | Promise<CommittedReadResult> {
+    return readCommitted(this.#state, from, bytesMax, below, memory);
   }
 
   readStored(from: Offset, bytesMax: number, below: Offset): Promise<ReadResult> {

@@ -1,9 +1,9 @@
 // Reads batches from the tail cache or the disk. Disk reads verify header, CRC, offset and leader
 // epoch. A corrupt range is reported and never served; the data after it stays readable.
 
-import { CorruptionError, type Offset } from "@varve/model";
+import { CorruptionError, type Offset, type ReadMemory } from "@varve/model";
 import { baseOffsetOf, lastOffsetOf } from "@varve/record";
-import { DiskError } from "@varve/runtime";
+import { DiskError, release, releaseAll, retain, slabs } from "@varve/runtime";
 import { nothingRead, readUntilError, unlessUnreadable } from "../io/partial-read.ts";
 import type { ReadResult } from "../log.ts";
 import { auditEpochs, epochProblem } from "./epoch-audit.ts";
@@ -32,13 +32,25 @@ export function readLog(
 }
 
 /** As `readLog`; undefined if the disk must be read. */
-export function readFromMemory(state: LogState, from: Offset, bytesMax: number, below: Offset): ReadResult | undefined {
+export function readFromMemory(
+  state: LogState,
+  from: Offset,
+  bytesMax: number,
+  below: Offset,
+  _memory: ReadMemory = "owned",
+): ReadResult | undefined {
   return checkBounds(state, from, below) ?? state.tail.read(from, bytesMax, Math.min(below, state.active.end));
 }
 
 /** See `PartitionLog.readStored`. */
-export async function readStored(state: LogState, from: Offset, bytesMax: number, below: Offset): Promise<ReadResult> {
-  return checkBounds(state, from, below) ?? readFromDisk(state, from, bytesMax, below);
+export async function readStored(
+  state: LogState,
+  from: Offset,
+  bytesMax: number,
+  below: Offset,
+  memory: ReadMemory = "owned",
+): Promise<ReadResult> {
+  return checkBounds(state, from, below) ?? readFromDisk(state, from, bytesMax, below, memory);
 }
 
 /** The result of an out-of-range or empty read; otherwise undefined. */
@@ -62,13 +74,15 @@ export async function readFromDisk(
   from: Offset,
   bytesMax: number,
   below: Offset,
+  memory: ReadMemory = "owned",
 ): Promise<ReadResult> {
   const known = state.corruption.at(from);
   if (known !== undefined) return { kind: "damaged", error: known.error, from, resumeAt: known.resumeAt };
   const { generation } = state;
   try {
-    const result = await new DiskRead(state, from, bytesMax, Math.min(below, state.active.end)).run();
+    const result = await new DiskRead(state, from, bytesMax, Math.min(below, state.active.end), memory).run();
     if (state.generation === generation) return result;
+    if (result.kind === "batches") releaseAll(result.chunks);
   } catch (error) {
     if (state.generation === generation) throw error;
   }
@@ -82,6 +96,7 @@ class DiskRead {
   readonly #from: Offset;
   readonly #bytesMax: number;
   readonly #limit: number;
+  readonly #memory: ReadMemory;
   readonly #generation: number;
   /**
    * The next batch's position and expected base offset. The offset is unknown after an index
@@ -95,11 +110,12 @@ class DiskRead {
   #sawCorruption = false;
   #bytesWanted: number;
 
-  constructor(state: LogState, from: Offset, bytesMax: number, limit: number) {
+  constructor(state: LogState, from: Offset, bytesMax: number, limit: number, memory: ReadMemory) {
     this.#state = state;
     this.#from = from;
     this.#bytesMax = bytesMax;
     this.#limit = limit;
+    this.#memory = memory;
     this.#generation = state.generation;
     this.#bytesWanted = Math.max(readBytesMin, Math.min(bytesMax, readBytesMax));
   }
@@ -152,10 +168,20 @@ class DiskRead {
    * @returns undefined if another step is needed.
    */
   async #step(segment: SegmentView): Promise<ReadResult | undefined> {
-    const { compression, disk } = this.#state.context.ports;
+    const { disk } = this.#state.context.ports;
+    const length = Math.max(0, Math.min(this.#bytesWanted, segment.bytes - this.#position));
+    const buffer =
+      this.#memory === "owned" ? (disk.readBuffer?.(length) ?? new Uint8Array(length)) : slabs.take(length);
+    try {
+      return await this.#readInto(buffer, segment);
+    } finally {
+      release(buffer);
+    }
+  }
+
+  async #readInto(buffer: Uint8Array, segment: SegmentView): Promise<ReadResult | undefined> {
+    const { compression } = this.#state.context.ports;
     const left = segment.bytes - this.#position;
-    const length = Math.max(0, Math.min(this.#bytesWanted, left));
-    const buffer = disk.readBuffer?.(length) ?? new Uint8Array(length);
     const { files } = this.#state.context;
     const { bytes: bytesRead, readError } =
       left > 0
@@ -214,12 +240,9 @@ class DiskRead {
     }
     const whole = buffer.subarray(first, end);
     // A small result must not keep a large buffer alive.
-    return {
-      kind: "batches",
-      chunks: [byteLength * 2 < buffer.length ? whole.slice() : whole],
-      byteLength,
-      nextOffset,
-    };
+    const chunk = byteLength * 2 < buffer.length ? whole.slice() : whole;
+    retain(chunk);
+    return { kind: "batches", chunks: [chunk], byteLength, nextOffset };
   }
 
   /** Whether a truncation or deletion raced with this read. Its findings must then not be recorded. */

@@ -1,7 +1,7 @@
 // The interface to one partition's files: segments, indexes, leader epochs and producer state. The
 // caller decides when to sync and what to trust after a crash. Layout: docs/formats/segment.md.
 
-import type { Offset, TopicConfig } from "@varve/model";
+import type { Offset, ReadMemory, TopicConfig } from "@varve/model";
 import type { CleanerState } from "../compaction/cleaner-state.ts";
 import type { PassHost, PassResult } from "../compaction/pass.ts";
 import type { CommittedReadResult, EpochEnd, ProducerState, ReadResult } from "../log.ts";
@@ -78,10 +78,15 @@ export interface SegmentedLog {
   appendStamped(batches: Uint8Array): void;
 
   /** See `PartitionLog.read`. */
-  read(from: Offset, bytesMax: number, below: Offset): ReadResult | Promise<ReadResult>;
+  read(from: Offset, bytesMax: number, below: Offset, memory?: ReadMemory): ReadResult | Promise<ReadResult>;
 
   /** See `PartitionLog.readCommitted`. */
-  readCommitted(from: Offset, bytesMax: number, below: Offset): CommittedReadResult | Promise<CommittedReadResult>;
+  readCommitted(
+    from: Offset,
+    bytesMax: number,
+    below: Offset,
+    memory?: ReadMemory,
+  ): CommittedReadResult | Promise<CommittedReadResult>;
 
   /** See `PartitionLog.readStored`. */
   readStored(from: Offset, bytesMax: number, below: Offset): Promise<ReadResult>;

@@ -1,8 +1,9 @@
 // Reads batches together with the aborted transactions among them. The two must come from the same
 // version of the log: compaction and retention remove aborted data and its index entries at once.
 
-import type { Offset } from "@varve/model";
+import type { Offset, ReadMemory } from "@varve/model";
 import { batchSize, recordCountOf } from "@varve/record";
+import { isMapped, releaseAll } from "@varve/runtime";
 import type { CommittedReadResult, ReadResult } from "../log.ts";
 import { readFromMemory, readStored } from "../segments/read.ts";
 import type { LogState } from "../segments/state.ts";
@@ -16,14 +17,16 @@ export function readCommitted(
   from: Offset,
   bytesMax: number,
   below: Offset,
+  memory: ReadMemory = "owned",
 ): CommittedReadResult | Promise<CommittedReadResult> {
-  const read = readFromMemory(state, from, bytesMax, below);
+  const read = readFromMemory(state, from, bytesMax, below, memory);
   if (read !== undefined) {
     if (read.kind !== "batches" || read.byteLength === 0) return read;
     const ranges = findAbortedInMemory(state, from, read.nextOffset);
     if (ranges !== undefined) return withAborted(read, ranges);
+    releaseAll(read.chunks);
   }
-  return state.swapLock.read(() => readFromDisk(state, from, bytesMax, below));
+  return state.swapLock.read(() => readFromDisk(state, from, bytesMax, below, memory));
 }
 
 async function readFromDisk(
@@ -31,17 +34,25 @@ async function readFromDisk(
   from: Offset,
   bytesMax: number,
   below: Offset,
+  memory: ReadMemory,
 ): Promise<CommittedReadResult> {
-  for (;;) {
+  for (let allowed = memory; ; ) {
     const { generation } = state;
-    const read = await readStored(state, from, bytesMax, below);
+    const read = await readStored(state, from, bytesMax, below, allowed);
     if (read.kind !== "batches" || read.byteLength === 0) return read;
     try {
       const ranges = await findAborted(state, from, read.nextOffset);
-      if (state.generation === generation) return withAborted(read, ranges);
+      const isCurrent = state.generation === generation;
+      // Matching aborted ranges reads every batch header, which must not come from a mapping.
+      if (isCurrent && (ranges.length === 0 || !read.chunks.some(isMapped))) return withAborted(read, ranges);
     } catch (error) {
-      if (state.generation === generation) throw error;
+      if (state.generation === generation) {
+        releaseAll(read.chunks);
+        throw error;
+      }
     }
+    releaseAll(read.chunks);
+    if (allowed === "mapped") allowed = "pooled";
   }
 }
 

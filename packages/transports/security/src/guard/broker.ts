@@ -8,6 +8,7 @@ import {
   type PartitionId,
   transactionTopicName,
 } from "@varve/model";
+import { releaseAll } from "@varve/runtime";
 import { type Caller, throwIfFailed } from "../acl/caller.ts";
 import { auditEach, auditOne, describeSettings, runAllowed } from "./batches.ts";
 import { guardInspection } from "./inspection.ts";
@@ -48,9 +49,11 @@ export function guardBroker(api: BrokerApi, caller: Caller, topics: TopicAccess)
         if (caller.isUnrestricted) return results;
         // The permission may have been revoked during a long poll.
         return results.map((result, at): FetchResult => {
-          const failure =
-            result.kind === "batches" && result.byteLength > 0 ? topics.check("read", entries[at]!.id) : undefined;
-          return failure === undefined ? result : { kind: "failed", failure };
+          if (result.kind !== "batches" || result.byteLength === 0) return result;
+          const failure = topics.check("read", entries[at]!.id);
+          if (failure === undefined) return result;
+          releaseAll(result.chunks);
+          return { kind: "failed", failure };
         });
       }),
     listOffsets: (entries, signal) =>
