@@ -33,7 +33,8 @@ import type { ProducerIdentity } from "./transactions.ts";
 export interface ClusterApi {
   /**
    * Appends in call order, synchronously unless the log applies backpressure. Resolves when every
-   * entry has a result. For acks "none", the transport sends no response.
+   * entry has a result. For acks "none", the transport sends no response. Leased batches are borrowed
+   * only until the call returns.
    */
   produce(request: ProduceRequest, signal: AbortSignal): Promise<readonly ProduceResult[]>;
   fetch(request: FetchRequest, signal: AbortSignal): Promise<readonly FetchResult[]>;

@@ -15,7 +15,7 @@ import {
   producerEpochOf,
   producerIdOf,
 } from "@varve/record";
-import { finishInSteps, TimeSlicer } from "@varve/runtime";
+import { finishInSteps, release, releaseAll, retain, retainAll, TimeSlicer } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import { internalTopicFailure, isInternal } from "../coordinators/internal-topic.ts";
 import type { PendingRequest } from "../request-deadlines.ts";
@@ -37,7 +37,10 @@ const mixedProducers: Failure = {
   message: "a request's transactional batches must share a producer id and epoch",
 };
 
-/** @param gate without it, transactional batches are rejected. */
+/**
+ * Borrows the request's batches until it returns, and retains those that must wait.
+ * @param gate without it, transactional batches are rejected.
+ */
 export function produce(
   context: BrokerContext,
   request: ProduceRequest,
@@ -52,6 +55,8 @@ export function produce(
       submit(context, request, targets, pending, gate);
     else {
       const partitions = targets.flatMap((target) => ("code" in target ? [] : target.partition));
+      const batches = entries.map(({ batch }) => batch);
+      retainAll(batches);
       delayWrite(partitions, async () => {
         for (const [index, check] of unfinished ?? []) {
           if (!pending.isSettled(index))
@@ -61,7 +66,9 @@ export function produce(
           "code" in target ? target : findTarget(context, acks, entries[index]!),
         );
         submit(context, request, current, pending, gate);
-      }).catch(reject);
+      })
+        .catch(reject)
+        .finally(() => releaseAll(batches));
     }
     pending.markSubmitted();
   });
@@ -128,10 +135,13 @@ function submit(
     else {
       const check: AppendCheck = (partition, leadership) => gate.check(partition, leadership, transaction, entry.batch);
       const proceed = (failure: Failure | undefined) => {
-        if (pending.isSettled(index)) return;
-        if (failure === undefined) write(context, acks, entry, target.partition, index, pending, check);
-        else pending.fail(index, failure);
+        if (!pending.isSettled(index)) {
+          if (failure === undefined) write(context, acks, entry, target.partition, index, pending, check);
+          else pending.fail(index, failure);
+        }
+        release(entry.batch);
       };
+      retain(entry.batch);
       gated.push({ ...target, batch: entry.batch, proceed });
     }
   }
@@ -211,10 +221,25 @@ function write(
   pending: PendingProduce,
   check?: AppendCheck,
 ): void {
-  const admission = partition.whenWritable(entry.batch.length, () =>
-    append(context, acks, entry, index, pending, check),
-  );
-  if (admission.kind === "waits") pending.waitsFor(admission);
+  let isRetained = false;
+  const stopWaiting = () => {
+    if (isRetained) release(entry.batch);
+    isRetained = false;
+  };
+  const admission = partition.whenWritable(entry.batch.length, () => {
+    append(context, acks, entry, index, pending, check);
+    stopWaiting();
+  });
+  if (admission.kind === "waits") {
+    retain(entry.batch);
+    isRetained = true;
+    pending.waitsFor({
+      cancel() {
+        admission.cancel();
+        stopWaiting();
+      },
+    });
+  }
   if (admission.kind === "refused") {
     pending.fail(index, {
       code: "THROTTLING_QUOTA_EXCEEDED",

@@ -52,7 +52,7 @@ interface PendingDeletion {
 
 /** Receives leader events, so that replication can push them to a follower. */
 export interface LeadershipListener {
-  /** A batch was appended at [baseOffset, end). The log owns the bytes, which never change. */
+  /** A batch was appended at [baseOffset, end). It is borrowed. */
   appended(batch: Uint8Array, baseOffset: Offset, end: Offset): void;
   /** The high watermark, the log start or `cleaning` has changed. */
   watermarksMoved(): void;

@@ -124,15 +124,15 @@ export interface PartitionLog {
    * `batch`, and appends it. The capacity check must have just returned true.
    * A marker is rejected with INVALID_PRODUCER_EPOCH or TRANSACTION_COORDINATOR_FENCED if one of its
    * epochs is stale, and is appended whether or not its producer has an open transaction.
-   * @param batch has passed `checkProducedBatch`, or is a transaction marker. The log takes
-   * ownership; do not modify it afterwards.
+   * @param batch has passed `checkProducedBatch`, or is a transaction marker. It is borrowed,
+   * and must not be modified afterwards.
    * @param leaderEpoch at least the log's latest epoch.
    * @param writeClass default "user".
    */
   appendAsLeader(batch: Uint8Array, leaderEpoch: number, nowMs: number, writeClass?: WriteClass): AppendResult;
 
   /**
-   * Appends batches stamped by the leader, and takes ownership of them.
+   * Appends batches stamped by the leader, which are borrowed as in `appendAsLeader`.
    * @throws {ClusterError} CORRUPT_MESSAGE unless they are valid, start at `logEnd` and do not
    * lower the epoch.
    */

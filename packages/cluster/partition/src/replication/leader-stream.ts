@@ -14,7 +14,7 @@ import type {
 } from "@varve/api";
 import type { ReadResult } from "@varve/log";
 import { ClusterError, type Failure, failureOf, type PartitionId, partitionKey } from "@varve/model";
-import { type Clock, DiskError, type Timer } from "@varve/runtime";
+import { type Clock, DiskError, releaseAll, type Timer } from "@varve/runtime";
 import { comparePosition } from "../divergence.ts";
 import type { FollowerEnds } from "../leadership.ts";
 import type { Partition } from "../partition.ts";
@@ -87,7 +87,11 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, SenderSt
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#staleTimer?.cancel();
-    for (const sender of this.#senders.values()) this.#detach(sender);
+    for (const sender of this.#senders.values()) {
+      this.#detach(sender);
+      releaseFetched(sender);
+    }
+    for (const sender of this.#message) releaseAll(sender.chunks.splice(0));
   }
 
   /** Closes both ends. */
@@ -104,6 +108,7 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, SenderSt
   put(sender: ReplicaSender, chunks: readonly Uint8Array[], byteLength: number): void {
     // Entries per message are capped, so flushing the pending bytes may take several sends.
     while (this.#messageBytes > 0 && this.#messageBytes + byteLength > replicationMessageBytesMax) this.#send();
+    if (this.#isClosed) return releaseAll(chunks);
     for (const chunk of chunks) sender.chunks.push(chunk);
     sender.byteLength += byteLength;
     this.#messageBytes += byteLength;
@@ -257,6 +262,7 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, SenderSt
     const { log, config } = sender.partition;
     if (sender.fetched !== undefined) {
       const { fetched } = sender;
+      sender.fetched = undefined;
       this.#releaseReadSlot(sender);
       if (fetched.kind === "failed") return this.#reject(sender, fetched.failure);
       return this.#serveResult(sender, fetched);
@@ -316,7 +322,7 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, SenderSt
   }
 
   #releaseReadSlot(sender: ReplicaSender): void {
-    sender.fetched = undefined;
+    releaseFetched(sender);
     this.#reads -= 1;
     this.#nextCold();
   }
@@ -331,6 +337,7 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, SenderSt
   #send(): void {
     const entries = this.#responses.splice(0, replicationEntriesMax);
     const senders = this.#message.splice(0, replicationEntriesMax - entries.length);
+    const chunks = senders.flatMap((sender) => sender.chunks);
     for (const sender of senders) {
       const { isEnded, byteLength } = sender;
       const entry = sender.takeEntry();
@@ -339,5 +346,12 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, SenderSt
     }
     if (this.#message.length === 0) this.#messageBytes = 0;
     if (entries.length > 0) this.#isFull = !this.#options.stream.send({ entries });
+    releaseAll(chunks);
   }
+}
+
+/** Drops the result of a disk read that will not be sent. */
+function releaseFetched(sender: ReplicaSender): void {
+  if (sender.fetched?.kind === "batches") releaseAll(sender.fetched.chunks);
+  sender.fetched = undefined;
 }

@@ -3,7 +3,7 @@
 
 import type { FollowerEntry, LeaderEntry } from "@varve/api";
 import { type Failure, failureOf, partitionKey } from "@varve/model";
-import { type Clock, type Logger, sleep, type Timer } from "@varve/runtime";
+import { type Clock, keep, type Logger, releaseAll, sleep, type Timer } from "@varve/runtime";
 import type { Truncation } from "../divergence.ts";
 import type { Followership } from "../followership.ts";
 
@@ -37,7 +37,7 @@ export class ReplicaFetcher {
   #generation = 0;
   /** Whether entries of the current generation are accepted. */
   #isActive = false;
-  /** Batches buffered under backpressure, bounded by the stream's credit. */
+  /** Batches buffered under backpressure, bounded by the stream's credit. Their chunks are retained. */
   #buffered: Batches[] = [];
   /** The next chunk to append from the first buffered entry. */
   #chunk = 0;
@@ -74,6 +74,7 @@ export class ReplicaFetcher {
     return cleanedOffset === undefined ? progress : { ...progress, cleanedOffset };
   }
 
+  /** Borrows the entry's chunks. */
   handleEntry(entry: LeaderEntry): void {
     const isCurrent = entry.leaderEpoch === this.followership.leaderEpoch && entry.generation === this.#generation;
     if (!isCurrent || !this.#isActive || this.followership.isEnded) {
@@ -98,11 +99,10 @@ export class ReplicaFetcher {
 
   #handleBatches(entry: Batches): void {
     const last = this.#buffered.at(-1);
-    if (last === undefined) {
-      this.#buffered.push(entry);
-      this.#append();
-    } else if (entry.byteLength > 0) this.#buffered.push(entry);
-    else {
+    if (last === undefined || entry.byteLength > 0) {
+      this.#buffered.push({ ...entry, chunks: entry.chunks.map(keep) });
+      if (last === undefined) this.#append();
+    } else {
       // Watermark updates cost no credit, so keep only the latest to bound memory.
       this.#buffered[this.#buffered.length - 1] = { ...entry, chunks: last.chunks, byteLength: last.byteLength };
     }
@@ -146,6 +146,7 @@ export class ReplicaFetcher {
       this.#blockedTimer?.cancel();
       this.#blockedTimer = undefined;
       this.#buffered.shift();
+      releaseAll(entry.chunks);
       this.followership.updateCleaning(entry.cleaning);
       this.followership.updateWatermarks(entry.highWatermark, entry.logStart, this.#backoff);
       // Local retention may have reached the leader's log start already; report that.
@@ -233,7 +234,10 @@ export class ReplicaFetcher {
     const waiting = this.#buffered;
     this.#buffered = [];
     this.#chunk = 0;
-    for (const { byteLength } of waiting) this.#stream.consumed(byteLength);
+    for (const { chunks, byteLength } of waiting) {
+      releaseAll(chunks);
+      this.#stream.consumed(byteLength);
+    }
   }
 
   readonly #backoff = (tries: number): Promise<void> => sleep(this.#stream.clock, retryMs(tries));

@@ -4,6 +4,7 @@
 import type { LeaderEntry, ReplicationSubject } from "@varve/api";
 import type { ReadResult, ReplicaCleaning } from "@varve/log";
 import type { Failure, Offset } from "@varve/model";
+import { keep } from "@varve/runtime";
 import type { Leadership, LeadershipListener } from "../leadership.ts";
 import type { Partition } from "../partition.ts";
 
@@ -11,7 +12,7 @@ import type { Partition } from "../partition.ts";
 export interface SenderStream {
   /** Whether batches may go straight into the pending message, without queueing. */
   readonly acceptsBatches: boolean;
-  /** Adds batches to the pending message. */
+  /** Adds batches to the pending message, and releases them once that is sent. */
   put(sender: ReplicaSender, chunks: readonly Uint8Array[], byteLength: number): void;
   /** Queues the sender to catch up from the log. */
   enqueue(sender: ReplicaSender): void;
@@ -64,7 +65,7 @@ export class ReplicaSender implements LeadershipListener {
     // A caught-up follower gets the appended buffer directly. Others are served from the log.
     if (this.next !== baseOffset || this.isReading || !this.#stream.acceptsBatches) return this.#stream.enqueue(this);
     this.next = end;
-    this.#stream.put(this, [batch], batch.length);
+    this.#stream.put(this, [keep(batch)], batch.length);
   }
 
   watermarksMoved(): void {

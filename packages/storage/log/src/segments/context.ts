@@ -4,7 +4,7 @@ import type { Ports } from "@varve/runtime";
 import { IndexCache } from "./index-cache.ts";
 import { OpenFiles } from "./open-files.ts";
 import { ProducerBudget } from "./producer-eviction.ts";
-import { TailPool } from "./tail.ts";
+import { TailPool } from "./tail-pool.ts";
 import { WriteFiles } from "./write-files.ts";
 
 /** Enough for the indexes of about forty default-sized segments. */

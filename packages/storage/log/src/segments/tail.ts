@@ -1,102 +1,15 @@
-// The tail cache: the newest batches of all logs, evicted oldest first. It serves followers and
-// caught-up consumers without disk reads.
-//
-// Batches are copied in and out, at 0.1 s/GB. Keeping the original buffers would promote thousands
-// of them to the old generation, and the resulting full GCs cost more than the rest of an append.
+// One log's part of the tail cache, which serves followers and caught-up consumers without disk reads.
 
 import type { Offset } from "@varve/model";
+import { isLeased, retain, slabBytesMin, slabs } from "@varve/runtime";
 import type { ReadResult } from "../log.ts";
-
-/** The initial ring size. Ring sizes are always powers of two. */
-const slotsMin = 16;
-/** Slabs are allocated on first use, so an idle broker holds none. */
-const slabBytesMax = 1_048_576;
-
-/** A ring buffer shared by all logs. Positions count every byte ever added, and do not wrap. */
-export class TailPool {
-  readonly bytesMax: number;
-  readonly #slabBytes: number;
-  readonly #slabs: Uint8Array[] = [];
-  /** Where the next batch goes. */
-  #end = 0;
-  /** Each batch's owner and position, oldest first: a ring of `#count` entries from `#head`. */
-  #owners: (LogTail | undefined)[] = new Array<LogTail | undefined>(slotsMin).fill(undefined);
-  #positions: number[] = new Array<number>(slotsMin).fill(0);
-  #head = 0;
-  #count = 0;
-
-  /** @param bytesMax rounded down to whole slabs; 0 disables the cache. */
-  constructor(bytesMax: number) {
-    this.#slabBytes = Math.min(slabBytesMax, bytesMax);
-    this.bytesMax = bytesMax === 0 ? 0 : bytesMax - (bytesMax % this.#slabBytes);
-  }
-
-  /**
-   * Copies in a batch of at most `bytesMax`, evicting the oldest.
-   * @returns its position.
-   */
-  put(owner: LogTail, batch: Uint8Array): number {
-    const position = this.#end;
-    this.#end += batch.length;
-    while (this.#count > 0 && this.#positions[this.#head]! < this.#end - this.bytesMax) this.#evictOldest();
-    for (let done = 0; done < batch.length; ) {
-      const slab = this.#slab(position + done);
-      const at = (position + done) % this.#slabBytes;
-      const bytes = Math.min(batch.length - done, slab.length - at);
-      slab.set(bytes === batch.length ? batch : batch.subarray(done, done + bytes), at);
-      done += bytes;
-    }
-    if (this.#count === this.#owners.length) this.#grow();
-    const slot = (this.#head + this.#count) & (this.#owners.length - 1);
-    this.#owners[slot] = owner;
-    this.#positions[slot] = position;
-    this.#count += 1;
-    return position;
-  }
-
-  /** Copies `bytes` bytes from `position` to `target` at `at`. */
-  copy(position: number, bytes: number, target: Uint8Array, at: number): void {
-    for (let done = 0; done < bytes; ) {
-      const slab = this.#slab(position + done);
-      const from = (position + done) % this.#slabBytes;
-      const part = Math.min(bytes - done, slab.length - from);
-      target.set(slab.subarray(from, from + part), at + done);
-      done += part;
-    }
-  }
-
-  #slab(position: number): Uint8Array {
-    const index = Math.floor((position % this.bytesMax) / this.#slabBytes);
-    this.#slabs[index] ??= new Uint8Array(this.#slabBytes);
-    return this.#slabs[index];
-  }
-
-  #evictOldest(): void {
-    this.#owners[this.#head]!.evict(this.#positions[this.#head]!);
-    this.#owners[this.#head] = undefined;
-    this.#head = (this.#head + 1) & (this.#owners.length - 1);
-    this.#count -= 1;
-  }
-
-  #grow(): void {
-    const mask = this.#owners.length - 1;
-    const owners = new Array<LogTail | undefined>(this.#owners.length * 2).fill(undefined);
-    const positions = new Array<number>(this.#owners.length * 2).fill(0);
-    for (let index = 0; index < this.#count; index++) {
-      owners[index] = this.#owners[(this.#head + index) & mask];
-      positions[index] = this.#positions[(this.#head + index) & mask]!;
-    }
-    this.#owners = owners;
-    this.#positions = positions;
-    this.#head = 0;
-  }
-}
+import { slotsMin, type TailOwner, type TailPool } from "./tail-pool.ts";
 
 /** One log's cached batches, contiguous up to its end. */
-export class LogTail {
+export class LogTail implements TailOwner {
   readonly #pool: TailPool;
-  /** Each batch's pool position, size and end offset: a ring of `#count` entries from `#head`. */
-  #positions: number[] = [];
+  /** Each batch's serial number in the pool, size and end offset: a ring of `#count` entries from `#head`. */
+  #serials: number[] = [];
   #sizes: number[] = [];
   #ends: number[] = [];
   #head = 0;
@@ -113,22 +26,31 @@ export class LogTail {
     return this.#count === 0 ? undefined : this.#start;
   }
 
-  /** @param batch covers the offsets [base, end), directly after the previous batch. */
+  /** @param batch is borrowed. It covers the offsets [base, end), directly after the previous batch. */
   add(batch: Uint8Array, base: number, end: number): void {
     if (batch.length > this.#pool.bytesMax) return this.clear();
     // This may evict the log's own oldest batches.
-    const position = this.#pool.put(this, batch);
+    const serial = this.#pool.put(this, batch);
     if (this.#count === this.#ends.length) this.#grow();
     const slot = (this.#head + this.#count) & (this.#ends.length - 1);
-    this.#positions[slot] = position;
+    this.#serials[slot] = serial;
     this.#sizes[slot] = batch.length;
     this.#ends[slot] = end;
     if (this.#count === 0) this.#start = base;
     this.#count += 1;
   }
 
-  /** @returns undefined when the batch that holds `from` is not in memory. @param from below the log's end. */
-  read(from: number, bytesMax: number, below: number): Extract<ReadResult, { kind: "batches" }> | undefined {
+  /**
+   * @param from below the log's end.
+   * @param mayLease whether the caller releases the chunks. Large batches are then not copied.
+   * @returns undefined when the batch that holds `from` is not in memory.
+   */
+  read(
+    from: number,
+    bytesMax: number,
+    below: number,
+    mayLease = false,
+  ): Extract<ReadResult, { kind: "batches" }> | undefined {
     if (this.#count === 0 || from < this.#start) return undefined;
     const mask = this.#ends.length - 1;
     const first = this.#find(from);
@@ -142,18 +64,23 @@ export class LogTail {
       byteLength += bytes;
       nextOffset = this.#ends[slot]!;
     }
-    const batches = new Uint8Array(byteLength);
-    for (let index = first, at = 0; index < last; index++) {
-      const slot = (this.#head + index) & mask;
-      this.#pool.copy(this.#positions[slot]!, this.#sizes[slot]!, batches, at);
-      at += this.#sizes[slot]!;
+    const chunks: Uint8Array[] = [];
+    let copyFrom = first;
+    for (let index = first; mayLease && index < last; index++) {
+      if (this.#sizes[(this.#head + index) & mask]! < slabBytesMin) continue;
+      const batch = this.#view(index);
+      if (!isLeased(batch)) continue;
+      if (copyFrom < index) chunks.push(this.#copy(copyFrom, index, mayLease));
+      retain(batch);
+      chunks.push(batch);
+      copyFrom = index + 1;
     }
-    return { kind: "batches", chunks: byteLength === 0 ? [] : [batches], byteLength, nextOffset: nextOffset as Offset };
+    if (copyFrom < last) chunks.push(this.#copy(copyFrom, last, mayLease));
+    return { kind: "batches", chunks, byteLength, nextOffset: nextOffset as Offset };
   }
 
-  /** Called by the pool before it overwrites `position`. That batch may already have been dropped. */
-  evict(position: number): void {
-    if (this.#count === 0 || this.#positions[this.#head] !== position) return;
+  evict(serial: number): void {
+    if (this.#count === 0 || this.#serials[this.#head] !== serial) return;
     this.#start = this.#ends[this.#head]!;
     this.#head = (this.#head + 1) & (this.#ends.length - 1);
     this.#count -= 1;
@@ -161,7 +88,7 @@ export class LogTail {
 
   /** Drops the batches below `offset`, which compaction has rewritten. */
   evictBelow(offset: number): void {
-    while (this.#count > 0 && this.#start < offset) this.evict(this.#positions[this.#head]!);
+    while (this.#count > 0 && this.#start < offset) this.evict(this.#serials[this.#head]!);
   }
 
   /** Drops the batches at and above `end`, which must be a batch boundary. */
@@ -172,6 +99,25 @@ export class LogTail {
 
   clear(): void {
     this.#count = 0;
+  }
+
+  #view(index: number): Uint8Array {
+    const slot = (this.#head + index) & (this.#ends.length - 1);
+    return this.#pool.view(this.#serials[slot]!, this.#sizes[slot]!);
+  }
+
+  /** Concatenates the batches at the indexes [first, last). */
+  #copy(first: number, last: number, mayLease: boolean): Uint8Array {
+    let length = 0;
+    for (let index = first; index < last; index++)
+      length += this.#sizes[(this.#head + index) & (this.#ends.length - 1)]!;
+    const copy = mayLease ? slabs.take(length) : new Uint8Array(length);
+    for (let index = first, at = 0; index < last; index++) {
+      const batch = this.#view(index);
+      copy.set(batch, at);
+      at += batch.length;
+    }
+    return copy;
   }
 
   /** The index of the first batch that ends after `offset`. */
@@ -188,7 +134,7 @@ export class LogTail {
 
   #grow(): void {
     const length = Math.max(slotsMin, this.#ends.length * 2);
-    this.#positions = this.#unrolled(this.#positions, length);
+    this.#serials = this.#unrolled(this.#serials, length);
     this.#sizes = this.#unrolled(this.#sizes, length);
     this.#ends = this.#unrolled(this.#ends, length);
     this.#head = 0;

@@ -1,7 +1,9 @@
 // The tail cache: reads, eviction and truncation.
 
+import { release, releaseAll, slabs } from "@varve/runtime";
 import { expect, test } from "vitest";
-import { LogTail, TailPool } from "../../src/segments/tail.ts";
+import { LogTail } from "../../src/segments/tail.ts";
+import { TailPool } from "../../src/segments/tail-pool.ts";
 
 /** A batch of `bytes` that all are `value`: a tail does not look inside. */
 function batch(bytes: number, value: number): Uint8Array {
@@ -77,8 +79,8 @@ test("a truncation drops later batches, and new ones reuse their offsets", () =>
   expect(bytesRead(other, 0)).toEqual([5, 5, 5, 5, 5, 5, 5, 5, 6, 6, 6, 6]);
 });
 
-test("batches that span slabs or wrap around are read intact", () => {
-  const tail = new LogTail(new TailPool(3 * 1_048_576));
+test("large batches are read intact", () => {
+  const tail = new LogTail(new TailPool(3_200_000));
   const sizes = [700_000, 700_000, 1_600_000, 900_000, 2_000_000];
   sizes.forEach((size, at) => {
     tail.add(batch(size, at), at, at + 1);
@@ -88,6 +90,55 @@ test("batches that span slabs or wrap around are read intact", () => {
   });
   expect(tail.start).toBe(3);
   expect(tail.read(3, 10_000_000, 10)?.byteLength).toBe(2_900_000);
+});
+
+test("a large batch stays in its slab until it is evicted and its readers have released it", () => {
+  const tail = new LogTail(new TailPool(1_000_000));
+  const slab = slabs.take(600_000).fill(1);
+  tail.add(slab.subarray(100, 300_000), 0, 1);
+  tail.add(batch(2, 2), 1, 2);
+  tail.add(slab.subarray(300_000), 2, 3);
+  release(slab);
+  const leased = tail.read(0, 1_000_000, 3, true).chunks;
+  const [copied] = tail.read(0, 1_000_000, 3).chunks;
+  expect(leased.map((chunk) => [chunk.buffer === slab.buffer, chunk.length])).toEqual([
+    [true, 299_900],
+    [false, 2],
+    [true, 300_000],
+  ]);
+  tail.add(batch(900_000, 3), 3, 4);
+  expect([tail.start, slab[100]]).toEqual([3, 1]);
+  releaseAll(leased);
+  expect(slab.includes(1)).toBe(false);
+  expect([copied.length, copied[0], copied[299_900], copied.at(-1)]).toEqual([599_902, 1, 2, 1]);
+});
+
+test("a batch that is a small part of its slab does not pin it", () => {
+  const tail = new LogTail(new TailPool(16_000_000));
+  const slab = slabs.take(1_000_000).fill(1);
+  tail.add(slab.subarray(0, 3), 0, 1);
+  tail.add(slab.subarray(3, 20_003), 1, 2);
+  release(slab);
+  expect(slab.includes(1)).toBe(false);
+  expect(bytesRead(tail, 0, 100_000)).toEqual([...batch(20_003, 1)]);
+});
+
+test("small and large batches in any mix read back intact, and fill most of the cache", () => {
+  const bytesMax = 1_000_000;
+  const tail = new LogTail(new TailPool(bytesMax));
+  const sizeOf = (offset) => (offset % 97 === 0 ? 20_000 + offset * 9 : 1 + ((offset * 31) % 3_000));
+  for (let offset = 0; offset < 3_000; offset++) {
+    const arrived = slabs.take(sizeOf(offset)).fill(offset % 200);
+    tail.add(arrived, offset, offset + 1);
+    release(arrived);
+  }
+  for (let offset = tail.start; offset < 3_000; offset++) {
+    const [read] = tail.read(offset, 1, 3_000, true).chunks;
+    expect([read.length, read[0], read.at(-1)]).toEqual([sizeOf(offset), offset % 200, offset % 200]);
+  }
+  const { byteLength } = tail.read(tail.start, 2 * bytesMax, 3_000);
+  expect(byteLength).toBeGreaterThan(0.75 * bytesMax);
+  expect(byteLength).toBeLessThanOrEqual(bytesMax);
 });
 
 test("a cache of size 0 keeps nothing", () => {

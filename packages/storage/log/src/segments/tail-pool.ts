@@ -1,0 +1,129 @@
+// The memory of the tail cache: the newest batches of all logs, evicted oldest first.
+//
+// A large batch stays in the slab that it arrived in. Small ones are packed into shared blocks and
+// described by numbers, since an object per batch would fill the old generation.
+
+import { isLeased, isSliver, release, retain, slabBytesMin, slabs } from "@varve/runtime";
+
+/** The initial ring size. Ring sizes are always powers of two. */
+export const slotsMin = 16;
+const sharedBlockBytesMax = 262_144;
+/** A shared block is freed as a whole, so it must be a small part of the cache. */
+const sharedBlocksMin = 16;
+
+export interface TailOwner {
+  /** The pool has dropped this batch. The owner may have dropped it before. */
+  evict(serial: number): void;
+}
+
+interface Block {
+  readonly bytes: Uint8Array;
+  /** What it counts toward the limit. */
+  readonly costBytes: number;
+  batchCount: number;
+}
+
+export class TailPool {
+  readonly bytesMax: number;
+  readonly #sharedBlockBytes: number;
+  /** Each batch's owner, block and position in it. A batch's slot is its serial number modulo the length. */
+  #owners: (TailOwner | undefined)[] = new Array<undefined>(slotsMin).fill(undefined);
+  #blocks: (Block | undefined)[] = new Array<undefined>(slotsMin).fill(undefined);
+  #positions: number[] = new Array<number>(slotsMin).fill(0);
+  #oldest = 0;
+  #next = 0;
+  #heldBytes = 0;
+  /** Takes small batches, from `#sharedEnd`. */
+  #shared: Block | undefined;
+  #sharedEnd = 0;
+  /** The slab of the last large batch, which may also hold the next. */
+  #retained: Block | undefined;
+
+  /** @param bytesMax 0 disables the cache. */
+  constructor(bytesMax: number) {
+    this.bytesMax = bytesMax;
+    this.#sharedBlockBytes = Math.min(sharedBlockBytesMax, Math.floor(bytesMax / sharedBlocksMin));
+  }
+
+  /**
+   * Retains or copies a batch of at most `bytesMax`, and evicts the oldest.
+   * @returns its serial number.
+   */
+  put(owner: TailOwner, batch: Uint8Array): number {
+    let block: Block;
+    let position = 0;
+    if (batch.length < slabBytesMin && batch.length <= this.#sharedBlockBytes) {
+      if (this.#shared === undefined || this.#sharedEnd + batch.length > this.#sharedBlockBytes) {
+        this.#shared = this.#allocate(this.#sharedBlockBytes);
+        this.#sharedEnd = 0;
+      }
+      block = this.#shared;
+      position = this.#sharedEnd;
+      this.#sharedEnd += batch.length;
+      block.bytes.set(batch, position);
+    } else if (isLeased(batch) && !isSliver(batch)) {
+      if (this.#retained?.bytes.buffer !== batch.buffer) {
+        this.#retained = this.#admit(new Uint8Array(batch.buffer), batch.buffer.byteLength);
+        retain(batch);
+      }
+      block = this.#retained;
+      position = batch.byteOffset;
+    } else {
+      block = this.#allocate(batch.length);
+      block.bytes.set(batch);
+    }
+    block.batchCount += 1;
+    if (this.#next - this.#oldest === this.#owners.length) this.#grow();
+    const slot = this.#next % this.#owners.length;
+    this.#owners[slot] = owner;
+    this.#blocks[slot] = block;
+    this.#positions[slot] = position;
+    return this.#next++;
+  }
+
+  /** Borrows a batch that has not been evicted. */
+  view(serial: number, length: number): Uint8Array {
+    const slot = serial % this.#owners.length;
+    const position = this.#positions[slot]!;
+    return this.#blocks[slot]!.bytes.subarray(position, position + length);
+  }
+
+  #allocate(length: number): Block {
+    const bytes = slabs.take(length);
+    return this.#admit(bytes, length < slabBytesMin ? length : bytes.buffer.byteLength);
+  }
+
+  #admit(bytes: Uint8Array, costBytes: number): Block {
+    this.#heldBytes += costBytes;
+    while (this.#heldBytes > this.bytesMax && this.#oldest < this.#next) this.#evictOldest();
+    return { bytes, costBytes, batchCount: 0 };
+  }
+
+  #evictOldest(): void {
+    const slot = this.#oldest % this.#owners.length;
+    const block = this.#blocks[slot]!;
+    this.#owners[slot]!.evict(this.#oldest);
+    this.#owners[slot] = undefined;
+    this.#blocks[slot] = undefined;
+    this.#oldest += 1;
+    block.batchCount -= 1;
+    if (block.batchCount > 0) return;
+    if (block === this.#shared) this.#shared = undefined;
+    if (block === this.#retained) this.#retained = undefined;
+    this.#heldBytes -= block.costBytes;
+    release(block.bytes);
+  }
+
+  #grow(): void {
+    const { length } = this.#owners;
+    this.#owners = this.#owners.concat(this.#owners);
+    this.#blocks = this.#blocks.concat(this.#blocks);
+    this.#positions = this.#positions.concat(this.#positions);
+    // Each batch is now in both halves. Clear the slot that its serial number does not select.
+    for (let serial = this.#oldest; serial < this.#next; serial++) {
+      const unused = (serial + length) % (2 * length);
+      this.#owners[unused] = undefined;
+      this.#blocks[unused] = undefined;
+    }
+  }
+}
