@@ -74,13 +74,12 @@ export function readVarint(cursor: Cursor): number {
   let zigzag = 0;
   let shift = 0;
   for (;;) {
-    if (at >= end) throw new VarintError(`a number begins at byte ${cursor.at} and runs past the end at ${end}`);
+    if (at >= end) throw truncated(cursor);
     const byte = bytes[at++]!;
     zigzag |= (byte & 0x7f) << shift;
     if (byte < 0x80) break;
     shift += 7;
-    if (shift === 7 * varintBytesMax)
-      throw new VarintError(`the number at byte ${cursor.at} has more than ${varintBytesMax} bytes`);
+    if (shift === 7 * varintBytesMax) throw overlong(cursor, varintBytesMax);
   }
   cursor.at = at;
   return (zigzag >>> 1) ^ -(zigzag & 1);
@@ -94,15 +93,14 @@ export function readVarlong(cursor: Cursor): number {
   const { bytes, end } = cursor;
   const start = cursor.at;
   let at = start;
-  if (at >= end) throw new VarintError(`a number begins at byte ${start} and runs past the end at ${end}`);
+  if (at >= end) throw truncated(cursor);
   let byte = bytes[at++]!;
   const negative = (byte & 1) === 1;
   let half = (byte & 0x7f) >>> 1;
   let scale = 64;
   while (byte >= 0x80) {
-    if (at - start === varlongBytesMax)
-      throw new VarintError(`the number at byte ${start} has more than ${varlongBytesMax} bytes`);
-    if (at >= end) throw new VarintError(`a number begins at byte ${start} and runs past the end at ${end}`);
+    if (at - start === varlongBytesMax) throw overlong(cursor, varlongBytesMax);
+    if (at >= end) throw truncated(cursor);
     byte = bytes[at++]!;
     // The tenth byte holds the 64th bit and nothing else.
     half += (at - start === varlongBytesMax ? byte & 1 : byte & 0x7f) * scale;
@@ -110,4 +108,15 @@ export function readVarlong(cursor: Cursor): number {
   }
   cursor.at = at;
   return negative ? -half - 1 : half;
+}
+
+// Messages are built outside the readers. V8 hoists a number-to-string conversion that two error
+// branches share into the path that every call takes.
+
+function truncated({ at, end }: Cursor): VarintError {
+  return new VarintError(`a number begins at byte ${at} and runs past the end at ${end}`);
+}
+
+function overlong({ at }: Cursor, bytesMax: number): VarintError {
+  return new VarintError(`the number at byte ${at} has more than ${bytesMax} bytes`);
 }
