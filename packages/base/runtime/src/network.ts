@@ -2,6 +2,7 @@
 // half-close and a final status. A unary call has one message in each direction.
 
 import type { ErrorReason } from "@varve/model";
+import type { OutgoingMessage } from "./outgoing-message.ts";
 import type { ClientTls, ConnectionSecurity, ServerTls } from "./tls.ts";
 
 /** gRPC's status codes, by name. Source: grpc/doc/statuscodes.md. */
@@ -40,7 +41,12 @@ export interface StreamStatus {
 
 /** The events of one end of a stream. They never fire from inside a call to the stream. */
 export interface StreamEvents {
-  /** The receiver owns the bytes and may modify them. */
+  /**
+   * Lets the transport deliver leased bytes, which the receiver must retain or copy to use them
+   * after `message` has returned. Once true, it must stay true.
+   */
+  readonly borrowsMessages?: boolean | undefined;
+  /** The receiver may modify the bytes, and owns them unless it has set `borrowsMessages`. */
   message(bytes: Uint8Array): void;
   /** The stream is writable again after `write` returned false, like Node's "drain". */
   room(): void;
@@ -50,13 +56,14 @@ export interface StreamEvents {
   closed(status: StreamStatus): void;
 }
 
-/** One message, optionally in parts so that the sender need not concatenate them. */
-export type OutgoingMessage = Uint8Array | readonly Uint8Array[];
+export * from "./outgoing-message.ts";
 
 interface StreamEnd {
   /**
-   * Queues a message; ignored once closed. The transport may read the bytes late, so they must not
-   * change: on a client until the peer responds or the stream closes, on a server ever.
+   * Queues a message; ignored once closed. Leased parts are retained or copied, so the caller may
+   * release them on return. The transport may read any part late, so the bytes must not change:
+   * leased ones until their last release, others on a client until the peer responds or the stream
+   * closes, and on a server ever.
    * @returns false on backpressure. The message is still queued, but wait for `room` to write more.
    */
   write(message: OutgoingMessage): boolean;

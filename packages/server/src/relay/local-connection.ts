@@ -1,13 +1,14 @@
 // Connects a gateway's client to the broker of the same process, without a socket.
 
-import type {
-  Clock,
-  IncomingConnection,
-  MessageConnection,
-  OutgoingMessage,
-  OutgoingStream,
-  StreamEvents,
-  StreamStatus,
+import {
+  type Clock,
+  copyParts,
+  type IncomingConnection,
+  type MessageConnection,
+  type OutgoingMessage,
+  type OutgoingStream,
+  type StreamEvents,
+  type StreamStatus,
 } from "@varve/runtime";
 import type { RelayEndpoint } from "./endpoint.ts";
 
@@ -34,7 +35,7 @@ class Pipe {
 
   write(message: OutgoingMessage): boolean {
     if (this.#isEnded) return true;
-    const bytes = copyOf(message);
+    const bytes = copyParts(message);
     this.#queue.push(bytes);
     this.#queuedBytes += bytes.length;
     this.#isFull ||= this.#queuedBytes >= queuedBytesMax;
@@ -78,17 +79,6 @@ class Pipe {
     this.#isFull = false;
     this.sender?.room();
   }
-}
-
-function copyOf(message: OutgoingMessage): Uint8Array {
-  if (message instanceof Uint8Array) return new Uint8Array(message);
-  const bytes = new Uint8Array(message.reduce((length, part) => length + part.length, 0));
-  let at = 0;
-  for (const part of message) {
-    bytes.set(part, at);
-    at += part.length;
-  }
-  return bytes;
 }
 
 export class LocalConnection implements MessageConnection {

@@ -89,6 +89,7 @@ export class RelayDialler {
           connection = network.connect(address, connecting);
         }
         const relayed = {
+          borrowsMessages: events.borrowsMessages,
           message: (bytes: Uint8Array) => events.message(bytes),
           room: () => events.room(),
           ended: () => events.ended(),

@@ -2,7 +2,7 @@
 
 import { ClusterError } from "@varve/model";
 import { fetchMethod } from "@varve/proto";
-import type { MessageConnection } from "@varve/runtime";
+import { lease, type MessageConnection } from "@varve/runtime";
 import { expect, test } from "vitest";
 import { decodeFetchResponse, type FetchResponse } from "../src/fetch/fetch-codec.ts";
 import { fetchInFlightMax, initialCreditBytes } from "../src/limits.ts";
@@ -347,4 +347,25 @@ test("a stream with nothing in flight and no message for ten minutes is ended", 
     const idle = new Consumer(connect());
     await world.runFor(615_000);
     expect(idle.status).toMatchObject({ status: "UNAVAILABLE" });
+  }));
+
+test("every chunk is released once, whether it is sent, dropped, held or late", () =>
+  onStage(async ({ world, api, connect }) => {
+    const consumer = new Consumer(connect());
+    const freed: number[] = [];
+    const resolve = async (at: number) => {
+      const chunk = mebibyte.slice();
+      lease(chunk.buffer, () => freed.push(at));
+      api.fetchCalls[at]!.resolve([batches(10, chunk)]);
+      await world.runFor(100);
+    };
+    for (const correlation of [1, 2, 3, 4]) consumer.write(request(correlation));
+    await world.runUntil(() => api.fetchCalls.length === 4);
+    // The first response uses up the credit, so the second is held and the third dropped.
+    for (const at of [0, 1, 2]) await resolve(at);
+    expect(freed).toEqual([0, 2]);
+    consumer.stream.cancel();
+    await world.runFor(100);
+    await resolve(3);
+    expect(freed).toEqual([0, 2, 1, 3]);
   }));

@@ -4,6 +4,7 @@ import { describe } from "vitest";
 import { connectionsContract } from "./network-connections.ts";
 import { exchangeContract } from "./network-exchange.ts";
 import type { NetworkStage } from "./network-harness.ts";
+import { leasesContract } from "./network-leases.ts";
 import { lossContract } from "./network-loss.ts";
 import { pressureContract } from "./network-pressure.ts";
 import type { Rig } from "./rig.ts";
@@ -15,6 +16,7 @@ export function networkContract(name: string, run: Rig<NetworkStage>): void {
   describe(`network contract: ${name}`, () => {
     exchangeContract(run);
     pressureContract(run);
+    leasesContract(run);
     lossContract(run);
     connectionsContract(run);
   });

@@ -37,6 +37,7 @@ export const ok: StreamStatus = { status: "OK", message: "" };
 export class StreamRecorder<Stream extends IncomingStream | OutgoingStream> implements StreamEvents {
   readonly messages: Uint8Array[] = [];
   status: StreamStatus | undefined;
+  borrowsMessages = false;
   hasEnded = false;
   rooms = 0;
   onMessage: ((bytes: Uint8Array) => void) | undefined;

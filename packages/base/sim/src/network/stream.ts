@@ -1,7 +1,15 @@
 // One end of a message stream, client or server. It splits outgoing messages into frames under flow
 // control, and reassembles incoming ones.
 
-import type { OutgoingMessage, OutgoingStream, StreamEvents, StreamStatus } from "@varve/runtime";
+import {
+  copyParts,
+  lease,
+  type OutgoingMessage,
+  type OutgoingStream,
+  release,
+  type StreamEvents,
+  type StreamStatus,
+} from "@varve/runtime";
 import type { Incarnation } from "../incarnation.ts";
 import { hashBytes } from "../trace.ts";
 import { dataBytesMax, type Frame, frameHeaderBytes, messageHeaderBytes } from "./frame.ts";
@@ -27,6 +35,8 @@ const unread: StreamStatus = { status: "RESOURCE_EXHAUSTED", message: "stream re
 const unreadMsMax = 60_000;
 /** The write buffer limit before the stream has a connection. */
 const unconnectedBufferBytes = 65_536;
+/** Invalid as a batch length, a magic byte and a protobuf tag. */
+const poisonByte = 0xdf;
 
 export class SimStream implements OutgoingStream {
   readonly method: string;
@@ -98,7 +108,7 @@ export class SimStream implements OutgoingStream {
 
   write(message: OutgoingMessage): boolean {
     if (!this.#isOpen || this.#finalFrame !== undefined || !this.#incarnation.alive) return true;
-    const copy = message instanceof Uint8Array ? message.slice() : concatBytes(message);
+    const copy = copyParts(message);
     const { scheduler, node } = this.#incarnation;
     if (this.#outbox.length === 0) this.#waitsSinceMs = scheduler.nowMs;
     this.#outbox.push(copy);
@@ -257,7 +267,7 @@ export class SimStream implements OutgoingStream {
     while (this.#inbox.length > 0) {
       if (!this.#isOpen || !this.#incarnation.alive) return;
       if (this.#isPaused && this.#deliveriesWhilePaused-- <= 0) return;
-      this.#events?.message(this.#inbox.shift() as Uint8Array);
+      this.#deliver(this.#inbox.shift() as Uint8Array);
     }
     if (!this.#isOpen) return;
     if (this.#otherHasEnded) {
@@ -265,6 +275,13 @@ export class SimStream implements OutgoingStream {
       this.#events?.ended();
     }
     if (this.#otherStatus !== undefined) this.close(this.#otherStatus);
+  }
+
+  /** A borrowed message of any size is poisoned by its last release, so a missed retain shows. */
+  #deliver(message: Uint8Array): void {
+    if (this.#events?.borrowsMessages === true) lease(message.buffer, () => message.fill(poisonByte));
+    this.#events?.message(message);
+    release(message);
   }
 
   #returnCredit(bytes: number): void {

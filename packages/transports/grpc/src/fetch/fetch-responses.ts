@@ -2,6 +2,7 @@
 
 import type { FetchResult } from "@varve/api";
 import type { Failure } from "@varve/model";
+import { releaseAll } from "@varve/runtime";
 import type { RateQuota } from "@varve/security";
 import { fetchBytesMax, fetchBytesUnderPressureMax } from "../limits.ts";
 import type { ServedContext } from "../server/served-stream.ts";
@@ -11,13 +12,20 @@ export function batchBytes(response: FetchResponse): number {
   return response.results.reduce((bytes, result) => (result.kind === "batches" ? bytes + result.byteLength : bytes), 0);
 }
 
+/** Gives up the references that the broker passed with the batches. */
+export function releaseBatches({ results }: FetchResponse): void {
+  for (const result of results) if (result.kind === "batches") releaseAll(result.chunks);
+}
+
 export function failures(count: number, failure: Failure): readonly FetchResult[] {
   const result = { kind: "failed", failure: { code: failure.code, message: failure.message } } as const;
   return new Array<FetchResult>(count).fill(result);
 }
 
-/** Keeps the offsets and failures. */
-export function withoutBatches({ correlation, results }: FetchResponse): FetchResponse {
+/** Releases the batches, and keeps the offsets and failures. */
+export function withoutBatches(response: FetchResponse): FetchResponse {
+  const { correlation, results } = response;
+  releaseBatches(response);
   return {
     correlation,
     results: results.map((result) => (result.kind === "batches" ? { ...result, chunks: [], byteLength: 0 } : result)),

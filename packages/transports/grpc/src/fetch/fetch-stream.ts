@@ -17,7 +17,7 @@ import type { Throttle } from "../server/throttle.ts";
 import type { RejectionReason } from "../server/transport-metrics.ts";
 import { failedStatus, okStatus, toClusterError } from "../wire/status.ts";
 import { type DecodedFetch, decodeFetchRequest, encodeFetchResponse, type FetchResponse } from "./fetch-codec.ts";
-import { batchBytes, failures, fetchBytesMaxNow, withoutBatches } from "./fetch-responses.ts";
+import { batchBytes, failures, fetchBytesMaxNow, releaseBatches, withoutBatches } from "./fetch-responses.ts";
 
 const labels = { method: "fetch" } as const;
 const overdueCheckMs = 1_000;
@@ -51,8 +51,8 @@ export class FetchStream implements ServedStream {
   #isRereading = false;
   /** Whether a queued request was started in this event loop turn. */
   #hasReadThisTurn = false;
-  /** UnsentBytes responses, oldest first. At most one has batches. */
-  #held: HeldResponse[] = [];
+  /** Unsent responses, oldest first. At most one has batches. */
+  readonly #held: HeldResponse[] = [];
   #heldBatchesSinceMs: number | undefined;
   #state: "open" | "half-closed" | "finished" = "open";
   #creditBytes = initialCreditBytes;
@@ -256,12 +256,13 @@ export class FetchStream implements ServedStream {
 
   readonly #bytesMaxNow = (): number => fetchBytesMaxNow(this.#context, this.#throttle.quota);
 
+  /** Takes over the references to the response's batches. */
   #respond(response: FetchResponse, pending: PendingFetch | undefined): void {
-    if (this.#state === "finished") return;
+    if (this.#state === "finished") return releaseBatches(response);
     const bytes = batchBytes(response);
     if (bytes > 0 && pending !== undefined && this.#throttle.isOverdrawn) {
       // Long polls that started within the quota can all complete at once.
-      this.#rereads.push(pending);
+      this.#readAgain(response, pending);
     } else if (this.#canSend && this.#held.length === 0) {
       this.#send(response);
     } else if (bytes === 0) {
@@ -271,8 +272,13 @@ export class FetchStream implements ServedStream {
       this.#held.push({ response, pending });
       this.#setBufferedBytes(this.#unsentBytes, bytes);
     } else if (pending !== undefined) {
-      this.#rereads.push(pending);
+      this.#readAgain(response, pending);
     }
+  }
+
+  #readAgain(response: FetchResponse, pending: PendingFetch): void {
+    releaseBatches(response);
+    this.#rereads.push(pending);
   }
 
   /** Frees the memory held for a client that withholds credit. The request is reread later. */
@@ -281,7 +287,9 @@ export class FetchStream implements ServedStream {
     const [dropped] = this.#held.splice(index, 1);
     this.#heldBatchesSinceMs = undefined;
     this.#setBufferedBytes(this.#unsentBytes, 0);
-    if (dropped?.pending !== undefined) this.#rereads.unshift(dropped.pending);
+    if (dropped === undefined) return;
+    releaseBatches(dropped.response);
+    if (dropped.pending !== undefined) this.#rereads.unshift(dropped.pending);
   }
 
   #send(response: FetchResponse): void {
@@ -296,6 +304,7 @@ export class FetchStream implements ServedStream {
       this.#isWritable = false;
       this.#setBufferedBytes(byteLength, this.#heldBytes);
     }
+    releaseBatches(response);
     this.#finishIfComplete();
   }
 
@@ -333,7 +342,7 @@ export class FetchStream implements ServedStream {
     this.#correlations.clear();
     this.#queued = [];
     this.#rereads = [];
-    this.#held = [];
+    for (const { response } of this.#held.splice(0)) releaseBatches(response);
     this.#setBufferedBytes(this.#unsentBytes, 0);
     this.#heldBatchesSinceMs = undefined;
     this.#abort.abort();

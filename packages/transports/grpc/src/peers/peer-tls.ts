@@ -88,6 +88,7 @@ export function retryingTlsFailures(
         message: (bytes) => events.message(bytes),
         room: () => events.room(),
         ended: () => events.ended(),
+        borrowsMessages: events.borrowsMessages,
         closed: (status) => events.closed(convert(status)),
       }),
     close: () => connection.close(),

@@ -20,6 +20,10 @@ export class PendingStream implements ServedStream {
     stream.pause();
   }
 
+  get borrowsMessages(): boolean {
+    return this.#handler?.borrowsMessages === true;
+  }
+
   /** @param admit returns the handler, or a status to reject the stream. Not called if the stream has ended. */
   start(admit: () => StreamEvents | StreamStatus): void {
     if (this.#isFinished) return;

@@ -2,14 +2,15 @@
 // its first response. That is safe: a produce stream responds before it ends if it ran any request,
 // a unary call that has started runs to its end, and fetches and heartbeats may be repeated.
 
-import type {
-  Clock,
-  MessageConnection,
-  OutgoingMessage,
-  OutgoingStream,
-  StreamEvents,
-  StreamStatus,
-  Timer,
+import {
+  type Clock,
+  type MessageConnection,
+  type OutgoingMessage,
+  type OutgoingStream,
+  type StreamEvents,
+  type StreamStatus,
+  type Timer,
+  withoutLeases,
 } from "@varve/runtime";
 import type { LocalStatus } from "../wire/status.ts";
 import type { HeldToken, TokenSource } from "./token-source.ts";
@@ -52,7 +53,7 @@ export class SessionStream implements OutgoingStream {
   }
 
   write(message: OutgoingMessage): boolean {
-    this.#unanswered?.push(message);
+    this.#unanswered?.push(withoutLeases(message));
     const hasCapacity = this.#stream?.write(message) ?? true;
     this.#isFull ||= !hasCapacity;
     return hasCapacity;
@@ -95,6 +96,7 @@ export class SessionStream implements OutgoingStream {
 
   #open(token: HeldToken | undefined): void {
     const events: StreamEvents = {
+      borrowsMessages: this.#events.borrowsMessages,
       message: (bytes) => {
         this.#unanswered = undefined;
         this.#events.message(bytes);

@@ -1,8 +1,14 @@
 // Adapts a grpc-js client call to `OutgoingStream`.
 
 import type { ClientDuplexStream, StatusObject } from "@grpc/grpc-js";
-import type { OutgoingMessage, OutgoingStream, StreamEvents, StreamStatus } from "@varve/runtime";
-import { byteLengthOf } from "../outgoing-message.ts";
+import {
+  byteLengthOf,
+  type OutgoingMessage,
+  type OutgoingStream,
+  type StreamEvents,
+  type StreamStatus,
+  withoutLeases,
+} from "@varve/runtime";
 import { type TlsFailure, tlsFailure, toStatus } from "../trailers.ts";
 import { UnsentBytes } from "../unsent-bytes.ts";
 import { describeGrpcFailure } from "./failure-text.ts";
@@ -40,7 +46,7 @@ export class GrpcOutgoingStream implements OutgoingStream {
 
   write(message: OutgoingMessage): boolean {
     if (this.#state !== "open") return true;
-    this.#call.write(message, this.#unsent.sent);
+    this.#call.write(withoutLeases(message), this.#unsent.sent);
     return this.#unsent.add(byteLengthOf(message));
   }
 

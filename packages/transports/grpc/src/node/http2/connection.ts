@@ -99,6 +99,7 @@ export class Http2Connection implements MessageConnection {
       session.request(authorization === undefined ? headers : { ...headers, authorization }),
       events,
       {
+        socket,
         messageBytesMax: this.#options.messageBytesMax,
         connectionError: () => (session.destroyed || socket.destroyed ? lossStatus(link.error) : undefined),
         onClosed: (closed) => {

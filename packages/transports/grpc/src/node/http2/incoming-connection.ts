@@ -137,6 +137,7 @@ export class Http2IncomingConnection implements IncomingConnection {
     const unauthenticatedBytesMax = this.#loginWindow && this.#checkLogin;
     const stream = new Http2IncomingStream(http2Stream, headers, {
       connection: this,
+      socket: this.#socket,
       messageBytesMax,
       unauthenticatedBytesMax,
       flushStallMsMax,

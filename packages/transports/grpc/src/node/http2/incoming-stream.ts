@@ -1,6 +1,7 @@
 // The server's end of a gRPC call on an HTTP/2 stream.
 
 import { constants, type IncomingHttpHeaders, type ServerHttp2Stream } from "node:http2";
+import type { Socket } from "node:net";
 import type { IncomingConnection, IncomingStream, OutgoingMessage, StreamEvents, StreamStatus } from "@varve/runtime";
 import { toTrailers } from "../trailers.ts";
 import { MessageReader } from "./message-reader.ts";
@@ -9,6 +10,7 @@ import type { PartialMessages } from "./partial-messages.ts";
 
 export interface IncomingStreamOptions {
   readonly connection: IncomingConnection;
+  readonly socket: Socket;
   readonly messageBytesMax: number;
   readonly partialMessages: PartialMessages;
   /** See `MessageReader`. Each call also lets the connection notice a login. */
@@ -53,7 +55,7 @@ export class Http2IncomingStream implements IncomingStream {
     this.#stream = stream;
     this.#flushStallMsMax = flushStallMsMax;
     this.#checkLogin = unauthenticatedBytesMax;
-    this.#writer = new MessageWriter(stream, () => {
+    this.#writer = new MessageWriter(stream, options.socket, () => {
       if (this.#isOpen) this.#events?.room();
     });
     this.#reader = new MessageReader(stream, {
@@ -62,6 +64,7 @@ export class Http2IncomingStream implements IncomingStream {
       partialMessages: options.partialMessages,
       unauthenticatedBytesMax,
       encoding: headers["grpc-encoding"]?.toString(),
+      isBorrowing: () => this.#events?.borrowsMessages === true,
       message: (bytes) => this.#events?.message(bytes),
       // A reset or a lost connection also ends the input, and closes the stream in the same turn.
       ended: (isTruncated) => void setImmediate(() => this.#halfClosed(isTruncated)),
@@ -96,7 +99,7 @@ export class Http2IncomingStream implements IncomingStream {
     if (!this.#isOpen) return true;
     this.#checkLogin?.();
     if (!this.#stream.headersSent) this.#stream.respond(responseHeaders, { waitForTrailers: true });
-    return this.#writer.write(message);
+    return this.#writer.write(message, true);
   }
 
   limitUnsentBytes(bytesMax: number): void {

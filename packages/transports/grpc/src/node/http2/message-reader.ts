@@ -2,7 +2,7 @@
 
 import { Buffer } from "node:buffer";
 import type { Http2Stream } from "node:http2";
-import type { StreamStatus } from "@varve/runtime";
+import { release, type StreamStatus, slabBytesMin, slabs } from "@varve/runtime";
 import { unauthenticatedInflatedBytesMax } from "../settings.ts";
 import { initialWindowBytes } from "./login-window.ts";
 import { prefixBytes } from "./message-writer.ts";
@@ -24,7 +24,8 @@ export interface MessageReaderOptions {
   readonly partialMessages?: PartialMessages;
   /** The peer's `grpc-encoding`. */
   readonly encoding?: string | undefined;
-  /** The receiver owns the bytes. */
+  /** See `StreamEvents.borrowsMessages`. */
+  isBorrowing(): boolean;
   message(bytes: Uint8Array): void;
   /** The stream has ended and every whole message is delivered. */
   ended(isTruncated: boolean): void;
@@ -85,6 +86,7 @@ export class MessageReader {
   stop(): void {
     this.#isStopped = true;
     this.#dropInput();
+    release(this.#message);
     this.#message = empty;
     this.#options.partialMessages?.delete(this);
     this.#stream.resume();
@@ -171,10 +173,9 @@ export class MessageReader {
     if (count === 0) return;
     const filled = this.#filled + count;
     if (filled > this.#message.length) {
-      const size = Math.min(this.#length, filled * this.#options.reserveFactor);
-      // A small Buffer pins a block of Node's pool.
-      const grown = this.#loginLimit === undefined ? plainView(Buffer.allocUnsafe(size)) : new Uint8Array(size);
+      const grown = this.#allocate(Math.min(this.#length, filled * this.#options.reserveFactor));
       if (this.#filled > 0) grown.set(this.#message.subarray(0, this.#filled));
+      release(this.#message);
       this.#message = grown;
     }
     this.#message.set(
@@ -183,6 +184,14 @@ export class MessageReader {
     );
     this.#filled = filled;
     this.#at += count;
+  }
+
+  #allocate(size: number): Uint8Array {
+    // A small Buffer pins a block of Node's pool.
+    if (this.#loginLimit !== undefined) return new Uint8Array(size);
+    // zlib reads a compressed message later.
+    const isPooled = size >= slabBytesMin && this.#flags === 0 && this.#options.isBorrowing();
+    return isPooled ? slabs.take(size) : plainView(Buffer.allocUnsafe(size));
   }
 
   #complete(): void {
@@ -194,6 +203,7 @@ export class MessageReader {
     this.#filled = 0;
     if (this.#flags === 0) this.#options.message(message);
     else this.#inflate(message);
+    release(message);
   }
 
   /** Varve never compresses a message, but stock clients may. */

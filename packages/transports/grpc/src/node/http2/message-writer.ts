@@ -2,24 +2,38 @@
 
 import { Buffer } from "node:buffer";
 import type { Http2Stream } from "node:http2";
-import type { OutgoingMessage } from "@varve/runtime";
-import { byteLengthOf } from "../outgoing-message.ts";
+import type { Socket } from "node:net";
+import {
+  byteLengthOf,
+  copyParts,
+  isLeased,
+  type OutgoingMessage,
+  partsOf,
+  releaseAll,
+  retain,
+  slabBytesMin,
+  slabs,
+} from "@varve/runtime";
 import { UnsentBytes } from "../unsent-bytes.ts";
-import { copyToBlocks, recycleBlocks } from "./send-blocks.ts";
+import { afterPendingWrites } from "./pending-writes.ts";
 
 /** A flags byte, then the length as a big-endian uint32. */
 export const prefixBytes = 5;
-/** Below this size, one copy is cheaper than a vectored write. */
-const vectoredBytesMin = 16_384;
 
 export class MessageWriter {
   readonly #stream: Http2Stream;
   readonly #unsent: UnsentBytes;
+  /** The chunks of each large message that the socket may still read, with a reference to each. */
+  readonly #held = new Set<readonly Uint8Array[]>();
 
   /** @param onWritable called when the buffer has drained after a write returned false. */
-  constructor(stream: Http2Stream, onWritable: () => void) {
+  constructor(stream: Http2Stream, socket: Socket, onWritable: () => void) {
     this.#stream = stream;
     this.#unsent = new UnsentBytes(onWritable);
+    stream.on("close", () => {
+      // A reset completes the stream's writes, although the socket may be in the middle of one.
+      if (this.#held.size > 0) afterPendingWrites(socket, () => this.#held.forEach(releaseAll));
+    });
   }
 
   /** See `UnsentBytes`. */
@@ -32,53 +46,53 @@ export class MessageWriter {
   }
 
   /**
-   * Writes the message without copying it, if it is large. The socket may read its bytes even after
-   * the stream has closed, so they must never change.
+   * Retains the leased parts of a large message until the socket has read them.
+   * @param isStable whether the other parts never change. If they may, they are copied.
    * @returns false on backpressure.
    */
-  write(message: OutgoingMessage): boolean {
+  write(message: OutgoingMessage, isStable: boolean): boolean {
     const length = byteLengthOf(message);
-    if (length < vectoredBytesMin) this.#stream.write(framed(message, length), this.#unsent.sent);
-    else this.#writeVectored([framed([], length), ...partsOf(message)], this.#unsent.sent);
+    // For a small message, one copy is cheaper than a vectored write.
+    const isSmall = length < slabBytesMin;
+    const frame = Buffer.allocUnsafe(prefixBytes + (isSmall ? length : 0));
+    frame[0] = 0;
+    frame.writeUInt32BE(length, 1);
+    if (isSmall) this.#stream.write(copyParts(message, frame, prefixBytes), this.#unsent.sent);
+    else this.#writeVectored([frame, ...hold(partsOf(message), isStable)]);
     return this.#unsent.add(length);
   }
 
-  /** Like `write`, but the caller may change the bytes at once. */
-  writeCopy(message: OutgoingMessage): boolean {
-    const length = byteLengthOf(message);
-    if (length < vectoredBytesMin) return this.write(message);
-    const blocks = copyToBlocks([framed([], length), ...partsOf(message)]);
-    this.#writeVectored(blocks, (error) => {
-      // After a failure or a reset, the socket may still be reading the blocks.
-      if (!error && !this.#stream.closed && !this.#stream.destroyed) recycleBlocks(blocks);
+  #writeVectored(chunks: readonly Uint8Array[]): void {
+    const stream = this.#stream;
+    this.#held.add(chunks);
+    stream.cork();
+    for (let index = 0; index < chunks.length - 1; index++) stream.write(chunks[index]);
+    stream.write(chunks.at(-1), (error) => {
+      if (!error && !stream.closed && !stream.destroyed && this.#held.delete(chunks)) releaseAll(chunks);
       this.#unsent.sent();
     });
-    return this.#unsent.add(length);
-  }
-
-  #writeVectored(chunks: readonly Uint8Array[], done: (error?: Error | null) => void): void {
-    const stream = this.#stream;
-    const last = chunks.findLastIndex((chunk) => chunk.length > 0);
-    stream.cork();
-    for (let index = 0; index < last; index++) stream.write(chunks[index]);
-    stream.write(chunks[last], done);
     stream.uncork();
   }
 }
 
-function partsOf(message: OutgoingMessage): readonly Uint8Array[] {
-  return message instanceof Uint8Array ? [message] : message;
-}
-
-/** The prefix of a message of `length` bytes, followed by a copy of `content`. */
-function framed(content: OutgoingMessage, length: number): Uint8Array {
-  const frame = Buffer.allocUnsafe(prefixBytes + byteLengthOf(content));
-  frame[0] = 0;
-  frame.writeUInt32BE(length, 1);
-  let at = prefixBytes;
-  for (const part of partsOf(content)) {
-    frame.set(part, at);
-    at += part.length;
+/** @returns chunks with the same bytes, none empty, and a reference to each. */
+function hold(parts: readonly Uint8Array[], isStable: boolean): readonly Uint8Array[] {
+  const chunks: Uint8Array[] = [];
+  let unstable: Uint8Array[] = [];
+  const copyUnstable = (): void => {
+    if (unstable.length > 0) chunks.push(copyParts(unstable, slabs.take(byteLengthOf(unstable))));
+    unstable = [];
+  };
+  for (const part of parts) {
+    if (part.length === 0) continue;
+    if (isStable || isLeased(part)) {
+      copyUnstable();
+      retain(part);
+      chunks.push(part);
+    } else {
+      unstable.push(part);
+    }
   }
-  return frame;
+  copyUnstable();
+  return chunks;
 }

@@ -1,12 +1,14 @@
 // The client's end of a gRPC call on an HTTP/2 stream.
 
 import { type ClientHttp2Stream, constants, type IncomingHttpHeaders } from "node:http2";
+import type { Socket } from "node:net";
 import type { OutgoingMessage, OutgoingStream, StatusName, StreamEvents, StreamStatus } from "@varve/runtime";
 import { fromTrailers } from "../trailers.ts";
 import { MessageReader } from "./message-reader.ts";
 import { MessageWriter } from "./message-writer.ts";
 
 export interface OutgoingStreamOptions {
+  readonly socket: Socket;
   readonly messageBytesMax: number;
   /** Why the stream's connection ended; undefined while it is up. */
   connectionError(): StreamStatus | undefined;
@@ -36,13 +38,14 @@ export class Http2OutgoingStream implements OutgoingStream {
     this.#stream = stream;
     this.#events = events;
     this.#options = options;
-    this.#writer = new MessageWriter(stream, () => {
+    this.#writer = new MessageWriter(stream, options.socket, () => {
       if (this.#isWritable) events.room();
     });
     this.#reader = new MessageReader(stream, {
       messageBytesMax: options.messageBytesMax,
       // The client chose its server, so it reserves a whole message at once.
       reserveFactor: Number.POSITIVE_INFINITY,
+      isBorrowing: () => events.borrowsMessages === true,
       message: (bytes) => events.message(bytes),
       ended: (isTruncated) => this.#inputEnded(isTruncated),
       failed: (status) => this.#close(status),
@@ -58,8 +61,8 @@ export class Http2OutgoingStream implements OutgoingStream {
   }
 
   write(message: OutgoingMessage): boolean {
-    // Copied, because the socket can outlive the stream and the caller may then reuse the bytes.
-    return !this.#isWritable || this.#writer.writeCopy(message);
+    // The socket can outlive the stream, and the caller may then reuse bytes that are not leased.
+    return !this.#isWritable || this.#writer.write(message, false);
   }
 
   end(): void {

@@ -1,7 +1,13 @@
 // A client stream that waits for its connection's TLS handshake, then replays its calls on the real stream.
 
-import type { OutgoingMessage, OutgoingStream, StreamEvents, StreamStatus } from "@varve/runtime";
-import { byteLengthOf } from "../outgoing-message.ts";
+import {
+  byteLengthOf,
+  type OutgoingMessage,
+  type OutgoingStream,
+  type StreamEvents,
+  type StreamStatus,
+  withoutLeases,
+} from "@varve/runtime";
 import { unsentBytesMax } from "../settings.ts";
 import { cancelledStatus } from "./outgoing-stream.ts";
 
@@ -43,7 +49,7 @@ export class WaitingStream implements OutgoingStream {
   write(message: OutgoingMessage): boolean {
     if (this.#stream !== undefined) return this.#stream.write(message);
     if (this.#state !== "open") return true;
-    this.#messages.push(message);
+    this.#messages.push(withoutLeases(message));
     this.#bytes += byteLengthOf(message);
     return this.#bytes < unsentBytesMax;
   }

@@ -1,0 +1,36 @@
+// Measures and copies a message that may be in parts.
+
+import { isLeased } from "./leases.ts";
+
+/** One message, optionally in parts so that the sender need not concatenate them. */
+export type OutgoingMessage = Uint8Array | readonly Uint8Array[];
+
+export function partsOf(message: OutgoingMessage): readonly Uint8Array[] {
+  return message instanceof Uint8Array ? [message] : message;
+}
+
+export function byteLengthOf(message: OutgoingMessage): number {
+  if (message instanceof Uint8Array) return message.byteLength;
+  let length = 0;
+  for (const part of message) length += part.length;
+  return length;
+}
+
+/** Copies the message into `target` from `start`, by default into a new buffer. */
+export function copyParts(
+  message: OutgoingMessage,
+  target: Uint8Array = new Uint8Array(byteLengthOf(message)),
+  start = 0,
+): Uint8Array {
+  let at = start;
+  for (const part of partsOf(message)) {
+    target.set(part, at);
+    at += part.length;
+  }
+  return target;
+}
+
+/** For a queue that cannot tell when its messages are no longer needed: copies one with leased parts. */
+export function withoutLeases(message: OutgoingMessage): OutgoingMessage {
+  return partsOf(message).some(isLeased) ? copyParts(message) : message;
+}
