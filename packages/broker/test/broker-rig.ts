@@ -5,6 +5,7 @@ import { type LogStore, type LogStoreOptions, openLogStore } from "@varve/log";
 import type { MetadataRecord, PartitionRecord } from "@varve/metadata";
 import { defaults, type PartitionId, serverConfigTable, topicConfigTable, toTopicId, uuidToText } from "@varve/model";
 import { BatchBuilder } from "@varve/record";
+import { lease, release } from "@varve/runtime";
 import { nodeCompression } from "@varve/runtime/node";
 import { type DiskOnly, diskOnly } from "@varve/sim";
 import type { FakeController } from "./fake-controller.ts";
@@ -123,6 +124,18 @@ export const logOptions: LogStoreOptions = {
     throw error;
   },
 };
+
+/** Produces as a transport does: the batches are overwritten unless the broker has retained them. */
+export function produceBorrowed(rig, request) {
+  const entries = request.entries.map((entry) => {
+    const batch = new Uint8Array(entry.batch);
+    lease(batch.buffer, () => batch.fill(0xdf));
+    return { ...entry, batch };
+  });
+  const results = rig.broker.api(0).produce({ ...request, entries }, signal);
+  for (const { batch } of entries) release(batch);
+  return results;
+}
 
 /** A batch of records with these values, all of one time. */
 export function batchOf(values: readonly string[], timestampMs = 1_000): Uint8Array {

@@ -1,11 +1,20 @@
-// Produce requests whose batches take several steps to check.
+// Produce requests that are appended later: their batches take several steps to check, or the log is busy.
 
 import type { Partition } from "@varve/partition";
 import { BatchBuilder } from "@varve/record";
 import { nodeCompression } from "@varve/runtime/node";
 import { expect, test } from "vitest";
 import { delayWrite, hasDelayedWrite } from "../src/handlers/produce-order.ts";
-import { batchOf, machine, orders, ordersPartition, type Rig, signal, topicRecords, withBroker } from "./broker-rig.ts";
+import {
+  batchOf,
+  machine,
+  orders,
+  ordersPartition,
+  produceBorrowed,
+  type Rig,
+  topicRecords,
+  withBroker,
+} from "./broker-rig.ts";
 import { FakeController } from "./fake-controller.ts";
 
 function compressed(records: readonly (readonly [key: string | null, sizeBytes: number])[]): Uint8Array {
@@ -14,14 +23,16 @@ function compressed(records: readonly (readonly [key: string | null, sizeBytes: 
   return builder.finish({ codec: "zstd", uncompressedBytesMax: 0 });
 }
 
+const smallSegments = { kind: "topic-config", topicId: orders, key: "segment.bytes", value: "1048576" };
+
 /** Sends the batches without waiting for each other. @returns each one's offset or error. */
-async function pipeline({ broker }: Rig, batches: readonly Uint8Array[]) {
+async function pipeline(rig: Rig, batches: readonly Uint8Array[]) {
   const requests = batches.map((batch) => ({
     acks: "all",
     timeoutMs: 1_000,
     entries: [{ id: ordersPartition, batch }],
   }));
-  const results = await Promise.all(requests.map((request) => broker.api(0).produce(request, signal)));
+  const results = await Promise.all(requests.map((request) => produceBorrowed(rig, request)));
   return results.map(([result]) => result.baseOffset ?? result.failure.message);
 }
 
@@ -31,6 +42,17 @@ test("a batch above the decompressed limit is rejected, and the next one is stor
       expect.stringContaining("decompresses to more than the limit of 67108864 bytes"),
       0,
     ]);
+  }));
+
+test("batches that wait for a segment to roll are stored intact", () =>
+  withBroker(machine(), new FakeController([...topicRecords(), smallSegments]), async (rig) => {
+    const batches = ["a", "b", "c"].map((letter) => batchOf([letter.repeat(700_000)]));
+    expect(await pipeline(rig, batches)).toEqual([0, 1, 2]);
+    for (const [offset, batch] of batches.entries()) {
+      const { chunks } = await rig.logs.get(ordersPartition).readStored(offset, 1, 3);
+      // The broker has set the first 16 bytes.
+      expect(Buffer.compare(chunks[0].subarray(16), batch.subarray(16))).toBe(0);
+    }
   }));
 
 test("a compacted topic checks the keys of a large batch, and later requests do not overtake it", () =>

@@ -10,6 +10,7 @@ import {
   orders,
   ordersPartition,
   partitionRecord,
+  produceBorrowed,
   signal,
   topicId,
   topicRecords,
@@ -55,7 +56,7 @@ function driverOf(rig) {
         transaction: { transactionalId: "id", protocol },
         ...changes,
       };
-      const [result] = await rig.broker.api(0).produce(request, signal);
+      const [result] = await produceBorrowed(rig, request);
       return result.failure?.code ?? result.kind;
     },
     async mark(marker) {

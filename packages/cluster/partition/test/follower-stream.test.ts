@@ -4,6 +4,7 @@ import type { FollowerMessage, LeaderEntry, LeaderMessage, PeerStreamEvents } fr
 import { ClusterError, toOffset } from "@varve/model";
 import { FollowerStream } from "@varve/partition";
 import { stampBatch } from "@varve/record";
+import { release, retain, slabs } from "@varve/runtime";
 import { describe, expect, test } from "vitest";
 import { replicationOverdraftBytesMax, replicationWindowBytes } from "../src/replication/follower-stream.ts";
 import { linkWindowBytesMin } from "../src/replication/link-window.ts";
@@ -333,3 +334,24 @@ test("reports a close once, and only if the peer closed", async () => {
   other.stream.closed(undefined);
   expect([other.ends, other.sent.end]).toEqual([[], "orderly"]);
 });
+
+test.each(["appended", "dropped"])(
+  "a borrowed batch that waits for the log is held until it is %s",
+  async (outcome) => {
+    const { log, stream, hear, batches, pass } = copying();
+    await pass();
+    const full = Promise.withResolvers();
+    log.full = full.promise;
+    const entry = batches(0, 0, 1, { bytes: 20_000 });
+    const chunk = slabs.take(20_000);
+    chunk.set(entry.chunks[0]);
+    hear({ ...entry, chunks: [chunk] });
+    release(chunk);
+    if (outcome === "dropped") stream.close();
+    log.full = undefined;
+    full.resolve();
+    await pass();
+    expect(log.epochs).toEqual(outcome === "appended" ? [5] : []);
+    expect(() => retain(chunk)).toThrow("after its last release");
+  },
+);

@@ -3,6 +3,7 @@
 import type { FollowerEntry, LeaderEntry, LeaderMessage } from "@varve/api";
 import { CorruptionError, toOffset } from "@varve/model";
 import { LeaderStream, type Partition } from "@varve/partition";
+import { release, retain, slabs } from "@varve/runtime";
 import { describe, expect, test } from "vitest";
 import {
   coldReadsMax,
@@ -364,5 +365,34 @@ describe("what a follower reports", () => {
     expect(joining).toEqual([]);
     say(0, position(0, 2, 5, 3, 6));
     expect(joining).toEqual([partition]);
+  });
+});
+
+describe("a batch in a slab", () => {
+  async function appended() {
+    const rig = served();
+    rig.say(1e6, rig.position(0, 0, undefined));
+    await rig.pass();
+    const batch = slabs.take(20_000);
+    batch.set(clientBatch(20_000));
+    rig.held[0].partition.led(undefined).leadership.append(batch, 0);
+    release(batch);
+    return { ...rig, batch };
+  }
+
+  test("is held until it has been sent", async () => {
+    const { sent, batch, pass } = await appended();
+    const seen = [];
+    sent.send = ({ entries }) => seen.push(entries[0].chunks[0].buffer === batch.buffer, batch.at(-1)) > 0;
+    await pass();
+    expect(seen).toEqual([true, 0]);
+    expect(() => retain(batch)).toThrow("after its last release");
+  });
+
+  test("is released if the stream closes first", async () => {
+    const { stream, batch, pass } = await appended();
+    stream.closed();
+    await pass();
+    expect(() => retain(batch)).toThrow("after its last release");
   });
 });

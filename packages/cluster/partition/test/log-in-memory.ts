@@ -59,7 +59,7 @@ export class LogInMemory implements PartitionLog {
   appendAsLeader(batch: Uint8Array, leaderEpoch: number, nowMs: number): AppendResult {
     const baseOffset = this.logEnd;
     stampBatch(batch, 0, baseOffset, leaderEpoch);
-    this.#batches.push(batch);
+    this.#batches.push(batch.slice());
     return { kind: "appended", baseOffset, lastOffset: baseOffset, appendTimeMs: nowMs };
   }
 
@@ -67,7 +67,7 @@ export class LogInMemory implements PartitionLog {
     for (let at = 0; at < batches.length; at += batchSize(batches, at)) {
       if (baseOffsetOf(batches, at) !== this.logEnd)
         throw new Error(`${baseOffsetOf(batches, at)} does not continue at ${this.logEnd}`);
-      this.#batches.push(batches.subarray(at, at + batchSize(batches, at)));
+      this.#batches.push(batches.slice(at, at + batchSize(batches, at)));
     }
   }
 

@@ -279,7 +279,7 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, SenderSt
         config["segment.bytes"],
         Math.max(this.#creditBytes, linkWindowBytesMin),
       );
-      const read = log.read(sender.next, bytesMax, log.logEnd);
+      const read = log.read(sender.next, bytesMax, log.logEnd, "pooled");
       if (read instanceof Promise) void this.#fetch(sender, read);
       else this.#serveResult(sender, read);
     } catch (error) {
