@@ -3,8 +3,16 @@
 import type { ConnectionSecurity, ServerTls } from "./tls.ts";
 
 export interface TcpEvents {
-  /** The chunk belongs to the receiver. Chunk boundaries are unrelated to those of the writes. */
+  /**
+   * The chunk belongs to the receiver, unless it lies in a leased buffer from `nextBuffer`: then it
+   * is borrowed. Chunk boundaries are unrelated to those of the writes.
+   */
   data(chunk: Uint8Array): void;
+  /**
+   * Memory for the next read, not empty, which saves a copy. A socket may ask after each `data`
+   * event. If it does, the next chunk is the start of this buffer or a chunk of its own.
+   */
+  nextBuffer?(): Uint8Array | undefined;
   /** Called once, for any cause. A peer's FIN closes the socket after its data has been delivered. */
   closed(): void;
 }

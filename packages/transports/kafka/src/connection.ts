@@ -2,7 +2,7 @@
 // leave in request order. Every limit applies backpressure by not reading from the socket.
 
 import { ClusterError, failureOf, InvariantError } from "@varve/model";
-import type { MemoryShare, TcpEvents, TcpSocket } from "@varve/runtime";
+import { isLeased, type MemoryShare, release, type TcpEvents, type TcpSocket } from "@varve/runtime";
 import { type ClientServices, type Session, unauthenticatedBytesMax } from "@varve/security";
 import type { ConnectionHost } from "./connection-host.ts";
 import { apiName } from "./dispatch.ts";
@@ -97,6 +97,10 @@ export class Connection implements TcpEvents {
     ) {
       this.#fail("protocol", `the client sent more than ${unauthenticatedBytesMax} bytes ahead of its login`);
     }
+  }
+
+  nextBuffer(): Uint8Array | undefined {
+    return this.#input.nextBuffer();
   }
 
   /** Requests already received still run: an acks=0 producer closes right after its last write. */
@@ -317,7 +321,12 @@ export class Connection implements TcpEvents {
     };
   }
 
-  async #serve(frame: Uint8Array, exchange: Exchange): Promise<void> {
+  async #serve(received: Uint8Array, exchange: Exchange): Promise<void> {
+    // Handlers other than Produce keep parts of their request, such as a member's metadata.
+    const mustCopy =
+      isLeased(received) && (this.#login.expectsRawMessage || new Reader(received).int16() !== Produce.key);
+    const frame = mustCopy ? received.slice() : received;
+    if (mustCopy) release(received);
     let header: RequestHeader | undefined;
     try {
       if (this.#login.expectsRawMessage) {
@@ -339,6 +348,7 @@ export class Connection implements TcpEvents {
       exchange.response = [];
       this.#fail(error instanceof ProtocolError ? "protocol" : "error", error.message, header);
     }
+    release(frame);
     this.#release(exchange.upload);
     if (this.#unsentBytes === 0) this.#lastProgressMs = this.#nowMs;
     this.#addUnsentBytes(byteLengthOf(exchange.response));

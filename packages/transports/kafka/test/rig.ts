@@ -1,7 +1,7 @@
 // A listener over scripted sockets and fake timers, in front of a broker whose calls the test settles.
 
 import { BatchBuilder } from "@varve/record";
-import { MemoryPool, plaintextConnection } from "@varve/runtime";
+import { isLeased, MemoryPool, plaintextConnection } from "@varve/runtime";
 import { nodeCompression } from "@varve/runtime/node";
 import { openGatekeeper } from "@varve/security";
 import { onTestFinished, vi } from "vitest";
@@ -36,7 +36,10 @@ export async function startRig(options = {}) {
   const pending = (request, signal) => new Promise((resolve) => calls.push({ request, signal, resolve }));
   const findTopic = (topic) =>
     topic.name === "orders" || topic.topicId === topicId ? { topicId, partitionCount: 3 } : undefined;
-  const api = { produce: pending, fetch: pending, replicaBytes: () => 0, listOffsets: pending, findTopic };
+  // Like the broker, it may not keep a borrowed batch.
+  const copyOf = (entry) => ({ ...entry, batch: isLeased(entry.batch) ? entry.batch.slice() : entry.batch });
+  const produce = (request, signal) => pending({ ...request, entries: request.entries.map(copyOf) }, signal);
+  const api = { produce, fetch: pending, replicaBytes: () => 0, listOffsets: pending, findTopic };
   const pool = new MemoryPool({ poolBytesMax: 1 << 20, windowBytesMax: 1 << 19, windowBytesMin: 1 << 16 });
   const accepted = Promise.withResolvers();
   const listener = await serveKafka({

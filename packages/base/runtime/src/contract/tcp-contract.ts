@@ -2,6 +2,8 @@
 
 import { describe, expect, test } from "vitest";
 import type { Clock } from "../clock.ts";
+import { release } from "../leases.ts";
+import { slabs } from "../slab-pool.ts";
 import type { TcpEvents, TcpListener, TcpNetwork, TcpSocket } from "../tcp.ts";
 import { eventually, pattern, quietly, type Rig, sameBytes } from "./rig.ts";
 
@@ -23,6 +25,7 @@ class Recorder implements TcpEvents {
   bytes = 0;
   closes = 0;
   pendingWrites = 0;
+  nextBuffer?: () => Uint8Array | undefined;
 
   data(chunk: Uint8Array): void {
     this.chunks.push(chunk);
@@ -104,6 +107,41 @@ export function tcpContract(name: string, run: Rig<TcpFixture>): void {
         server.socket.resume();
         await eventually(clock, "both ends close", () => client.closes + server.closes === 2);
         expect([server.bytes, client.bytes]).toEqual([floodBytes, 0]);
+      }),
+    );
+
+    test(
+      "bytes are read into the buffer that the receiver offers, also across a pause",
+      connected(async ({ client, server, clock }) => {
+        const sent = pattern(300_000);
+        const slab = slabs.take(sent.length);
+        let directBytes = 0;
+        server.nextBuffer = () => (server.bytes < slab.length ? slab.subarray(server.bytes) : undefined);
+        server.data = (chunk) => {
+          if (chunk.buffer === slab.buffer) directBytes += chunk.length;
+          else slab.set(chunk, server.bytes);
+          server.bytes += chunk.length;
+        };
+        client.write(sent.subarray(0, 10));
+        await eventually(clock, "the first bytes", () => server.bytes === 10);
+        server.socket.pause();
+        client.write(sent.subarray(10, 20));
+        await quietly(clock);
+        expect(server.bytes).toBe(10);
+        server.socket.resume();
+        client.write(sent.subarray(20));
+        await eventually(clock, "all bytes", () => server.bytes === sent.length);
+        expect([sameBytes(slab, sent), directBytes > 100_000]).toEqual([true, true]);
+        release(slab);
+      }),
+    );
+
+    test(
+      "a paused reader with nothing to read notices a close",
+      connected(async ({ client, server, clock }) => {
+        server.socket.pause();
+        client.socket.end();
+        await eventually(clock, "close", () => server.closes === 1);
       }),
     );
 

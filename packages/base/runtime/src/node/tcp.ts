@@ -5,6 +5,7 @@ import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { formatAddress, splitAddress } from "../address.ts";
 import type { TcpEvents, TcpNetwork, TcpSocket } from "../tcp.ts";
 import { type ConnectionSecurity, plaintextConnection } from "../tls.ts";
+import { DirectInput } from "./direct-input.ts";
 import { tlsAcceptor } from "./tls/acceptor.ts";
 import { tcpSocketOf } from "./tls/context.ts";
 
@@ -14,11 +15,15 @@ const socketOptions = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 6
 
 export const nodeTcp: TcpNetwork = {
   async listen(address, accept, tls, rejectPlaintext) {
-    const serve = (raw: Socket, security = plaintextConnection): void => {
+    const serve = (raw: Socket, security = plaintextConnection, input?: DirectInput): void => {
       // The peer reset the connection while it was in the backlog.
       if (raw.remoteAddress === undefined) return void raw.destroy();
-      const socket = new NodeSocket(raw, security);
+      const socket = new NodeSocket(raw, security, input);
       socket.start(accept(socket));
+    };
+    const servePlaintext = (accepted: Socket): void => {
+      const input = DirectInput.takeOver(accepted);
+      serve(input?.socket ?? accepted.resume(), plaintextConnection, input);
     };
     const explain = (raw: Socket): void => {
       if (tcpSocketOf(raw) !== raw) return sendAlert(raw);
@@ -27,7 +32,10 @@ export const nodeTcp: TcpNetwork = {
       socket.start(rejectPlaintext(socket));
     };
     const acceptor = tls && tlsAcceptor(tls, { explain }, serve);
-    const server = createServer(socketOptions, (raw) => (acceptor === undefined ? serve(raw) : acceptor.handle(raw)));
+    const server =
+      acceptor === undefined
+        ? createServer({ ...socketOptions, pauseOnConnect: true }, servePlaintext)
+        : createServer(socketOptions, (raw) => acceptor.handle(raw));
     // A failed accept, such as EMFILE, loses only that connection.
     server.on("error", ignoreError);
     try {
@@ -75,9 +83,11 @@ class NodeSocket implements TcpSocket {
   readonly remoteAddress: string;
   readonly security: ConnectionSecurity;
   readonly #raw: Socket;
+  readonly #input: DirectInput | undefined;
   #isResetting = false;
 
-  constructor(raw: Socket, security: ConnectionSecurity) {
+  constructor(raw: Socket, security: ConnectionSecurity, input?: DirectInput) {
+    this.#input = input;
     this.security = security;
     this.#raw = raw;
     this.localAddress = formatAddress(raw.localAddress, raw.localPort);
@@ -91,10 +101,13 @@ class NodeSocket implements TcpSocket {
     // Node would first wait for pending writes, which the peer may never read.
     raw.on("end", () => raw.writableEnded || raw.destroy());
     raw.on("close", () => events.closed());
-    raw.on("data", (chunk: Buffer) => {
-      // A plain view, because Buffer's `slice` does not copy.
-      if (raw.writable && !this.#isResetting) events.data(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length));
-    });
+    const data = (chunk: Uint8Array): void => {
+      if (raw.writable && !this.#isResetting) events.data(chunk);
+    };
+    if (this.#input !== undefined)
+      return this.#input.start({ data, nextBuffer: () => (raw.writable ? events.nextBuffer?.() : undefined) });
+    // A plain view, because Buffer's `slice` does not copy.
+    raw.on("data", (chunk: Buffer) => data(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length)));
   }
 
   write(chunks: readonly Uint8Array[], done: () => void): void {
@@ -108,17 +121,18 @@ class NodeSocket implements TcpSocket {
   }
 
   pause(): void {
-    if (this.#raw.writable) this.#raw.pause();
+    if (this.#raw.writable) (this.#input ?? this.#raw).pause();
   }
 
   resume(): void {
-    this.#raw.resume();
+    (this.#input ?? this.#raw).resume();
   }
 
   end(): void {
     if (!this.#raw.writable) return;
     // Discard input: closing with unread bytes sends a reset, which can drop the last writes.
-    this.#raw.resume().destroySoon();
+    this.resume();
+    this.#raw.destroySoon();
   }
 
   destroy(): void {

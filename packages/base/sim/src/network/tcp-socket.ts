@@ -207,11 +207,13 @@ export class SimSocket implements TcpSocket {
   #read(): void {
     const random = this.#random;
     const buffered = concatBytes(this.#unread.splice(0, random.integer(1, 4)));
-    const chunk = random.chance(0.6)
-      ? buffered
-      : buffered.slice(0, random.integer(1, random.pick([4, buffered.length])));
-    if (chunk.length < buffered.length) this.#unread.unshift(buffered.subarray(chunk.length));
-    this.#sendControl({ kind: "window-update", credit: chunk.length, bytes: 1 });
+    const wanted = random.chance(0.6) ? buffered.length : random.integer(1, random.pick([4, buffered.length]));
+    const target = this.#state === "open" ? this.#events?.nextBuffer?.() : undefined;
+    const length = Math.min(wanted, buffered.length, target?.length ?? wanted);
+    target?.set(buffered.subarray(0, length));
+    const chunk = target?.subarray(0, length) ?? (length === buffered.length ? buffered : buffered.slice(0, length));
+    if (length < buffered.length) this.#unread.unshift(buffered.subarray(length));
+    this.#sendControl({ kind: "window-update", credit: length, bytes: 1 });
     this.#scheduleRead();
     if (this.#state === "open") this.#events?.data(chunk);
   }

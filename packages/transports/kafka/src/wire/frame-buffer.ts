@@ -1,7 +1,13 @@
 // Splits a byte stream into size-prefixed frames. Reading the size and the frame are separate steps,
 // so the caller can check the size and reserve memory before anything is allocated.
 
+import { isLeased, release, slabs } from "@varve/runtime";
 import { Reader } from "./reader.ts";
+
+/** From this size, a second read costs less than copying the frame's start. */
+const directFrameBytesMin = 65_536;
+/** The read after such a frame, which is likely to be followed by another. It must bring more than the size. */
+const leadBytes = 1_024;
 
 export class FrameBuffer {
   readonly #chunks: Uint8Array[] = [];
@@ -9,10 +15,13 @@ export class FrameBuffer {
   /** The size or frame that spans chunks and is being assembled. */
   #partial: Uint8Array | undefined;
   #filled = 0;
+  /** Bytes after `#filled` that the socket has read into `#partial`, and that `frame` has yet to see. */
+  #placed = 0;
+  #wasLarge = false;
 
   /** Whether received bytes are waiting to be read. */
   get hasBacklog(): boolean {
-    return this.#chunks.length > 0;
+    return this.#chunks.length > 0 || this.#placed > 0;
   }
 
   /** Includes the whole of a frame that is being assembled. */
@@ -22,17 +31,32 @@ export class FrameBuffer {
 
   /** Received bytes after the size that was read last. */
   get arrivedBytes(): number {
-    return this.#chunks.reduce((bytes, chunk) => bytes + chunk.length, this.#filled);
+    return this.#chunks.reduce((bytes, chunk) => bytes + chunk.length, this.#filled + this.#placed);
   }
 
   /** Frees the received bytes. The stream cannot be read afterwards. */
   discard(): void {
+    if (this.#partial !== undefined) release(this.#partial);
     this.#chunks.length = 0;
     this.#partial = undefined;
+    this.#placed = 0;
+    this.#wasLarge = false;
+  }
+
+  /** See `TcpEvents.nextBuffer`. */
+  nextBuffer(): Uint8Array | undefined {
+    if (this.hasBacklog) return undefined;
+    if (this.#partial === undefined) return this.#wasLarge ? new Uint8Array(leadBytes) : undefined;
+    // Before its size is known to fit the pool, a frame's buffer may be short.
+    const isOpen = this.#partial.length >= directFrameBytesMin && this.#filled < this.#partial.length;
+    return isOpen ? this.#partial.subarray(this.#filled) : undefined;
   }
 
   push(chunk: Uint8Array): void {
-    this.#chunks.push(chunk);
+    const partial = this.#partial;
+    this.#wasLarge = false;
+    if (chunk.buffer === partial?.buffer) this.#placed += chunk.length;
+    else this.#chunks.push(isLeased(chunk) ? chunk.slice() : chunk);
   }
 
   /** The unchecked size of the next frame; undefined until it has arrived. */
@@ -44,30 +68,52 @@ export class FrameBuffer {
   }
 
   /**
-   * The frame whose size was read; undefined until it is complete. Copies only a frame that spans chunks.
-   * @param capacity the size of the buffer for that copy. It must cover the part of the frame that has arrived.
+   * The frame whose size was read; undefined until it is complete. A frame that spans chunks is
+   * assembled in a slab, so the caller releases the result.
+   * @param capacity the size of the buffer for that. It must cover the part of the frame that has arrived.
    */
   frame(capacity: number = this.#size!): Uint8Array | undefined {
     const frame = this.#take(this.#size!, capacity);
-    if (frame !== undefined) this.#size = undefined;
+    if (frame === undefined) return undefined;
+    this.#size = undefined;
+    this.#wasLarge = frame.length >= directFrameBytesMin;
     return frame;
   }
 
   #take(length: number, capacity: number): Uint8Array | undefined {
     while (this.hasBacklog) {
-      const chunk = this.#chunks[0]!;
-      const piece = chunk.subarray(0, length - this.#filled);
-      if (piece.length === chunk.length) this.#chunks.shift();
-      else this.#chunks[0] = chunk.subarray(piece.length);
-      if (this.#partial === undefined && piece.length === length) return piece;
-      const bytes = this.#partial?.length === capacity ? this.#partial : new Uint8Array(capacity);
-      if (this.#partial !== undefined && bytes !== this.#partial) bytes.set(this.#partial.subarray(0, this.#filled));
-      bytes.set(piece, this.#filled);
-      const isComplete = this.#filled + piece.length === length;
-      this.#filled = isComplete ? 0 : this.#filled + piece.length;
-      this.#partial = isComplete ? undefined : bytes;
-      if (isComplete) return bytes;
+      this.#filled += this.#placed;
+      this.#placed = 0;
+      if (this.#filled < length && this.#chunks.length > 0) {
+        const piece = this.#shift(length - this.#filled);
+        if (this.#partial === undefined && piece.length === length) return piece;
+        this.#reserve(capacity).set(piece, this.#filled);
+        this.#filled += piece.length;
+      }
+      if (this.#filled < length) continue;
+      const frame = this.#partial;
+      this.#partial = undefined;
+      this.#filled = 0;
+      return frame;
     }
     return undefined;
+  }
+
+  #shift(bytesMax: number): Uint8Array {
+    const chunk = this.#chunks[0]!;
+    if (chunk.length <= bytesMax) return this.#chunks.shift()!;
+    this.#chunks[0] = chunk.subarray(bytesMax);
+    return chunk.subarray(0, bytesMax);
+  }
+
+  #reserve(capacity: number): Uint8Array {
+    const previous = this.#partial;
+    if (previous?.length === capacity) return previous;
+    this.#partial = slabs.take(capacity);
+    if (previous !== undefined) {
+      this.#partial.set(previous.subarray(0, this.#filled));
+      release(previous);
+    }
+    return this.#partial;
   }
 }
