@@ -3,7 +3,6 @@
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { memoryFlags } from "@varve/runtime/node";
 import { callerWhenListening, spawnBroker } from "../broker-process.ts";
 import { startCluster } from "../cluster-processes.ts";
 import { discardWarmDirectories, warmBrokerDirectory, warmClusterDirectory } from "../warm-directories.ts";
@@ -72,7 +71,7 @@ export async function runLoadOn(
     ...load,
     servers: servers.map(({ address, pid, httpAddress }) => ({ address, pid, httpAddress })),
   };
-  const program = [...memoryFlags, join(import.meta.dirname, "load-process.ts"), JSON.stringify(job)];
+  const program = [join(import.meta.dirname, "load-process.ts"), JSON.stringify(job)];
   const { stdout } = await promisify(execFile)(process.execPath, program, {
     env: { ...process.env, [loginVariable]: JSON.stringify(login ?? null) },
     timeout: (load.seconds + load.warmupSeconds) * 1_000 + overheadMsMax,

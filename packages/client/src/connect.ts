@@ -121,12 +121,13 @@ function withPortHint({ message, details }: Pick<Failure, "message" | "details">
 
 async function nodePorts(): Promise<ClientPorts> {
   // Destructured, so that a bundler can drop the server-only exports.
-  const { nodeClock, nodeCompression, nodeEntropy, nodeHashing } = await import("@varve/runtime/node");
+  const { nodeClock, nodeCompression, nodeEntropy, nodeHashing, youngBallast } = await import("@varve/runtime/node");
   return {
     clock: nodeClock,
     entropy: nodeEntropy(),
     compression: nodeCompression,
     hashing: nodeHashing,
+    heap: youngBallast,
     network: await loadGrpcNetwork(),
   };
 }

@@ -17,12 +17,6 @@ const managedSettings = ["segment.bytes", "cleanup.policy", "retention.bytes", "
 export async function runBench(mode: Workload["mode"], invocation: Invocation<WriteFlags>): Promise<number> {
   // A static import would put the load generator in the chunk that every command loads.
   const { Benchmark, diskBytesMin, withTemporaryTopic } = await import("../load/index.ts");
-  const [{ memoryFlags }, { setFlagsFromString }] = await Promise.all([
-    import("@varve/runtime/node"),
-    import("node:v8"),
-  ]);
-  // Otherwise this process's garbage collection would limit the load.
-  for (const flag of memoryFlags) setFlagsFromString(flag);
   const { flags, output, say, signal } = invocation;
   const workload = workloadOf(mode, invocation);
   validate(workload, diskBytesMin(workload));

@@ -172,6 +172,7 @@ export class PartitionReader implements BatchSource {
     try {
       const batch = await this.#queue.take(signal);
       if (batch === undefined) this.close();
+      else this.#context.ports.heap?.allocated(batch.byteLength);
       return batch;
     } catch (error) {
       // A caller that only aborted its wait is expected to call again.

@@ -18,3 +18,4 @@ export { type TlsAcceptor, type TlsAcceptorOptions, tlsAcceptor } from "./tls/ac
 export { startTls, TlsHandshakeError } from "./tls/client.ts";
 export { tcpSocketOf } from "./tls/context.ts";
 export { emitWarning } from "./warning.ts";
+export { youngBallast } from "./young-ballast.ts";

@@ -1,0 +1,67 @@
+import { execFile } from "node:child_process";
+import { promisify } from "node:util";
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { YoungBallast } from "../src/node/young-ballast.ts";
+
+const mebibyte = 1_048_576;
+
+describe("with a fake clock", () => {
+  beforeEach(() => void vi.useFakeTimers());
+  afterEach(() => void vi.useRealTimers());
+
+  function consume(ballast: YoungBallast, mebibytesPerSecond: number, seconds: number): void {
+    for (let count = 0; count < mebibytesPerSecond * seconds; count++) {
+      vi.advanceTimersByTime(1_000 / mebibytesPerSecond);
+      ballast.allocated(mebibyte);
+    }
+  }
+
+  test.each([
+    ["20.19.0", 0],
+    ["22.12.0", 0],
+    ["24.17.0", 96],
+    ["26.10.0", 32],
+  ])("a fast consumer on Node %s holds %i MiB", (version, mebibytes) => {
+    const ballast = new YoungBallast(version);
+    consume(ballast, 100, 2);
+    expect(ballast.heldBytes).toBe(mebibytes * mebibyte);
+  });
+
+  test("a slow consumer holds none", () => {
+    const ballast = new YoungBallast("26.10.0");
+    consume(ballast, 10, 20);
+    expect(ballast.heldBytes).toBe(0);
+  });
+
+  test("ballast stays during a load and is freed after it", () => {
+    const ballast = new YoungBallast("26.10.0");
+    consume(ballast, 50, 15);
+    vi.advanceTimersByTime(5_000);
+    expect(ballast.heldBytes).toBe(32 * mebibyte);
+    vi.advanceTimersByTime(5_000);
+    expect(ballast.heldBytes).toBe(0);
+  });
+});
+
+test("V8 frees a stream of buffers in young collections", async () => {
+  const program = `
+    import { GCProfiler } from "node:v8";
+    import { youngBallast } from ${JSON.stringify(new URL("../src/node/young-ballast.ts", import.meta.url))};
+    const profiler = new GCProfiler();
+    profiler.start();
+    const kept = [];
+    for (let count = 0; count < 2048; count++) {
+      const buffer = Buffer.allocUnsafeSlow(${mebibyte});
+      if (count % 128 === 0) kept.push(buffer);
+      youngBallast.allocated(buffer.length);
+      await new Promise(setImmediate);
+    }
+    console.log(JSON.stringify(profiler.stop().statistics.map(({ gcType }) => gcType)));`;
+  // A background thread that frees the buffers late would make the count depend on timing.
+  const flags = ["--single-threaded-gc", "--input-type=module"];
+  const { stdout } = await promisify(execFile)(process.execPath, [...flags, "--eval", program]);
+  const collections = JSON.parse(stdout) as string[];
+  expect(collections.filter((type) => type === "Scavenge").length).toBeGreaterThan(50);
+  // Without ballast there are about 10.
+  expect(collections.filter((type) => type === "MarkSweepCompact").length).toBeLessThan(5);
+});
