@@ -22,6 +22,8 @@ export class JobStore {
   head: Head = unstarted;
   history: History = noHistory;
   readonly #dirtyBlocks = new Set<number>();
+  /** A dirty block, or -1. */
+  #lastTouched = -1;
   #storedHead = unstarted;
   #storedHistory = noHistory;
   /** The head as of the last reset, until it is stored. */
@@ -40,7 +42,9 @@ export class JobStore {
   }
 
   touch(offset: number): void {
-    this.#dirtyBlocks.add(blockOf(offset));
+    const block = blockOf(offset);
+    if (block !== this.#lastTouched) this.#dirtyBlocks.add(block);
+    this.#lastTouched = block;
   }
 
   /** @returns how many of the block's jobs were void. */
@@ -81,6 +85,7 @@ export class JobStore {
     if (this.head !== (this.#resetHead ?? this.#storedHead) || this.history !== this.#storedHistory)
       blocks.push(encodeHead(this.head, this.history));
     this.#dirtyBlocks.clear();
+    this.#lastTouched = -1;
     this.#storedHead = this.head;
     this.#storedHistory = this.history;
     this.#resetHead = undefined;

@@ -1,5 +1,6 @@
 // The unfinished jobs of a partition, grouped into blocks of consecutive offsets. A block is one
-// array of unboxed numbers, so a job costs 24 bytes and a finished job costs nothing.
+// array of unboxed numbers, so a job costs 24 bytes. Finished jobs are marked, and dropped from
+// their block once they are the majority.
 
 import type { JobState } from "@varve/api";
 
@@ -24,6 +25,15 @@ const stride = 3;
 const stateShift = 8;
 const excusedShift = 11;
 const countShift = 14;
+/** The state code of a deleted entry. */
+const finished = 7;
+
+interface Block {
+  readonly number: number;
+  readonly entries: number[];
+  /** Entries that are not finished; at least 1. */
+  size: number;
+}
 
 export function blockOf(offset: number): number {
   return Math.floor(offset / blockOffsets);
@@ -31,7 +41,8 @@ export function blockOf(offset: number): number {
 
 export class JobTable {
   /** Ascending, because jobs are added in offset order. */
-  readonly #blocks = new Map<number, number[]>();
+  readonly #blocks = new Map<number, Block>();
+  #lastUsed: Block | undefined;
   #size = 0;
 
   get size(): number {
@@ -47,44 +58,48 @@ export class JobTable {
   }
 
   get(offset: number): Job | undefined {
-    const block = blockOf(offset);
-    const entries = this.#blocks.get(block);
-    const at = find(entries, offset);
-    return at < 0 ? undefined : read(block, entries!, at);
+    const block = this.#block(blockOf(offset));
+    const at = block === undefined ? -1 : find(block.entries, offset);
+    return at < 0 || stateCode(block!.entries[at]!) === finished ? undefined : read(block!.number, block!.entries, at);
   }
 
   /** Updates a job, or adds one above all others. */
   put({ offset, state, deliveryCount, excused, dueMs, keyHash }: Job): void {
-    const entries = this.#blocks.get(blockOf(offset));
+    const number = blockOf(offset);
+    const position = offset - number * blockOffsets;
     const packed =
-      (offset % blockOffsets) |
-      (states.indexOf(state) << stateShift) |
-      (excused << excusedShift) |
-      (deliveryCount << countShift);
-    const at = find(entries, offset);
-    if (at >= 0) {
-      entries![at] = packed;
-      entries![at + 1] = dueMs;
+      position | (states.indexOf(state) << stateShift) | (excused << excusedShift) | (deliveryCount << countShift);
+    const block = this.#block(number);
+    if (block === undefined) this.#blocks.set(number, { number, entries: [packed, dueMs, keyHash], size: 1 });
+    else if (position > positionOf(block.entries[block.entries.length - stride]!)) {
+      block.entries.push(packed, dueMs, keyHash);
+      block.size += 1;
+    } else {
+      const at = find(block.entries, offset);
+      block.entries[at] = packed;
+      block.entries[at + 1] = dueMs;
       return;
     }
     this.#size += 1;
-    if (entries === undefined) this.#blocks.set(blockOf(offset), [packed, dueMs, keyHash]);
-    else entries.push(packed, dueMs, keyHash);
   }
 
   /** The job must exist. */
   delete(offset: number): void {
-    const entries = this.#blocks.get(blockOf(offset))!;
-    for (let at = find(entries, offset) + stride; at < entries.length; at += 1) entries[at - stride] = entries[at]!;
-    entries.length -= stride;
+    const block = this.#block(blockOf(offset))!;
+    block.entries[find(block.entries, offset)]! |= finished << stateShift;
+    block.size -= 1;
     this.#size -= 1;
-    if (entries.length === 0) this.#blocks.delete(blockOf(offset));
+    if (block.size === 0) {
+      this.#blocks.delete(block.number);
+      this.#lastUsed = undefined;
+    } else if (2 * block.size * stride < block.entries.length) dropFinished(block.entries);
   }
 
   inBlock(block: number): Job[] {
-    const entries = this.#blocks.get(block) ?? [];
+    const entries = this.#blocks.get(block)?.entries ?? [];
     const jobs: Job[] = [];
-    for (let at = 0; at < entries.length; at += stride) jobs.push(read(block, entries, at));
+    for (let at = 0; at < entries.length; at += stride)
+      if (stateCode(entries[at]!) !== finished) jobs.push(read(block, entries, at));
     return jobs;
   }
 
@@ -100,13 +115,23 @@ export class JobTable {
   oldestDueMs(): number {
     const delayed = states.indexOf("delayed");
     let oldestMs = Number.POSITIVE_INFINITY;
-    for (const entries of this.#blocks.values()) {
+    for (const { entries } of this.#blocks.values()) {
       for (let at = 0; at < entries.length; at += stride) {
-        if (entries[at + 1]! < oldestMs && stateCode(entries[at]!) !== delayed) oldestMs = entries[at + 1]!;
+        const code = stateCode(entries[at]!);
+        if (entries[at + 1]! < oldestMs && code !== delayed && code !== finished) oldestMs = entries[at + 1]!;
       }
     }
     return oldestMs;
   }
+
+  #block(number: number): Block | undefined {
+    if (this.#lastUsed?.number !== number) this.#lastUsed = this.#blocks.get(number);
+    return this.#lastUsed;
+  }
+}
+
+function positionOf(packed: number): number {
+  return packed & (blockOffsets - 1);
 }
 
 function stateCode(packed: number): number {
@@ -116,7 +141,7 @@ function stateCode(packed: number): number {
 function read(block: number, entries: readonly number[], at: number): Job {
   const packed = entries[at]!;
   return {
-    offset: block * blockOffsets + (packed & (blockOffsets - 1)),
+    offset: block * blockOffsets + positionOf(packed),
     state: states[stateCode(packed)]!,
     deliveryCount: packed >> countShift,
     excused: (packed >> excusedShift) & 7,
@@ -125,14 +150,22 @@ function read(block: number, entries: readonly number[], at: number): Job {
   };
 }
 
-/** Binary search. @returns the entry's index, or -1. */
-function find(entries: readonly number[] | undefined, offset: number): number {
-  const position = offset % blockOffsets;
+function dropFinished(entries: number[]): void {
+  let end = 0;
+  for (let at = 0; at < entries.length; at += stride) {
+    if (stateCode(entries[at]!) === finished) continue;
+    for (let field = 0; field < stride; field += 1) entries[end++] = entries[at + field]!;
+  }
+  entries.length = end;
+}
+
+/** Binary search that first tries where the entry is in a block without gaps. @returns its index, or -1. */
+function find(entries: readonly number[], offset: number): number {
+  const position = offset - blockOf(offset) * blockOffsets;
   let low = 0;
-  let high = (entries?.length ?? 0) / stride - 1;
-  while (low <= high) {
-    const middle = (low + high) >> 1;
-    const found = entries![middle * stride]! & (blockOffsets - 1);
+  let high = Math.min(entries.length / stride - 1, position - positionOf(entries[0]!));
+  for (let middle = high; low <= high; middle = (low + high) >> 1) {
+    const found = positionOf(entries[middle * stride]!);
     if (found === position) return middle * stride;
     if (found < position) low = middle + 1;
     else high = middle - 1;

@@ -1,21 +1,25 @@
 // The locks of one partition and their deadlines, in monotonic time.
 
-interface Lock {
+import { OffsetMap } from "./offset-map.ts";
+
+/** Shared by the jobs that were locked together. */
+export interface Lock {
   /** The hash of the member id. */
   readonly owner: number;
   readonly durationMs: number;
-  deadlineMs: number;
+  readonly deadlineMs: number;
   /** The job was delivered as a suspect without neighbours. Like `isLeaving`, it is not stored. */
   readonly isAlone: boolean;
   /** The last renewal said that the worker is shutting down. */
-  isLeaving: boolean;
+  readonly isLeaving: boolean;
 }
 
 /** Expiry scans all locks, so it runs at most this often. */
 const scanIntervalMs = 20;
 
 export class Locks {
-  readonly #locks = new Map<number, Lock>();
+  readonly #locks = new OffsetMap<Lock>();
+  #lastAdded: Lock | undefined;
   #nextScanMs = Number.POSITIVE_INFINITY;
 
   get size(): number {
@@ -31,24 +35,35 @@ export class Locks {
     return this.#locks.get(offset)?.owner;
   }
 
-  get(offset: number): Readonly<Lock> | undefined {
+  get(offset: number): Lock | undefined {
     return this.#locks.get(offset);
   }
 
   ownedBy(owner: number): number[] {
-    return [...this.#locks].flatMap(([offset, lock]) => (lock.owner === owner ? [offset] : []));
+    const offsets: number[] = [];
+    this.#locks.forEach((lock, offset) => {
+      if (lock.owner === owner) offsets.push(offset);
+    });
+    return offsets;
   }
 
   add(offset: number, owner: number, durationMs: number, nowMs: number, isAlone = false): void {
-    this.#locks.set(offset, { owner, durationMs, deadlineMs: nowMs + durationMs, isAlone, isLeaving: false });
-    this.#nextScanMs = Math.min(this.#nextScanMs, nowMs + durationMs);
+    const deadlineMs = nowMs + durationMs;
+    const last = this.#lastAdded;
+    const isSame =
+      last?.owner === owner &&
+      last.durationMs === durationMs &&
+      last.deadlineMs === deadlineMs &&
+      last.isAlone === isAlone;
+    this.#lastAdded = isSame ? last : { owner, durationMs, deadlineMs, isAlone, isLeaving: false };
+    this.#locks.set(offset, this.#lastAdded);
+    this.#nextScanMs = Math.min(this.#nextScanMs, deadlineMs);
   }
 
   /** Keeps the duration that the worker was told, even if the group's setting has changed. */
   renew(offset: number, nowMs: number, isLeaving: boolean): void {
     const lock = this.#locks.get(offset)!;
-    lock.deadlineMs = nowMs + lock.durationMs;
-    lock.isLeaving = isLeaving;
+    this.#locks.set(offset, { ...lock, deadlineMs: nowMs + lock.durationMs, isLeaving });
   }
 
   delete(offset: number): void {
@@ -60,10 +75,10 @@ export class Locks {
     const offsets: number[] = [];
     if (nowMs < this.#nextScanMs) return offsets;
     let nextMs = Number.POSITIVE_INFINITY;
-    for (const [offset, { deadlineMs }] of this.#locks) {
+    this.#locks.forEach(({ deadlineMs }, offset) => {
       if (deadlineMs <= nowMs) offsets.push(offset);
       else nextMs = Math.min(nextMs, deadlineMs);
-    }
+    });
     this.#nextScanMs = Math.max(nextMs, nowMs + scanIntervalMs);
     return offsets;
   }

@@ -1,0 +1,63 @@
+// A map for offsets that mostly come in runs. Neighbours share an array, so that adding and deleting
+// a run costs one hash table operation instead of one per offset.
+
+const pageOffsets = 32;
+
+interface Page<Value> {
+  readonly start: number;
+  readonly values: (Value | undefined)[];
+  size: number;
+}
+
+export class OffsetMap<Value extends object> {
+  readonly #pages = new Map<number, Page<Value>>();
+  #lastUsed: Page<Value> | undefined;
+  #size = 0;
+
+  get size(): number {
+    return this.#size;
+  }
+
+  get(offset: number): Value | undefined {
+    const page = this.#pageOf(offset);
+    return page?.values[offset - page.start];
+  }
+
+  set(offset: number, value: Value): void {
+    let page = this.#pageOf(offset);
+    if (page === undefined) {
+      page = { start: offset - (offset % pageOffsets), values: new Array(pageOffsets), size: 0 };
+      this.#pages.set(page.start, page);
+    }
+    if (page.values[offset - page.start] === undefined) {
+      page.size += 1;
+      this.#size += 1;
+    }
+    page.values[offset - page.start] = value;
+  }
+
+  delete(offset: number): void {
+    const page = this.#pageOf(offset);
+    if (page?.values[offset - page.start] === undefined) return;
+    page.values[offset - page.start] = undefined;
+    page.size -= 1;
+    this.#size -= 1;
+    if (page.size > 0) return;
+    this.#pages.delete(page.start);
+    this.#lastUsed = undefined;
+  }
+
+  /** In no particular order. `visit` may delete entries. */
+  forEach(visit: (value: Value, offset: number) => void): void {
+    for (const { start, values } of this.#pages.values()) {
+      for (let at = 0; at < pageOffsets; at += 1) if (values[at] !== undefined) visit(values[at]!, start + at);
+    }
+  }
+
+  #pageOf(offset: number): Page<Value> | undefined {
+    const page = this.#lastUsed;
+    if (page !== undefined && offset >= page.start && offset < page.start + pageOffsets) return page;
+    this.#lastUsed = this.#pages.get(offset - (offset % pageOffsets));
+    return this.#lastUsed;
+  }
+}
