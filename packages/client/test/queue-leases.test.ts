@@ -16,7 +16,7 @@ test.each(["on its way", "confirmed"])(
     const acks = [];
     const leases = new Leases({
       clock: { monotonicMs: () => nowMs, setTimer },
-      acks: { add: (_lease, action, done) => acks.push({ action, done }) },
+      acks: { add: (_lease, action, _nowMs, done) => acks.push({ action, done }) },
       processingTimeoutMs: 60_000,
     });
     const deliver = (deliveryCount) => {

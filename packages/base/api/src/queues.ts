@@ -3,7 +3,7 @@
 // A partition's leader hands out its records as jobs. It stores their state with the group's queue
 // coordinator before it responds, so locks and delivery counts survive a change of leader.
 
-import type { Offset, PartitionId, TopicId } from "@varve/model";
+import type { Codec, Offset, PartitionId, TopicId } from "@varve/model";
 import type { ClientIdentity } from "./coordinator-api.ts";
 import type { TopicPartitions } from "./groups.ts";
 import type { Outcome } from "./outcome.ts";
@@ -40,6 +40,11 @@ export interface AcquireRequest {
    * for suspects, and undefined if it cannot. In both cases a suspect limits the size of the response.
    */
   readonly concurrency?: number | undefined;
+  /**
+   * The worker accepts batches as they are stored if they have one of these codecs. It then skips the
+   * records outside the acquired ranges. Default: it accepts no stored batch.
+   */
+  readonly storedCodecs?: readonly Codec[] | undefined;
 }
 
 /** Both bounds are inclusive. */
@@ -54,10 +59,13 @@ export interface AcquiredRange extends OffsetRange {
 }
 
 export interface AcquiredJobs {
-  /** Ascending. Each offset in a range is a record in `batches`. */
+  /** Ascending. Each offset in a range is a record in `chunks`. */
   readonly ranges: readonly AcquiredRange[];
-  /** Uncompressed, non-transactional batches of exactly these records, with their original offsets. */
-  readonly batches: Uint8Array;
+  /**
+   * Each holds whole batches, and must not be modified. Without `storedCodecs` they are uncompressed, not
+   * transactional, and have exactly these records, with their original offsets.
+   */
+  readonly chunks: readonly Uint8Array[];
   /** How long the locks last, at least, counted from when the broker chose the jobs. */
   readonly lockMs: number;
   /** From receiving the request to choosing the jobs. With it a client can bound the locks' end. */

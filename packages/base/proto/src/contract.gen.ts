@@ -4087,6 +4087,11 @@ export interface AcquireRequestInput {
    * suspects, and 0 if it cannot. In both cases a suspect limits the size of the response.
    */
   concurrency?: number | undefined;
+  /**
+   * Lets the server send batches as they are stored, if their codec is listed: "none", "gzip", "snappy", "lz4"
+   * or "zstd". The client must then skip the records outside `ranges`. At most 16; unknown names are ignored.
+   */
+  storedCodecs?: readonly string[] | undefined;
 }
 
 export interface AcquireRequest {
@@ -4121,6 +4126,11 @@ export interface AcquireRequest {
    * suspects, and 0 if it cannot. In both cases a suspect limits the size of the response.
    */
   concurrency: number;
+  /**
+   * Lets the server send batches as they are stored, if their codec is listed: "none", "gzip", "snappy", "lz4"
+   * or "zstd". The client must then skip the records outside `ranges`. At most 16; unknown names are ignored.
+   */
+  storedCodecs: readonly string[];
 }
 
 export interface AcquireResponseInput {
@@ -4144,7 +4154,8 @@ export interface AcquireResultInput {
    */
   ranges?: readonly AcquiredRangeInput[] | undefined;
   /**
-   * Uncompressed record batches of exactly these records, with their original offsets.
+   * Uncompressed record batches of exactly these records, with their original offsets. With `stored_codecs`,
+   * also stored batches, which may be transactional and hold other records, but never aborted or control records.
    */
   batches?: Uint8Array | undefined;
   /**
@@ -4168,7 +4179,8 @@ export interface AcquireResult {
    */
   ranges: readonly AcquiredRange[];
   /**
-   * Uncompressed record batches of exactly these records, with their original offsets.
+   * Uncompressed record batches of exactly these records, with their original offsets. With `stored_codecs`,
+   * also stored batches, which may be transactional and hold other records, but never aborted or control records.
    */
   batches: Uint8Array;
   /**

@@ -17725,6 +17725,7 @@ return PartitionId;
 v1.AcquireRequest = (function() {
 function AcquireRequest(p) {
 this.partitions = [];
+this.storedCodecs = [];
 if (p)
 for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
 if (p[ks[i]] != null && ks[i] !== "__proto__")
@@ -17738,6 +17739,7 @@ AcquireRequest.prototype.maxRecords = 0;
 AcquireRequest.prototype.maxBytes = 0;
 AcquireRequest.prototype.maxWaitMs = 0;
 AcquireRequest.prototype.concurrency = 0;
+AcquireRequest.prototype.storedCodecs = $util.emptyArray;
 AcquireRequest.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -17763,6 +17765,10 @@ if (m.maxWaitMs != null && Object.hasOwnProperty.call(m, "maxWaitMs"))
 w.uint32(56).uint32(m.maxWaitMs);
 if (m.concurrency != null && Object.hasOwnProperty.call(m, "concurrency"))
 w.uint32(64).uint32(m.concurrency);
+if (m.storedCodecs != null && m.storedCodecs.length) {
+for (var i = 0; i < m.storedCodecs.length; ++i)
+w.uint32(74).string(m.storedCodecs[i]);
+}
 return w;
 };
 AcquireRequest.decode = function decode(r, l, e, n) {
@@ -17812,6 +17818,12 @@ case 8: {
 m.concurrency = r.uint32();
 break;
 }
+case 9: {
+if (!(m.storedCodecs && m.storedCodecs.length))
+m.storedCodecs = [];
+m.storedCodecs.push(r.string());
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -17829,6 +17841,7 @@ throw Error("max depth exceeded");
 var d = {};
 if (o.arrays || o.defaults) {
 d.partitions = [];
+d.storedCodecs = [];
 }
 if (o.defaults) {
 d.groupId = "";
@@ -17865,6 +17878,12 @@ d.maxWaitMs = m.maxWaitMs;
 }
 if (m.concurrency != null && Object.hasOwnProperty.call(m, "concurrency")) {
 d.concurrency = m.concurrency;
+}
+if (m.storedCodecs && m.storedCodecs.length) {
+d.storedCodecs = [];
+for (var j = 0; j < m.storedCodecs.length; ++j) {
+d.storedCodecs[j] = m.storedCodecs[j];
+}
 }
 return d;
 };

@@ -2,9 +2,9 @@
 // responds once the locks are durable.
 
 import type { AcquiredJobs, AcquiredRange, AcquireRequest, Outcome } from "@varve/api";
-import { acquireRecordsMax, failureOf, type Offset, type QueueSettings } from "@varve/model";
+import { acquireRecordsMax, type Compression, failureOf, type Offset, type QueueSettings } from "@varve/model";
 import { type Clock, turn } from "@varve/runtime";
-import { RecordEncoder } from "./committed-records.ts";
+import { JobBatches } from "./job-batches.ts";
 import { acquireBytesMax, acquireWaitMsMax } from "./limits.ts";
 import type { Allowance, LoadedQueue, Share, TakenJob } from "./loaded-queue.ts";
 import { failed } from "./outcomes.ts";
@@ -19,22 +19,29 @@ interface Claim extends Share {
   error: unknown;
 }
 
+interface Choice {
+  /** A time before the first lock. */
+  readonly chosenMs: number;
+  /** What the jobs leave of the response's size limit. */
+  readonly spareBytes: number;
+}
+
 export class Acquirer {
   readonly #clock: Clock;
   readonly #registry: QueueRegistry;
-  readonly #encoder: RecordEncoder;
+  readonly #compression: Compression;
 
   constructor({ broker }: QueueContext, registry: QueueRegistry) {
     this.#clock = broker.clock;
     this.#registry = registry;
-    this.#encoder = new RecordEncoder(broker.compression);
+    this.#compression = broker.compression;
   }
 
   async acquire(request: AcquireRequest, receivedMs: number, signal: AbortSignal): Promise<Outcome<AcquiredJobs>[]> {
     const deadlineMs = receivedMs + Math.min(request.maxWaitMs, acquireWaitMsMax);
     for (let isRetry = false; ; isRetry = true) {
       const claims = await Promise.all(request.partitions.map((id) => this.#claim(request, id)));
-      const chosenMs = await this.#choose(request, claims, deadlineMs, signal);
+      const { chosenMs, spareBytes } = await this.#choose(request, claims, deadlineMs, signal);
       await Promise.all(claims.map(commit));
       // Settings arrive with a write. Jobs chosen under older ones could violate a new share.order.
       const isOutdated = claims.some(
@@ -45,7 +52,8 @@ export class Acquirer {
         signal.throwIfAborted();
         continue;
       }
-      return claims.map((claim) => this.#outcome(claim, Math.floor(chosenMs - receivedMs)));
+      const batches = new JobBatches(this.#compression, request.storedCodecs ?? [], spareBytes);
+      return claims.map((claim) => this.#outcome(claim, batches, Math.floor(chosenMs - receivedMs)));
     }
   }
 
@@ -60,18 +68,18 @@ export class Acquirer {
     );
   }
 
-  /** Returns once a partition has yielded a job, a suspect or an error. @returns a time before the first lock. */
+  /** Returns once a partition has yielded a job, a suspect or an error. */
   async #choose(
     request: AcquireRequest,
     claims: readonly Claim[],
     deadlineMs: number,
     signal: AbortSignal,
-  ): Promise<number> {
+  ): Promise<Choice> {
     const records = Math.min(request.maxRecords, acquireRecordsMax);
     const queues = claims.flatMap(({ queue }) => queue ?? []);
     for (;;) {
       const startMs = this.#clock.monotonicMs();
-      if (signal.aborted) return startMs;
+      if (signal.aborted) return { chosenMs: startMs, spareBytes: 0 };
       const bytes = Math.min(request.maxBytes, request.bytesMaxNow?.() ?? acquireBytesMax, acquireBytesMax);
       const allowance: Allowance = { records, bytes, taken: 0, concurrency: request.concurrency };
       // The second pass spends what partitions with few jobs left of their share.
@@ -79,7 +87,7 @@ export class Acquirer {
       if (allowance.taken > 0) await takeShares(request.memberId, claims, allowance);
       const isOver = claims.length === 0 || this.#clock.monotonicMs() >= deadlineMs;
       if (allowance.taken > 0 || isOver || claims.some(({ error, hasSuspects }) => error !== undefined || hasSuspects))
-        return startMs;
+        return { chosenMs: startMs, spareBytes: allowance.bytes };
       for (const queue of queues) queue.changed();
       await (queues.some((queue) => queue.hasWork) ? turn(this.#clock) : this.#wait(queues, deadlineMs, signal));
     }
@@ -108,13 +116,13 @@ export class Acquirer {
     queue.commit().catch(failureOf);
   }
 
-  #outcome({ queue, taken, hasSuspects, error }: Claim, waitedMs: number): Outcome<AcquiredJobs> {
+  #outcome({ queue, taken, hasSuspects, error }: Claim, batches: JobBatches, waitedMs: number): Outcome<AcquiredJobs> {
     if (error !== undefined) return failed(failureOf(error));
     taken.sort((one, other) => one.record.offset - other.record.offset);
     const records = taken.map(({ record }) => record);
-    const batches = this.#encoder.encode(records, queue!.place.leadership.leaderEpoch);
+    const chunks = batches.chunksOf(records, queue!.place.leadership.leaderEpoch);
     const lockMs = queue!.jobs.settings["share.record.lock.duration.ms"];
-    return { kind: "ok", value: { ranges: rangesOf(taken), batches, lockMs, waitedMs, hasSuspects } };
+    return { kind: "ok", value: { ranges: rangesOf(taken), chunks, lockMs, waitedMs, hasSuspects } };
   }
 }
 

@@ -1,9 +1,8 @@
-// Reads and decodes one step's worth of a partition's committed records, and encodes acquired ones.
+// Reads and decodes one step's worth of a partition's committed records.
 
 import { ClusterError, type Compression, failureOf, type Offset, runAtOnce, type Steps } from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
 import {
-  BatchBuilder,
   baseOffsetOf,
   batchSize,
   CommittedFilter,
@@ -13,13 +12,20 @@ import {
   maxTimestampOf,
   OversizedRecordError,
   RecordReader,
-  stampBatch,
 } from "@varve/record";
 import { type Clock, runInSteps } from "@varve/runtime";
 import { unreadable } from "../handlers/unreadable.ts";
 import { jobHeadersMax } from "./limits.ts";
 
+/** A committed batch as the log returned it. */
+export interface StoredBatch {
+  readonly bytes: Uint8Array;
+  /** The uncompressed size of its records. Undefined if a worker might fail to decode some of them. */
+  recordsBytes: number | undefined;
+}
+
 export interface JobRecord extends LogRecord {
+  readonly batch: StoredBatch;
   /** Above `jobHeadersMax`, `headers` is empty. */
   readonly headerCount: number;
   /** Why the stored record cannot be decoded. It then stands in with an empty value, and no key or headers. */
@@ -44,6 +50,8 @@ const readBytes = 262_144;
 const decodedBytesTarget = 1_048_576;
 /** Decoding stops inside a batch whose records take this much memory. Resuming decompresses it again. */
 const batchBytesMax = 16_777_216;
+/** A worker decodes a stored batch in one go, so a larger one is never sent whole. */
+const storedRecordsBytesMax = 4_194_304;
 const recordOverheadBytes = 400;
 const headerOverheadBytes = 200;
 
@@ -119,6 +127,7 @@ function* decode(
   const lastOffset = lastOffsetOf(chunk, at);
   let nextOffset = Math.max(from, baseOffsetOf(chunk, at));
   let buffer = chunk.buffer;
+  const batch: StoredBatch = { bytes: chunk.subarray(at, at + batchSize(chunk, at)), recordsBytes: undefined };
   /** @returns whether the step is full. */
   const add = (record: JobRecord) => {
     records.push(record);
@@ -135,6 +144,7 @@ function* decode(
       value: noBytes,
       headers: [],
       headerCount: 0,
+      batch,
       problem,
     });
   const addCurrent = () => {
@@ -144,14 +154,16 @@ function* decode(
     if (reader.buffer !== buffer) decoded.bytes += reader.buffer.byteLength;
     buffer = reader.buffer;
     const headers = headerCount > jobHeadersMax ? [] : reader.headers();
-    return add({ offset, timestamp, key: reader.key, value: reader.value, headers, headerCount });
+    return add({ offset, timestamp, key: reader.key, value: reader.value, headers, headerCount, batch });
   };
   try {
     // The log verifies checksums when it appends a batch and when it reads one from disk.
     reader.open(chunk, at, { verify: false });
     for (let isDone = false; !isDone; ) {
       try {
-        yield* reader.scan(addCurrent);
+        const isPartial = yield* reader.scan(addCurrent);
+        if (!isPartial && reader.decompressedBytes <= storedRecordsBytesMax)
+          batch.recordsBytes = reader.decompressedBytes;
         isDone = true;
       } catch (error) {
         if (!(error instanceof OversizedRecordError)) throw error;
@@ -172,38 +184,4 @@ export function recordBytes({ key, value, headers }: LogRecord): number {
   let bytes = 16 + (key?.length ?? 0) + (value?.length ?? 0);
   for (const header of headers) bytes += 4 + header.key.length + (header.value?.length ?? 0);
   return bytes;
-}
-
-/** Encodes records under their original offsets, with one batch per run of consecutive offsets. */
-export class RecordEncoder {
-  readonly #builder: BatchBuilder;
-
-  constructor(compression: Compression) {
-    const unlimited = Number.MAX_SAFE_INTEGER;
-    this.#builder = new BatchBuilder({ bytesTarget: unlimited, bytesMax: unlimited }, compression);
-  }
-
-  /** @param records ascending. */
-  encode(records: readonly LogRecord[], leaderEpoch: number): Uint8Array {
-    const builder = this.#builder;
-    const batches: Uint8Array[] = [];
-    for (let at = 0; at < records.length; ) {
-      const baseOffset = records[at]!.offset;
-      for (; records[at]?.offset === baseOffset + builder.recordCount; at += 1) {
-        const { timestamp, key, value, headers } = records[at]!;
-        if (!builder.append(timestamp, key, value, headers)) break;
-      }
-      const batch = builder.finish();
-      stampBatch(batch, 0, baseOffset, leaderEpoch);
-      batches.push(batch);
-    }
-    if (batches.length === 1) return batches[0]!;
-    const joined = new Uint8Array(batches.reduce((bytes, { length }) => bytes + length, 0));
-    let end = 0;
-    for (const batch of batches) {
-      joined.set(batch, end);
-      end += batch.length;
-    }
-    return joined;
-  }
 }

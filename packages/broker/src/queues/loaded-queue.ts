@@ -4,9 +4,8 @@
 import type { JobSummary, QueueConfig, QueuePartitionStatus } from "@varve/api";
 import { concurrencyMaxOf, type Instant, JobQueue, takeBlocks } from "@varve/coordinators";
 import { ClusterError, failureOf, type Offset, parseQueueConfig } from "@varve/model";
-import type { LogRecord } from "@varve/record";
 import { type Timer, turn } from "@varve/runtime";
-import { recordBytes } from "./committed-records.ts";
+import { type JobRecord, recordBytes } from "./committed-records.ts";
 import { DeadLetters } from "./dead-letters.ts";
 import { GroupCommit } from "./group-commit.ts";
 import { queueIdleMsMax } from "./limits.ts";
@@ -17,7 +16,7 @@ import { RecordCache } from "./record-cache.ts";
 import { writeBytesMax } from "./state-writes.ts";
 
 export interface TakenJob {
-  readonly record: LogRecord;
+  readonly record: JobRecord;
   readonly deliveryCount: number;
 }
 

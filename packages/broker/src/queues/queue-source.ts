@@ -4,7 +4,6 @@
 import type { JobSummary } from "@varve/api";
 import { type JobQueue, type NewJob, toJob } from "@varve/coordinators";
 import type { Offset } from "@varve/model";
-import type { LogRecord } from "@varve/record";
 import { turn } from "@varve/runtime";
 import { type CommittedRecords, type JobRecord, readCommittedRecords, recordBytes } from "./committed-records.ts";
 import { withoutForeignCopies } from "./foreign-copies.ts";
@@ -41,7 +40,7 @@ export class QueueSource {
       : Number.POSITIVE_INFINITY;
   }
 
-  cached(offset: number): LogRecord | undefined {
+  cached(offset: number): JobRecord | undefined {
     return this.#cache.get(offset);
   }
 

@@ -1,18 +1,19 @@
 // Keeps the decoded records of jobs that will be delivered soon. Records are views into the bytes
 // of the read that found them, so memory is counted, and evicted, by whole reads.
 
-import type { LogRecord } from "@varve/record";
+import { OffsetMap } from "@varve/coordinators";
+import type { JobRecord } from "./committed-records.ts";
 import { recordCacheBytesMax } from "./limits.ts";
 
 interface Page {
-  readonly entries: Map<number, Entry>;
+  readonly entries: OffsetMap<Entry>;
   readonly offsets: number[];
   readonly bytes: number;
   unfinished: number;
 }
 
 interface Entry {
-  readonly record: LogRecord;
+  readonly record: JobRecord;
   readonly page: Page;
 }
 
@@ -41,19 +42,19 @@ export class RecordCacheBudget {
 /** The records of one queue partition. */
 export class RecordCache {
   readonly #budget: RecordCacheBudget;
-  readonly #entries = new Map<number, Entry>();
+  readonly #entries = new OffsetMap<Entry>();
 
   constructor(budget: RecordCacheBudget) {
     this.#budget = budget;
   }
 
-  get(offset: number): LogRecord | undefined {
+  get(offset: number): JobRecord | undefined {
     return this.#entries.get(offset)?.record;
   }
 
   /** @param bytes the memory that the records keep alive. */
-  add(records: readonly LogRecord[], bytes: number): void {
-    const missing = records.filter(({ offset }) => !this.#entries.has(offset));
+  add(records: readonly JobRecord[], bytes: number): void {
+    const missing = records.filter(({ offset }) => this.#entries.get(offset) === undefined);
     if (missing.length === 0) return;
     const page: Page = {
       entries: this.#entries,
@@ -74,6 +75,8 @@ export class RecordCache {
   }
 
   clear(): void {
-    for (const { page } of this.#entries.values()) this.#budget.evict(page);
+    this.#entries.forEach(({ page }) => {
+      this.#budget.evict(page);
+    });
   }
 }

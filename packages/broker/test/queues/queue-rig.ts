@@ -80,7 +80,7 @@ class QueueRig {
       if (failure !== undefined) throw failure;
       const countOf = (offset) =>
         value.ranges.find((range) => range.firstOffset <= offset && offset <= range.lastOffset).deliveryCount;
-      return recordsOf(value.batches).map((record) => ({
+      return value.chunks.flatMap(recordsOf).map((record) => ({
         ...record,
         partition: partitions[at],
         count: countOf(record.offset),

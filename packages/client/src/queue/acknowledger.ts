@@ -8,7 +8,7 @@ import { Alarm } from "../retries/alarm.ts";
 import { entriesPerCallMax } from "../routing/leader-calls.ts";
 import { type AckRange, acknowledgementOf, type PendingAck, rangesOf } from "./ack-ranges.ts";
 import { AckError } from "./job.ts";
-import type { AckCallback, Lease } from "./lease.ts";
+import type { AckCallback, Confirmation, Lease } from "./lease.ts";
 import type { QueuePartition, QueuePartitions } from "./queue-partitions.ts";
 
 export interface AcknowledgerOptions {
@@ -50,9 +50,9 @@ export class Acknowledger {
   }
 
   /** Retries for up to `requestTimeoutMs`, then calls `done` with an error. */
-  add(lease: Lease, action: JobAction, done: AckCallback): void {
+  add(lease: Lease, action: JobAction, nowMs: number, done: AckCallback): void {
     const { context, closing } = this.#options;
-    const deadlineMs = context.ports.clock.monotonicMs() + context.requestTimeoutMs;
+    const deadlineMs = nowMs + context.requestTimeoutMs;
     // A return does not count as a delivery, so a repeat would also match this worker's next lock on the job.
     const isRepeatable = action.kind !== "return" || closing.aborted;
     this.#unsettled += 1;
@@ -137,17 +137,18 @@ export class Acknowledger {
       send: (queues, signal) => queues.acknowledge(request, signal),
     });
     this.#busyLeaders.delete(leader);
+    const confirmation = { sentAtMs, receivedAtMs: context.ports.clock.monotonicMs() };
     outcomes.forEach((outcome, at) => {
-      if (outcome.kind === "ok") this.#onSuccess(ranges[at]!, sentAtMs);
+      if (outcome.kind === "ok") this.#onSuccess(ranges[at]!, confirmation);
       else this.#onFailure(ranges[at]!, outcome.failure);
     });
     this.wake();
     onSettled();
   }
 
-  #onSuccess(range: AckRange, sentAtMs: number): void {
+  #onSuccess(range: AckRange, confirmation: Confirmation): void {
     range[0]!.lease.grant.partition.ackRetry.reset();
-    for (const ack of range) this.#settle(ack, undefined, sentAtMs);
+    for (const ack of range) this.#settle(ack, undefined, confirmation);
   }
 
   #onFailure(range: AckRange, failure: Failure): void {
@@ -168,9 +169,9 @@ export class Acknowledger {
     this.#settle(ack, new AckError(code, message, doubt === undefined ? "refused" : "unknown", ack.lease.job));
   }
 
-  #settle(ack: PendingAck, error: AckError | undefined, sentAtMs?: number): void {
+  #settle(ack: PendingAck, error: AckError | undefined, confirmation?: Confirmation): void {
     this.#unsettled -= 1;
-    ack.done(error, sentAtMs);
+    ack.done(error, confirmation);
     if (this.#unsettled > 0) return;
     this.#drained?.resolve();
     this.#drained = undefined;

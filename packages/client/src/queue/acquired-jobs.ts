@@ -1,33 +1,62 @@
 // Decodes the jobs of an acquire response.
 
 import type { AcquiredJobs } from "@varve/api";
-import type { Compression, Offset } from "@varve/model";
+import type { Codec, Compression, Offset } from "@varve/model";
 import { batchSize, leaderEpochOf, RecordReader } from "@varve/record";
 import { ConsumerRecord } from "../consumer/consumer-record.ts";
 import type { TopicPartition } from "../routing/leader-calls.ts";
 
-/** @throws {ClusterError} CORRUPT_MESSAGE */
+const codecsByPort = new WeakMap<Compression, readonly Codec[]>();
+
+/**
+ * The codecs of the stored batches that a worker accepts. Snappy and LZ4 need optional packages, and
+ * zstd a recent Node; the broker decompresses what is not listed.
+ */
+export function storedCodecsOf(compression: Compression): readonly Codec[] {
+  let codecs = codecsByPort.get(compression);
+  if (codecs === undefined) {
+    try {
+      compression.compress("zstd", new Uint8Array(1));
+      codecs = ["none", "gzip", "zstd"];
+    } catch {
+      codecs = ["none", "gzip"];
+    }
+    codecsByPort.set(compression, codecs);
+  }
+  return codecs;
+}
+
+/**
+ * Skips the records that were not acquired.
+ * @returns the uncompressed size of all records, which the jobs keep in memory.
+ * @throws {ClusterError} CORRUPT_MESSAGE
+ */
 export function forEachJob(
   compression: Compression,
   { topic, partition }: TopicPartition,
-  { ranges, batches }: AcquiredJobs,
+  { ranges, chunks }: AcquiredJobs,
   visit: (record: ConsumerRecord, deliveryCount: number) => void,
-): void {
+): number {
   const reader = new RecordReader(compression);
   let next = 0;
-  for (let at = 0; at < batches.length; at += batchSize(batches, at)) {
-    reader.open(batches, at);
-    const leaderEpoch = leaderEpochOf(batches, at);
-    while (reader.next()) {
-      const { timestamp, key, value } = reader;
-      const offset = reader.offset as Offset;
-      while (next < ranges.length && ranges[next]!.lastOffset < offset) next += 1;
-      const range = ranges[next];
-      if (range === undefined || offset < range.firstOffset) continue;
-      visit(
-        new ConsumerRecord(topic, partition, offset, timestamp, key, value, reader.headers(), leaderEpoch),
-        range.deliveryCount,
-      );
+  let bytes = 0;
+  for (const chunk of chunks) {
+    for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) {
+      reader.open(chunk, at);
+      const leaderEpoch = leaderEpochOf(chunk, at);
+      while (reader.next()) {
+        const offset = reader.offset as Offset;
+        while (next < ranges.length && ranges[next]!.lastOffset < offset) next += 1;
+        const range = ranges[next];
+        if (range === undefined || offset < range.firstOffset) continue;
+        const { timestamp, key, value } = reader;
+        visit(
+          new ConsumerRecord(topic, partition, offset, timestamp, key, value, reader.headers(), leaderEpoch),
+          range.deliveryCount,
+        );
+      }
+      bytes += reader.decompressedBytes;
     }
   }
+  return bytes;
 }

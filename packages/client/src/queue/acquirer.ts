@@ -14,7 +14,7 @@ import { silentMsMax } from "../retries/retry-state.ts";
 import type { Wait, WaitCause } from "../retries/wait-warnings.ts";
 import { entriesPerCallMax } from "../routing/leader-calls.ts";
 import type { Acknowledger } from "./acknowledger.ts";
-import { forEachJob } from "./acquired-jobs.ts";
+import { forEachJob, storedCodecsOf } from "./acquired-jobs.ts";
 import { type Grant, Lease } from "./lease.ts";
 import type { Leases } from "./leases.ts";
 import type { PrefetchBuffer } from "./prefetch-buffer.ts";
@@ -225,7 +225,8 @@ export class Acquirer implements TurnTaker {
     // Prefetched jobs and unsent acks make even one handler a neighbour.
     const concurrency = isFocused ? 1 : Math.max(2, this.#options.concurrency);
     const limits = { maxRecords, maxBytes: acquireBytesMax, maxWaitMs, concurrency };
-    const request = { groupId, memberId, partitions: asked.map(({ id }) => id), from, ...limits };
+    const storedCodecs = storedCodecsOf(context.ports.compression);
+    const request = { groupId, memberId, partitions: asked.map(({ id }) => id), from, storedCodecs, ...limits };
     const sentAtMs = context.ports.clock.monotonicMs();
     const outcomes = await partitions.call({
       leader,
@@ -284,10 +285,9 @@ export class Acquirer implements TurnTaker {
 
   /** @returns the number of jobs. @throws {ClusterError} CORRUPT_MESSAGE */
   #receive(partition: QueuePartition, jobs: AcquiredJobs, sentAtMs: number, isFocused: boolean): number {
-    const { ranges, batches, lockMs, waitedMs } = jobs;
+    const { ranges, lockMs, waitedMs } = jobs;
     const { context, leases, buffer } = this.#options;
     if (ranges.length === 0) return 0;
-    const count = ranges.reduce((sum, { firstOffset, lastOffset }) => sum + lastOffset - firstOffset + 1, 0);
     const receivedAtMs = context.ports.clock.monotonicMs();
     const lockedAtMs = Math.min(sentAtMs + waitedMs, receivedAtMs);
     const grant: Grant = {
@@ -295,14 +295,18 @@ export class Acquirer implements TurnTaker {
       lockMs,
       lockedAtMs,
       receivedAtMs,
-      jobBytes: Math.ceil(batches.length / count),
+      jobBytes: 0,
       hasSuspects: isFocused && jobs.hasSuspects,
     };
-    forEachJob(context.ports.compression, partition, jobs, (record, deliveryCount) => {
-      const lease = new Lease(leases, grant, record, deliveryCount);
+    const received: Lease[] = [];
+    const bytes = forEachJob(context.ports.compression, partition, jobs, (record, deliveryCount) => {
+      received.push(new Lease(leases, grant, record, deliveryCount));
+    });
+    grant.jobBytes = Math.ceil(bytes / received.length);
+    for (const lease of received) {
       leases.add(lease);
       buffer.push(lease);
-    });
-    return count;
+    }
+    return received.length;
   }
 }

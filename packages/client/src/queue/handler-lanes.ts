@@ -28,7 +28,10 @@ export function runHandlers(worker: QueueWorker, handler: JobHandler): QueueRun 
 async function runLane(worker: QueueWorker, handler: JobHandler): Promise<void> {
   const { buffer, slicer } = worker;
   const { clock } = worker.context.ports;
-  for (let lease = await buffer.take(); lease !== undefined; lease = await buffer.take()) {
+  for (;;) {
+    const next = buffer.take();
+    const lease = next instanceof Promise ? await next : next;
+    if (lease === undefined) return;
     while (slicer.shouldYield) await slicer.yieldNow();
     const startMs = clock.monotonicMs();
     if (!worker.start(lease, startMs)) continue;

@@ -8,8 +8,13 @@ import type { QueuePartition } from "./queue-partitions.ts";
 /** The rest of a lock's duration allows for clock drift and late timers. */
 const trustedShare = 0.9;
 
-/** @param sentAtMs when the confirmed attempt was sent (monotonic). */
-export type AckCallback = (error: AckError | undefined, sentAtMs?: number) => void;
+/** When the confirmed attempt of an ack was sent, and when its response arrived (monotonic). */
+export interface Confirmation {
+  readonly sentAtMs: number;
+  readonly receivedAtMs: number;
+}
+
+export type AckCallback = (error: AckError | undefined, confirmation?: Confirmation) => void;
 
 export interface LeaseOwner {
   finish(lease: Lease, action: JobAction, done: AckCallback): void;
@@ -22,8 +27,8 @@ export interface Grant {
   /** The locks started no earlier (monotonic). */
   readonly lockedAtMs: number;
   readonly receivedAtMs: number;
-  /** The average size of a job. */
-  readonly jobBytes: number;
+  /** The average size of a job, known once all are decoded. */
+  jobBytes: number;
   /** The jobs may include one that has killed workers. */
   readonly hasSuspects: boolean;
 }
@@ -48,6 +53,8 @@ export class Lease implements JobLock {
   isAccepted = false;
   /** The application has read the signal, so it may stop early when that aborts. */
   isWatched = false;
+  /** In its `LeaseSet`, or -1. */
+  position = -1;
   readonly #owner: LeaseOwner;
   /** Created on first use, since a signal costs more than the rest of a job. */
   #controller: AbortController | undefined;

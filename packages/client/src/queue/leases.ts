@@ -8,6 +8,7 @@ import { Alarm } from "../retries/alarm.ts";
 import type { Acknowledger } from "./acknowledger.ts";
 import { AckError } from "./job.ts";
 import type { AckCallback, Lease, LeaseOwner } from "./lease.ts";
+import { LeaseSet } from "./lease-set.ts";
 
 /** A lock is renewed between these shares of its duration. The range lets renewals share a request. */
 const renewFromShare = 0.25;
@@ -28,9 +29,9 @@ export interface LeasesOptions {
 
 export class Leases implements LeaseOwner {
   readonly #options: LeasesOptions;
-  readonly #held = new Set<Lease>();
+  readonly #held = new LeaseSet();
   /** Accepted jobs whose acks are on their way, and whose locks are still trusted. */
-  readonly #accepting = new Set<Lease>();
+  readonly #accepting = new LeaseSet();
   /** Jobs whose locks may have expired before their accepts arrived, oldest first. */
   readonly #lateAccepts = new Map<string, { readonly deliveryCount: number; readonly atMs: number }>();
   readonly #alarm: Alarm;
@@ -98,8 +99,9 @@ export class Leases implements LeaseOwner {
       return done(new AckError("INVALID_RECORD_STATE", "already acknowledged", "refused", lease.job));
     }
     lease.isAccepted = action.kind === "accept";
+    const nowMs = this.#options.clock.monotonicMs();
+    this.#held.delete(lease);
     if (lease.state === "running") {
-      const nowMs = this.#options.clock.monotonicMs();
       this.#checkBlocked(lease, nowMs);
       if (lease.isAccepted) this.#watchAccept(lease, nowMs);
       this.#running -= 1;
@@ -107,9 +109,9 @@ export class Leases implements LeaseOwner {
       this.#finished = undefined;
     }
     lease.state = "finished";
-    this.#held.delete(lease);
-    this.#options.acks.add(lease, action, (error) => {
-      if (this.#accepting.has(lease)) this.#watchAccept(lease, this.#options.clock.monotonicMs());
+    this.#options.acks.add(lease, action, nowMs, (error, confirmation) => {
+      if (this.#accepting.has(lease))
+        this.#watchAccept(lease, confirmation?.receivedAtMs ?? this.#options.clock.monotonicMs());
       this.#accepting.delete(lease);
       if (error?.code === "INVALID_RECORD_STATE") lease.abort(error);
       if (error?.code === "INVALID_REQUEST" && action.kind === "release") this.#reopen(lease);
@@ -219,10 +221,11 @@ export class Leases implements LeaseOwner {
     this.#options.acks.add(
       lease,
       { kind: "renew", isLeaving: this.#isLeaving && !lease.hasTimedOut },
-      (error, sentAtMs = nowMs) => {
+      nowMs,
+      (error, confirmation) => {
         lease.isRenewing = false;
         if (lease.state === "finished") return;
-        if (error === undefined) lease.lockedAtMs = sentAtMs;
+        if (error === undefined) lease.lockedAtMs = confirmation?.sentAtMs ?? nowMs;
         else if (!error.retriable) {
           lease.isLost = true;
           lease.abort(error);

@@ -30,8 +30,9 @@ export class PrefetchBuffer {
   readonly #options: PrefetchBufferOptions;
   readonly #alarm: Alarm;
   readonly #takers: ((lease: Lease | undefined) => void)[] = [];
-  /** Oldest first. */
-  readonly #leases: Lease[] = [];
+  /** The older leases, newest first, and the newer ones, oldest first. */
+  #front: Lease[] = [];
+  #back: Lease[] = [];
   #bytes = 0;
   #meanMs: number | undefined;
   #isClosed = false;
@@ -49,7 +50,7 @@ export class PrefetchBuffer {
 
   /** How many jobs to acquire now. */
   get wanted(): number {
-    return this.#bytes >= prefetchBytesMax ? 0 : this.#takers.length + this.ahead - this.#leases.length;
+    return this.#bytes >= prefetchBytesMax ? 0 : this.#takers.length + this.ahead - this.#size;
   }
 
   /** Records how long a job kept its lane busy. */
@@ -61,8 +62,8 @@ export class PrefetchBuffer {
   push(lease: Lease): void {
     const taker = this.#takers.pop();
     if (taker !== undefined) return taker(lease);
-    if (this.#isClosed || this.#leases.length >= this.#options.prefetch) return this.#options.giveBack(lease);
-    this.#leases.push(lease);
+    if (this.#isClosed || this.#size >= this.#options.prefetch) return this.#options.giveBack(lease);
+    this.#back.push(lease);
     this.#bytes += lease.grant.jobBytes;
     this.#alarm.at(lease.grant.receivedAtMs + prefetchWaitMsMax);
   }
@@ -78,12 +79,17 @@ export class PrefetchBuffer {
   close(): void {
     this.#isClosed = true;
     this.#alarm.cancel();
-    for (const lease of this.#leases.splice(0)) this.#options.giveBack(lease);
+    while (this.#size > 0) this.#options.giveBack(this.#shift()!);
     for (const taker of this.#takers.splice(0)) taker(undefined);
   }
 
+  get #size(): number {
+    return this.#front.length + this.#back.length;
+  }
+
   #shift(): Lease | undefined {
-    const lease = this.#leases.shift();
+    if (this.#front.length === 0) [this.#front, this.#back] = [this.#back.reverse(), this.#front];
+    const lease = this.#front.pop();
     this.#bytes -= lease?.grant.jobBytes ?? 0;
     return lease;
   }
@@ -91,8 +97,8 @@ export class PrefetchBuffer {
   #giveBackOverdue(): void {
     const { clock, lanes, giveBack } = this.#options;
     const nowMs = clock.monotonicMs();
-    while (this.#leases.length > 0) {
-      const dueMs = this.#leases[0]!.grant.receivedAtMs + prefetchWaitMsMax;
+    while (this.#size > 0) {
+      const dueMs = (this.#front.at(-1) ?? this.#back[0]!).grant.receivedAtMs + prefetchWaitMsMax;
       if (nowMs < dueMs) return this.#alarm.at(dueMs);
       giveBack(this.#shift()!);
       // The running jobs are slower than measured. Without this, the worker would lock the jobs again.

@@ -26,7 +26,7 @@ import {
   type TopicPartition,
   whileLeaderUnchanged,
 } from "../routing/leader-calls.ts";
-import { forEachJob } from "./acquired-jobs.ts";
+import { forEachJob, storedCodecsOf } from "./acquired-jobs.ts";
 import { acquireBytesMax, throttleMsMax } from "./acquirer.ts";
 import { GroupSettings, newWorkGroup } from "./group-settings.ts";
 
@@ -114,10 +114,9 @@ export class RawJobs {
             continue;
           }
           const { item, id } = source.partitions[at]!;
-          const { batches, lockMs } = outcome.value;
+          const { lockMs } = outcome.value;
           hasResponse = true;
-          maxBytes -= batches.length;
-          forEachJob(ports.compression, item, outcome.value, (record, deliveryCount) => {
+          maxBytes -= forEachJob(ports.compression, item, outcome.value, (record, deliveryCount) => {
             jobs.push({ record, lockMs, location: { topic, ...id, offset: record.offset, memberId, deliveryCount } });
           });
         }
@@ -211,7 +210,11 @@ export class RawJobs {
   ): Promise<readonly Outcome<AcquiredJobs>[]> {
     const context = this.#context;
     const { brokers, ports } = context;
-    const request = { ...options, partitions: partitions.map(({ id }) => id) };
+    const request = {
+      ...options,
+      partitions: partitions.map(({ id }) => id),
+      storedCodecs: storedCodecsOf(ports.compression),
+    };
     const waitMs = options.maxWaitMs + throttleMsMax;
     try {
       const address = leader === undefined ? undefined : brokers.addressOf(leader);

@@ -31,7 +31,7 @@ const jobsOf = (bytes: number) =>
       kind: "ok",
       value: {
         ranges: [{ firstOffset: 4, lastOffset: 6, deliveryCount: 2 }],
-        batches: new Uint8Array(bytes),
+        chunks: [new Uint8Array(bytes)],
         lockMs: 900,
         waitedMs: 7,
         hasSuspects: false,

@@ -8,7 +8,7 @@ import { ShareSessions } from "../src/share-sessions.ts";
 import { batchOf, failed, startRig, tick, topicId } from "./rig.ts";
 
 const { ShareAcknowledge, ShareFetch, ShareGroupHeartbeat } = schemas;
-const jobs = { ranges: [{ firstOffset: 0, lastOffset: 0, deliveryCount: 2 }], batches: batchOf(), lockMs: 30_000 };
+const jobs = { ranges: [{ firstOffset: 0, lastOffset: 0, deliveryCount: 2 }], chunks: [batchOf()], lockMs: 30_000 };
 const stoppedClock = { monotonicMs: () => 0 };
 const codeOf = ({ errorCode }) => (errorCode === 0 ? "NONE" : errorName(errorCode));
 const named = (...indexes) => [{ topicId, partitions: indexes.map((partitionIndex) => ({ partitionIndex })) }];
@@ -54,7 +54,7 @@ test("a session remembers its partitions, and rejects requests that are out of o
   expect(codeOf(await call(ShareFetch, { topics: acking([0, 0, [1]]) }))).toBe("INVALID_REQUEST");
   expect(await call(ShareFetch, { topics: named(0) })).toMatchObject({
     acquisitionLockTimeoutMs: 30_000,
-    responses: [{ topicId, partitions: [{ acquiredRecords: jobs.ranges, records: [jobs.batches] }] }],
+    responses: [{ topicId, partitions: [{ acquiredRecords: jobs.ranges, records: jobs.chunks }] }],
   });
   await call(ShareFetch, { shareSessionEpoch: 1, topics: named(1, 2) });
   await call(ShareFetch, { shareSessionEpoch: 2, forgottenTopicsData: [{ topicId, partitions: [1] }] });

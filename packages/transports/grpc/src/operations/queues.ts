@@ -1,7 +1,7 @@
 // The rows of the Queues service. See table.ts.
 
 import type { AcquireRequest, QueueApi, QueuePeerApi } from "@varve/api";
-import { acknowledgementsMax, acquireRecordsMax } from "@varve/model";
+import { acknowledgementsMax, acquireRecordsMax, codecs } from "@varve/model";
 import { atLeast, invalidRequest, mapOutcomes, onePerItem, required } from "../admin/values.ts";
 import { checkPartitions } from "../groups/values.ts";
 import { acquireWaitMsMax, entriesMax, fetchBytesMax, groupTopicsMax, throttledFetchMsMax } from "../limits.ts";
@@ -20,9 +20,15 @@ export const queueOperations: Operations<QueueApi> = defineOperations<QueueApi, 
         decode: (request) => [toAcquireRequest(request)],
         encode: (request) => ({ ...request, fromLatest: request.from === "latest", ...withinLimits(request) }),
       },
-      bounds: { partitions: entriesMax },
+      bounds: { partitions: entriesMax, storedCodecs: 16 },
       result: {
-        decode: ({ results }) => mapOutcomes(results, (jobs) => ({ ...jobs, ranges: jobs.ranges.map(checkRange) })),
+        decode: ({ results }) =>
+          mapOutcomes(results, ({ batches, ranges, ...jobs }) => ({
+            ...jobs,
+            ranges: ranges.map(checkRange),
+            chunks: batches.length === 0 ? [] : [batches],
+          })),
+        // `encodeAcquireResponse` adds the batches.
         encode: (results) => ({ results }),
       },
       send: async (call, request) => onePerItem(request.partitions, await call(request)),
@@ -124,6 +130,7 @@ function toAcquireRequest(request: values.AcquireRequest): AcquireRequest {
     partitions,
     from,
     concurrency: request.concurrency || undefined,
+    storedCodecs: codecs.filter((codec) => request.storedCodecs.includes(codec)),
     ...withinLimits(request),
   };
 }

@@ -95,7 +95,7 @@ return {
 }
 
 export interface QueueService {
-  readonly acquire: Rpc<ValueCodec<AcquireRequestInput, AcquireRequest, "partitions">, ValueCodec<AcquireResponseInput, AcquireResponse, "results" | "ranges">>;
+  readonly acquire: Rpc<ValueCodec<AcquireRequestInput, AcquireRequest, "partitions" | "storedCodecs">, ValueCodec<AcquireResponseInput, AcquireResponse, "results" | "ranges">>;
   readonly acknowledge: Rpc<ValueCodec<AcknowledgeRequestInput, AcknowledgeRequest, "acknowledgements">, ValueCodec<AcknowledgeResponseInput, AcknowledgeResponse, "results">>;
   readonly peekQueue: Rpc<ValueCodec<PeekQueueRequestInput, PeekQueueRequest, never>, ValueCodec<PeekQueueResponseInput, PeekQueueResponse, "jobs">>;
   readonly resetQueue: Rpc<ValueCodec<ResetQueueRequestInput, ResetQueueRequest, never>, ValueCodec<ResetQueueResponseInput, ResetQueueResponse, never>>;
@@ -2603,6 +2603,7 @@ export type AcquireRequest = {
   readonly maxBytes: number;
   readonly maxWaitMs: number;
   readonly concurrency: number;
+  readonly storedCodecs: readonly string[];
 };
 export type AcquireRequestInput = {
   readonly groupId?: string | undefined;
@@ -2613,6 +2614,7 @@ export type AcquireRequestInput = {
   readonly maxBytes?: number | undefined;
   readonly maxWaitMs?: number | undefined;
   readonly concurrency?: number | undefined;
+  readonly storedCodecs?: readonly string[] | undefined;
 };
 export function toAcquireRequest(message: contract.AcquireRequest, bounds: Bounds): AcquireRequest {
 return {
@@ -2624,6 +2626,7 @@ return {
   maxBytes: message.maxBytes,
   maxWaitMs: message.maxWaitMs,
   concurrency: message.concurrency,
+  storedCodecs: withinBound(message.storedCodecs, "stored_codecs", bounds.storedCodecs),
 };
 }
 export function fromAcquireRequest(value: AcquireRequestInput): contract.AcquireRequestInput {
@@ -2636,6 +2639,7 @@ return {
   maxBytes: value.maxBytes,
   maxWaitMs: value.maxWaitMs,
   concurrency: value.concurrency,
+  storedCodecs: value.storedCodecs,
 };
 }
 

@@ -10,13 +10,16 @@ import { queueOperations } from "../operations/queues.ts";
 import { UnaryCall } from "../server/serve-unary.ts";
 import { drainingStatus, type ServedContext, type ServedStream } from "../server/served-stream.ts";
 import type { Throttle } from "../server/throttle.ts";
+import { okStatus } from "../wire/status.ts";
+import { encodeAcquireResponse } from "./acquire-response.ts";
 
 const noJobs: Outcome<AcquiredJobs> = {
   kind: "ok",
-  value: { ranges: [], batches: new Uint8Array(0), lockMs: 0, waitedMs: 0, hasSuspects: false },
+  value: { ranges: [], chunks: [], lockMs: 0, waitedMs: 0, hasSuspects: false },
 };
 
 export class AcquireCall extends UnaryCall {
+  readonly #stream: IncomingStream;
   readonly #context: ServedContext;
   readonly #queues: QueueApi;
   readonly #throttle: Throttle;
@@ -31,6 +34,7 @@ export class AcquireCall extends UnaryCall {
     throttle: Throttle,
   ) {
     super(stream, context, onClosed, "acquire", (bytes, signal) => this.#serve(bytes, signal));
+    this.#stream = stream;
     this.#context = context;
     this.#queues = queues;
     this.#throttle = throttle;
@@ -47,7 +51,8 @@ export class AcquireCall extends UnaryCall {
     super.closed();
   }
 
-  async #serve(bytes: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
+  /** Writes the response itself, in several parts. */
+  async #serve(bytes: Uint8Array, signal: AbortSignal): Promise<StreamStatus> {
     const { fetches, limits, metrics } = this.#context;
     if (fetches.count >= limits.fetchesInProcessMax) {
       metrics.rejections.add(1, { reason: "in-flight" });
@@ -58,11 +63,13 @@ export class AcquireCall extends UnaryCall {
     }
     fetches.count += 1;
     try {
-      const response = queueOperations.acquire.encodeResult(await this.#acquire(bytes, signal));
+      const { message, byteLength } = encodeAcquireResponse(await this.#acquire(bytes, signal));
       signal.throwIfAborted();
-      this.#unsentBytes = response.length;
-      fetches.unsentBytes += response.length;
-      return response;
+      this.#unsentBytes = byteLength;
+      fetches.unsentBytes += byteLength;
+      metrics.sentBytes.add(byteLength, { method: "acquire" });
+      this.#stream.write(message);
+      return okStatus;
     } finally {
       fetches.count -= 1;
     }
@@ -86,7 +93,7 @@ export class AcquireCall extends UnaryCall {
     };
     return (await this.#queues.acquire(limited, signal)).map((outcome) => {
       if (outcome.kind === "failed") return outcome;
-      quota.charge(outcome.value.batches.length);
+      quota.charge(outcome.value.chunks.reduce((sum, { length }) => sum + length, 0));
       return throttledMs === 0
         ? outcome
         : { kind: "ok", value: { ...outcome.value, waitedMs: outcome.value.waitedMs + throttledMs } };

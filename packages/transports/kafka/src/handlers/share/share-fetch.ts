@@ -1,8 +1,9 @@
 // ShareFetch: applies the acknowledgements that it carries, and locks jobs in the session's partitions.
-// It never returns more than `maxRecords`, which satisfies both acquire modes (KIP-1206).
+// It never acquires more than `maxRecords`, which satisfies both acquire modes (KIP-1206). As in Kafka,
+// the batches may hold other records too.
 
 import type { AcquiredJobs, Outcome } from "@varve/api";
-import { acquireRecordsMax, ClusterError, type PartitionId, partitionKey } from "@varve/model";
+import { acquireRecordsMax, ClusterError, codecs, type PartitionId, partitionKey } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import type { Handler, RequestContext } from "../../handler.ts";
 import { fetchBytesMax, fetchBytesUnderPressureMax, fetchWaitMsMax } from "../../limits.ts";
@@ -51,10 +52,10 @@ export const shareFetch: Handler<typeof ShareFetch> = {
       const acknowledgeFields = { acknowledgeErrorCode: errorCode, acknowledgeErrorMessage: errorMessage };
       const outcome = acquired.get(partitionKey(id))?.outcome;
       if (outcome?.kind !== "ok") return { ...acknowledgeFields, ...partitionErrorOf(outcome?.failure) };
-      const { batches, ranges, lockMs } = outcome.value;
-      fetchedBytes += batches.length;
+      const { chunks, ranges, lockMs } = outcome.value;
+      for (const { length } of chunks) fetchedBytes += length;
       session.lockMs = lockMs;
-      return { ...acknowledgeFields, records: [batches], acquiredRecords: ranges };
+      return { ...acknowledgeFields, records: chunks, acquiredRecords: ranges };
     });
     return {
       throttleTimeMs: throttle.charge(fetchQuota, fetchedBytes),
@@ -103,7 +104,7 @@ async function acquire(
     maxWaitMs: Math.min(Math.max(0, request.maxWaitMs), fetchWaitMsMax),
   };
   const called = await attempt(() =>
-    queues.acquire({ groupId, memberId, partitions: ids, from: "latest", ...bounds }, signal),
+    queues.acquire({ groupId, memberId, partitions: ids, from: "latest", storedCodecs: codecs, ...bounds }, signal),
   );
   const results = ids
     .map((id, at) => ({ id, outcome: called.kind === "ok" ? called.value[at]! : called }))

@@ -1,0 +1,32 @@
+// A set of leases without hashing: each lease knows its position. A lease is in at most one set.
+
+import type { Lease } from "./lease.ts";
+
+export class LeaseSet {
+  readonly #leases: Lease[] = [];
+
+  get size(): number {
+    return this.#leases.length;
+  }
+
+  has(lease: Lease): boolean {
+    return lease.position >= 0 && this.#leases[lease.position] === lease;
+  }
+
+  add(lease: Lease): void {
+    if (!this.has(lease)) lease.position = this.#leases.push(lease) - 1;
+  }
+
+  delete(lease: Lease): void {
+    if (!this.has(lease)) return;
+    const last = this.#leases.pop()!;
+    if (last !== lease) this.#leases[lease.position] = last;
+    last.position = lease.position;
+    lease.position = -1;
+  }
+
+  /** In no particular order. Skips the leases that are deleted meanwhile. */
+  *[Symbol.iterator](): Iterator<Lease> {
+    for (const lease of this.#leases.slice()) if (this.has(lease)) yield lease;
+  }
+}
