@@ -10,6 +10,8 @@ export const metricLabels = {
   cpuSecondsPerGb: "broker CPU s/GB",
   cores: "broker cores",
   residentMb: "memory, MB per node",
+  anonymousMb: "anonymous, peak MB",
+  mappedMb: "mapped files, peak MB",
   p50Ms: "p50 ms",
   p99Ms: "p99 ms",
   firstAckMs: "ms to first ack",

@@ -48,7 +48,11 @@ export function renderTable(rows: readonly MeasuredRow[], columns: readonly Cont
       at > 0 ? "" : row.group === operations ? row.title : `${row.group}: ${row.title}`,
       metricLabels[metric],
       ...columns.map((contender) => cell(seriesOf(row, contender), metric)),
-      verdict(row, columns, metric),
+      columns
+        .filter(({ system }) => system === "Varve")
+        .map((varve) => verdict(row, [varve, ...columns.filter(({ system }) => system === "Kafka")], metric))
+        .filter((text) => text !== "")
+        .join("; "),
     ]),
   );
   return [headings, headings.map(() => "---"), ...lines].map((cells) => `| ${cells.join(" | ")} |`).join("\n");
@@ -65,11 +69,9 @@ function cell(series: Series | undefined, metric: Metric): string {
   return `**${formatNumber(median)}** (${formatNumber(min)}–${formatNumber(max)})${coldMark(series)}`;
 }
 
-/** Compares the first column's median with the best of Kafka's. */
-function verdict(row: MeasuredRow, columns: readonly Contender[], metric: Metric): string {
-  const compared = [columns[0]!, ...columns.filter(({ system }) => system === "Kafka")].map((contender) =>
-    seriesOf(row, contender),
-  );
+/** Compares the first contender's median with the best of the others. */
+function verdict(row: MeasuredRow, contenders: readonly Contender[], metric: Metric): string {
+  const compared = contenders.map((contender) => seriesOf(row, contender));
   const medians = compared.map((series) => (series === undefined ? 0 : summarize(series, metric).median));
   if (medians.some((median) => median <= 0)) return "";
   const [varve, ...others] = medians;

@@ -51,12 +51,15 @@ export const operations = "Operations";
 export const rows: readonly Row[] = [
   loadRow(1, "produce", "no fsync", { contenders: withNodeClients }),
   loadRow(1, "produce", "fsync"),
-  loadRow(1, "consume", "no fsync", { contenders: withNodeClients }),
+  loadRow(1, "consume", "no fsync", {
+    contenders: withNodeClients,
+    metrics: ["recordsPerSecond", "cpuSecondsPerGb", "anonymousMb", "mappedMb"],
+  }),
   loadRow(1, "ack", "fsync"),
   loadRow(1, "e2e", "fsync", { contenders: withNodeClients }),
   loadRow(3, "produce", "no fsync"),
   loadRow(3, "produce", "fsync", {
-    metrics: ["recordsPerSecond", "cpuSecondsPerGb", "residentMb"],
+    metrics: ["recordsPerSecond", "cpuSecondsPerGb", "residentMb", "anonymousMb", "mappedMb"],
     charted: ["recordsPerSecond", "residentMb"],
   }),
   loadRow(3, "paced", "fsync"),

@@ -4,6 +4,7 @@ import { residentBytes } from "@varve/cli/load";
 import { type Client, type Job, workload } from "../clients/client.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Contender } from "../contenders.ts";
+import { watchMemory } from "../memory.ts";
 import type { Sample } from "../row.ts";
 import { type Testbed, totalCpuSeconds } from "../testbed.ts";
 import { createTopic, type Topic, untilEmpty } from "../topics.ts";
@@ -98,9 +99,11 @@ export class LoadRunner {
     const readCpu = () => ({ brokers: totalCpuSeconds(brokers), idle: totalCpuSeconds(idle) });
     await this.#testbed.settle(idle);
     let before = readCpu();
-    const { records, seconds, ...latencies } = await this.#client.run({ ...job, bootstrap: this.#bootstrap }, () => {
+    const stopWatching = watchMemory(brokers);
+    const running = this.#client.run({ ...job, bootstrap: this.#bootstrap }, () => {
       before = readCpu();
     });
+    const { records, seconds, ...latencies } = await running.finally(stopWatching);
     const after = readCpu();
     const brokerSeconds = after.brokers - before.brokers;
     return {
@@ -109,6 +112,7 @@ export class LoadRunner {
       cpuSecondsPerGb: brokerSeconds / ((records * workload.valueBytes) / 1e9),
       cores: brokerSeconds / seconds,
       residentMb: brokers.reduce((sum, pid) => sum + residentBytes(pid), 0) / brokers.length / 1e6,
+      ...stopWatching(),
       idleCores: (after.idle - before.idle) / seconds,
     };
   }

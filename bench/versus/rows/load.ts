@@ -15,6 +15,7 @@ const kafkaWarmUp = { round: 2, oneNode: { start: 25, row: 14 }, replicated: { s
 const otherWarmUp = { round: 0.5, limit: 5 };
 
 const spareWarmUpSeconds = new WeakMap<Cluster, number>();
+const primedContenders = new WeakMap<Cluster, Set<Contender>>();
 /** Written by a system's first contender, and read by all of them. */
 const backlogs = new WeakMap<Cluster, Backlog>();
 
@@ -28,6 +29,7 @@ export async function prepareLoad(
   const runner = await LoadRunner.open(testbed, contender, nodeCount);
   const isKafkaBaseline = contender === javaOnKafka;
   if (isKafkaBaseline && !isQuick) await primeKafka(runner, seconds);
+  if (contender.system === "Varve" && !isQuick) await primeVarve(runner, contender, seconds);
   const backlog = load.kind === "consume" ? await backlogOf(runner, context) : undefined;
   const run = (runSeconds: number, batchBytes?: number) =>
     backlog === undefined ? runner.write(load, runSeconds, batchBytes) : runner.read(backlog, runSeconds);
@@ -72,6 +74,14 @@ async function primeKafka(runner: LoadRunner, seconds: number): Promise<void> {
   const load: Load = { kind: "paced", fsync: false };
   const round = async () => speedOf(load, await runner.write(load, 2 * kafkaWarmUp.round * seconds));
   await warmUpKafka(runner, "Kafka with small requests", round, kafkaLimits(runner).start * seconds);
+}
+
+/** V8 also counts calls. Each protocol has its own code, so each client does this once. */
+async function primeVarve(runner: LoadRunner, contender: Contender, seconds: number): Promise<void> {
+  const primed = primedContenders.get(runner.cluster) ?? new Set();
+  if (primed.has(contender)) return;
+  primedContenders.set(runner.cluster, primed.add(contender));
+  await runner.write({ kind: "paced", fsync: false }, otherWarmUp.limit * seconds);
 }
 
 async function warmUpKafka(
