@@ -68,25 +68,6 @@ test("all durable ends of a commit advance before any listener runs", async () =
   });
 });
 
-test("a large commit of few partitions syncs the segments and skips the journal", async () => {
-  const under = machine();
-  await under.run(async (ports) => {
-    const store = await open(ports, {
-      tuning: { directBytesPerPartitionMin: 10_000, markDelayMsMax: 1_000 },
-      journalWaitingBytesMax: 60_000,
-    });
-    const log = await store.create(partition(0), "orders", topicConfig);
-    const written = counting(under, "disk.write-sync", "journal/");
-    for (let number = 0; number < 12; number++) await append(log, batch(1, 1_000));
-    await durable(ports, log);
-    expect(written.count).toBe(0);
-    expect(ports.metrics.value("varve_journal_direct_rounds_total")).toBe(1);
-    await sleep(ports.clock, 1_100);
-    // Only the recovery point.
-    expect(written.count).toBe(1);
-  });
-});
-
 test("a multi-megabyte commit yields between chunks and survives power loss", async () => {
   const under = machine();
   const sizes = { journalFileBytes: 8_388_608, journalWaitingBytesMax: 8_388_608, tailBytesMax: 0 };

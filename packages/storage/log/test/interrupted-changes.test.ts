@@ -123,7 +123,7 @@ test("shutdown does not wait for a drop that keeps failing", async () => {
 
 test("a failed directory sync after a roll is retried before the new segment counts as durable", async () => {
   const under = machine();
-  const options = { configOf: () => config, tuning: { directBytesPerPartitionMin: 1_500 } };
+  const options = { configOf: () => config, tuning: { directBytesPerPartitionMin: 500 } };
   await under.run(async (ports) => {
     const log = await (await open(ports, options)).create(partition(0), "orders", config);
     await appendDurably(ports, log, batch(1, 1_000));

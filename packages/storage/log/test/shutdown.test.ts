@@ -84,7 +84,7 @@ test("an aborted shutdown waits for a running truncation before releasing the di
 
 test.each([
   ["the journal", 1_000_000],
-  ["a segment", 50],
+  ["a segment", 10],
 ])("an aborted shutdown waits for the commit that syncs %s", async (_, directBytesPerPartitionMin) => {
   const under = machine();
   await under.run(async (ports) => {

@@ -54,7 +54,7 @@ test("a paused process is not mistaken for a stalled disk", () => {
   };
   const clock = { wallMs: () => nowMs, monotonicMs: () => nowMs, defer: () => {}, setTimer };
   const watch = new StallDetector({ clock, logger: silent, onStall: () => {} });
-  watch.commitStarted();
+  watch.commitStarted(clock);
   nowMs = 60_000;
   look();
   expect([watch.commitMs, watch.stall]).toEqual([60_000, undefined]);

@@ -220,7 +220,7 @@ test("a failed fsync is reported without waiting for side files", async () => {
   const under = machine();
   let failed = 0;
   await under.run(async (ports) => {
-    const options = { tuning: { directBytesPerPartitionMin: 500 }, onDiskFailure: () => failed++ };
+    const options = { tuning: { directBytesPerPartitionMin: 300 }, onDiskFailure: () => failed++ };
     const log = await (await open(ports, options)).create(partition(0), "orders", topicConfig);
     await appendDurably(ports, log, batch(1, 800));
     under.disk.failNextSync(`${logDirectory}/00000000000000000000.log`);

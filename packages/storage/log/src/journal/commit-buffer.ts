@@ -19,15 +19,9 @@ export class CommitBuffer {
   length = 0;
   frames = 0;
   firstLsn = 0;
-  /** Batch bytes, excluding frame headers. */
-  batchBytes = 0;
   /** Whether a commit is needed. Recovery points alone do not set this. */
   isDue = false;
-  /** Control frames cannot be discarded, so they rule out a direct commit. */
-  hasControl = false;
-  /** Whether the recovery points must be written without delay. */
-  recoveryPointsAreDue = false;
-  /** Partitions that have a frame here, or whose durable end this commit advances. */
+  /** Partitions that have an append or control frame here. */
   readonly members: JournalPartition[] = [];
   readonly recoveryPoints: { readonly partition: JournalPartition; readonly recoveryPoint: RecoveryPoint }[] = [];
   /** Log starts that take effect once the commit is durable. */
@@ -52,7 +46,6 @@ export class CommitBuffer {
   join(partition: JournalPartition): void {
     if (partition.buffer === this) return;
     partition.buffer = this;
-    partition.liveLsnBeforeBuffer = partition.liveLsn;
     this.members.push(partition);
   }
 
@@ -70,10 +63,7 @@ export class CommitBuffer {
     this.length = 0;
     this.frames = 0;
     this.firstLsn = 0;
-    this.batchBytes = 0;
     this.isDue = false;
-    this.hasControl = false;
-    this.recoveryPointsAreDue = false;
     this.members.length = 0;
     this.recoveryPoints.length = 0;
     this.starts.length = 0;

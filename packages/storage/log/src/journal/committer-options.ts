@@ -1,7 +1,7 @@
 // The committer's options and callbacks, and the control frames it accepts.
 
 import type { Compression, Generation, Offset } from "@varve/model";
-import type { Clock, DiskError } from "@varve/runtime";
+import type { Clock } from "@varve/runtime";
 import type { JournalMetrics } from "./journal-metrics.ts";
 import type { Ring } from "./ring.ts";
 import type { StallDetector } from "./stall-detector.ts";
@@ -21,8 +21,6 @@ export interface CommitterOptions {
   readonly onCommit: () => void;
   /** No journal file can hold the pending commit. Call `resume` once one is free. */
   readonly onStarved: () => void;
-  /** A direct commit failed and will be retried. */
-  readonly onTransientError: (error: DiskError) => void;
   /** Reports a fatal disk error. */
   readonly onFailure: (error: unknown) => void;
 }

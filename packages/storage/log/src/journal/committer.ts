@@ -3,15 +3,13 @@
 
 import { ClusterError, invariant, type Offset } from "@varve/model";
 import { stepBudgetMs, syncWriteBytesMax, type Timer, turn } from "@varve/runtime";
-import { isTransient, settleUnlessFatal } from "../io/disk-errors.ts";
+import { CapacityWaiters } from "./capacity-waiters.ts";
 import { CommitBuffer } from "./commit-buffer.ts";
 import type { CommitterOptions, Control } from "./committer-options.ts";
-import { isDirectCommit } from "./direct-commit.ts";
 import {
   appendFrameBytes,
   frameHeaderBytes,
   payloadBytes,
-  type RecoveryPoint,
   writeAppend,
   writeMark,
   writeOffset,
@@ -21,8 +19,6 @@ import { isNewer, type JournalPartition } from "./journal-partition.ts";
 import type { RingSlot } from "./ring.ts";
 
 const markFrameBytes = frameHeaderBytes + payloadBytes.mark;
-/** Backoff after a direct commit hits a transient disk error. */
-const directRetryMs = 500;
 
 export class Committer {
   readonly #options: CommitterOptions;
@@ -31,17 +27,15 @@ export class Committer {
   #spare = new CommitBuffer();
   #nextLsn: number;
   #state: "idle" | "scheduled" | "running" | "starved" | "failed" = "idle";
-  /** A direct commit hit a transient disk error and is being retried. */
-  #isRetrying = false;
-  #directTimer: Timer | undefined;
   /** The I/O of the current or most recent commit. */
   #inFlight: Promise<void> = Promise.resolve();
   #recoveryPointTimer: Timer | undefined;
-  #capacityWaiter: { readonly promise: Promise<void>; readonly resolve: () => void } | undefined;
+  readonly #capacity: CapacityWaiters;
 
   constructor(options: CommitterOptions) {
     this.#options = options;
     this.#nextLsn = options.nextLsn;
+    this.#capacity = new CapacityWaiters(options.metrics);
   }
 
   get nextLsn(): number {
@@ -58,14 +52,33 @@ export class Committer {
     return this.#state === "starved";
   }
 
-  /** Whether commits are blocked by a full ring or a transient disk error. */
-  get isStuck(): boolean {
-    return this.#state === "starved" || this.#isRetrying;
+  /** Whether an append fits in a journal file, together with the recovery point that may precede it. */
+  canHold(batchBytes: number): boolean {
+    return markFrameBytes + appendFrameBytes(batchBytes) <= this.#options.ring.commitBytesMax;
+  }
+
+  /** Whether the pending commit would still fit in a journal file with this append. */
+  canHoldNow(batchBytes: number): boolean {
+    return this.#collecting.length + appendFrameBytes(batchBytes) <= this.#options.ring.commitBytesMax;
   }
 
   /** @returns true if the append fits now; otherwise a promise to await before checking again. */
   checkCapacity(batchBytes: number): true | Promise<void> {
     return this.#hasCapacity(appendFrameBytes(batchBytes)) ? true : this.#waitForCapacity();
+  }
+
+  /**
+   * Like `checkCapacity`, for a direct partition whose log is durable to its end. If the append fits,
+   * the partition writes frames again.
+   */
+  resumeFrames(partition: JournalPartition, batchBytes: number): true | Promise<void> {
+    if (!this.#hasCapacity(markFrameBytes + appendFrameBytes(batchBytes))) return this.#waitForCapacity();
+    // Redo appends at the recovery point, which must therefore precede the partition's next frame.
+    this.#pendingRecoveryPoints.delete(partition);
+    this.#putRecoveryPoint(this.#collecting, partition);
+    this.#schedule(this.#collecting);
+    partition.isDirect = false;
+    return true;
   }
 
   /**
@@ -78,7 +91,6 @@ export class Committer {
     const lsn = this.#nextLsn++;
     const at = buffer.put("append", partition.bytes, lsn, appendFrameBytes(batches.length));
     writeAppend(buffer.bytes, at, segmentBase, batches);
-    buffer.batchBytes += batches.length;
     partition.appended(lsn);
     this.#schedule(buffer);
   }
@@ -90,7 +102,6 @@ export class Committer {
     const buffer = this.#collecting;
     const lsn = this.#nextLsn++;
     buffer.put("create", partition, lsn, frameHeaderBytes);
-    buffer.hasControl = true;
     onQueued(lsn);
     await this.#waitUntilDurable(buffer);
     return lsn;
@@ -118,7 +129,6 @@ export class Committer {
     }
     if (control.kind === "truncate" || control.kind === "reset") partition.beginTruncation(lsn);
     else if (control.kind === "drop") partition.drop = { lsn, state: "put" };
-    buffer.hasControl = true;
     await this.#waitUntilDurable(buffer);
     return lsn;
   }
@@ -133,13 +143,17 @@ export class Committer {
     this.#startRecoveryPointTimer();
   }
 
+  /** Commits the queued recovery points without delay. */
+  commitRecoveryPoints(): void {
+    this.#schedule(this.#collecting);
+  }
+
   /**
    * Resolves when the queued frames and recovery points are durable.
    * @throws {ClusterError} KAFKA_STORAGE_ERROR if the disk fails first.
    */
   async barrier(): Promise<void> {
     if (this.#state === "failed") throw diskFailed();
-    this.#collecting.recoveryPointsAreDue = true;
     await this.#waitUntilDurable(this.#collecting);
   }
 
@@ -156,14 +170,13 @@ export class Committer {
     this.#state = "failed";
     this.close();
     for (const { reject } of [...this.#collecting.waiters, ...this.#spare.waiters]) reject(diskFailed());
-    this.#notifyCapacity();
+    this.#capacity.notify();
     return this.#inFlight;
   }
 
   /** Cancels the timers. No frame may be queued afterwards. */
   close(): void {
     this.#recoveryPointTimer?.cancel();
-    this.#directTimer?.cancel();
     this.#options.stallDetector.close();
   }
 
@@ -184,22 +197,9 @@ export class Committer {
   }
 
   #waitForCapacity(): Promise<void> {
-    if (this.#capacityWaiter === undefined) {
-      let resolve = () => {};
-      const promise = new Promise<void>((resolved) => {
-        resolve = resolved;
-      });
-      this.#capacityWaiter = { promise, resolve };
-      this.#options.metrics.capacityWaits.add(1);
-    }
     // Recovery points alone can fill the buffer, and they do not trigger a commit.
     this.#schedule(this.#collecting);
-    return this.#capacityWaiter.promise;
-  }
-
-  #notifyCapacity(): void {
-    this.#capacityWaiter?.resolve();
-    this.#capacityWaiter = undefined;
+    return this.#capacity.wait();
   }
 
   /** Commits `buffer` at the end of this event loop turn, or after the running commit. */
@@ -223,7 +223,6 @@ export class Committer {
     this.#recoveryPointTimer ??= this.#options.clock.setTimer(this.#options.tuning.markDelayMsMax, () => {
       this.#recoveryPointTimer = undefined;
       if (this.#state === "failed") return;
-      this.#collecting.recoveryPointsAreDue = true;
       this.#schedule(this.#collecting);
     });
   }
@@ -231,10 +230,8 @@ export class Committer {
   #startCommit(): void {
     const buffer = this.#collecting;
     if (!buffer.isDue) return;
-    const { ring, tuning, stallDetector } = this.#options;
-    stallDetector.commitStarted();
-    if (isDirectCommit(buffer, ring.commitBytesMax, tuning.directBytesPerPartitionMin))
-      return this.#commitDirect(buffer);
+    const { ring, stallDetector } = this.#options;
+    stallDetector.commitStarted(this);
     this.#putRecoveryPoints(buffer);
     const slot = buffer.length === 0 ? undefined : ring.allocate(buffer.length, buffer.firstLsn);
     if (slot === undefined && buffer.length > 0) {
@@ -242,10 +239,10 @@ export class Committer {
       this.#options.onStarved();
       return;
     }
-    this.#commitJournaled(buffer, slot);
+    this.#commit(buffer, slot);
   }
 
-  #commitJournaled(buffer: CommitBuffer, slot: RingSlot | undefined): void {
+  #commit(buffer: CommitBuffer, slot: RingSlot | undefined): void {
     this.#swap();
     for (const partition of buffer.members) {
       partition.startCommit();
@@ -286,80 +283,16 @@ export class Committer {
     await file.sync();
   }
 
-  /** Syncs the segments instead of the journal. The frames are discarded and their LSNs reused. */
-  #commitDirect(buffer: CommitBuffer): void {
-    const { metrics } = this.#options;
-    const members = [...buffer.members];
-    const carried = buffer.recoveryPoints.filter(({ partition }) => partition.buffer !== buffer);
-    this.#nextLsn = buffer.firstLsn;
-    this.#swap();
-    for (const partition of members) {
-      partition.discardBufferedFrames();
-      partition.startCommit();
-    }
-    // The recovery points must precede any later frame of their partitions. Queuing them now is
-    // safe, because the next commit does not start until this sync returns.
-    const next = this.#collecting;
-    for (const { partition, recoveryPoint } of carried) this.#putMarkFrame(next, partition, recoveryPoint);
-    for (const partition of members) {
-      this.#putMarkFrame(next, partition, partition.committing!);
-      this.#pendingRecoveryPoints.delete(partition);
-    }
-    metrics.commits.add(1);
-    metrics.directCommits.add(1);
-    metrics.syncs.add(members.length);
-    buffer.members.length = 0;
-    // These were not written, so completion must not record them as saved.
-    buffer.recoveryPoints.length = 0;
-    this.#inFlight = this.#syncDirect(buffer, members);
-  }
-
-  /** Retries on transient errors, which is safe because they leave the segments dirty. */
-  async #syncDirect(buffer: CommitBuffer, members: readonly JournalPartition[]): Promise<void> {
-    try {
-      await settleUnlessFatal(members.map(({ segments }) => segments.sync()));
-    } catch (error) {
-      if (!isTransient(error)) return this.#options.onFailure(error);
-      if (this.#state === "failed") return;
-      this.#isRetrying = true;
-      this.#options.onTransientError(error);
-      this.#directTimer = this.#options.clock.setTimer(directRetryMs, () => {
-        this.#inFlight = this.#syncDirect(buffer, members);
-      });
-      return;
-    }
-    this.#isRetrying = false;
-    this.#completeDirect(buffer, members);
-  }
-
-  #completeDirect(buffer: CommitBuffer, members: readonly JournalPartition[]): void {
-    if (this.#state === "failed") return;
-    const next = this.#collecting;
-    for (const partition of members) {
-      if (partition.committing!.coveredLsn <= partition.saved.coveredLsn) {
-        buffer.members.push(partition);
-        continue;
-      }
-      // Recovery would replay this partition's live frames and truncate the directly synced data,
-      // so the ack waits until the recovery point is durable.
-      next.join(partition);
-      next.recoveryPointsAreDue = true;
-      next.isDue = true;
-    }
-    this.#startRecoveryPointTimer();
-    this.#complete(buffer);
-  }
-
   #complete(buffer: CommitBuffer): void {
     if (this.#state === "failed") return;
     const members = [...buffer.members];
     const waiters = [...buffer.waiters];
     for (const partition of members) partition.completeCommit();
-    for (const { partition, recoveryPoint } of buffer.recoveryPoints) partition.savedUpTo(recoveryPoint);
     // Must precede the callbacks, which could otherwise checkpoint stale log starts.
     for (const { partition, offset, lsn } of buffer.starts) partition.start = { offset, lsn };
+    for (const { partition, recoveryPoint } of buffer.recoveryPoints) partition.savedUpTo(recoveryPoint);
     buffer.clear();
-    this.#options.stallDetector.commitEnded();
+    this.#options.stallDetector.commitEnded(this);
     this.#state = "idle";
     // The next commit waits for the end of the turn, so its write does not delay these acks.
     if (this.#collecting.isDue) this.#schedule(this.#collecting);
@@ -374,7 +307,7 @@ export class Committer {
     this.#spare = taken;
     invariant(this.#collecting.frames === 0, "a commit started while another was running");
     this.#state = "running";
-    this.#notifyCapacity();
+    this.#capacity.notify();
   }
 
   /** Adds as many pending recovery points as fit; the rest wait for the next commit. */
@@ -387,11 +320,8 @@ export class Committer {
   }
 
   #putRecoveryPoint(buffer: CommitBuffer, partition: JournalPartition): void {
-    if (partition.drop === undefined && isNewer(partition.synced, partition.saved))
-      this.#putMarkFrame(buffer, partition, partition.synced);
-  }
-
-  #putMarkFrame(buffer: CommitBuffer, partition: JournalPartition, recoveryPoint: RecoveryPoint): void {
+    const recoveryPoint = partition.synced;
+    if (partition.drop !== undefined || !isNewer(recoveryPoint, partition.saved)) return;
     const at = buffer.put("mark", partition.bytes, this.#nextLsn++, markFrameBytes);
     writeMark(buffer.bytes, at, recoveryPoint);
     buffer.recoveryPoints.push({ partition, recoveryPoint });

@@ -1,8 +1,9 @@
 // Syncs segments in the background so that journal files can be reused, and bounds the size and age
-// of unsynced data. Only the committer advances a journaled partition's durable end.
+// of unsynced data. Only the committer advances the durable end of a partition that writes frames.
 
 import type { Clock, DiskError, Timer } from "@varve/runtime";
 import { isTransient, settleUnlessFatal } from "../io/disk-errors.ts";
+import type { SyncScope } from "../segments/position.ts";
 import type { JournalPartition } from "./journal-partition.ts";
 import type { Ring, RingFile } from "./ring.ts";
 import type { JournalTuning } from "./tuning.ts";
@@ -49,7 +50,7 @@ export class Flusher {
       this.#dirty.set(partition, this.#options.clock.monotonicMs());
       this.#timer ??= this.#options.clock.setTimer(this.#options.tuning.unsyncedMsMax, () => this.#onTimer());
     }
-    if (partition.isJournaled) return;
+    if (partition.writesFrames) return;
     partition.unjournaledBytes += bytes;
     this.#unjournaledBytes += bytes;
     if (this.#unjournaledBytes > this.#options.tuning.unsyncedBytesMax) this.check();
@@ -71,20 +72,20 @@ export class Flusher {
   }
 
   /** Syncs one partition now. Its recovery point goes into the next commit. */
-  async sync(partition: JournalPartition): Promise<void> {
-    // A journaled partition's recovery point must not pass its durable end. A pending truncation is
-    // harmless, because its frame comes after the recovery point and stays live.
-    const recoveryPoint = partition.isJournaled ? partition.durable : partition.currentEnd();
+  async sync(partition: JournalPartition, scope: SyncScope = "all"): Promise<void> {
+    // While a partition writes frames, its recovery point must not pass its durable end. A pending
+    // truncation is harmless, because its frame comes after the recovery point and stays live.
+    const recoveryPoint = partition.writesFrames ? partition.durable : partition.currentEnd();
     const { truncations } = partition;
-    this.#markClean(partition);
+    if (scope === "all") this.#markClean(partition);
     if (partition.drop !== undefined && partition.drop.state !== "put") return;
     try {
-      await partition.segments.sync();
+      await partition.segments.sync(scope);
     } catch (error) {
       this.markDirty(partition, 0);
       throw error;
     }
-    if (partition.truncations !== truncations || (partition.isTruncating && !partition.isJournaled)) return;
+    if (partition.truncations !== truncations || (partition.isTruncating && !partition.writesFrames)) return;
     partition.syncedUpTo(recoveryPoint);
     this.#options.onSynced(partition);
   }

@@ -31,7 +31,7 @@ export function journalMetrics(
     commits: metrics.counter({ name: "varve_journal_rounds_total", help: "Group commits." }),
     directCommits: metrics.counter({
       name: "varve_journal_direct_rounds_total",
-      help: "Group commits that synced segments instead of the journal.",
+      help: "Group commits that synced a partition's segment instead of the journal.",
     }),
     syncs: metrics.counter({
       name: "varve_journal_syncs_total",

@@ -2,7 +2,8 @@
 // committer and the flusher drive it. docs/formats/journal.md defines frames and LSNs.
 
 import { invariant, type Offset, type PartitionId } from "@varve/model";
-import type { LogPosition } from "../segments/position.ts";
+import type { LogPosition, SyncScope } from "../segments/position.ts";
+import { CommitLoad } from "./commit-load.ts";
 import { partitionBytes, type RecoveryPoint } from "./frame.ts";
 
 /** The journal's view of a partition's log. */
@@ -10,23 +11,26 @@ export interface JournaledSegments {
   /** The log end. */
   readonly position: LogPosition;
   /** Syncs what was written before the call. @throws {DiskError} io. */
-  sync(): Promise<LogPosition>;
+  sync(scope: SyncScope): Promise<LogPosition>;
   /** Called once `durableEnd` has advanced for every partition of a commit. */
   notifyDurable(): void;
 }
 
 /**
  * Invariant: `saved ≤ synced ≤ durable ≤ position`, by offset and by LSN, except during a
- * truncation. In an unjournaled log, `durable` may trail `synced` until the recovery point after
- * its last truncation is saved. "Truncation" includes resets throughout.
+ * truncation. While a log writes no frames, `durable` may trail `synced` until a recovery point after
+ * its last frame is saved. "Truncation" includes resets throughout.
  */
 export class JournalPartition {
   readonly id: PartitionId;
   /** `id`, encoded for frame headers. */
   readonly bytes: Uint8Array;
   readonly segments: JournaledSegments;
-  /** Whether appends are written to the journal. Otherwise they are only synced in the background. */
+  /** Whether each append is committed at once. Otherwise appends are only synced in the background. */
   isJournaled: boolean;
+  /** Whether those commits sync the segments instead of writing frames. */
+  isDirect = false;
+  readonly load: CommitLoad = new CommitLoad();
 
   /** The newest append, truncate or reset frame. */
   liveLsn: number;
@@ -45,8 +49,6 @@ export class JournalPartition {
 
   /** The collecting `CommitBuffer` that this partition has joined. Only its identity is used. */
   buffer: object | undefined;
-  /** `liveLsn` when the partition joined `buffer`. */
-  liveLsnBeforeBuffer = 0;
   /** Becomes `durable` when the running commit completes. */
   committing: RecoveryPoint | undefined;
   /** Counts truncations and resets. */
@@ -79,6 +81,16 @@ export class JournalPartition {
     return this.durable.position.offset;
   }
 
+  /** Whether appends are written to the journal. */
+  get writesFrames(): boolean {
+    return this.isJournaled && !this.isDirect;
+  }
+
+  /** Whether recovery would replay frames of this partition, and truncate whatever follows them. */
+  get hasLiveFrames(): boolean {
+    return this.liveLsn > this.saved.coveredLsn;
+  }
+
   /** Whether recovery can do without the frames up to `lsn`, once a checkpoint holds `synced`. */
   isObsolete(lsn: number): boolean {
     if (this.drop !== undefined && lsn >= this.drop.lsn) return this.drop.state === "gone";
@@ -87,7 +99,7 @@ export class JournalPartition {
 
   /** Whether a sync now would make the frames up to `lsn` obsolete. */
   canCover(lsn: number): boolean {
-    if (this.isJournaled) return this.durable.coveredLsn >= lsn;
+    if (this.writesFrames) return this.durable.coveredLsn >= lsn;
     return !this.isTruncating && this.appliedLsn >= lsn;
   }
 
@@ -107,12 +119,6 @@ export class JournalPartition {
     this.appliedLsn = lsn;
   }
 
-  /** Forgets the frames in `buffer`, which a direct commit discards. */
-  discardBufferedFrames(): void {
-    this.liveLsn = this.liveLsnBeforeBuffer;
-    this.appliedLsn = this.liveLsnBeforeBuffer;
-  }
-
   /** Records a queued truncate or reset frame. The segments change once it is durable. */
   beginTruncation(lsn: number): void {
     this.liveLsn = lsn;
@@ -125,7 +131,7 @@ export class JournalPartition {
     this.isTruncating = false;
     this.truncations++;
     const currentEnd = this.currentEnd();
-    if (this.isJournaled || currentEnd.position.offset < this.durableEnd) this.durable = currentEnd;
+    if (this.writesFrames || currentEnd.position.offset < this.durableEnd) this.durable = currentEnd;
     // Synced data may have been removed. The saved recovery point stays valid, because the
     // truncation's frame comes after it.
     this.synced = this.saved;
@@ -133,11 +139,12 @@ export class JournalPartition {
 
   /**
    * Captures the end that the commit will make durable. There is none if the log is about to be
-   * truncated, or if its appends are not journaled.
+   * truncated, or if its appends write no frames.
    */
   startCommit(): void {
     this.buffer = undefined;
-    this.committing = this.isTruncating || !this.isJournaled ? undefined : this.currentEnd();
+    if (this.writesFrames) this.load.commitStarted();
+    this.committing = this.isTruncating || !this.writesFrames ? undefined : this.currentEnd();
   }
 
   /** Advances the durable end after the commit's fsync. */
@@ -150,11 +157,11 @@ export class JournalPartition {
     this.committing = undefined;
   }
 
-  /** @param recoveryPoint not above `durable` for a journaled partition. */
+  /** @param recoveryPoint not above `durable` for a partition that writes frames. */
   syncedUpTo(recoveryPoint: RecoveryPoint): void {
     if (isNewer(recoveryPoint, this.synced)) this.synced = recoveryPoint;
-    // Recovery keeps the synced tail of an unjournaled log only if no truncation frame is live.
-    if (this.liveLsn <= this.saved.coveredLsn) this.#advanceUnjournaled(recoveryPoint);
+    // Recovery keeps the synced tail of a log only if none of its frames is live.
+    if (!this.writesFrames && !this.hasLiveFrames) this.#advanceToSynced();
   }
 
   /** Records that `recoveryPoint` is durable. */
@@ -163,9 +170,11 @@ export class JournalPartition {
     this.syncedUpTo(recoveryPoint);
   }
 
-  #advanceUnjournaled(recoveryPoint: RecoveryPoint): void {
-    if (this.isJournaled || !isNewer(recoveryPoint, this.durable)) return;
-    this.durable = recoveryPoint;
+  #advanceToSynced(): void {
+    if (!isNewer(this.synced, this.durable)) return;
+    this.durable = this.synced;
+    // A checkpoint can overtake the commit of the partition's last frames.
+    this.committing = undefined;
     this.segments.notifyDurable();
   }
 }

@@ -1,10 +1,11 @@
-// The redo log shared by all partitions of a broker. Wires together the ring, the committer and the
+// The redo log shared by all partitions of a broker. Wires together the ring, the committers and the
 // flusher. Design: docs/formats/journal.md.
 
 import type { Compression, Failure, Generation, Offset, PartitionId } from "@varve/model";
 import type { Clock, Disk, DiskError, Logger, Metrics, Timer } from "@varve/runtime";
 import { Committer } from "./committer.ts";
 import type { Control } from "./committer-options.ts";
+import { DirectCommitter } from "./direct-committer.ts";
 import { Flusher } from "./flusher.ts";
 import { commitAlignmentBytes, partitionBytes } from "./frame.ts";
 import { journalMetrics } from "./journal-metrics.ts";
@@ -46,10 +47,11 @@ export interface JournalOptions {
 export class Journal {
   readonly #ring: Ring;
   readonly #committer: Committer;
+  readonly #direct: DirectCommitter;
   readonly #flusher: Flusher;
   readonly #stallDetector: StallDetector;
   readonly #clock: Clock;
-  readonly #growthDelayMs: number;
+  readonly #tuning: JournalTuning;
   /** False until the store has finished opening the data directory. */
   #mayGrow = false;
   /** Delays the first growth. */
@@ -65,15 +67,16 @@ export class Journal {
     const { generation, nextLsn, waitingBytesMax, tuning, onFailure } = options;
     this.#ring = ring;
     this.#clock = clock;
-    this.#growthDelayMs = tuning.growthDelayMs;
+    this.#tuning = tuning;
     this.#onTransientError = options.onTransientError;
     this.#onFailure = onFailure;
     const stallDetector = new StallDetector({ clock, logger: ports.logger, onStall: options.onStall });
     this.#stallDetector = stallDetector;
+    const metrics = journalMetrics(ports.metrics, ring, stallDetector);
     this.#committer = new Committer({
       clock,
       compression,
-      metrics: journalMetrics(ports.metrics, ring, stallDetector),
+      metrics,
       ring,
       generation,
       nextLsn,
@@ -88,6 +91,15 @@ export class Journal {
         if (this.#growthTimer !== undefined) this.#growNow();
         this.#flusher.check();
       },
+      onFailure,
+    });
+    this.#direct = new DirectCommitter({
+      clock,
+      metrics,
+      stallDetector,
+      tuning,
+      waitingBytesMax,
+      sync: (partition) => this.#flusher.sync(partition, "records"),
       onTransientError: options.onTransientError,
       onFailure,
     });
@@ -98,7 +110,11 @@ export class Journal {
       firstWaitingLsn: () => this.#committer.firstWaitingLsn,
       saveCheckpoint: options.saveCheckpoint,
       isStarved: () => this.#committer.isStarved,
-      onSynced: (partition) => this.#committer.queueRecoveryPoint(partition),
+      onSynced: (partition) => {
+        this.#committer.queueRecoveryPoint(partition);
+        // Its acks are waiting for this recovery point.
+        if (partition.isDirect && partition.hasLiveFrames) this.#committer.commitRecoveryPoints();
+      },
       onFreed: () => {
         this.#committer.resume();
         if (ring.undersized !== undefined) this.#growNow();
@@ -117,7 +133,7 @@ export class Journal {
   /** Creates the ring's missing files in the background, after a delay or when a commit needs one. */
   grow(): void {
     this.#mayGrow = true;
-    this.#growthTimer = this.#clock.setTimer(this.#growthDelayMs, () => this.#growNow());
+    this.#growthTimer = this.#clock.setTimer(this.#tuning.growthDelayMs, () => this.#growNow());
   }
 
   #noteLoad(bytes: number): void {
@@ -144,20 +160,39 @@ export class Journal {
     return this.#committer.nextLsn;
   }
 
-  checkCapacity(batchBytes: number): true | Promise<void> {
-    return this.#committer.checkCapacity(batchBytes);
+  /** @returns true if the append may proceed now; otherwise a promise to await before checking again. */
+  checkCapacity(partition: JournalPartition, batchBytes: number): true | Promise<void> {
+    if (!partition.isJournaled) return true;
+    if (this.#isBulk(partition, batchBytes)) return this.#direct.checkCapacity(batchBytes);
+    if (!partition.isDirect) return this.#committer.checkCapacity(batchBytes);
+    // A frame may follow direct appends only once they are durable: redo cannot fill a gap.
+    if (this.#direct.isBusy(partition)) return this.#direct.progress();
+    if (partition.hasLiveFrames || partition.durableEnd < partition.segments.position.offset)
+      return this.#direct.checkCapacity(batchBytes);
+    return this.#committer.resumeFrames(partition, batchBytes);
+  }
+
+  #isBulk({ isDirect, load }: JournalPartition, batchBytes: number): boolean {
+    const bytesMin = this.#tuning.directBytesPerPartitionMin;
+    return load.reaches(isDirect ? bytesMin / 2 : bytesMin, batchBytes) || !this.#committer.canHold(batchBytes);
   }
 
   /**
-   * Records batches already written to their segment. The capacity check must have just returned
-   * true.
+   * Records batches already written to their segment, and copies what it keeps. The capacity check
+   * must have just returned true.
    */
   append(partition: JournalPartition, segmentBase: Offset, batches: Uint8Array): void {
-    if (partition.isJournaled) {
-      this.#committer.append(partition, segmentBase, batches);
-      this.#noteLoad(batches.length);
-    }
+    if (partition.isJournaled) this.#commit(partition, segmentBase, batches);
     this.#flusher.markDirty(partition, batches.length);
+  }
+
+  #commit(partition: JournalPartition, segmentBase: Offset, batches: Uint8Array): void {
+    // The capacity check may have been for more bytes, and so for a direct commit.
+    partition.isDirect ||= this.#isBulk(partition, batches.length) || !this.#committer.canHoldNow(batches.length);
+    partition.load.appended(batches.length);
+    if (partition.isDirect) return this.#direct.append(partition, batches.length);
+    this.#committer.append(partition, segmentBase, batches);
+    this.#noteLoad(batches.length);
   }
 
   /**
@@ -192,17 +227,17 @@ export class Journal {
    */
   async saveRecoveryPoint(partition: JournalPartition): Promise<void> {
     const { offset } = partition.segments.position;
-    while (partition.isJournaled && partition.durableEnd < offset) await this.#committer.barrier();
+    while (partition.writesFrames && partition.durableEnd < offset) await this.#committer.barrier();
     await this.#flusher.sync(partition);
     const { synced } = partition;
-    // Loop, because a direct commit writes no recovery points.
+    // Loop, because a full commit leaves recovery points to the next.
     do await this.#committer.barrier();
     while (isNewer(synced, partition.saved));
   }
 
   /** Whether commits are blocked by a full ring or a transient disk error. */
   get isStuck(): boolean {
-    return this.#committer.isStuck;
+    return this.#committer.isStarved || this.#direct.isStuck;
   }
 
   /** Set while commits are abnormally slow. */
@@ -234,11 +269,12 @@ export class Journal {
   async fail(): Promise<void> {
     this.#isClosing = true;
     this.#growthTimer?.cancel();
-    await Promise.all([this.#committer.fail(), this.#flusher.stop(), this.#growth]);
+    await Promise.all([this.#committer.fail(), this.#direct.fail(), this.#flusher.stop(), this.#growth]);
   }
 
-  /** Commits the queued frames and stops background syncs. No frame may be queued afterwards. */
+  /** Commits the queued appends and frames, and stops background syncs. No frame may be queued afterwards. */
   async quiesce(): Promise<void> {
+    await this.#direct.drain();
     await this.#committer.barrier();
     this.#isClosing = true;
     this.#growthTimer?.cancel();

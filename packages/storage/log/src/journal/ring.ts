@@ -137,7 +137,7 @@ export class Ring {
     this.#free.push(file);
   }
 
-  /** Counts bytes committed through the ring or past it. @returns whether the files should grow. */
+  /** Counts bytes committed through the ring. @returns whether the files should grow. */
   noteLoad(bytes: number): boolean {
     const { files, fileBytes } = this.#options;
     this.#lapBytes += bytes;

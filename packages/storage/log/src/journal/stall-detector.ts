@@ -25,11 +25,11 @@ export interface StallDetectorOptions {
 
 export class StallDetector {
   readonly #options: StallDetectorOptions;
-  #startedMs: number | undefined;
   /**
-   * Polls during the current commit. Counting polls keeps a paused process from looking like a slow
-   * disk.
+   * The running commits by owner, oldest first. Counting polls keeps a paused process from looking like
+   * a slow disk.
    */
+  readonly #commits = new Map<object, { readonly startedMs: number; readonly pollsBefore: number }>();
   #polls = 0;
   /** Polls since the last one that found a slow commit. */
   #healthyPolls = 0;
@@ -40,9 +40,10 @@ export class StallDetector {
     this.#options = options;
   }
 
-  /** The age of the current commit, including any wait for a journal file; 0 if idle. */
+  /** The age of the oldest running commit, including any wait for a journal file; 0 if idle. */
   get commitMs(): number {
-    return this.#startedMs === undefined ? 0 : this.#options.clock.monotonicMs() - this.#startedMs;
+    const oldest = this.#commits.values().next().value;
+    return oldest === undefined ? 0 : this.#options.clock.monotonicMs() - oldest.startedMs;
   }
 
   get stall(): Failure | undefined {
@@ -50,15 +51,15 @@ export class StallDetector {
   }
 
   /** Call when a commit starts, or starts waiting for a journal file. */
-  commitStarted(): void {
-    this.#startedMs ??= this.#options.clock.monotonicMs();
+  commitStarted(owner: object): void {
+    if (this.#commits.has(owner)) return;
+    this.#commits.set(owner, { startedMs: this.#options.clock.monotonicMs(), pollsBefore: this.#polls });
     this.#schedulePoll();
   }
 
   /** Call when the commit is durable. */
-  commitEnded(): void {
-    this.#startedMs = undefined;
-    this.#polls = 0;
+  commitEnded(owner: object): void {
+    this.#commits.delete(owner);
   }
 
   close(): void {
@@ -69,15 +70,16 @@ export class StallDetector {
     this.#timer ??= this.#options.clock.setTimer(pollIntervalMs, () => {
       this.#timer = undefined;
       this.#poll();
-      if (this.#startedMs !== undefined || this.#stall !== undefined) this.#schedulePoll();
+      if (this.#commits.size > 0 || this.#stall !== undefined) this.#schedulePoll();
     });
   }
 
   #poll(): void {
-    if (this.#startedMs !== undefined) this.#polls += 1;
+    this.#polls += 1;
     this.#healthyPolls += 1;
+    const polls = this.#polls - (this.#commits.values().next().value?.pollsBefore ?? this.#polls);
     // The first poll may come right after the commit started.
-    if ((this.#polls - 1) * pollIntervalMs >= commitMsMax) this.#reportStall();
+    if ((polls - 1) * pollIntervalMs >= commitMsMax) this.#reportStall();
     else if (this.#stall !== undefined && this.#healthyPolls * pollIntervalMs >= healthyMsMin) this.#clearStall();
   }
 

@@ -9,8 +9,13 @@ export interface JournalTuning {
    * startup.
    */
   readonly growthDelayMs: number;
-  /** A commit that averages this many bytes per partition syncs the segments directly. */
+  /**
+   * A partition that averages this many bytes per commit switches to direct commits, and back below
+   * half of it.
+   */
   readonly directBytesPerPartitionMin: number;
+  /** Concurrent direct commits. With the background syncs, they must leave a thread for the journal. */
+  readonly directSyncsAtOnceMax: number;
   /** How long a recovery point waits for a commit to carry it. */
   readonly markDelayMsMax: number;
   /** Segment writes are synced after at most this long. */
@@ -26,12 +31,19 @@ export interface JournalTuning {
 export const defaultTuning: JournalTuning = {
   firstFileBytesMax: 1_048_576,
   growthDelayMs: 500,
-  // Measured: an extra fsync of a growing file costs about as much as writing this many bytes
+  // Measured: an extra fsync of a growing file costs about as much CPU as writing this many bytes
   // twice.
-  directBytesPerPartitionMin: 1_048_576,
+  directBytesPerPartitionMin: 98_304,
+  directSyncsAtOnceMax: 4,
   markDelayMsMax: 100,
   unsyncedMsMax: 5_000,
   unsyncedBytesMax: 67_108_864,
   usedFilesTarget: 2,
   syncsAtOnceMax: 2,
 };
+
+/** A small journal is recycled every few commits, which syncs the segments anyway, so it is bypassed sooner. */
+export function tuningFor(journalFileBytes: number): JournalTuning {
+  const directBytesPerPartitionMin = Math.min(defaultTuning.directBytesPerPartitionMin, journalFileBytes / 32);
+  return { ...defaultTuning, directBytesPerPartitionMin };
+}

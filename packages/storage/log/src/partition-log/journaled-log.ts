@@ -30,7 +30,7 @@ import type {
   ReplicaCleaning,
   WriteClass,
 } from "../log.ts";
-import type { LogPosition } from "../segments/position.ts";
+import type { LogPosition, SyncScope } from "../segments/position.ts";
 import type { SegmentedLog } from "../segments/segmented-log.ts";
 import { FlushSchedule } from "./flush-schedule.ts";
 import { checkStamped, trimLeadingGap } from "./follower-batches.ts";
@@ -74,7 +74,7 @@ export class JournaledLog implements PartitionLog {
       get position() {
         return segments.position;
       },
-      sync: () => this.#pins.hold(() => this.#sync()),
+      sync: (scope: SyncScope) => this.#pins.hold(() => this.#sync(scope)),
       notifyDurable: () => this.#listener?.(),
     };
     this.partition = new JournalPartition(
@@ -131,7 +131,7 @@ export class JournaledLog implements PartitionLog {
     if (!this.#locks.end.isFree) return this.#locks.end.released();
     if (this.segments.mustRoll(batchBytes, this.#options.clock.wallMs()))
       return this.#ignoreClusterError(this.#changeEnd(() => this.#roll()));
-    const ready = this.partition.isJournaled ? this.#options.journal.checkCapacity(batchBytes) : true;
+    const ready = this.#options.journal.checkCapacity(this.partition, batchBytes);
     if (ready !== true || this.segments.isWritable) return ready;
     return this.#ignoreClusterError(this.#handleDiskErrors(() => this.segments.makeWritable()));
   }
@@ -228,9 +228,8 @@ export class JournaledLog implements PartitionLog {
       const { sealedOffset, targetOffset } = this.segments.cleaner;
       if (newEnd < Math.max(sealedOffset, targetOffset)) return this.#reset(this.segments.logStart);
       const { journal } = this.#options;
-      // An unjournaled log has no appends to replay: recovery would keep only what a recovery point
-      // covers.
-      if (!this.partition.isJournaled) await journal.saveRecoveryPoint(this.partition);
+      // Without append frames to replay, recovery would keep only what a recovery point covers.
+      if (!this.partition.writesFrames) await journal.saveRecoveryPoint(this.partition);
       // Journal first, or a crash could leave the segment shorter than its recovery point.
       await journal.control(this.partition, { kind: "truncate", end: newEnd, leaderEpoch });
       await this.#truncator.apply(() => this.segments.truncate(newEnd));
@@ -288,6 +287,7 @@ export class JournaledLog implements PartitionLog {
       if (isJournaled === this.partition.isJournaled) return;
       await this.#options.journal.saveRecoveryPoint(this.partition);
       this.partition.isJournaled = isJournaled;
+      this.partition.isDirect = false;
     });
   }
 
@@ -577,8 +577,8 @@ export class JournaledLog implements PartitionLog {
     await this.segments.roll();
   }
 
-  async #sync(): Promise<LogPosition> {
+  async #sync(scope: SyncScope): Promise<LogPosition> {
     await this.#truncator.settled();
-    return this.segments.sync();
+    return this.segments.sync(scope);
   }
 }

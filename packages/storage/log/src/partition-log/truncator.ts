@@ -10,7 +10,7 @@ export class Truncator {
   readonly #onApplied: () => void;
   /** The truncation that has not been applied yet. */
   #unfinished: (() => Promise<unknown>) | undefined;
-  /** An unjournaled log was truncated, but its new recovery point is not durable yet. */
+  /** A log that writes no frames was truncated, but its new recovery point is not durable yet. */
   #needsRecoveryPoint = false;
   #applying: Promise<void> | undefined;
 
@@ -56,7 +56,7 @@ export class Truncator {
     this.#unfinished = undefined;
     this.#onApplied();
     this.#journal.truncationApplied(this.#partition);
-    if (!this.#partition.isJournaled) await this.#saveRecoveryPoint();
+    if (!this.#partition.writesFrames) await this.#saveRecoveryPoint();
   }
 
   /**

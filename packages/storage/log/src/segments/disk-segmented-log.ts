@@ -13,7 +13,7 @@ import type { SegmentContext } from "./context.ts";
 import type { CorruptRange } from "./corrupt-ranges.ts";
 import { findByTime } from "./find-by-time.ts";
 import { createLog, openLog } from "./open.ts";
-import type { AdoptedTail, LogPosition, Trusted } from "./position.ts";
+import type { AdoptedTail, LogPosition, SyncScope, Trusted } from "./position.ts";
 import type { ProducerCheck } from "./producers.ts";
 import { isOnDiskOnly, readFromMemory, readStored } from "./read.ts";
 import { blocksRetention, deleteBelowStart, hasExpired, retentionStart } from "./retention.ts";
@@ -170,8 +170,8 @@ class DiskSegmentedLog implements SegmentedLog {
     return truncatedEnd(this.#state, end);
   }
 
-  sync(): Promise<LogPosition> {
-    return syncLog(this.#state);
+  sync(scope?: SyncScope): Promise<LogPosition> {
+    return syncLog(this.#state, scope);
   }
 
   retentionStart(nowMs: number, highWatermark: Offset, keepFrom?: Offset): Promise<Offset | undefined> {

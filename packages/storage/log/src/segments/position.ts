@@ -30,3 +30,6 @@ export interface AdoptedTail {
   /** Undefined if nothing was truncated. */
   readonly truncationReason: string | undefined;
 }
+
+/** `records` leaves out the indexes and snapshot that only speed up the next startup. */
+export type SyncScope = "records" | "all";

@@ -6,7 +6,7 @@ import type { CleanerState } from "../compaction/cleaner-state.ts";
 import type { PassHost, PassResult } from "../compaction/pass.ts";
 import type { CommittedReadResult, EpochEnd, ProducerState, ReadResult } from "../log.ts";
 import type { CorruptRange } from "./corrupt-ranges.ts";
-import type { AdoptedTail, LogPosition } from "./position.ts";
+import type { AdoptedTail, LogPosition, SyncScope } from "./position.ts";
 import type { ProducerCheck } from "./producers.ts";
 import type { ScrubStep } from "./scrub.ts";
 
@@ -142,7 +142,7 @@ export interface SegmentedLog {
    * @returns the synced position: the log end at the call, or lower after a concurrent truncation.
    * @throws {DiskError} io: see `DiskFile.sync`.
    */
-  sync(): Promise<LogPosition>;
+  sync(scope?: SyncScope): Promise<LogPosition>;
 
   /**
    * The new log start under retention by age and size. It may expire the active segment, but never

@@ -5,14 +5,26 @@ import { isTransient, settleUnlessFatal } from "../io/disk-errors.ts";
 import { replaceFile, syncIfExists } from "../io/files.ts";
 import { encodeEpochs } from "./epochs.ts";
 import { epochCheckpointName } from "./names.ts";
-import type { LogPosition } from "./position.ts";
+import type { LogPosition, SyncScope } from "./position.ts";
 import { checkpointWhenDue } from "./side-files.ts";
 import { type LogState, nothingUnsynced, type Unsynced } from "./state.ts";
 
 /** See `SegmentedLog.sync`. */
-export async function syncLog(state: LogState): Promise<LogPosition> {
+export async function syncLog(state: LogState, scope: SyncScope = "all"): Promise<LogPosition> {
   const pending = { position: state.position };
   state.syncResults.add(pending);
+  try {
+    const records = syncRecords(state);
+    // Later syncs do not wait for the checkpoint, because acks may be waiting for them.
+    const checkpoint = scope === "all" ? checkpointWhenDue(state) : undefined;
+    await (checkpoint === undefined ? records : settleUnlessFatal([records, checkpoint]));
+  } finally {
+    state.syncResults.delete(pending);
+  }
+  return pending.position;
+}
+
+async function syncRecords(state: LogState): Promise<void> {
   const { unsynced, syncing } = state;
   state.unsynced = nothingUnsynced();
   const done = syncFiles(state, unsynced, syncing);
@@ -20,12 +32,10 @@ export async function syncLog(state: LogState): Promise<LogPosition> {
   try {
     await done;
   } finally {
-    state.syncResults.delete(pending);
     // Only overlapping syncs inherit a failure. A later one finds the files dirty again and
     // retries.
     if (state.syncing === done) state.syncing = Promise.resolve();
   }
-  return pending.position;
 }
 
 /** Captures its work before the first await; later writes belong to the next sync. */
@@ -39,8 +49,6 @@ async function syncFiles(state: LogState, unsynced: Unsynced, before: Promise<vo
   if (unsynced.active) waits.push(state.file.sync());
   if (epochs !== undefined) waits.push(replaceEpochs(state, epochs, before));
   if (unsynced.completeDirectory !== undefined) waits.push(unsynced.completeDirectory());
-  const checkpoint = checkpointWhenDue(state);
-  if (checkpoint !== undefined) waits.push(checkpoint);
   try {
     // A transient error on a side file must not hide a fatal one.
     await settleUnlessFatal(waits);

@@ -99,7 +99,7 @@ const storeDefaults = {
 
 const tuningDefaults = {
   firstFileBytesMax: 8_192,
-  directBytesPerPartitionMin: 2_500,
+  directBytesPerPartitionMin: 1_000,
   unsyncedMsMax: 30,
   unsyncedBytesMax: 4_000,
   usedFilesTarget: 2,
@@ -292,7 +292,8 @@ export function drawCrashing(seed: number): Crashing {
     },
     tuning: {
       firstFileBytesMax: random.pick([4_096, 8_192, 32_768]),
-      directBytesPerPartitionMin: random.pick([300, 1_200, 5_000, 1_000_000]),
+      directBytesPerPartitionMin: random.pick([150, 500, 1_500, 1_000_000]),
+      directSyncsAtOnceMax: new Random(seed, "direct syncs").pick([1, 4]),
       unsyncedMsMax: random.pick([3, 30, 5_000]),
       unsyncedBytesMax: random.pick([500, 4_000, 1_000_000]),
       usedFilesTarget: random.pick([1, 2, 4]),

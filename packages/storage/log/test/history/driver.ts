@@ -3,6 +3,7 @@
 import type { Offset } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import type { DiskOnly, MachinePorts } from "@varve/sim";
+import { isNewer } from "../../src/journal/journal-partition.ts";
 import type { LogStore, PartitionLog } from "../../src/log.ts";
 import type { JournaledLog } from "../../src/partition-log/journaled-log.ts";
 import { segmentPath } from "../../src/segments/names.ts";
@@ -124,12 +125,16 @@ export class Driver {
     this.#looks.check();
     for (const [model, log] of this.#logs()) {
       if (model.pending !== undefined || log.offline !== undefined) continue;
-      const { saved: marked, synced, durable, isJournaled, isTruncating } = (log as JournaledLog).partition;
+      const { partition } = log as JournaledLog;
+      const { saved: marked, synced, isJournaled, isTruncating } = partition;
       if (log.logEnd !== model.end)
         throw new Violation(`${model.name}: ends at ${log.logEnd}, the model at ${model.end}`);
       if (isTruncating) continue;
       this.#syncedFiles.check(model.name, log as JournaledLog);
       if (!isJournaled) continue;
+      // A partition that has turned direct is durable up to `synced` once that is saved.
+      const isTurningDirect = partition.isDirect && partition.hasLiveFrames && isNewer(synced, partition.durable);
+      const durable = isTurningDirect ? synced : partition.durable;
       const ends = [marked, synced, durable].map(({ position }) => position.offset);
       if (!(durable.coveredLsn >= synced.coveredLsn && synced.coveredLsn >= marked.coveredLsn))
         throw new Violation(

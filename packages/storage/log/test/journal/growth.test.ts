@@ -14,7 +14,17 @@ test("with the default settings a new journal takes 8 MiB", async () => {
   });
 });
 
-test.each([100, 20_000])("a burst of %i-byte records grows the files, and a trickle does not", async (valueBytes) => {
+test("bulk appends do not grow the files", async () => {
+  const options = { journalFiles: 4, journalFileBytes: 131_072, tuning: { firstFileBytesMax: 16_384 } };
+  await machine().run(async (ports) => {
+    const log = await (await open(ports, options)).create(partition(0), "orders", topicConfig);
+    for (let count = 0; count < 100; count++) await appendDurably(ports, log, batch(1, 20_000));
+    await sleep(ports.clock, 1_000);
+    expect(ports.metrics.value(sizeMetric)).toBe(4 * 16_384);
+  });
+});
+
+test.each([100, 2_000])("a burst of %i-byte records grows the files, and a trickle does not", async (valueBytes) => {
   const options = { journalFiles: 4, journalFileBytes: 131_072, tuning: { firstFileBytesMax: 16_384 } };
   const fullBytes = 16_384 + 3 * 131_072;
   const host = machine();
