@@ -8,7 +8,7 @@ import { codeOf } from "./sasl-login.ts";
 
 const { AlterClientQuotas, AlterUserScramCredentials, CreateAcls, DeleteAcls } = schemas;
 const { DescribeAcls, DescribeClientQuotas, DescribeUserScramCredentials } = schemas;
-const { admin, connect } = await startGuardedCluster();
+const { admin, connect, userWith } = await startGuardedCluster();
 const { call } = admin;
 
 const filterOf = (user: string, fields = {}) => ({
@@ -199,4 +199,12 @@ test.each([
     expect.stringContaining(message),
     [],
   ]);
+});
+
+test("a user who changes its own password gets the response, and then loses its connections", async () => {
+  const own = await userWith("gus", aclOf("gus", "alter", "cluster"));
+  const other = await connect("gus");
+  const upsertions = [{ ...upsertionOf("gus"), saltedPassword: new Uint8Array(32) }];
+  expect(codes((await own.call(AlterUserScramCredentials, 0, { upsertions })).results)).toEqual(["NONE"]);
+  for (const client of [own, other]) await expect(client.call(DescribeAcls, 3, filterOf("gus"))).rejects.toThrow();
 });

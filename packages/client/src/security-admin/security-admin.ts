@@ -52,7 +52,7 @@ export class SecurityAdmin {
   }
 
   /**
-   * Sessions that are already logged in continue.
+   * Ends the sessions of the old password, including this client's if it is the same user.
    * @throws {ClusterError} RESOURCE_NOT_FOUND, UNACCEPTABLE_CREDENTIAL.
    */
   setPassword(name: string, password: string, options: CallOptions = {}): Promise<void> {

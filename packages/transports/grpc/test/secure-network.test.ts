@@ -7,7 +7,7 @@ import { type Credentials, sessionTokenMs } from "@varve/security";
 import { expect, test } from "vitest";
 import { callerLoginMsMax, grpcCaller, messageBytesMax, secureNetwork } from "../src/index.ts";
 import { RecordedStream, stored } from "./rig.ts";
-import { onSecureStage, produceRequest, type SecureStage } from "./secure-rig.ts";
+import { changedPassword, onSecureStage, produceRequest, type SecureStage } from "./secure-rig.ts";
 
 const alice: Credentials = { mechanism: "SCRAM-SHA-256", username: "alice", password: "secret" };
 const never = new AbortController().signal;
@@ -178,4 +178,19 @@ test("a token from a server that skips the SCRAM proof is not used", () =>
     await expect(world.run(grpcCaller({ network, address, clock }).admin.describeCluster(never))).rejects.toThrow(
       "invalid SCRAM challenge",
     );
+  }));
+
+test("a password change ends a client's streams, and it logs in again once it has the new password", () =>
+  onSecureStage(async (stage) => {
+    let { password } = alice;
+    const { connect, whoAmI } = clientOf(stage, () => ({ ...alice, password }));
+    const producer = new RecordedStream(connect(), produceMethod);
+    producer.write(produceRequest(1));
+    await stage.world.runUntil(() => producer.messages.length === 1);
+    stage.changePassword("alice");
+    await expect(whoAmI()).rejects.toMatchObject({ code: "SASL_AUTHENTICATION_FAILED" });
+    expect(producer.status).toEqual({ status: "UNAVAILABLE", message: "the user's password has changed" });
+    password = changedPassword;
+    await stage.world.runFor(2_000);
+    expect(await whoAmI()).toMatchObject({ user: "alice" });
   }));

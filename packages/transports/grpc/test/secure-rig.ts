@@ -11,19 +11,20 @@ import { onStage, type Stage, topicBytes } from "./rig.ts";
 
 const password = "secret";
 const parameters = { mechanism: "SCRAM-SHA-256", salt: new Uint8Array(16), iterations: 4_096 } as const;
-const salted = await hashing.pbkdf2(
-  "sha256",
-  new TextEncoder().encode(password),
-  parameters.salt,
-  parameters.iterations,
-);
-const credentials = [credentialOfSaltedPassword(hashing, parameters, salted)];
+export const changedPassword = "changed";
+const credentials = await credentialsOf(password);
+const changedCredentials = await credentialsOf(changedPassword);
+
+async function credentialsOf(text: string) {
+  const salted = await hashing.pbkdf2("sha256", new TextEncoder().encode(text), parameters.salt, parameters.iterations);
+  return [credentialOfSaltedPassword(hashing, parameters, salted)];
+}
 
 export interface SecureStage extends Stage {
   /** Logs in with SCRAM. */
   connectAs(username: string): MessageConnection;
   removeUser(name: string): void;
-  /** Gives the user a password that no test knows. */
+  /** Gives the user `changedPassword`, with the same salt. */
   changePassword(name: string): void;
   setQuota(name: string, values: QuotaValues): void;
 }
@@ -51,7 +52,8 @@ export function onSecureStage(
   let access: AccessControl;
   const users = new Map(["alice", "bob"].map((name): [string, User] => [name, { name, userId: name, credentials }]));
   const quotas = new Map<string, QuotaValues>();
-  const update = () => access.update({ users: new Map(users), quotas, addedAcls: [], removedAcls: [] });
+  const update = () =>
+    access.update({ users: new Map(users), quotas, clusterSecret: "secret", addedAcls: [], removedAcls: [] });
   const groups = { heartbeat: () => new Promise(() => {}) } as unknown as GroupApi;
   return onStage(
     (stage) => {
@@ -75,7 +77,7 @@ export function onSecureStage(
           update();
         },
         changePassword(name) {
-          users.set(name, { name, userId: name, credentials: [{ ...credentials[0]!, storedKey: new Uint8Array(32) }] });
+          users.set(name, { name, userId: name, credentials: changedCredentials });
           update();
         },
         setQuota: (name, values) => void quotas.set(name, values),

@@ -57,7 +57,7 @@ test("a health watch without a request ends, and does not suspend the login dead
     expect(loggedIn!.status).toMatchObject({ message: `no request within ${unaryCallMsMax} ms` });
   }));
 
-test("a changed password opens no more streams on a connection that used it, and leaves open ones alone", () =>
+test("a changed password ends the open streams of a connection that used it, and opens no more", () =>
   onSecureStage(async ({ world, connect, changePassword }) => {
     const connection = connect();
     const before = new RecordedStream(connection, produceMethod, basic("alice"));
@@ -65,7 +65,7 @@ test("a changed password opens no more streams on a connection that used it, and
     changePassword("alice");
     const after = new RecordedStream(connection, produceMethod, basic("alice"));
     await world.runFor(500);
-    expect(before.status).toBeUndefined();
+    expect(before.status).toEqual({ ...unauthenticated, message: "the user's password has changed" });
     expect(after.status).toEqual({ ...unauthenticated, message: "wrong user name or password" });
   }));
 

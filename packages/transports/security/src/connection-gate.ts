@@ -45,8 +45,6 @@ interface OpenSession<Services> {
 }
 
 const sessionTokenHeader = `Bearer ${sessionTokenPrefix}`;
-/** A closure would keep its connection in memory for as long as a cookie or ticket lasts. */
-const noPassword = () => true;
 
 export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
   readonly #host: GateHost;
@@ -206,11 +204,11 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
   }
 
   /** Why the login no longer holds, if it does not. */
-  #invalidity({ user, userId, expiresMs = Number.POSITIVE_INFINITY }: Identity): string | undefined {
-    if (this.#host.clock.wallMs() >= expiresMs) return "the login has expired";
-    return userId === undefined || this.#host.directory.users.get(user)?.userId === userId
-      ? undefined
-      : "the user was removed";
+  #invalidity(identity: Identity): string | undefined {
+    const { clock, directory } = this.#host;
+    if (clock.wallMs() >= (identity.expiresMs ?? Number.POSITIVE_INFINITY)) return "the login has expired";
+    if (directory.isRemoved(identity)) return "the user was removed";
+    return directory.isCurrent(identity) ? undefined : "the user's password has changed";
   }
 
   /** @param isLogin false if an earlier login is resumed. */
@@ -250,7 +248,7 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
       ended: ending.signal,
       retain: () => this.#retain(open),
       token: () => tokens.issue(identity),
-      watchPassword: () => (userId === undefined ? noPassword : directory.watch(user, passwordVersion)),
+      watchPassword: () => directory.watch(identity),
     };
     const open: OpenSession<Services> = { identity, caller, ending, session, uses: 0 };
     if (isLogin && policy.mode !== "off" && !this.#isRelayed) policy.audit.login(this.#connection, user, mechanism);
@@ -302,10 +300,10 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
 
   #end(key: string, cause: string): void {
     const { identity, caller, ending } = this.#sessions.get(key)!;
-    const { user, userId } = identity;
+    const { user } = identity;
     this.#sessions.delete(key);
-    // Requests that arrived before an expiry still run.
-    if (userId !== undefined && this.#host.directory.users.get(user)?.userId !== userId) caller.revoke();
+    // Requests that arrived before an expiry or a password change still run.
+    if (this.#host.directory.isRemoved(identity)) caller.revoke();
     if (![...this.#sessions.values()].some((other) => other.identity.user === user)) {
       this.#usage.delete(user);
       this.#host.quotas.disconnect(user, this.#isRelayed);

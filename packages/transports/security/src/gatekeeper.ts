@@ -91,8 +91,8 @@ export interface Session<Services> {
   /** When the token or certificate expires, in Unix time. */
   readonly expiresMs: number | undefined;
   /**
-   * Aborts with a `ClusterError` when the user is removed or the login expires, but not when the
-   * connection closes. The transport must then take no more requests for this session.
+   * Aborts with a `ClusterError` when the user is removed, its password changes or the login expires,
+   * but not when the connection closes. The transport must then take no more requests for this session.
    */
   readonly ended: AbortSignal;
   /**

@@ -129,8 +129,6 @@ test("removing a user ends their sessions and tokens, even if the name is reused
   rig.changeAcls([acl("alice", "read", "orders")]);
   const gate = rig.connect();
   const session = await rig.world.run(Promise.resolve(gate.headerSession(basic("alice:secret"))));
-  await rig.addUser("alice", "changed", "first");
-  expect(session.ended.aborted).toBe(false);
   await rig.addUser("alice", "other", "second");
   expect(session.ended.reason.message).toBe("the user was removed");
   expect(session.permissions.allows("read", orders)).toBe(false);

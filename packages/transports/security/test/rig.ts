@@ -4,6 +4,7 @@ import {
   type Acl,
   defaults,
   type QuotaValues,
+  type ScramMechanism,
   type ServerConfig,
   scramMechanisms,
   serverConfigTable,
@@ -81,6 +82,13 @@ export class Rig {
 
   removeUser(name: string): void {
     this.#users = new Map([...this.#users].filter(([other]) => other !== name));
+    this.changeAcls([]);
+  }
+
+  removeCredential(name: string, mechanism: ScramMechanism): void {
+    const user = this.#users.get(name)!;
+    const credentials = user.credentials.filter((credential) => credential.mechanism !== mechanism);
+    this.#users = new Map([...this.#users, [name, { ...user, credentials }]]);
     this.changeAcls([]);
   }
 

@@ -1,6 +1,6 @@
 // One connection that carries the requests of many clients, as a proxy's does.
 
-import { ClusterError } from "@varve/model";
+import { ClusterError, type ScramMechanism } from "@varve/model";
 import { blockingHashing } from "@varve/runtime/node";
 import { type Gate, saslClient, sessionsPerConnectionMax, verifiedTokenMs } from "@varve/security";
 import { expect, test } from "vitest";
@@ -22,17 +22,28 @@ test("a changed password stops working on a connection that has used it", async 
   await expect(present(rig, gate, basic("bob:old"))).rejects.toThrow("wrong user name or password");
   expect((await present(rig, gate, basic("bob:new"))).user).toBe("bob");
   await expect(present(rig, gate, basic("bob:old"))).rejects.toThrow("wrong user name or password");
-  expect(session.ended.aborted).toBe(false);
+  expect(session.ended.reason.message).toBe("the user's password has changed");
 });
 
-test("a session token from before a password change cannot pass for a login with the new password", async () => {
+test("a password change ends the session tokens of the old password, and no others", async () => {
   using rig = new Rig();
   await rig.addUser("bob", "old", "bob-id");
-  const token = (await present(rig, rig.connect(), basic("bob:old"))).token();
+  const old = await present(rig, rig.connect(), basic("bob:old"));
+  const isPasswordCurrent = old.watchPassword();
   await rig.addUser("bob", "new", "bob-id");
-  const gate = rig.connect();
-  const sessions = [await present(rig, gate, basic("bob:new")), await present(rig, gate, `Bearer ${token}`)];
-  expect(sessions.map((session) => session.watchPassword()())).toEqual([true, false]);
+  const token = (await present(rig, rig.connect(), basic("bob:new"))).token();
+  expect(isPasswordCurrent()).toBe(false);
+  expect(() => rig.connect().headerSession(`Bearer ${old.token()}`)).toThrow("password has changed");
+  expect((await present(rig, rig.connect(), `Bearer ${token}`)).watchPassword()()).toBe(true);
+});
+
+test("deleting one SCRAM credential ends only the sessions that used it", async () => {
+  using rig = new Rig();
+  await rig.addUser("bob", "secret");
+  const logIn = (mechanism: ScramMechanism) => rig.login({ mechanism, username: "bob", password: "secret" });
+  const sessions = [await logIn("SCRAM-SHA-256"), await logIn("SCRAM-SHA-512")];
+  rig.removeCredential("bob", "SCRAM-SHA-512");
+  expect(sessions.map(({ ended }) => ended.aborted)).toEqual([false, true]);
 });
 
 test("a SCRAM login fails if the password changes after its challenge", async () => {

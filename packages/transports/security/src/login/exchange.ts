@@ -8,10 +8,7 @@ export interface Identity {
   readonly mechanism: CallerDescription["mechanism"];
   /** Set for a stored user, whose removal ends the session. */
   readonly userId?: string | undefined;
-  /**
-   * `UserDirectory.passwordVersion` at the login. Session tokens carry it, so that one cannot renew
-   * the login of an old password.
-   */
+  /** `UserDirectory.passwordVersion` at the login. The session and its tokens end when it changes. */
   readonly passwordVersion?: string | undefined;
   /** Unix time. */
   readonly expiresMs?: number | undefined;

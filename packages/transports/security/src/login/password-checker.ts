@@ -3,7 +3,7 @@
 import { ClusterError } from "@varve/model";
 import type { Hashing } from "@varve/runtime";
 import { waitingPasswordsMax } from "../limits.ts";
-import type { Attempt, Verified } from "./exchange.ts";
+import type { Attempt, Identity, Verified } from "./exchange.ts";
 import { credentialOfSaltedPassword, saltPassword } from "./scram-keys.ts";
 import { type UserDirectory, wrongPassword } from "./user-directory.ts";
 
@@ -38,19 +38,12 @@ export class PasswordChecker {
   async #verify(user: string, password: string): Promise<Verified> {
     const hashing = this.#hashing;
     const stored = this.#directory.credential(user, undefined);
+    const passwordVersion = this.#directory.passwordVersion(user, undefined);
     const { storedKey } = credentialOfSaltedPassword(hashing, stored, await saltPassword(hashing, stored, password));
     if (!hashing.equal(storedKey, stored.storedKey) || stored.userId === undefined) throw wrongPassword();
-    const isCurrent = () => this.#directory.isCurrent(user, stored);
+    const identity: Identity = { user, mechanism: "PLAIN", userId: stored.userId, passwordVersion };
+    const isCurrent = this.#directory.watch(identity);
     // The password may have changed while it was being hashed.
-    if (!isCurrent()) return this.#verify(user, password);
-    return {
-      identity: {
-        user,
-        mechanism: "PLAIN",
-        userId: stored.userId,
-        passwordVersion: this.#directory.passwordVersion(user),
-      },
-      isCurrent,
-    };
+    return isCurrent() ? { identity, isCurrent } : this.#verify(user, password);
   }
 }

@@ -45,7 +45,7 @@ export async function* scramServer(
   const hash = hashOf(mechanism);
   // Read again, so that a password that has changed since the challenge no longer matches.
   const { storedKey, serverKey, userId } = directory.credential(user, mechanism);
-  const passwordVersion = directory.passwordVersion(user);
+  const passwordVersion = directory.passwordVersion(user, mechanism);
   await attempt.throttled(user, async () => {
     const clientKey = xor(proof, hashing.hmac(hash, storedKey, signed));
     if (!hashing.equal(hashing.hash(hash, clientKey), storedKey) || userId === undefined) throw wrongPassword();

@@ -6,16 +6,20 @@ import {
   type ScramMechanism,
   scramIterationsMax,
   scramKeyBytes,
+  scramMechanisms,
   type User,
 } from "@varve/model";
 import type { Hashing } from "@varve/runtime";
 import { loginFailure, toBase64, toUtf8 } from "./encoding.ts";
+import type { Identity } from "./exchange.ts";
 import { saltBytes } from "./scram-keys.ts";
 
 export interface StoredCredential extends ScramCredential {
   /** Undefined for a decoy, which no password matches. */
   readonly userId: string | undefined;
 }
+
+const versionBytes = 12;
 
 export function wrongPassword(): ClusterError {
   return loginFailure("wrong user name or password");
@@ -26,6 +30,8 @@ export class UserDirectory {
   /** Keys the salts of unknown users, which must not differ between brokers or restarts. */
   clusterSecret = "";
   readonly #hashing: Hashing;
+  /** Cached, since every session is reviewed each second. */
+  readonly #versions = new WeakMap<ScramCredential, string>();
 
   constructor(hashing: Hashing) {
     this.#hashing = hashing;
@@ -36,27 +42,45 @@ export class UserDirectory {
    * @param mechanism undefined for any of the user's credentials.
    */
   credential(name: string, mechanism: ScramMechanism | undefined): StoredCredential {
-    const user = this.users.get(name);
-    const stored = user?.credentials.find((credential) => credential.mechanism === (mechanism ?? credential.mechanism));
-    return stored === undefined ? this.#decoy(name, mechanism ?? "SCRAM-SHA-256") : { ...stored, userId: user!.userId };
+    const stored = this.#find(name, mechanism);
+    if (stored === undefined) return this.#decoy(name, mechanism ?? "SCRAM-SHA-256");
+    return { ...stored, userId: this.users.get(name)!.userId };
   }
 
-  /** Whether `credential(name, undefined)` still returns `stored`. False for a decoy. */
-  isCurrent(name: string, stored: StoredCredential): boolean {
-    const { userId, storedKey } = this.credential(name, undefined);
-    return userId !== undefined && userId === stored.userId && this.#hashing.equal(storedKey, stored.storedKey);
+  /**
+   * Identifies the credential that `credential` returns; empty for a decoy. It is a keyed hash, so a
+   * session token that carries it does not help to guess the password.
+   */
+  passwordVersion(name: string, mechanism: ScramMechanism | undefined): string {
+    const stored = this.#find(name, mechanism);
+    if (stored === undefined) return "";
+    const version =
+      this.#versions.get(stored) ??
+      toBase64(this.#hashing.hmac("sha256", toUtf8(this.clusterSecret), stored.storedKey).subarray(0, versionBytes));
+    this.#versions.set(stored, version);
+    return version;
   }
 
-  /** The salt, which is public, and which clients draw again for each password. */
-  passwordVersion(name: string): string {
-    return toBase64(this.credential(name, undefined).salt);
+  /** Whether the stored user of a login has since been removed, even if its name is in use again. */
+  isRemoved({ user, userId }: Identity): boolean {
+    return userId !== undefined && this.users.get(user)?.userId !== userId;
   }
 
-  /** @returns a check that the password is the present one, and that this is the one of `version`. */
-  watch(name: string, version: string | undefined): () => boolean {
-    const stored = this.credential(name, undefined);
-    const wasCurrent = version === undefined || version === toBase64(stored.salt);
-    return () => wasCurrent && this.isCurrent(name, stored);
+  /** Whether the credential that a login was checked against still exists. True for a login without a password. */
+  isCurrent(identity: Identity): boolean {
+    const { user, mechanism, passwordVersion } = identity;
+    if (this.isRemoved(identity)) return false;
+    const scram = scramMechanisms.find((known) => known === mechanism);
+    return passwordVersion === undefined || passwordVersion === this.passwordVersion(user, scram);
+  }
+
+  /** @returns `isCurrent` as a closure that keeps no connection in memory, for a cookie or ticket. */
+  watch(identity: Identity): () => boolean {
+    return () => this.isCurrent(identity);
+  }
+
+  #find(name: string, mechanism: ScramMechanism | undefined): ScramCredential | undefined {
+    return this.users.get(name)?.credentials.find((stored) => stored.mechanism === (mechanism ?? stored.mechanism));
   }
 
   #decoy(name: string, mechanism: ScramMechanism): StoredCredential {

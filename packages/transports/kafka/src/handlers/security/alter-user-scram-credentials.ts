@@ -19,12 +19,15 @@ export const alterUserScramCredentials: Handler<typeof AlterUserScramCredentials
   schema: AlterUserScramCredentials,
   async handle({ deletions, upsertions }, context) {
     const users = groupBy<Alteration>([...deletions, ...upsertions], ({ name }) => name);
-    const outcomes = await changeSecurity(context, users, {
+    // A change to the caller's own password closes its connection, which must not abort the wait for the result.
+    const isOwn = users.some(([{ name }]) => name === context.user);
+    const signal = isOwn ? new AbortController().signal : context.signal;
+    const outcomes = await changeSecurity({ ...context, signal }, users, {
       needs: "alter",
       toEntry: (alterations) => toUserChange(alterations, context.hashing),
       bytesOf: ({ name, set }) =>
         set.reduce((bytes, { salt, storedKey }) => bytes + salt.length + 2 * storedKey.length, name.length),
-      call: (changes, signal) => context.security.alterUsers(changes, signal),
+      call: (changes, timed) => context.security.alterUsers(changes, timed),
     });
     const errorOf = itemErrors();
     return { results: users.map(([{ name }], at) => ({ user: name, ...errorOf(outcomes[at]!) })) };
