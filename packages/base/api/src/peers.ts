@@ -123,6 +123,7 @@ export interface PeerConnection {
   openQuorum(events: PeerStreamEvents<never>): PeerStream<Uint8Array>;
   openSnapshot(events: PeerStreamEvents<never>): PeerStream<Uint8Array>;
   openMetadata(events: PeerStreamEvents<MetadataUpdate>): PeerStream<never>;
+  /** The batches of a message are borrowed until its event returns. */
   openReplication(events: PeerStreamEvents<LeaderMessage>): PeerStream<FollowerMessage>;
   /**
    * Opens a liveness stream, which carries no messages. It fails as soon as the peer exits or is

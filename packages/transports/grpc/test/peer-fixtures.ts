@@ -2,6 +2,7 @@
 
 import type {
   ControllerApi,
+  LeaderMessage,
   NodeApi,
   PeerApi,
   PeerConnection,
@@ -10,7 +11,7 @@ import type {
   PeerStreamEvents,
 } from "@varve/api";
 import { type ClusterError, type NodeId, uuidToText } from "@varve/model";
-import type { Clock, Logger, Metrics } from "@varve/runtime";
+import { type Clock, type Logger, type Metrics, retainAll } from "@varve/runtime";
 import { eventually, type NetworkStage } from "@varve/runtime/contract";
 import { expect } from "vitest";
 import { connectPeers, type PeerLimits, type PeerListener, type Peers, servePeers } from "../src/index.ts";
@@ -54,6 +55,8 @@ export class PeerEnd<Sent, Received> implements PeerStreamEvents<Received> {
 
   message(message: Received): void {
     this.#told("message");
+    const { entries } = message as Partial<LeaderMessage>;
+    if (Array.isArray(entries)) for (const entry of entries) if (entry.kind === "batches") retainAll(entry.chunks);
     this.messages.push(message);
     this.onMessage(message);
   }

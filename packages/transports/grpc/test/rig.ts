@@ -2,7 +2,13 @@
 
 import type { ClusterApi, FetchRequest, FetchResult, GroupApi, ProduceRequest, ProduceResult } from "@varve/api";
 import { type Compression, type Offset, type TopicId, uuidToText } from "@varve/model";
-import type { MessageConnection, OutgoingStream, StreamEvents, StreamStatus } from "@varve/runtime";
+import {
+  type MessageConnection,
+  type OutgoingStream,
+  retain,
+  type StreamEvents,
+  type StreamStatus,
+} from "@varve/runtime";
 import { type Gatekeeper, openGatekeeper } from "@varve/security";
 import { createWorld, healthyNetwork, noFaults, type SimNode, type World, type WorldFaults } from "@varve/sim";
 import {
@@ -54,7 +60,10 @@ export class PlayedApi {
   get api(): ClusterApi {
     const unplayed = () => Promise.reject(new Error("the test does not play this call"));
     const data: Pick<ClusterApi, "produce" | "fetch"> = {
-      produce: (request, signal) => this.#call(this.produceCalls, (call) => this.onProduce(call), request, signal),
+      produce: (request, signal) => {
+        for (const { batch } of request.entries) retain(batch);
+        return this.#call(this.produceCalls, (call) => this.onProduce(call), request, signal);
+      },
       fetch: (request, signal) => this.#call(this.fetchCalls, (call) => this.onFetch(call), request, signal),
     };
     return new Proxy({ ...this.admin, ...data } as ClusterApi, {

@@ -234,7 +234,7 @@ export class FetchStream implements ServedStream {
     filter = (response: FetchResponse) => response,
   ): void {
     const entryCount = request.entries.length;
-    const limitedRequest = { ...request, bytesMaxNow: this.#bytesMaxNow };
+    const limitedRequest: FetchRequest = { ...request, memory: "pooled", bytesMaxNow: this.#bytesMaxNow };
     // Invariant and corruption errors stay unhandled on purpose, to end the process.
     void this.#api.fetch(limitedRequest, this.#abort.signal).then(
       (results) => {

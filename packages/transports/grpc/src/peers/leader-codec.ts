@@ -135,7 +135,7 @@ function writeBody(writer: WireWriter, entry: Exclude<LeaderEntry, { kind: "refu
 }
 
 /**
- * Takes ownership of `message`: the batches are views into it.
+ * The batches are views into `message`.
  * @throws {ClusterError} INVALID_REQUEST for a malformed message.
  */
 export function decodeLeaderMessage(message: Uint8Array, topicIds: TopicIds): LeaderMessage {

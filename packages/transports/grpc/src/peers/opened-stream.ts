@@ -9,6 +9,7 @@ import { fromStatus, toClusterError } from "../wire/status.ts";
 import { encodeCloseError, type StreamKind } from "./stream-kinds.ts";
 
 export class OpenedStream<Up, Down> implements PeerStream<Up>, StreamEvents {
+  readonly borrowsMessages: boolean;
   readonly #kind: StreamKind<Up, Down>;
   readonly #clock: Clock;
   readonly #address: string;
@@ -35,6 +36,7 @@ export class OpenedStream<Up, Down> implements PeerStream<Up>, StreamEvents {
     events: PeerStreamEvents<Down>,
     onClosed: () => void,
   ) {
+    this.borrowsMessages = kind.name === "replicate";
     this.#kind = kind;
     this.#clock = clock;
     this.#address = connection.address;

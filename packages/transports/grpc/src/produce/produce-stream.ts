@@ -16,6 +16,7 @@ import { failures, splitResponses } from "./produce-responses.ts";
 const labels = { method: "produce" } as const;
 
 export class ProduceStream implements ServedStream {
+  readonly borrowsMessages = true;
   readonly #stream: IncomingStream;
   readonly #context: ServedContext;
   readonly #onClosed: (stream: ServedStream) => void;
@@ -27,7 +28,7 @@ export class ProduceStream implements ServedStream {
   readonly #correlations = new Set<number>();
   #state: "open" | "half-closed" | "draining" | "finished" = "open";
   #drainStatus = drainingStatus;
-  /** Messages that wait for the quota. The stream is paused meanwhile. */
+  /** Copies of the messages that wait for the quota. The stream is paused meanwhile. */
   #throttled: Uint8Array[] = [];
   #hasResponded = false;
   /** The client's remaining credit; negative if its last message overdrew it. */
@@ -72,7 +73,7 @@ export class ProduceStream implements ServedStream {
     const isBehindOthers = this.#throttled.length > 0 || (!this.#hasResponded && this.#throttle.hasWaiters);
     const mustWait = lacksCredit || isBehindOthers || this.#throttle.isOverdrawn;
     if (!mustWait) return this.#process(bytes);
-    this.#throttled.push(bytes);
+    this.#throttled.push(new Uint8Array(bytes));
     this.#throttle.wait(this.#onQuota);
     this.#updateReading();
   }
