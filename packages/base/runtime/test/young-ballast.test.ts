@@ -48,9 +48,10 @@ test("V8 frees a stream of buffers in young collections", async () => {
     import { GCProfiler } from "node:v8";
     import { youngBallast } from ${JSON.stringify(new URL("../src/node/young-ballast.ts", import.meta.url))};
     const profiler = new GCProfiler();
-    profiler.start();
     const kept = [];
-    for (let count = 0; count < 2048; count++) {
+    for (let count = 0; count < 4096; count++) {
+      // By now V8 has raised the limit that a new heap starts with.
+      if (count === 2048) profiler.start();
       const buffer = Buffer.allocUnsafeSlow(${mebibyte});
       if (count % 128 === 0) kept.push(buffer);
       youngBallast.allocated(buffer.length);
