@@ -6,10 +6,9 @@ import { ClusterError, type ErrorCode, type NodeId } from "@varve/model";
 import { Backoff, type Clock, type Entropy, sleep } from "@varve/runtime";
 import {
   type FetchCall,
-  type FetchCallEvents,
+  type DataCallEvents,
   isAccessError,
   type ProduceCall,
-  type ProduceCallEvents,
 } from "@varve/transport-grpc";
 import { ChangeError } from "../errors/errors.ts";
 import { HeartbeatConnections } from "../group/heartbeat-connections.ts";
@@ -84,12 +83,12 @@ export class Brokers {
   }
 
   /** @throws {ClusterError} INVALID_REQUEST when closed. */
-  openProduce(address: string, events: ProduceCallEvents): ProduceCall {
+  openProduce(address: string, events: DataCallEvents): ProduceCall {
     return this.#connections.openProduce(address, events);
   }
 
   /** @throws as `openProduce`. */
-  openFetch(address: string, events: FetchCallEvents, windowBytes: number): FetchCall {
+  openFetch(address: string, events: DataCallEvents, windowBytes: number): FetchCall {
     return this.#connections.openFetch(address, events, windowBytes);
   }
 

@@ -7,10 +7,9 @@ import { type Clock, sleep } from "@varve/runtime";
 import {
   defaultGrpcLimits,
   type FetchCall,
-  type FetchCallEvents,
+  type DataCallEvents,
   type GrpcCaller,
   type ProduceCall,
-  type ProduceCallEvents,
 } from "@varve/transport-grpc";
 import { withDeadline } from "../retries/deadline.ts";
 
@@ -39,7 +38,6 @@ export type Connection = Pick<
   | "close"
 >;
 
-type StreamEvents = ProduceCallEvents & FetchCallEvents;
 
 /**
  * Bulk data flows only one way on a connection. Node 20's HTTP/2 reads nothing while a write is
@@ -112,11 +110,11 @@ export class Connections {
     }
   }
 
-  openProduce(address: string, events: ProduceCallEvents): ProduceCall {
+  openProduce(address: string, events: DataCallEvents): ProduceCall {
     return this.#open(address, "produce", events, ({ connection }, wrapped) => connection.openProduce(wrapped));
   }
 
-  openFetch(address: string, events: FetchCallEvents, windowBytes: number): FetchCall {
+  openFetch(address: string, events: DataCallEvents, windowBytes: number): FetchCall {
     return this.#open(address, "fetch", events, ({ connection }, wrapped) =>
       connection.openFetch(wrapped, windowBytes),
     );
@@ -242,8 +240,8 @@ export class Connections {
   #open<Call extends object>(
     address: string,
     role: Role,
-    events: StreamEvents,
-    open: (pooled: PooledConnection, wrapped: StreamEvents) => Call,
+    events: DataCallEvents,
+    open: (pooled: PooledConnection, wrapped: DataCallEvents) => Call,
   ): Call {
     const pooled = this.#acquire(address, role, ({ streams }) => streams < streamsPerConnectionMax);
     pooled.streams += 1;

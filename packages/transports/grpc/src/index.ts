@@ -3,11 +3,12 @@
 import type { MessageNetwork } from "@varve/runtime";
 
 export { type GrpcCaller, type GrpcCallerOptions, grpcCaller } from "./client/caller.ts";
-export type { FetchCall, FetchCallEvents, FetchDone } from "./fetch/fetch-call.ts";
+export type { DataCallEvents } from "./client/data-call.ts";
+export type { FetchCall, FetchDone } from "./fetch/fetch-call.ts";
 export * from "./limits.ts";
 export { type ConnectPeersOptions, connectPeers, type Peers } from "./peers/connect-peers.ts";
 export { type PeerListener, type ServePeersOptions, servePeers } from "./peers/serve-peers.ts";
-export type { ProduceCall, ProduceCallEvents, ProduceDone } from "./produce/produce-call.ts";
+export type { ProduceCall, ProduceDone } from "./produce/produce-call.ts";
 export type { GatewayRoute } from "./server/deferred-gateway.ts";
 export { Health } from "./server/health.ts";
 export {

@@ -4,7 +4,8 @@
 import type { GroupApi, QueueApi, SecurityApi, TransactionApi } from "@varve/api";
 import { healthMethods, servingStatus } from "@varve/proto";
 import type { Clock, MessageNetwork } from "@varve/runtime";
-import { type FetchCall, type FetchCallEvents, openFetchCall } from "../fetch/fetch-call.ts";
+import type { DataCallEvents } from "./data-call.ts";
+import { type FetchCall, openFetchCall } from "../fetch/fetch-call.ts";
 import { HeartbeatCall } from "../groups/heartbeat-call.ts";
 import { callerCallMsDefault, fetchWindowBytesDefault, messageBytesMax } from "../limits.ts";
 import { type AdminApi, adminOperations } from "../operations/admin.ts";
@@ -13,7 +14,7 @@ import { queueOperations } from "../operations/queues.ts";
 import { securityOperations } from "../operations/security.ts";
 import { callerOf } from "../operations/table.ts";
 import { transactionOperations } from "../operations/transactions.ts";
-import { openProduceCall, type ProduceCall, type ProduceCallEvents } from "../produce/produce-call.ts";
+import { openProduceCall, type ProduceCall } from "../produce/produce-call.ts";
 import { TopicIds } from "../wire/topic-ids.ts";
 import { callUnary, operationCaller, type UnaryCalls } from "./call-unary.ts";
 
@@ -48,9 +49,9 @@ export interface GrpcCaller {
   readonly security: SecurityApi;
   /** See `MessageConnection`. */
   receivedBytes(): number;
-  openProduce(events: ProduceCallEvents): ProduceCall;
+  openProduce(events: DataCallEvents): ProduceCall;
   /** @param windowBytes see `openFetchCall`. */
-  openFetch(events: FetchCallEvents, windowBytes?: number): FetchCall;
+  openFetch(events: DataCallEvents, windowBytes?: number): FetchCall;
   /** Whether `service` ("" for the whole server) reports SERVING. Rejects as `admin` does. */
   checkHealth(service: string, signal: AbortSignal): Promise<boolean>;
   /** Cancels all calls and streams, and resolves once they have closed. */

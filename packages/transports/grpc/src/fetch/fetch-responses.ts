@@ -1,7 +1,5 @@
 // Builds and measures the responses of a fetch stream.
 
-import type { FetchResult } from "@varve/api";
-import type { Failure } from "@varve/model";
 import { releaseAll } from "@varve/runtime";
 import type { RateQuota } from "@varve/security";
 import { fetchBytesMax, fetchBytesUnderPressureMax } from "../limits.ts";
@@ -15,11 +13,6 @@ export function batchBytes(response: FetchResponse): number {
 /** Gives up the references that the broker passed with the batches. */
 export function releaseBatches({ results }: FetchResponse): void {
   for (const result of results) if (result.kind === "batches") releaseAll(result.chunks);
-}
-
-export function failures(count: number, failure: Failure): readonly FetchResult[] {
-  const result = { kind: "failed", failure: { code: failure.code, message: failure.message } } as const;
-  return new Array<FetchResult>(count).fill(result);
 }
 
 /** Releases the batches, and keeps the offsets and failures. */

@@ -2,24 +2,16 @@
 // writable transport. At most one response with batches is buffered, and others are reread later.
 // While its user is over quota, a stream starts no reads and buffers no batches.
 
-import type { ClusterApi, FetchRequest } from "@varve/api";
-import { ClusterError, type ErrorCode, invariant } from "@varve/model";
-import type { IncomingStream, StreamStatus, Timer } from "@varve/runtime";
-import {
-  busyStreamsShare,
-  fetchCreditBytesMax,
-  fetchInFlightMax,
-  initialCreditBytes,
-  throttledFetchMsMax,
-} from "../limits.ts";
-import { drainingStatus, type GrpcSession, type ServedContext, type ServedStream } from "../server/served-stream.ts";
-import type { Throttle } from "../server/throttle.ts";
-import type { RejectionReason } from "../server/transport-metrics.ts";
-import { failedStatus, okStatus, toClusterError } from "../wire/status.ts";
-import { type DecodedFetch, decodeFetchRequest, encodeFetchResponse, type FetchResponse } from "./fetch-codec.ts";
-import { batchBytes, failures, fetchBytesMaxNow, releaseBatches, withoutBatches } from "./fetch-responses.ts";
+import type { FetchRequest } from "@varve/api";
+import { invariant } from "@varve/model";
+import type { StreamStatus, Timer } from "@varve/runtime";
+import { busyStreamsShare, fetchCreditBytesMax, fetchInFlightMax, throttledFetchMsMax } from "../limits.ts";
+import { DataStream, type DataStreamOptions, failures } from "../server/data-stream.ts";
+import { drainingStatus } from "../server/served-stream.ts";
+import { toClusterError } from "../wire/status.ts";
+import { decodeFetchRequest, encodeFetchResponse, type FetchResponse } from "./fetch-codec.ts";
+import { batchBytes, fetchBytesMaxNow, releaseBatches, withoutBatches } from "./fetch-responses.ts";
 
-const labels = { method: "fetch" } as const;
 const overdueCheckMs = 1_000;
 
 interface PendingFetch {
@@ -35,15 +27,7 @@ interface HeldResponse {
   readonly pending: PendingFetch | undefined;
 }
 
-export class FetchStream implements ServedStream {
-  readonly #stream: IncomingStream;
-  readonly #context: ServedContext;
-  readonly #onClosed: (stream: ServedStream) => void;
-  readonly #api: ClusterApi;
-  readonly #throttle: Throttle;
-  readonly #abort = new AbortController();
-  /** Correlation ids of pending requests. */
-  readonly #correlations = new Set<number>();
+export class FetchStream extends DataStream {
   /** Requests not yet passed to the API, because sending is blocked or this turn already read one. */
   #queued: PendingFetch[] = [];
   /** Requests whose results were dropped while sending was blocked. They are reread without waiting. */
@@ -54,106 +38,81 @@ export class FetchStream implements ServedStream {
   /** Unsent responses, oldest first. At most one has batches. */
   readonly #held: HeldResponse[] = [];
   #heldBatchesSinceMs: number | undefined;
-  #state: "open" | "half-closed" | "finished" = "open";
-  #creditBytes = initialCreditBytes;
-  #isWritable = true;
   /** Size of the response that filled the transport's buffer. */
   #unsentBytes = 0;
   /** Batch bytes in `#held`. */
   #heldBytes = 0;
-  #lastActivityMs: number;
   #overdueCheck: Timer | undefined;
 
-  constructor(
-    stream: IncomingStream,
-    context: ServedContext,
-    onClosed: (stream: ServedStream) => void,
-    session: GrpcSession,
-  ) {
-    this.#stream = stream;
-    this.#context = context;
-    this.#onClosed = onClosed;
-    this.#api = session.services.api;
-    this.#throttle = context.throttles.of(session.fetchQuota);
-    this.#lastActivityMs = context.clock.monotonicMs();
+  constructor(options: DataStreamOptions) {
+    super(options, "fetch");
   }
 
-  message(bytes: Uint8Array): void {
-    if (this.#state !== "open") return;
-    this.#touch();
-    try {
-      this.#handleRequest(decodeFetchRequest(bytes, this.#context.topicIds));
-    } catch (error) {
-      const { code, message } = toClusterError(error);
-      this.#reject("malformed", code, message);
-    }
-  }
-
-  room(): void {
-    this.#isWritable = true;
-    this.#setBufferedBytes(0, this.#heldBytes);
-    this.#touch();
-    this.#advance();
-  }
-
-  ended(): void {
-    if (this.#state === "open") this.#state = "half-closed";
-    this.#finishIfComplete();
-  }
-
-  closed(): void {
-    this.#release();
+  override closed(): void {
     this.#setBufferedBytes(0, 0);
-    this.#onClosed(this);
+    super.closed();
   }
 
   /** Closes at once: fetches have no side effects, so the client can retry on the next leader. */
-  drain(status: StreamStatus = drainingStatus): void {
-    this.#finish(status);
+  override drain(status: StreamStatus = drainingStatus): void {
+    this.finish(status);
   }
 
-  sweep(nowMs: number): void {
-    if (this.#state === "finished") return;
-    const quietMs = nowMs - this.#lastActivityMs;
-    const { streamIdleMsMax, streamStallMsMax } = this.#context.limits;
-    if (!this.#isWritable && quietMs >= streamStallMsMax) {
-      this.#reject("stalled", "THROTTLING_QUOTA_EXCEEDED", `the client read no response for ${streamStallMsMax} ms`);
-    } else if (this.#correlations.size === 0 && quietMs >= streamIdleMsMax) {
-      this.#context.metrics.rejections.add(1, { reason: "idle" });
-      this.#finish({ status: "UNAVAILABLE", message: `the stream was idle for ${streamIdleMsMax} ms` });
-    } else if (this.#heldBatchesSinceMs !== undefined && nowMs - this.#heldBatchesSinceMs >= streamStallMsMax) {
-      this.#dropHeldBatches();
-    }
+  protected get isBusy(): boolean {
+    return this.correlations.size > 0;
   }
 
-  /** @throws {ClusterError} if the stream must end. */
-  #handleRequest(decoded: DecodedFetch): void {
-    this.#creditBytes = Math.min(this.#creditBytes + decoded.creditBytes, fetchCreditBytesMax);
+  protected receive(bytes: Uint8Array): void {
+    this.touch();
+    this.process(bytes);
+  }
+
+  protected resumeSending(): void {
+    this.#setBufferedBytes(0, this.#heldBytes);
+    this.#advance();
+  }
+
+  protected trim(nowMs: number): void {
+    if (nowMs - (this.#heldBatchesSinceMs ?? nowMs) >= this.context.limits.streamStallMsMax) this.#dropHeldBatches();
+  }
+
+  protected dispose(): void {
+    this.throttle.cancel(this.#onQuota);
+    this.#overdueCheck?.cancel();
+    this.context.fetches.count -= this.correlations.size;
+    this.#queued = [];
+    this.#rereads = [];
+    for (const { response } of this.#held.splice(0)) releaseBatches(response);
+    this.#setBufferedBytes(this.#unsentBytes, 0);
+  }
+
+  protected handleRequest(bytes: Uint8Array): void {
+    const decoded = decodeFetchRequest(bytes, this.context.topicIds);
+    this.creditBytes = Math.min(this.creditBytes + decoded.creditBytes, fetchCreditBytesMax);
     if (decoded.kind === "credit") {
       this.#advance();
       return;
     }
     const { correlation } = decoded;
-    if (this.#correlations.has(correlation))
-      throw new ClusterError("INVALID_REQUEST", `correlation ${correlation} is already in flight`);
-    if (this.#correlations.size === fetchInFlightMax) {
-      this.#reject(
+    this.requireUnused(correlation);
+    if (this.correlations.size === fetchInFlightMax) {
+      this.reject(
         "in-flight",
         "THROTTLING_QUOTA_EXCEEDED",
         `more than ${fetchInFlightMax} fetch requests are in flight on one stream`,
       );
       return;
     }
-    this.#context.metrics.requests.add(1, labels);
-    this.#correlations.add(correlation);
-    this.#context.fetches.count += 1;
+    this.context.metrics.requests.add(1, this.labels);
+    this.correlations.add(correlation);
+    this.context.fetches.count += 1;
     const countMax = Math.ceil(
-      this.#context.limits.fetchesInProcessMax * (this.#correlations.size > 1 ? busyStreamsShare : 1),
+      this.context.limits.fetchesInProcessMax * (this.correlations.size > 1 ? busyStreamsShare : 1),
     );
     if (decoded.kind === "invalid") {
       this.#respond({ correlation, results: failures(decoded.entryCount, decoded.failure) }, undefined);
-    } else if (this.#context.fetches.count > countMax) {
-      this.#context.metrics.rejections.add(1, { reason: "in-flight" });
+    } else if (this.context.fetches.count > countMax) {
+      this.context.metrics.rejections.add(1, { reason: "in-flight" });
       const message = `the server holds ${countMax} fetch requests, which is the limit for this stream`;
       const failure = { code: "THROTTLING_QUOTA_EXCEEDED", message } as const;
       this.#respond({ correlation, results: failures(decoded.request.entries.length, failure) }, undefined);
@@ -162,14 +121,14 @@ export class FetchStream implements ServedStream {
       this.#queued.push({
         correlation,
         request,
-        overdueMs: this.#lastActivityMs + request.maxWaitMs + throttledFetchMsMax,
+        overdueMs: this.lastActivityMs + request.maxWaitMs + throttledFetchMsMax,
       });
     }
     this.#advance();
   }
 
   get #canSend(): boolean {
-    return this.#isWritable && this.#creditBytes > 0 && this.#state !== "finished";
+    return this.isWritable && this.creditBytes > 0 && !this.isFinished;
   }
 
   /** Sends held responses and starts reads, as far as credit, backpressure and the quota allow. */
@@ -183,7 +142,7 @@ export class FetchStream implements ServedStream {
       this.#send(held.response);
     }
     if (!this.#canSend || this.#queued.length + this.#rereads.length === 0) return;
-    if (!hasQuota && this.#throttle.isBlocked) return this.#awaitQuota();
+    if (!hasQuota && this.throttle.isBlocked) return this.#awaitQuota();
     if (!this.#isRereading) {
       const pending = this.#rereads.shift();
       if (pending !== undefined) {
@@ -199,7 +158,7 @@ export class FetchStream implements ServedStream {
     // One read per event loop turn: a cached read is sent before the next starts, so none is
     // wasted.
     this.#hasReadThisTurn = true;
-    this.#context.clock.defer(this.#onTurnEnd);
+    this.context.clock.defer(this.#onTurnEnd);
     this.#read(pending, pending.request, () => {});
   }
 
@@ -211,8 +170,8 @@ export class FetchStream implements ServedStream {
   readonly #onQuota = (): void => this.#advance(true);
 
   #awaitQuota(): void {
-    const { clock } = this.#context;
-    this.#throttle.wait(this.#onQuota);
+    const { clock } = this.context;
+    this.throttle.wait(this.#onQuota);
     this.#overdueCheck ??= clock.setTimer(overdueCheckMs, () => {
       this.#overdueCheck = undefined;
       const nowMs = clock.monotonicMs();
@@ -236,7 +195,7 @@ export class FetchStream implements ServedStream {
     const entryCount = request.entries.length;
     const limitedRequest: FetchRequest = { ...request, memory: "pooled", bytesMaxNow: this.#bytesMaxNow };
     // Invariant and corruption errors stay unhandled on purpose, to end the process.
-    void this.#api.fetch(limitedRequest, this.#abort.signal).then(
+    void this.api.fetch(limitedRequest, this.signal).then(
       (results) => {
         onSettled();
         invariant(results.length === entryCount, () => `${entryCount} fetch entries had ${results.length} results`);
@@ -254,13 +213,13 @@ export class FetchStream implements ServedStream {
     );
   }
 
-  readonly #bytesMaxNow = (): number => fetchBytesMaxNow(this.#context, this.#throttle.quota);
+  readonly #bytesMaxNow = (): number => fetchBytesMaxNow(this.context, this.throttle.quota);
 
   /** Takes over the references to the response's batches. */
   #respond(response: FetchResponse, pending: PendingFetch | undefined): void {
-    if (this.#state === "finished") return releaseBatches(response);
+    if (this.isFinished) return releaseBatches(response);
     const bytes = batchBytes(response);
-    if (bytes > 0 && pending !== undefined && this.#throttle.isOverdrawn) {
+    if (bytes > 0 && pending !== undefined && this.throttle.isOverdrawn) {
       // Long polls that started within the quota can all complete at once.
       this.#readAgain(response, pending);
     } else if (this.#canSend && this.#held.length === 0) {
@@ -268,7 +227,7 @@ export class FetchStream implements ServedStream {
     } else if (bytes === 0) {
       this.#held.push({ response, pending });
     } else if (this.#heldBatchesSinceMs === undefined) {
-      this.#heldBatchesSinceMs = this.#context.clock.monotonicMs();
+      this.#heldBatchesSinceMs = this.context.clock.monotonicMs();
       this.#held.push({ response, pending });
       this.#setBufferedBytes(this.#unsentBytes, bytes);
     } else if (pending !== undefined) {
@@ -293,58 +252,22 @@ export class FetchStream implements ServedStream {
   }
 
   #send(response: FetchResponse): void {
-    const { message, byteLength } = encodeFetchResponse(response);
-    this.#throttle.quota.charge(batchBytes(response));
-    this.#creditBytes -= byteLength;
-    this.#correlations.delete(response.correlation);
-    this.#context.fetches.count -= 1;
-    this.#context.metrics.sentBytes.add(byteLength, labels);
-    this.#touch();
-    if (!this.#stream.write(message)) {
-      this.#isWritable = false;
-      this.#setBufferedBytes(byteLength, this.#heldBytes);
-    }
+    const encoded = encodeFetchResponse(response);
+    this.throttle.quota.charge(batchBytes(response));
+    this.creditBytes -= encoded.byteLength;
+    this.correlations.delete(response.correlation);
+    this.context.fetches.count -= 1;
+    this.touch();
+    this.write(encoded);
+    if (!this.isWritable) this.#setBufferedBytes(encoded.byteLength, this.#heldBytes);
     releaseBatches(response);
-    this.#finishIfComplete();
+    this.finishIfComplete();
   }
 
   /** Updates this stream's share of the process-wide count of unsent bytes. */
   #setBufferedBytes(unsentBytes: number, heldBytes: number): void {
-    this.#context.fetches.unsentBytes += unsentBytes - this.#unsentBytes + heldBytes - this.#heldBytes;
+    this.context.fetches.unsentBytes += unsentBytes - this.#unsentBytes + heldBytes - this.#heldBytes;
     this.#unsentBytes = unsentBytes;
     this.#heldBytes = heldBytes;
-  }
-
-  #touch(): void {
-    this.#lastActivityMs = this.#context.clock.monotonicMs();
-  }
-
-  #finishIfComplete(): void {
-    if (this.#state === "half-closed" && this.#correlations.size === 0) this.#finish(okStatus);
-  }
-
-  #reject(reason: RejectionReason, code: ErrorCode, message: string): void {
-    this.#context.metrics.rejections.add(1, { reason });
-    this.#finish(failedStatus(code, message));
-  }
-
-  #finish(status: StreamStatus): void {
-    if (this.#state === "finished") return;
-    this.#release();
-    this.#stream.finish(status);
-  }
-
-  #release(): void {
-    this.#state = "finished";
-    this.#throttle.cancel(this.#onQuota);
-    this.#overdueCheck?.cancel();
-    this.#context.fetches.count -= this.#correlations.size;
-    this.#correlations.clear();
-    this.#queued = [];
-    this.#rereads = [];
-    for (const { response } of this.#held.splice(0)) releaseBatches(response);
-    this.#setBufferedBytes(this.#unsentBytes, 0);
-    this.#heldBatchesSinceMs = undefined;
-    this.#abort.abort();
   }
 }

@@ -1,13 +1,11 @@
-// Client side of a produce stream: pipelines requests within the server's credit. Retries and
-// reconnection are pending to the caller.
+// Client side of a produce stream: pipelines requests within the server's credit.
 
 import type { ProduceRequest, ProduceResult } from "@varve/api";
 import { ClusterError, invariant } from "@varve/model";
 import { produceMethod } from "@varve/proto";
-import type { Clock, MessageConnection, OutgoingStream, StreamEvents, StreamStatus } from "@varve/runtime";
-import { RequestsInFlight } from "../client/requests-in-flight.ts";
+import type { Clock, MessageConnection } from "@varve/runtime";
+import { type DataCall, type DataCallEvents, DataCallStream } from "../client/data-call.ts";
 import { callerProduceInFlightMax, initialCreditBytes, messageBytesMax, uploadBytesPerMsMin } from "../limits.ts";
-import { fromStatus, toClusterError } from "../wire/status.ts";
 import type { TopicIds } from "../wire/topic-ids.ts";
 import { decodeProduceResponse, encodeProduceRequest, type ProduceResponse } from "./produce-codec.ts";
 
@@ -17,19 +15,9 @@ import { decodeProduceResponse, encodeProduceRequest, type ProduceResponse } fro
  */
 export type ProduceDone = (outcome: readonly ProduceResult[] | ClusterError) => void;
 
-export interface ProduceCallEvents {
-  /** Called when `isReady` becomes true. */
-  ready(): void;
-  /** The final event, after every request has completed. `error` is undefined after a clean `end`. */
-  closed(error: ClusterError | undefined): void;
-}
-
-export interface ProduceCall {
-  /** Whether the stream is open, writable, has credit and is below `callerProduceInFlightMax`. */
-  readonly isReady: boolean;
-  /** Number of requests awaiting a response. */
-  readonly inFlight: number;
-  /** How long the oldest of them may take to upload on a slow link; 0 if there is none. */
+/** It is ready while it has credit and is below `callerProduceInFlightMax`. */
+export interface ProduceCall extends DataCall {
+  /** How long the oldest request may take to upload on a slow link; 0 if there is none. */
   readonly uploadMsMax: number;
   /**
    * Requires `isReady`. Requests are appended in send order. The batches must not change until
@@ -37,67 +25,37 @@ export interface ProduceCall {
    * @throws {ClusterError} MESSAGE_TOO_LARGE, without sending anything.
    */
   send(request: ProduceRequest, done: ProduceDone): void;
-  /** Half-closes. The stream closes after the last response. */
-  end(): void;
-  /** Fails all requests in flight with an unknown outcome. `closed` follows. */
-  cancel(): void;
 }
 
 export function openProduceCall(
   connection: MessageConnection,
   clock: Clock,
   topicIds: TopicIds,
-  events: ProduceCallEvents,
+  events: DataCallEvents,
 ): ProduceCall {
   return new ProduceCallStream(connection, clock, topicIds, events);
 }
 
-class ProduceCallStream implements ProduceCall, StreamEvents {
+class ProduceCallStream extends DataCallStream<ProduceResponse, ProduceDone> implements ProduceCall {
   readonly #topicIds: TopicIds;
-  readonly #events: ProduceCallEvents;
-  readonly #address: string;
-  readonly #stream: OutgoingStream;
-  readonly #inFlight: RequestsInFlight<ProduceDone>;
-  #state: "open" | "ending" | "closed" = "open";
   #creditBytes = initialCreditBytes;
-  #isWritable = true;
-  #wasReady = true;
-  /** Why the stream was cancelled locally; more specific than the resulting status. */
-  #cause: ClusterError | undefined;
 
-  constructor(connection: MessageConnection, clock: Clock, topicIds: TopicIds, events: ProduceCallEvents) {
+  constructor(connection: MessageConnection, clock: Clock, topicIds: TopicIds, events: DataCallEvents) {
+    super(connection, clock, produceMethod, events);
     this.#topicIds = topicIds;
-    this.#events = events;
-    this.#address = connection.address;
-    this.#inFlight = new RequestsInFlight(clock, {
-      address: this.#address,
-      receivedBytes: () => connection.receivedBytes ?? 0,
-      cancel: (cause) => this.#cancelWith(cause),
-      canRespond: () => true,
-    });
-    this.#stream = connection.open(produceMethod, this);
   }
 
   get isReady(): boolean {
-    return (
-      this.#state === "open" &&
-      this.#isWritable &&
-      this.#creditBytes > 0 &&
-      this.#inFlight.size < callerProduceInFlightMax
-    );
+    return this.isWritable && this.#creditBytes > 0 && this.inFlight < callerProduceInFlightMax;
   }
 
   get uploadMsMax(): number {
-    return this.#inFlight.oldestRequestBytes / uploadBytesPerMsMin;
-  }
-
-  get inFlight(): number {
-    return this.#inFlight.size;
+    return this.requests.oldestRequestBytes / uploadBytesPerMsMin;
   }
 
   send(request: ProduceRequest, done: ProduceDone): void {
     invariant(this.isReady, "a produce request was sent on a stream that is not ready");
-    const correlation = this.#inFlight.nextCorrelation();
+    const correlation = this.requests.nextCorrelation();
     const { message, byteLength } = encodeProduceRequest(correlation, request, this.#topicIds);
     if (byteLength > messageBytesMax) {
       throw new ClusterError(
@@ -107,63 +65,21 @@ class ProduceCallStream implements ProduceCall, StreamEvents {
     }
     this.#creditBytes -= byteLength;
     if (request.acks !== "none")
-      this.#inFlight.add(correlation, request.entries.length, request.timeoutMs, done, byteLength);
-    if (!this.#stream.write(message)) this.#isWritable = false;
-    this.#wasReady = this.isReady;
+      this.requests.add(correlation, request.entries.length, request.timeoutMs, done, byteLength);
+    this.write(message);
     if (request.acks === "none") done([]);
   }
 
-  end(): void {
-    if (this.#state !== "open") return;
-    this.#state = "ending";
-    this.#stream.end();
+  protected decode(bytes: Uint8Array): ProduceResponse {
+    return decodeProduceResponse(bytes);
   }
 
-  cancel(): void {
-    this.#cancelWith(new ClusterError("NETWORK_EXCEPTION", `${this.#address}: the stream was cancelled`));
+  protected handleResponse({ creditBytes, answers }: ProduceResponse): void {
+    this.#creditBytes += creditBytes;
+    for (const { correlation, results } of answers) this.requests.take(correlation, results.length)?.(results);
   }
 
-  message(bytes: Uint8Array): void {
-    let response: ProduceResponse;
-    try {
-      response = decodeProduceResponse(bytes);
-    } catch (error) {
-      this.#cancelWith(toClusterError(error));
-      return;
-    }
-    this.#creditBytes += response.creditBytes;
-    for (const { correlation, results } of response.answers)
-      this.#inFlight.take(correlation, results.length)?.(results);
-    this.#notifyReady();
-  }
-
-  room(): void {
-    this.#isWritable = true;
-    this.#notifyReady();
-  }
-
-  /** Nothing to do: `closed` follows with the status. */
-  ended(): void {}
-
-  closed(status: StreamStatus): void {
-    const isClean = status.status === "OK" && this.#state === "ending" && this.#inFlight.size === 0;
-    const error = isClean ? undefined : (this.#cause ?? fromStatus(status, this.#address));
-    this.#state = "closed";
-    const pending = this.#inFlight.takeAll();
-    if (error !== undefined) for (const done of pending) done(error);
-    this.#events.closed(error);
-  }
-
-  #notifyReady(): void {
-    const isReady = this.isReady;
-    if (isReady === this.#wasReady) return;
-    this.#wasReady = isReady;
-    if (isReady) this.#events.ready();
-  }
-
-  #cancelWith(cause: ClusterError): void {
-    if (this.#state === "closed") return;
-    this.#cause ??= cause;
-    this.#stream.cancel();
+  protected fail(done: ProduceDone, error: ClusterError): void {
+    done(error);
   }
 }

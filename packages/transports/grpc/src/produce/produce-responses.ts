@@ -1,14 +1,7 @@
 // Builds the responses of a produce stream.
 
-import type { ProduceResult } from "@varve/api";
-import type { Failure } from "@varve/model";
 import { resultsPerResponseMax } from "../limits.ts";
 import type { ProduceAnswer } from "./produce-codec.ts";
-
-export function failures(count: number, failure: Failure): readonly ProduceResult[] {
-  const result = { kind: "failed", failure: { code: failure.code, message: failure.message } } as const;
-  return new Array<ProduceResult>(count).fill(result);
-}
 
 /** Splits responses into messages of bounded size. Yields at least one, to carry credit. */
 export function* splitResponses(

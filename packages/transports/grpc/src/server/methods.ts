@@ -33,8 +33,8 @@ function routeTable(): ReadonlyMap<string, Route> {
   if (routes !== undefined) return routes;
   const { acquire, queueHeartbeat, ...otherQueueOperations } = queueOperations;
   routes = new Map<string, Route>([
-    [produceMethod, (stream, context, session, onClosed) => new ProduceStream(stream, context, onClosed, session)],
-    [fetchMethod, (stream, context, session, onClosed) => new FetchStream(stream, context, onClosed, session)],
+    [produceMethod, (stream, context, session, onClosed) => new ProduceStream({ stream, context, session, onClosed })],
+    [fetchMethod, (stream, context, session, onClosed) => new FetchStream({ stream, context, session, onClosed })],
     [
       groupMethods.Heartbeat.path,
       (stream, context, { services: { groups } }, onClosed) =>
