@@ -1,5 +1,6 @@
 // gRPC framing on node:http2, against peers that speak raw HTTP/2.
 
+import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { connect, constants, createServer, type ServerHttp2Stream } from "node:http2";
 import { type AddressInfo, createServer as createTcpServer } from "node:net";
@@ -79,6 +80,19 @@ describe("the listener", () => {
     await new Promise((resolve) => stalled.request.write(message.subarray(0, 800_000), resolve));
     other.request.end(Buffer.concat([message, message]));
     expect([await stalled.status, await other.status, messages.length]).toEqual(["14", "0", 2]);
+  });
+
+  test("keeps a paused stream's input intact while other streams of its connection are read", async () => {
+    const streams: IncomingStream[] = [];
+    const { messages, call } = await serve((stream) => streams.push(stream) === 1 && stream.pause());
+    const sent = [randomBytes(100), randomBytes(30_000), randomBytes(500_000)];
+    const [paused, busy] = [call(), call()];
+    paused.request.end(Buffer.concat([frame(sent[0]!), frame(sent[1]!)]));
+    busy.request.end(frame(sent[2]!));
+    expect(await busy.status).toBe("0");
+    streams[0]!.resume();
+    expect(await paused.status).toBe("0");
+    expect(messages.map((message) => sent.findIndex((one) => one.equals(message)))).toEqual([2, 0, 1]);
   });
 
   test("keeps compressed and plain messages in order", async () => {

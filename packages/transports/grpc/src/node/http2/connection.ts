@@ -25,6 +25,7 @@ import {
 import { secureSocket } from "../tls-dial.ts";
 import { connectionFailure, tlsFailure } from "../trailers.ts";
 import { Http2OutgoingStream } from "./outgoing-stream.ts";
+import { ReadBuffers } from "./read-buffers.ts";
 import { WaitingStream } from "./waiting-stream.ts";
 
 /** One TCP connection. After a GOAWAY it lives on until its streams have ended. */
@@ -32,6 +33,7 @@ interface Link {
   readonly socket: Socket;
   readonly session: ClientHttp2Session;
   readonly streams: Set<Http2OutgoingStream>;
+  readonly readBuffers: ReadBuffers;
   error: Error | undefined;
 }
 
@@ -95,8 +97,10 @@ export class Http2Connection implements MessageConnection {
       "content-type": "application/grpc",
       te: "trailers",
     };
+    const request = session.request(authorization === undefined ? headers : { ...headers, authorization });
+    link.readBuffers.watch(request);
     const stream = new Http2OutgoingStream(
-      session.request(authorization === undefined ? headers : { ...headers, authorization }),
+      request,
       events,
       {
         socket,
@@ -164,7 +168,7 @@ export class Http2Connection implements MessageConnection {
       maxSessionMemory: sessionMegabytesMax,
       settings: { initialWindowSize: downloadWindowBytes, enablePush: false },
     });
-    const link: Link = { socket, session, streams: new Set(), error: undefined };
+    const link: Link = { socket, session, streams: new Set(), readBuffers: new ReadBuffers(), error: undefined };
     const fail = (error: Error): void => {
       link.error ??= error;
       socket.destroy();

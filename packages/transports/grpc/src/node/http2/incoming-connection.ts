@@ -31,6 +31,7 @@ import {
 import { Http2IncomingStream } from "./incoming-stream.ts";
 import { initialWindowBytes, LoginWindow } from "./login-window.ts";
 import type { PartialMessages } from "./partial-messages.ts";
+import { ReadBuffers } from "./read-buffers.ts";
 import { nghttp2ResetLimit, ResetBudget } from "./reset-budget.ts";
 
 export type Accept = (stream: IncomingStream) => StreamEvents | StreamStatus;
@@ -57,6 +58,7 @@ export class Http2IncomingConnection implements IncomingConnection {
   readonly #session: ServerHttp2Session;
   readonly #options: IncomingConnectionOptions;
   readonly #streams = new Set<Http2IncomingStream>();
+  readonly #readBuffers = new ReadBuffers();
   readonly #resets = new ResetBudget();
   readonly #idleTimer: NodeJS.Timeout;
   readonly #owner: ConnectionOwner | undefined;
@@ -117,6 +119,7 @@ export class Http2IncomingConnection implements IncomingConnection {
   }
 
   #onStream(http2Stream: ServerHttp2Stream, headers: IncomingHttpHeaders): void {
+    this.#readBuffers.watch(http2Stream);
     // "close" follows every error.
     http2Stream.on("error", ignoreError);
     http2Stream.on("close", () => {

@@ -113,6 +113,8 @@ export class MessageReader {
     else this.#append(chunk);
     if (hasLoggedIn && this.#isPaused) this.#stream.pause();
     this.#parse();
+    // The chunk is borrowed. See read-buffers.ts.
+    if (this.#chunk === chunk) this.#chunk = new Uint8Array(chunk);
   }
 
   #append(chunk: Uint8Array): void {
