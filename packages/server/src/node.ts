@@ -20,6 +20,7 @@ import { type RunningServer, startServer } from "./compose.ts";
 import { type ExitReason, exitCodes } from "./exit-codes.ts";
 import type { ServeGateway } from "./gateways.ts";
 import { serveHttp } from "./http/listener.ts";
+import { chooseDataPath } from "./node/data-path.ts";
 
 export interface NodeServerOptions {
   readonly config: ServerConfig;
@@ -35,7 +36,7 @@ const readinessWindowMs = 5_000;
 /**
  * Resolves once the server is serving. A disk failure, violated invariant or uncaught error ends
  * the process with the matching exit code.
- * @throws {ConfigError} if a file that a setting names is unusable; otherwise as `startServer`.
+ * @throws {ConfigError} if a file that a setting names, or `data.path`, is unusable; otherwise as `startServer`.
  */
 export async function startNodeServer(
   { config, pretty }: NodeServerOptions,
@@ -90,6 +91,7 @@ export async function startNodeServer(
     compression: nodeCompression,
     logger,
     metrics,
+    dataPath: chooseDataPath(config["data.path"], logger, metrics),
     whileStoreOpens,
   });
   const serveGateway: ServeGateway = async (options) => (await import("@varve/gateway-http")).serveGateway(options);

@@ -40,11 +40,29 @@ export class DiskError extends Error {
 /** Bounds how long `writeSync` blocks the event loop. Split larger writes or use `write`. */
 export const syncWriteBytesMax = 1_048_576;
 
+/** The pages of an open file in the page cache. No call waits for the disk. */
+export interface CachedPages {
+  /** When any process last wrote to the file, as wall-clock milliseconds; NaN if unknown. */
+  modifiedMs(): number;
+  /** Whether the whole range is cached. */
+  has(position: number, length: number): boolean;
+  /**
+   * A leased, read-only view of a range that `has` just confirmed. The range must not be written or
+   * truncated afterwards, even once the view is released: a socket may still refer to its pages.
+   * @param verify called if the range is read again, because the view is held for long or the file
+   * closes. If it returns false, the view is filled with zeros and a TCP socket that sends it closes.
+   * @returns undefined if the caller has to read the range instead.
+   */
+  map(position: number, length: number, verify: (bytes: Uint8Array) => boolean): Uint8Array | undefined;
+}
+
 /** An open file. Positions and lengths are bytes. It must not be used after `close`. */
 export interface DiskFile {
   readonly path: string;
   /** The length as tracked by this handle, without a system call. */
   readonly size: number;
+  /** Present if the file was opened for reading on a disk that `canMap`. */
+  readonly pages?: CachedPages;
   /**
    * Writes all of `bytes`, at most `syncWriteBytesMax`, to the page cache, extending the file if
    * needed. The caller may reuse the buffer on return.
@@ -69,6 +87,8 @@ export interface DiskLock {
 }
 
 export interface Disk {
+  /** Whether the native data path is in use. */
+  readonly canMap?: boolean;
   /** Files and sockets that the process may hold open (`ulimit -n`), if known. */
   descriptorLimit?(): number | undefined;
   /** A buffer to read into, whose initial content is arbitrary. Cheaper than a zeroed one. */

@@ -23,7 +23,7 @@ export interface TcpSocket {
   readonly remoteAddress: string;
   readonly security: ConnectionSecurity;
   /**
-   * Sends the chunks with one vectored write, without copying them.
+   * Sends the chunks with one vectored write, without copying them. It retains leased ones.
    * @param done called once, asynchronously, when the kernel has taken them or the socket has closed.
    */
   write(chunks: readonly Uint8Array[], done: () => void): void;

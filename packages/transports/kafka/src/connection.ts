@@ -2,7 +2,7 @@
 // leave in request order. Every limit applies backpressure by not reading from the socket.
 
 import { ClusterError, failureOf, InvariantError } from "@varve/model";
-import { isLeased, type MemoryShare, release, type TcpEvents, type TcpSocket } from "@varve/runtime";
+import { isLeased, type MemoryShare, release, releaseAll, type TcpEvents, type TcpSocket } from "@varve/runtime";
 import { type ClientServices, type Session, unauthenticatedBytesMax } from "@varve/security";
 import type { ConnectionHost } from "./connection-host.ts";
 import { apiName } from "./dispatch.ts";
@@ -33,6 +33,8 @@ interface Exchange {
   /** Set once `advance` has moved on from starting it. */
   hasYielded: boolean;
   response: readonly Uint8Array[] | undefined;
+  /** The leased chunks that the response refers to. */
+  leased?: readonly Uint8Array[];
 }
 
 /** Requests started before other connections get a turn. */
@@ -314,6 +316,10 @@ export class Connection implements TcpEvents {
       connection: this.#socket,
       throttle: this.#throttle,
       signal: this.#closing.signal,
+      isTls: this.#socket.security.isTls,
+      releaseAfterResponse: (chunks) => {
+        exchange.leased = exchange.leased?.concat(chunks) ?? chunks;
+      },
       allowPipelining: () => {
         exchange.isPipelined = true;
         if (exchange.hasYielded) void Promise.resolve().then(() => this.advance());
@@ -363,9 +369,12 @@ export class Connection implements TcpEvents {
 
   #flush(): void {
     const ready = this.#inFlight.findIndex(({ response }) => response === undefined);
-    const chunks = this.#inFlight
-      .splice(0, ready < 0 ? this.#inFlight.length : ready)
-      .flatMap(({ response }) => response!);
+    const exchanges = this.#inFlight.splice(0, ready < 0 ? this.#inFlight.length : ready);
+    this.#write(exchanges.flatMap(({ response }) => response!));
+    for (const { leased } of exchanges) if (leased !== undefined) releaseAll(leased);
+  }
+
+  #write(chunks: readonly Uint8Array[]): void {
     const bytes = byteLengthOf(chunks);
     if (this.#isClosed || bytes === 0) return this.#addUnsentBytes(-bytes);
     this.#host.metrics.sentBytes.add(bytes);

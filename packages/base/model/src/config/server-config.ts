@@ -32,6 +32,14 @@ const generalConfigTable = {
     restart: true,
     about: "Directory for all persistent data; created if missing.",
   },
+  "data.path": {
+    type: "choice",
+    choices: ["auto", "native", "portable"],
+    default: "auto",
+    restart: true,
+    about:
+      "How stored batches reach sockets. `native` uses mmap and sendfile, and needs Linux and Node 26; `portable` copies them; `auto` prefers `native`.",
+  },
   listener: {
     type: "list",
     default: ["127.0.0.1:7070"],

@@ -7,10 +7,12 @@ import { dirname, join, resolve } from "node:path";
 import { promisify } from "node:util";
 import { InvariantError } from "@varve/model";
 import type { Disk, DiskFile, DiskLock } from "../disk.ts";
+import type { DataPath } from "./data-path.ts";
 import { descriptorLimit } from "./descriptors.ts";
 import { diskError } from "./disk-error.ts";
 import { NodeFile } from "./file.ts";
 import { lockDirectory, lockFileName } from "./lock.ts";
+import { MappableFile } from "./mappable-file.ts";
 import { canSyncDirectories, syncDirectory } from "./sync-directory.ts";
 
 const openDescriptor = promisify(open);
@@ -44,15 +46,22 @@ class NodeDisk implements Disk {
   readonly readBuffer = (length: number): Uint8Array =>
     new Uint8Array(Buffer.allocUnsafeSlow(length).buffer, 0, length);
   readonly #root: string;
+  readonly #dataPath: DataPath | undefined;
 
-  constructor(root: string) {
+  constructor(root: string, dataPath: DataPath | undefined) {
     this.#root = root;
+    this.#dataPath = dataPath;
+  }
+
+  get canMap(): boolean {
+    return this.#dataPath?.name === "native";
   }
 
   open(path: string, mode: "read" | "write" | "create"): Promise<DiskFile> {
     return withDiskErrors(path, mode === "create" ? "create the file" : "open the file", async () => {
       const descriptor = await openDescriptor(this.#resolve(path), openFlags[mode], fileMode);
       const size = mode === "create" ? 0 : (await statDescriptor(descriptor)).size;
+      if (mode === "read" && this.canMap) return new MappableFile(path, descriptor, size, this.#dataPath!);
       return new NodeFile(path, descriptor, size);
     });
   }
@@ -154,14 +163,15 @@ function isDirectory(path: string): boolean {
 
 /**
  * Creates the data directory if it is missing.
+ * @param dataPath portable if omitted.
  * @throws {DiskError} if that fails.
  */
-export function nodeDisk(dataFolder: string): Disk {
+export function nodeDisk(dataFolder: string, dataPath?: DataPath): Disk {
   const root = resolve(dataFolder);
   try {
     createDurableDirectory(root);
   } catch (error) {
     throw diskError(error, root, "make the data directory", true);
   }
-  return new NodeDisk(root);
+  return new NodeDisk(root, dataPath);
 }

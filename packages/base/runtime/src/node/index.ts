@@ -3,6 +3,7 @@
 export { startBufferCollector } from "./buffer-collector.ts";
 export { nodeClock } from "./clock.ts";
 export { nodeCompression } from "./compression.ts";
+export { DataPath } from "./data-path.ts";
 export { nodeDisk } from "./disk.ts";
 export { nodeEntropy } from "./entropy.ts";
 export { blockingHashing, nodeHashing } from "./hashing.ts";

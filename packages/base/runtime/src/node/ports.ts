@@ -7,6 +7,7 @@ import type { Metrics } from "../metrics.ts";
 import type { Ports } from "../ports.ts";
 import type { TcpNetwork } from "../tcp.ts";
 import { nodeClock } from "./clock.ts";
+import type { DataPath } from "./data-path.ts";
 import { nodeDisk } from "./disk.ts";
 import { nodeEntropy } from "./entropy.ts";
 import { nodeStores } from "./store.ts";
@@ -18,6 +19,8 @@ export interface NodePortsOptions {
   readonly compression: Compression;
   readonly logger: Logger;
   readonly metrics: Metrics;
+  /** Portable if omitted. */
+  readonly dataPath?: DataPath;
   /** See `nodeStores`. */
   readonly whileStoreOpens?: () => void;
 }
@@ -28,7 +31,7 @@ export function nodePorts(options: NodePortsOptions): Omit<Ports, "network"> & {
   return {
     clock: nodeClock,
     entropy: nodeEntropy(),
-    disk: nodeDisk(dataFolder),
+    disk: nodeDisk(dataFolder, options.dataPath),
     openStore: nodeStores(resolve(dataFolder), whileStoreOpens),
     tcp: nodeTcp,
     compression,

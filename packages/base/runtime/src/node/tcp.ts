@@ -6,6 +6,7 @@ import { formatAddress, splitAddress } from "../address.ts";
 import type { TcpEvents, TcpNetwork, TcpSocket } from "../tcp.ts";
 import { type ConnectionSecurity, plaintextConnection } from "../tls.ts";
 import { DirectInput } from "./direct-input.ts";
+import { SocketWriter } from "./socket-writer.ts";
 import { tlsAcceptor } from "./tls/acceptor.ts";
 import { tcpSocketOf } from "./tls/context.ts";
 
@@ -84,12 +85,14 @@ class NodeSocket implements TcpSocket {
   readonly security: ConnectionSecurity;
   readonly #raw: Socket;
   readonly #input: DirectInput | undefined;
+  readonly #output: SocketWriter;
   #isResetting = false;
 
   constructor(raw: Socket, security: ConnectionSecurity, input?: DirectInput) {
     this.#input = input;
     this.security = security;
     this.#raw = raw;
+    this.#output = new SocketWriter(raw, !security.isTls);
     this.localAddress = formatAddress(raw.localAddress, raw.localPort);
     this.remoteAddress = formatAddress(raw.remoteAddress, raw.remotePort);
   }
@@ -102,26 +105,20 @@ class NodeSocket implements TcpSocket {
     raw.on("end", () => raw.writableEnded || raw.destroy());
     raw.on("close", () => events.closed());
     const data = (chunk: Uint8Array): void => {
-      if (raw.writable && !this.#isResetting) events.data(chunk);
+      if (this.#output.isOpen && !this.#isResetting) events.data(chunk);
     };
     if (this.#input !== undefined)
-      return this.#input.start({ data, nextBuffer: () => (raw.writable ? events.nextBuffer?.() : undefined) });
+      return this.#input.start({ data, nextBuffer: () => (this.#output.isOpen ? events.nextBuffer?.() : undefined) });
     // A plain view, because Buffer's `slice` does not copy.
     raw.on("data", (chunk: Buffer) => data(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length)));
   }
 
   write(chunks: readonly Uint8Array[], done: () => void): void {
-    const raw = this.#raw;
-    if (!raw.writable || chunks.length === 0) return queueMicrotask(done);
-    const last = chunks.length - 1;
-    raw.cork();
-    for (let index = 0; index < last; index++) raw.write(chunks[index]!);
-    raw.write(chunks[last]!, () => done());
-    raw.uncork();
+    this.#output.write(chunks, done);
   }
 
   pause(): void {
-    if (this.#raw.writable) (this.#input ?? this.#raw).pause();
+    if (this.#output.isOpen) (this.#input ?? this.#raw).pause();
   }
 
   resume(): void {
@@ -129,10 +126,10 @@ class NodeSocket implements TcpSocket {
   }
 
   end(): void {
-    if (!this.#raw.writable) return;
+    if (!this.#output.isOpen) return;
     // Discard input: closing with unread bytes sends a reset, which can drop the last writes.
     this.resume();
-    this.#raw.destroySoon();
+    this.#output.end();
   }
 
   destroy(): void {

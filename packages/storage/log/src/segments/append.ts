@@ -27,6 +27,7 @@ export function appendStamped(state: LogState, batches: Uint8Array): void {
     state.residue = { activeFileBytes: state.file.size, segments: [], isDiscardable: true };
     throw error;
   }
+  state.context.files.verified?.noteWritten(active.path, active.bytes, batches);
   noteAppended(state, batches);
 }
 

@@ -5,6 +5,7 @@ import { IndexCache } from "./index-cache.ts";
 import { OpenFiles } from "./open-files.ts";
 import { ProducerBudget } from "./producer-eviction.ts";
 import { TailPool } from "./tail-pool.ts";
+import { VerifiedRanges } from "./verified-ranges.ts";
 import { WriteFiles } from "./write-files.ts";
 
 /** Enough for the indexes of about forty default-sized segments. */
@@ -51,7 +52,11 @@ export function createSegmentContext(
   return {
     ports,
     tail: new TailPool(options.tailBytesMax),
-    files: new OpenFiles(ports.disk, Math.min(options.openFilesMax, share(8))),
+    files: new OpenFiles(
+      ports.disk,
+      Math.min(options.openFilesMax, share(8)),
+      ports.disk.canMap ? new VerifiedRanges(ports.clock) : undefined,
+    ),
     writeFiles: new WriteFiles(ports, options.writeFilesMax ?? share(2)),
     producerBudget: new ProducerBudget(options.brokerProducersMax),
     indexes: new IndexCache(indexCacheBytesMax),

@@ -1,6 +1,7 @@
 // An LRU pool of read handles, shared by all logs. write-files.ts pools the write handles.
 
-import { type Disk, DiskError, type DiskFile } from "@varve/runtime";
+import { type CachedPages, type Disk, DiskError, type DiskFile } from "@varve/runtime";
+import type { VerifiedRanges } from "./verified-ranges.ts";
 
 interface Entry {
   readonly path: string;
@@ -11,6 +12,8 @@ interface Entry {
 }
 
 export class OpenFiles {
+  /** Undefined on the portable data path. */
+  readonly verified: VerifiedRanges | undefined;
   readonly #disk: Disk;
   readonly #filesMax: number;
   /** Least recently used first. */
@@ -18,7 +21,8 @@ export class OpenFiles {
   readonly #closing = new Set<Promise<void>>();
 
   /** @param filesMax at least 1; exceeded only while more files are being read concurrently. */
-  constructor(disk: Disk, filesMax: number) {
+  constructor(disk: Disk, filesMax: number, verified?: VerifiedRanges) {
+    this.verified = verified;
     this.#disk = disk;
     this.#filesMax = filesMax;
   }
@@ -34,10 +38,23 @@ export class OpenFiles {
   async read(path: string, into: Uint8Array, position: number): Promise<number> {
     const entry = this.#acquire(path);
     try {
-      return await (await entry.opening).read(into, position);
+      const file = await entry.opening;
+      if (file.pages !== undefined) this.verified?.beforeRead(path, file.pages, position, into.length);
+      return await file.read(into, position);
     } catch (error) {
       if (!(error instanceof DiskError) || error.kind !== "not-found") throw error;
       throw new DiskError("unreadable", path, "the file is missing", { cause: error });
+    } finally {
+      this.#release(entry);
+    }
+  }
+
+  /** @returns undefined if the file cannot be opened or mapped. A `read` reports the error. */
+  async withPages<Value>(path: string, use: (pages: CachedPages) => Value): Promise<Value | undefined> {
+    const entry = this.#acquire(path);
+    try {
+      const file = await entry.opening.catch(() => undefined);
+      return file?.pages === undefined ? undefined : use(file.pages);
     } finally {
       this.#release(entry);
     }
@@ -61,6 +78,7 @@ export class OpenFiles {
    * reader.
    */
   async forget(path: string): Promise<void> {
+    this.verified?.forget(path);
     const entry = this.#entries.get(path);
     if (entry !== undefined) this.#drop(entry);
     await Promise.all(this.#closing);

@@ -8,6 +8,7 @@ import { nothingRead, readUntilError, unlessUnreadable } from "../io/partial-rea
 import type { ReadResult } from "../log.ts";
 import { auditEpochs, epochProblem } from "./epoch-audit.ts";
 import { type IndexedBatch, indexedAtOrBelow } from "./index-lookup.ts";
+import { readMapped } from "./read-mapped.ts";
 import { rebuildIndex } from "./rebuild-indexes.ts";
 import { findNextValid } from "./resync.ts";
 import { inspectBatch } from "./scan.ts";
@@ -80,9 +81,13 @@ export async function readFromDisk(
   if (known !== undefined) return { kind: "damaged", error: known.error, from, resumeAt: known.resumeAt };
   const { generation } = state;
   try {
-    const result = await new DiskRead(state, from, bytesMax, Math.min(below, state.active.end), memory).run();
-    if (state.generation === generation) return result;
-    if (result.kind === "batches") releaseAll(result.chunks);
+    const limit = Math.min(below, state.active.end);
+    const mayMap = memory === "mapped" && state.context.ports.disk.canMap === true;
+    const mapped = mayMap ? await readMapped(state, from, Math.min(bytesMax, readBytesMax), limit) : undefined;
+    const mustRead = mapped === undefined && state.generation === generation;
+    const result = mustRead ? await new DiskRead(state, from, bytesMax, limit, memory).run() : mapped;
+    if (result !== undefined && state.generation === generation) return result;
+    if (result?.kind === "batches") releaseAll(result.chunks);
   } catch (error) {
     if (state.generation === generation) throw error;
   }
@@ -223,22 +228,24 @@ class DiskRead {
       at += checked.sizeBytes;
       if (first >= 0 && lastOffset + 1 >= this.#limit) break;
     }
-    if (first >= 0) return this.#batchesResult(buffer, first, at, nextOffset as Offset);
-    if (at < bytesRead) return this.#batchesResult(buffer, 0, 0, this.#from);
+    if (first >= 0) return this.#batchesResult(segment, buffer, first, at, nextOffset as Offset);
+    if (at < bytesRead) return this.#batchesResult(segment, buffer, 0, 0, this.#from);
     this.#position += at;
     if (this.#position < segment.bytes && bytesRead === buffer.length) return undefined;
     if (readError !== undefined) return this.#handleBadBatch(segment, readError.message, readError);
     return this.#handleBadBatch(segment, `the segment ends here, before offset ${this.#from}`);
   }
 
-  #batchesResult(buffer: Uint8Array, first: number, end: number, nextOffset: Offset): ReadResult {
+  #batchesResult(segment: SegmentView, buffer: Uint8Array, first: number, end: number, nextOffset: Offset): ReadResult {
     const byteLength = end - first;
     if (byteLength === 0) return { kind: "batches", chunks: [], byteLength, nextOffset };
+    const whole = buffer.subarray(first, end);
     if (!this.#isStale) {
+      if (this.#memory === "mapped")
+        this.#state.context.files.verified?.noteVerified(segment.path, this.#position + first, whole);
       this.#state.hints.note(this.#from, nextOffset, this.#position + end);
       this.#state.corruption.unreadableEnd.forget(baseOffsetOf(buffer, first), nextOffset);
     }
-    const whole = buffer.subarray(first, end);
     // A small result must not keep a large buffer alive.
     const chunk = byteLength * 2 < buffer.length ? whole.slice() : whole;
     retain(chunk);
@@ -314,6 +321,7 @@ class DiskRead {
 
   #reportCorruption(file: string, position: number, problem: string, from: Offset, resumeAt: Offset): ReadResult {
     const error = new CorruptionError(file, position, `${problem}; offsets ${from} to ${resumeAt - 1} are offline`);
+    this.#state.context.files.verified?.forget(file);
     const isNew = !this.#isStale && this.#state.corruption.add({ from, resumeAt, error });
     if (isNew) {
       this.#state.context.ports.logger.error("a log is corrupt", { file, position, from, resumeAt, error });

@@ -70,6 +70,10 @@ export class LogState {
    */
   lostFrom: Offset | undefined;
   readonly hints: ReadHints = new ReadHints();
+  /** Batches below this offset may have been handed out as mappings. See truncate-file.ts. */
+  mappedEnd = 0;
+  /** A truncation has replaced the active segment's file, and `file` is still the old one. */
+  isFileReplaced = false;
   /** Offsets of the producer snapshots on disk, ascending. */
   snapshots: number[] = [];
   /** Bumped by truncation and segment deletion, so that concurrent reads retry. */

@@ -18,6 +18,7 @@ import { readBatchAt, scanSkippingCorrupt } from "./skip-corrupt.ts";
 import { floorEntry, offsetFormat, timeFormat } from "./sparse-index.ts";
 import type { LogState, SegmentView } from "./state.ts";
 import { syncsDone } from "./sync.ts";
+import { truncateActiveFile } from "./truncate-file.ts";
 import type { WriteFile } from "./write-files.ts";
 
 /** The end of the last batch that survives a truncation. */
@@ -171,7 +172,7 @@ function addResidue(state: LogState, segments: readonly { readonly base: Offset;
 async function truncateFiles(state: LogState, isDropped: (offset: number) => boolean): Promise<void> {
   const toDelete = state.residue?.segments.map(({ base }) => base) ?? [];
   for (const base of toDelete.sort((a, b) => b - a)) await deleteSegment(state, base);
-  await state.file.truncate(state.active.bytes);
+  await truncateActiveFile(state);
   await dropSnapshots(state, isDropped);
   state.residue = undefined;
 }
@@ -182,6 +183,7 @@ function invalidateFrom(state: LogState, end: number): void {
   state.corruption.keepWithin(0, end);
   if (state.lostFrom !== undefined && state.lostFrom >= end) state.lostFrom = undefined;
   state.hints.clear();
+  state.context.files.verified?.forget(state.active.path);
   state.generation += 1;
   state.context.indexes.drop(state.active.offsets.path);
   state.context.indexes.drop(state.active.times.path);

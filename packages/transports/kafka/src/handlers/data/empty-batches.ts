@@ -1,7 +1,9 @@
 // Finds the batches of a Fetch response that compaction has left without records for the client.
+// A mapped chunk holds none, and must not be read.
 
 import { ClusterError, type Compression, type Offset, type Steps } from "@varve/model";
 import { baseOffsetOf, batchSize, lastOffsetOf, RecordReader, recordCountOf } from "@varve/record";
+import { isMapped } from "@varve/runtime";
 
 /** @returns the offset after the batches, or undefined if they hold a record at or above `from`. */
 export function* endOfEmptyBatches(
@@ -13,6 +15,7 @@ export function* endOfEmptyBatches(
   /** A batch whose remaining records may all be below `from`. */
   let doubtful: Uint8Array | undefined;
   for (const chunk of chunks) {
+    if (isMapped(chunk)) return undefined;
     for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) {
       const count = recordCountOf(chunk, at);
       if (count > Math.max(0, from - baseOffsetOf(chunk, at))) return undefined;
@@ -49,6 +52,10 @@ export function lastBatchOf(chunks: readonly Uint8Array[]): Uint8Array {
 export function dropEmptyBatches(chunks: readonly Uint8Array[]): readonly Uint8Array[] {
   const kept: Uint8Array[] = [];
   for (const [index, chunk] of chunks.entries()) {
+    if (isMapped(chunk)) {
+      kept.push(chunk);
+      continue;
+    }
     let start = 0;
     for (let at = 0, end = 0; at < chunk.length; at = end) {
       end = at + batchSize(chunk, at);

@@ -3,7 +3,7 @@
 import type { FetchEntry, FetchResult, Isolation } from "@varve/api";
 import type { ErrorCode, Failure, Offset } from "@varve/model";
 import { emptyBatch } from "@varve/record";
-import { runInSteps, TimeSlicer, turn } from "@varve/runtime";
+import { releaseAll, runInSteps, TimeSlicer, turn } from "@varve/runtime";
 import type { Handler, RequestContext } from "../../handler.ts";
 import { fetchBytesMax, fetchBytesUnderPressureMax, fetchWaitMsMax } from "../../limits.ts";
 import { Fetch } from "../../schemas/index.ts";
@@ -88,10 +88,11 @@ export const fetch: Handler<typeof Fetch> = {
 async function read(
   request: Request<typeof Fetch>,
   requested: readonly FetchEntry[],
-  { api, signal, clock, compression, sendPressure, fetchQuota }: RequestContext,
+  { api, signal, clock, compression, sendPressure, fetchQuota, isTls, releaseAfterResponse }: RequestContext,
 ): Promise<readonly FetchResult[]> {
   const bounds = {
     isolation: isolationOf(request.isolationLevel),
+    memory: isTls ? ("pooled" as const) : ("mapped" as const),
     minBytes: request.minBytes,
     // More than a second's worth would mute the connection for long.
     maxBytes: Math.min(Math.max(1, request.maxBytes), fetchBytesMax, fetchQuota.bytesPerSecond),
@@ -103,6 +104,7 @@ async function read(
   let entries = requested;
   for (let maxWaitMs = Math.min(request.maxWaitMs, fetchWaitMsMax); ; ) {
     const results = await api.fetch({ ...bounds, maxWaitMs, entries }, signal);
+    const chunks = results.flatMap((result) => (result.kind === "failed" ? [] : result.chunks));
     const next = [...entries];
     const slicer = new TimeSlicer(clock);
     let isEnough = false;
@@ -124,10 +126,12 @@ async function read(
     }
     maxWaitMs = isEnough ? 0 : Math.max(0, Math.ceil(untilMs - clock.monotonicMs()));
     if (signal.aborted || !(hasMore || (hasPassed && maxWaitMs > 0))) {
+      releaseAfterResponse(chunks);
       return results.map((result, at) =>
         result.kind === "failed" || result.chunks.length > 0 ? result : { ...result, ...passed.get(at) },
       );
     }
+    releaseAll(chunks);
     entries = next;
   }
 }

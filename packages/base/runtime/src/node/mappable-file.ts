@@ -1,0 +1,62 @@
+// A read-only file on the native data path, whose cached pages can be mapped.
+
+import { fstatSync } from "node:fs";
+import type { CachedPages } from "../disk.ts";
+import type { DataPath } from "./data-path.ts";
+import { NodeFile } from "./file.ts";
+import { FileMapping, type MappingSource } from "./file-mapping.ts";
+import type { CacheProbe } from "./system-calls.ts";
+
+/** Bounds the copies that closing the file has to make. */
+const mappingsPerFileMax = 64;
+
+export class MappableFile extends NodeFile implements CachedPages {
+  readonly pages: CachedPages = this;
+  readonly #source: MappingSource;
+  #probe: CacheProbe | undefined;
+
+  constructor(path: string, descriptor: number, size: number, dataPath: DataPath) {
+    super(path, descriptor, size);
+    this.#source = { file: this, descriptor, dataPath, attached: new Set() };
+  }
+
+  modifiedMs(): number {
+    try {
+      return fstatSync(this.#source.descriptor).mtimeMs;
+    } catch {
+      // The read that follows reports the error.
+      return Number.NaN;
+    }
+  }
+
+  has(position: number, length: number): boolean {
+    const { dataPath, descriptor } = this.#source;
+    const isCached = dataPath.attempt((calls) => {
+      if (this.#probe === undefined || this.#probe.length < position + length) {
+        this.#closeProbe();
+        this.#probe = calls.probe(descriptor, 2 * (position + length));
+      }
+      return this.#probe.isCached(position, length);
+    });
+    return isCached === true;
+  }
+
+  map(position: number, length: number, verify: (bytes: Uint8Array) => boolean): Uint8Array | undefined {
+    const source = this.#source;
+    if (source.attached.size >= mappingsPerFileMax) return undefined;
+    return source.dataPath.attempt((calls) => new FileMapping(calls, source, position, length, verify).bytes);
+  }
+
+  /** Unmaps first, or else the last release would free a deleted file's blocks on the event loop. */
+  override async close(): Promise<void> {
+    const { attached } = this.#source;
+    if (attached.size > 0) await Promise.all([...attached].map((mapping) => mapping.detach()));
+    this.#closeProbe();
+    return super.close();
+  }
+
+  #closeProbe(): void {
+    this.#probe?.close();
+    this.#probe = undefined;
+  }
+}

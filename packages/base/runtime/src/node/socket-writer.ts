@@ -1,0 +1,100 @@
+// The output of a TCP socket. It retains leased chunks until the kernel has taken them, and sends
+// views of mapped files with sendfile.
+
+import type { Socket } from "node:net";
+import { releaseAll, retainAll } from "../leases.ts";
+import { isMapped } from "../mappings.ts";
+import { type FileMapping, mappingOf } from "./file-mapping.ts";
+
+/** Node has no event for a writable socket, so an ordinary write of this size waits for one. */
+const waitingWriteBytes = 4096;
+
+export class SocketWriter {
+  readonly #raw: Socket;
+  readonly #isPlaintext: boolean;
+  /** Settles after the last write that bypasses Node's queue, or waits behind one that does. */
+  #lastQueued: Promise<void> | undefined;
+  #isEnding = false;
+
+  constructor(raw: Socket, isPlaintext: boolean) {
+    this.#raw = raw;
+    this.#isPlaintext = isPlaintext;
+  }
+
+  get isOpen(): boolean {
+    return this.#raw.writable && !this.#isEnding;
+  }
+
+  /** See `TcpSocket.write`. */
+  write(chunks: readonly Uint8Array[], done: () => void): void {
+    if (!this.isOpen || chunks.length === 0) return queueMicrotask(done);
+    retainAll(chunks);
+    const finish = (): void => {
+      releaseAll(chunks);
+      done();
+    };
+    if (this.#lastQueued === undefined && !(this.#isPlaintext && chunks.some(isMapped)))
+      return this.#writeThroughNode(chunks, finish);
+    const queued = (this.#lastQueued?.then(() => this.#send(chunks)) ?? this.#send(chunks)).then(() => {
+      if (this.#lastQueued === queued) this.#lastQueued = undefined;
+      finish();
+    });
+    this.#lastQueued = queued;
+  }
+
+  /** Closes the socket after the pending writes. */
+  end(): void {
+    this.#isEnding = true;
+    if (this.#lastQueued === undefined) this.#raw.destroySoon();
+    else void this.#lastQueued.then(() => this.#raw.destroySoon());
+  }
+
+  async #send(chunks: readonly Uint8Array[]): Promise<void> {
+    let first = 0;
+    for (const [index, chunk] of chunks.entries()) {
+      const mapping = mappingOf(chunk);
+      if (mapping === undefined || chunk.length === 0) continue;
+      await this.#flush(chunks.slice(first, index));
+      await this.#sendMapped(mapping, chunk);
+      first = index + 1;
+    }
+    await this.#flush(chunks.slice(first));
+  }
+
+  /** Node's queue must be empty. */
+  async #sendMapped(mapping: FileMapping, chunk: Uint8Array): Promise<void> {
+    for (let rest = chunk; rest.length > 0; ) {
+      // Look it up for each call: once the socket has closed, its number may belong to another.
+      const descriptor = this.#raw.writable ? descriptorOf(this.#raw) : undefined;
+      const result = descriptor === undefined ? "write" : mapping.sendTo(descriptor, rest);
+      if (result === "failed") return void this.#raw.destroy();
+      if (result === "write") return this.#flush([rest]);
+      if (result === "evicted") await mapping.detach();
+      else if (result === rest.length) return;
+      else {
+        await this.#flush([rest.subarray(result, result + waitingWriteBytes)]);
+        rest = rest.subarray(result + waitingWriteBytes);
+      }
+    }
+  }
+
+  /** Resolves when the kernel has taken these chunks and all earlier ones, or the socket has closed. */
+  #flush(chunks: readonly Uint8Array[]): Promise<void> | undefined {
+    if (!this.#raw.writable || (chunks.length === 0 && this.#raw.writableLength === 0)) return undefined;
+    return new Promise((resolve) => this.#writeThroughNode(chunks.length > 0 ? chunks : [new Uint8Array(0)], resolve));
+  }
+
+  #writeThroughNode(chunks: readonly Uint8Array[], done: () => void): void {
+    const raw = this.#raw;
+    const last = chunks.length - 1;
+    raw.cork();
+    for (let index = 0; index < last; index++) raw.write(chunks[index]!);
+    raw.write(chunks[last]!, () => done());
+    raw.uncork();
+  }
+}
+
+function descriptorOf(raw: Socket): number | undefined {
+  const descriptor = (raw as { _handle?: { fd?: number } | null })._handle?.fd;
+  return descriptor !== undefined && descriptor >= 0 ? descriptor : undefined;
+}

@@ -1,0 +1,151 @@
+// The Linux system calls that Node does not offer, through node:ffi (Node 26). Constants are those
+// of x86-64 and arm64.
+
+import { builtinModules } from "node:module";
+import { getSystemErrorName } from "node:util";
+
+export interface SystemCalls {
+  readonly pageBytes: number;
+  /** Reserves address space. It is inaccessible until mapped, and freed when the buffer is collected. */
+  reserve(length: number): ArrayBuffer;
+  /** Maps a file read-only at the start of a reserved buffer. @param position a multiple of `pageBytes`. */
+  mapFile(reserved: ArrayBuffer, descriptor: number, position: number, length: number): void;
+  /** Replaces the content of a reserved buffer with writable zeros, which cost no memory until written. */
+  mapZeros(reserved: ArrayBuffer): void;
+  /** Covers the first `length` bytes of a file, which may be shorter. It costs only address space. */
+  probe(descriptor: number, length: number): CacheProbe;
+  /** @returns the bytes that the socket took, which is 0 at the end of the file; undefined if it is full. */
+  sendfile(socket: number, descriptor: number, position: number, length: number): number | undefined;
+}
+
+export interface CacheProbe {
+  readonly length: number;
+  /** Whether all pages of the range are in the page cache. It reads none of them. */
+  isCached(position: number, length: number): boolean;
+  close(): void;
+}
+
+export class SystemCallError extends Error {
+  override readonly name = "SystemCallError";
+  readonly code: string;
+
+  constructor(call: string, code: string) {
+    super(`${call} failed with ${code}`);
+    this.code = code;
+  }
+}
+
+const protection = { none: 0, read: 1, readWrite: 3 };
+const mapShared = 0x01;
+const mapFixed = 0x10;
+/** MAP_PRIVATE, MAP_ANONYMOUS and MAP_NORESERVE. */
+const mapAnonymous = 0x4022;
+const mapFailed = 2n ** 64n - 1n;
+const eagain = 11;
+
+/** Why `loadSystemCalls` is certain to fail, if it is. This loads nothing. */
+export function missingSystemCalls(): string | undefined {
+  const { platform, arch, version } = process;
+  if (platform !== "linux" || (arch !== "x64" && arch !== "arm64")) return `${platform} on ${arch} is not supported`;
+  return builtinModules.includes("node:ffi") ? undefined : `node:ffi is not available in Node ${version}`;
+}
+
+/**
+ * Takes about 2 ms. Each of the calls throws `SystemCallError` if it fails.
+ * @throws if a call is missing or forbidden.
+ */
+export function loadSystemCalls(): SystemCalls {
+  const missing = missingSystemCalls();
+  if (missing !== undefined) throw new Error(missing);
+  const ffi = loadWithoutWarning();
+  const libc = ffi.dlopen(null, {
+    __errno_location: { arguments: [], return: "pointer" },
+    getpagesize: { arguments: [], return: "int32" },
+    mmap: { arguments: ["pointer", "uint64", "int32", "int32", "int32", "int64"], return: "pointer" },
+    munmap: { arguments: ["pointer", "uint64"], return: "int32" },
+    mincore: { arguments: ["pointer", "uint64", "buffer"], return: "int32" },
+    sendfile: { arguments: ["int32", "int32", "buffer", "uint64"], return: "int64" },
+  }).functions;
+  const errnoAddress = libc.__errno_location();
+  const pageBytes = libc.getpagesize();
+  const failure = (call: string) => new SystemCallError(call, getSystemErrorName(-ffi.getInt32(errnoAddress)));
+  const mmap = (address: bigint, length: number, access: number, flags: number, descriptor = -1, position = 0) => {
+    const mapped = libc.mmap(address, BigInt(length), access, flags, descriptor, BigInt(position));
+    if (mapped === mapFailed) throw failure("mmap");
+    return mapped;
+  };
+  const addresses = new WeakMap<ArrayBuffer, bigint>();
+  const collected = new FinalizationRegistry<readonly [bigint, bigint]>((range) => libc.munmap(...range));
+  const remap = (reserved: ArrayBuffer, length: number, access: number, flags: number, ...file: number[]) => {
+    try {
+      mmap(addresses.get(reserved)!, length, access, flags | mapFixed, ...file);
+    } catch (error) {
+      // A failed MAP_FIXED may leave a hole, which the kernel can then give to other code.
+      collected.unregister(reserved);
+      throw error;
+    }
+  };
+  const pageStates = Buffer.alloc(4096);
+  const sendPosition = Buffer.alloc(8);
+
+  const mincore = (address: bigint, length: number): boolean => {
+    for (let done = 0; done < length; done += pageStates.length * pageBytes) {
+      const pages = Math.min(pageStates.length, Math.ceil((length - done) / pageBytes));
+      if (libc.mincore(address + BigInt(done), BigInt(pages * pageBytes), pageStates) < 0) throw failure("mincore");
+      for (let page = 0; page < pages; page++) if ((pageStates[page]! & 1) === 0) return false;
+    }
+    return true;
+  };
+
+  const calls: SystemCalls = {
+    pageBytes,
+    reserve(length) {
+      const address = mmap(0n, length, protection.none, mapAnonymous);
+      const reserved = ffi.toArrayBuffer(address, length, false);
+      addresses.set(reserved, address);
+      collected.register(reserved, [address, BigInt(length)], reserved);
+      return reserved;
+    },
+    mapFile: (reserved, descriptor, position, length) =>
+      remap(reserved, length, protection.read, mapShared, descriptor, position),
+    mapZeros: (reserved) => remap(reserved, reserved.byteLength, protection.readWrite, mapAnonymous),
+    probe(descriptor, fileLength) {
+      const address = mmap(0n, fileLength, protection.none, mapShared, descriptor);
+      return {
+        length: fileLength,
+        isCached(position, length) {
+          const skip = position % pageBytes;
+          return mincore(address + BigInt(position - skip), skip + length);
+        },
+        close: () => void libc.munmap(address, BigInt(fileLength)),
+      };
+    },
+    sendfile(socket, descriptor, position, length) {
+      sendPosition.writeBigInt64LE(BigInt(position));
+      const sent = libc.sendfile(socket, descriptor, sendPosition, BigInt(length));
+      if (sent >= 0n) return Number(sent);
+      if (ffi.getInt32(errnoAddress) === eagain) return undefined;
+      throw failure("sendfile");
+    },
+  };
+
+  // A seccomp filter shows as another error than the one that these arguments cause.
+  mincore(addresses.get(calls.reserve(pageBytes))!, pageBytes);
+  try {
+    calls.sendfile(-1, -1, 0, 1);
+  } catch (error) {
+    if (!(error instanceof SystemCallError) || error.code !== "EBADF") throw error;
+  }
+  return calls;
+}
+
+/** Node warns that the module is experimental, in plain text among the JSON lines of the log. */
+function loadWithoutWarning(): typeof import("node:ffi") {
+  const { emitWarning } = process;
+  process.emitWarning = () => {};
+  try {
+    return process.getBuiltinModule("node:ffi") as typeof import("node:ffi");
+  } finally {
+    process.emitWarning = emitWarning;
+  }
+}

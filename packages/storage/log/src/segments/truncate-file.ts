@@ -1,0 +1,56 @@
+// Truncates the active segment's file without changing bytes that were handed out as a mapping.
+//
+// After sendfile, socket buffers refer to the file's pages until the peer has read them, and nothing
+// tells when that is. Truncating in place would zero part of those pages, and appends would overwrite
+// them. So the surviving bytes move to a new file instead. This is rare: consumers read only committed
+// batches, and followers get the newest ones from the tail cache.
+
+import { DiskError } from "@varve/runtime";
+import { createOrEmpty, openOrCreate, temporarySuffix, unlinkIfExists } from "../io/files.ts";
+import type { LogState } from "./state.ts";
+
+const copyStepBytes = 1_048_576;
+
+/** Shortens the file to the active segment's length. Safe to call again after it throws. */
+export async function truncateActiveFile(state: LogState): Promise<void> {
+  const { active, context } = state;
+  if (!state.isFileReplaced && state.mappedEnd > active.end && state.file.size > active.bytes) {
+    state.isFileReplaced = await replaceWithCopy(state);
+    await context.files.forget(active.path);
+  }
+  if (state.isFileReplaced) {
+    await context.ports.disk.syncDirectory(state.directory);
+    const replaced = state.file;
+    state.file = await context.writeFiles.open(active.path, openOrCreate);
+    state.isFileReplaced = false;
+    await replaced.close();
+  }
+  await state.file.truncate(active.bytes);
+  state.mappedEnd = Math.min(state.mappedEnd, active.end);
+}
+
+/** @returns false if no copy can be made. A full or failing disk must not prevent the truncation. */
+async function replaceWithCopy({ active, context }: LogState): Promise<boolean> {
+  const { disk, logger } = context.ports;
+  const temporary = active.path + temporarySuffix;
+  try {
+    const copy = await createOrEmpty(disk, temporary);
+    try {
+      const buffer = new Uint8Array(Math.min(copyStepBytes, active.bytes));
+      for (let position = 0; position < active.bytes; position += buffer.length) {
+        const part = buffer.subarray(0, active.bytes - position);
+        await copy.write(part.subarray(0, await context.files.read(active.path, part, position)), position);
+      }
+      await copy.sync();
+    } finally {
+      await copy.close();
+    }
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error;
+    logger.warn("truncating a segment in place; a fetch in flight may fail its checksum", { file: active.path, error });
+    await unlinkIfExists(disk, temporary);
+    return false;
+  }
+  await disk.rename(temporary, active.path);
+  return true;
+}

@@ -1,0 +1,218 @@
+// Tracks the batches whose cached pages this process has written or verified, so that they can be
+// sent without being read. Pages that come back from the disk must be verified again, and the
+// kernel's readahead loads them unasked. So before each read of a file, ranges that have lost a page
+// are dropped, as far ahead as readahead reaches.
+
+import { baseOffsetOf, batchSize, lastOffsetOf, recordCountOf } from "@varve/record";
+import type { CachedPages, Clock } from "@varve/runtime";
+
+/** A span is either one batch, or several of at most this size together. */
+const spanBytesMax = 131_072;
+/** Of all files: about 5 MB of heap, for 8 GB of small batches. */
+const spansMax = 65_536;
+/** Twice the largest common `read_ahead_kb`, since the kernel reads one window ahead of the current one. */
+const readaheadBytesMax = 8_388_608;
+/** A read also loads the start of its first page. */
+const pageBytesMax = 65_536;
+/** Spans near a read are checked at most this often; those within it, always. */
+const recheckMs = 1_000;
+
+/** Adjacent batches, none of them empty: the bytes [position, end), and the offsets [offset, nextOffset). */
+export interface Span {
+  readonly position: number;
+  end: number;
+  readonly offset: number;
+  nextOffset: number;
+}
+
+interface TrackedSpan extends Span {
+  checkedMs: number;
+}
+
+interface TrackedFile {
+  /** In file order, without overlaps. */
+  spans: TrackedSpan[];
+  /** A later modification time means that another process has written to the file. */
+  writtenMs: number;
+}
+
+export class VerifiedRanges {
+  readonly #clock: Clock;
+  /** By path, least recently used first. */
+  readonly #files = new Map<string, TrackedFile>();
+  /** Each file counts as one more span. */
+  #spanCount = 0;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Records the batches that were just written at `position`. */
+  noteWritten(path: string, position: number, batches: Uint8Array): void {
+    const file = this.#files.get(path) ?? this.#track(path);
+    // The clock rounds down.
+    file.writtenMs = this.#clock.wallMs() + 1;
+    this.#add(path, file, position, batches);
+  }
+
+  /** Records batches that were read and verified after a call of `find`. */
+  noteVerified(path: string, position: number, batches: Uint8Array): void {
+    const file = this.#files.get(path);
+    if (file !== undefined) this.#add(path, file, position, batches);
+  }
+
+  /** Call when a file is truncated, replaced, deleted or found corrupt. */
+  forget(path: string): void {
+    const file = this.#files.get(path);
+    if (file === undefined) return;
+    this.#files.delete(path);
+    this.#spanCount -= file.spans.length + 1;
+  }
+
+  /** Call before any read of the file. */
+  beforeRead(path: string, pages: CachedPages, position: number, length: number): void {
+    const file = this.#files.get(path);
+    if (file === undefined) return;
+    this.#dropIfModified(file, pages);
+    this.#dropEvicted(file, pages, position, position + length);
+  }
+
+  /**
+   * The batches from offset `from` that are verified and still cached, within the limits of
+   * `PartitionLog.read`.
+   * @param hint the position of the batch that starts at `from`, if known.
+   */
+  find(
+    path: string,
+    pages: CachedPages,
+    from: number,
+    hint: number | undefined,
+    bytesMax: number,
+    below: number,
+  ): Span | undefined {
+    const file = this.#files.get(path) ?? this.#track(path);
+    this.#touch(path, file);
+    this.#dropIfModified(file, pages);
+    const wanted = select(file.spans, from, hint, bytesMax, below);
+    if (wanted === undefined) return undefined;
+    const count = file.spans.length;
+    this.#dropEvicted(file, pages, wanted.position, wanted.end);
+    return file.spans.length === count ? wanted : select(file.spans, from, hint, bytesMax, below);
+  }
+
+  #track(path: string): TrackedFile {
+    const file: TrackedFile = { spans: [], writtenMs: 0 };
+    this.#files.set(path, file);
+    this.#spanCount += 1;
+    return file;
+  }
+
+  #touch(path: string, file: TrackedFile): void {
+    this.#files.delete(path);
+    this.#files.set(path, file);
+  }
+
+  #add(path: string, file: TrackedFile, start: number, batches: Uint8Array): void {
+    const { spans } = file;
+    const countBefore = spans.length;
+    const isAppend = countBefore === 0 || spans[countBefore - 1]!.end <= start;
+    let index = isAppend ? countBefore : firstIndex(spans, (span) => span.end > start);
+    for (let at = 0, size = 0; at < batches.length; at += size) {
+      size = batchSize(batches, at);
+      const position = start + at;
+      while (index < spans.length && spans[index]!.end <= position) index++;
+      const isKnown = index < spans.length && spans[index]!.position <= position;
+      if (isKnown || recordCountOf(batches, at) === 0) continue;
+      const end = position + size;
+      const nextOffset = lastOffsetOf(batches, at) + 1;
+      const previous = index > 0 ? spans[index - 1]! : undefined;
+      if (previous?.end === position && end - previous.position <= spanBytesMax) {
+        previous.end = end;
+        previous.nextOffset = nextOffset;
+      } else {
+        const checkedMs = Math.floor(this.#clock.monotonicMs());
+        spans.splice(index, 0, { position, end, offset: baseOffsetOf(batches, at), nextOffset, checkedMs });
+      }
+    }
+    if (spans.length === countBefore) return;
+    this.#spanCount += spans.length - countBefore;
+    this.#touch(path, file);
+    while (this.#spanCount > spansMax) this.forget(this.#files.keys().next().value!);
+  }
+
+  #dropIfModified(file: TrackedFile, pages: CachedPages): void {
+    const modifiedMs = pages.modifiedMs();
+    if (modifiedMs <= file.writtenMs) return;
+    this.#spanCount -= file.spans.length;
+    file.spans = [];
+    file.writtenMs = modifiedMs;
+  }
+
+  /** Checks the spans that overlap the bytes [position, end), and those around them that are due. */
+  #dropEvicted({ spans }: TrackedFile, pages: CachedPages, position: number, end: number): void {
+    const nowMs = Math.floor(this.#clock.monotonicMs());
+    const isDue = (span: TrackedSpan) =>
+      (span.end > position && span.position < end) || nowMs - span.checkedMs >= recheckMs;
+    const low = firstIndex(spans, (span) => span.end > position - pageBytesMax);
+    // Backwards, so that a removal does not move the spans that are still to come.
+    for (let past = firstIndex(spans, (span) => span.position >= end + readaheadBytesMax); past > low; ) {
+      let first = past - 1;
+      if (isDue(spans[first]!)) {
+        while (first > low && spans[first - 1]!.end === spans[first]!.position && isDue(spans[first - 1]!)) first--;
+        for (let index = first; index < past; index++) spans[index]!.checkedMs = nowMs;
+        this.#checkAdjacent(spans, pages, first, past);
+      }
+      past = first;
+    }
+  }
+
+  /** Takes one system call if all are cached, and bisects otherwise. */
+  #checkAdjacent(spans: TrackedSpan[], pages: CachedPages, first: number, past: number): void {
+    const { position } = spans[first]!;
+    if (pages.has(position, spans[past - 1]!.end - position)) return;
+    if (past - first === 1) {
+      spans.splice(first, 1);
+      this.#spanCount -= 1;
+      return;
+    }
+    const middle = (first + past) >> 1;
+    this.#checkAdjacent(spans, pages, middle, past);
+    this.#checkAdjacent(spans, pages, first, middle);
+  }
+}
+
+/** See `VerifiedRanges.find`. */
+function select(
+  spans: readonly Span[],
+  from: number,
+  hint: number | undefined,
+  bytesMax: number,
+  below: number,
+): Span | undefined {
+  const first = firstIndex(spans, (span) => span.nextOffset > from);
+  const start = spans[first];
+  if (start === undefined || start.offset > from) return undefined;
+  const position = start.offset === from ? start.position : hint;
+  if (position === undefined) return undefined;
+  const found: Span = { position, end: position, offset: from, nextOffset: from };
+  for (let index = first; index < spans.length; index++) {
+    const span = spans[index]!;
+    const isOversizedFirstBatch = index === first && span.end - span.position > spanBytesMax;
+    if (span.position > found.end || span.nextOffset > below) break;
+    if (span.end - position > bytesMax && !isOversizedFirstBatch) break;
+    found.end = span.end;
+    found.nextOffset = span.nextOffset;
+  }
+  return found.end === position ? undefined : found;
+}
+
+/** @param matches false for a prefix of the spans, and true for the rest. */
+function firstIndex(spans: readonly Span[], matches: (span: Span) => boolean): number {
+  let low = 0;
+  for (let high = spans.length; low < high; ) {
+    const middle = (low + high) >> 1;
+    if (matches(spans[middle]!)) high = middle;
+    else low = middle + 1;
+  }
+  return low;
+}
