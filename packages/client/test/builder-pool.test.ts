@@ -1,11 +1,12 @@
 import { readRecords } from "@varve/record";
+import { release, retain } from "@varve/runtime";
 import { nodeCompression } from "@varve/runtime/node";
 import { expect, test } from "vitest";
 import { BuilderPool } from "../src/producer/builder-pool.ts";
 
-function fullBatch(pool: BuilderPool, fill: number): Uint8Array {
+function batchOf(pool: BuilderPool, fill: number, recordsMax = Number.POSITIVE_INFINITY): Uint8Array {
   const builder = pool.take();
-  while (builder.append(0, null, new Uint8Array(1_000).fill(fill)));
+  while (builder.recordCount < recordsMax && builder.append(0, null, new Uint8Array(1_000).fill(fill)));
   const batch = builder.finish();
   pool.put(builder);
   return batch;
@@ -14,24 +15,35 @@ function fullBatch(pool: BuilderPool, fill: number): Uint8Array {
 const fills = (batch: Uint8Array) =>
   new Set([...readRecords(batch, 0, nodeCompression)].flatMap(({ value }) => [value![0], value![999]]));
 
-test.each([16_384, 65_536, 300_000])(
-  "a batch of %i bytes reuses an acked batch's buffer, never a pending one's",
-  (bytesTarget) => {
-    const pool = new BuilderPool({ bytesTarget, bytesMax: 1_000_000 }, nodeCompression);
-    const pending = fullBatch(pool, 1);
-    const acked = fullBatch(pool, 2);
-    pool.recycle(acked);
-    const next = fullBatch(pool, 3);
-    const last = fullBatch(pool, 4);
-    expect(next.buffer === acked.buffer).toBe(true);
-    expect([pending, next, last].map(fills)).toEqual([new Set([1]), new Set([3]), new Set([4])]);
-  },
-);
+// In tests a freed slab is overwritten, so reading it fails.
+test.each([
+  [16_384, undefined],
+  [65_536, undefined],
+  [65_536, 20],
+  [300_000, undefined],
+])("with a target of %i bytes and %s records, an acked batch is freed after its last write", (bytesTarget, count) => {
+  const pool = new BuilderPool({ bytesTarget, bytesMax: 1_000_000 }, nodeCompression);
+  const pending = batchOf(pool, 1, count);
+  const acked = batchOf(pool, 2, count);
+  retain(acked);
+  pool.recycle(acked);
+  const next = batchOf(pool, 3, count);
+  expect(fills(acked)).toEqual(new Set([2]));
+  release(acked);
+  expect(() => fills(acked)).toThrow();
+  expect([pending, next].map(fills)).toEqual([new Set([1]), new Set([3])]);
+});
 
-test("a small batch in a large recycled buffer is charged at least half of it", () => {
+test("the batch after a full one starts at the target size, and is charged half of it", () => {
   const pool = new BuilderPool({ bytesTarget: 1_048_576, bytesMax: 1_048_576 }, nodeCompression);
-  pool.recycle(fullBatch(pool, 1));
-  const builder = pool.take();
+  const builder = pool.take(1_048_000);
   builder.append(0, null, new Uint8Array(70_000));
   expect([builder.capacityBytes, pool.heldBytes(builder)]).toEqual([1_048_576, 524_288]);
+});
+
+test("the batch after a small one starts small", () => {
+  const pool = new BuilderPool({ bytesTarget: 1_048_576, bytesMax: 1_048_576 }, nodeCompression);
+  const builder = pool.take(1_000);
+  builder.append(0, null, new Uint8Array(100));
+  expect(builder.capacityBytes).toBe(65_536);
 });

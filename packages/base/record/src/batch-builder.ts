@@ -47,13 +47,15 @@ export interface FinishOptions {
   readonly uncompressedBytesMax?: number | undefined;
 }
 
-/** Recycled buffers for a builder that outgrows its own. */
-export interface SpareBuffers {
-  /** @returns a buffer of at least `bytesMin`, if there is one. */
-  take(bytesMin: number): Uint8Array | undefined;
-  /** Receives the outgrown buffer. */
-  recycle(bytes: Uint8Array): void;
+/** The source of a builder's buffers, including those of its finished batches. */
+export interface BufferAllocator {
+  /** @returns `length` bytes with arbitrary content. */
+  take(length: number): Uint8Array;
+  /** Receives a buffer that the builder has outgrown. */
+  release(bytes: Uint8Array): void;
 }
+
+const plainAllocator: BufferAllocator = { take: (length) => new Uint8Array(length), release: () => {} };
 
 /** Caps the initial buffer, which doubles as needed. */
 const initialBytesMax = 65_536;
@@ -61,6 +63,7 @@ const initialBytesMax = 65_536;
 const loopCopyBytesMax = 16;
 const varintBytesMax = 5;
 const varlongBytesMax = 8;
+const noBytes: Uint8Array = new Uint8Array(0);
 const noHeaders: readonly HeaderField[] = [];
 
 /** Shared by all builders. Its contents are valid only within one `append`. */
@@ -69,15 +72,15 @@ const scratch = new ScratchBuffer();
 export class BatchBuilder {
   readonly #limits: BatchLimits;
   readonly #compression: Compression;
-  readonly #spares: SpareBuffers | undefined;
-  #bytes: Uint8Array = new Uint8Array(0);
+  readonly #allocator: BufferAllocator;
+  #bytes = noBytes;
   #at: number = layout.recordsAt;
   #recordCount = 0;
   #baseTimestamp = 0;
   #maxTimestamp = 0;
 
-  constructor(limits: BatchLimits, compression: Compression, spares?: SpareBuffers) {
-    this.#spares = spares;
+  constructor(limits: BatchLimits, compression: Compression, allocator: BufferAllocator = plainAllocator) {
+    this.#allocator = allocator;
     this.#limits = limits;
     this.#compression = compression;
   }
@@ -104,6 +107,11 @@ export class BatchBuilder {
     if (this.#bytes.length > 0) return false;
     this.#bytes = bytes;
     return true;
+  }
+
+  /** Grows the buffer ahead of the records, which saves copying them later. */
+  reserve(bytes: number): void {
+    if (bytes > this.#bytes.length) this.#grow(bytes);
   }
 
   /**
@@ -216,14 +224,14 @@ export class BatchBuilder {
   #grow(neededBytes: number): void {
     const { bytesTarget } = this.#limits;
     const doubled = Math.min(Math.max(initialBytesMax, 2 * this.#bytes.length), bytesTarget);
-    const grown = this.#spares?.take(neededBytes) ?? new Uint8Array(Math.max(doubled, neededBytes));
-    grown.set(this.#bytes.subarray(0, this.#at));
-    this.#spares?.recycle(this.#bytes);
+    const grown = this.#allocator.take(Math.max(doubled, neededBytes));
+    if (this.#recordCount > 0) grown.set(this.#bytes.subarray(0, this.#at));
+    this.#allocator.release(this.#bytes);
     this.#bytes = grown;
   }
 
   /**
-   * @returns a new buffer with a blank header and the compressed records; undefined if they do not
+   * @returns a new buffer with space for the header, and the compressed records; undefined if they do not
    * shrink, or are better left uncompressed for older readers.
    */
   #compressRecords(codec: Exclude<Codec, "none">, uncompressedBytesMax: number): Uint8Array | undefined {
@@ -231,7 +239,7 @@ export class BatchBuilder {
     const payload = this.#compression.compress(codec, records);
     if (payload.length >= records.length) return undefined;
     if (!suitsOlderReaders(records.length, payload.length) && this.#at <= uncompressedBytesMax) return undefined;
-    const batch = new Uint8Array(layout.recordsAt + payload.length);
+    const batch = this.#allocator.take(layout.recordsAt + payload.length);
     batch.set(payload, layout.recordsAt);
     return batch;
   }
@@ -241,9 +249,13 @@ export class BatchBuilder {
    * reuse.
    */
   #takeRecords(): Uint8Array {
-    if (this.#at * 2 < this.#bytes.length) return this.#bytes.slice(0, this.#at);
     const batch = this.#bytes.subarray(0, this.#at);
-    this.#bytes = new Uint8Array(0);
+    if (batch.length * 2 < this.#bytes.length) {
+      const copied = this.#allocator.take(batch.length);
+      copied.set(batch);
+      return copied;
+    }
+    this.#bytes = noBytes;
     return batch;
   }
 }

@@ -4,11 +4,11 @@
 export {
   BatchBuilder,
   type BatchLimits,
+  type BufferAllocator,
   type FinishOptions,
   type HeaderField,
   type RecordField,
   recordBytesBound,
-  type SpareBuffers,
 } from "./batch-builder.ts";
 export { CommittedFilter } from "./committed-filter.ts";
 export { BatchFilter, buildGapBatch, emptyBatch, type Gap } from "./compacted-batch.ts";

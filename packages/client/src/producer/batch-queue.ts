@@ -3,7 +3,7 @@
 
 import type { ProduceResult, ProducerIdentity } from "@varve/api";
 import { errorTable, type Failure, type TopicId } from "@varve/model";
-import type { HeaderField, RecordField } from "@varve/record";
+import type { BatchBuilder, HeaderField, RecordField } from "@varve/record";
 import type { DeliveryError, DeliveryOutcome } from "../errors/errors.ts";
 import { isStaleMetadataError } from "../metadata/stale-metadata.ts";
 import { RetryState, silentMsMax } from "../retries/retry-state.ts";
@@ -103,7 +103,7 @@ export class BatchQueue {
       needsNewBatch ||
       !builder.append(timestamp, key, value, headers)
     ) {
-      batch = this.#open(generation, deadlineMs);
+      batch = this.#open(generation, deadlineMs, builder);
       builder = batch.builder!;
       try {
         builder.append(timestamp, key, value, headers);
@@ -326,10 +326,10 @@ export class BatchQueue {
     this.#owner.leaderSuspected(this);
   }
 
-  #open(generation: number, deadlineMs: number | undefined): PendingBatch {
+  #open(generation: number, deadlineMs: number | undefined, previous: BatchBuilder | undefined): PendingBatch {
     const { builders, deliveryTimeoutMs, now } = this.#options;
     const nowMs = now();
-    const builder = builders.take();
+    const builder = builders.take(previous?.sizeBytes);
     const dueMs = deadlineMs ?? nowMs + deliveryTimeoutMs;
     return new PendingBatch(this.#ordinal, nowMs, dueMs, builder, builders.heldBytes(builder), generation);
   }

@@ -68,7 +68,7 @@ export class PendingBatch {
   sentMs: number = Number.NEGATIVE_INFINITY;
   /** An earlier batch is being resent after this attempt, so a sequence gap error is expected. */
   isOvertaken = false;
-  /** An abandoned attempt may still be queued on an open stream, so the bytes must not be modified. */
+  /** An abandoned attempt may still be queued on an open stream, so the buffer must not be reused. */
   isBufferShared = false;
   /** Bytes counted against the producer's buffer. */
   chargedBytes: number;
@@ -162,7 +162,8 @@ export class PendingBatch {
       return builder;
     }
     if (producer === undefined) return undefined;
-    if (this.isBufferShared) this.#bytes = this.#bytes!.slice();
+    // The socket of an earlier attempt may still be reading the bytes.
+    if (this.attempt !== undefined) this.#bytes = this.#bytes!.slice();
     this.isBufferShared = false;
     stampProducer(this.#bytes!, 0, producer, compression);
     return undefined;
