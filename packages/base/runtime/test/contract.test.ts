@@ -13,7 +13,7 @@ import {
   type Rig,
   tcpContract,
 } from "@varve/runtime/contract";
-import { nodeClock, nodeCompression, nodeDisk, nodeEntropy, nodeStores, nodeTcp } from "@varve/runtime/node";
+import { DataPath, nodeClock, nodeCompression, nodeDisk, nodeEntropy, nodeStores, nodeTcp } from "@varve/runtime/node";
 
 /** Makes the port in a directory of its own, which is gone afterwards. */
 function inDirectory<Port>(make: (directory: string) => Port): Rig<Port> {
@@ -31,5 +31,9 @@ clockContract("node", (script) => script(nodeClock, nodeClock));
 entropyContract("node", nodeEntropy);
 compressionContract("node", () => nodeCompression);
 diskContract("node", inDirectory(nodeDisk));
+diskContract(
+  "node, on the native data path if available",
+  inDirectory((directory) => nodeDisk(directory, new DataPath("auto", console))),
+);
 keyValueStoreContract("node", inDirectory(nodeStores));
 tcpContract("node", (script) => script({ server: nodeTcp, client: nodeTcp, listenAddress: "127.0.0.1:0" }, nodeClock));

@@ -50,11 +50,18 @@ export function missingSystemCalls(): string | undefined {
   return builtinModules.includes("node:ffi") ? undefined : `node:ffi is not available in Node ${version}`;
 }
 
+let loaded: SystemCalls | undefined;
+
 /**
- * Takes about 2 ms. Each of the calls throws `SystemCallError` if it fails.
+ * Takes a few milliseconds the first time. Each of the calls throws `SystemCallError` if it fails.
  * @throws if a call is missing or forbidden.
  */
 export function loadSystemCalls(): SystemCalls {
+  loaded ??= bindSystemCalls();
+  return loaded;
+}
+
+function bindSystemCalls(): SystemCalls {
   const missing = missingSystemCalls();
   if (missing !== undefined) throw new Error(missing);
   const ffi = loadWithoutWarning();

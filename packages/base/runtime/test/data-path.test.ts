@@ -1,0 +1,205 @@
+// The native data path on real files and loopback sockets: mappings, sendfile and the fallbacks.
+
+import { execFileSync } from "node:child_process";
+import { randomBytes } from "node:crypto";
+import { mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { isMapped, release, retain, type TcpSocket } from "@varve/runtime";
+import { DataPath, nodeDisk, nodeTcp } from "@varve/runtime/node";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { loadSystemCalls, missingSystemCalls, SystemCallError, type SystemCalls } from "../src/node/system-calls.ts";
+
+/** More than the socket buffers of both ends hold. */
+const floodBytes = 24 * 1_048_576;
+const content = randomBytes(floodBytes);
+
+const failing = (call: string, code: string) => () => {
+  throw new SystemCallError(call, code);
+};
+
+async function openFile(length: number, override: (calls: SystemCalls) => Partial<SystemCalls> = () => ({})) {
+  const directory = mkdtempSync(join(tmpdir(), "varve-data-path-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const path = join(directory, "file");
+  writeFileSync(path, content.subarray(0, length));
+  const logger = { warn: vi.fn() };
+  const real = loadSystemCalls();
+  const calls = { ...real, sendfile: vi.fn(real.sendfile), ...override(real) };
+  const dataPath = new DataPath("auto", logger, () => calls);
+  const file = await nodeDisk(directory, dataPath).open("file", "read");
+  const map = (position: number, bytes: number, verify = (_: Uint8Array) => true) =>
+    file.pages!.map(position, bytes, verify)!;
+  /** The mappings and descriptors of this process that refer to the file. */
+  const references = () =>
+    [
+      ...readFileSync("/proc/self/maps", "utf8").split("\n"),
+      ...readdirSync("/proc/self/fd").map((name) => linkOf(`/proc/self/fd/${name}`)),
+    ].filter((line) => line.includes(path)).length;
+  return { path, file, map, calls, dataPath, logger, references };
+}
+
+function linkOf(path: string): string {
+  try {
+    return readlinkSync(path);
+  } catch {
+    return "";
+  }
+}
+
+async function connect() {
+  const accepted = Promise.withResolvers<TcpSocket>();
+  const listener = await nodeTcp.listen("127.0.0.1:0", (socket) => {
+    accepted.resolve(socket);
+    return { data() {}, closed() {} };
+  });
+  const chunks: Uint8Array[] = [];
+  const closed = Promise.withResolvers<void>();
+  const events = { data: (chunk: Uint8Array) => void chunks.push(chunk.slice()), closed: closed.resolve };
+  const client = await nodeTcp.connect(listener.address, events, new AbortController().signal);
+  const server = await accepted.promise;
+  listener.close();
+  onTestFinished(() => {
+    client.destroy();
+    server.destroy();
+  });
+  /** Writes and releases the chunks. */
+  const send = (...parts: Uint8Array[]) =>
+    new Promise<void>((resolve) => {
+      server.write(parts, resolve);
+      for (const part of parts) release(part);
+    });
+  return { client, server, send, received: () => closed.promise.then(() => Buffer.concat(chunks)) };
+}
+
+test("data.path=portable never loads the system calls", () => {
+  const load = vi.fn(loadSystemCalls);
+  const dataPath = new DataPath("portable", { warn() {} }, load);
+  expect([dataPath.name, dataPath.attempt(() => 1), load.mock.calls.length]).toEqual(["portable", undefined, 0]);
+});
+
+test("data.path=native throws if a system call is forbidden", () => {
+  expect(() => new DataPath("native", { warn() {} }, failing("mincore", "EPERM"))).toThrow("mincore failed with EPERM");
+});
+
+describe.skipIf(missingSystemCalls() !== undefined)("the native path", () => {
+  test("loads without a warning, and is not chosen where node:ffi is switched off", () => {
+    const script = `const { DataPath } = await import(${JSON.stringify(new URL("../src/node/data-path.ts", import.meta.url))});
+      process.on("warning", (warning) => console.log(warning.message));
+      const path = new DataPath("auto", { warn() {} });
+      path.attempt(() => {});
+      console.log(path.name);`;
+    const run = (...flags: string[]) =>
+      execFileSync(process.execPath, [...flags, "--input-type=module", "-e", script], { encoding: "utf8" });
+    expect([run(), run("--no-experimental-ffi")]).toEqual(["native\n", "portable\n"]);
+  });
+
+  test("sends mapped and ordinary chunks in order, and then closes", async () => {
+    const { file, map, calls, references } = await openFile(floodBytes);
+    const { server, send, received } = await connect();
+    const [head, middle, tail] = [Buffer.from("head"), Buffer.from("middle"), Buffer.from("tail")];
+    void send(content);
+    void send(map(5, floodBytes - 5), middle, map(4_097, 70_000).subarray(3));
+    void send(head, map(0, 100));
+    void send(tail);
+    server.end();
+    const parts = [content, content.subarray(5), middle, content.subarray(4_100, 74_097), head];
+    expect((await received()).equals(Buffer.concat([...parts, content.subarray(0, 100), tail]))).toBe(true);
+    expect(calls.sendfile).toHaveBeenCalled();
+    await file.close();
+    expect(references()).toBe(0);
+  });
+
+  test("the last release unmaps the file", async () => {
+    const { file, map, references } = await openFile(100_000);
+    const view = map(10, 50_000);
+    retain(view);
+    release(view);
+    expect([isMapped(view), content.subarray(10, 50_010).equals(view), references()]).toEqual([true, true, 2]);
+    release(view);
+    expect(references()).toBe(1);
+    await file.close();
+  });
+
+  test("a view that is held for long becomes a copy", async () => {
+    const { path, file, map, references } = await openFile(100_000);
+    const view = map(10, 50_000);
+    await vi.waitFor(() => expect(references()).toBe(1), { timeout: 10_000 });
+    truncateSync(path, 0);
+    expect(content.subarray(10, 50_010).equals(view)).toBe(true);
+    release(view);
+    await file.close();
+  });
+
+  test("a stalled reader keeps no closed file open, and later gets the right bytes", async () => {
+    const { file, map, references } = await openFile(floodBytes);
+    const { client, server, send, received } = await connect();
+    client.pause();
+    void send(map(0, floodBytes));
+    await file.close();
+    expect(references()).toBe(0);
+    server.end();
+    client.resume();
+    expect((await received()).equals(content)).toBe(true);
+  });
+
+  test.for([true, false])("pages evicted during a stall are read and verified (intact: %s)", async (isIntact) => {
+    const { file, map, calls } = await openFile(floodBytes, () => ({
+      probe: (_, length) => ({ length, isCached: () => false, close() {} }),
+    }));
+    const { server, send, received } = await connect();
+    const verify = vi.fn((_: Uint8Array) => isIntact);
+    const view = map(0, 100_000, verify);
+    await new Promise((resolve) => setTimeout(resolve, 20));
+    await send(view);
+    server.end();
+    expect((await received()).equals(content.subarray(0, isIntact ? 100_000 : 0))).toBe(true);
+    expect(verify).toHaveBeenCalledOnce();
+    expect(calls.sendfile).not.toHaveBeenCalled();
+    await file.close();
+  });
+
+  test.for(["client", "server"] as const)("a reset by the %s leaks nothing to the next socket", async (side) => {
+    const { file, map, references } = await openFile(floodBytes);
+    const first = await connect();
+    first.client.pause();
+    const sent = Promise.all([first.send(map(0, floodBytes)), first.send(map(0, floodBytes))]);
+    await new Promise((resolve) => setImmediate(resolve));
+    first[side].reset();
+    const next = await connect();
+    await sent;
+    next.server.end();
+    expect(await next.received()).toHaveLength(0);
+    await file.close();
+    expect(references()).toBe(0);
+  });
+
+  test("a file that another process truncates closes the socket", async () => {
+    const { path, file, map } = await openFile(100_000);
+    const { send, received } = await connect();
+    const view = map(0, 100_000);
+    truncateSync(path, 0);
+    await send(view);
+    expect(await received()).toHaveLength(0);
+    await file.close();
+  });
+
+  test("without sendfile, the write completes and the portable path takes over", async () => {
+    const { file, map, dataPath, logger } = await openFile(100_000, () => ({
+      sendfile: failing("sendfile", "EINVAL"),
+    }));
+    const { server, send, received } = await connect();
+    await send(map(0, 100_000));
+    server.end();
+    expect((await received()).equals(content.subarray(0, 100_000))).toBe(true);
+    expect(logger.warn).toHaveBeenCalledExactlyOnceWith(expect.any(String), { reason: "sendfile failed with EINVAL" });
+    expect([dataPath.name, map(0, 100)]).toEqual(["portable", undefined]);
+    await file.close();
+  });
+
+  test("without mmap, the portable path takes over", async () => {
+    const { file, map, dataPath } = await openFile(100_000, () => ({ mapFile: failing("mmap", "ENODEV") }));
+    expect([map(0, 100), dataPath.portableReason]).toEqual([undefined, "mmap failed with ENODEV"]);
+    await file.close();
+  });
+});
