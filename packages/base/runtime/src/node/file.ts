@@ -14,11 +14,19 @@ const readAt = promisify(read);
 const writeAt = promisify(write);
 
 /**
- * Bytes per system call. Larger writes make ext4 allocate larger page cache blocks, which is slow.
- * Appending on Linux 6.18, in CPU seconds per GB: 0.36 at 16 KiB, 0.23 at 64 KiB, and 1.4 to 2.5 at
- * 128 KiB and 1 MiB.
+ * Bytes per system call. Larger writes make ext4 allocate larger page cache blocks, which is slow on
+ * some kernels. Appending on Linux 6.18, in CPU seconds per GB: 0.36 at 16 KiB, 0.23 at 64 KiB, and 1.4
+ * to 2.5 at 128 KiB and 1 MiB.
  */
 const writePieceBytes = 65_536;
+
+/**
+ * The length of the next system call. A long write is split at multiples of the piece size, so that
+ * each piece fills one page cache block instead of several smaller ones.
+ */
+function pieceAt(position: number, leftBytes: number): number {
+  return leftBytes <= writePieceBytes ? leftBytes : writePieceBytes - (position % writePieceBytes);
+}
 
 export class NodeFile implements DiskFile {
   readonly path: string;
@@ -56,7 +64,7 @@ export class NodeFile implements DiskFile {
     let done = 0;
     try {
       while (done < length)
-        done += writeSync(this.#descriptor, bytes, done, Math.min(length - done, writePieceBytes), position + done);
+        done += writeSync(this.#descriptor, bytes, done, pieceAt(position + done, length - done), position + done);
     } catch (error) {
       throw diskError(error, this.path, `write ${length} bytes at ${position}`);
     } finally {
@@ -69,7 +77,7 @@ export class NodeFile implements DiskFile {
     return this.#run(`write ${length} bytes at ${position}`, async () => {
       for (let done = 0; done < length; this.#grow(position + done)) {
         done += (
-          await writeAt(this.#descriptor, bytes, done, Math.min(length - done, writePieceBytes), position + done)
+          await writeAt(this.#descriptor, bytes, done, pieceAt(position + done, length - done), position + done)
         ).bytesWritten;
       }
     });
