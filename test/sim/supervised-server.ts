@@ -46,6 +46,8 @@ const countedMetrics = [
 ] as const;
 /** Extra backoff after a failed start, whose cause usually persists for a while. */
 const failedStartMs = 500;
+/** Most simulated batches are far smaller than the default threshold for direct commits. */
+const directBytesChoices = [150, 600, 3_000, 98_304];
 const moments = ["before", "torn", "after"] as const;
 const noEffect = Number.MAX_SAFE_INTEGER;
 
@@ -187,6 +189,7 @@ export class SupervisedServer {
     if (crash !== undefined) this.scheduleCrash(crash.effectsAhead, crash.death);
     const hooks = {
       fatal: (reason: ExitReason, error: Error) => this.#fatal(reason, error),
+      journalTuning: { directBytesPerPartitionMin: this.#options.random.stream("journal").pick(directBytesChoices) },
     };
     const watched: Ports =
       proof === undefined

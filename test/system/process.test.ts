@@ -55,19 +55,26 @@ async function serve(change: (ports: Ports) => Ports, settings: Partial<ServerCo
   return client;
 }
 
-test("under load, every batch is written and then fsynced before its ack", async () => {
+test.each([
+  { path: "the journal", valueBytes: 400, batchBytes: 4_096 },
+  { path: "direct commits", valueBytes: 8_000, batchBytes: 131_072 },
+])("under load through $path, every batch is written and then fsynced before its ack", async (load) => {
   const proof = new SyncProof(() => 1);
+  const metrics = nodeMetrics();
   const client = await serve((ports) => ({
     ...ports,
+    metrics,
     disk: proof.disk(ports.disk, "here"),
     network: proof.network(ports.network),
   }));
   await client.admin.createTopic({ name: "proven", partitions: 4 });
-  const records = Array.from({ length: 3_000 }, (_, at) => ({ key: `k${at % 50}`, value: `${at} `.padEnd(400, "y") }));
-  await using producer = client.producer({ lingerMs: 0, batchBytes: 4_096 });
+  const records = Array.from({ length: 3_000 }, (_, at) => ({ key: `k${at % 50}`, value: `${at} `.padEnd(load.valueBytes, "y") }));
+  await using producer = client.producer({ lingerMs: 0, batchBytes: load.batchBytes });
   await Promise.all(records.map((record) => producer.send("proven", record)));
   expect(proof.violations).toEqual([]);
   expect(proof.proven).toBeGreaterThan(100);
+  const hasDirectCommits = /^varve_journal_direct_rounds_total [1-9]/m.test((await metrics.expose()).text);
+  expect(hasDirectCommits).toBe(load.path === "direct commits");
 });
 
 test("SIGTERM with a connected client responds to every write once and exits with 0", async () => {

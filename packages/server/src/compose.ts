@@ -4,7 +4,7 @@
 import type { PeerIdentity } from "@varve/api";
 import { type Broker, createBroker } from "@varve/broker";
 import { type Controller, openQuorum, type Quorum, startController } from "@varve/controller";
-import { DataDirectoryError, HighWatermarkCheckpoint, type LogStore, openLogStore } from "@varve/log";
+import { DataDirectoryError, HighWatermarkCheckpoint, type LogStore, type LogStoreOptions, openLogStore } from "@varve/log";
 import type { MetadataImage } from "@varve/metadata";
 import { featureLevels, type ServerConfig, uuidToText } from "@varve/model";
 import { DiskError } from "@varve/runtime";
@@ -41,6 +41,8 @@ export interface ServerHooks {
   readonly exposeMetrics?: () => Promise<{ readonly contentType: string; readonly text: string }>;
   /** The longest recent event loop stall. */
   readonly loopDelayMs?: () => number;
+  /** Lets the simulator reach the journal's bulk paths with small batches. */
+  readonly journalTuning?: LogStoreOptions["tuning"];
 }
 
 export interface RunningServer {
@@ -109,7 +111,8 @@ async function start(
     hooks.fatal(error instanceof DiskError && error.kind === "no-space" ? "diskFull" : "diskFailed", error);
   const access = components.add(createAccessControl(config, ports), closeComponent);
   await waitForDiskSpace(ports, config["disk.free.bytes"], signal);
-  const opening = openLogStore(ports, logStoreOptions(config, onStorageFailure), signal);
+  const storeOptions = { ...logStoreOptions(config, onStorageFailure), tuning: { ...hooks.journalTuning } };
+  const opening = openLogStore(ports, storeOptions, signal);
   const logs = components.add(await reportSlowRecovery(ports, opening), (store) => store.close());
   const { clusterId, nodeId } = logs.identity;
   const reachedAt = config["advertised.cluster.listener"] || config["cluster.listener"];

@@ -3,10 +3,13 @@
 import { sleep } from "@varve/runtime";
 import { type DiskOnly, healthyDisk, type MachinePorts } from "@varve/sim";
 import { expect, test } from "vitest";
+import { readRecoveryPoints } from "../src/directory/checkpoint.ts";
+import { scanJournal } from "../src/journal/scan.ts";
+import { scriptCompression } from "./history/batches.ts";
 import { commitMsMax } from "../src/journal/stall-detector.ts";
 import type { LogStoreOptions } from "../src/log.ts";
 import type { JournaledLog } from "../src/partition-log/journaled-log.ts";
-import { append, appendDurably, batch, contents, durable, machine, open, partition, topicConfig } from "./harness.ts";
+import { append, appendDurably, batch, contents, durable, logPorts, machine, open, partition, topicConfig } from "./harness.ts";
 
 const options = { journalWaitingBytesMax: 65_536, tuning: { directBytesPerPartitionMin: 2_000 } };
 const bulk = () => batch(1, 10_000);
@@ -75,6 +78,20 @@ test("a steady stream of small appends returns to the journal, and survives powe
     acked = log.durableEnd;
   });
   expect(await batchesAfterPowerLoss(under)).toBe(acked);
+});
+
+test("after direct commits, the recovery point precedes the next frame", async () => {
+  const under = machine();
+  await under.run(async (ports) => {
+    const [log] = (await createLogs(ports, 1)).logs as [JournaledLog];
+    await appendDurably(ports, log, bulk());
+    while (log.partition.isDirect) await appendDurably(ports, log);
+    const { generation, floorLsn } = (await readRecoveryPoints(ports.disk, scriptCompression))!;
+    const kinds: string[] = [];
+    await scanJournal(logPorts(ports), generation, floorLsn, ({ kind }) => void kinds.push(kind));
+    expect(kinds.slice(-2)).toEqual(["mark", "append"]);
+    expect(log.partition.saved.position.offset).toBe(log.logEnd - 1);
+  });
 });
 
 test("slow direct commits overlap, are bounded, count as a stall, and do not delay a small append", async () => {

@@ -41,9 +41,3 @@ export const defaultTuning: JournalTuning = {
   usedFilesTarget: 2,
   syncsAtOnceMax: 2,
 };
-
-/** A small journal is recycled every few commits, which syncs the segments anyway, so it is bypassed sooner. */
-export function tuningFor(journalFileBytes: number): JournalTuning {
-  const directBytesPerPartitionMin = Math.min(defaultTuning.directBytesPerPartitionMin, journalFileBytes / 32);
-  return { ...defaultTuning, directBytesPerPartitionMin };
-}

@@ -28,7 +28,7 @@ import { markDirectoryIncomplete } from "../directory/partition-directory.ts";
 import { quarantineReplicated } from "../directory/quarantine.ts";
 import { isTransient, settleUnlessFatal } from "../io/disk-errors.ts";
 import { Journal } from "../journal/journal.ts";
-import { tuningFor } from "../journal/tuning.ts";
+import { defaultTuning } from "../journal/tuning.ts";
 import type { ExpiryGate, LogStore, LogStoreIdentity, LogStoreOptions, PartitionLog, WriteClass } from "../log.ts";
 import { JournaledLog } from "../partition-log/journaled-log.ts";
 import { clearLostLogs } from "../recovery/lost-logs.ts";
@@ -151,7 +151,7 @@ export class JournaledLogStore implements LogStore {
       fileBytes: options.journalFileBytes,
       waitingBytesMax: options.journalWaitingBytesMax,
       diskFreeBytesMin: options.diskFreeBytesMin,
-      tuning: { ...tuningFor(options.journalFileBytes), ...options.tuning },
+      tuning: { ...defaultTuning, ...options.tuning },
       generation,
       nextLsn,
       saveCheckpoint: (floorLsn) => holder.store!.#saveCheckpoint(floorLsn),
