@@ -17,8 +17,11 @@ export const topicConfigEntriesMax = 100;
 
 /** Credit of a new stream. Fixed by the protocol (data.proto). */
 export const initialCreditBytes = 65_536;
-/** Maximum credit per stream, including its requests in flight. */
-export const produceWindowBytesMax = 4_194_304;
+/**
+ * Maximum credit per stream, including its requests in flight. It must cover the bytes being fsynced and
+ * those that arrive meanwhile, or the disk and the client take turns.
+ */
+export const produceWindowBytesMax = 16_777_216;
 /** Pending requests per stream at which the server pauses reading. */
 export const produceInFlightMax = 1_024;
 /** Results per response message; the rest go in further messages. */
