@@ -68,7 +68,10 @@ test.each([
     network: proof.network(ports.network),
   }));
   await client.admin.createTopic({ name: "proven", partitions: 4 });
-  const records = Array.from({ length: 3_000 }, (_, at) => ({ key: `k${at % 50}`, value: `${at} `.padEnd(load.valueBytes, "y") }));
+  const records = Array.from({ length: 3_000 }, (_, at) => ({
+    key: `k${at % 50}`,
+    value: `${at} `.padEnd(load.valueBytes, "y"),
+  }));
   await using producer = client.producer({ lingerMs: 0, batchBytes: load.batchBytes });
   await Promise.all(records.map((record) => producer.send("proven", record)));
   expect(proof.violations).toEqual([]);

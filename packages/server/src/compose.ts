@@ -4,7 +4,13 @@
 import type { PeerIdentity } from "@varve/api";
 import { type Broker, createBroker } from "@varve/broker";
 import { type Controller, openQuorum, type Quorum, startController } from "@varve/controller";
-import { DataDirectoryError, HighWatermarkCheckpoint, type LogStore, type LogStoreOptions, openLogStore } from "@varve/log";
+import {
+  DataDirectoryError,
+  HighWatermarkCheckpoint,
+  type LogStore,
+  type LogStoreOptions,
+  openLogStore,
+} from "@varve/log";
 import type { MetadataImage } from "@varve/metadata";
 import { featureLevels, type ServerConfig, uuidToText } from "@varve/model";
 import { DiskError } from "@varve/runtime";

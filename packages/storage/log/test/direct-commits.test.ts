@@ -5,11 +5,22 @@ import { type DiskOnly, healthyDisk, type MachinePorts } from "@varve/sim";
 import { expect, test } from "vitest";
 import { readRecoveryPoints } from "../src/directory/checkpoint.ts";
 import { scanJournal } from "../src/journal/scan.ts";
-import { scriptCompression } from "./history/batches.ts";
 import { commitMsMax } from "../src/journal/stall-detector.ts";
 import type { LogStoreOptions } from "../src/log.ts";
 import type { JournaledLog } from "../src/partition-log/journaled-log.ts";
-import { append, appendDurably, batch, contents, durable, logPorts, machine, open, partition, topicConfig } from "./harness.ts";
+import {
+  append,
+  appendDurably,
+  batch,
+  contents,
+  durable,
+  logPorts,
+  machine,
+  open,
+  partition,
+  topicConfig,
+} from "./harness.ts";
+import { scriptCompression } from "./history/batches.ts";
 
 const options = { journalWaitingBytesMax: 65_536, tuning: { directBytesPerPartitionMin: 2_000 } };
 const bulk = () => batch(1, 10_000);

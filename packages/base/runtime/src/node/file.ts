@@ -76,9 +76,8 @@ export class NodeFile implements DiskFile {
     const length = bytes.byteLength;
     return this.#run(`write ${length} bytes at ${position}`, async () => {
       for (let done = 0; done < length; this.#grow(position + done)) {
-        done += (
-          await writeAt(this.#descriptor, bytes, done, pieceAt(position + done, length - done), position + done)
-        ).bytesWritten;
+        done += (await writeAt(this.#descriptor, bytes, done, pieceAt(position + done, length - done), position + done))
+          .bytesWritten;
       }
     });
   }

@@ -15,7 +15,6 @@ import { checkKeys, lastOffsetDeltaOf, stampBatch, stampLogAppendTime } from "@v
 import { DiskError } from "@varve/runtime";
 import type { PassResources, PassResult } from "../compaction/pass.ts";
 import { isCompacted } from "../compaction/plan.ts";
-import { isTransient } from "../io/disk-errors.ts";
 import { Pins } from "../io/pins.ts";
 import { JournalPartition } from "../journal/journal-partition.ts";
 import type {
@@ -34,7 +33,8 @@ import type { LogPosition, SyncScope } from "../segments/position.ts";
 import type { SegmentedLog } from "../segments/segmented-log.ts";
 import { FlushSchedule } from "./flush-schedule.ts";
 import { checkStamped, trimLeadingGap } from "./follower-batches.ts";
-import { LogLocks } from "./locks.ts";
+import { ignoreClusterError, LogChanges } from "./log-changes.ts";
+import { LogRetention } from "./log-retention.ts";
 import type { JournaledLogOptions } from "./options.ts";
 import { PendingReads } from "./pending-reads.ts";
 import { Truncator } from "./truncator.ts";
@@ -42,21 +42,16 @@ import { Truncator } from "./truncator.ts";
 /** Rolled segments that may stay open awaiting their sync. A further roll syncs them first. */
 export const sealedFilesMax = 4;
 
-/** How a transient disk error during a change affects appends. */
-type ErrorPolicy = "block-appends" | "allow-appends";
-
 export class JournaledLog implements PartitionLog {
   readonly id: PartitionId;
   readonly partition: JournalPartition;
   readonly segments: SegmentedLog;
   readonly #options: JournaledLogOptions;
-  readonly #locks = new LogLocks();
   #config: TopicConfig;
   #highWatermark = 0 as Offset;
   #listener: (() => void) | undefined;
-  #offline: Failure | undefined;
-  /** Blocks appends until any partial write is removed and any pending truncation is finished. */
-  #blockedBy: DiskError | undefined;
+  readonly #changes: LogChanges;
+  readonly #retention: LogRetention;
   readonly #truncator: Truncator;
   readonly #pins = new Pins();
   readonly #reads: PendingReads;
@@ -69,7 +64,7 @@ export class JournaledLog implements PartitionLog {
     this.#options = options;
     this.#config = config;
     this.#reads = new PendingReads(options.clock);
-    this.#flushes = new FlushSchedule(options.clock, () => this.#ignoreClusterError(this.#flush()));
+    this.#flushes = new FlushSchedule(options.clock, () => ignoreClusterError(this.#flush()));
     const journalView = {
       get position() {
         return segments.position;
@@ -87,6 +82,15 @@ export class JournaledLog implements PartitionLog {
     this.#truncator = new Truncator(options.journal, this.partition, () => {
       // A reset can move the log end below the high watermark.
       this.#highWatermark = Math.min(this.#highWatermark, segments.logEnd) as Offset;
+    });
+    this.#changes = new LogChanges(options, this.#truncator);
+    this.#retention = new LogRetention({
+      segments,
+      journal: options.journal,
+      partition: this.partition,
+      changes: this.#changes,
+      highWatermark: () => this.#highWatermark,
+      roll: () => this.#rollIdle(),
     });
   }
 
@@ -119,25 +123,25 @@ export class JournaledLog implements PartitionLog {
   }
 
   get isStalled(): boolean {
-    return this.#blockedBy !== undefined || !this.#locks.end.isFree || this.#reads.areStalled;
+    return this.#changes.blockedBy !== undefined || !this.#changes.locks.end.isFree || this.#reads.areStalled;
   }
 
   get offline(): Failure | undefined {
-    return this.#offline;
+    return this.#changes.offline;
   }
 
   checkCapacity(batchBytes: number): true | Promise<void> {
-    if (this.#offline !== undefined || this.#blockedBy !== undefined) return true;
-    if (!this.#locks.end.isFree) return this.#locks.end.released();
+    if (this.#changes.offline !== undefined || this.#changes.blockedBy !== undefined) return true;
+    if (!this.#changes.locks.end.isFree) return this.#changes.locks.end.released();
     if (this.segments.mustRoll(batchBytes, this.#options.clock.wallMs()))
-      return this.#ignoreClusterError(this.#changeEnd(() => this.#roll()));
+      return ignoreClusterError(this.#changes.atEnd(() => this.#roll()));
     const ready = this.#options.journal.checkCapacity(this.partition, batchBytes);
     if (ready !== true || this.segments.isWritable) return ready;
-    return this.#ignoreClusterError(this.#handleDiskErrors(() => this.segments.makeWritable()));
+    return ignoreClusterError(this.#changes.handleDiskErrors(() => this.segments.makeWritable()));
   }
 
   appendAsLeader(batch: Uint8Array, leaderEpoch: number, nowMs: number, writeClass: WriteClass = "user"): AppendResult {
-    const rejection = this.#rejection(writeClass);
+    const rejection = this.#changes.rejection(writeClass);
     if (rejection !== undefined) return { kind: "refused", failure: rejection };
     const check = this.segments.checkProducer(batch, this.#options.clock.monotonicMs());
     if (check.kind !== "new") return check;
@@ -155,7 +159,7 @@ export class JournaledLog implements PartitionLog {
   }
 
   appendAsFollower(received: Uint8Array, writeClass: WriteClass = "user"): void {
-    const rejection = this.#rejection(writeClass);
+    const rejection = this.#changes.rejection(writeClass);
     if (rejection !== undefined) throw new ClusterError(rejection.code, rejection.message);
     const { logEnd, latestEpoch } = this.segments;
     const batches = trimLeadingGap(received, logEnd, this.#options.compression);
@@ -182,7 +186,7 @@ export class JournaledLog implements PartitionLog {
   }
 
   async readStored(from: Offset, bytesMax: number, below: Offset): Promise<ReadResult> {
-    this.#checkOnline();
+    this.#changes.checkOnline();
     return this.#pins.hold(() => this.#reads.serialize(() => this.segments.readStored(from, bytesMax, below)));
   }
 
@@ -191,7 +195,7 @@ export class JournaledLog implements PartitionLog {
   }
 
   findByTime(timestampMs: number, below: Offset, from?: Offset): Promise<ReadResult | undefined> {
-    this.#checkOnline();
+    this.#changes.checkOnline();
     return this.#pins.hold(() => this.#reads.serialize(() => this.segments.findByTime(timestampMs, below, from)));
   }
 
@@ -220,7 +224,7 @@ export class JournaledLog implements PartitionLog {
   }
 
   truncateTo(end: Offset, leaderEpoch: number): Promise<void> {
-    return this.#change(async () => {
+    return this.#changes.exclusive(async () => {
       if (end >= this.segments.logEnd) return;
       const newEnd = await this.segments.truncatedEnd(end);
       // The log start may lie inside a batch, so truncating to it is a reset.
@@ -237,26 +241,16 @@ export class JournaledLog implements PartitionLog {
   }
 
   resetTo(start: Offset): Promise<void> {
-    return this.#change(() => this.#reset(start));
+    return this.#changes.exclusive(() => this.#reset(start));
   }
 
-  async raiseLogStart(start: Offset): Promise<void> {
-    await this.#changeStart(async () => {
-      if (start > this.segments.logEnd)
-        throw new ClusterError(
-          "OFFSET_OUT_OF_RANGE",
-          `${partitionKey(this.id)}: log start offset ${start} is beyond the log end offset ${this.segments.logEnd}`,
-        );
-      if (start <= this.segments.logStart) return;
-      await this.#raiseStart(start);
-      await this.#deleteBelowStart();
-    });
-    await this.#releaseActive();
+  raiseLogStart(start: Offset): Promise<void> {
+    return this.#retention.raiseLogStart(start);
   }
 
   sync(): Promise<void> {
     // After a truncation, an fsync alone does not advance the durable end.
-    return this.#changeStart(() => this.#options.journal.saveRecoveryPoint(this.partition));
+    return this.#changes.atStart(() => this.#options.journal.saveRecoveryPoint(this.partition));
   }
 
   noteHighWatermark(highWatermark: Offset): void {
@@ -283,7 +277,7 @@ export class JournaledLog implements PartitionLog {
     this.segments.configure(config);
     const isJournaled = config.durability === "fsync";
     if (isJournaled === this.partition.isJournaled) return;
-    await this.#change(async () => {
+    await this.#changes.exclusive(async () => {
       if (isJournaled === this.partition.isJournaled) return;
       await this.#options.journal.saveRecoveryPoint(this.partition);
       this.partition.isJournaled = isJournaled;
@@ -292,23 +286,14 @@ export class JournaledLog implements PartitionLog {
   }
 
   /** Deletes old segments by age and size. @returns how many. */
-  async retain(nowMs: number, gate?: ExpiryGate): Promise<number> {
-    const wanted = gate && (await this.#changeStart(() => this.segments.retentionStart(nowMs, this.#highWatermark)));
-    // The gate may ask other brokers, so no lock is held meanwhile.
-    const keepFrom = await gate?.(wanted ?? this.logStart);
-    const deleted = await this.#changeStart(async () => {
-      const start = await this.segments.retentionStart(nowMs, this.#highWatermark, keepFrom);
-      if (start !== undefined) await this.#raiseStart(start);
-      // Also retries deletions that failed earlier.
-      return this.#deleteBelowStart();
-    });
-    return deleted + (await this.#releaseActive());
+  retain(nowMs: number, gate?: ExpiryGate): Promise<number> {
+    return this.#retention.retain(nowMs, gate);
   }
 
   /** Whether `compact` may have work. */
   get isCleanable(): boolean {
     return (
-      this.#offline === undefined &&
+      this.#changes.offline === undefined &&
       (isCompacted(this.#config) || this.cleaning.cleanedOffset < this.cleaning.targetOffset)
     );
   }
@@ -318,9 +303,9 @@ export class JournaledLog implements PartitionLog {
     return this.segments.compact({
       ...resources,
       highWatermark: () => this.#highWatermark,
-      isOnline: () => this.#offline === undefined,
+      isOnline: () => this.#changes.offline === undefined,
       pinned: (work) => this.#pins.hold(work),
-      exclusive: (work) => this.#changeStart(work).then(() => this.#listener?.()),
+      exclusive: (work) => this.#changes.atStart(work).then(() => this.#listener?.()),
       roll: () => this.#rollIdle(),
       advanceRecoveryPoint: () => this.#options.journal.saveRecoveryPoint(this.partition),
     });
@@ -336,30 +321,30 @@ export class JournaledLog implements PartitionLog {
 
   /** Whether a transient disk error is blocking appends. */
   get isBlocked(): boolean {
-    return this.#blockedBy !== undefined;
+    return this.#changes.blockedBy !== undefined;
   }
 
   /** Makes all further appends and reads fail with `failure`. */
   takeOffline(failure: Failure): void {
-    this.#offline = failure;
+    this.#changes.offline = failure;
   }
 
   /** Cleans up after a transient disk error and, if that succeeds, accepts appends again. */
   async resumeWrites(): Promise<void> {
-    if (this.#blockedBy === undefined || this.#offline !== undefined) return;
-    await this.#ignoreClusterError(
-      this.#change(async () => {
+    if (this.#changes.blockedBy === undefined || this.#changes.offline !== undefined) return;
+    await ignoreClusterError(
+      this.#changes.exclusive(async () => {
         await this.segments.truncate(this.segments.logEnd);
-        this.#blockedBy = undefined;
+        this.#changes.blockedBy = undefined;
       }),
     );
   }
 
   /** Waits for queued changes, then takes the log offline. */
   quiesce(): Promise<void> {
-    return this.#change(async () => {
-      if (this.#blockedBy !== undefined) await this.segments.truncate(this.segments.logEnd);
-      this.#offline = {
+    return this.#changes.exclusive(async () => {
+      if (this.#changes.blockedBy !== undefined) await this.segments.truncate(this.segments.logEnd);
+      this.#changes.offline = {
         code: "BROKER_NOT_AVAILABLE",
         message: `${partitionKey(this.id)}: the broker is shutting down`,
       };
@@ -381,68 +366,20 @@ export class JournaledLog implements PartitionLog {
   drop(markIncomplete: () => Promise<void>, dispose?: (directory: string) => Promise<void>): Promise<void> {
     const remove = async () => {
       if (this.partition.drop === undefined) await this.#options.journal.control(this.partition, { kind: "drop" });
-      this.#offline = { code: "UNKNOWN_TOPIC_ID", message: `${partitionKey(this.id)}: the partition was deleted` };
+      this.#changes.offline = {
+        code: "UNKNOWN_TOPIC_ID",
+        message: `${partitionKey(this.id)}: the partition was deleted`,
+      };
       this.#listener?.();
       await this.#pins.released();
       await markIncomplete();
       await this.segments.drop(dispose);
     };
-    return this.#locks.both(() =>
-      this.partition.drop === undefined ? this.#runExclusive(remove) : this.#handleDiskErrors(remove),
+    return this.#changes.locks.both(() =>
+      this.partition.drop === undefined
+        ? this.#changes.withBothLocksHeld(remove)
+        : this.#changes.handleDiskErrors(remove),
     );
-  }
-
-  /** The error has already been recorded, and the next append reports it. */
-  async #ignoreClusterError(changed: Promise<void>): Promise<void> {
-    try {
-      await changed;
-    } catch (error) {
-      if (!(error instanceof ClusterError)) throw error;
-    }
-  }
-
-  async #raiseStart(start: Offset): Promise<void> {
-    await this.#options.journal.control(this.partition, { kind: "start", start });
-    this.segments.raiseStart(start);
-  }
-
-  /**
-   * Recovery starts at the saved recovery point, so that must first move to a surviving segment.
-   * This can take as long as syncing a whole segment.
-   */
-  async #deleteBelowStart(): Promise<number> {
-    if (!this.segments.hasExpired) return 0;
-    const { position } = this.partition.saved;
-    if (position.offset <= this.segments.logStart && position.segmentBase !== this.segments.activeBase)
-      await this.#options.journal.saveRecoveryPoint(this.partition);
-    return this.segments.deleteBelowStart();
-  }
-
-  /**
-   * Rolls an active segment that blocks retention. Runs after the closed ones were deleted, because
-   * a roll needs a little disk space. @returns how many segments that deleted.
-   */
-  async #releaseActive(): Promise<number> {
-    if (!this.segments.blocksRetention) return 0;
-    try {
-      await this.#rollIdle();
-      return await this.#changeStart(() => this.#deleteBelowStart());
-    } catch (error) {
-      // The new log start is durable already, and the next retention check retries the rest.
-      if (error instanceof ClusterError) return 0;
-      throw error;
-    }
-  }
-
-  #rejection(writeClass: WriteClass): Failure | undefined {
-    if (this.#offline !== undefined) return this.#offline;
-    if (this.#blockedBy === undefined) return this.#options.rejection(writeClass);
-    if (this.#truncator.isUnapplied) return { code: "KAFKA_STORAGE_ERROR", message: this.#unfinishedMessage };
-    const why = this.#blockedBy.kind === "no-space" ? "the disk is full" : this.#blockedBy.message;
-    return {
-      code: "KAFKA_STORAGE_ERROR",
-      message: `${partitionKey(this.id)}: ${why}; appends resume once that is resolved`,
-    };
   }
 
   #offsetOverflow(): Failure {
@@ -450,12 +387,8 @@ export class JournaledLog implements PartitionLog {
     return { code: "POLICY_VIOLATION", message };
   }
 
-  #checkOnline(): void {
-    if (this.#offline !== undefined) throw new ClusterError(this.#offline.code, this.#offline.message);
-  }
-
   #rejectStalled(from: Offset): Promise<never> | undefined {
-    this.#checkOnline();
+    this.#changes.checkOnline();
     return this.#reads.areStalled && this.segments.isOnDiskOnly(from) ? this.#reads.reject(this.id) : undefined;
   }
 
@@ -465,7 +398,7 @@ export class JournaledLog implements PartitionLog {
 
   /** Writes to the segment first, so that no frame is journaled for a failed append. */
   #write(batches: Uint8Array, writeClass: WriteClass): Failure | undefined {
-    if (!this.#locks.end.isFree)
+    if (!this.#changes.locks.end.isFree)
       throw new InvariantError(`${partitionKey(this.id)}: append during a change to the log end`);
     const { segments } = this;
     const { activeBase: segmentBase, logEnd } = segments;
@@ -473,82 +406,12 @@ export class JournaledLog implements PartitionLog {
       segments.appendStamped(batches);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      return this.#writeFailed(error);
+      return this.#changes.appendFailed(error);
     }
     this.#options.journal.append(this.partition, segmentBase, batches);
     this.#options.onAppended(batches.length, writeClass);
     if (!this.partition.isJournaled) this.#flushes.appended(segments.logEnd - logEnd, this.#config);
     return undefined;
-  }
-
-  #writeFailed(error: DiskError): Failure {
-    if (error.kind !== "no-space") {
-      this.#options.onFailure(error);
-      return { code: "KAFKA_STORAGE_ERROR", message: `${partitionKey(this.id)}: ${error.message}` };
-    }
-    this.#blockAppends(error);
-    return this.#rejection("user")!;
-  }
-
-  #blockAppends(error: DiskError): void {
-    this.#blockedBy = error;
-    this.#options.onTransientError(error);
-  }
-
-  /** Runs a change that excludes all others. */
-  #change<Value>(change: () => Promise<Value>): Promise<Value> {
-    return this.#locks.both(() => this.#runExclusive(change));
-  }
-
-  #changeEnd<Value>(change: () => Promise<Value>): Promise<Value> {
-    return this.#truncator.isUnfinished
-      ? this.#change(change)
-      : this.#locks.end.run(() => this.#runAtOneEnd(change, "block-appends"));
-  }
-
-  /** Appends and rolls continue during the change, even if it fails. The caller retries. */
-  #changeStart<Value>(change: () => Promise<Value>): Promise<Value> {
-    return this.#truncator.isUnfinished
-      ? this.#change(change)
-      : this.#locks.start.run(() => this.#runAtOneEnd(change, "allow-appends"));
-  }
-
-  async #runExclusive<Value>(change: () => Promise<Value>): Promise<Value> {
-    this.#checkOnline();
-    return this.#handleDiskErrors(async () => {
-      await this.#truncator.finish();
-      return change();
-    });
-  }
-
-  async #runAtOneEnd<Value>(change: () => Promise<Value>, errorPolicy: ErrorPolicy): Promise<Value> {
-    this.#checkOnline();
-    // A truncation failed while this change was queued, and finishing it needs both locks.
-    if (this.#truncator.isUnfinished) throw new ClusterError("KAFKA_STORAGE_ERROR", this.#unfinishedMessage);
-    return this.#handleDiskErrors(change, errorPolicy);
-  }
-
-  get #unfinishedMessage(): string {
-    return `${partitionKey(this.id)}: a truncation hit a disk error and will be retried`;
-  }
-
-  /** Reports disk errors to the store and rethrows them as KAFKA_STORAGE_ERROR. */
-  async #handleDiskErrors<Value>(
-    change: () => Promise<Value>,
-    errorPolicy: ErrorPolicy = "block-appends",
-  ): Promise<Value> {
-    try {
-      return await change();
-    } catch (error) {
-      if (error instanceof DiskError) {
-        if (!isTransient(error)) this.#options.onFailure(error);
-        // A read error blocks appends only if it interrupted a truncation.
-        else if (errorPolicy === "block-appends" && (error.kind !== "unreadable" || this.#truncator.isUnapplied))
-          this.#blockAppends(error);
-        throw new ClusterError("KAFKA_STORAGE_ERROR", `${partitionKey(this.id)}: ${error.message}`, { cause: error });
-      }
-      throw error;
-    }
   }
 
   async #reset(start: Offset): Promise<void> {
@@ -560,15 +423,15 @@ export class JournaledLog implements PartitionLog {
   async #rollIdle(): Promise<void> {
     const { segments } = this;
     // A failed append may have left bytes past the end, which must not stay in a closed segment.
-    if (segments.hasResidue) await this.#change(() => segments.truncate(segments.logEnd));
-    await this.#changeEnd(async () => {
+    if (segments.hasResidue) await this.#changes.exclusive(() => segments.truncate(segments.logEnd));
+    await this.#changes.atEnd(async () => {
       if (!segments.hasResidue) await this.#roll();
     });
     await this.#flush();
   }
 
   #flush(): Promise<void> {
-    return this.#changeStart(() => this.#options.journal.syncSegments(this.partition));
+    return this.#changes.atStart(() => this.#options.journal.syncSegments(this.partition));
   }
 
   async #roll(): Promise<void> {

@@ -1,0 +1,126 @@
+// Runs the changes to one log under its locks, and tracks the disk errors that block its appends or
+// take it offline.
+
+import { ClusterError, type Failure, partitionKey } from "@varve/model";
+import { DiskError } from "@varve/runtime";
+import { isTransient } from "../io/disk-errors.ts";
+import type { WriteClass } from "../log.ts";
+import { LogLocks } from "./locks.ts";
+import type { JournaledLogOptions } from "./options.ts";
+import type { Truncator } from "./truncator.ts";
+
+/** How a transient disk error during a change affects appends. */
+type ErrorPolicy = "block-appends" | "allow-appends";
+
+export class LogChanges {
+  readonly locks: LogLocks = new LogLocks();
+  /** Once set, all appends, reads and changes fail with it. */
+  offline: Failure | undefined;
+  /** Blocks appends until any partial write is removed and any pending truncation is finished. */
+  blockedBy: DiskError | undefined;
+  readonly #options: JournaledLogOptions;
+  readonly #truncator: Truncator;
+
+  constructor(options: JournaledLogOptions, truncator: Truncator) {
+    this.#options = options;
+    this.#truncator = truncator;
+  }
+
+  /** Why an append would be rejected now, if it would. */
+  rejection(writeClass: WriteClass): Failure | undefined {
+    if (this.offline !== undefined) return this.offline;
+    if (this.blockedBy === undefined) return this.#options.rejection(writeClass);
+    if (this.#truncator.isUnapplied) return { code: "KAFKA_STORAGE_ERROR", message: this.#unfinishedMessage };
+    const why = this.blockedBy.kind === "no-space" ? "the disk is full" : this.blockedBy.message;
+    return { code: "KAFKA_STORAGE_ERROR", message: `${this.#key}: ${why}; appends resume once that is resolved` };
+  }
+
+  /** @throws {ClusterError} if the log is offline. */
+  checkOnline(): void {
+    if (this.offline !== undefined) throw new ClusterError(this.offline.code, this.offline.message);
+  }
+
+  /** Reports the error of an append to the store. @returns the append's failure. */
+  appendFailed(error: DiskError): Failure {
+    if (error.kind !== "no-space") {
+      this.#options.onFailure(error);
+      return { code: "KAFKA_STORAGE_ERROR", message: `${this.#key}: ${error.message}` };
+    }
+    this.#blockAppends(error);
+    return this.rejection("user")!;
+  }
+
+  /** Runs a change that excludes all others. */
+  exclusive<Value>(change: () => Promise<Value>): Promise<Value> {
+    return this.locks.both(() => this.withBothLocksHeld(change));
+  }
+
+  /** Runs a change to the log end. Appends wait for it. */
+  atEnd<Value>(change: () => Promise<Value>): Promise<Value> {
+    return this.#truncator.isUnfinished
+      ? this.exclusive(change)
+      : this.locks.end.run(() => this.#runAtOneEnd(change, "block-appends"));
+  }
+
+  /** Appends and rolls continue during the change, even if it fails. The caller retries. */
+  atStart<Value>(change: () => Promise<Value>): Promise<Value> {
+    return this.#truncator.isUnfinished
+      ? this.exclusive(change)
+      : this.locks.start.run(() => this.#runAtOneEnd(change, "allow-appends"));
+  }
+
+  /** Like `exclusive`, for a caller that has taken the locks. */
+  async withBothLocksHeld<Value>(change: () => Promise<Value>): Promise<Value> {
+    this.checkOnline();
+    return this.handleDiskErrors(async () => {
+      await this.#truncator.finish();
+      return change();
+    });
+  }
+
+  /** Reports disk errors to the store and rethrows them as KAFKA_STORAGE_ERROR. */
+  async handleDiskErrors<Value>(
+    change: () => Promise<Value>,
+    errorPolicy: ErrorPolicy = "block-appends",
+  ): Promise<Value> {
+    try {
+      return await change();
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      if (!isTransient(error)) this.#options.onFailure(error);
+      // A read error blocks appends only if it interrupted a truncation.
+      else if (errorPolicy === "block-appends" && (error.kind !== "unreadable" || this.#truncator.isUnapplied))
+        this.#blockAppends(error);
+      throw new ClusterError("KAFKA_STORAGE_ERROR", `${this.#key}: ${error.message}`, { cause: error });
+    }
+  }
+
+  async #runAtOneEnd<Value>(change: () => Promise<Value>, errorPolicy: ErrorPolicy): Promise<Value> {
+    this.checkOnline();
+    // A truncation failed while this change was queued, and finishing it needs both locks.
+    if (this.#truncator.isUnfinished) throw new ClusterError("KAFKA_STORAGE_ERROR", this.#unfinishedMessage);
+    return this.handleDiskErrors(change, errorPolicy);
+  }
+
+  #blockAppends(error: DiskError): void {
+    this.blockedBy = error;
+    this.#options.onTransientError(error);
+  }
+
+  get #key(): string {
+    return partitionKey(this.#options.id);
+  }
+
+  get #unfinishedMessage(): string {
+    return `${this.#key}: a truncation hit a disk error and will be retried`;
+  }
+}
+
+/** Awaits a change whose error has already been recorded, and which the next append reports. */
+export async function ignoreClusterError(changed: Promise<void>): Promise<void> {
+  try {
+    await changed;
+  } catch (error) {
+    if (!(error instanceof ClusterError)) throw error;
+  }
+}
