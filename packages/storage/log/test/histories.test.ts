@@ -36,6 +36,10 @@ test("if one of two concurrent fsyncs of a file fails, neither is trusted", asyn
   expect((await crashSeed(drawCrashing(12_133))).incarnations).toBeGreaterThan(1);
 });
 
+test("resetting a direct partition whose frames pin a full journal does not deadlock", async () => {
+  expect((await crashSeed(drawCrashing(501_542))).incarnations).toBeGreaterThan(1);
+});
+
 test("the histories cover every kind of fault and commit", () => {
   const troubles = [
     "death.process",

@@ -415,7 +415,10 @@ export class JournaledLog implements PartitionLog {
   }
 
   async #reset(start: Offset): Promise<void> {
-    await this.#options.journal.control(this.partition, { kind: "reset", start });
+    const { journal } = this.#options;
+    // No sync can cover these frames during the reset, whose own frame may be waiting for their file.
+    if (this.partition.isDirect && this.partition.hasLiveFrames) await journal.saveRecoveryPoint(this.partition);
+    await journal.control(this.partition, { kind: "reset", start });
     await this.#truncator.apply(() => this.segments.reset(start));
   }
 
