@@ -111,6 +111,8 @@ export interface IncomingStream extends StreamEnd {
   readonly connection: IncomingConnection;
   /** The request's `authorization` header. */
   readonly authorization: string | undefined;
+  /** Only the kernel reads the large parts of a written message, so they may map a file. */
+  readonly acceptsMappings?: boolean;
   /**
    * Sends the status after pending messages. If the client reads nothing for a minute, the stream
    * is reset: `closed` fires here with this status, and the client gets RESOURCE_EXHAUSTED.

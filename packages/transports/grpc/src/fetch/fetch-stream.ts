@@ -193,7 +193,8 @@ export class FetchStream extends DataStream {
     filter = (response: FetchResponse) => response,
   ): void {
     const entryCount = request.entries.length;
-    const limitedRequest: FetchRequest = { ...request, memory: "pooled", bytesMaxNow: this.#bytesMaxNow };
+    const memory = this.stream.acceptsMappings === true ? "mapped" : "pooled";
+    const limitedRequest: FetchRequest = { ...request, memory, bytesMaxNow: this.#bytesMaxNow };
     // Invariant and corruption errors stay unhandled on purpose, to end the process.
     void this.api.fetch(limitedRequest, this.signal).then(
       (results) => {

@@ -35,6 +35,7 @@ export class Http2IncomingStream implements IncomingStream {
   readonly peer: string;
   readonly connection: IncomingConnection;
   readonly authorization: string | undefined;
+  readonly acceptsMappings: boolean;
   readonly #stream: ServerHttp2Stream;
   readonly #reader: MessageReader;
   readonly #writer: MessageWriter;
@@ -52,6 +53,7 @@ export class Http2IncomingStream implements IncomingStream {
     this.peer = connection.address;
     this.connection = connection;
     this.authorization = headers.authorization;
+    this.acceptsMappings = !connection.isTls;
     this.#stream = stream;
     this.#flushStallMsMax = flushStallMsMax;
     this.#checkLogin = unauthenticatedBytesMax;
