@@ -1,5 +1,6 @@
-// Frees dead I/O buffers early. V8 schedules young collections by heap use, and a broker allocates
-// little besides buffers, so it would hold 64 MB or more of dead ones.
+// Frees dead I/O buffers early, for the paths that allocate them, such as Kafka connections with TLS.
+// V8 schedules young collections by heap use, and a broker allocates little besides buffers, so it
+// would mark the whole heap after every 64 MB. Paths that use slabs leave it nothing to collect.
 
 import { Buffer } from "node:buffer";
 import { createRequire } from "node:module";
