@@ -6,7 +6,7 @@ import { acquireRecordsMax, type Compression, failureOf, type Offset, type Queue
 import { type Clock, turn } from "@varve/runtime";
 import { JobBatches } from "./job-batches.ts";
 import { acquireBytesMax, acquireWaitMsMax } from "./limits.ts";
-import type { Allowance, LoadedQueue, Share, TakenJob } from "./loaded-queue.ts";
+import type { Allowance, LoadedQueue, Share, TakenRun } from "./loaded-queue.ts";
 import { failed } from "./outcomes.ts";
 import { instant, type QueueContext } from "./queue-context.ts";
 import { isStale, type QueueRegistry } from "./queue-registry.ts";
@@ -111,18 +111,19 @@ export class Acquirer {
   #giveBack(memberId: string, { queue, taken }: Claim): void {
     if (queue === undefined || queue.place.signal.aborted || taken.length === 0) return;
     const now = instant(this.#clock);
-    for (const range of rangesOf(taken))
+    for (const range of taken.map(rangeOf))
       queue.jobs.acknowledge(memberId, { ...range, action: { kind: "return" } }, now);
     queue.commit().catch(failureOf);
   }
 
   #outcome({ queue, taken, hasSuspects, error }: Claim, batches: JobBatches, waitedMs: number): Outcome<AcquiredJobs> {
     if (error !== undefined) return failed(failureOf(error));
-    taken.sort((one, other) => one.record.offset - other.record.offset);
-    const records = taken.map(({ record }) => record);
+    taken.sort((one, other) => one.records[0]!.offset - other.records[0]!.offset);
+    const records = taken.flatMap((run) => run.records);
     const chunks = batches.chunksOf(records, queue!.place.leadership.leaderEpoch);
+    queue!.delivered(taken);
     const lockMs = queue!.jobs.settings["share.record.lock.duration.ms"];
-    return { kind: "ok", value: { ranges: rangesOf(taken), chunks, lockMs, waitedMs, hasSuspects } };
+    return { kind: "ok", value: { ranges: taken.map(rangeOf), chunks, lockMs, waitedMs, hasSuspects } };
   }
 }
 
@@ -153,13 +154,6 @@ async function commit(claim: Claim): Promise<void> {
   }
 }
 
-function rangesOf(taken: readonly TakenJob[]): AcquiredRange[] {
-  const ranges: { firstOffset: Offset; lastOffset: Offset; deliveryCount: number }[] = [];
-  for (const { record, deliveryCount } of taken) {
-    const offset = record.offset as Offset;
-    const last = ranges.at(-1);
-    if (last?.lastOffset === offset - 1 && last.deliveryCount === deliveryCount) last.lastOffset = offset;
-    else ranges.push({ firstOffset: offset, lastOffset: offset, deliveryCount });
-  }
-  return ranges;
+function rangeOf({ records, deliveryCount }: TakenRun): AcquiredRange {
+  return { firstOffset: records[0]!.offset as Offset, lastOffset: records.at(-1)!.offset as Offset, deliveryCount };
 }

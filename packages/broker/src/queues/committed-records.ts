@@ -3,10 +3,11 @@
 import { ClusterError, type Compression, failureOf, type Offset, runAtOnce, type Steps } from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
 import {
+  attributesOf,
   baseOffsetOf,
+  codecOf,
   batchSize,
   CommittedFilter,
-  type LogRecord,
   lastOffsetOf,
   leaderEpochOf,
   maxTimestampOf,
@@ -15,22 +16,8 @@ import {
 } from "@varve/record";
 import { type Clock, runInSteps } from "@varve/runtime";
 import { unreadable } from "../handlers/unreadable.ts";
+import { JobRecord, type StoredBatch } from "./job-record.ts";
 import { jobHeadersMax } from "./limits.ts";
-
-/** A committed batch as the log returned it. */
-export interface StoredBatch {
-  readonly bytes: Uint8Array;
-  /** The uncompressed size of its records. Undefined if a worker might fail to decode some of them. */
-  recordsBytes: number | undefined;
-}
-
-export interface JobRecord extends LogRecord {
-  readonly batch: StoredBatch;
-  /** Above `jobHeadersMax`, `headers` is empty. */
-  readonly headerCount: number;
-  /** Why the stored record cannot be decoded. It then stands in with an empty value, and no key or headers. */
-  readonly problem?: string;
-}
 
 export interface CommittedRecords {
   /** Those in [from, nextOffset), without transaction markers and aborted data. */
@@ -136,29 +123,26 @@ function* decode(
     if (decoded.bytes >= batchBytesMax) decoded.resumeAt = nextOffset;
     return decoded.resumeAt !== undefined;
   };
-  const addUnreadable = (offset: number, problem: string) =>
-    add({
-      offset,
-      timestamp: maxTimestampOf(chunk, at),
-      key: null,
-      value: noBytes,
-      headers: [],
-      headerCount: 0,
-      batch,
-      problem,
-    });
+  const addUnreadable = (offset: number, problem: string) => {
+    const standIn = { offset, timestamp: maxTimestampOf(chunk, at), key: null, value: noBytes, headers: [] };
+    return add(new JobRecord(batch, standIn, noBytes.buffer, 0, problem));
+  };
+  let isCompressed = false;
   const addCurrent = () => {
     const { offset, timestamp, headerCount } = reader;
     if (offset < from) return false;
-    // Fields are views, which keep their whole decompressed buffer alive.
-    if (reader.buffer !== buffer) decoded.bytes += reader.buffer.byteLength;
-    buffer = reader.buffer;
+    // A record keeps its whole decompressed buffer alive.
+    if (isCompressed && reader.buffer !== buffer) {
+      buffer = reader.buffer;
+      decoded.bytes += buffer.byteLength;
+    }
     const headers = headerCount > jobHeadersMax ? [] : reader.headers();
-    return add({ offset, timestamp, key: reader.key, value: reader.value, headers, headerCount, batch });
+    return add(new JobRecord(batch, { offset, timestamp, key: reader.key, value: reader.value, headers }, buffer, headerCount));
   };
   try {
     // The log verifies checksums when it appends a batch and when it reads one from disk.
     reader.open(chunk, at, { verify: false });
+    isCompressed = codecOf(attributesOf(chunk, at)) !== "none";
     for (let isDone = false; !isDone; ) {
       try {
         const isPartial = yield* reader.scan(addCurrent);
@@ -177,11 +161,4 @@ function* decode(
   }
   reader.close();
   return decoded;
-}
-
-/** About what the record adds to a batch. */
-export function recordBytes({ key, value, headers }: LogRecord): number {
-  let bytes = 16 + (key?.length ?? 0) + (value?.length ?? 0);
-  for (const header of headers) bytes += 4 + header.key.length + (header.value?.length ?? 0);
-  return bytes;
 }

@@ -11,7 +11,7 @@ import {
   lastOffsetOf,
   stampBatch,
 } from "@varve/record";
-import { type JobRecord, recordBytes } from "./committed-records.ts";
+import type { JobRecord } from "./job-record.ts";
 
 /** Of a stored batch's uncompressed bytes. The rest is sent in vain, and again for the next worker. */
 const acquiredShareMin = 0.75;
@@ -57,7 +57,7 @@ export class JobBatches {
     if (start > 0 && records[start - 1]!.offset >= baseOffsetOf(bytes, 0)) return false;
     if (end < records.length && records[end]!.offset <= lastOffsetOf(bytes, 0)) return false;
     let acquiredBytes = 0;
-    for (let at = start; at < end; at += 1) acquiredBytes += recordBytes(records[at]!);
+    for (let at = start; at < end; at += 1) acquiredBytes += records[at]!.sizeBytes;
     const excessBytes = bytes.length - acquiredBytes;
     if (acquiredBytes < recordsBytes * acquiredShareMin || excessBytes > this.#spareBytes) return false;
     this.#spareBytes -= excessBytes;
@@ -71,7 +71,7 @@ export class JobBatches {
       const baseOffset = records[at]!.offset;
       let end = at;
       let capacity = batchHeaderBytes;
-      for (; records[end]?.offset === baseOffset + end - at; end += 1) capacity += recordBytes(records[end]!);
+      for (; records[end]?.offset === baseOffset + end - at; end += 1) capacity += records[end]!.sizeBytes;
       const builder = new BatchBuilder({ bytesTarget: unlimited, bytesMax: unlimited }, this.#compression);
       builder.provide(new Uint8Array(capacity));
       for (; at < end; at += 1) {

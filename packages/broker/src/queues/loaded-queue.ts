@@ -5,7 +5,7 @@ import type { JobSummary, QueueConfig, QueuePartitionStatus } from "@varve/api";
 import { concurrencyMaxOf, type Instant, JobQueue, takeBlocks } from "@varve/coordinators";
 import { ClusterError, failureOf, type Offset, parseQueueConfig } from "@varve/model";
 import { type Timer, turn } from "@varve/runtime";
-import { type JobRecord, recordBytes } from "./committed-records.ts";
+import type { JobRecord } from "./job-record.ts";
 import { DeadLetters } from "./dead-letters.ts";
 import { GroupCommit } from "./group-commit.ts";
 import { queueIdleMsMax } from "./limits.ts";
@@ -15,8 +15,9 @@ import { QueueSource } from "./queue-source.ts";
 import { RecordCache } from "./record-cache.ts";
 import { writeBytesMax } from "./state-writes.ts";
 
-export interface TakenJob {
-  readonly record: JobRecord;
+/** Consecutive jobs with one delivery count. */
+export interface TakenRun {
+  readonly records: JobRecord[];
   readonly deliveryCount: number;
 }
 
@@ -32,7 +33,7 @@ export interface Allowance {
 
 /** What one partition adds to an acquire response. */
 export interface Share {
-  readonly taken: TakenJob[];
+  readonly taken: TakenRun[];
   hasSuspects: boolean;
 }
 
@@ -149,13 +150,13 @@ export class LoadedQueue {
       for (; job !== undefined; job = this.jobs.next(now)) {
         const record = this.source.cached(job.offset);
         if (record === undefined) break;
-        const bytes = recordBytes(record);
+        const bytes = record.sizeBytes;
         if (bytes > allowance.bytes && allowance.taken > 0) return;
         const concurrencyMax = concurrencyMaxOf(job, this.jobs.settings, allowance.concurrency !== undefined);
         const isAdmitted = admit(concurrencyMax, allowance, share);
         if (share.hasSuspects) this.#suspectMs = now.monotonicMs;
         if (!isAdmitted) return;
-        share.taken.push({ record, deliveryCount: lock(job, now, concurrencyMax === 1) });
+        addTo(share.taken, record, lock(job, now, concurrencyMax === 1));
         allowance.records -= 1;
         allowance.bytes -= bytes;
         allowance.taken += 1;
@@ -168,6 +169,11 @@ export class LoadedQueue {
       if (offset !== undefined) await this.source.fetch(offset);
       else if (!this.jobs.hasCandidates(this.advance()) && this.#canScan) await this.source.scan();
     }
+  }
+
+  /** The runs are in a response. */
+  delivered(runs: readonly TakenRun[]): void {
+    for (const { records, deliveryCount } of runs) if (deliveryCount === 1) this.#cache.delivered(records);
   }
 
   /** Reads ahead until a job is due, because only a record tells its age. */
@@ -273,6 +279,12 @@ export class LoadedQueue {
     else if (locked + dead + this.waiters.size > 0 || monotonicMs < this.#lastUseMs + queueIdleMsMax) this.changed();
     else this.#options.unload(new ClusterError("FENCED_STATE_EPOCH", "the queue was idle"));
   }
+}
+
+function addTo(runs: TakenRun[], record: JobRecord, deliveryCount: number): void {
+  const last = runs.at(-1);
+  if (last?.deliveryCount === deliveryCount && last.records.at(-1)!.offset === record.offset - 1) last.records.push(record);
+  else runs.push({ records: [record], deliveryCount });
 }
 
 /** Whether a job that may have `concurrencyMax - 1` neighbours can join the response. If so, it limits the rest. */

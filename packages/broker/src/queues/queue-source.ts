@@ -5,7 +5,8 @@ import type { JobSummary } from "@varve/api";
 import { type JobQueue, type NewJob, toJob } from "@varve/coordinators";
 import type { Offset } from "@varve/model";
 import { turn } from "@varve/runtime";
-import { type CommittedRecords, type JobRecord, readCommittedRecords, recordBytes } from "./committed-records.ts";
+import { type CommittedRecords, readCommittedRecords } from "./committed-records.ts";
+import type { JobRecord } from "./job-record.ts";
 import { withoutForeignCopies } from "./foreign-copies.ts";
 import { delayMsMax, jobBytesMax, jobHeadersMax } from "./limits.ts";
 import type { QueueContext, QueuePlace } from "./queue-context.ts";
@@ -68,12 +69,8 @@ export class QueueSource {
     const from = this.#jobs.head.readOffset;
     return this.#read(from, ({ records, nextOffset, leaderEpoch, bytes, corruption }) => {
       if (this.#jobs.head.readOffset !== from || nextOffset <= from) return;
-      const jobs: NewJob[] = [];
-      const soon = records.filter((record) => {
-        const job = this.#toJob(record);
-        jobs.push(job);
-        return !job.isDelayed;
-      });
+      const jobs = this.#toJobs(records);
+      const soon = records.filter((_, at) => !jobs[at]!.isDelayed);
       this.#jobs.append(jobs, nextOffset, leaderEpoch);
       this.#cache.add(soon, bytes);
       if (corruption !== undefined) this.reportLoss(nextOffset - from, "corrupt", corruption);
@@ -108,7 +105,7 @@ export class QueueSource {
     let next = from;
     for (let reads = 0; reads < peekReadsMax && jobs.length < limit && next < leadership.lastStableOffset; reads += 1) {
       const { records, nextOffset } = await this.#readJobRecords(next);
-      for (const { offset, isDelayed, dueMs, cause } of records.map((record) => this.#toJob(record))) {
+      for (const { offset, isDelayed, dueMs, cause } of this.#toJobs(records)) {
         const state = cause !== undefined ? "dead" : isDelayed ? "delayed" : "ready";
         jobs.push({ offset: offset as Offset, state, deliveryCount: 0, dueTimeMs: isDelayed ? dueMs : undefined });
       }
@@ -119,21 +116,13 @@ export class QueueSource {
     return jobs.slice(0, limit);
   }
 
-  #toJob(record: JobRecord): NewJob {
+  #toJobs(records: readonly JobRecord[]): NewJob[] {
     const { broker, retention } = this.#context;
     const keptMs = retention.protects(this.#place.partition)
       ? Math.max(delayMsMax, this.retentionMs)
       : this.retentionMs;
-    const job = toJob(record, keptMs, broker.clock.wallMs());
-    if (record.problem !== undefined) return { ...job, cause: `the record cannot be read: ${record.problem}` };
-    if (record.headerCount > jobHeadersMax) {
-      return {
-        ...job,
-        cause: `the record has ${record.headerCount} headers, which are left out here; the limit is ${jobHeadersMax}`,
-      };
-    }
-    if (recordBytes(record) <= jobBytesMax) return job;
-    return { ...job, isDelayed: false, cause: `the record exceeds ${jobBytesMax} bytes when it is decompressed` };
+    const nowMs = broker.clock.wallMs();
+    return records.map((record) => jobOf(record, keptMs, nowMs));
   }
 
   async #readJobRecords(from: number): Promise<CommittedRecords> {
@@ -156,4 +145,18 @@ export class QueueSource {
       });
     return this.#reading;
   }
+}
+
+/** As `toJob`, but a record that no worker could receive is dead. */
+function jobOf(record: JobRecord, keptMs: number, nowMs: number): NewJob {
+    const job = toJob(record, keptMs, nowMs);
+    if (record.problem !== undefined) return { ...job, cause: `the record cannot be read: ${record.problem}` };
+    if (record.headerCount > jobHeadersMax) {
+      return {
+        ...job,
+        cause: `the record has ${record.headerCount} headers, which are left out here; the limit is ${jobHeadersMax}`,
+      };
+    }
+    if (record.sizeBytes <= jobBytesMax) return job;
+    return { ...job, isDelayed: false, cause: `the record exceeds ${jobBytesMax} bytes when it is decompressed` };
 }

@@ -2,19 +2,19 @@
 // of the read that found them, so memory is counted, and evicted, by whole reads.
 
 import { OffsetMap } from "@varve/coordinators";
-import type { JobRecord } from "./committed-records.ts";
+import type { JobRecord } from "./job-record.ts";
 import { recordCacheBytesMax } from "./limits.ts";
 
-interface Page {
-  readonly entries: OffsetMap<Entry>;
-  readonly offsets: number[];
-  readonly bytes: number;
-  unfinished: number;
-}
+/** The shortest run that is dropped on delivery: in jobs, and as a share of its page. */
+const droppedRunMin = 16;
+const droppedShareMin = 0.25;
 
-interface Entry {
-  readonly record: JobRecord;
-  readonly page: Page;
+interface Page {
+  /** Removes the page's records from their cache. */
+  forget(): void;
+  readonly bytes: number;
+  readonly recordCount: number;
+  unfinished: number;
 }
 
 /** Shared by all caches of a broker. Evicts the oldest pages first. */
@@ -35,48 +35,69 @@ export class RecordCacheBudget {
   evict(page: Page): void {
     if (!this.#pages.delete(page)) return;
     this.#bytes -= page.bytes;
-    if (page.unfinished > 0) for (const offset of page.offsets) page.entries.delete(offset);
+    if (page.unfinished > 0) page.forget();
   }
 }
 
 /** The records of one queue partition. */
 export class RecordCache {
   readonly #budget: RecordCacheBudget;
-  readonly #entries = new OffsetMap<Entry>();
+  readonly #records = new OffsetMap<JobRecord>();
+  readonly #pages = new OffsetMap<Page>();
 
   constructor(budget: RecordCacheBudget) {
     this.#budget = budget;
   }
 
   get(offset: number): JobRecord | undefined {
-    return this.#entries.get(offset)?.record;
+    return this.#records.get(offset);
   }
 
   /** @param bytes the memory that the records keep alive. */
   add(records: readonly JobRecord[], bytes: number): void {
-    const missing = records.filter(({ offset }) => this.#entries.get(offset) === undefined);
+    const missing = records.filter(({ offset }) => this.#records.get(offset) === undefined);
     if (missing.length === 0) return;
-    const page: Page = {
-      entries: this.#entries,
-      offsets: missing.map(({ offset }) => offset),
-      bytes,
-      unfinished: missing.length,
-    };
+    const page = this.#newPage(missing.map(({ offset }) => offset), bytes);
     this.#budget.add(page);
-    for (const record of missing) this.#entries.set(record.offset, { record, page });
+    for (const record of missing) {
+ this.#records.set(record.offset, record);
+ this.#pages.set(record.offset, page);
+}
   }
 
   delete(offset: number): void {
-    const page = this.#entries.get(offset)?.page;
+    const page = this.#pages.get(offset);
     if (page === undefined) return;
-    this.#entries.delete(offset);
+    this.#remove(offset);
     page.unfinished -= 1;
     if (page.unfinished === 0) this.#budget.evict(page);
   }
 
+  /**
+   * Drops a run of jobs that were delivered for the first time, since few of those return. A short run
+   * stays: it would not pay for reading its page again.
+   */
+  delivered(run: readonly JobRecord[]): void {
+    const page = this.#pages.get(run[0]!.offset);
+    if (page === undefined || run.length < Math.max(droppedRunMin, page.recordCount * droppedShareMin)) return;
+    for (const { offset } of run) this.delete(offset);
+  }
+
   clear(): void {
-    this.#entries.forEach(({ page }) => {
+    this.#pages.forEach((page) => {
       this.#budget.evict(page);
     });
+  }
+
+  #newPage(offsets: readonly number[], bytes: number): Page {
+    const forget = () => {
+      for (const offset of offsets) this.#remove(offset);
+    };
+    return { forget, bytes, recordCount: offsets.length, unfinished: offsets.length };
+  }
+
+  #remove(offset: number): void {
+    this.#records.delete(offset);
+    this.#pages.delete(offset);
   }
 }

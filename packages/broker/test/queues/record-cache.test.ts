@@ -21,3 +21,12 @@ test("the oldest read of any partition is evicted first, and finished reads cost
     { offset: 2 },
   ]);
 });
+
+test("a delivered run is dropped only if it is a good part of its read", () => {
+  const cache = new RecordCache(new RecordCacheBudget());
+  const records = Array.from({ length: 200 }, (_, offset) => ({ offset }));
+  cache.add(records, 1_000);
+  cache.delivered(records.slice(0, 49));
+  cache.delivered(records.slice(49, 99));
+  expect([48, 49, 98, 99].map((offset) => cache.get(offset)?.offset)).toEqual([48, undefined, undefined, 99]);
+});

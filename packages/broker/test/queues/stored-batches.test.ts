@@ -88,3 +88,14 @@ test("a batch with a malformed record is never sent as it is stored", () =>
       batches: [{ codec: "none", offsets: offsets(0, 8) }],
     });
   }));
+
+test("a job of a whole batch is read again when it returns, and is sent alone", () =>
+  withQueues(async (rig) => {
+    await rig.send(jobs(100));
+    await acquire(rig, { maxRecords: 100, storedCodecs: ["none"] });
+    await rig.ack(40, "release");
+    expect(await acquire(rig, { maxRecords: 100, storedCodecs: ["none"] })).toEqual({
+      acquired: [40],
+      batches: [{ codec: "none", offsets: [40] }],
+    });
+  }));

@@ -89,6 +89,21 @@ test("a poll outlasts the call timeout, has clamped limits, and is charged to th
     expect(quota.chargedBytes).toBe(3_000);
   }));
 
+test("a response joins each partition's chunks, and the request carries its codecs", () =>
+  onAcquireStage(async ({ world, queues, polls }) => {
+    const partitions = [0, 1, 2].map((partition) => ({ topicId, partition }));
+    const acquired = queues.acquire({ ...request, partitions, storedCodecs: ["none", "zstd", "future"] }, signal);
+    await world.runFor(100);
+    expect(polls[0]!.request.storedCodecs).toEqual(["none", "zstd"]);
+    const chunks = [3, 5_000, 7].map((length) => new Uint8Array(length).fill(length));
+    const ranges = Array.from({ length: 40 }, (_, at) => ({ firstOffset: at, lastOffset: at, deliveryCount: at + 1 }));
+    const withChunks = (chunks) => ({ kind: "ok", value: { ...jobsOf(0)[0].value, ranges, chunks } });
+    const failed = { kind: "failed", failure: { code: "NOT_LEADER_OR_FOLLOWER", message: "moved" } };
+    polls[0]!.resolve([withChunks(chunks), failed, withChunks([])]);
+    const joined = Uint8Array.from(Buffer.concat(chunks));
+    expect(await world.run(acquired)).toEqual([withChunks([joined]), failed, withChunks([])]);
+  }));
+
 test("cancelling a poll aborts it on the broker", () =>
   onAcquireStage(async ({ world, queues, polls }) => {
     const cancel = new AbortController();
