@@ -16,7 +16,7 @@ test.each(["on its way", "confirmed"])(
     const acks = [];
     const leases = new Leases({
       clock: { monotonicMs: () => nowMs, setTimer },
-      acks: { add: (_lease, action, _nowMs, done) => acks.push({ action, done }) },
+      acks: { add: (lease, action) => acks.push({ lease, action }) },
       processingTimeoutMs: 60_000,
     });
     const deliver = (deliveryCount) => {
@@ -27,9 +27,9 @@ test.each(["on its way", "confirmed"])(
     };
     const first = deliver(1);
     leases.start(first, nowMs);
-    void first.job.accept();
+    void first.handOver().accept();
     nowMs = 1_500;
-    if (state === "confirmed") acks[0].done(undefined);
+    if (state === "confirmed") leases.ackEnded(acks[0], undefined, undefined);
     else fire();
     expect(leases.start(deliver(2), nowMs)).toBe(false);
     expect(acks.map(({ action }) => action.kind)).toEqual(["accept", "accept"]);

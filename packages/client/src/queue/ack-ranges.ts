@@ -4,7 +4,8 @@ import type { Acknowledgement, JobAction } from "@varve/api";
 import type { Failure } from "@varve/model";
 import type { AckCallback, Lease } from "./lease.ts";
 
-export interface PendingAck {
+/** A class, because V8 would allocate a literal that often survives in the old generation, and its job with it. */
+export class PendingAck {
   readonly lease: Lease;
   readonly action: JobAction;
   readonly done: AckCallback;
@@ -15,7 +16,15 @@ export interface PendingAck {
   /** The failure of the last attempt that may have taken effect. */
   doubt: Failure | undefined;
   /** A range is all or nothing, so after a rejection each of its acks is sent in a range of its own. */
-  isAlone: boolean;
+  isAlone = false;
+
+  constructor(lease: Lease, action: JobAction, done: AckCallback, deadlineMs: number, isRepeatable: boolean) {
+    this.lease = lease;
+    this.action = action;
+    this.done = done;
+    this.deadlineMs = deadlineMs;
+    this.isRepeatable = isRepeatable;
+  }
 }
 
 /** Acks with consecutive offsets, and the same action and delivery count. */
@@ -24,7 +33,7 @@ export type AckRange = readonly PendingAck[];
 /** @param acks of one partition. */
 export function rangesOf(acks: readonly PendingAck[]): readonly AckRange[] {
   const ranges: PendingAck[][] = [];
-  for (const ack of acks.toSorted((one, other) => one.lease.job.offset - other.lease.job.offset)) {
+  for (const ack of acks.toSorted((one, other) => one.lease.offset - other.lease.offset)) {
     const range = ranges.at(-1);
     if (range !== undefined && continues(range.at(-1)!, ack)) range.push(ack);
     else ranges.push([ack]);
@@ -34,11 +43,11 @@ export function rangesOf(acks: readonly PendingAck[]): readonly AckRange[] {
 
 export function acknowledgementOf(range: AckRange): Acknowledgement {
   const { lease, action } = range[0]!;
-  const { grant, job, deliveryCount } = lease;
+  const { grant, offset, deliveryCount } = lease;
   return {
     id: grant.partition.id,
-    firstOffset: job.offset,
-    lastOffset: range.at(-1)!.lease.job.offset,
+    firstOffset: offset,
+    lastOffset: range.at(-1)!.lease.offset,
     action,
     deliveryCount,
   };
@@ -46,7 +55,7 @@ export function acknowledgementOf(range: AckRange): Acknowledgement {
 
 function continues(last: PendingAck, next: PendingAck): boolean {
   return (
-    next.lease.job.offset === last.lease.job.offset + 1 &&
+    next.lease.offset === last.lease.offset + 1 &&
     next.lease.deliveryCount === last.lease.deliveryCount &&
     next.action.kind === last.action.kind &&
     isLeaving(next.action) === isLeaving(last.action) &&

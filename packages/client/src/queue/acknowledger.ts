@@ -6,7 +6,7 @@ import type { Failure, NodeId } from "@varve/model";
 import type { ClientContext } from "../client-context.ts";
 import { Alarm } from "../retries/alarm.ts";
 import { entriesPerCallMax } from "../routing/leader-calls.ts";
-import { type AckRange, acknowledgementOf, type PendingAck, rangesOf } from "./ack-ranges.ts";
+import { type AckRange, acknowledgementOf, PendingAck, rangesOf } from "./ack-ranges.ts";
 import { AckError } from "./job.ts";
 import type { AckCallback, Confirmation, Lease } from "./lease.ts";
 import type { QueuePartition, QueuePartitions } from "./queue-partitions.ts";
@@ -18,6 +18,8 @@ export interface AcknowledgerOptions {
   readonly partitions: QueuePartitions;
   /** Aborts when the worker starts no more jobs. */
   readonly closing: AbortSignal;
+  /** An ack has ended. Its callback runs next. */
+  readonly onEnded: (ack: PendingAck, error: AckError | undefined, confirmation: Confirmation | undefined) => void;
   /** Some acks have ended. */
   readonly onSettled: () => void;
 }
@@ -52,11 +54,12 @@ export class Acknowledger {
   /** Retries for up to `requestTimeoutMs`, then calls `done` with an error. */
   add(lease: Lease, action: JobAction, nowMs: number, done: AckCallback): void {
     const { context, closing } = this.#options;
-    const deadlineMs = nowMs + context.requestTimeoutMs;
+    // V8 stores a whole number without a box.
+    const deadlineMs = Math.ceil(nowMs) + context.requestTimeoutMs;
     // A return does not count as a delivery, so a repeat would also match this worker's next lock on the job.
     const isRepeatable = action.kind !== "return" || closing.aborted;
     this.#unsettled += 1;
-    this.#enqueue({ lease, action, done, deadlineMs, isRepeatable, doubt: undefined, isAlone: false });
+    this.#enqueue(new PendingAck(lease, action, done, deadlineMs, isRepeatable));
   }
 
   /** Resolves when no ack is waiting or in flight. */
@@ -166,11 +169,12 @@ export class Acknowledger {
     // An earlier attempt may be why the lock is gone. No renewal can be.
     const doubt = ack.action.kind === "renew" ? undefined : ack.doubt;
     const { code, message } = doubt ?? failure;
-    this.#settle(ack, new AckError(code, message, doubt === undefined ? "refused" : "unknown", ack.lease.job));
+    this.#settle(ack, new AckError(code, message, doubt === undefined ? "refused" : "unknown", ack.lease));
   }
 
   #settle(ack: PendingAck, error: AckError | undefined, confirmation?: Confirmation): void {
     this.#unsettled -= 1;
+    this.#options.onEnded(ack, error, confirmation);
     ack.done(error, confirmation);
     if (this.#unsettled > 0) return;
     this.#drained?.resolve();

@@ -52,7 +52,7 @@ export interface AcquirerOptions {
 }
 
 interface Source {
-  /** The last response was full. */
+  /** The last response was full, or may have been cut short by its size. */
   hasBacklog: boolean;
   request: { readonly sentAtMs: number; readonly reserved: number; readonly done: Promise<void> } | undefined;
   /** Where the next request starts, if it cannot name all partitions. */
@@ -235,27 +235,28 @@ export class Acquirer implements TurnTaker {
       waitMs: maxWaitMs + throttleMsMax,
       send: (queues, signal) => queues.acquire(request, signal),
     });
-    const received = outcomes.reduce(
-      (sum, outcome, at) => sum + this.#onOutcome(asked[at]!, outcome, sentAtMs, isFocused),
-      0,
-    );
+    const received = { jobs: 0, bytes: 0 };
+    for (const [at, outcome] of outcomes.entries()) {
+      const leases = this.#onOutcome(asked[at]!, outcome, sentAtMs, isFocused);
+      received.jobs += leases.length;
+      received.bytes += leases.length * (leases[0]?.grant.jobBytes ?? 0);
+    }
     const suspected = asked[outcomes.findIndex((outcome) => outcome.kind === "ok" && outcome.value.hasSuspects)];
     if (isFocused && suspected === undefined) this.#endFocus();
     if (suspected !== undefined && this.#focus === undefined) {
       this.#focus = { partition: suspected };
       this.#options.onSuspects(suspected);
     }
-    source.hasBacklog = received >= maxRecords;
+    source.hasBacklog = received.jobs >= maxRecords || received.bytes >= acquireBytesMax / 2;
     source.request = undefined;
     this.wake();
   }
 
-  /** @returns the number of jobs. */
-  #onOutcome(partition: QueuePartition, outcome: Outcome<AcquiredJobs>, sentAtMs: number, isFocused: boolean): number {
+  #onOutcome(partition: QueuePartition, outcome: Outcome<AcquiredJobs>, sentAtMs: number, isFocused: boolean): readonly Lease[] {
     const { partitions, onPositioned, onFailure } = this.#options;
     try {
       if (outcome.kind === "failed") throw new ClusterError(outcome.failure.code, outcome.failure.message);
-      const count = this.#receive(partition, outcome.value, sentAtMs, isFocused);
+      const leases = this.#receive(partition, outcome.value, sentAtMs, isFocused);
       partition.acquireRetry.reset();
       this.#waits.delete(partition);
       // A throttled request never reached the queue, and has no lock duration.
@@ -263,14 +264,14 @@ export class Acquirer implements TurnTaker {
         partition.isPositioned = true;
         onPositioned();
       }
-      return count;
+      return leases;
     } catch (error) {
       // The jobs of a corrupt response return when their locks expire.
       const failure = toFailure(error);
-      if (this.#isStopped) return 0;
+      if (this.#isStopped) return [];
       if (partitions.backOff(partition, partition.acquireRetry, failure)) this.#waiting(partition, failure);
       else onFailure(new ClusterError(failure.code, `${partition.topic}-${partition.partition}: ${failure.message}`));
-      return 0;
+      return [];
     }
   }
 
@@ -283,11 +284,11 @@ export class Acquirer implements TurnTaker {
     wait.retrying(cause);
   }
 
-  /** @returns the number of jobs. @throws {ClusterError} CORRUPT_MESSAGE */
-  #receive(partition: QueuePartition, jobs: AcquiredJobs, sentAtMs: number, isFocused: boolean): number {
+  /** @throws {ClusterError} CORRUPT_MESSAGE */
+  #receive(partition: QueuePartition, jobs: AcquiredJobs, sentAtMs: number, isFocused: boolean): readonly Lease[] {
     const { ranges, lockMs, waitedMs } = jobs;
     const { context, leases, buffer } = this.#options;
-    if (ranges.length === 0) return 0;
+    if (ranges.length === 0) return [];
     const receivedAtMs = context.ports.clock.monotonicMs();
     const lockedAtMs = Math.min(sentAtMs + waitedMs, receivedAtMs);
     const grant: Grant = {
@@ -307,6 +308,6 @@ export class Acquirer implements TurnTaker {
       leases.add(lease);
       buffer.push(lease);
     }
-    return received.length;
+    return received;
   }
 }

@@ -2,12 +2,10 @@
 
 import type { JobAction } from "@varve/api";
 import type { CallOptions } from "../options/call-options.ts";
-import { failureOf } from "./job.ts";
+import { accept, failureOf, type Job } from "./job.ts";
 import type { Lease } from "./lease.ts";
 import type { QueueWorker } from "./queue-worker.ts";
 import type { JobHandler, QueueRun } from "./work-options.ts";
-
-const accept: JobAction = { kind: "accept" };
 
 export function runHandlers(worker: QueueWorker, handler: JobHandler): QueueRun {
   const lanes = Array.from({ length: worker.limits.concurrency }, () =>
@@ -35,14 +33,17 @@ async function runLane(worker: QueueWorker, handler: JobHandler): Promise<void> 
     while (slicer.shouldYield) await slicer.yieldNow();
     const startMs = clock.monotonicMs();
     if (!worker.start(lease, startMs)) continue;
+    const job = lease.handOver();
+    // Only `onError` needs the job after the handler.
+    const reported = worker.options.onError === undefined ? undefined : job;
     try {
-      await handler(lease.job);
-      finish(worker, lease, actionOnReturn(worker, lease));
+      await handler(job);
+      finish(worker, lease, reported, actionOnReturn(worker, lease));
     } catch (thrown) {
       // A handler often throws a bare AbortError, which hides why its signal aborted.
       const error = lease.hasTimedOut ? lease.signal.reason : thrown;
-      finish(worker, lease, { kind: "release", delayMs: undefined, ...failureOf(error) });
-      void report(worker, error, lease);
+      finish(worker, lease, reported, { kind: "release", delayMs: undefined, ...failureOf(error) });
+      void report(worker, error, lease, reported);
     }
     buffer.measure(clock.monotonicMs() - startMs);
   }
@@ -57,18 +58,18 @@ function actionOnReturn(worker: QueueWorker, lease: Lease): JobAction {
   return accept;
 }
 
-function finish(worker: QueueWorker, lease: Lease, action: JobAction): void {
+function finish(worker: QueueWorker, lease: Lease, job: Job | undefined, action: JobAction): void {
   lease.isLeft = true;
   if (lease.state !== "running") return;
   worker.leases.finish(lease, action, (error) => {
-    if (error !== undefined) void report(worker, error, lease);
+    if (error !== undefined) void report(worker, error, lease, job);
   });
 }
 
-async function report(worker: QueueWorker, error: unknown, lease: Lease): Promise<void> {
+async function report(worker: QueueWorker, error: unknown, lease: Lease, job: Job | undefined): Promise<void> {
   const { onError } = worker.options;
   try {
-    if (onError !== undefined) await onError.call(worker.options, error, lease.job);
+    if (onError !== undefined && job !== undefined) await onError.call(worker.options, error, job);
     else if (!lease.isInterrupted) worker.warnings.jobFailed(lease, error);
   } catch (thrown) {
     worker.fail(thrown);

@@ -39,7 +39,7 @@ export class JobLoop implements JobStream {
         while (slicer.shouldYield) await slicer.yieldNow();
         const startMs = clock.monotonicMs();
         if (!worker.start(lease, startMs)) continue;
-        yield lease.job;
+        yield lease.handOver();
         while (leases.running >= limits.concurrency && !closing.aborted)
           await abandonable(leases.nextFinished(), closing).catch(() => {});
         buffer.measure(clock.monotonicMs() - startMs);

@@ -7,6 +7,8 @@ import { describeFailure } from "../errors/describe-failure.ts";
 import type { DeliveryOutcome } from "../errors/errors.ts";
 import { checkDelayMs } from "./delay.ts";
 
+export const accept: JobAction = { kind: "accept" };
+
 export interface JobLock {
   readonly deliveryCount: number;
   readonly signal: AbortSignal;
@@ -51,7 +53,7 @@ export class Job extends ConsumerRecord {
    * another worker has the job.
    */
   accept(): Promise<void> {
-    return this.#lock.acknowledge({ kind: "accept" });
+    return this.#lock.acknowledge(accept);
   }
 
   /** Counts a failed attempt. The job is delivered again, or dead-lettered if it has none left. */
@@ -88,7 +90,7 @@ export class AckError extends ClusterError {
     code: ErrorCode,
     problem: string,
     outcome: DeliveryOutcome,
-    { topic, partition, offset }: ConsumerRecord,
+    { topic, partition, offset }: Pick<ConsumerRecord, "topic" | "partition" | "offset">,
   ) {
     super(
       code,

@@ -1,6 +1,7 @@
 // A worker's view of one job's lock: how long it can be trusted, and the job's abort signal.
 
 import type { JobAction } from "@varve/api";
+import type { Offset } from "@varve/model";
 import type { ConsumerRecord } from "../consumer/consumer-record.ts";
 import { type AckError, Job, type JobLock } from "./job.ts";
 import type { QueuePartition } from "./queue-partitions.ts";
@@ -34,7 +35,7 @@ export interface Grant {
 }
 
 export class Lease implements JobLock {
-  readonly job: Job;
+  readonly offset: Offset;
   readonly grant: Grant;
   readonly deliveryCount: number;
   state: "prefetched" | "running" | "finished" = "prefetched";
@@ -56,6 +57,7 @@ export class Lease implements JobLock {
   /** In its `LeaseSet`, or -1. */
   position = -1;
   readonly #owner: LeaseOwner;
+  #job: Job | undefined;
   /** Created on first use, since a signal costs more than the rest of a job. */
   #controller: AbortController | undefined;
 
@@ -64,11 +66,20 @@ export class Lease implements JobLock {
     this.grant = grant;
     this.deliveryCount = deliveryCount;
     this.lockedAtMs = grant.lockedAtMs;
-    this.job = new Job(record, this);
+    this.offset = record.offset;
+    this.#job = new Job(record, this);
+  }
+
+  get topic(): string {
+    return this.grant.partition.topic;
+  }
+
+  get partition(): number {
+    return this.grant.partition.partition;
   }
 
   get name(): string {
-    return `${this.job.topic}-${this.job.partition} offset ${this.job.offset}`;
+    return `${this.topic}-${this.partition} offset ${this.offset}`;
   }
 
   /** Monotonic. From then on another worker may have the job. */
@@ -84,6 +95,13 @@ export class Lease implements JobLock {
 
   get isAborted(): boolean {
     return this.#controller?.signal.aborted ?? false;
+  }
+
+  /** Call once. The lease forgets the job, so that a pending ack does not keep a response in memory. */
+  handOver(): Job {
+    const job = this.#job!;
+    this.#job = undefined;
+    return job;
   }
 
   abort(reason: unknown): void {

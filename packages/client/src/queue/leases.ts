@@ -5,9 +5,10 @@ import { ClusterError, partitionKey } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 import { ProcessingTimeoutError } from "../errors/errors.ts";
 import { Alarm } from "../retries/alarm.ts";
+import type { PendingAck } from "./ack-ranges.ts";
 import type { Acknowledger } from "./acknowledger.ts";
 import { AckError } from "./job.ts";
-import type { AckCallback, Lease, LeaseOwner } from "./lease.ts";
+import type { AckCallback, Confirmation, Lease, LeaseOwner } from "./lease.ts";
 import { LeaseSet } from "./lease-set.ts";
 
 /** A lock is renewed between these shares of its duration. The range lets renewals share a request. */
@@ -96,7 +97,7 @@ export class Leases implements LeaseOwner {
     const action: JobAction =
       lease.isInterrupted && given.kind === "release" && given.delayMs === undefined ? { kind: "return" } : given;
     if (lease.state === "finished" && !(lease.isAccepted && action.kind === "accept")) {
-      return done(new AckError("INVALID_RECORD_STATE", "already acknowledged", "refused", lease.job));
+      return done(new AckError("INVALID_RECORD_STATE", "already acknowledged", "refused", lease));
     }
     lease.isAccepted = action.kind === "accept";
     const nowMs = this.#options.clock.monotonicMs();
@@ -109,14 +110,17 @@ export class Leases implements LeaseOwner {
       this.#finished = undefined;
     }
     lease.state = "finished";
-    this.#options.acks.add(lease, action, nowMs, (error, confirmation) => {
-      if (this.#accepting.has(lease))
-        this.#watchAccept(lease, confirmation?.receivedAtMs ?? this.#options.clock.monotonicMs());
-      this.#accepting.delete(lease);
-      if (error?.code === "INVALID_RECORD_STATE") lease.abort(error);
-      if (error?.code === "INVALID_REQUEST" && action.kind === "release") this.#reopen(lease);
-      done(error);
-    });
+    this.#options.acks.add(lease, action, nowMs, done);
+  }
+
+  /** Call when an ack is confirmed or has failed. */
+  ackEnded({ lease, action }: PendingAck, error: AckError | undefined, confirmation: Confirmation | undefined): void {
+    if (action.kind === "renew") return;
+    if (this.#accepting.has(lease))
+      this.#watchAccept(lease, confirmation?.receivedAtMs ?? this.#options.clock.monotonicMs());
+    this.#accepting.delete(lease);
+    if (error?.code === "INVALID_RECORD_STATE") lease.abort(error);
+    if (error?.code === "INVALID_REQUEST" && action.kind === "release") this.#reopen(lease);
   }
 
   /** Tells the leaders that the worker is shutting down, so that its jobs lose no attempt if it is killed. */
@@ -246,6 +250,6 @@ export class Leases implements LeaseOwner {
   }
 }
 
-function keyOf({ grant, job }: Lease): string {
-  return `${partitionKey(grant.partition.id)} ${job.offset}`;
+function keyOf({ grant, offset }: Lease): string {
+  return `${partitionKey(grant.partition.id)} ${offset}`;
 }

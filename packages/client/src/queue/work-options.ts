@@ -7,7 +7,7 @@ import type { Job } from "./job.ts";
 export const workBounds = {
   concurrency: { default: 1, min: 1, max: 10_000, about: "Jobs in progress at once." },
   prefetch: {
-    default: 500,
+    default: 2_000,
     min: 0,
     max: 10_000,
     about: "The most jobs that are locked before a handler is free for them.",
@@ -44,7 +44,7 @@ export interface WorkOptions {
   readonly group: string;
   /** Jobs in progress at once. Default 1 with a handler, and 1,000 unacknowledged jobs in a loop. */
   readonly concurrency?: number | undefined;
-  /** The most jobs that are locked before a handler is free for them. Slow jobs use less. Default 500. */
+  /** The most jobs that are locked before a handler is free for them. Slow jobs use less. Default 2,000. */
   readonly prefetch?: number | undefined;
   /** Where the group starts in a topic that is new to it. Default "earliest". */
   readonly from?: "earliest" | "latest" | "start" | "end" | undefined;

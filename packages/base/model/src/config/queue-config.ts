@@ -38,7 +38,7 @@ export const queueConfigTable = {
   },
   "share.partition.max.record.locks": {
     type: "count",
-    default: 2_000,
+    default: 10_000,
     min: 1,
     max: 100_000,
     restart: false,
