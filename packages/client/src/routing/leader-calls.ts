@@ -3,7 +3,6 @@
 
 import type { Outcome } from "@varve/api";
 import { ClusterError, type NodeId, type PartitionId } from "@varve/model";
-import { sleep } from "@varve/runtime";
 import type { ClientContext } from "../client-context.ts";
 import { isStaleMetadataError } from "../metadata/stale-metadata.ts";
 import type { TopicMetadata } from "../metadata/topic-metadata.ts";
@@ -158,13 +157,27 @@ export async function whileLeaderUnchanged<Item extends TopicPartition, Result>(
   signal: AbortSignal,
   work: (signal: AbortSignal) => Promise<Result>,
 ): Promise<Result> {
-  const finished = new AbortController();
-  const within = AbortSignal.any([signal, finished.signal]);
-  const replaced = untilReplaced(context, routed, within);
+  signal.throwIfAborted();
+  const within = new AbortController();
+  const failed = Promise.withResolvers<never>();
+  const fail = (reason: unknown) => {
+    failed.reject(reason);
+    within.abort(reason);
+  };
+  const abort = () => fail(signal.reason);
+  // Most calls end before this, and are spared the cost of an abort.
+  let isWatching = false;
+  const timer = context.ports.clock.setTimer(silentMsMax, () => {
+    isWatching = true;
+    untilReplaced(context, routed, within.signal).catch(fail);
+  });
+  signal.addEventListener("abort", abort);
   try {
-    return await Promise.race([work(within), replaced]);
+    return await Promise.race([work(within.signal), failed.promise]);
   } finally {
-    finished.abort(new ClusterError("NETWORK_EXCEPTION", "the call has ended"));
+    timer.cancel();
+    signal.removeEventListener("abort", abort);
+    if (isWatching) within.abort(new ClusterError("NETWORK_EXCEPTION", "the call has ended"));
   }
 }
 
@@ -173,8 +186,7 @@ async function untilReplaced<Item extends TopicPartition>(
   routed: readonly RoutedItem<Item>[],
   signal: AbortSignal,
 ): Promise<never> {
-  const sinceMs = clock.monotonicMs();
-  await sleep(clock, silentMsMax, signal);
+  const sinceMs = clock.monotonicMs() - silentMsMax;
   for (;;) {
     const waitedMs = clock.monotonicMs() - sinceMs;
     await abandonable(Promise.all(topicsOf(routed).map((topic) => metadata.refresh(topic, waitedMs))), signal);

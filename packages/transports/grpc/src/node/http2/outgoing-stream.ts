@@ -130,8 +130,10 @@ export class Http2OutgoingStream implements OutgoingStream {
     this.#reader.stop();
     if (stream.pending || stream.closed) stream.destroy();
     // Ending a finished stream avoids a reset, of which nghttp2 tolerates only so many.
-    else if (this.#status !== undefined && this.#writer.waitsSinceMs === undefined) stream.end();
-    else stream.close(constants.NGHTTP2_CANCEL);
+    else if (this.#status !== undefined && this.#writer.waitsSinceMs === undefined) {
+      // A second `end` builds an error, with its stack.
+      if (!stream.writableEnded) stream.end();
+    } else stream.close(constants.NGHTTP2_CANCEL);
     process.nextTick(() => {
       this.#options.onClosed(this);
       this.#events.closed(status);
