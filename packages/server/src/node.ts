@@ -6,7 +6,6 @@ import { monitorEventLoopDelay } from "node:perf_hooks";
 import { CorruptionError, type ServerConfig } from "@varve/model";
 import type { MessageNetwork } from "@varve/runtime";
 import {
-  brokerMemoryFlags,
   LoopDelay,
   loopDelayWindowMs,
   nodeCompression,
@@ -97,9 +96,6 @@ export async function startNodeServer(
   const serveGateway: ServeGateway = async (options) => (await import("@varve/gateway-http")).serveGateway(options);
   const hooks = { fatal, serveHttp, serveGateway, exposeMetrics: () => metrics.expose(), loopDelayMs };
   const server = await startServer(config, { ...ports, loadNetwork, security }, hooks, signal);
-  // Imported last: it takes 4 ms, and the flags matter only under load.
-  const { setFlagsFromString } = await import("node:v8");
-  for (const flag of brokerMemoryFlags) setFlagsFromString(flag);
   startBufferCollector();
   const { stop } = server;
   return Object.assign(server, { stop: () => stop().finally(() => stopped.abort()) });

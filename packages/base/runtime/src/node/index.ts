@@ -10,7 +10,6 @@ export { blockingHashing, nodeHashing } from "./hashing.ts";
 export { lockHolder } from "./lock.ts";
 export { type LogLevel, type LogOptions, logLevels, type NodeLogger, nodeLogger } from "./logger.ts";
 export { LoopDelay, loopDelayWindowMs } from "./loop-delay.ts";
-export { brokerMemoryFlags, memoryFlags } from "./memory-flags.ts";
 export { type NodeMetrics, nodeMetrics } from "./metrics.ts";
 export { type NodePortsOptions, nodePorts } from "./ports.ts";
 export { nodeStores } from "./store.ts";
