@@ -57,6 +57,17 @@ describe("server", () => {
     expect(taken).toMatchObject({ code: 69, out: "", err: expect.stringContaining("address already in use") });
   });
 
+  test("data.path=native exits with 78 without node:ffi, and auto says that it falls back", async () => {
+    const environment = { NODE_OPTIONS: "--no-experimental-ffi", VARVE_DATA_DIR: join(directory, "path") };
+    const forced = await run(["server", ...flags], { environment: { ...environment, VARVE_DATA_PATH: "native" } });
+    expect(forced).toMatchObject({ code: 78, err: expect.stringContaining("data.path is native, but") });
+    const chosen = await run(["server", ...flags], {
+      environment,
+      interrupt: (written) => (written.includes("\n") ? "SIGTERM" : undefined),
+    });
+    expect(chosen).toMatchObject({ code: 0, err: expect.stringContaining("using the portable data path") });
+  });
+
   test("ends with 74 when the disk fails a write or a read before anything is served", async () => {
     // A file size limit of zero makes every write fail.
     const child = spawn(

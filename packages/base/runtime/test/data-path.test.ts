@@ -97,7 +97,7 @@ describe.skipIf(missingSystemCalls() !== undefined)("the native path", () => {
   test("sends mapped and ordinary chunks in order, and then closes", async () => {
     const { file, map, calls, references } = await openFile(floodBytes);
     const { server, send, received } = await connect();
-    const [head, middle, tail] = [Buffer.from("head"), Buffer.from("middle"), Buffer.from("tail")];
+    const [head, middle, tail] = [Uint8Array.of(1, 2, 3).subarray(1), Buffer.from("middle"), Buffer.from("tail")];
     void send(content);
     void send(map(5, floodBytes - 5), middle, map(4_097, 70_000).subarray(3));
     void send(head, map(0, 100));

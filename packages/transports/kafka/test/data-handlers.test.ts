@@ -2,6 +2,7 @@
 
 import { errorName } from "@varve/model";
 import { buildGapBatch, stampMaxTimestamp } from "@varve/record";
+import { lease } from "@varve/runtime";
 import { nodeCompression } from "@varve/runtime/node";
 import { expect, test, vi } from "vitest";
 import { schemas } from "../src/index.ts";
@@ -29,6 +30,30 @@ test.each([
   calls[0].resolve(failed(code));
   await tick();
   expect(errorName(partitionsOf(socket, schemas[name], version)[0].errorCode)).toBe(expected);
+});
+
+test.each([false, true])("a fetch releases its chunks (connection closed: %s)", async (isClosed) => {
+  const { connect, calls } = await startRig();
+  const socket = connect();
+  const batch = batchOf({ bytes: 5_000 });
+  const chunk = batch.slice();
+  const free = vi.fn();
+  lease(chunk.buffer, free);
+  socket.send(Fetch, 12, fetchOf());
+  if (isClosed) socket.destroy();
+  await tick();
+  expect(calls[0].request.memory).toBe("mapped");
+  calls[0].resolve([{ kind: "batches", highWatermark: 1, logStart: 0, chunks: [chunk], byteLength: chunk.length }]);
+  await tick();
+  expect([socket.written.includes(chunk), free.mock.calls.length]).toEqual([!isClosed, 1]);
+});
+
+test("a fetch over TLS does not ask for mappings", async () => {
+  const { connect, calls } = await startRig();
+  const socket = connect();
+  socket.security = { isTls: true, certificate: undefined };
+  socket.send(Fetch, 12, fetchOf());
+  expect(calls[0].request.memory).toBe("pooled");
 });
 
 test("a write waits for a new topic and its log, but only once for a topic that never appears", async () => {

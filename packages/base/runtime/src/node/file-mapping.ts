@@ -80,6 +80,11 @@ export class FileMapping {
     lease(buffer, () => this.#free());
   }
 
+  /** Sends what precedes this mapping's bytes. @returns the bytes that the socket took. */
+  sendPrefix(socket: number, prefix: Uint8Array): number {
+    return this.#calls.sendMore(socket, prefix);
+  }
+
   /** Sends as much of `part`, a view of this mapping, as the socket takes without blocking. */
   sendTo(socket: number, part: Uint8Array): SendResult {
     if (this.#state !== "attached") return this.#state === "detached" ? "write" : "failed";

@@ -51,31 +51,43 @@ export class SocketWriter {
 
   async #send(chunks: readonly Uint8Array[]): Promise<void> {
     let first = 0;
-    for (const [index, chunk] of chunks.entries()) {
-      const mapping = mappingOf(chunk);
-      if (mapping === undefined || chunk.length === 0) continue;
-      await this.#flush(chunks.slice(first, index));
-      await this.#sendMapped(mapping, chunk);
+    for (let index = 0; index < chunks.length; index++) {
+      let rest = chunks[index]!;
+      const mapping = mappingOf(rest);
+      if (mapping === undefined || rest.length === 0) continue;
+      const flushing = this.#flush(this.#sendPrefix(mapping, chunks.slice(first, index)));
+      if (flushing !== undefined) await flushing;
       first = index + 1;
+      while (rest.length > 0) {
+        const descriptor = this.#descriptor;
+        const result = descriptor === undefined ? "write" : mapping.sendTo(descriptor, rest);
+        if (result === "failed") return void this.#raw.destroy();
+        if (result === rest.length) break;
+        if (result === "evicted") {
+          await mapping.detach();
+          continue;
+        }
+        const written = result === "write" ? rest : rest.subarray(result, result + waitingWriteBytes);
+        await this.#flush([written]);
+        rest = rest.subarray(written.byteOffset + written.length - rest.byteOffset);
+      }
     }
     await this.#flush(chunks.slice(first));
   }
 
-  /** Node's queue must be empty. */
-  async #sendMapped(mapping: FileMapping, chunk: Uint8Array): Promise<void> {
-    for (let rest = chunk; rest.length > 0; ) {
-      // Look it up for each call: once the socket has closed, its number may belong to another.
-      const descriptor = this.#raw.writable ? descriptorOf(this.#raw) : undefined;
-      const result = descriptor === undefined ? "write" : mapping.sendTo(descriptor, rest);
-      if (result === "failed") return void this.#raw.destroy();
-      if (result === "write") return this.#flush([rest]);
-      if (result === "evicted") await mapping.detach();
-      else if (result === rest.length) return;
-      else {
-        await this.#flush([rest.subarray(result, result + waitingWriteBytes)]);
-        rest = rest.subarray(result + waitingWriteBytes);
-      }
-    }
+  /** Saves a packet and a pass through Node's stream for a header. @returns what remains to be written. */
+  #sendPrefix(mapping: FileMapping, prefix: readonly Uint8Array[]): readonly Uint8Array[] {
+    const descriptor = this.#descriptor;
+    if (prefix.length !== 1 || descriptor === undefined || this.#raw.writableLength > 0) return prefix;
+    const header = prefix[0]!;
+    const sent = mapping.sendPrefix(descriptor, header);
+    return sent === header.length ? [] : [header.subarray(sent)];
+  }
+
+  /** Never keep it across an await: once the socket has closed, its number may belong to another. */
+  get #descriptor(): number | undefined {
+    const descriptor = (this.#raw as { _handle?: { fd?: number } | null })._handle?.fd;
+    return this.#raw.writable && descriptor !== undefined && descriptor >= 0 ? descriptor : undefined;
   }
 
   /** Resolves when the kernel has taken these chunks and all earlier ones, or the socket has closed. */
@@ -92,9 +104,4 @@ export class SocketWriter {
     raw.write(chunks[last]!, () => done());
     raw.uncork();
   }
-}
-
-function descriptorOf(raw: Socket): number | undefined {
-  const descriptor = (raw as { _handle?: { fd?: number } | null })._handle?.fd;
-  return descriptor !== undefined && descriptor >= 0 ? descriptor : undefined;
 }

@@ -14,6 +14,8 @@ export interface SystemCalls {
   mapZeros(reserved: ArrayBuffer): void;
   /** Covers the first `length` bytes of a file, which may be shorter. It costs only address space. */
   probe(descriptor: number, length: number): CacheProbe;
+  /** Sends bytes that should share a packet with the next ones. @returns the bytes taken, 0 on any error. */
+  sendMore(socket: number, bytes: Uint8Array): number;
   /** @returns the bytes that the socket took, which is 0 at the end of the file; undefined if it is full. */
   sendfile(socket: number, descriptor: number, position: number, length: number): number | undefined;
 }
@@ -41,6 +43,8 @@ const mapFixed = 0x10;
 /** MAP_PRIVATE, MAP_ANONYMOUS and MAP_NORESERVE. */
 const mapAnonymous = 0x4022;
 const mapFailed = 2n ** 64n - 1n;
+/** MSG_MORE and MSG_NOSIGNAL. */
+const messageMore = 0xc000;
 const eagain = 11;
 
 /** Why `loadSystemCalls` is certain to fail, if it is. This loads nothing. */
@@ -71,6 +75,7 @@ function bindSystemCalls(): SystemCalls {
     mmap: { arguments: ["pointer", "uint64", "int32", "int32", "int32", "int64"], return: "pointer" },
     munmap: { arguments: ["pointer", "uint64"], return: "int32" },
     mincore: { arguments: ["pointer", "uint64", "buffer"], return: "int32" },
+    send: { arguments: ["int32", "buffer", "uint64", "int32"], return: "int64" },
     sendfile: { arguments: ["int32", "int32", "buffer", "uint64"], return: "int64" },
   }).functions;
   const errnoAddress = libc.__errno_location();
@@ -127,6 +132,7 @@ function bindSystemCalls(): SystemCalls {
         close: () => void libc.munmap(address, BigInt(fileLength)),
       };
     },
+    sendMore: (socket, bytes) => Math.max(0, Number(libc.send(socket, bytes, BigInt(bytes.length), messageMore))),
     sendfile(socket, descriptor, position, length) {
       sendPosition.writeBigInt64LE(BigInt(position));
       const sent = libc.sendfile(socket, descriptor, sendPosition, BigInt(length));

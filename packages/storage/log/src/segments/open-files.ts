@@ -6,6 +6,7 @@ import type { VerifiedRanges } from "./verified-ranges.ts";
 interface Entry {
   readonly path: string;
   readonly opening: Promise<DiskFile>;
+  pages: CachedPages | undefined;
   users: number;
   /** Removed from the pool; its last user closes it. */
   isForgotten: boolean;
@@ -39,6 +40,7 @@ export class OpenFiles {
     const entry = this.#acquire(path);
     try {
       const file = await entry.opening;
+      entry.pages = file.pages;
       if (file.pages !== undefined) this.verified?.beforeRead(path, file.pages, position, into.length);
       return await file.read(into, position);
     } catch (error) {
@@ -49,15 +51,11 @@ export class OpenFiles {
     }
   }
 
-  /** @returns undefined if the file cannot be opened or mapped. A `read` reports the error. */
-  async withPages<Value>(path: string, use: (pages: CachedPages) => Value): Promise<Value | undefined> {
-    const entry = this.#acquire(path);
-    try {
-      const file = await entry.opening.catch(() => undefined);
-      return file?.pages === undefined ? undefined : use(file.pages);
-    } finally {
-      this.#release(entry);
-    }
+  /** Valid until the caller next awaits. Undefined unless a `read` has left the file open. */
+  pagesOf(path: string): CachedPages | undefined {
+    const entry = this.#entries.get(path);
+    if (entry !== undefined) this.#touch(entry);
+    return entry?.pages;
   }
 
   /**
@@ -93,17 +91,21 @@ export class OpenFiles {
   #acquire(path: string): Entry {
     const known = this.#entries.get(path);
     if (known !== undefined) {
-      // Reinsert to keep the map in LRU order.
-      this.#entries.delete(path);
-      this.#entries.set(path, known);
+      this.#touch(known);
       known.users += 1;
       return known;
     }
-    const entry: Entry = { path, opening: this.#open(path), users: 1, isForgotten: false };
+    const entry: Entry = { path, opening: this.#open(path), pages: undefined, users: 1, isForgotten: false };
     this.#entries.set(path, entry);
     entry.opening.catch(() => this.#drop(entry));
     this.#evict(this.#filesMax);
     return entry;
+  }
+
+  /** Reinserts the entry to keep the map in LRU order. */
+  #touch(entry: Entry): void {
+    this.#entries.delete(entry.path);
+    this.#entries.set(entry.path, entry);
   }
 
   async #open(path: string): Promise<DiskFile> {

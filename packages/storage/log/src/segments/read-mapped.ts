@@ -12,37 +12,32 @@ import type { LogState } from "./state.ts";
 const mappedBytesMin = 65_536;
 
 /**
+ * It needs no lock: whatever replaces or truncates a file first forgets its verified ranges.
  * @param from in [logStart, below).
  * @returns undefined if the batches must be read.
  */
-export async function readMapped(
-  state: LogState,
-  from: Offset,
-  bytesMax: number,
-  below: number,
-): Promise<ReadResult | undefined> {
+export function readMapped(state: LogState, from: Offset, bytesMax: number, below: number): ReadResult | undefined {
   const { generation } = state;
   const { files } = state.context;
   const { verified } = files;
+  if (verified === undefined || state.corruption.at(from) !== undefined) return undefined;
   const path = state.segmentOf(from)?.path;
-  if (verified === undefined || path === undefined) return undefined;
-  return files.withPages(path, (pages) => {
-    if (state.generation !== generation) return undefined;
-    const span = verified.find(path, pages, from, state.hints.at(from), bytesMax, below);
-    if (span === undefined || span.end - span.position < mappedBytesMin) return undefined;
-    const byteLength = span.end - span.position;
-    const chunk = pages.map(span.position, byteLength, (copy) => {
-      const isIntact = copy.length === byteLength && areValid(state, generation, copy, from);
-      // The next read then finds and reports the corruption.
-      if (!isIntact) verified.forget(path);
-      return isIntact;
-    });
-    if (chunk === undefined) return undefined;
-    const nextOffset = span.nextOffset as Offset;
-    state.hints.note(from, nextOffset, span.end);
-    state.mappedEnd = Math.max(state.mappedEnd, nextOffset);
-    return { kind: "batches", chunks: [chunk], byteLength, nextOffset };
+  const pages = path === undefined ? undefined : files.pagesOf(path);
+  if (path === undefined || pages === undefined) return undefined;
+  const span = verified.find(path, pages, from, state.hints.at(from), bytesMax, below);
+  if (span === undefined || span.end - span.position < mappedBytesMin) return undefined;
+  const byteLength = span.end - span.position;
+  const chunk = pages.map(span.position, byteLength, (copy) => {
+    const isIntact = copy.length === byteLength && areValid(state, generation, copy, from);
+    // The next read then finds and reports the corruption.
+    if (!isIntact) verified.forget(path);
+    return isIntact;
   });
+  if (chunk === undefined) return undefined;
+  const nextOffset = span.nextOffset as Offset;
+  state.hints.note(from, nextOffset, span.end);
+  state.mappedEnd = Math.max(state.mappedEnd, nextOffset);
+  return { kind: "batches", chunks: [chunk], byteLength, nextOffset };
 }
 
 function areValid(state: LogState, generation: number, batches: Uint8Array, from: number): boolean {

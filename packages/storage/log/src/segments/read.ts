@@ -1,5 +1,5 @@
-// Reads batches from the tail cache or the disk. Disk reads verify header, CRC, offset and leader
-// epoch. A corrupt range is reported and never served; the data after it stays readable.
+// Reads batches from the tail cache, a mapping or the disk. Disk reads verify header, CRC, offset and
+// leader epoch. A corrupt range is reported and never served; the data after it stays readable.
 
 import { CorruptionError, type Offset, type ReadMemory } from "@varve/model";
 import { baseOffsetOf, lastOffsetOf } from "@varve/record";
@@ -38,9 +38,11 @@ export function readFromMemory(
   from: Offset,
   bytesMax: number,
   below: Offset,
-  _memory: ReadMemory = "owned",
+  memory: ReadMemory = "owned",
 ): ReadResult | undefined {
-  return checkBounds(state, from, below) ?? state.tail.read(from, bytesMax, Math.min(below, state.active.end));
+  const limit = Math.min(below, state.active.end);
+  const cached = checkBounds(state, from, below) ?? state.tail.read(from, bytesMax, limit);
+  return cached ?? (memory === "mapped" ? readMapped(state, from, Math.min(bytesMax, readBytesMax), limit) : undefined);
 }
 
 /** See `PartitionLog.readStored`. */
@@ -81,13 +83,9 @@ export async function readFromDisk(
   if (known !== undefined) return { kind: "damaged", error: known.error, from, resumeAt: known.resumeAt };
   const { generation } = state;
   try {
-    const limit = Math.min(below, state.active.end);
-    const mayMap = memory === "mapped" && state.context.ports.disk.canMap === true;
-    const mapped = mayMap ? await readMapped(state, from, Math.min(bytesMax, readBytesMax), limit) : undefined;
-    const mustRead = mapped === undefined && state.generation === generation;
-    const result = mustRead ? await new DiskRead(state, from, bytesMax, limit, memory).run() : mapped;
-    if (result !== undefined && state.generation === generation) return result;
-    if (result?.kind === "batches") releaseAll(result.chunks);
+    const result = await new DiskRead(state, from, bytesMax, Math.min(below, state.active.end), memory).run();
+    if (state.generation === generation) return result;
+    if (result.kind === "batches") releaseAll(result.chunks);
   } catch (error) {
     if (state.generation === generation) throw error;
   }
@@ -137,6 +135,7 @@ class DiskRead {
         first.base,
       );
     }
+    if (this.#memory === "mapped") this.#state.context.files.verified?.track(segment.path);
     await this.#seekToStart(segment);
     for (;;) {
       const result = await this.#step(segment);

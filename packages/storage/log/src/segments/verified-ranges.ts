@@ -49,13 +49,18 @@ export class VerifiedRanges {
 
   /** Records the batches that were just written at `position`. */
   noteWritten(path: string, position: number, batches: Uint8Array): void {
-    const file = this.#files.get(path) ?? this.#track(path);
+    const file = this.#files.get(path) ?? this.#addFile(path);
     // The clock rounds down.
     file.writtenMs = this.#clock.wallMs() + 1;
     this.#add(path, file, position, batches);
   }
 
-  /** Records batches that were read and verified after a call of `find`. */
+  /** Call before a read whose batches go to `noteVerified`, so that it sees the modification time. */
+  track(path: string): void {
+    if (!this.#files.has(path)) this.#addFile(path);
+  }
+
+  /** Records batches that a read has verified, unless the file was forgotten meanwhile. */
   noteVerified(path: string, position: number, batches: Uint8Array): void {
     const file = this.#files.get(path);
     if (file !== undefined) this.#add(path, file, position, batches);
@@ -90,7 +95,8 @@ export class VerifiedRanges {
     bytesMax: number,
     below: number,
   ): Span | undefined {
-    const file = this.#files.get(path) ?? this.#track(path);
+    const file = this.#files.get(path);
+    if (file === undefined) return undefined;
     this.#touch(path, file);
     this.#dropIfModified(file, pages);
     const wanted = select(file.spans, from, hint, bytesMax, below);
@@ -100,7 +106,7 @@ export class VerifiedRanges {
     return file.spans.length === count ? wanted : select(file.spans, from, hint, bytesMax, below);
   }
 
-  #track(path: string): TrackedFile {
+  #addFile(path: string): TrackedFile {
     const file: TrackedFile = { spans: [], writtenMs: 0 };
     this.#files.set(path, file);
     this.#spanCount += 1;

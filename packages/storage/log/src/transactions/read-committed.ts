@@ -20,12 +20,11 @@ export function readCommitted(
   memory: ReadMemory = "owned",
 ): CommittedReadResult | Promise<CommittedReadResult> {
   const read = readFromMemory(state, from, bytesMax, below, memory);
-  if (read !== undefined) {
-    if (read.kind !== "batches" || read.byteLength === 0) return read;
-    const ranges = findAbortedInMemory(state, from, read.nextOffset);
-    if (ranges !== undefined) return withAborted(read, ranges);
-    releaseAll(read.chunks);
-  }
+  if (read === undefined) return state.swapLock.read(() => readFromDisk(state, from, bytesMax, below, memory));
+  if (read.kind !== "batches" || read.byteLength === 0) return read;
+  const ranges = findAbortedInMemory(state, from, read.nextOffset);
+  if (ranges !== undefined && canMatch(read, ranges)) return withAborted(read, ranges);
+  releaseAll(read.chunks);
   return state.swapLock.read(() => readFromDisk(state, from, bytesMax, below, memory));
 }
 
@@ -36,15 +35,14 @@ async function readFromDisk(
   below: Offset,
   memory: ReadMemory,
 ): Promise<CommittedReadResult> {
-  for (let allowed = memory; ; ) {
+  for (let mayMap = memory === "mapped"; ; mayMap = false) {
     const { generation } = state;
-    const read = await readStored(state, from, bytesMax, below, allowed);
+    const cached = mayMap ? readFromMemory(state, from, bytesMax, below, memory) : undefined;
+    const read = cached ?? (await readStored(state, from, bytesMax, below, memory));
     if (read.kind !== "batches" || read.byteLength === 0) return read;
     try {
       const ranges = await findAborted(state, from, read.nextOffset);
-      const isCurrent = state.generation === generation;
-      // Matching aborted ranges reads every batch header, which must not come from a mapping.
-      if (isCurrent && (ranges.length === 0 || !read.chunks.some(isMapped))) return withAborted(read, ranges);
+      if (state.generation === generation && canMatch(read, ranges)) return withAborted(read, ranges);
     } catch (error) {
       if (state.generation === generation) {
         releaseAll(read.chunks);
@@ -52,8 +50,12 @@ async function readFromDisk(
       }
     }
     releaseAll(read.chunks);
-    if (allowed === "mapped") allowed = "pooled";
   }
+}
+
+/** Matching aborted ranges reads every batch header, which must not come from a mapping. */
+function canMatch({ chunks }: Extract<ReadResult, { kind: "batches" }>, ranges: readonly AbortedRange[]): boolean {
+  return ranges.length === 0 || !chunks.some(isMapped);
 }
 
 /**

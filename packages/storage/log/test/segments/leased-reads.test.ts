@@ -8,25 +8,27 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { toOffset } from "@varve/model";
-import { emptyBatch } from "@varve/record";
+import { emptyBatch, stampBatch } from "@varve/record";
 import { DiskError, isMapped, releaseAll, type TcpSocket } from "@varve/runtime";
 import { DataPath, nodeClock, nodeDisk, nodeTcp } from "@varve/runtime/node";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { KeyMap } from "../../src/compaction/key-map.ts";
 import type { ReadResult } from "../../src/log.ts";
 import { createSegmentContext } from "../../src/segments/context.ts";
 import { createSegmentedLog, openSegmentedLog } from "../../src/segments/disk-segmented-log.ts";
-import { basesOf, batchAt, compression, joined, logDirectory, topicConfig } from "./harness.ts";
+import { batchOf, compacted, recordsIn } from "../compaction/rig.ts";
+import { markerOf, producerId } from "../transactions/rig.ts";
+import { basesOf, batchAt, batchesOf, compression, joined, logDirectory, topicConfig } from "./harness.ts";
 
 const zero = toOffset(0);
 const logger = { debug() {}, info() {}, warn() {}, error() {}, with: () => logger };
-const config = topicConfig();
 const valueBytes = 40_000;
 const batchBytes = batchAt(0, { valueBytes }).length;
 const hasNativePath = new DataPath("auto", logger).name === "native";
 const tmpfsMagic = 0x01021994;
 const canEvict = hasNativePath && statfsSync(tmpdir()).type !== tmpfsMagic;
 
-async function startLog(choice: "native" | "portable", batchCount = 30) {
+async function startLog(choice: "native" | "portable", batchCount = 30, config = topicConfig()) {
   const directory = mkdtempSync(join(tmpdir(), "varve-leased-"));
   const disk = nodeDisk(directory, new DataPath(choice, logger));
   const newContext = () =>
@@ -120,6 +122,48 @@ describe.each(hasNativePath ? (["portable", "native"] as const) : (["portable"] 
     }
   });
 
+  test("compaction leaves held chunks intact, and later reads see the new segment", async () => {
+    const rig = await startLog(choice, 0, compacted({ "segment.bytes": 1 << 23 }));
+    for (let offset = 0; offset < 8; offset++) {
+      const batch = batchOf([[`key ${offset % 4}`, "v".repeat(valueBytes)]], 0);
+      stampBatch(batch, 0, offset, 0);
+      rig.batches.push(batch);
+      rig.log.appendStamped(batch);
+    }
+    const chunks = await rig.hold();
+    await rig.log.roll();
+    await rig.log.sync();
+    const keys = new KeyMap(4096, 1);
+    await rig.log.compact({
+      keyMap: () => keys,
+      freeBytesMin: 0,
+      highWatermark: () => rig.log.logEnd,
+      isOnline: () => true,
+      pinned: (work) => work(),
+      exclusive: (work) => work(),
+      roll: () => rig.log.roll(),
+      advanceRecoveryPoint: async () => void (await rig.log.sync()),
+    });
+    expectBytes(chunks, rig.batches);
+    expect(recordsIn(batchesOf(await rig.read(0))).map(({ offset }) => offset)).toEqual([4, 5, 6, 7]);
+  });
+
+  test("a committed read reports aborted batches", async () => {
+    const rig = await startLog(choice, 4);
+    const producer = { id: producerId(1), epoch: 0, baseSequence: 0 };
+    for (const batch of [
+      batchOf([["k", "v"]], 0, { producer, isTransactional: true }),
+      markerOf(producer.id, "ABORT"),
+    ]) {
+      stampBatch(batch, 0, rig.log.logEnd, 0);
+      rig.log.appendStamped(batch);
+    }
+    releaseAll(await rig.hold());
+    const whole = await rig.log.readCommitted(zero, 1 << 23, rig.log.logEnd, "mapped");
+    expect(whole).toMatchObject({ nextOffset: 6, aborted: [{ producerId: producer.id, firstOffset: 4 }] });
+    expect(chunksOf(whole).some(isMapped)).toBe(false);
+  });
+
   test("a bit that another process flips is detected", async () => {
     const rig = await startLog(choice);
     releaseAll(await rig.hold());
@@ -173,6 +217,7 @@ describe.skipIf(!hasNativePath)("native path", () => {
   test("batches from before a restart are mapped only after a read has verified them", async () => {
     const rig = await startLog("native");
     await rig.reopen();
+    await rig.log.read(zero, 1, rig.log.logEnd);
     expect(chunksOf(await rig.read(0)).some(isMapped)).toBe(false);
     releaseAll(await rig.hold());
   });
@@ -210,6 +255,7 @@ describe.skipIf(!hasNativePath)("native path", () => {
 
   test.skipIf(!canEvict)("evicted batches are read, not mapped", async () => {
     const rig = await startLog("native");
+    releaseAll(await rig.hold());
     await rig.log.sync();
     evict(rig.file);
     const chunks = chunksOf(await rig.read(0));
