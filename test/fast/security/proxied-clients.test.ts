@@ -89,3 +89,13 @@ test("an old password gets 401 on an HTTP connection that has used it", async ()
   expect(await scrape("old")).toMatchObject({ status: 401, isReused: true });
   expect(await scrape("new")).toMatchObject({ status: 200 });
 });
+
+test("a client changes its own password, and its session then ends", async () => {
+  await root.admin.security.createUser("dave", "old");
+  await root.admin.security.createAcls([
+    { principal: "User:dave", operation: "alter", resourceType: "cluster", resourceName: "kafka-cluster" },
+  ]);
+  await using dave = await connect(cluster.bootstrap, { tls: { ca }, auth: { username: "dave", password: "old" } });
+  await dave.admin.security.setPassword("dave", "new");
+  await expect(dave.admin.security.whoAmI()).rejects.toMatchObject({ code: "SASL_AUTHENTICATION_FAILED" });
+});
