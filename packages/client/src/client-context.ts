@@ -10,8 +10,8 @@ import type { CoordinatorCalls } from "./routing/coordinator-calls.ts";
 export type ClientPorts = Pick<Ports, "clock" | "entropy" | "network" | "compression"> & {
   /** Needed for SCRAM logins, and to set passwords. */
   readonly hashing?: Hashing | undefined;
-  /** Learns the size of each consumed batch, so that it can help the garbage collector. */
-  readonly heap?: { allocated(bytes: number): void } | undefined;
+  /** Learns the size of each consumed batch and of all fetched ones, so that it can help the garbage collector. */
+  readonly heap?: { consumed(bytes: number, aliveBytes: number): void } | undefined;
 };
 
 /** The calls and objects whose options are checked, as warnings name them. */

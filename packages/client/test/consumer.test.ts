@@ -300,7 +300,7 @@ test("several topics, or single partitions, are read by one consumer", () =>
     expect(() => two.position(0)).toThrowError("pass { topic, partition }");
   }));
 
-test("a backlog is fetched with two requests per broker, and each partition stays in order", () =>
+test("a backlog is fetched with several requests per broker, and each partition stays in order", () =>
   withBroker(async ({ cluster, run, varve }) => {
     cluster.create("orders", 4);
     const value = new Uint8Array(50_000);
@@ -315,5 +315,5 @@ test("a backlog is fetched with two requests per broker, and each partition stay
       expect(offsets).toEqual(Array.from({ length: 60 }, (_, offset) => offset));
     }
     const sizes = cluster.fetchRequests.map(({ entries }) => entries.length);
-    expect(sizes.slice(0, 4)).toEqual([4, 2, 2, 2]);
+    expect(sizes.slice(0, 4)).toEqual([4, 1, 1, 1]);
   }));

@@ -9,37 +9,44 @@ describe("with a fake clock", () => {
   beforeEach(() => void vi.useFakeTimers());
   afterEach(() => void vi.useRealTimers());
 
-  function consume(ballast: YoungBallast, mebibytesPerSecond: number, seconds: number): void {
+  function consume(ballast: YoungBallast, mebibytesPerSecond: number, seconds: number, aliveMebibytes = 1): void {
     for (let count = 0; count < mebibytesPerSecond * seconds; count++) {
       vi.advanceTimersByTime(1_000 / mebibytesPerSecond);
-      ballast.allocated(mebibyte);
+      ballast.consumed(mebibyte, aliveMebibytes * mebibyte);
     }
   }
 
   test.each([
     ["20.19.0", 0],
-    ["22.12.0", 0],
-    ["24.17.0", 96],
-    ["26.10.0", 32],
+    ["22.12.0", 24],
+    ["24.17.0", 120],
+    ["26.10.0", 56],
   ])("a fast consumer on Node %s holds %i MiB", (version, mebibytes) => {
     const ballast = new YoungBallast(version);
     consume(ballast, 100, 2);
-    expect(ballast.heldBytes).toBe(mebibytes * mebibyte);
+    expect(ballast.youngBytes).toBe(mebibytes * mebibyte);
+  });
+
+  test("a consumer with a full prefetch buffer gets later collections", () => {
+    const ballast = new YoungBallast("26.10.0");
+    consume(ballast, 100, 2);
+    consume(ballast, 100, 2, 8);
+    expect(ballast.youngBytes).toBe(32 * mebibyte);
   });
 
   test("a slow consumer holds none", () => {
     const ballast = new YoungBallast("26.10.0");
     consume(ballast, 10, 20);
-    expect(ballast.heldBytes).toBe(0);
+    expect(ballast.youngBytes).toBe(0);
   });
 
   test("ballast stays during a load and is freed after it", () => {
     const ballast = new YoungBallast("26.10.0");
     consume(ballast, 50, 15);
     vi.advanceTimersByTime(5_000);
-    expect(ballast.heldBytes).toBe(32 * mebibyte);
+    expect(ballast.youngBytes).toBe(56 * mebibyte);
     vi.advanceTimersByTime(5_000);
-    expect(ballast.heldBytes).toBe(0);
+    expect(ballast.youngBytes).toBe(0);
   });
 });
 
@@ -53,8 +60,8 @@ test("V8 frees a stream of buffers in young collections", async () => {
       // By now V8 has raised the limit that a new heap starts with.
       if (count === 2048) profiler.start();
       const buffer = Buffer.allocUnsafeSlow(${mebibyte});
-      if (count % 128 === 0) kept.push(buffer);
-      youngBallast.allocated(buffer.length);
+      if (count % 512 === 0) kept.push(buffer);
+      youngBallast.consumed(buffer.length, buffer.length);
       await new Promise(setImmediate);
     }
     console.log(JSON.stringify(profiler.stop().statistics.map(({ gcType }) => gcType)));`;
@@ -62,7 +69,7 @@ test("V8 frees a stream of buffers in young collections", async () => {
   const flags = ["--single-threaded-gc", "--input-type=module"];
   const { stdout } = await promisify(execFile)(process.execPath, [...flags, "--eval", program]);
   const collections = JSON.parse(stdout) as string[];
-  expect(collections.filter((type) => type === "Scavenge").length).toBeGreaterThan(50);
-  // Without ballast there are about 10.
+  // One per 8 MiB. Without ballast there are at most 32.
+  expect(collections.filter((type) => type === "Scavenge").length).toBeGreaterThan(200);
   expect(collections.filter((type) => type === "MarkSweepCompact").length).toBeLessThan(5);
 });

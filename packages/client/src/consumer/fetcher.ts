@@ -24,6 +24,7 @@ export const quietMsMax = 10_000;
 
 /** A response of this size suggests a backlog. */
 const backlogBytesMin = 524_288;
+const backlogRequestsMax = 8;
 
 export interface FetcherOwner extends OutcomeOwner {
   readonly positions: readonly PartitionPosition[];
@@ -66,6 +67,13 @@ export class Fetcher {
     this.#outcomes = new FetchOutcomes(context.ports.compression, owner.isolation, owner);
     this.#waits = new FetchWaits(context, owner.isolation);
     this.#alarm = new Alarm(context.ports.clock, () => this.schedule());
+  }
+
+  /** Bytes received but not yet consumed. */
+  get heldBytes(): number {
+    let bytes = 0;
+    for (const route of this.#routes.values()) bytes += route.heldBytes;
+    return bytes;
   }
 
   /** Schedules fetches for the partitions that need one. */
@@ -203,14 +211,10 @@ export class Fetcher {
       }
       return;
     }
-    // With two requests for a backlog, the broker reads one while this process handles the other.
-    if (call.inFlight === 0 && requested.length > 1 && route.lastResponseBytes >= backlogBytesMin) {
-      const half = requested.length >> 1;
-      this.#request(route, call, requested.slice(0, half), nowMs);
-      this.#request(route, call, requested.slice(half), nowMs);
-    } else {
-      this.#request(route, call, requested, nowMs);
-    }
+    const count = Math.max(1, requestsMax(route) - call.inFlight);
+    const size = Math.ceil(requested.length / count);
+    for (let at = 0; at < requested.length; at += size)
+      this.#request(route, call, requested.slice(at, at + size), nowMs);
   }
 
   #request(route: Route, call: FetchCall, requested: readonly PartitionFetch[], nowMs: number): void {
@@ -274,6 +278,15 @@ export class Fetcher {
     held.dispatched();
     this.schedule();
   }
+}
+
+/**
+ * A backlog is spread over several requests, as far as the bandwidth allows. The broker then reads
+ * one while this process handles another, and small responses die in V8's young generation.
+ */
+function requestsMax({ lastResponseBytes, size }: Route): number {
+  if (lastResponseBytes < backlogBytesMin) return 1;
+  return Math.min(backlogRequestsMax, Math.max(2, Math.floor(size.bytes / backlogBytesMin)));
 }
 
 /** Returns a response's bytes to the window once all its batches are released. */

@@ -1,8 +1,7 @@
-// The core of every consumer: queues fetched batches, advances positions as they are consumed, and
-// applies the `onOutOfRange` and `onDamaged` policies.
+// The core of every consumer: queues fetched batches, and advances positions as they are consumed.
 
 import type { AbortedTransaction, Isolation } from "@varve/api";
-import { ClusterError, type Failure, type Offset } from "@varve/model";
+import { ClusterError, type Offset } from "@varve/model";
 import { Backoff, turn } from "@varve/runtime";
 import { isAccessError } from "@varve/transport-grpc";
 import type { ClientContext } from "../client-context.ts";
@@ -15,24 +14,16 @@ import type { CheckedBatches } from "./checked-batches.ts";
 import { ConsumedBatch } from "./consumed-batch.ts";
 import { type Assignment, type ConsumerOptions, isolationOf } from "./consumer-options.ts";
 import { DeliveryQueue, type Ending } from "./delivery-queue.ts";
-import type { LogRange, ResponseLease } from "./fetch-outcomes.ts";
+import type { ResponseLease } from "./fetch-outcomes.ts";
 import { Fetcher } from "./fetcher.ts";
 import { type Located, locate, type Place, type PlacedPartition } from "./locator.ts";
 import { type Resolved, resolveRange } from "./places.ts";
 import { PartitionPosition } from "./position.ts";
+import { type GroupControl, PositionRecovery } from "./position-recovery.ts";
 import type { BatchSource } from "./record-stream.ts";
 
 interface Start extends PlacedPartition {
   readonly position: PartitionPosition;
-}
-
-/**
- * Given instead of a list of partitions by a group member, which calls `add` and `remove`. The
- * member also decides when reading ends, and learns of deleted topics from its coordinator.
- */
-export interface GroupControl {
-  /** The log does not hold `position.fetchFrom`, and reading continues at `offset`. */
-  reset(position: PartitionPosition, offset: Offset): void;
 }
 
 export interface AddedPartition extends TopicPartition, Located {
@@ -53,6 +44,7 @@ export class PartitionReader implements BatchSource {
   readonly #group: GroupControl | undefined;
   readonly #backoff: Backoff;
   readonly #fetcher: Fetcher;
+  readonly #recovery: PositionRecovery;
   readonly #queue = new DeliveryQueue(() => this.#fetcher.schedule());
   readonly #ending = new AbortController();
   readonly #onClosed: () => void;
@@ -81,13 +73,21 @@ export class PartitionReader implements BatchSource {
     this.#group = "reset" in what ? what : undefined;
     const items = "reset" in what ? undefined : resolveAssignments(context, what);
     this.#backoff = new Backoff(context.ports.entropy, context.retryBackoffMs, context.retryBackoffMsMax);
+    this.#recovery = new PositionRecovery(this.#options, this.#isolation, this.#group, {
+      locate: (partitions) => locate(context, this.#backoff, partitions, this.#ending.signal),
+      skipTo: (position, nextOffset) => this.#skipTo(position, nextOffset),
+      stop: (position, error) => this.#stop(position, error),
+      checkDone: () => this.#checkDone(),
+      scheduleFetch: () => this.#fetcher.schedule(),
+      failed: (error) => this.#end({ kind: "failed", error }),
+    });
     this.#fetcher = new Fetcher(context, settings, this.#backoff, {
       positions: this.positions,
       isolation: this.#isolation,
       fetched: (position, batches, held, aborted) => this.#fetched(position, batches, held, aborted),
-      corrupt: (position, message, resumeAt) => this.#onCorruption(position, message, resumeAt),
-      outOfRange: (position, failure, range) => this.#outOfRange(position, failure, range),
-      truncated: (position, range) => this.#truncated(position, range),
+      corrupt: (position, message, resumeAt) => this.#recovery.onCorruption(position, message, resumeAt),
+      outOfRange: (position, failure, range) => this.#recovery.outOfRange(position, failure, range),
+      truncated: (position, range) => this.#recovery.truncated(position, range),
       failed: (error) => this.#end({ kind: "failed", error }),
     });
     this.#stopListening = context.metadata.onLookUp((names) => this.#onMetadata(names));
@@ -107,7 +107,7 @@ export class PartitionReader implements BatchSource {
     // A position past its end is never fetched, so no response would report it as out of range.
     if (this.#options.until === "end" && offset > end!) {
       const message = `${position.name}: offset ${offset} is beyond the end of the log, ${end}`;
-      this.#outOfRange(position, { code: "OFFSET_OUT_OF_RANGE", message }, { highWatermark: end! });
+      this.#recovery.outOfRange(position, { code: "OFFSET_OUT_OF_RANGE", message }, { highWatermark: end! });
     }
     this.#fetcher.schedule();
     return position;
@@ -145,7 +145,7 @@ export class PartitionReader implements BatchSource {
       position.startAt(place.offset as Offset);
       this.#fetcher.schedule();
     } else {
-      await this.#relocate(position, place);
+      await this.#recovery.relocate(position, place);
     }
   }
 
@@ -172,7 +172,7 @@ export class PartitionReader implements BatchSource {
     try {
       const batch = await this.#queue.take(signal);
       if (batch === undefined) this.close();
-      else this.#context.ports.heap?.allocated(batch.byteLength);
+      else this.#context.ports.heap?.consumed(batch.byteLength, this.#fetcher.heldBytes);
       return batch;
     } catch (error) {
       // A caller that only aborted its wait is expected to call again.
@@ -269,7 +269,7 @@ export class PartitionReader implements BatchSource {
       skipRedrivenIn: this.#group && position.topicId,
       compression: this.#context.ports.compression,
       onDamage: (error) => {
-        if (!this.#shouldSkip(error)) throw error;
+        if (!this.#recovery.shouldSkip(error)) throw error;
       },
     });
     position.bufferedBytes += batch.byteLength;
@@ -278,18 +278,6 @@ export class PartitionReader implements BatchSource {
       position.fetchFrom = batches.nextOffset;
       this.#checkDone();
     }
-  }
-
-  #onCorruption(position: PartitionPosition, message: string, resumeAt: Offset): void {
-    const { topic, partition, fetchFrom: from } = position;
-    const what = `${position.name}: the records from offset ${from} to ${resumeAt - 1} cannot be read: ${message}`;
-    const error = new DamagedRecordsError("CORRUPT_MESSAGE", what, { topic, partition, from, resumeAt });
-    if (!this.#shouldSkip(error)) {
-      this.#stop(position, error);
-      return;
-    }
-    position.suspectAt = undefined;
-    this.#skipTo(position, resumeAt);
   }
 
   #skipTo(position: PartitionPosition, nextOffset: Offset): void {
@@ -302,72 +290,6 @@ export class PartitionReader implements BatchSource {
       );
     position.fetchFrom = nextOffset;
     this.#checkDone();
-  }
-
-  #shouldSkip(error: DamagedRecordsError): boolean {
-    const { onDamaged = "throw" } = this.#options;
-    return (typeof onDamaged === "function" ? onDamaged(error) : onDamaged) === "skip";
-  }
-
-  #outOfRange(position: PartitionPosition, failure: Failure, range: LogRange): void {
-    const { highWatermark } = range;
-    if (highWatermark === undefined || highWatermark >= position.fetchFrom) this.#resetOrStop(position, failure, range);
-    else void this.#checkEnd(position, failure).catch((error: unknown) => this.#end({ kind: "failed", error }));
-  }
-
-  /**
-   * A new leader's high watermark can lag behind what the old leader served. ListOffsets succeeds
-   * only once it has caught up, so it shows whether the position is really out of range.
-   */
-  async #checkEnd(position: PartitionPosition, failure: Failure): Promise<void> {
-    const { fetchFrom, topicId } = position;
-    const latest = await this.#locate(position, "latest", "read-uncommitted");
-    if (latest === undefined) return;
-    position.state = "reading";
-    if (latest.offset < fetchFrom && latest.topicId === topicId)
-      this.#resetOrStop(position, failure, { highWatermark: latest.offset });
-    this.#fetcher.schedule();
-  }
-
-  #truncated(position: PartitionPosition, range: LogRange): void {
-    const message = `${position.name}: the log was truncated; records already read below offset ${position.fetchFrom} are gone`;
-    this.#resetOrStop(position, { code: "OFFSET_OUT_OF_RANGE", message }, range);
-  }
-
-  /** Applies `onOutOfRange`. */
-  #resetOrStop(position: PartitionPosition, { message }: Failure, { highWatermark, logStart }: LogRange): void {
-    // A group that was idle for longer than the retention time must be able to start again.
-    const hasExpired = this.#group !== undefined && logStart !== undefined && logStart > position.fetchFrom;
-    const { onOutOfRange = hasExpired ? "earliest" : "throw" } = this.#options;
-    if (onOutOfRange === "throw") {
-      const advice = this.#group === undefined ? "" : "; move the group with `varve group seek`, or set onOutOfRange";
-      this.#stop(position, new ClusterError("OFFSET_OUT_OF_RANGE", message + advice));
-      return;
-    }
-    // The high watermark may lie inside an open transaction, so the last stable offset is looked up.
-    const latest = this.#isolation === "read-uncommitted" ? highWatermark : undefined;
-    const offset = onOutOfRange === "earliest" ? logStart : latest;
-    if (offset !== undefined) this.#resetTo(position, offset);
-    else
-      void this.#locateAndReset(position, onOutOfRange).catch((error: unknown) => this.#end({ kind: "failed", error }));
-  }
-
-  async #locateAndReset(position: PartitionPosition, place: Place): Promise<void> {
-    if (this.#group === undefined) return this.#relocate(position, place);
-    const located = await this.#locate(position, place);
-    if (located === undefined || located.topicId !== position.topicId) return;
-    position.state = "reading";
-    this.#resetTo(position, located.offset);
-    this.#fetcher.schedule();
-  }
-
-  #resetTo(position: PartitionPosition, offset: Offset): void {
-    const { generation } = position;
-    this.#group?.reset(position, offset);
-    // The application's callback may have called seek or close.
-    if (position.generation !== generation) return;
-    this.#skipTo(position, offset);
-    position.lastFetched = undefined;
   }
 
   /** Stops the partition. The application gets the error after the batches already queued. */
@@ -418,7 +340,9 @@ export class PartitionReader implements BatchSource {
       );
       return;
     }
-    void this.#relocate(position, onOutOfRange).catch((error: unknown) => this.#end({ kind: "failed", error }));
+    void this.#recovery
+      .relocate(position, onOutOfRange)
+      .catch((error: unknown) => this.#end({ kind: "failed", error }));
   }
 
   /** New partitions start at "earliest", since all their records postdate the consumer's start. */
@@ -426,36 +350,10 @@ export class PartitionReader implements BatchSource {
     const known = new Set(read.map(({ partition }) => partition));
     for (let partition = 0; partition < count; partition += 1) {
       if (known.has(partition)) continue;
-      void this.#relocate(this.#newPosition(topic, partition), "earliest").catch((error: unknown) =>
-        this.#end({ kind: "failed", error }),
-      );
+      void this.#recovery
+        .relocate(this.#newPosition(topic, partition), "earliest")
+        .catch((error: unknown) => this.#end({ kind: "failed", error }));
     }
-  }
-
-  async #relocate(position: PartitionPosition, place: Place): Promise<void> {
-    position.restartAt(position.fetchFrom);
-    const located = await this.#locate(position, place);
-    if (located === undefined) return;
-    position.topicId = located.topicId;
-    position.startAt(located.offset);
-    this.#checkDone();
-    this.#fetcher.schedule();
-  }
-
-  /**
-   * Suspends fetching during the lookup.
-   * @returns undefined if the partition was repositioned meanwhile.
-   */
-  async #locate(position: PartitionPosition, place: Place, isolation = this.#isolation): Promise<Located | undefined> {
-    position.state = "locating";
-    const { generation, topic, partition } = position;
-    const [located] = await locate(
-      this.#context,
-      this.#backoff,
-      [{ topic, partition, place, isolation }],
-      this.#ending.signal,
-    );
-    return position.generation === generation ? located : undefined;
   }
 
   /** Frees buffers and streams after an error, since the application may never call `take` again. */

@@ -1,74 +1,100 @@
 // Lets V8 free a fast consumer's buffers in young collections, without flags or forced collections.
 //
-// V8 starts a full collection when buffers grow 64 MiB past their low point, and a young one when
-// the young buffers reach twice its default semi-space size. From Node 24 on that is 64 MiB or
-// more, so the full collection comes first and takes half of a consumer's CPU. Ballast is young but
-// never freed, so it counts towards the second limit only. Its pages are never touched.
+// V8 starts a full collection when buffers have grown past their low point by 64 MiB, or by the old
+// generation's headroom, which in a small heap is 8 MiB. It starts a young collection only when the
+// young buffers reach 32 to 128 MiB. So full collections come first, and take half of a consumer's
+// CPU. Ballast is young but never freed, so it counts towards the last limit only. Its pages are
+// never touched.
 
 import { Buffer } from "node:buffer";
 import process from "node:process";
 
 const mebibyte = 1_048_576;
-/** Young buffers at which Node 20 and 22 collect, and other versions do with ballast. */
-const collectAtBytes = 32 * mebibyte;
-/** Renewing a piece lowers V8's low point by this much. */
-const pieceBytes = 4 * mebibyte;
-/** A buffer is promoted when it survives two collections, so ballast is renewed far more often. */
-const renewAfterBytes = 2 * mebibyte;
-/** Ballast is taken or kept when this much is allocated within `busyMsMax`. */
-const busyBytes = 64 * mebibyte;
+const pieceBytes = 8 * mebibyte;
+/** Young buffers at which V8 is made to collect, while few are alive. */
+const earlyBytes = 8 * mebibyte;
+/** The same while more than `fewBytesMax` are alive, since a buffer that survives twice is promoted. */
+const lateBytes = 32 * mebibyte;
+const fewBytesMax = 3 * mebibyte;
+/** Ballast must be renewed between any two collections. */
+const renewAfterBytes = mebibyte / 2;
+/** Ballast is taken or kept when this much is consumed within `busyMsMax`. */
+const periodBytes = 64 * mebibyte;
 const busyMsMax = 2_000;
 const idleMs = 10_000;
 
-/** An ArrayBuffer. Node 20 lacks the method, but needs no ballast. */
+/** An ArrayBuffer, from Node 22 on. */
 interface Piece {
   transfer(length?: number): Piece;
 }
 
 export class YoungBallast {
-  readonly #pieceCount: number;
-  #pieces: Piece[] = [];
+  readonly #limitBytes: number | undefined;
+  readonly #pieces: Piece[] = [];
+  /** The other pieces are left to be promoted, and then do not count. */
+  #youngCount = 0;
   #idleTimer: NodeJS.Timeout | undefined;
   #unrenewedBytes = 0;
-  #periodBytes = 0;
-  #periodStartMs = performance.now();
+  #period = { startMs: performance.now(), bytes: 0, crowdedBytes: 0 };
 
   constructor(nodeVersion: string = process.versions.node) {
-    this.#pieceCount = (youngBufferBytesMax(nodeVersion) - collectAtBytes) / pieceBytes;
+    this.#limitBytes = youngBufferBytesMax(nodeVersion);
   }
 
-  get heldBytes(): number {
-    return this.#pieces.length * pieceBytes;
+  get youngBytes(): number {
+    return this.#youngCount * pieceBytes;
   }
 
-  /** Reports short-lived buffers. */
-  allocated(bytes: number): void {
+  /**
+   * Reports bytes that will soon be garbage.
+   * @param aliveBytes the buffers that the caller holds, including these.
+   */
+  consumed(bytes: number, aliveBytes: number): void {
+    if (this.#limitBytes === undefined) return;
+    const period = this.#period;
+    period.bytes += bytes;
+    if (aliveBytes > fewBytesMax) period.crowdedBytes += bytes;
+    if (period.bytes >= periodBytes) {
+      const nowMs = performance.now();
+      const collectAtBytes = period.crowdedBytes * 2 > period.bytes ? lateBytes : earlyBytes;
+      if (nowMs - period.startMs <= busyMsMax) this.#hold(this.#limitBytes - collectAtBytes);
+      this.#period = { startMs: nowMs, bytes: 0, crowdedBytes: 0 };
+    }
     this.#unrenewedBytes += bytes;
-    if (this.#unrenewedBytes < renewAfterBytes || this.#pieceCount === 0) return;
-    this.#periodBytes += this.#unrenewedBytes;
-    this.#unrenewedBytes = 0;
-    // `transfer` moves the memory to a new, young object without copying it.
-    this.#pieces = this.#pieces.map((piece) => piece.transfer());
-    if (this.#periodBytes < busyBytes) return;
-    const nowMs = performance.now();
-    if (nowMs - this.#periodStartMs <= busyMsMax) this.#hold();
-    this.#periodBytes = 0;
-    this.#periodStartMs = nowMs;
+    if (this.#unrenewedBytes >= renewAfterBytes && this.#youngCount > 0) this.#renew();
   }
 
-  #hold(): void {
-    while (this.#pieces.length < this.#pieceCount)
-      this.#pieces.push(Buffer.allocUnsafeSlow(pieceBytes).buffer as unknown as Piece);
+  #hold(bytes: number): void {
+    this.#youngCount = bytes / pieceBytes;
+    while (this.#pieces.length < this.#youngCount) this.#pieces.push(newPiece());
     clearTimeout(this.#idleTimer);
     this.#idleTimer = setTimeout(() => {
+      this.#youngCount = 0;
       for (const piece of this.#pieces.splice(0)) piece.transfer(0);
     }, idleMs).unref();
   }
+
+  /** `transfer` moves a piece's memory to a new, young object without copying it. */
+  #renew(): void {
+    this.#unrenewedBytes = 0;
+    // V8 subtracts a piece before it adds it again, which would lower the low point.
+    const standIn = newPiece();
+    for (let at = 0; at < this.#youngCount; at++) this.#pieces[at] = this.#pieces[at]!.transfer();
+    standIn.transfer(0);
+  }
 }
 
-/** Twice V8's default semi-space size, which flags do not change. See `Heap::AllocateExternalBackingStore`. */
-function youngBufferBytesMax(nodeVersion: string): number {
+function newPiece(): Piece {
+  return Buffer.allocUnsafeSlow(pieceBytes).buffer as unknown as Piece;
+}
+
+/**
+ * Twice V8's default semi-space size, which flags do not change (`Heap::AllocateExternalBackingStore`).
+ * Undefined where buffers cannot be transferred.
+ */
+function youngBufferBytesMax(nodeVersion: string): number | undefined {
   const major = Number.parseInt(nodeVersion, 10);
+  if (major < 22) return undefined;
   if (major < 24) return 32 * mebibyte;
   return (major < 26 ? 128 : 64) * mebibyte;
 }
