@@ -3,7 +3,7 @@
 import type { Cluster } from "../cluster.ts";
 import { type Contender, javaOnKafka } from "../contenders.ts";
 import type { Row, RowContext } from "../row.ts";
-import { warmUp } from "../warm-up.ts";
+import { type WarmUpOptions, warmUp } from "../warm-up.ts";
 import { type Backlog, type Load, LoadRunner, type LoadSample } from "./load-runner.ts";
 
 /** The last just fits the default max.message.bytes. */
@@ -12,7 +12,7 @@ const quickBacklogRecords = 50_000;
 
 /** Warm-up times, in multiples of a run's length. Kafka saves unused time for its later rows. */
 const kafkaWarmUp = { round: 2, oneNode: { start: 25, row: 14 }, replicated: { start: 70, row: 13 } };
-const otherWarmUp = { round: 0.5, limit: 5 };
+const otherWarmUp = { round: 0.5, limit: 5, latencyLimit: 12 };
 
 const spareWarmUpSeconds = new WeakMap<Cluster, number>();
 const primedContenders = new WeakMap<Cluster, Set<Contender>>();
@@ -37,9 +37,11 @@ export async function prepareLoad(
 
   const roundSeconds = (isKafkaBaseline ? kafkaWarmUp : otherWarmUp).round * seconds;
   const round = async () => speedOf(load, await run(roundSeconds));
+  const isLatency = load.kind !== "produce" && load.kind !== "consume";
+  const options = { label: contender.label, round, pids: runner.pids, isLatency };
   const isWarm = isKafkaBaseline
-    ? await warmUpKafka(runner, contender.label, round, kafkaLimits(runner).row * seconds)
-    : await warmUp({ label: contender.label, round, pids: runner.pids, secondsMax: otherWarmUp.limit * seconds });
+    ? await warmUpKafka(runner, options, kafkaLimits(runner).row * seconds)
+    : await warmUp({ ...options, secondsMax: (isLatency ? otherWarmUp.latencyLimit : otherWarmUp.limit) * seconds });
   if (load.kind !== "produce") return { isWarm, run: () => run(seconds) };
 
   // Kafka may still be getting faster. Trying the sizes in both directions cancels that trend.
@@ -73,7 +75,8 @@ async function primeKafka(runner: LoadRunner, seconds: number): Promise<void> {
   if (spareWarmUpSeconds.has(runner.cluster)) return;
   const load: Load = { kind: "paced", fsync: false };
   const round = async () => speedOf(load, await runner.write(load, 2 * kafkaWarmUp.round * seconds));
-  await warmUpKafka(runner, "Kafka with small requests", round, kafkaLimits(runner).start * seconds);
+  const options = { label: "Kafka with small requests", round, pids: runner.pids, isLatency: false };
+  await warmUpKafka(runner, options, kafkaLimits(runner).start * seconds);
 }
 
 /** V8 also counts calls. Each protocol has its own code, so each client does this once. */
@@ -85,14 +88,13 @@ async function primeVarve(runner: LoadRunner, contender: Contender, seconds: num
 }
 
 async function warmUpKafka(
-  { cluster, pids }: LoadRunner,
-  label: string,
-  round: () => Promise<number>,
+  { cluster }: LoadRunner,
+  options: Omit<WarmUpOptions, "secondsMax">,
   seconds: number,
 ): Promise<boolean> {
   const secondsMax = seconds + (spareWarmUpSeconds.get(cluster) ?? 0);
   const startMs = performance.now();
-  const isWarm = await warmUp({ label, round, pids, secondsMax });
+  const isWarm = await warmUp({ ...options, secondsMax });
   spareWarmUpSeconds.set(cluster, Math.max(0, secondsMax - (performance.now() - startMs) / 1_000));
   return isWarm;
 }
