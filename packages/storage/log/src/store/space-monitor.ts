@@ -85,7 +85,8 @@ export class SpaceMonitor {
     this.#freeBytes -= bytes;
     if (writeClass === "overflow" && this.#rejection !== undefined) this.#overflowBytes += bytes;
     this.#appendedBytes += bytes;
-    if (this.#appendedBytes * appendedShare < this.#options.freeBytesMin) return;
+    const { freeBytesMin } = this.#options;
+    if (freeBytesMin === 0 || this.#appendedBytes * appendedShare < freeBytesMin) return;
     this.#appendedBytes = 0;
     this.checkInBackground();
   }
