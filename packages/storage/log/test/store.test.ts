@@ -45,7 +45,7 @@ test("a clean start reads no segments", async () => {
     const disk = new Proxy(ports.disk, {
       get: (target, name) =>
         name !== "open"
-          ? Reflect.get(target, name).bind(target)
+          ? Reflect.get(target, name)?.bind(target)
           : async (path: string, mode: "read" | "write" | "create") => {
               const file = await target.open(path, mode);
               return new Proxy(file, {
