@@ -39,8 +39,7 @@ export async function warmUp({ label, round, pids, isLatency, secondsMax }: Warm
     const before = { seconds: elapsedSeconds(), compiler: compilerSeconds() };
     const speed = await round();
     const compilerLoad = (compilerSeconds() - before.compiler) / (elapsedSeconds() - before.seconds);
-    isWarm =
-      speeds.length + 1 >= roundsMin && speed <= riseMax * Math.max(...speeds) && compilerLoad <= loadMax;
+    isWarm = speeds.length + 1 >= roundsMin && speed <= riseMax * Math.max(...speeds) && compilerLoad <= loadMax;
     speeds.push(speed);
     process.stdout.write(` ${Math.round(speed)}${compilerLoad > 0 ? ` (JIT ${Math.round(compilerLoad * 100)}%)` : ""}`);
   } while (!isWarm && elapsedSeconds() < secondsMax);

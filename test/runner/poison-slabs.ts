@@ -1,5 +1,5 @@
 // Runs before each test file: a slab is overwritten on release, so that a use after release fails.
 
-import { slabs } from "../../packages/base/runtime/src/slab-pool.ts";
+import { slabs } from "@varve/runtime";
 
 slabs.poison();

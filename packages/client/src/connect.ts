@@ -121,7 +121,10 @@ function withPortHint({ message, details }: Pick<Failure, "message" | "details">
 
 async function nodePorts(): Promise<ClientPorts> {
   // Destructured, so that a bundler can drop the server-only exports.
-  const { nodeClock, nodeCompression, nodeEntropy, nodeHashing, youngBallast } = await import("@varve/runtime/node");
+  const { nodeClock, nodeCompression, nodeEntropy, nodeHashing, reuseSlabs, youngBallast } = await import(
+    "@varve/runtime/node"
+  );
+  reuseSlabs();
   return {
     clock: nodeClock,
     entropy: nodeEntropy(),

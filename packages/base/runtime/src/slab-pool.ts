@@ -13,12 +13,15 @@ const poisonByte = 0xdf;
 /** The most memory that a kept view may pin, as a multiple of its length. */
 const pinFactorMax = 16;
 
+/** An unused slab, which may have been freed. */
+export interface SpareSlab {
+  deref(): ArrayBuffer | undefined;
+}
+
 export class SlabPool {
-  /**
-   * By size, most recently used last. They are held weakly, so a full garbage collection frees those
-   * that the load no longer needs.
-   */
-  readonly #spares = new Map<number, WeakRef<ArrayBuffer>[]>();
+  /** By size, most recently used last. */
+  readonly #spares = new Map<number, SpareSlab[]>();
+  #hold: ((slab: ArrayBuffer) => SpareSlab) | undefined;
   #isPoisoning = false;
 
   /**
@@ -35,9 +38,14 @@ export class SlabPool {
     while (slab === undefined && spares.length > 0) slab = spares.pop()!.deref();
     const buffer = slab ?? new ArrayBuffer(size);
     lease(buffer, () => {
-      if (spares.length * size < spareBytesMax) spares.push(new WeakRef(buffer));
+      if (this.#hold !== undefined && spares.length * size < spareBytesMax) spares.push(this.#hold(buffer));
     });
     return new Uint8Array(buffer, 0, length);
+  }
+
+  /** Until the platform says how to hold released slabs, they are dropped. */
+  reuse(hold: (slab: ArrayBuffer) => SpareSlab): void {
+    this.#hold = hold;
   }
 
   /** For tests: from now on a released slab is overwritten and never reused, so any later use fails. */

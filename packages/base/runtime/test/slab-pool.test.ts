@@ -1,6 +1,7 @@
 import { InvariantError } from "@varve/model";
 import { expect, test, vi } from "vitest";
 import { isLeased, lease, release, retain } from "../src/leases.ts";
+import { reuseSlabs } from "../src/node/slab-reuse.ts";
 import { keep, SlabPool, slabBytesMax, slabBytesMin, slabs } from "../src/slab-pool.ts";
 
 test("a buffer is freed by its last release, through any view", () => {
@@ -18,6 +19,7 @@ test("a buffer is freed by its last release, through any view", () => {
 
 test("a slab is reused only after its last release", () => {
   const pool = new SlabPool();
+  reuseSlabs(pool);
   const first = pool.take(100_000);
   retain(first);
   release(first);
@@ -45,6 +47,7 @@ test.each([0, slabBytesMin - 1, slabBytesMax + 1])("%i bytes get ordinary memory
 
 test("the pool keeps a bounded number of unused slabs", () => {
   const pool = new SlabPool();
+  reuseSlabs(pool);
   const taken = Array.from({ length: 4 }, () => pool.take(slabBytesMax));
   for (const slab of taken) release(slab);
   const buffers = new Set(taken.map(({ buffer }) => buffer));

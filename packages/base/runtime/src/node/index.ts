@@ -12,6 +12,7 @@ export { type LogLevel, type LogOptions, logLevels, type NodeLogger, nodeLogger 
 export { LoopDelay, loopDelayWindowMs } from "./loop-delay.ts";
 export { type NodeMetrics, nodeMetrics } from "./metrics.ts";
 export { type NodePortsOptions, nodePorts } from "./ports.ts";
+export { reuseSlabs } from "./slab-reuse.ts";
 export { nodeStores } from "./store.ts";
 export { nodeTcp } from "./tcp.ts";
 export { type TlsAcceptor, type TlsAcceptorOptions, tlsAcceptor } from "./tls/acceptor.ts";
