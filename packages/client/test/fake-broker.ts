@@ -137,8 +137,10 @@ export class FakeBroker {
     return listed(undefined);
   }
 
-  async #produce(request: ProduceRequest): Promise<readonly ProduceResult[]> {
+  async #produce(borrowed: ProduceRequest): Promise<readonly ProduceResult[]> {
     const cluster = this.#cluster;
+    const entries = borrowed.entries.map((entry) => ({ ...entry, batch: entry.batch.slice() }));
+    const request = { ...borrowed, entries };
     this.produceRequests.push(request);
     cluster.produceRequests.push(request);
     // Appends are synchronous; only the responses are delayed.
