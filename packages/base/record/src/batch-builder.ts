@@ -100,7 +100,7 @@ export class BatchBuilder {
   }
 
   /**
-   * Offers a recycled buffer, which nothing else may still use.
+   * Offers a buffer, which nothing else may use.
    * @returns false if the builder already has one.
    */
   provide(bytes: Uint8Array): boolean {

@@ -203,3 +203,15 @@ describe.skipIf(missingSystemCalls() !== undefined)("the native path", () => {
     await file.close();
   });
 });
+
+test.runIf(missingSystemCalls() === undefined)(
+  "a mapping that cannot be removed switches to the portable path",
+  async () => {
+    const { file, map, dataPath } = await openFile(100_000, () => ({ mapZeros: failing("mmap", "ENOMEM") }));
+    const held = map(0, 50_000);
+    release(map(50_000, 50_000));
+    await file.close();
+    release(held);
+    expect([dataPath.name, dataPath.portableReason]).toEqual(["portable", "mmap failed with ENOMEM"]);
+  },
+);

@@ -5,9 +5,9 @@ import type { Leadership, Partition } from "@varve/partition";
 import {
   attributesOf,
   baseOffsetOf,
-  codecOf,
   batchSize,
   CommittedFilter,
+  codecOf,
   lastOffsetOf,
   leaderEpochOf,
   maxTimestampOf,
@@ -137,7 +137,9 @@ function* decode(
       decoded.bytes += buffer.byteLength;
     }
     const headers = headerCount > jobHeadersMax ? [] : reader.headers();
-    return add(new JobRecord(batch, { offset, timestamp, key: reader.key, value: reader.value, headers }, buffer, headerCount));
+    return add(
+      new JobRecord(batch, { offset, timestamp, key: reader.key, value: reader.value, headers }, buffer, headerCount),
+    );
   };
   try {
     // The log verifies checksums when it appends a batch and when it reads one from disk.

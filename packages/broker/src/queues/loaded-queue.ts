@@ -5,9 +5,9 @@ import type { JobSummary, QueueConfig, QueuePartitionStatus } from "@varve/api";
 import { concurrencyMaxOf, type Instant, JobQueue, takeBlocks } from "@varve/coordinators";
 import { ClusterError, failureOf, type Offset, parseQueueConfig } from "@varve/model";
 import { type Timer, turn } from "@varve/runtime";
-import type { JobRecord } from "./job-record.ts";
 import { DeadLetters } from "./dead-letters.ts";
 import { GroupCommit } from "./group-commit.ts";
+import type { JobRecord } from "./job-record.ts";
 import { queueIdleMsMax } from "./limits.ts";
 import { instant, type QueueContext, type QueuePlace } from "./queue-context.ts";
 import { queueProblems } from "./queue-problems.ts";
@@ -283,7 +283,8 @@ export class LoadedQueue {
 
 function addTo(runs: TakenRun[], record: JobRecord, deliveryCount: number): void {
   const last = runs.at(-1);
-  if (last?.deliveryCount === deliveryCount && last.records.at(-1)!.offset === record.offset - 1) last.records.push(record);
+  if (last?.deliveryCount === deliveryCount && last.records.at(-1)!.offset === record.offset - 1)
+    last.records.push(record);
   else runs.push({ records: [record], deliveryCount });
 }
 

@@ -6,8 +6,8 @@ import { type JobQueue, type NewJob, toJob } from "@varve/coordinators";
 import type { Offset } from "@varve/model";
 import { turn } from "@varve/runtime";
 import { type CommittedRecords, readCommittedRecords } from "./committed-records.ts";
-import type { JobRecord } from "./job-record.ts";
 import { withoutForeignCopies } from "./foreign-copies.ts";
+import type { JobRecord } from "./job-record.ts";
 import { delayMsMax, jobBytesMax, jobHeadersMax } from "./limits.ts";
 import type { QueueContext, QueuePlace } from "./queue-context.ts";
 import type { LossCause } from "./queue-metrics.ts";
@@ -149,14 +149,14 @@ export class QueueSource {
 
 /** As `toJob`, but a record that no worker could receive is dead. */
 function jobOf(record: JobRecord, keptMs: number, nowMs: number): NewJob {
-    const job = toJob(record, keptMs, nowMs);
-    if (record.problem !== undefined) return { ...job, cause: `the record cannot be read: ${record.problem}` };
-    if (record.headerCount > jobHeadersMax) {
-      return {
-        ...job,
-        cause: `the record has ${record.headerCount} headers, which are left out here; the limit is ${jobHeadersMax}`,
-      };
-    }
-    if (record.sizeBytes <= jobBytesMax) return job;
-    return { ...job, isDelayed: false, cause: `the record exceeds ${jobBytesMax} bytes when it is decompressed` };
+  const job = toJob(record, keptMs, nowMs);
+  if (record.problem !== undefined) return { ...job, cause: `the record cannot be read: ${record.problem}` };
+  if (record.headerCount > jobHeadersMax) {
+    return {
+      ...job,
+      cause: `the record has ${record.headerCount} headers, which are left out here; the limit is ${jobHeadersMax}`,
+    };
+  }
+  if (record.sizeBytes <= jobBytesMax) return job;
+  return { ...job, isDelayed: false, cause: `the record exceeds ${jobBytesMax} bytes when it is decompressed` };
 }

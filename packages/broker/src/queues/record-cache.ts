@@ -57,12 +57,15 @@ export class RecordCache {
   add(records: readonly JobRecord[], bytes: number): void {
     const missing = records.filter(({ offset }) => this.#records.get(offset) === undefined);
     if (missing.length === 0) return;
-    const page = this.#newPage(missing.map(({ offset }) => offset), bytes);
+    const page = this.#newPage(
+      missing.map(({ offset }) => offset),
+      bytes,
+    );
     this.#budget.add(page);
     for (const record of missing) {
- this.#records.set(record.offset, record);
- this.#pages.set(record.offset, page);
-}
+      this.#records.set(record.offset, record);
+      this.#pages.set(record.offset, page);
+    }
   }
 
   delete(offset: number): void {
@@ -91,9 +94,11 @@ export class RecordCache {
 
   #newPage(offsets: readonly number[], bytes: number): Page {
     const forget = () => {
-      for (const offset of offsets) this.#remove(offset);
+      // An offset that was dropped may since have been cached in another page.
+      for (const offset of offsets) if (this.#pages.get(offset) === page) this.#remove(offset);
     };
-    return { forget, bytes, recordCount: offsets.length, unfinished: offsets.length };
+    const page: Page = { forget, bytes, recordCount: offsets.length, unfinished: offsets.length };
+    return page;
   }
 
   #remove(offset: number): void {

@@ -252,7 +252,12 @@ export class Acquirer implements TurnTaker {
     this.wake();
   }
 
-  #onOutcome(partition: QueuePartition, outcome: Outcome<AcquiredJobs>, sentAtMs: number, isFocused: boolean): readonly Lease[] {
+  #onOutcome(
+    partition: QueuePartition,
+    outcome: Outcome<AcquiredJobs>,
+    sentAtMs: number,
+    isFocused: boolean,
+  ): readonly Lease[] {
     const { partitions, onPositioned, onFailure } = this.#options;
     try {
       if (outcome.kind === "failed") throw new ClusterError(outcome.failure.code, outcome.failure.message);

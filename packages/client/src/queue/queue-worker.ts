@@ -97,7 +97,12 @@ export class QueueWorker {
     };
     this.#partitions = new QueuePartitions(context, this.#topics, this.#backoff, { changed, failed: onFailure });
     const member = { context, groupId, memberId: this.#memberId, partitions: this.#partitions };
-    const acks = new Acknowledger({ ...member, closing: this.closing, onEnded: (ack, error, confirmation) => this.leases.ackEnded(ack, error, confirmation), onSettled: onDemand });
+    const acks = new Acknowledger({
+      ...member,
+      closing: this.closing,
+      onEnded: (ack, error, confirmation) => this.leases.ackEnded(ack, error, confirmation),
+      onSettled: onDemand,
+    });
     const warnings = new WorkerWarnings(context, groupId);
     const onBlocked = (lease: Lease, blockedMs: number) => warnings.blocked(lease, blockedMs);
     const leases = new Leases({ clock, acks, ...this.limits, onStuck: (error) => this.abandon(error), onBlocked });

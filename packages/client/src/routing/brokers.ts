@@ -4,12 +4,7 @@
 import type { ClusterDescription } from "@varve/api";
 import { ClusterError, type ErrorCode, type NodeId } from "@varve/model";
 import { Backoff, type Clock, type Entropy, sleep } from "@varve/runtime";
-import {
-  type FetchCall,
-  type DataCallEvents,
-  isAccessError,
-  type ProduceCall,
-} from "@varve/transport-grpc";
+import { type DataCallEvents, type FetchCall, isAccessError, type ProduceCall } from "@varve/transport-grpc";
 import { ChangeError } from "../errors/errors.ts";
 import { HeartbeatConnections } from "../group/heartbeat-connections.ts";
 import { ClusterView } from "../metadata/cluster-view.ts";

@@ -5,9 +5,9 @@
 import { ClusterError } from "@varve/model";
 import { type Clock, sleep } from "@varve/runtime";
 import {
+  type DataCallEvents,
   defaultGrpcLimits,
   type FetchCall,
-  type DataCallEvents,
   type GrpcCaller,
   type ProduceCall,
 } from "@varve/transport-grpc";
@@ -37,7 +37,6 @@ export type Connection = Pick<
   | "openFetch"
   | "close"
 >;
-
 
 /**
  * Bulk data flows only one way on a connection. Node 20's HTTP/2 reads nothing while a write is

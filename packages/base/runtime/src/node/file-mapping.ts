@@ -116,23 +116,31 @@ export class FileMapping {
     const bytesRead = await this.#source.file.read(copy, this.#start + bytes.byteOffset).catch(() => 0);
     if (this.#state === "attached") {
       const isIntact = this.#verify(copy.subarray(0, bytesRead)) && bytesRead === bytes.length;
-      this.#unmap(isIntact ? "detached" : "lost");
-      if (isIntact) bytes.set(copy);
+      if (this.#unmap(isIntact ? "detached" : "lost") && isIntact) bytes.set(copy);
     }
     release(copy);
   }
 
-  #unmap(state: "detached" | "lost" | "freed"): void {
+  /** @returns false if the address range is no longer usable. */
+  #unmap(state: "detached" | "lost" | "freed"): boolean {
     this.#state = state;
     clearTimeout(this.#timer);
     this.#source.attached.delete(this);
-    this.#calls.mapZeros(this.bytes.buffer);
+    try {
+      this.#calls.mapZeros(this.bytes.buffer);
+      return true;
+    } catch (error) {
+      if (!(error instanceof SystemCallError)) throw error;
+      this.#source.dataPath.fallBack(error);
+      this.#state = "lost";
+      return false;
+    }
   }
 
   #free(): void {
     const { buffer } = this.bytes;
-    this.#unmap("freed");
     mappings.delete(buffer);
+    if (!this.#unmap("freed")) return;
     const spares = spareBuffers.get(buffer.byteLength) ?? [];
     spareBuffers.set(buffer.byteLength, spares);
     if (spares.length < spareBuffersMax) spares.push(buffer);

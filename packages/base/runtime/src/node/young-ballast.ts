@@ -90,11 +90,11 @@ function newPiece(): Piece {
 
 /**
  * Twice V8's default semi-space size, which flags do not change (`Heap::AllocateExternalBackingStore`).
- * Undefined where buffers cannot be transferred.
+ * Undefined where buffers cannot be transferred, or the limit is not known.
  */
 function youngBufferBytesMax(nodeVersion: string): number | undefined {
   const major = Number.parseInt(nodeVersion, 10);
-  if (major < 22) return undefined;
+  if (major < 22 || major > 26 || "bun" in process.versions || "deno" in process.versions) return undefined;
   if (major < 24) return 32 * mebibyte;
   return (major < 26 ? 128 : 64) * mebibyte;
 }

@@ -20,7 +20,9 @@ test.each([0, 2 ** 40 - 300])("from offset %d, jobs with gaps survive updates an
     expect([[...table.from(0)], visited, table.size, map.size]).toEqual([jobs, model, jobs.length, jobs.length]);
     expect(table.oldestDueMs()).toBe(Math.min(...model.keys()));
     for (const collection of [table, map])
-      expect(offsets.map((offset) => collection.get(offset + 1))).toEqual(offsets.map((offset) => model.get(offset + 1)));
+      expect(offsets.map((offset) => collection.get(offset + 1))).toEqual(
+        offsets.map((offset) => model.get(offset + 1)),
+      );
   };
   for (const offset of offsets) put(offset, 0);
   for (let step = 0; step < offsets.length; step += 1) {

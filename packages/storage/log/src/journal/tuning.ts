@@ -14,7 +14,7 @@ export interface JournalTuning {
    * half of it.
    */
   readonly directBytesPerPartitionMin: number;
-  /** Concurrent direct commits. With the background syncs, they must leave a thread for the journal. */
+  /** Concurrent direct commits. With the background syncs, they normally leave a thread for the journal. */
   readonly directSyncsAtOnceMax: number;
   /** How long a recovery point waits for a commit to carry it. */
   readonly markDelayMsMax: number;

@@ -5,7 +5,13 @@ import { finishMerge } from "../compaction/recover.ts";
 import { readSideFile, temporarySuffix, unlinkIfExists } from "../io/files.ts";
 import type { SegmentContext } from "./context.ts";
 import { decodeEpochs, type EpochStart, epochCheckpointBytesMax } from "./epochs.ts";
-import { cleanerCheckpointName, epochCheckpointName, parseSegmentName, segmentPath } from "./names.ts";
+import {
+  cleanerCheckpointName,
+  epochCheckpointName,
+  parseSegmentName,
+  segmentPath,
+  truncationCopySuffix,
+} from "./names.ts";
 import type { FoundSegment } from "./segment.ts";
 
 export interface Inventory {
@@ -29,7 +35,8 @@ export async function takeInventory(context: SegmentContext, directory: string):
   const segments: FoundSegment[] = [];
   const snapshots: number[] = [];
   for (const name of await disk.list(directory)) {
-    const finalName = name.endsWith(temporarySuffix) ? name.slice(0, -temporarySuffix.length) : name;
+    const suffix = [temporarySuffix, truncationCopySuffix].find((one) => name.endsWith(one));
+    const finalName = suffix === undefined ? name : name.slice(0, -suffix.length);
     const parsed = parseSegmentName(finalName);
     if (
       name !== finalName &&

@@ -32,3 +32,6 @@ export function parseSegmentName(name: string): SegmentFileName | undefined {
   if (!Number.isSafeInteger(offset)) return undefined;
   return { offset: offset as Offset, suffix: match[2] as SegmentSuffix };
 }
+
+/** Ends the name of a truncated segment's copy. A compaction pass may be writing the segment's `.tmp` file meanwhile. */
+export const truncationCopySuffix = ".truncated";

@@ -42,10 +42,8 @@ async function syncRecords(state: LogState): Promise<void> {
 async function syncFiles(state: LogState, unsynced: Unsynced, before: Promise<void>): Promise<void> {
   const { disk } = state.context.ports;
   const epochs = unsynced.epochs ? encodeEpochs(state.epochs.entries) : undefined;
-  const waits: Promise<void>[] = [
-    ...unsynced.sealed.map((file) => file.sync()),
-    ...unsynced.sideFiles.map((path) => syncIfExists(disk, path)),
-  ];
+  const waits: Promise<void>[] = unsynced.sealed.map((file) => file.sync());
+  if (unsynced.sideFiles.length > 0) waits.push(syncSideFiles(state, unsynced.sideFiles));
   if (unsynced.active) waits.push(state.file.sync());
   if (epochs !== undefined) waits.push(replaceEpochs(state, epochs, before));
   if (unsynced.completeDirectory !== undefined) waits.push(unsynced.completeDirectory());
@@ -65,6 +63,11 @@ async function syncFiles(state: LogState, unsynced: Unsynced, before: Promise<vo
   } finally {
     for (const file of unsynced.sealed) await file.close();
   }
+}
+
+/** One at a time, so that logs that roll together do not fill the thread pool. */
+async function syncSideFiles({ context }: LogState, paths: readonly string[]): Promise<void> {
+  for (const path of paths) await syncIfExists(context.ports.disk, path);
 }
 
 /** Waits for the previous sync, which may be writing an older version of the file. */

@@ -5,6 +5,9 @@ import { isLeased, retain, slabBytesMin, slabs } from "@varve/runtime";
 import type { ReadResult } from "../log.ts";
 import { slotsMin, type TailOwner, type TailPool } from "./tail-pool.ts";
 
+/** Listeners count the length of unsent chunks, so a chunk may pin a slab of at most this multiple. */
+const pinFactorMax = 4;
+
 /** One log's cached batches, contiguous up to its end. */
 export class LogTail implements TailOwner {
   readonly #pool: TailPool;
@@ -69,7 +72,7 @@ export class LogTail implements TailOwner {
     for (let index = first; mayLease && index < last; index++) {
       if (this.#sizes[(this.#head + index) & mask]! < slabBytesMin) continue;
       const batch = this.#view(index);
-      if (!isLeased(batch)) continue;
+      if (!isLeased(batch) || batch.length * pinFactorMax < batch.buffer.byteLength) continue;
       if (copyFrom < index) chunks.push(this.#copy(copyFrom, index, mayLease));
       retain(batch);
       chunks.push(batch);

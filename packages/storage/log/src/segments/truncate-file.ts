@@ -2,11 +2,12 @@
 //
 // After sendfile, socket buffers refer to the file's pages until the peer has read them, and nothing
 // tells when that is. Truncating in place would zero part of those pages, and appends would overwrite
-// them. So the surviving bytes move to a new file instead. This is rare: consumers read only committed
-// batches, and followers get the newest ones from the tail cache.
+// them. So the surviving bytes move to a new file instead. This is rare: only consumers get mappings,
+// and they read only committed batches.
 
 import { DiskError } from "@varve/runtime";
-import { createOrEmpty, openOrCreate, temporarySuffix, unlinkIfExists } from "../io/files.ts";
+import { createOrEmpty, openOrCreate, unlinkIfExists } from "../io/files.ts";
+import { truncationCopySuffix } from "./names.ts";
 import type { LogState } from "./state.ts";
 
 const copyStepBytes = 1_048_576;
@@ -32,7 +33,7 @@ export async function truncateActiveFile(state: LogState): Promise<void> {
 /** @returns false if no copy can be made. A full or failing disk must not prevent the truncation. */
 async function replaceWithCopy({ active, context }: LogState): Promise<boolean> {
   const { disk, logger } = context.ports;
-  const temporary = active.path + temporarySuffix;
+  const temporary = active.path + truncationCopySuffix;
   try {
     const copy = await createOrEmpty(disk, temporary);
     try {
@@ -45,12 +46,12 @@ async function replaceWithCopy({ active, context }: LogState): Promise<boolean> 
     } finally {
       await copy.close();
     }
+    await disk.rename(temporary, active.path);
+    return true;
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;
     logger.warn("truncating a segment in place; a fetch in flight may fail its checksum", { file: active.path, error });
     await unlinkIfExists(disk, temporary);
     return false;
   }
-  await disk.rename(temporary, active.path);
-  return true;
 }

@@ -278,3 +278,41 @@ describe.skipIf(!hasNativePath)("native path", () => {
     expect(await rig.readToEnd(1 << 23)).toMatchObject({ kind: "damaged", from: 20, resumeAt: 21 });
   });
 });
+
+test.for(hasNativePath ? (["portable", "native"] as const) : (["portable"] as const))(
+  "%s: a compaction pass does not write into the segment that a reset has made",
+  async (choice) => {
+    const rig = await startLog(choice, 0, compacted({ "segment.bytes": 1 << 23 }));
+    for (let offset = 0; offset < 8; offset++) {
+      const batch = batchOf([[`key ${offset % 4}`, "v".repeat(valueBytes)]], 0);
+      stampBatch(batch, 0, offset, 0);
+      rig.log.appendStamped(batch);
+    }
+    releaseAll(await rig.hold());
+    await rig.log.roll();
+    await rig.log.sync();
+    const space = rig.disk.space.bind(rig.disk);
+    vi.spyOn(rig.disk, "space").mockImplementationOnce(async () => {
+      await rig.log.reset(zero);
+      rig.append(1, 7);
+      await rig.log.sync();
+      return space();
+    });
+    const keys = new KeyMap(4096, 1);
+    await rig.log.compact({
+      keyMap: () => keys,
+      freeBytesMin: 0,
+      highWatermark: () => rig.log.logEnd,
+      isOnline: () => true,
+      pinned: (work) => work(),
+      exclusive: (work) => work(),
+      roll: () => rig.log.roll(),
+      advanceRecoveryPoint: async () => void (await rig.log.sync()),
+    });
+    const file = readFileSync(rig.file);
+    expect({ size: file.length, same: Buffer.compare(file.subarray(0, batchBytes), rig.batches[0]!) === 0 }).toEqual({
+      size: batchBytes,
+      same: true,
+    });
+  },
+);

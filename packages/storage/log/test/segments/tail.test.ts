@@ -123,6 +123,14 @@ test("a batch that is a small part of its slab does not pin it", () => {
   expect(bytesRead(tail, 0, 100_000)).toEqual([...batch(20_003, 1)]);
 });
 
+test("a reader of a small part of a slab gets a copy, so that it cannot pin the rest", () => {
+  const tail = new LogTail(new TailPool(16_000_000));
+  const slab = slabs.take(1_000_000).fill(1);
+  tail.add(slab.subarray(0, 100_000), 0, 1);
+  const [chunk] = tail.read(0, 1_000_000, 1, true).chunks;
+  expect([chunk.buffer === slab.buffer, chunk.length, chunk.at(-1)]).toEqual([false, 100_000, 1]);
+});
+
 test("small and large batches in any mix read back intact, and fill most of the cache", () => {
   const bytesMax = 1_000_000;
   const tail = new LogTail(new TailPool(bytesMax));

@@ -4,7 +4,6 @@
 import type { GroupApi, QueueApi, SecurityApi, TransactionApi } from "@varve/api";
 import { healthMethods, servingStatus } from "@varve/proto";
 import type { Clock, MessageNetwork } from "@varve/runtime";
-import type { DataCallEvents } from "./data-call.ts";
 import { type FetchCall, openFetchCall } from "../fetch/fetch-call.ts";
 import { HeartbeatCall } from "../groups/heartbeat-call.ts";
 import { callerCallMsDefault, fetchWindowBytesDefault, messageBytesMax } from "../limits.ts";
@@ -17,6 +16,7 @@ import { transactionOperations } from "../operations/transactions.ts";
 import { openProduceCall, type ProduceCall } from "../produce/produce-call.ts";
 import { TopicIds } from "../wire/topic-ids.ts";
 import { callUnary, operationCaller, type UnaryCalls } from "./call-unary.ts";
+import type { DataCallEvents } from "./data-call.ts";
 
 export interface GrpcCallerOptions {
   readonly network: MessageNetwork;

@@ -51,7 +51,13 @@ class FetchCallStream extends DataCallStream<FetchResponse, FetchDone> implement
   /** Credit not yet sent to the server. */
   #ungrantedBytes: number;
 
-  constructor(connection: MessageConnection, clock: Clock, topicIds: TopicIds, windowBytes: number, events: DataCallEvents) {
+  constructor(
+    connection: MessageConnection,
+    clock: Clock,
+    topicIds: TopicIds,
+    windowBytes: number,
+    events: DataCallEvents,
+  ) {
     super(connection, clock, fetchMethod, events);
     this.#topicIds = topicIds;
     this.#windowBytes = windowBytes;
@@ -75,8 +81,7 @@ class FetchCallStream extends DataCallStream<FetchResponse, FetchDone> implement
     this.#heldBytes -= heldBytes;
     this.#ungrantedBytes += heldBytes;
     // Credit piggybacks on requests. Send it alone only if the server might run out.
-    if (this.isWritable && this.#ungrantedBytes * 2 >= this.#windowBytes)
-      this.#write(0, grantOnly);
+    if (this.isWritable && this.#ungrantedBytes * 2 >= this.#windowBytes) this.#write(0, grantOnly);
   }
 
   /** A server without credit cannot respond. */

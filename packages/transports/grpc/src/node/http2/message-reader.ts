@@ -2,7 +2,7 @@
 
 import { Buffer } from "node:buffer";
 import type { Http2Stream } from "node:http2";
-import { release, type StreamStatus, slabBytesMin, slabs } from "@varve/runtime";
+import { isLeased, release, type StreamStatus, slabBytesMin, slabs } from "@varve/runtime";
 import { unauthenticatedInflatedBytesMax } from "../settings.ts";
 import { initialWindowBytes } from "./login-window.ts";
 import { prefixBytes } from "./message-writer.ts";
@@ -145,7 +145,8 @@ export class MessageReader {
       if (this.#loginLimit !== undefined && this.#chunk.length - this.#at < this.#length) break;
       this.#readBody();
       if (this.#filled === this.#length) this.#complete();
-      else this.#options.partialMessages?.update(this, this.#filled);
+      // A reused slab is resident as a whole.
+      else this.#options.partialMessages?.update(this, isLeased(this.#message) ? this.#message.length : this.#filled);
     }
     if (this.#isStopped || this.#at >= this.#chunk.length) this.#dropInput();
     if (!this.#hasInputEnded || !this.#canParse) return;

@@ -7,8 +7,8 @@ export interface PartialMessage {
 
 export class PartialMessages {
   readonly #bytesMax: number;
-  /** The bytes that have arrived, in the order in which the messages began. */
-  readonly #arrived = new Map<PartialMessage, number>();
+  /** The bytes that each holds, in the order in which the messages began. */
+  readonly #held = new Map<PartialMessage, number>();
   #totalBytes = 0;
 
   constructor(bytesMax: number) {
@@ -16,18 +16,18 @@ export class PartialMessages {
   }
 
   /** Above the limit, evicts the messages that began first, which can include this one. */
-  update(message: PartialMessage, arrivedBytes: number): void {
-    this.#totalBytes += arrivedBytes - (this.#arrived.get(message) ?? 0);
-    this.#arrived.set(message, arrivedBytes);
+  update(message: PartialMessage, heldBytes: number): void {
+    this.#totalBytes += heldBytes - (this.#held.get(message) ?? 0);
+    this.#held.set(message, heldBytes);
     while (this.#totalBytes > this.#bytesMax) {
-      const oldest = this.#arrived.keys().next().value!;
+      const oldest = this.#held.keys().next().value!;
       this.delete(oldest);
       oldest.evict();
     }
   }
 
   delete(message: PartialMessage): void {
-    this.#totalBytes -= this.#arrived.get(message) ?? 0;
-    this.#arrived.delete(message);
+    this.#totalBytes -= this.#held.get(message) ?? 0;
+    this.#held.delete(message);
   }
 }
