@@ -3,10 +3,10 @@
 
 import { GrpcConnection } from "./grpc-js/connection.ts";
 import { type GrpcNetwork, type GrpcNetworkOptions, http2Network } from "./http2/network.ts";
-import { connectMsMaxDefault, receiveWindowBytesDefault } from "./settings.ts";
+import { connectMsMaxDefault, controlWindowBytes } from "./settings.ts";
 
 export function grpcNetwork(options: GrpcNetworkOptions = {}): GrpcNetwork {
-  const { receiveWindowBytes = receiveWindowBytesDefault, connectMsMax = connectMsMaxDefault } = options;
+  const { receiveWindowBytes = controlWindowBytes, connectMsMax = connectMsMaxDefault } = options;
   const http2 = http2Network(options);
   return {
     get widenedConnections() {

@@ -14,16 +14,13 @@ export const sessionMegabytesMax = 64;
  */
 export const connectMsMaxDefault = 5_000;
 
+/** Receive window per stream of a control connection's client, and so the memory that an unread stream can hold. */
+export const controlWindowBytes = 1_048_576;
 /**
- * Receive window per stream, and so the memory an unread stream can hold. It allows 1 GB/s at a 1
- * ms round trip and 100 MB/s at 10 ms.
+ * The same on both ends of a data connection. It holds several of the largest batches, so the sender
+ * keeps sending while the receiver is busy.
  */
-export const receiveWindowBytesDefault = 1_048_576;
-/**
- * The same on a data connection's client. It holds a fetch response, which can then arrive while
- * the client is busy.
- */
-export const downloadWindowBytes = 4_194_304;
+export const dataWindowBytes = 4_194_304;
 /** A connection's window for all its streams together, as a multiple of one stream's. */
 export const streamsPerConnectionWindow = 4;
 

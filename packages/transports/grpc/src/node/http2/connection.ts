@@ -16,7 +16,7 @@ import { TlsHandshakeError } from "@varve/runtime/node";
 import { failedStream } from "../failed-stream.ts";
 import { watchLiveness } from "../liveness.ts";
 import {
-  downloadWindowBytes,
+  dataWindowBytes,
   lingerMsMax,
   sessionMegabytesMax,
   silenceMsMaxDefault,
@@ -99,20 +99,16 @@ export class Http2Connection implements MessageConnection {
     };
     const request = session.request(authorization === undefined ? headers : { ...headers, authorization });
     link.readBuffers.watch(request);
-    const stream = new Http2OutgoingStream(
-      request,
-      events,
-      {
-        socket,
-        messageBytesMax: this.#options.messageBytesMax,
-        connectionError: () => (session.destroyed || socket.destroyed ? lossStatus(link.error) : undefined),
-        onClosed: (closed) => {
-          streams.delete(closed);
-          // An idle connection does not keep the process alive.
-          if (streams.size === 0) socket.unref();
-        },
+    const stream = new Http2OutgoingStream(request, events, {
+      socket,
+      messageBytesMax: this.#options.messageBytesMax,
+      connectionError: () => (session.destroyed || socket.destroyed ? lossStatus(link.error) : undefined),
+      onClosed: (closed) => {
+        streams.delete(closed);
+        // An idle connection does not keep the process alive.
+        if (streams.size === 0) socket.unref();
       },
-    );
+    });
     streams.add(stream);
     socket.ref();
     return stream;
@@ -166,7 +162,7 @@ export class Http2Connection implements MessageConnection {
     const session = connectHttp2("encrypted" in socket ? "https://localhost" : "http://localhost", {
       createConnection: () => socket,
       maxSessionMemory: sessionMegabytesMax,
-      settings: { initialWindowSize: downloadWindowBytes, enablePush: false },
+      settings: { initialWindowSize: dataWindowBytes, enablePush: false },
     });
     const link: Link = { socket, session, streams: new Set(), readBuffers: new ReadBuffers(), error: undefined };
     const fail = (error: Error): void => {
@@ -179,7 +175,7 @@ export class Http2Connection implements MessageConnection {
     ).unref();
     session.once("remoteSettings", () => clearTimeout(connectTimer));
     session.once("connect", () => {
-      if (!session.destroyed) session.setLocalWindowSize(downloadWindowBytes * streamsPerConnectionWindow);
+      if (!session.destroyed) session.setLocalWindowSize(dataWindowBytes * streamsPerConnectionWindow);
     });
     session.on("error", fail);
     socket.prependListener("error", fail);

@@ -11,9 +11,9 @@ import type {
 } from "@varve/runtime";
 import {
   connectMsMaxDefault,
+  dataWindowBytes,
   flushStallMsMaxDefault,
   partialMessageBytesMaxDefault,
-  receiveWindowBytesDefault,
 } from "../settings.ts";
 import { Http2Connection } from "./connection.ts";
 import { Http2Listener } from "./listener.ts";
@@ -37,7 +37,7 @@ export interface GrpcNetwork extends MessageNetwork {
 
 export function http2Network(options: GrpcNetworkOptions = {}): GrpcNetwork {
   const {
-    receiveWindowBytes = receiveWindowBytesDefault,
+    receiveWindowBytes = dataWindowBytes,
     connectMsMax = connectMsMaxDefault,
     flushStallMsMax = flushStallMsMaxDefault,
     partialMessageBytesMax = partialMessageBytesMaxDefault,
