@@ -9,7 +9,7 @@ import { type ClusterOptions, lagTimeMaxMs, ReplicaCluster } from "./cluster.ts"
 import { type Counts, faultKinds, runHistory } from "./history.ts";
 import { runScenario, scenarios } from "./scenarios.ts";
 
-const seeds = 40;
+const seeds = 60;
 
 async function withCluster(
   options: Partial<ClusterOptions>,

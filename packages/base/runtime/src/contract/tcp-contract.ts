@@ -13,6 +13,8 @@ export interface TcpFixture {
   readonly client: TcpNetwork;
   /** `host:0`. */
   readonly listenAddress: string;
+  /** Whether the server uses `nextBuffer`. Default true. */
+  readonly readsDirectly?: boolean;
 }
 
 /** More than the socket buffers of both ends hold. */
@@ -112,7 +114,7 @@ export function tcpContract(name: string, run: Rig<TcpFixture>): void {
 
     test(
       "bytes are read into the buffer that the receiver offers, also across a pause",
-      connected(async ({ client, server, clock }) => {
+      connected(async ({ client, server, fixture, clock }) => {
         const sent = pattern(300_000);
         const slab = slabs.take(sent.length);
         let directBytes = 0;
@@ -131,7 +133,7 @@ export function tcpContract(name: string, run: Rig<TcpFixture>): void {
         server.socket.resume();
         client.write(sent.subarray(20));
         await eventually(clock, "all bytes", () => server.bytes === sent.length);
-        expect([sameBytes(slab, sent), directBytes > 100_000]).toEqual([true, true]);
+        expect([sameBytes(slab, sent), directBytes > 100_000]).toEqual([true, fixture.readsDirectly ?? true]);
         release(slab);
       }),
     );
