@@ -65,6 +65,7 @@ const recoveryPaths: Readonly<Record<string, RegExp>> = {
   "writes resumed": /^log: disk space is available again/,
   "group commit that synced segments instead of the journal": /^metric\.varve_journal_direct_rounds_total$/,
   "append that waited for journal capacity": /^metric\.varve_journal_waits_total$/,
+  "read served as a file mapping": /^disk\.mapped$/,
   "reader notified of corruption": /^reader\.damaged$/,
   "reader out of range": /^reader\.OFFSET_OUT_OF_RANGE$/,
   "reader of a recreated topic": /^reader\.UNKNOWN_TOPIC_ID$/,

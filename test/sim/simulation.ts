@@ -36,6 +36,8 @@ const capacityBytes = 1_073_741_824;
 const openFilesMax = 65_536;
 const eventsMax = 5_000_000;
 const pollMs = 50;
+/** Undefined is the portable data path. */
+const pageCacheChoices = [undefined, { evictions: 0 }, { evictions: 0.1 }];
 
 export class Simulation implements WorkloadHost, Disposable {
   readonly world: World;
@@ -100,6 +102,8 @@ export class Simulation implements WorkloadHost, Disposable {
           report: (what) => this.report(what),
         }),
     );
+    const pageCaches = world.random.stream("page caches");
+    for (const { node } of this.servers) node.disk.pageCache = pageCaches.pick(pageCacheChoices);
     this.#serversByName = new Map(this.servers.map((server) => [server.name, server]));
     this.observer = new ClusterObserver(this.servers, (path) => world.trace.count(path));
     this.invariants = new Invariants(this.observer, this.#losses, (id) => this.isCorrupt(id));

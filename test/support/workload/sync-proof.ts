@@ -3,6 +3,7 @@
 // searched for the batch's bytes, so file formats do not matter.
 
 import type {
+  CachedPages,
   Disk,
   DiskFile,
   IncomingStream,
@@ -51,6 +52,7 @@ export class SyncProof {
   /** Wraps a machine's disk to observe writes and fsyncs. */
   disk(disk: Disk, machine: string): Disk {
     return {
+      canMap: disk.canMap === true,
       open: async (path, mode) =>
         new WatchedFile(
           await disk.open(path, mode),
@@ -188,11 +190,13 @@ function bound(events: StreamEvents): StreamEvents {
 }
 
 class WatchedFile implements DiskFile {
+  readonly pages?: CachedPages;
   readonly #file: DiskFile;
   readonly #wrote: (bytes: Uint8Array) => void;
   readonly #syncBegins: () => () => void;
 
   constructor(file: DiskFile, wrote: (bytes: Uint8Array) => void, syncBegins: () => () => void) {
+    if (file.pages !== undefined) this.pages = file.pages;
     this.#file = file;
     this.#wrote = wrote;
     this.#syncBegins = syncBegins;

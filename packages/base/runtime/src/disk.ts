@@ -42,6 +42,8 @@ export const syncWriteBytesMax = 1_048_576;
 
 /** The pages of an open file in the page cache. No call waits for the disk. */
 export interface CachedPages {
+  /** Shorter ranges are cheaper to copy. */
+  readonly mappedBytesMin: number;
   /** When any process last wrote to the file, as wall-clock milliseconds; NaN if unknown. */
   modifiedMs(): number;
   /** Whether the whole range is cached. */

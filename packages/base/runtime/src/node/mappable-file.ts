@@ -12,6 +12,7 @@ const mappingsPerFileMax = 64;
 
 export class MappableFile extends NodeFile implements CachedPages {
   readonly pages: CachedPages = this;
+  readonly mappedBytesMin = 65_536;
   readonly #source: MappingSource;
   #probe: CacheProbe | undefined;
 

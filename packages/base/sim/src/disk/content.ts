@@ -61,6 +61,8 @@ export class FileContent {
   modifiedMs = 0;
   /** False once unlinked. Unlinked files do not count as used space. */
   isLinked = true;
+  /** Whether a fault has ever changed the content, or made part of it unreadable. */
+  isCorrupted = false;
   /** Sectors that are unreadable until fully overwritten. */
   readonly #badSectors = new Set<number>();
 
@@ -98,6 +100,7 @@ export class FileContent {
 
   /** Makes the sector that holds byte `position` unreadable. */
   markBadSector(position: number): void {
+    this.isCorrupted = true;
     this.#badSectors.add(Math.floor(position / sectorBytes));
   }
 
@@ -170,6 +173,7 @@ export class FileContent {
 
   /** Silently corrupts both images. */
   overwrite(position: number, bytes: Uint8Array): void {
+    this.isCorrupted = true;
     for (const image of [this.#cached, this.#durable]) {
       const end = Math.min(image.size, position + bytes.length);
       if (end > position) image.bytes.set(bytes.subarray(0, end - position), position);
@@ -178,6 +182,7 @@ export class FileContent {
 
   /** Silently resizes both images. */
   overwriteLength(length: number): void {
+    this.isCorrupted = true;
     this.#cached.resize(length);
     this.#durable.resize(length);
   }

@@ -1,10 +1,11 @@
 // The simulated `DiskFile`. After a crash, calls have no effect and promises never settle.
 
 import { InvariantError, invariant } from "@varve/model";
-import { DiskError, type DiskFile, syncWriteBytesMax } from "@varve/runtime";
+import { type CachedPages, DiskError, type DiskFile, syncWriteBytesMax } from "@varve/runtime";
 import { type Incarnation, never } from "../incarnation.ts";
 import { hashBytes } from "../trace.ts";
 import type { FileContent } from "./content.ts";
+import type { SimPages } from "./pages.ts";
 import type { Effect, SimDisk } from "./sim-disk.ts";
 
 /** The process and disk behind an open file. */
@@ -13,11 +14,13 @@ export interface FileOwner {
   readonly incarnation: Incarnation;
   /** The machine's wall clock, for mtime. */
   readonly wallMs: () => number;
+  readonly pages: SimPages | undefined;
   readonly closed: () => void;
 }
 
 export class FilePort implements DiskFile {
   readonly path: string;
+  readonly pages?: CachedPages;
   readonly #content: FileContent;
   readonly #isWritable: boolean;
   readonly #owner: FileOwner;
@@ -32,6 +35,7 @@ export class FilePort implements DiskFile {
     this.#isWritable = isWritable;
     this.#owner = owner;
     this.#size = content.size;
+    if (!isWritable && owner.pages !== undefined) this.pages = owner.pages.of(content);
   }
 
   get size(): number {
@@ -79,6 +83,7 @@ export class FilePort implements DiskFile {
         const growth = length - this.#content.size;
         if (growth > 0) disk.requireSpace(this.path, growth);
         this.#grow(growth);
+        this.#owner.pages?.beforeChange(this.#content, length);
         this.#content.resize(disk.nextSequence(), length);
         this.#content.modifiedMs = this.#owner.wallMs();
       },
@@ -167,6 +172,7 @@ export class FilePort implements DiskFile {
     if (bytes.length === 0) return;
     const { disk, wallMs } = this.#owner;
     this.#grow(Math.max(0, position + bytes.length - this.#content.size));
+    this.#owner.pages?.beforeChange(this.#content, position);
     this.#content.write(disk.nextSequence(), bytes, position);
     this.#content.modifiedMs = wallMs();
   }

@@ -5,17 +5,24 @@ import { type Incarnation, never } from "../incarnation.ts";
 import { FileContent } from "./content.ts";
 import { Directory } from "./directory.ts";
 import { FilePort } from "./file-port.ts";
+import { SimPages } from "./pages.ts";
 import { entryBytes, type SimDisk } from "./sim-disk.ts";
 
 export class DiskPort implements Disk {
   readonly #disk: SimDisk;
   readonly #incarnation: Incarnation;
   readonly #wallMs: () => number;
+  readonly #pages: SimPages | undefined;
 
   constructor(disk: SimDisk, incarnation: Incarnation, wallMs: () => number) {
     this.#disk = disk;
     this.#incarnation = incarnation;
     this.#wallMs = wallMs;
+    this.#pages = disk.pageCache === undefined ? undefined : new SimPages(disk);
+  }
+
+  get canMap(): boolean {
+    return this.#pages !== undefined;
   }
 
   descriptorLimit(): number {
@@ -34,6 +41,7 @@ export class DiskPort implements Disk {
         disk: this.#disk,
         incarnation: this.#incarnation,
         wallMs: this.#wallMs,
+        pages: this.#pages,
         closed: () => {
           this.#disk.openFiles--;
         },

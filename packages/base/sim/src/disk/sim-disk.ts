@@ -58,6 +58,8 @@ export class SimDisk {
   /** May be set below `usedBytes`; files then cannot grow until space is freed. */
   capacityBytes: number;
   openFilesMax: number;
+  /** If set, processes that boot afterwards can map files. A cache lookup misses with probability `evictions`. */
+  pageCache: { readonly evictions: number } | undefined;
   readonly root: Directory = new Directory();
   /** Excludes unlinked files. */
   usedBytes = 0;
@@ -305,6 +307,11 @@ export class SimDisk {
     if (!this.#faultDraws.chance(this.faults.readFails)) return false;
     this.count("disk.fault.read-failed");
     return true;
+  }
+
+  /** Decides whether a range has left the page cache. */
+  evicts(): boolean {
+    return this.#drawFault(this.pageCache?.evictions ?? 0, "disk.fault.evicted");
   }
 
   /** Decides whether this fsync fails with ENOSPC. */

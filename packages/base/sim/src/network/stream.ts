@@ -42,6 +42,7 @@ export class SimStream implements OutgoingStream {
   readonly method: string;
   readonly peer: string;
   readonly authorization: string | undefined;
+  readonly acceptsMappings = true;
   readonly #incarnation: Incarnation;
   readonly #isCaller: boolean;
   /** The stream ID, assigned by the connection. */

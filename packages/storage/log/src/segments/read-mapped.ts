@@ -8,9 +8,6 @@ import { epochProblem } from "./epoch-audit.ts";
 import { inspectBatch } from "./scan.ts";
 import type { LogState } from "./state.ts";
 
-/** Shorter reads are cheaper to copy. */
-const mappedBytesMin = 65_536;
-
 /**
  * It needs no lock: whatever replaces or truncates a file first forgets its verified ranges.
  * @param from in [logStart, below).
@@ -25,7 +22,7 @@ export function readMapped(state: LogState, from: Offset, bytesMax: number, belo
   const pages = path === undefined ? undefined : files.pagesOf(path);
   if (path === undefined || pages === undefined) return undefined;
   const span = verified.find(path, pages, from, state.hints.at(from), bytesMax, below);
-  if (span === undefined || span.end - span.position < mappedBytesMin) return undefined;
+  if (span === undefined || span.end - span.position < pages.mappedBytesMin) return undefined;
   const byteLength = span.end - span.position;
   const chunk = pages.map(span.position, byteLength, (copy) => {
     const isIntact = copy.length === byteLength && areValid(state, generation, copy, from);

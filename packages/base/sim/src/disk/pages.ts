@@ -1,0 +1,45 @@
+// The simulated page cache of one process. A mapping is a copy that its last release overwrites, and
+// a change to bytes that were ever mapped is counted, since a real socket could still refer to them.
+
+import { invariant } from "@varve/model";
+import { type CachedPages, lease, markMapped } from "@varve/runtime";
+import type { FileContent } from "./content.ts";
+import type { SimDisk } from "./sim-disk.ts";
+
+const poisonByte = 0xdf;
+
+export class SimPages {
+  readonly #disk: SimDisk;
+  /** The end of the highest range that was mapped. */
+  readonly #mappedEnds = new WeakMap<FileContent, number>();
+
+  constructor(disk: SimDisk) {
+    this.#disk = disk;
+  }
+
+  of(content: FileContent): CachedPages {
+    return {
+      // Simulated batches are small.
+      mappedBytesMin: 1,
+      modifiedMs: () => content.modifiedMs,
+      // Corruption happens on the disk, so a process sees it only in pages that are not cached.
+      has: (position, length) => !content.isCorrupted && position + length <= content.size && !this.#disk.evicts(),
+      map: (position, length) => this.#map(content, position, length),
+    };
+  }
+
+  /** Call before a write at `position`, or a truncation to it. */
+  beforeChange(content: FileContent, position: number): void {
+    if (position < (this.#mappedEnds.get(content) ?? 0)) this.#disk.count("disk.mapped-bytes-changed");
+  }
+
+  #map(content: FileContent, position: number, length: number): Uint8Array {
+    const view = new Uint8Array(length);
+    invariant(content.read(view, position) === length, "a mapping reaches past the end of its file");
+    this.#mappedEnds.set(content, Math.max(position + length, this.#mappedEnds.get(content) ?? 0));
+    this.#disk.count("disk.mapped");
+    markMapped(view.buffer);
+    lease(view.buffer, () => view.fill(poisonByte));
+    return view;
+  }
+}
