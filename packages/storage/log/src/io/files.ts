@@ -78,7 +78,12 @@ async function unlessMissing<Value>(call: Promise<Value>): Promise<Value | undef
 /** Opens a file for writing, creating or emptying it. */
 export async function createOrEmpty(disk: Disk, path: string): Promise<DiskFile> {
   const file = await openOrCreate(disk, path);
-  if (file.size > 0) await file.truncate(0);
+  try {
+    if (file.size > 0) await file.truncate(0);
+  } catch (error) {
+    await file.close();
+    throw error;
+  }
   return file;
 }
 

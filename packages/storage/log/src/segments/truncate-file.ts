@@ -6,6 +6,7 @@
 // and they read only committed batches.
 
 import { DiskError } from "@varve/runtime";
+import { isTransient } from "../io/disk-errors.ts";
 import { createOrEmpty, openOrCreate, unlinkIfExists } from "../io/files.ts";
 import { truncationCopySuffix } from "./names.ts";
 import type { LogState } from "./state.ts";
@@ -31,27 +32,39 @@ export async function truncateActiveFile(state: LogState): Promise<void> {
 }
 
 /** @returns false if no copy can be made. A full or failing disk must not prevent the truncation. */
-async function replaceWithCopy({ active, context }: LogState): Promise<boolean> {
-  const { disk, logger } = context.ports;
-  const temporary = active.path + truncationCopySuffix;
+async function replaceWithCopy(state: LogState): Promise<boolean> {
+  const { path } = state.active;
+  const { disk, logger } = state.context.ports;
+  const temporary = path + truncationCopySuffix;
+  let isCopied = false;
   try {
-    const copy = await createOrEmpty(disk, temporary);
-    try {
-      const buffer = new Uint8Array(Math.min(copyStepBytes, active.bytes));
-      for (let position = 0; position < active.bytes; position += buffer.length) {
-        const part = buffer.subarray(0, active.bytes - position);
-        await copy.write(part.subarray(0, await context.files.read(active.path, part, position)), position);
-      }
-      await copy.sync();
-    } finally {
-      await copy.close();
-    }
-    await disk.rename(temporary, active.path);
+    await copyActive(state, temporary);
+    isCopied = true;
+    await disk.rename(temporary, path);
     return true;
   } catch (error) {
-    if (!(error instanceof DiskError)) throw error;
-    logger.warn("truncating a segment in place; a fetch in flight may fail its checksum", { file: active.path, error });
-    await unlinkIfExists(disk, temporary);
+    // After any other error of the rename, it is unknown which file has the segment's name.
+    if (!(error instanceof DiskError) || (isCopied && !isTransient(error))) throw error;
+    logger.warn("truncating a segment in place; a fetch in flight may fail its checksum", { file: path, error });
+    await unlinkIfExists(disk, temporary).catch((unlinkError: unknown) => {
+      // The next start deletes it.
+      if (!isTransient(unlinkError)) throw unlinkError;
+    });
     return false;
+  }
+}
+
+/** Writes the active segment's surviving bytes to a synced file. */
+async function copyActive({ active, context }: LogState, target: string): Promise<void> {
+  const copy = await createOrEmpty(context.ports.disk, target);
+  try {
+    const buffer = new Uint8Array(Math.min(copyStepBytes, active.bytes));
+    for (let position = 0; position < active.bytes; position += buffer.length) {
+      const part = buffer.subarray(0, active.bytes - position);
+      await copy.write(part.subarray(0, await context.files.read(active.path, part, position)), position);
+    }
+    await copy.sync();
+  } finally {
+    await copy.close();
   }
 }

@@ -54,6 +54,8 @@ export interface Crashing {
   readonly rejections?: Rejections;
   /** Format 2 leaves a new log's directory to its first sync. */
   readonly raisesFormat?: boolean;
+  /** Maps a log before each truncation and reset. Batches in the tail cache are not mapped. */
+  readonly mapsFiles?: boolean;
 }
 
 export interface Crashed {
@@ -109,6 +111,7 @@ const tuningDefaults = {
 /** @throws {Violation} if a guarantee is broken, or any unexpected error from the log. */
 export async function crash(plan: Crashing): Promise<Crashed> {
   const machine = diskOnly({ seed: plan.seed, turn, eventsMax });
+  if (plan.mapsFiles === true) machine.disk.pageCache = { evictions: 0 };
   const state = new DriverState(plan.partitions, plan.segmentBytes ?? 2_000);
   const effects: number[] = [];
   const counts = new Map<string, number>();

@@ -11,6 +11,7 @@ import { Looks } from "./background-reads.ts";
 import { clientBatch, stampedBatch } from "./batches.ts";
 import { Changes } from "./changes.ts";
 import { type DriverState, idOf } from "./driver-state.ts";
+import { mapAll } from "./mapped-reads.ts";
 import { type ModelProducer, type PartitionModel, type Pending, Violation } from "./model.ts";
 import type { FaultPeriod, Step } from "./steps.ts";
 import { SyncedFiles } from "./synced-files.ts";
@@ -238,6 +239,7 @@ export class Driver {
     if (step.kind === "look") return this.#looks.begin(model, log, step.part);
     const isAppend = step.kind === "append" || step.kind === "retry" || step.kind === "follow";
     if (model.pending !== undefined && !(isAppend && goesBesideAppends(model.pending))) return;
+    if (this.#ports.disk.canMap && (step.kind === "truncate" || step.kind === "reset")) await this.#orFail(mapAll(log));
     switch (step.kind) {
       case "append":
         return this.#append(model, log, step);

@@ -126,6 +126,31 @@ const create = (partition: number, durability: "fsync" | "replicated" = "fsync")
   durability,
 });
 
+/** Replaces a journaled segment, and then a closed one whose direct commit is still running. */
+export const mappedTruncations: ShortHistory = {
+  name: "truncations of mapped batches",
+  partitions: 1,
+  mapsFiles: true,
+  raisesFormat: true,
+  store: { tailBytesMax: 0 },
+  tuning: { directBytesPerPartitionMin: 400 },
+  segmentBytes: 2_500,
+  steps: [
+    create(0),
+    settle,
+    append(0),
+    append(0),
+    { kind: "truncate", partition: 0, back: 2 },
+    settle,
+    append(0, 900),
+    append(0, 900),
+    { kind: "truncate", partition: 0, back: 4 },
+    settle,
+    append(0, 900),
+    wait(5),
+  ],
+};
+
 /** Together these cover every kind of frame, commit and background task. */
 export const shortHistories: readonly ShortHistory[] = [
   {

@@ -1,7 +1,14 @@
 // Checks the durability guarantees by crashing short histories at every disk operation.
 
 import { expect, test } from "vitest";
-import { everyDeath, everySecondDeath, recoveryAgain, shortHistories } from "../history/exhaustive.ts";
+import { crashSeed } from "../history/crash.ts";
+import {
+  everyDeath,
+  everySecondDeath,
+  mappedTruncations,
+  recoveryAgain,
+  shortHistories,
+} from "../history/exhaustive.ts";
 
 const inFormat2 = shortHistories.map((history) => ({
   ...history,
@@ -25,3 +32,10 @@ for (const history of [...shortHistories, ...inFormat2]) {
     expect(histories).toBeGreaterThan(20);
   });
 }
+
+test("no crash while a copy replaces a mapped segment loses acked data or restores truncated data", async () => {
+  const { counts } = await crashSeed({ ...mappedTruncations, seed: 1_000, deaths: [] });
+  expect([counts.has("disk.mapped"), counts.has("disk.mapped-bytes-changed")]).toEqual([true, false]);
+  const { histories, effects } = await everyDeath(mappedTruncations, 1_000);
+  expect(histories).toBeGreaterThan(effects);
+});
