@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { defaults, type ServerConfig, serverConfigTable, type TopicId } from "@varve/model";
 import type { Logger, Metrics } from "@varve/runtime";
-import { nodeClock, nodeCompression, nodePorts } from "@varve/runtime/node";
+import { DataPath, nodeClock, nodeCompression, nodePorts } from "@varve/runtime/node";
 import { startServer } from "@varve/server";
 import { type GrpcCaller, grpcCaller, loadGrpcNetwork } from "@varve/transport-grpc";
 
@@ -49,6 +49,7 @@ export async function onRealServer(
     compression: nodeCompression,
     logger: loggerInto(errors),
     metrics: metricsInto(gauges),
+    dataPath: new DataPath(changes["data.path"] ?? "portable", loggerInto(errors)),
   });
   try {
     const fatal = (reason: string, error: Error) => errors.push(`fatal: ${reason}: ${error.stack ?? error.message}`);

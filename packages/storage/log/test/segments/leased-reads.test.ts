@@ -2,7 +2,17 @@
 
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, readFileSync, rmSync, statfsSync, statSync, utimesSync, writeFileSync } from "node:fs";
+import {
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  rmSync,
+  statfsSync,
+  statSync,
+  utimesSync,
+  writeFileSync,
+} from "node:fs";
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -74,6 +84,9 @@ async function startLog(choice: "native" | "portable", batchCount = 30, config =
       }
     },
     isFileMapped: () => hasNativePath && readFileSync("/proc/self/maps", "utf8").includes(directory),
+    /** The mappings and descriptors that keep a deleted or replaced file on the disk. */
+    deletedFilesInUse: () =>
+      hasNativePath ? filesInUse().filter((name) => name.includes(directory) && name.endsWith("(deleted)")) : [],
   };
   onTestFinished(async () => {
     await rig.log.drop();
@@ -81,6 +94,18 @@ async function startLog(choice: "native" | "portable", batchCount = 30, config =
   });
   rig.append(batchCount);
   return rig;
+}
+
+function filesInUse(): readonly string[] {
+  const opened = readdirSync("/proc/self/fd").flatMap((name) => {
+    try {
+      return [readlinkSync(`/proc/self/fd/${name}`)];
+    } catch {
+      // Closed since the listing.
+      return [];
+    }
+  });
+  return [...opened, ...readFileSync("/proc/self/maps", "utf8").split("\n")];
 }
 
 function chunksOf(result: ReadResult): readonly Uint8Array[] {
@@ -144,6 +169,7 @@ describe.each(hasNativePath ? (["portable", "native"] as const) : (["portable"] 
       roll: () => rig.log.roll(),
       advanceRecoveryPoint: async () => void (await rig.log.sync()),
     });
+    expect(rig.deletedFilesInUse()).toEqual([]);
     expectBytes(chunks, rig.batches);
     expect(recordsIn(batchesOf(await rig.read(0))).map(({ offset }) => offset)).toEqual([4, 5, 6, 7]);
   });
@@ -184,6 +210,7 @@ describe.each(hasNativePath ? (["portable", "native"] as const) : (["portable"] 
       await rig.log.deleteBelowStart();
     }
     expect(rig.isFileMapped()).toBe(false);
+    expect(rig.deletedFilesInUse()).toEqual([]);
     if (change !== "deletion") rig.append(10, 0xee);
     expectBytes(chunks, expected);
     releaseAll(chunks);
