@@ -35,6 +35,8 @@ export class ServerProcess {
   address = "127.0.0.1:0";
   /** `ulimit -n` for the next start. */
   descriptorLimit: number | undefined;
+  /** `http.listener` for the next start; empty for none. */
+  httpAddress = "";
   #child: ChildProcess | undefined;
 
   /** Resolves when clients are served. @throws with the server's output if it exits first. */
@@ -47,7 +49,7 @@ export class ServerProcess {
       "--listener",
       this.address,
       "--http-listener",
-      "",
+      this.httpAddress,
       "--log-level",
       "warn",
     ];

@@ -1,5 +1,6 @@
 // Repeatedly SIGKILLs a real broker with requests in flight, and resends unacked batches as an
-// idempotent producer does. Every acked record must be stored exactly once.
+// idempotent producer does. Every acked record must be stored exactly once. Some kills hit direct commits,
+// and some follow a return from them to the journal.
 // Usage: node test/system/kills/kill-cycles.ts --cycles 200
 
 import type { ProduceResult } from "@varve/api";
@@ -9,13 +10,22 @@ import { nodeClock, nodeCompression } from "@varve/runtime/node";
 import { type GrpcCaller, grpcCaller, loadGrpcNetwork, type ProduceCall } from "@varve/transport-grpc";
 import { countOf, parseFlags } from "../../support/flags.ts";
 import { type ServerProcess, startServer } from "../../support/processes/server-process.ts";
+import { freeAddresses } from "../../support/processes/versioned-node.ts";
 
 const partitionCount = 3;
 /** Minimum requests in flight at each kill, over all partitions. */
 export const inFlightMin = 32;
 const inFlightMax = 64;
 const recordsPerBatch = 4;
-const valueBytes = 700;
+const smallValueBytes = 700;
+/** One batch of these switches its partition to direct commits. */
+const bulkValueBytes = 100_000;
+/** What the cycles produce, in turn. */
+const loads = ["small", "bulk", "small", "small", "small after bulk"] as const;
+/** In a bulk load, one in this many batches is bulk. */
+const bulkInterval = 16;
+/** Small commits after which a partition must be back in the journal. */
+const switchCommitsMax = 20;
 /** The broker deduplicates only a producer's last five batches per partition. */
 const unackedPerProducerMax = 5;
 const producersPerPartition = Math.ceil(inFlightMax / partitionCount / unackedPerProducerMax) + 1;
@@ -29,6 +39,8 @@ export interface KillReport {
   unacked: number;
   /** Unacked batches that the broker had stored before the kill. */
   recovered: number;
+  /** Times that the metrics showed a switch to direct commits and back. */
+  switches: number;
   lost: number;
   duplicated: number;
 }
@@ -54,7 +66,7 @@ export async function killCycles(
   random: () => number,
   progress: (line: string) => void,
 ): Promise<KillReport> {
-  const report: KillReport = { cycles: 0, acked: 0, unacked: 0, recovered: 0, lost: 0, duplicated: 0 };
+  const report: KillReport = { cycles: 0, acked: 0, unacked: 0, recovered: 0, switches: 0, lost: 0, duplicated: 0 };
   const server = await startServer();
   try {
     const run = await KillRun.start(server, report);
@@ -108,13 +120,18 @@ class KillRun {
 
   /** Produces for a random time, kills and restarts the broker, and resends the unacked batches. */
   async cycle(random: () => number): Promise<void> {
-    const inDoubt = await this.#produceUntilKilled(random);
+    const loadOf = (cycle: number) => loads[cycle % loads.length]!;
+    const load = loadOf(this.#report.cycles);
+    if (load === "small after bulk") await this.#switchToDirectAndBack();
+    const inDoubt = await this.#produceUntilKilled(random, load === "bulk");
     this.#report.unacked += inDoubt.length;
+    const needsMetrics = loadOf(this.#report.cycles + 1) === "small after bulk";
+    this.#server.httpAddress = needsMetrics ? (await freeAddresses(1))[0]! : "";
     await this.#server.start();
     await this.#caller.close();
     this.#caller = this.#connect();
     const before = await this.#ends();
-    await this.#sendAgain(inDoubt);
+    await this.#sendAll(inDoubt);
     for (const { baseOffset, producer } of inDoubt) {
       if (baseOffset !== undefined && baseOffset < before[producer.id.partition]!) this.#report.recovered += 1;
     }
@@ -135,7 +152,27 @@ class KillRun {
     for (const count of seen.values()) if (count > 1) this.#report.duplicated += count - 1;
   }
 
-  async #produceUntilKilled(random: () => number): Promise<Batch[]> {
+  async #switchToDirectAndBack(): Promise<void> {
+    const directCommitsAfter = async (valueBytes: number) => {
+      await this.#sendAll([this.#batch(this.#producers[0]!, valueBytes)]);
+      const metrics = await (await fetch(`http://${this.#server.httpAddress}/metrics`)).text();
+      return Number(/^varve_journal_direct_rounds_total (\d+)/m.exec(metrics)?.[1] ?? 0);
+    };
+    const before = await directCommitsAfter(smallValueBytes);
+    let latest = await directCommitsAfter(bulkValueBytes);
+    if (latest === before) throw new Error("a bulk batch was not committed directly");
+    for (let commits = 0; commits < switchCommitsMax; commits += 1) {
+      const previous = latest;
+      latest = await directCommitsAfter(smallValueBytes);
+      if (latest > previous) continue;
+      this.#report.switches += 1;
+      return;
+    }
+    throw new Error(`${switchCommitsMax} small batches did not return their partition to the journal`);
+  }
+
+  async #produceUntilKilled(random: () => number, isBulk: boolean): Promise<Batch[]> {
+    let sent = 0;
     const lingerMs = 5 + random() * 60;
     let isKilled = false;
     let killing: Promise<void> | undefined;
@@ -145,7 +182,8 @@ class KillRun {
         while (!isKilled && call.isReady && call.inFlight < inFlightMax) {
           const producer = this.#producers.find(({ unacked }) => unacked.length < unackedPerProducerMax);
           if (producer === undefined) return;
-          this.#send(call, this.#batch(producer), pump);
+          const valueBytes = isBulk && sent++ % bulkInterval === 0 ? bulkValueBytes : smallValueBytes;
+          this.#send(call, this.#batch(producer, valueBytes), pump);
         }
       };
       const kill = () => {
@@ -160,7 +198,7 @@ class KillRun {
     return this.#producers.flatMap(({ unacked }) => unacked);
   }
 
-  async #sendAgain(batches: readonly Batch[]): Promise<void> {
+  async #sendAll(batches: readonly Batch[]): Promise<void> {
     if (batches.length === 0) return;
     await new Promise<void>((resolve, reject) => {
       let at = 0;
@@ -175,7 +213,7 @@ class KillRun {
       pump();
     });
     const open = batches.filter(({ baseOffset }) => baseOffset === undefined);
-    if (open.length > 0) throw new Error(`${open.length} batches were not acked by the broker after its restart`);
+    if (open.length > 0) throw new Error(`${open.length} batches were not acked by the broker`);
   }
 
   #send(call: ProduceCall, batch: Batch, then: () => void): void {
@@ -204,8 +242,9 @@ class KillRun {
     }
   }
 
-  #batch(producer: Producer): Batch {
-    const builder = new BatchBuilder({ bytesTarget: 65_536, bytesMax: 65_536 }, nodeCompression);
+  #batch(producer: Producer, valueBytes: number): Batch {
+    const bytesMax = recordsPerBatch * valueBytes + 1_000;
+    const builder = new BatchBuilder({ bytesTarget: bytesMax, bytesMax }, nodeCompression);
     const firstValue = this.#nextValue;
     for (let record = 0; record < recordsPerBatch; record += 1) {
       builder.append(Date.now(), String(firstValue + record), `${firstValue + record}:`.padEnd(valueBytes, "x"));

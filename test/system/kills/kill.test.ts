@@ -10,7 +10,7 @@ test("no acked record is lost or duplicated over twenty kills with at least 32 r
 }, async () => {
   const report = await killCycles(cycles, Math.random, () => {});
   console.log(summary(report));
-  expect(report).toMatchObject({ cycles, lost: 0, duplicated: 0 });
+  expect(report).toMatchObject({ cycles, switches: 4, lost: 0, duplicated: 0 });
   expect(report.unacked).toBeGreaterThanOrEqual(cycles * inFlightMin);
   expect(report.acked).toBeGreaterThan(report.unacked);
 });
