@@ -263,7 +263,7 @@ describe.skipIf(!hasNativePath)("native path", () => {
     const expected = joined(chunks);
     const open = rig.disk.open.bind(rig.disk);
     vi.spyOn(rig.disk, "open").mockImplementation((path, mode) =>
-      path.endsWith(".log.tmp") ? Promise.reject(new DiskError("no-space", path, "full")) : open(path, mode),
+      path.endsWith(".log.truncated") ? Promise.reject(new DiskError("no-space", path, "full")) : open(path, mode),
     );
     await rig.log.truncate(toOffset(2));
     expect(statSync(rig.file).size).toBe(2 * batchBytes);
