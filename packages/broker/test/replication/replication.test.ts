@@ -9,7 +9,7 @@ import { type ClusterOptions, lagTimeMaxMs, ReplicaCluster } from "./cluster.ts"
 import { type Counts, faultKinds, runHistory } from "./history.ts";
 import { runScenario, scenarios } from "./scenarios.ts";
 
-const seeds = 60;
+const seeds = 100;
 
 async function withCluster(
   options: Partial<ClusterOptions>,
