@@ -10,9 +10,15 @@ import type { CoordinatorCalls } from "./routing/coordinator-calls.ts";
 export type ClientPorts = Pick<Ports, "clock" | "entropy" | "network" | "compression"> & {
   /** Needed for SCRAM logins, and to set passwords. */
   readonly hashing?: Hashing | undefined;
-  /** Learns the size of each consumed batch and of all fetched ones, so that it can help the garbage collector. */
-  readonly heap?: { consumed(bytes: number, aliveBytes: number): void } | undefined;
+  readonly heap?: Heap | undefined;
 };
+
+export interface Heap {
+  /** Learns the size of each consumed batch and of all fetched ones, so that it can help the garbage collector. */
+  consumed(bytes: number, aliveBytes: number): void;
+  /** Called for a buffer that several records share: transferring it to a worker would empty them all. */
+  readonly preventTransfer: (bytes: Uint8Array) => void;
+}
 
 /** The calls and objects whose options are checked, as warnings name them. */
 export type OptionPlace =

@@ -121,7 +121,7 @@ function withPortHint({ message, details }: Pick<Failure, "message" | "details">
 
 async function nodePorts(): Promise<ClientPorts> {
   // Destructured, so that a bundler can drop the server-only exports.
-  const { nodeClock, nodeCompression, nodeEntropy, nodeHashing, reuseSlabs, youngBallast } = await import(
+  const { nodeClock, nodeCompression, nodeEntropy, nodeHashing, nodeHeap, reuseSlabs } = await import(
     "@varve/runtime/node"
   );
   reuseSlabs();
@@ -130,7 +130,7 @@ async function nodePorts(): Promise<ClientPorts> {
     entropy: nodeEntropy(),
     compression: nodeCompression,
     hashing: nodeHashing,
-    heap: youngBallast,
+    heap: nodeHeap,
     network: await loadGrpcNetwork(),
   };
 }

@@ -56,6 +56,7 @@ export class RecordReader {
   /** Milliseconds, or -1 for none. With LogAppendTime, the batch's append time. */
   timestamp = 0;
   readonly #compression: Compression;
+  readonly #onBuffer: ((bytes: Uint8Array) => void) | undefined;
   /** Set if the open batch is read in pieces; the cursor then holds a window of whole records. */
   #openPieces: (() => Iterable<Uint8Array>) | undefined;
   #windows: Generator<Uint8Array, void> | undefined;
@@ -75,7 +76,9 @@ export class RecordReader {
   #baseTimestamp = 0;
   #appendTime: number | undefined = undefined;
 
-  constructor(compression: Compression) {
+  /** @param onBuffer called with the bytes that the next records will be views of. */
+  constructor(compression: Compression, onBuffer?: (bytes: Uint8Array) => void) {
+    this.#onBuffer = onBuffer;
     this.#compression = compression;
   }
 
@@ -165,6 +168,7 @@ export class RecordReader {
       throw this.#invalid(`it claims ${recordCount} records in ${size} bytes`);
     if (recordCount === 0 && bytesMax > 0) throw this.#invalid(`it claims no record in ${size} bytes`);
     this.#cursor.bytes = records ?? noBytes;
+    if (records !== undefined) this.#onBuffer?.(records);
     this.#recordCount = recordCount;
     this.rewind();
   }
@@ -263,6 +267,7 @@ export class RecordReader {
       throw error;
     }
     this.#cursor.bytes = window;
+    this.#onBuffer?.(window);
     this.#cursor.at = 0;
   }
 

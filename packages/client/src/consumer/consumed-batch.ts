@@ -15,6 +15,7 @@ import {
   RecordReader,
   recordsBytesBound,
 } from "@varve/record";
+import type { Heap } from "../client-context.ts";
 import { DamagedRecordsError } from "../errors/errors.ts";
 import { isRedrivenCopy } from "../queue/redrive-mark.ts";
 import { epochAt } from "./checked-batches.ts";
@@ -45,6 +46,7 @@ export interface ConsumedBatchFields {
   /** Set for a group member, which skips the copies that a redrive wrote to this topic for one queue. */
   readonly skipRedrivenIn?: TopicId | undefined;
   readonly compression: Compression;
+  readonly heap?: Heap | undefined;
   readonly onDamage: OnDamage;
 }
 
@@ -215,7 +217,7 @@ class RecordCursor {
   constructor(fields: ConsumedBatchFields) {
     this.#fields = fields;
     this.#filter = new CommittedFilter(fields.aborted);
-    this.reader = new RecordReader(fields.compression);
+    this.reader = new RecordReader(fields.compression, fields.heap?.preventTransfer);
   }
 
   next(): boolean {

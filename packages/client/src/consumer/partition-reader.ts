@@ -258,6 +258,7 @@ export class PartitionReader implements BatchSource {
     const { topic, partition, fetchFrom, end, highWatermark, logStart } = position;
     const nextOffset = end === undefined ? batches.nextOffset : (Math.min(batches.nextOffset, end) as Offset);
     const batch = new ConsumedBatch({
+      heap: this.#context.ports.heap,
       topic,
       partition,
       from: fetchFrom,

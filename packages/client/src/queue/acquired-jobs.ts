@@ -3,6 +3,7 @@
 import type { AcquiredJobs } from "@varve/api";
 import type { Codec, Compression, Offset } from "@varve/model";
 import { batchSize, leaderEpochOf, RecordReader } from "@varve/record";
+import type { ClientPorts } from "../client-context.ts";
 import { ConsumerRecord } from "../consumer/consumer-record.ts";
 import type { TopicPartition } from "../routing/leader-calls.ts";
 
@@ -32,12 +33,12 @@ export function storedCodecsOf(compression: Compression): readonly Codec[] {
  * @throws {ClusterError} CORRUPT_MESSAGE
  */
 export function forEachJob(
-  compression: Compression,
+  { compression, heap }: ClientPorts,
   { topic, partition }: TopicPartition,
   { ranges, chunks }: AcquiredJobs,
   visit: (record: ConsumerRecord, deliveryCount: number) => void,
 ): number {
-  const reader = new RecordReader(compression);
+  const reader = new RecordReader(compression, heap?.preventTransfer);
   let next = 0;
   let bytes = 0;
   for (const chunk of chunks) {

@@ -305,7 +305,7 @@ export class Acquirer implements TurnTaker {
       hasSuspects: isFocused && jobs.hasSuspects,
     };
     const received: Lease[] = [];
-    const bytes = forEachJob(context.ports.compression, partition, jobs, (record, deliveryCount) => {
+    const bytes = forEachJob(context.ports, partition, jobs, (record, deliveryCount) => {
       received.push(new Lease(leases, grant, record, deliveryCount));
     });
     grant.jobBytes = Math.ceil(bytes / received.length);

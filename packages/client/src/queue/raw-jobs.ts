@@ -116,7 +116,7 @@ export class RawJobs {
           const { item, id } = source.partitions[at]!;
           const { lockMs } = outcome.value;
           hasResponse = true;
-          maxBytes -= forEachJob(ports.compression, item, outcome.value, (record, deliveryCount) => {
+          maxBytes -= forEachJob(ports, item, outcome.value, (record, deliveryCount) => {
             jobs.push({ record, lockMs, location: { topic, ...id, offset: record.offset, memberId, deliveryCount } });
           });
         }

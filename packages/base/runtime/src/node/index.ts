@@ -7,6 +7,7 @@ export { DataPath } from "./data-path.ts";
 export { nodeDisk } from "./disk.ts";
 export { nodeEntropy } from "./entropy.ts";
 export { blockingHashing, nodeHashing } from "./hashing.ts";
+export { nodeHeap } from "./heap.ts";
 export { lockHolder } from "./lock.ts";
 export { type LogLevel, type LogOptions, logLevels, type NodeLogger, nodeLogger } from "./logger.ts";
 export { LoopDelay, loopDelayWindowMs } from "./loop-delay.ts";
@@ -19,4 +20,3 @@ export { type TlsAcceptor, type TlsAcceptorOptions, tlsAcceptor } from "./tls/ac
 export { startTls, TlsHandshakeError } from "./tls/client.ts";
 export { tcpSocketOf } from "./tls/context.ts";
 export { emitWarning } from "./warning.ts";
-export { youngBallast } from "./young-ballast.ts";

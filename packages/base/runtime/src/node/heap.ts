@@ -1,0 +1,19 @@
+// What a client needs from the JavaScript engine for the buffers of fetched records.
+
+import process from "node:process";
+import { youngBallast } from "./young-ballast.ts";
+
+let markAsUntransferable: ((buffer: object) => void) | undefined;
+
+export const nodeHeap = {
+  /** See `YoungBallast.consumed`. */
+  consumed(bytes: number, aliveBytes: number): void {
+    youngBallast.consumed(bytes, aliveBytes);
+  },
+
+  /** Makes a transfer of the buffer to a worker fail, or on Node 20 copy it. */
+  preventTransfer(bytes: Uint8Array): void {
+    markAsUntransferable ??= process.getBuiltinModule("node:worker_threads").markAsUntransferable;
+    markAsUntransferable(bytes.buffer);
+  },
+};
