@@ -52,6 +52,7 @@ import { logBounds } from "./group-lag/log-bounds.ts";
 import { groupApi } from "./groups/group-api.ts";
 import { type GroupOptions, groupCoordinator } from "./groups/group-coordinator.ts";
 import { logPositions } from "./handlers/log-positions.ts";
+import { corruptionFindings, corruptLogs } from "./health/corruption-findings.ts";
 import { diskFindings } from "./health/disk-findings.ts";
 import { HealthSources } from "./health/health-sources.ts";
 import { type DrainingOptions, drain, waitForRelease } from "./membership/draining.ts";
@@ -229,6 +230,7 @@ export function createBroker(
     metrics: brokerMetrics(metrics),
   };
   context.health.add(() => diskFindings(context));
+  context.health.add(() => corruptionFindings(context));
   const localBounds = (ids: readonly PartitionId[]) => logBounds(partitions, ids);
   const bounds = { nodeId, clock, connect: cluster.connect, image: () => metadata.image, localBounds };
   const groups = groupCoordinator(context, logger, metrics, options.groups);
@@ -245,7 +247,7 @@ export function createBroker(
   metrics.gauge({ name: "varve_partitions", help: "Partitions on this broker." }, () => partitions.count);
   metrics.gauge(
     { name: "varve_damaged_logs", help: "Local logs with a corrupt range, awaiting repair." },
-    () => repairs?.count ?? 0,
+    () => repairs?.count ?? corruptLogs(context).length,
   );
   metrics.gauge({ name: "varve_waiting_writes", help: "Produce requests awaiting a commit." }, () => deadlines.count);
 

@@ -96,6 +96,7 @@ test.skipIf(!canEvict)("a cold backlog is read on the thread pool, while other c
 );
 
 test.skipIf(!canEvict)("the broker detects a byte that was corrupted while its page was not cached", async () => {
+  let findings: unknown;
   const running = withMappedBacklog(async (varve, segment, mapCalls) => {
     const content = readFileSync(segment);
     content[content.length - 500]! ^= 4;
@@ -107,6 +108,10 @@ test.skipIf(!canEvict)("the broker detects a byte that was corrupted while its p
     await expect(readBacklog(varve, received)).rejects.toThrow();
     expect(received.map((value, at) => value === values[at])).toEqual(values.slice(1).map(() => true));
     expect(mapCalls()).toBe(0);
+    findings = (await varve.admin.describeHealth()).findings;
   });
   await expect(running).rejects.toThrow(/^the server logged errors:\n.*corrupt/);
+  expect(findings).toMatchObject([
+    { kind: "corrupt-log", severity: "problem", what: expect.stringContaining("backlog-0") },
+  ]);
 });
