@@ -65,6 +65,8 @@ export interface DiskFile {
   readonly size: number;
   /** Present if the file was opened for reading on a disk that `canMap`. */
   readonly pages?: CachedPages;
+  /** As `CachedPages.modifiedMs`. Absent where no other process can write. */
+  modifiedMs?(): number;
   /**
    * Writes all of `bytes`, at most `syncWriteBytesMax`, to the page cache, extending the file if
    * needed. The caller may reuse the buffer on return.

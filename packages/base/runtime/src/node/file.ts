@@ -1,7 +1,7 @@
 // `DiskFile` over a file descriptor. libuv retries on EINTR; this file retries short reads and
 // writes.
 
-import { close, fdatasync, ftruncate, read, write, writeSync } from "node:fs";
+import { close, fdatasync, fstatSync, ftruncate, read, write, writeSync } from "node:fs";
 import { promisify } from "node:util";
 import { InvariantError, invariant } from "@varve/model";
 import { type DiskError, type DiskFile, syncWriteBytesMax } from "../disk.ts";
@@ -52,6 +52,15 @@ export class NodeFile implements DiskFile {
 
   get size(): number {
     return this.#size;
+  }
+
+  modifiedMs(): number {
+    try {
+      return fstatSync(this.#descriptor).mtimeMs;
+    } catch {
+      // The read or write that follows reports the error.
+      return Number.NaN;
+    }
   }
 
   writeSync(bytes: Uint8Array, position: number): void {

@@ -1,6 +1,5 @@
 // A read-only file on the native data path, whose cached pages can be mapped.
 
-import { fstatSync } from "node:fs";
 import type { CachedPages } from "../disk.ts";
 import type { DataPath } from "./data-path.ts";
 import { NodeFile } from "./file.ts";
@@ -19,15 +18,6 @@ export class MappableFile extends NodeFile implements CachedPages {
   constructor(path: string, descriptor: number, size: number, dataPath: DataPath) {
     super(path, descriptor, size);
     this.#source = { file: this, descriptor, dataPath, attached: new Set() };
-  }
-
-  modifiedMs(): number {
-    try {
-      return fstatSync(this.#source.descriptor).mtimeMs;
-    } catch {
-      // The read that follows reports the error.
-      return Number.NaN;
-    }
   }
 
   has(position: number, length: number): boolean {

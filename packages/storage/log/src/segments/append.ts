@@ -20,6 +20,8 @@ export function appendStamped(state: LogState, batches: Uint8Array): void {
   const { unsynced } = state;
   unsynced.active = true;
   unsynced.contentBytes += batches.length;
+  const { verified } = state.context.files;
+  verified?.beforeWrite(active.path, state.file);
   try {
     write(state, batches);
   } catch (error) {
@@ -27,7 +29,7 @@ export function appendStamped(state: LogState, batches: Uint8Array): void {
     state.residue = { activeFileBytes: state.file.size, segments: [], isDiscardable: true };
     throw error;
   }
-  state.context.files.verified?.noteWritten(active.path, active.bytes, batches);
+  verified?.noteWritten(active.path, active.bytes, batches);
   noteAppended(state, batches);
 }
 

@@ -151,7 +151,8 @@ export function batchProblem(
   compression: Compression,
 ): string | undefined {
   const failure = checkStoredBatch(bytes, at, compression);
-  if (failure !== undefined) return failure.message;
+  // Callers name the position in the file; `at` is only one in their buffer.
+  if (failure !== undefined) return failure.message.replace(` at byte ${at}`, "");
   const baseOffset = baseOffsetOf(bytes, at);
   if (offset === undefined || baseOffset === offset) return undefined;
   return `the batch begins at offset ${baseOffset}, not at ${offset}`;

@@ -16,6 +16,8 @@ const readaheadBytesMax = 8_388_608;
 const pageBytesMax = 65_536;
 /** Spans near a read are checked at most this often; those within it, always. */
 const recheckMs = 1_000;
+/** An append after this long first looks for another process's write, whose time it would overwrite. */
+const appendPauseMs = 10;
 
 /** Adjacent batches, none of them empty: the bytes [position, end), and the offsets [offset, nextOffset). */
 export interface Span {
@@ -45,6 +47,12 @@ export class VerifiedRanges {
 
   constructor(clock: Clock) {
     this.#clock = clock;
+  }
+
+  beforeWrite(path: string, target: Pick<CachedPages, "modifiedMs">): void {
+    const file = this.#files.get(path);
+    if (file !== undefined && this.#clock.wallMs() - file.writtenMs >= appendPauseMs)
+      this.#dropIfModified(file, target);
   }
 
   /** Records the batches that were just written at `position`. */
@@ -146,7 +154,7 @@ export class VerifiedRanges {
     while (this.#spanCount > spansMax) this.forget(this.#files.keys().next().value!);
   }
 
-  #dropIfModified(file: TrackedFile, pages: CachedPages): void {
+  #dropIfModified(file: TrackedFile, pages: Pick<CachedPages, "modifiedMs">): void {
     const modifiedMs = pages.modifiedMs();
     if (modifiedMs <= file.writtenMs) return;
     this.#spanCount -= file.spans.length;

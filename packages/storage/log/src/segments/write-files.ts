@@ -144,6 +144,11 @@ export class WriteFile implements DiskFile {
     });
   }
 
+  /** Requires `isOpen`. 0 if no other process can write to the file. */
+  modifiedMs(): number {
+    return this.#handle.modifiedMs?.() ?? 0;
+  }
+
   writeSync(bytes: Uint8Array, position: number): void {
     invariant(this.#isOpen, "a segment was written without reopening its file");
     this.#changes += 1;

@@ -17,6 +17,7 @@ import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
+import { setTimeout as sleep } from "node:timers/promises";
 import { toOffset } from "@varve/model";
 import { emptyBatch, stampBatch } from "@varve/record";
 import { DiskError, isMapped, releaseAll, type TcpSocket } from "@varve/runtime";
@@ -343,3 +344,11 @@ test.for(hasNativePath ? (["portable", "native"] as const) : (["portable"] as co
     });
   },
 );
+
+test.runIf(hasNativePath)("an append does not hide that another process has changed the segment", async () => {
+  const rig = await startLog("native");
+  await sleep(20);
+  flipBit(rig.file, 3 * batchBytes + 100, new Date());
+  rig.append(1);
+  expect(await rig.readToEnd(1 << 20)).toMatchObject({ kind: "damaged", from: 3, resumeAt: 4 });
+});
