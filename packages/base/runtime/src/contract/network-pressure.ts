@@ -43,6 +43,26 @@ export function pressureContract(run: Rig<NetworkStage>): void {
       }),
     );
 
+    test.each(["up", "down"] as const)("a reader (%s) that paused while nothing arrived reads on", (way) =>
+      withHarness(async (harness) => {
+        const listener = await harness.listen();
+        const [client, server] = await harness.pair(harness.connect(listener.address), methods.bulk);
+        const [writer, reader] = way === "up" ? [client, server] : [server, client];
+        let received = 0;
+        reader.onMessage = () => {
+          received += 1;
+          reader.messages.length = 0;
+        };
+        writer.write(Uint8Array.of(1));
+        await harness.until("the first message", () => received === 1);
+        reader.do((stream) => stream.pause());
+        reader.do((stream) => stream.resume());
+        await quietly(harness.clock);
+        writeAll(writer).go();
+        await harness.until("more than a window of messages", () => received === messages + 1);
+      }),
+    );
+
     test("a paused stream delivers at most one message until resumed", () =>
       withHarness(async (harness) => {
         const listener = await harness.listen();

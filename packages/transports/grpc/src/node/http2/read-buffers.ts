@@ -32,6 +32,8 @@ export class ReadBuffers {
       stream.emit("data", chunk);
       return true;
     };
+    // A pause stops flow control credit until Node's next `_read`, which only follows a real push.
+    stream.on("resume", () => push(Buffer.alloc(0)));
   }
 
   #advanceTo(buffer: Detachable): void {
