@@ -111,7 +111,7 @@ test("another node's directory and a newer format are rejected", async () => {
   disposals.push(() => rmSync(server.directory, { recursive: true, force: true }));
   const identity = join(server.directory, "meta.properties");
   const written = readFileSync(identity, "utf8");
-  for (const changed of [written.replace("node.id=1", "node.id=7"), written.replace("version=1", "version=9")]) {
+  for (const changed of [written.replace("node.id=1", "node.id=7"), written.replace(/^version=\d+/m, "version=9")]) {
     expect(changed).not.toBe(written);
     writeFileSync(identity, changed);
     await expect(server.start()).rejects.toThrow(/ended with 73/);
