@@ -42,17 +42,17 @@ test("a clean start reads no segments", async () => {
   });
   await under.run(async (ports) => {
     const reads: string[] = [];
+    const boundMember = (owner, name) => (typeof owner[name] === "function" ? owner[name].bind(owner) : owner[name]);
     const disk = new Proxy(ports.disk, {
       get: (target, name) =>
         name !== "open"
-          ? Reflect.get(target, name)?.bind(target)
+          ? boundMember(target, name)
           : async (path: string, mode: "read" | "write" | "create") => {
               const file = await target.open(path, mode);
               return new Proxy(file, {
                 get: (handle, call) => {
                   if (call === "read") reads.push(path);
-                  const value = Reflect.get(handle, call);
-                  return typeof value === "function" ? value.bind(handle) : value;
+                  return boundMember(handle, call);
                 },
               });
             },
