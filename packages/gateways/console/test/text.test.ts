@@ -74,5 +74,5 @@ test("control and bidirectional characters are shown as escapes, and bytes as he
 });
 
 test("a timestamp that is no date is a dash", () => {
-  expect([1777636800000, -1, 2 ** 62].map(time)).toEqual(["2026-05-01 12:00:00.000", "–", "–"]);
+  expect([1777636800000, -1, 2 ** 62].map((ms) => time(ms))).toEqual(["2026-05-01 12:00:00.000", "–", "–"]);
 });

@@ -3,10 +3,10 @@
 import type { ReplayRun } from "@varve/rest-api";
 import { url } from "../api/url.ts";
 import { pollMs, useResource } from "../api/use-resource.ts";
-import { time } from "../text/format.ts";
 import { Card, PageHeader, Tabs } from "../ui/page.tsx";
 import { Empty, Loaded } from "../ui/states.tsx";
 import { column, numberColumn, Table } from "../ui/table.tsx";
+import { Time } from "../ui/time.tsx";
 import { Compare } from "./compare.tsx";
 import { NewReplay } from "./new-replay.tsx";
 import { RunProgress, RunState } from "./run-screen.tsx";
@@ -32,7 +32,7 @@ const columns = [
   )),
   column<ReplayRun>("State", (run) => <RunState run={run} />),
   column<ReplayRun>("Progress", (run) => <RunProgress run={run} />),
-  column<ReplayRun>("Started (UTC)", ({ startedMs }) => time(startedMs).slice(0, 19)),
+  column<ReplayRun>("Started", ({ startedMs }) => <Time ms={startedMs} />),
   numberColumn<ReplayRun>("Written", (run) => run.progress.written),
 ];
 

@@ -18,7 +18,8 @@ export function plural(value: number, noun: string): string {
   return `${count(value)} ${noun}${value === 1 ? "" : "s"}`;
 }
 
-export function bytes(value: number): string {
+export function bytes(value: Figure): string {
+  if (value == null) return "–";
   const power = Math.min(4, Math.floor(Math.log10(Math.max(1, value)) / 3));
   return `${Number((value / 1000 ** power).toFixed(power === 0 ? 0 : 1))} ${["B", "kB", "MB", "GB", "TB"][power]}`;
 }
@@ -31,9 +32,32 @@ export function duration(ms: Figure): string {
   return `${Number((ms / size).toFixed(ms < 10 * size ? 1 : 0))} ${unit}`;
 }
 
-/** In UTC, as positions are. A producer may set any timestamp, also one that no date has. */
-export function time(ms: number): string {
-  const date = new Date(ms);
+/** As in "in 2 h" or "5 min ago". */
+export function relative(fromNowMs: number): string {
+  const distance = Math.abs(fromNowMs);
+  if (distance < 1_000) return "now";
+  // Rounding first avoids "60 min".
+  const [, size] = units.find(([, size]) => distance >= size)!;
+  const text = duration(Math.round(distance / size) * size);
+  return fromNowMs > 0 ? `in ${text}` : `${text} ago`;
+}
+
+/** As in UTC+05:30. */
+export function zoneName(offsetMinutes: number): string {
+  return offsetMinutes === 0 ? "UTC" : `UTC${zoneSuffix(offsetMinutes)}`;
+}
+
+/** As in +05:30. */
+export function zoneSuffix(offsetMinutes: number): string {
+  return (offsetMinutes < 0 ? "-" : "+") + time(Math.abs(offsetMinutes) * 60_000).slice(11, 16);
+}
+
+/**
+ * A producer may set any timestamp, also one that no date has.
+ * @param offsetMinutes east of UTC.
+ */
+export function time(ms: number, offsetMinutes = 0): string {
+  const date = new Date(ms + offsetMinutes * 60_000);
   return ms < 0 || Number.isNaN(date.getTime()) ? "–" : date.toISOString().replace("T", " ").slice(0, -1);
 }
 

@@ -1,7 +1,10 @@
-// A line chart of the samples that the page has taken since the screen opened.
+// A line chart of the samples that the page takes, after those that the node remembers.
 
 import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
 import uPlot from "uplot";
+import { useStore } from "../store.ts";
+import { time } from "../text/format.ts";
+import { isUtc, zoneOffsetAt } from "./time.tsx";
 
 interface ChartProps {
   readonly labels: readonly string[];
@@ -10,19 +13,25 @@ interface ChartProps {
   /** A sample is taken whenever this changes. */
   readonly sampleKey: unknown;
   readonly format: (value: number) => string;
+  /** Earlier samples, oldest first: Unix milliseconds, then a value per line. It may arrive late. */
+  readonly history?: readonly Sample[] | undefined;
 }
 
-const height = 168;
-const windowSeconds = { min: 30, max: 300 };
-/** A longer time between samples, as in a hidden tab, breaks the line. */
-const gapSeconds = 20;
-/** These work on both the light and the dark background. */
-const colors = { lines: ["#14a394", "#7c83f2"], axis: "#858e99", grid: "#858e9926" };
+type Sample = readonly [time: number, ...values: (number | null)[]];
 
-export function Chart({ labels, values, sampleKey, format }: ChartProps) {
+const height = 168;
+const windowSeconds = { min: 30, max: 3_600 };
+/** A longer time between samples, as in a hidden tab, breaks the line. */
+const gapSeconds = 45;
+/** These work on both the light and the dark background. */
+const colors = { lines: ["#14a394", "#7c83f2", "#e5645c"], axis: "#858e99", grid: "#858e9926" };
+
+const noHistory: readonly Sample[] = [];
+
+export function Chart({ labels, values, sampleKey, format, history = noHistory }: ChartProps) {
   const box = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot>(null);
-  const samples = useRef<(number | null)[][]>([]);
+  const samples = useRef<readonly Sample[]>([]);
   useLayoutEffect(() => {
     const element = box.current!;
     const created = new uPlot(optionsOf(labels, format, element.clientWidth), [[], ...labels.map(() => [])], element);
@@ -36,16 +45,28 @@ export function Chart({ labels, values, sampleKey, format }: ChartProps) {
   }, []);
   useEffect(() => {
     const now = Date.now() / 1_000;
-    const kept = samples.current.filter(([time]) => time! > now - windowSeconds.max);
-    if (now - (kept.at(-1)?.[0] ?? now) > gapSeconds) kept.push([now - 1, ...labels.map(() => null)]);
-    samples.current = [...kept, [now, ...values]];
-    const lines = labels.map((_, line) => samples.current.map((sample) => sample[line + 1]!));
-    plot.current!.setData([samples.current.map(([time]) => time!), ...lines]);
+    samples.current = [...samples.current.filter(([time]) => time > now - windowSeconds.max), [now, ...values]];
   }, [sampleKey]);
+  useEffect(() => {
+    const live = samples.current;
+    const oldest = live.at(-1)![0] - windowSeconds.max;
+    const earlier = history
+      .map(([ms, ...rest]): Sample => [ms / 1_000, ...rest])
+      .filter(([time]) => time > oldest && time < live[0]![0]);
+    const all = withGaps([...earlier, ...live]);
+    const lines = labels.map((_, line) => all.map((sample) => sample[line + 1] ?? null));
+    plot.current!.setData([all.map(([time]) => time), ...lines]);
+  }, [sampleKey, history, useStore(isUtc)]);
   return (
     <div class="chart">
       <div ref={box} role="img" aria-label={`Chart of ${labels.join(" and ")}`} />
     </div>
+  );
+}
+
+function withGaps(samples: readonly Sample[]): readonly Sample[] {
+  return samples.flatMap((sample, at): Sample[] =>
+    at > 0 && sample[0] - samples[at - 1]![0] > gapSeconds ? [[sample[0] - 1], sample] : [sample],
   );
 }
 
@@ -55,7 +76,7 @@ function optionsOf(labels: readonly string[], format: (value: number) => string,
     font: `11px ${getComputedStyle(document.body).fontFamily}`,
     ticks: { show: false },
   };
-  const clock = (seconds: number) => new Date(seconds * 1_000).toISOString().slice(11, 19);
+  const clock = (seconds: number) => time(seconds * 1_000, zoneOffsetAt(seconds * 1_000)).slice(11, 19);
   const lines = labels.map((label, line): uPlot.Series => {
     const stroke = colors.lines[line]!;
     // The legend shows the value under the pointer, or else the latest.

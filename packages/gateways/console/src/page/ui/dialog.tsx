@@ -38,8 +38,8 @@ interface FormDialogProps extends DialogProps {
   readonly submitLabel: string;
   readonly isDestructive?: boolean;
   readonly isDisabled?: boolean;
-  /** The same change on the command line. */
-  command(): Command;
+  /** The same change on the command line, if there is a command for it. */
+  readonly command?: (() => Command) | undefined;
   /** The dialog closes when this resolves, unless with "stay". It shows a failure. */
   onSubmit(): Promise<unknown>;
 }
@@ -75,7 +75,7 @@ export function FormDialog({
           >
             {submitLabel}
           </button>
-          <CopyCli command={command} />
+          {command && <CopyCli command={command} />}
         </div>
       </Form>
     </Dialog>

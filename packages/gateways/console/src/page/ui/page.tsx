@@ -3,6 +3,7 @@
 import type { ComponentChildren } from "preact";
 import { useEffect } from "preact/hooks";
 import { url } from "../api/url.ts";
+import { compact } from "../text/format.ts";
 
 export type Tone = "good" | "info" | "warn" | "bad" | "plain";
 
@@ -40,7 +41,7 @@ export function Tabs({
   current = "",
 }: {
   base: string;
-  tabs: Readonly<Record<string, string>>;
+  tabs: Readonly<Record<string, ComponentChildren>>;
   current: string | undefined;
 }) {
   const selected = Object.hasOwn(tabs, current) ? current : "";
@@ -53,6 +54,11 @@ export function Tabs({
       ))}
     </nav>
   );
+}
+
+/** Follows a tab's label. Renders nothing while the count is unknown. */
+export function TabCount({ value, tone = "plain" }: { value: number | null | undefined; tone?: Tone }) {
+  return value == null ? null : <Badge tone={value > 0 ? tone : "plain"}>{compact(value)}</Badge>;
 }
 
 export function Card({

@@ -8,7 +8,7 @@ import { setQuery, useRoute } from "../shell/router.ts";
 import { plural } from "../text/format.ts";
 import { Card } from "./page.tsx";
 import { Empty, Loaded } from "./states.tsx";
-import { type Column, Pager, Table } from "./table.tsx";
+import { type Column, Pager, type Sorting, Table } from "./table.tsx";
 
 type Kind = "topic" | "group" | "queue";
 type Listing<Row> = Readonly<Record<`${Kind}s`, readonly Row[]>> & {
@@ -30,8 +30,16 @@ const limit = 50;
 const typingMs = 150;
 
 export function SearchList<Row>({ kind, columns, emptyHint, query, children }: SearchListProps<Row>) {
-  const { search = "", after } = useRoute().query;
-  const resource = useResource<Listing<Row>>(withQuery(`/${kind}s`, { ...query, search, after, limit }), slowPollMs);
+  const { search = "", after, sort, descending } = useRoute().query;
+  const resource = useResource<Listing<Row>>(
+    withQuery(`/${kind}s`, { ...query, search, sort, descending, after, limit }),
+    slowPollMs,
+  );
+  const sorting: Sorting = {
+    key: sort ?? columns[0]!.sortKey ?? "",
+    isDescending: descending === "true",
+    onChange: (key, isDescending) => setQuery({ sort: key, descending: isDescending, after: undefined }),
+  };
   // The last rows stay while the next load, so that typing does not flicker.
   const last = useRef(resource.data);
   if (resource.data !== undefined || resource.problem !== undefined) last.current = resource.data;
@@ -54,6 +62,7 @@ export function SearchList<Row>({ kind, columns, emptyHint, query, children }: S
               <Table
                 columns={columns}
                 rows={rows}
+                sorting={sorting}
                 empty={
                   search ? (
                     <Empty title={`No ${kind} matches “${search}”`} />

@@ -7,6 +7,8 @@ import { count } from "../text/format.ts";
 export interface Column<Row> {
   readonly title: string;
   readonly isNumeric?: boolean;
+  /** Makes the title a button that sorts by this key. */
+  readonly sortKey?: string;
   cell(row: Row): ComponentChildren;
 }
 
@@ -22,32 +24,39 @@ export function numberColumn<Row>(
   return { title, isNumeric: true, cell: (row) => format(value(row)) };
 }
 
+/** The table only shows the order; its owner sorts the rows. */
+export interface Sorting {
+  readonly key: string;
+  readonly isDescending: boolean;
+  onChange(key: string, isDescending: boolean): void;
+}
+
 const pageRows = 100;
 
+/** On a narrow screen, each row becomes its first cell above the others, which carry their titles. */
 export function Table<Row>({
   columns,
   rows,
   empty,
+  sorting,
 }: {
   columns: readonly Column<Row>[];
   rows: readonly Row[];
   empty?: ComponentChildren;
+  sorting?: Sorting;
 }) {
   const [wanted, setStart] = useState(0);
   if (rows.length === 0) return empty;
   const start = wanted < rows.length ? wanted : 0;
   const end = Math.min(rows.length, start + pageRows);
-  const classOf = ({ isNumeric }: Column<Row>) => (isNumeric ? "numeric" : undefined);
   return (
     <>
       <div class="scroller">
-        <table>
+        <table class="stacking">
           <thead>
             <tr>
               {columns.map((one) => (
-                <th key={one.title} scope="col" class={classOf(one)}>
-                  {one.title}
-                </th>
+                <Heading key={one.title} column={one} sorting={sorting} />
               ))}
             </tr>
           </thead>
@@ -55,7 +64,7 @@ export function Table<Row>({
             {rows.slice(start, end).map((row, at) => (
               <tr key={at}>
                 {columns.map((one) => (
-                  <td key={one.title} class={classOf(one)}>
+                  <td key={one.title} class={classOf(one)} data-title={one.title}>
                     {one.cell(row)}
                   </td>
                 ))}
@@ -74,6 +83,29 @@ export function Table<Row>({
         />
       )}
     </>
+  );
+}
+
+const classOf = ({ isNumeric }: Column<never>) => (isNumeric ? "numeric" : undefined);
+
+function Heading({ column, sorting }: { column: Column<never>; sorting: Sorting | undefined }) {
+  const { title, sortKey, isNumeric = false } = column;
+  if (sorting === undefined || sortKey === undefined) {
+    return (
+      <th scope="col" class={classOf(column)}>
+        {title}
+      </th>
+    );
+  }
+  const isSorted = sorting.key === sortKey;
+  const order = sorting.isDescending ? "descending" : "ascending";
+  const sort = () => sorting.onChange(sortKey, isSorted ? !sorting.isDescending : isNumeric);
+  return (
+    <th scope="col" class={classOf(column)} aria-sort={isSorted ? order : undefined}>
+      <button type="button" class="link sort" onClick={sort}>
+        {title}
+      </button>
+    </th>
   );
 }
 

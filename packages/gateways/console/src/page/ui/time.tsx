@@ -1,0 +1,66 @@
+// Shows times in the browser's zone or in UTC. The browser remembers the choice.
+
+import { Store, useStore } from "../store.ts";
+import { relative, time, zoneName } from "../text/format.ts";
+
+const storageKey = "varve.utc";
+
+export const isUtc = new Store(storage()?.getItem(storageKey) === "true");
+
+/** Minutes east of UTC at the given time, in the chosen zone. */
+export function zoneOffsetAt(ms: number): number {
+  return isUtc.value ? 0 : -new Date(ms).getTimezoneOffset();
+}
+
+/** Returns a function that formats a time in the chosen zone, and renders the component again when that changes. */
+export function useTimeFormat(): (ms: number) => string {
+  useStore(isUtc);
+  return formatInZone;
+}
+
+const formatInZone = (ms: number) => time(ms, zoneOffsetAt(ms));
+
+/** A date and time, to the second unless `isExact`. `hasZone` appends the zone. */
+export function Time({ ms, isExact, hasZone }: { ms: number; isExact?: boolean; hasZone?: boolean }) {
+  const text = useTimeFormat()(ms);
+  const zone = zoneName(zoneOffsetAt(ms));
+  return (
+    <time class="nowrap" title={`${text} ${zone}`}>
+      {isExact ? text : text.replace(/\.\d+$/, "")}
+      {hasZone && ` ${zone}`}
+    </time>
+  );
+}
+
+/** As in "in 2 h" or "5 min ago", with the date as a tooltip. */
+export function RelativeTime({ ms }: { ms: number }) {
+  const text = useTimeFormat()(ms);
+  return (
+    <time class="nowrap" title={`${text} ${zoneName(zoneOffsetAt(ms))}`}>
+      {relative(ms - Date.now())}
+    </time>
+  );
+}
+
+/** Names the zone, and switches between local time and UTC. */
+export function ZoneSwitch() {
+  const wasUtc = useStore(isUtc);
+  const toggle = () => {
+    storage()?.setItem(storageKey, String(!wasUtc));
+    isUtc.set(!wasUtc);
+  };
+  return (
+    <button type="button" class="link" title={wasUtc ? "Switch to local time" : "Switch to UTC"} onClick={toggle}>
+      {wasUtc ? "UTC" : "Local time"}
+    </button>
+  );
+}
+
+/** Undefined if the browser blocks site data. */
+function storage(): Storage | undefined {
+  try {
+    return localStorage;
+  } catch {
+    return undefined;
+  }
+}
