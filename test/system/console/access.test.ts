@@ -35,7 +35,9 @@ test("a deep link opens after the login, and a wrong password is reported", asyn
 
 test("a user sees only what the ACLs allow, and is told what is denied", async () => {
   const screen = await logIn("bob", "/");
-  await screen.sees("CLUSTER_AUTHORIZATION_FAILED");
+  await screen.sees("1 topic");
+  await screen.click("Overview");
+  await screen.sees("varve acl allow bob describe --cluster");
   await screen.screenshot("denied");
   await screen.click("Topics");
   await screen.sees("1 topic");

@@ -1,6 +1,7 @@
-// The caller's login.
+// The caller's login and permissions.
 
-import { integer, nullable, object, type Static, text } from "./schema.ts";
+import { aclOperations, aclResourceTypes } from "@varve/model";
+import { boolean, integer, nullable, object, type Static, text } from "./schema.ts";
 
 export type Session = Static<typeof sessionSchema>;
 export const sessionSchema = object({
@@ -9,4 +10,19 @@ export const sessionSchema = object({
   accessControl: text(undefined, { enum: ["off", "permissive", "enforce"] }),
   expiresMs: nullable(integer("When the login ends, in Unix time.")),
   nodeId: integer("The node that responded."),
+});
+
+export type PermissionCheck = Static<typeof permissionCheckSchema>;
+export const permissionCheckSchema = object(
+  {
+    operation: text(undefined, { enum: aclOperations }),
+    resourceType: text(undefined, { enum: aclResourceTypes }),
+  },
+  { resourceName: text("Without it: some resource of the type, or the cluster.", { maxLength: 1_024 }) },
+);
+
+export type PermissionResult = Static<typeof permissionResultSchema>;
+export const permissionResultSchema = object({
+  isAllowed: boolean("Always true unless access.control=enforce."),
+  isGranted: boolean("What the ACLs say. Managing users, ACLs and quotas needs it in permissive mode too."),
 });

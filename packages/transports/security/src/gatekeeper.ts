@@ -2,7 +2,7 @@
 // broker only through the services of a session, which check every call.
 
 import type { CallerDescription } from "@varve/api";
-import type { AclOperation, AclResource, Failure, SaslMechanism } from "@varve/model";
+import type { AclOperation, AclResource, AclResourceType, Failure, SaslMechanism } from "@varve/model";
 import type { ConnectionSecurity } from "@varve/runtime";
 
 export interface ClientConnection extends ConnectionSecurity {
@@ -121,6 +121,10 @@ export interface Permissions {
   allows(operation: AclOperation, resource: AclResource): boolean;
   /** The authorization failure for the resource's type, if any. A denial is audited. */
   check(operation: AclOperation, resource: AclResource): Failure | undefined;
+  /** What the ACLs say, even if they are not enforced. Not audited. */
+  isGranted(operation: AclOperation, resource: AclResource): boolean;
+  /** As `isGranted`, for some resource of the type. Deny ACLs are not subtracted. */
+  isGrantedAny(operation: AclOperation, type: AclResourceType): boolean;
 }
 
 /** A byte rate that all connections of a user, or of a client id, to this broker share. */

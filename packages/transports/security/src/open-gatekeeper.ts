@@ -15,7 +15,7 @@ export function openGatekeeper<Services>(services: Services): Gatekeeper<Service
         user: anonymousUser,
         principal: { user: anonymousUser, mechanism: "none", host: "", protocol },
         services,
-        permissions: { allows: () => true, check: () => undefined },
+        permissions: { allows: () => true, check: () => undefined, isGranted: () => true, isGrantedAny: () => true },
         produceQuota: unlimited,
         fetchQuota: unlimited,
         quotasOf: () => session,

@@ -1,8 +1,20 @@
-// /v1/session: who the caller is, the login and logout of browsers, and tickets for streams.
+// /v1/session: who the caller is and what it may do, the login and logout of browsers, and tickets for streams.
 
 import { Buffer } from "node:buffer";
-import { ClusterError } from "@varve/model";
-import { anyOf, integer, noContent, object, responses, type Static, sessionSchema, text } from "@varve/rest-api";
+import { ClusterError, clusterResource } from "@varve/model";
+import {
+  anyOf,
+  array,
+  integer,
+  noContent,
+  object,
+  permissionCheckSchema,
+  permissionResultSchema,
+  responses,
+  type Static,
+  sessionSchema,
+  text,
+} from "@varve/rest-api";
 import type { Principal } from "@varve/security";
 import { loginCookie, loginIdOf } from "../access/cookie.ts";
 import type { App, AppContext } from "../context.ts";
@@ -12,6 +24,8 @@ const ticketSchema = object({
   ticket: text("For the `ticket` parameter of /v1/stream and /v1/socket."),
   expiresMs: integer("Until when it opens streams, in Unix time. An open stream lasts as long as the caller's login."),
 });
+
+const checksMax = 200;
 
 const secret = text(undefined, { minLength: 1, maxLength: 16_384 });
 const credentialsSchema = anyOf(
@@ -68,6 +82,29 @@ export function sessionRoutes(app: App, { options, gateway, connections, logins,
       reply.header("set-cookie", loginCookie(raw, id, source.isTls));
       return describe(session.principal, expiresMs);
     },
+  );
+
+  app.post(
+    "/v1/session/permissions",
+    {
+      schema: {
+        operationId: "checkPermissions",
+        summary: "Tell what the caller may do, without an entry in the audit log",
+        tags,
+        body: object({ checks: { ...array(permissionCheckSchema), maxItems: checksMax } }),
+        response: responses({ 200: object({ results: array(permissionResultSchema, "One per check, in order.") }) }),
+      },
+    },
+    async ({ caller: { permissions }, body }) => ({
+      results: body.checks.map(({ operation, resourceType: type, resourceName }) => {
+        const name = type === "cluster" ? clusterResource.name : resourceName;
+        const isGranted =
+          name === undefined
+            ? permissions.isGrantedAny(operation, type)
+            : permissions.isGranted(operation, { type, name });
+        return { isAllowed: isGranted || accessControl !== "enforce", isGranted };
+      }),
+    }),
   );
 
   app.post(

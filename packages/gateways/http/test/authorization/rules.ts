@@ -30,6 +30,7 @@ export const rules: Readonly<Record<string, Rule | readonly Rule[]>> = {
   "GET /v1/openapi.json": { needs: "nothing" },
   "GET /v1/session": { needs: [] },
   "POST /v1/session": { needs: "nothing", body: () => user },
+  "POST /v1/session/permissions": { needs: [], body: () => ({ checks: [] }) },
   "POST /v1/session/tickets": { needs: [] },
   "DELETE /v1/session": { needs: "nothing" },
 

@@ -1,7 +1,7 @@
 // Finds out who the user is, and shows the login form or the console.
 
 import type { Session } from "@varve/rest-api";
-import { useEffect } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { isReachable, needsLogin } from "../api/request.ts";
 import { pollMs, useResource } from "../api/use-resource.ts";
 import { useStore } from "../store.ts";
@@ -9,7 +9,10 @@ import { findBootstrap } from "../ui/copy-cli.tsx";
 import { Loaded } from "../ui/states.tsx";
 import { Toast } from "../ui/toast.tsx";
 import { Login } from "./login.tsx";
+import { loadPermissions, resetPermissions } from "./permissions.ts";
+import { redirect } from "./router.ts";
 import { Screen } from "./screen.tsx";
+import { sectionNeeds, startPath } from "./sections.tsx";
 import { Sidebar } from "./sidebar.tsx";
 
 export function App() {
@@ -23,8 +26,9 @@ function Console() {
   useEffect(() => {
     if (session.data !== undefined) void findBootstrap(session.data);
   }, [session.data]);
+  const isReady = useStart(session.data);
   return (
-    <Loaded resource={session}>
+    <Loaded resource={isReady ? session : { ...session, data: undefined }}>
       {(data) => (
         <div class="layout">
           <Sidebar session={data} isOnline={isOnline} />
@@ -41,4 +45,18 @@ function Console() {
       )}
     </Loaded>
   );
+}
+
+/** Loads the permissions that the sections need, and leaves the overview if the user may not see it. */
+function useStart(session: Session | undefined): boolean {
+  const [isReady, setReady] = useState(false);
+  useEffect(() => {
+    if (session === undefined) return;
+    resetPermissions(session);
+    void loadPermissions(sectionNeeds).then(() => {
+      if (/^#?\/?$/.test(location.hash) && startPath() !== "") redirect(`#/${startPath()}`);
+      setReady(true);
+    });
+  }, [session?.user, session?.accessControl]);
+  return isReady;
 }

@@ -35,6 +35,12 @@ export function navigate(href: string): void {
   location.hash = href;
 }
 
+/** As `navigate`, but adds no history entry. */
+export function redirect(href: string): void {
+  history.replaceState(null, "", href);
+  route.set(currentRoute());
+}
+
 /** Changes some parameters of the current screen. `replace` adds no history entry. */
 export function setQuery(changes: Query, how: "push" | "replace" = "push"): void {
   const { path, query } = route.value;

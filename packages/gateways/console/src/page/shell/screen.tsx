@@ -2,17 +2,10 @@
 
 import { useErrorBoundary, useLayoutEffect, useRef } from "preact/hooks";
 import { problemOf } from "../api/request.ts";
-import { GroupList } from "../groups/group-list.tsx";
-import { GroupScreen } from "../groups/group-screen.tsx";
-import { Overview } from "../overview/overview.tsx";
-import { QueueList } from "../queues/queue-list.tsx";
-import { QueueScreen } from "../queues/queue-screen.tsx";
-import { ReplayScreen } from "../replay/replay-screen.tsx";
-import { RunScreen } from "../replay/run-screen.tsx";
-import { TopicList } from "../topics/topic-list.tsx";
-import { TopicScreen } from "../topics/topic-screen.tsx";
 import { Empty, ProblemNotice } from "../ui/states.tsx";
+import { Restricted } from "./permitted.tsx";
 import { useRoute } from "./router.ts";
+import { type Place, sections } from "./sections.tsx";
 
 export function Screen() {
   const [section = "", name, tab] = useRoute().segments;
@@ -27,25 +20,20 @@ export function Screen() {
   return <Section key={key} section={section} name={name} tab={tab} />;
 }
 
-function Section({ section, name, tab }: { section: string; name: string | undefined; tab: string | undefined }) {
+function Section({ section, ...place }: Place & { section: string }) {
   const [error] = useErrorBoundary(reportError);
   if (error) return <ProblemNotice problem={{ ...problemOf(error), advice: "This screen failed. Reload the page." }} />;
-  switch (section) {
-    case "":
-      return <Overview />;
-    case "topics":
-      return name === undefined ? <TopicList /> : <TopicScreen name={name} tab={tab} />;
-    case "groups":
-      return name === undefined ? <GroupList /> : <GroupScreen id={name} />;
-    case "queues":
-      return name === undefined ? <QueueList /> : <QueueScreen id={name} tab={tab} />;
-    case "replay":
-      return name === "runs" && tab !== undefined ? <RunScreen id={tab} /> : <ReplayScreen tab={name} />;
-    default:
-      return (
-        <Empty title="No such page">
-          <a href="#/">Go to the overview</a>
-        </Empty>
-      );
+  const found = sections.find(({ path }) => path === section);
+  if (found === undefined) {
+    return (
+      <Empty title="No such page">
+        <a href="#/">Go to the overview</a>
+      </Empty>
+    );
   }
+  return (
+    <Restricted title={found.name} needs={found.needs ?? []}>
+      {found.screen(place)}
+    </Restricted>
+  );
 }

@@ -3,7 +3,7 @@
 import { useEffect, useState } from "preact/hooks";
 import { Dialog } from "../ui/dialog.tsx";
 import { navigate } from "./router.ts";
-import { sections } from "./sections.ts";
+import { sections } from "./sections.tsx";
 
 const shortcuts = [
   ...sections.map(({ name, key }) => ({ keys: ["g", key], effect: `Go to ${name}` })),

@@ -1,0 +1,107 @@
+// Asks the node what the user may do, so that a screen can disable the rest. The brokers still check
+// every request, so a permission counts as given until the node says otherwise.
+
+import type { PermissionCheck, PermissionResult, Session } from "@varve/rest-api";
+import { useEffect } from "preact/hooks";
+import { request } from "../api/request.ts";
+import { Store, useStore } from "../store.ts";
+
+/**
+ * As in `["write", "topic", "orders"]` or `["alter", "cluster"]`. Without a name, some resource of
+ * the type will do. A queue is a group.
+ */
+type Permission = readonly [
+  operation: PermissionCheck["operation"],
+  type: PermissionCheck["resourceType"],
+  name?: string | undefined,
+];
+
+/** One of `anyOf` is enough, and a denial names the first. `isStrict` applies in permissive mode too. */
+export type Need = Permission | { readonly anyOf: readonly Permission[]; readonly isStrict?: boolean };
+
+export interface Denial {
+  /** A sentence, as in `User bob lacks the write permission on topic "orders".` */
+  readonly reason: string;
+  /** The arguments of the `varve acl allow` command that grants it. */
+  readonly grant: { readonly args: readonly string[]; readonly flags: Readonly<Record<string, string | true>> };
+}
+
+/** As many as one request takes. */
+const checksMax = 200;
+
+/** Set before any screen renders. */
+export const currentSession = new Store<Session | undefined>(undefined);
+/** By the permission's JSON. */
+const results = new Store<ReadonlyMap<string, PermissionResult>>(new Map());
+/** The permissions that are asked for in one turn share a request. */
+let batch: { readonly permissions: Map<string, Permission>; readonly loaded: Promise<void> } | undefined;
+
+/** Why the user may not do something that takes all of `needs`. Undefined if they may, or until that is known. */
+export function useDenial(...needs: readonly Need[]): Denial | undefined {
+  useStore(results);
+  const session = useStore(currentSession);
+  useEffect(() => void loadPermissions(needs), [JSON.stringify(needs), session]);
+  return denialOf(needs);
+}
+
+/** As `useDenial`, from what is loaded. */
+export function denialOf(needs: readonly Need[]): Denial | undefined {
+  for (const need of needs) {
+    const field = "anyOf" in need && need.isStrict ? "isGranted" : "isAllowed";
+    const options = optionsOf(need);
+    if (options.every((option) => results.value.get(JSON.stringify(option))?.[field] === false))
+      return describe(options[0]!);
+  }
+  return undefined;
+}
+
+export function resetPermissions(session: Session): void {
+  results.set(new Map());
+  currentSession.set(session);
+}
+
+/** Makes the visible controls ask again, after a change of ACLs. */
+export function refreshPermissions(): void {
+  currentSession.set({ ...currentSession.value! });
+}
+
+/** Resolves also if the request fails. */
+export async function loadPermissions(needs: readonly Need[]): Promise<void> {
+  if (needs.length === 0 || currentSession.value?.accessControl === "off") return;
+  batch ??= { permissions: new Map(), loaded: Promise.resolve().then(sendBatch) };
+  for (const permission of needs.flatMap(optionsOf)) batch.permissions.set(JSON.stringify(permission), permission);
+  await batch.loaded;
+}
+
+async function sendBatch(): Promise<void> {
+  const pending = [...batch!.permissions];
+  const { user } = currentSession.value!;
+  batch = undefined;
+  while (pending.length > 0) {
+    const sent = pending.splice(0, checksMax);
+    const checks = sent.map(([, [operation, resourceType, resourceName]]) => ({
+      operation,
+      resourceType,
+      resourceName,
+    }));
+    const response = await request<{ results: PermissionResult[] }>("POST", "/session/permissions", { checks }).catch(
+      () => undefined,
+    );
+    if (response === undefined || currentSession.value?.user !== user) return;
+    results.set(new Map([...results.value, ...sent.map(([key], at) => [key, response.results[at]!] as const)]));
+  }
+}
+
+function optionsOf(need: Need): readonly Permission[] {
+  return "anyOf" in need ? need.anyOf : [need];
+}
+
+function describe([operation, type, name]: Permission): Denial {
+  const { user } = currentSession.value!;
+  const noun = type.replace("-", " ");
+  const named = name === undefined ? `any ${noun}` : `${noun} ${JSON.stringify(name)}`;
+  return {
+    reason: `User ${user} lacks the ${operation} permission on ${type === "cluster" ? "the cluster" : named}.`,
+    grant: { args: [user, operation], flags: { [type]: type === "cluster" || (name ?? "NAME") } },
+  };
+}

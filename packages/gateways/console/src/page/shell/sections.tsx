@@ -1,0 +1,85 @@
+// The console's sections. A row here adds one to the navigation, the shortcuts and the router.
+
+import type { ComponentChildren } from "preact";
+import { GroupList } from "../groups/group-list.tsx";
+import { GroupScreen } from "../groups/group-screen.tsx";
+import { Overview } from "../overview/overview.tsx";
+import { QueueList } from "../queues/queue-list.tsx";
+import { QueueScreen } from "../queues/queue-screen.tsx";
+import { ReplayScreen } from "../replay/replay-screen.tsx";
+import { RunScreen } from "../replay/run-screen.tsx";
+import { TopicList } from "../topics/topic-list.tsx";
+import { TopicScreen } from "../topics/topic-screen.tsx";
+import { denialOf, type Need } from "./permissions.ts";
+
+/** The segments that follow the section's path in the URL. */
+export interface Place {
+  readonly name: string | undefined;
+  readonly tab: string | undefined;
+}
+
+export interface Section {
+  readonly name: string;
+  readonly path: string;
+  /** Opens the section after `g`. */
+  readonly key: string;
+  /** An SVG path in a box of 24 by 24. */
+  readonly icon: string;
+  /** Without these, the section shows the denial instead of its screen. */
+  readonly needs?: readonly Need[];
+  /** With this, the section has something to show, so the console may start there. */
+  readonly startsWith?: Need;
+  screen(place: Place): ComponentChildren;
+}
+
+export const sections: readonly Section[] = [
+  {
+    name: "Overview",
+    path: "",
+    key: "o",
+    icon: "M3 12h4l3-8 4 16 3-8h4",
+    needs: [["describe", "cluster"]],
+    startsWith: ["describe", "cluster"],
+    screen: () => <Overview />,
+  },
+  {
+    name: "Topics",
+    path: "topics",
+    key: "t",
+    icon: "M12 3l9 5-9 5-9-5zM3 12.5l9 5 9-5M3 17l9 5 9-5",
+    startsWith: ["describe", "topic"],
+    screen: ({ name, tab }) => (name === undefined ? <TopicList /> : <TopicScreen name={name} tab={tab} />),
+  },
+  {
+    name: "Groups",
+    path: "groups",
+    key: "g",
+    icon: "M9 3h6v5H9zM3 16h6v5H3zM15 16h6v5h-6zM12 8v4M6 16v-4h12v4",
+    startsWith: ["describe", "group"],
+    screen: ({ name }) => (name === undefined ? <GroupList /> : <GroupScreen id={name} />),
+  },
+  {
+    name: "Queues",
+    path: "queues",
+    key: "q",
+    icon: "M3 13l3-8h12l3 8v6H3zM3 13h5l2 3h4l2-3h5",
+    screen: ({ name, tab }) => (name === undefined ? <QueueList /> : <QueueScreen id={name} tab={tab} />),
+  },
+  {
+    name: "Replay",
+    path: "replay",
+    key: "r",
+    icon: "M4 4v5h5M4.5 9A8 8 0 1 1 4 13M11 9.5v5l4-2.5z",
+    screen: ({ name, tab }) =>
+      name === "runs" && tab !== undefined ? <RunScreen id={tab} /> : <ReplayScreen tab={name} />,
+  },
+];
+
+export const sectionNeeds: readonly Need[] = sections.flatMap(({ needs = [], startsWith }) =>
+  startsWith === undefined ? needs : [...needs, startsWith],
+);
+
+/** The first section that has something for this user. `sectionNeeds` must be loaded. */
+export function startPath(): string {
+  return sections.find(({ startsWith }) => startsWith !== undefined && !denialOf([startsWith]))?.path ?? "topics";
+}
