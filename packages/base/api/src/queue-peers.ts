@@ -48,11 +48,20 @@ export interface QueueReader {
   readonly startOffset: Offset;
 }
 
+/** Deliveries that the group's rate limit allows now. */
+export interface QueuePermits {
+  readonly granted: number;
+  /** Until there are more; 0 if some are left. */
+  readonly waitMs: number;
+}
+
 /** Calls go to the group's coordinator, unless they say otherwise. */
 export interface QueuePeerApi extends ForwardedQueueApi {
   loadQueueState(query: QueueStateQuery, signal: AbortSignal): Promise<QueueStatePage>;
   /** One outcome per write, once it is committed: the group's settings, or FENCED_STATE_EPOCH. */
   writeQueueState(writes: readonly QueueStateWrite[], signal: AbortSignal): Promise<readonly Outcome<QueueConfig>[]>;
+  /** Responds once the permits are stored as used. From `featureLevels.jobs`. */
+  takeQueuePermits(groupId: string, wanted: number, signal: AbortSignal): Promise<QueuePermits>;
   /** The groups in one partition of the queue topic. Goes to its leader. */
   listShardQueues(partition: number, after: string, signal: AbortSignal): Promise<QueuePage>;
   /**

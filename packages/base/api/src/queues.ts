@@ -45,6 +45,15 @@ export interface AcquireRequest {
    * records outside the acquired ranges. Default: it accepts no stored batch.
    */
   readonly storedCodecs?: readonly Codec[] | undefined;
+  /** The duration of these locks, from 0 to `jobLockMsMax`. It is stored with them. Default: the group's. */
+  readonly lockMs?: number | undefined;
+  /** A `JobFilter` as JSON. Jobs that it rejects stay for other workers. */
+  readonly filter?: string | undefined;
+  /**
+   * With order per key, up to this many consecutive jobs of a key. The worker must run them in order, and
+   * return the rest if one fails. Default 1.
+   */
+  readonly jobsPerKey?: number | undefined;
 }
 
 /** Both bounds are inclusive. */
@@ -89,8 +98,11 @@ export type JobAction =
     }
   /** Dead-letters the job. */
   | { readonly kind: "reject"; readonly cause: string; readonly stack?: string | undefined }
-  /** Restarts the lock. With `isLeaving`, the worker is shutting down, and an expiry has the effect of "return". */
-  | { readonly kind: "renew"; readonly isLeaving?: boolean | undefined }
+  /**
+   * Restarts the lock, with a new duration if `lockMs` is set. With `isLeaving`, the worker is shutting
+   * down, and an expiry has the effect of "return".
+   */
+  | { readonly kind: "renew"; readonly isLeaving?: boolean | undefined; readonly lockMs?: number | undefined }
   /**
    * The worker never started the job, or its shutdown interrupted it. It returns at once, and the
    * delivery is not counted.
@@ -119,6 +131,77 @@ export interface JobSummary {
   readonly deliveryCount: number;
   /** When a delayed job is due. */
   readonly dueTimeMs: number | undefined;
+  readonly priority: number;
+  readonly expiryTimeMs: number | undefined;
+}
+
+/** How a job left its queue. */
+export type JobEnding =
+  | "accepted"
+  | "deadLettered"
+  /** It failed, and there was no dead-letter topic to go to. */
+  | "dropped"
+  | "cancelled"
+  | "purged"
+  | "expired"
+  /** Another job has its id. */
+  | "deduplicated"
+  /** The group's filter rejected it. */
+  | "filtered"
+  /** Its record was deleted, compacted or lost. */
+  | "removed";
+
+/** One group's jobs in one partition. */
+export interface QueuePartitionRef {
+  readonly groupId: string;
+  readonly id: PartitionId;
+}
+
+export interface JobQuery extends QueuePartitionRef {
+  readonly fromOffset: Offset;
+  readonly limit: number;
+  /** Empty for all. */
+  readonly states: readonly JobState[];
+}
+
+export interface JobPage {
+  /** Ascending. There may be fewer than the limit, even none, although more follow. */
+  readonly jobs: readonly JobSummary[];
+  /** Where the next page starts; undefined after the last. */
+  readonly nextOffset: Offset | undefined;
+}
+
+export interface JobChangeRequest extends QueuePartitionRef {
+  /** At most `changedJobsMax`. */
+  readonly offsets: readonly Offset[];
+  /** "abort" also cancels a running job, whose worker then loses the lock. "promote" ends a delay or a backoff. */
+  readonly action: "cancel" | "abort" | "promote";
+}
+
+export type JobChangeResult =
+  | "changed"
+  /** The action does not apply to a job in this state. */
+  | JobState
+  /** It has ended, or the record is no job of this queue. */
+  | "finished"
+  /** The offset is at or beyond the end of the committed records. */
+  | "absent"
+  /** The leader is still reading up to the job. Repeat the call for it. */
+  | "unread";
+
+export interface PurgeRequest extends QueuePartitionRef {
+  /** Not empty. "ready" includes the blocked jobs. */
+  readonly states: readonly JobState[];
+  /** Undefined in the first call, and then as the previous one returned it. */
+  readonly beforeOffset: Offset | undefined;
+}
+
+export interface PurgeProgress {
+  readonly purged: number;
+  /** The end of the log at the first call. Later jobs stay. */
+  readonly beforeOffset: Offset;
+  /** Call again to continue. */
+  readonly more: boolean;
 }
 
 /** Why jobs wait, fail or are at risk. Later versions may add kinds. */
@@ -131,7 +214,8 @@ export interface QueueProblem {
     | "retention-near"
     | "jobs-removed"
     | "suspects"
-    | "lock-limit";
+    | "lock-limit"
+    | "paused";
   readonly what: string;
   readonly next: string;
 }
@@ -154,6 +238,16 @@ export interface QueuePartitionStatus {
   readonly dropped: number;
   /** Unfinished jobs whose records were deleted, compacted or lost. */
   readonly removed: number;
+  /** This and the next six count from the group's start, or from `featureLevels.jobs`. See `JobEnding`. */
+  readonly accepted: number;
+  readonly cancelled: number;
+  readonly purged: number;
+  /** Also those that were then dead-lettered. */
+  readonly expired: number;
+  readonly deduplicated: number;
+  readonly filtered: number;
+  /** Deliveries that were released or rejected, or whose lock expired. */
+  readonly failedDeliveries: number;
   /** Since a worker last asked for jobs. */
   readonly idleMs: number;
   readonly problems: readonly QueueProblem[];
@@ -253,6 +347,17 @@ export interface QueueApi extends ForwardedQueueApi {
     limit: number,
     signal: AbortSignal,
   ): Promise<readonly JobSummary[]>;
+  /** As `peekQueue`, by state and in pages. */
+  listJobs(query: JobQuery, signal: AbortSignal): Promise<JobPage>;
+  /**
+   * One result per offset, once it is durable. A job that an earlier attempt cancelled is "finished".
+   * @throws {ClusterError} GROUP_ID_NOT_FOUND; POLICY_VIOLATION if a job is too far behind the backlog to be reached.
+   */
+  changeJobs(request: JobChangeRequest, signal: AbortSignal): Promise<readonly JobChangeResult[]>;
+  /** Removes the jobs in some states, a bounded number per call. @throws as `changeJobs` */
+  purgeJobs(request: PurgeRequest, signal: AbortSignal): Promise<PurgeProgress>;
+  /** Fixes the group's start in the partition now, unless it has one. From then on retention keeps its jobs. */
+  startQueue(groupId: string, id: PartitionId, from: QueueStart, signal: AbortSignal): Promise<void>;
   /** The groups of all coordinators with ids after `after`, in order. Any broker responds. */
   listQueues(after: string, signal: AbortSignal): Promise<QueuePage>;
 }

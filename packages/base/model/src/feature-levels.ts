@@ -43,6 +43,12 @@ export const featureLevels = {
   settings: 5,
   /** A rate limit in the state of a partition that is being reassigned, and long lists of throttled replicas. */
   moveThrottles: 5,
+  /** Job ids, priorities, expiry, filters, pauses, rate limits and locks of any duration, with their stored state. */
+  jobs: 5,
+  /** The catalog topic. */
+  catalog: 5,
+  /** Schedules in the catalog. */
+  schedules: 5,
 } as const;
 
 /** Both bounds are inclusive. */

@@ -5,6 +5,14 @@ import { topicConfigTable } from "./config/topic-config.ts";
 export const queueHeaders = {
   /** Unix time in decimal milliseconds. No queue delivers the record earlier. */
   deliverAt: "varve.deliver.at",
+  /** Unix time in decimal milliseconds. No queue delivers the record from then on. */
+  expiresAt: "varve.expires.at",
+  /** A decimal integer within `jobPriorityMax` of 0, which is the default. Higher ones are delivered first. */
+  priority: "varve.priority",
+  /** 1 to `jobIdBytesMax` bytes. A queue skips a job whose id it has seen within its window. */
+  jobId: "varve.job.id",
+  /** "1" if the job's result is to be kept. */
+  keepResult: "varve.job.result",
   /** Only this share group gets the record; the others skip it. Set by a redrive. */
   onlyGroup: "varve.queue.group",
   /** The topic and the content to which `onlyGroup` applies. */
@@ -14,10 +22,26 @@ export const queueHeaders = {
 /** Followed by topic, partition, offset, timestamp, group, attempts, error or stack. */
 export const deadLetterHeaderPrefix = "varve.dlq.";
 
+const passageHeaders: readonly string[] = [
+  queueHeaders.deliverAt,
+  queueHeaders.expiresAt,
+  queueHeaders.onlyGroup,
+  queueHeaders.onlyGroupScope,
+];
+
 /** Whether the header is about one passage through a queue, so that a copy of the record must not keep it. */
 export function isQueueHeader(name: string): boolean {
-  return name.startsWith(deadLetterHeaderPrefix) || Object.values<string>(queueHeaders).includes(name);
+  return name.startsWith(deadLetterHeaderPrefix) || passageHeaders.includes(name);
 }
+
+export const jobPriorityMax = 255;
+export const jobIdBytesMax = 255;
+/** 366 days. A job with a longer delay is dead-lettered, unless its topic's retention is longer. */
+export const jobDelayMsMax = 31_622_400_000;
+/** 12 hours, for a lock whose duration the worker chooses. */
+export const jobLockMsMax = 43_200_000;
+/** Offsets in one request to cancel or promote jobs. */
+export const changedJobsMax = 10_000;
 
 /** Characters of a failure's cause that are kept. */
 export const deadLetterCauseLengthMax = 1_000;

@@ -2781,6 +2781,32 @@ export interface QueueStatusResponse {
   results: readonly QueuePartitionStatus[];
 }
 
+export interface TakeQueuePermitsRequestInput {
+  groupId?: string | undefined;
+  wanted?: number | undefined;
+}
+
+export interface TakeQueuePermitsRequest {
+  groupId: string;
+  wanted: number;
+}
+
+export interface TakeQueuePermitsResponseInput {
+  granted?: number | undefined;
+  /**
+   * Until there are more; 0 if some are left.
+   */
+  waitMs?: number | undefined;
+}
+
+export interface TakeQueuePermitsResponse {
+  granted: number;
+  /**
+   * Until there are more; 0 if some are left.
+   */
+  waitMs: number;
+}
+
 export interface TransactionMarkerInput {
   topicId?: Uint8Array | undefined;
   partition?: number | undefined;
@@ -4879,8 +4905,13 @@ export interface AcknowledgementInput {
    * With RENEW: the worker is shutting down, so an expiry has the effect of RETURN.
    */
   isLeaving?: boolean | undefined;
+  /**
+   * With RENEW, from feature level 5: the lock's new duration, up to 12 hours.
+   */
+  lockMs?: number | undefined;
   _deliveryCount?: "deliveryCount" | undefined;
   _delayMs?: "delayMs" | undefined;
+  _lockMs?: "lockMs" | undefined;
 }
 
 export interface Acknowledgement {
@@ -4912,8 +4943,13 @@ export interface Acknowledgement {
    * With RENEW: the worker is shutting down, so an expiry has the effect of RETURN.
    */
   isLeaving: boolean;
+  /**
+   * With RENEW, from feature level 5: the lock's new duration, up to 12 hours.
+   */
+  lockMs?: number | undefined;
   _deliveryCount?: "deliveryCount" | undefined;
   _delayMs?: "delayMs" | undefined;
+  _lockMs?: "lockMs" | undefined;
 }
 
 export interface AcquireRequestInput {
@@ -4953,6 +4989,20 @@ export interface AcquireRequestInput {
    * or "zstd". The client must then skip the records outside `ranges`. At most 16; unknown names are ignored.
    */
   storedCodecs?: readonly string[] | undefined;
+  /**
+   * This and the next two need feature level 5; an older server ignores them.
+   * The duration of these locks, up to 12 hours. Absent selects the group's.
+   */
+  lockMs?: number | undefined;
+  /**
+   * A filter on key and headers, as JSON. Jobs that it rejects stay for other workers.
+   */
+  filter?: string | undefined;
+  /**
+   * With order per key, up to this many consecutive jobs of a key. 0 means 1.
+   */
+  jobsPerKey?: number | undefined;
+  _lockMs?: "lockMs" | undefined;
 }
 
 export interface AcquireRequest {
@@ -4992,6 +5042,20 @@ export interface AcquireRequest {
    * or "zstd". The client must then skip the records outside `ranges`. At most 16; unknown names are ignored.
    */
   storedCodecs: readonly string[];
+  /**
+   * This and the next two need feature level 5; an older server ignores them.
+   * The duration of these locks, up to 12 hours. Absent selects the group's.
+   */
+  lockMs?: number | undefined;
+  /**
+   * A filter on key and headers, as JSON. Jobs that it rejects stay for other workers.
+   */
+  filter: string;
+  /**
+   * With order per key, up to this many consecutive jobs of a key. 0 means 1.
+   */
+  jobsPerKey: number;
+  _lockMs?: "lockMs" | undefined;
 }
 
 export interface AcquireResponseInput {
@@ -5100,6 +5164,50 @@ export interface AlterQueueConfigResponseInput {
 }
 
 export interface AlterQueueConfigResponse {
+}
+
+export interface ChangeJobsRequestInput {
+  groupId?: string | undefined;
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+  /**
+   * At most 10,000.
+   */
+  offsets?: readonly number[] | undefined;
+  /**
+   * "cancel"; "abort", which also cancels a running job; or "promote", which ends a delay or a backoff.
+   */
+  action?: string | undefined;
+}
+
+export interface ChangeJobsRequest {
+  groupId: string;
+  topicId: Uint8Array;
+  partition: number;
+  /**
+   * At most 10,000.
+   */
+  offsets: readonly number[];
+  /**
+   * "cancel"; "abort", which also cancels a running job; or "promote", which ends a delay or a backoff.
+   */
+  action: string;
+}
+
+export interface ChangeJobsResponseInput {
+  /**
+   * One per offset: "changed"; the state of a job to which the action does not apply; "finished"; "absent",
+   * at or beyond the end of the log; or "unread", for which the call is to be repeated.
+   */
+  results?: readonly string[] | undefined;
+}
+
+export interface ChangeJobsResponse {
+  /**
+   * One per offset: "changed"; the state of a job to which the action does not apply; "finished"; "absent",
+   * at or beyond the end of the log; or "unread", for which the call is to be repeated.
+   */
+  results: readonly string[];
 }
 
 export interface DeleteQueueRequestInput {
@@ -5240,7 +5348,13 @@ export interface JobSummaryInput {
    * When a delayed job is due.
    */
   dueTimeMs?: number | undefined;
+  /**
+   * Higher ones are delivered first.
+   */
+  priority?: number | undefined;
+  expiryTimeMs?: number | undefined;
   _dueTimeMs?: "dueTimeMs" | undefined;
+  _expiryTimeMs?: "expiryTimeMs" | undefined;
 }
 
 export interface JobSummary {
@@ -5254,7 +5368,67 @@ export interface JobSummary {
    * When a delayed job is due.
    */
   dueTimeMs?: number | undefined;
+  /**
+   * Higher ones are delivered first.
+   */
+  priority: number;
+  expiryTimeMs?: number | undefined;
   _dueTimeMs?: "dueTimeMs" | undefined;
+  _expiryTimeMs?: "expiryTimeMs" | undefined;
+}
+
+export interface ListJobsRequestInput {
+  groupId?: string | undefined;
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+  fromOffset?: number | undefined;
+  /**
+   * 1 to 10,000.
+   */
+  limit?: number | undefined;
+  /**
+   * As in JobSummary. Empty for all.
+   */
+  states?: readonly string[] | undefined;
+}
+
+export interface ListJobsRequest {
+  groupId: string;
+  topicId: Uint8Array;
+  partition: number;
+  fromOffset: number;
+  /**
+   * 1 to 10,000.
+   */
+  limit: number;
+  /**
+   * As in JobSummary. Empty for all.
+   */
+  states: readonly string[];
+}
+
+export interface ListJobsResponseInput {
+  /**
+   * There may be fewer than the limit, even none, although more follow.
+   */
+  jobs?: readonly JobSummaryInput[] | undefined;
+  /**
+   * Absent after the last page.
+   */
+  nextOffset?: number | undefined;
+  _nextOffset?: "nextOffset" | undefined;
+}
+
+export interface ListJobsResponse {
+  /**
+   * There may be fewer than the limit, even none, although more follow.
+   */
+  jobs: readonly JobSummary[];
+  /**
+   * Absent after the last page.
+   */
+  nextOffset?: number | undefined;
+  _nextOffset?: "nextOffset" | undefined;
 }
 
 export interface ListQueuesRequestInput {
@@ -5319,6 +5493,60 @@ export interface PeekQueueResponseInput {
 
 export interface PeekQueueResponse {
   jobs: readonly JobSummary[];
+}
+
+export interface PurgeJobsRequestInput {
+  groupId?: string | undefined;
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+  /**
+   * As in JobSummary; at least one. "ready" includes the blocked jobs.
+   */
+  states?: readonly string[] | undefined;
+  /**
+   * Absent in the first call, and then as the previous one returned it.
+   */
+  beforeOffset?: number | undefined;
+  _beforeOffset?: "beforeOffset" | undefined;
+}
+
+export interface PurgeJobsRequest {
+  groupId: string;
+  topicId: Uint8Array;
+  partition: number;
+  /**
+   * As in JobSummary; at least one. "ready" includes the blocked jobs.
+   */
+  states: readonly string[];
+  /**
+   * Absent in the first call, and then as the previous one returned it.
+   */
+  beforeOffset?: number | undefined;
+  _beforeOffset?: "beforeOffset" | undefined;
+}
+
+export interface PurgeJobsResponseInput {
+  purged?: number | undefined;
+  /**
+   * The end of the log at the first call. Later jobs stay.
+   */
+  beforeOffset?: number | undefined;
+  /**
+   * Call again to continue.
+   */
+  more?: boolean | undefined;
+}
+
+export interface PurgeJobsResponse {
+  purged: number;
+  /**
+   * The end of the log at the first call. Later jobs stay.
+   */
+  beforeOffset: number;
+  /**
+   * Call again to continue.
+   */
+  more: boolean;
 }
 
 export interface QueueHeartbeatRequestInput {
@@ -5443,6 +5671,28 @@ export interface QueuePartitionStatusInput {
    * The cause of the last failure, if no job was accepted since.
    */
   lastError?: string | undefined;
+  /**
+   * The rest count from the group's start, or from feature level 5.
+   */
+  accepted?: number | undefined;
+  cancelled?: number | undefined;
+  purged?: number | undefined;
+  /**
+   * Also those that were then dead-lettered.
+   */
+  expired?: number | undefined;
+  /**
+   * Skipped because another job has their id.
+   */
+  deduplicated?: number | undefined;
+  /**
+   * Rejected by the group's filter.
+   */
+  filtered?: number | undefined;
+  /**
+   * Deliveries that were released or rejected, or whose lock expired.
+   */
+  failedDeliveries?: number | undefined;
 }
 
 export interface QueuePartitionStatus {
@@ -5489,6 +5739,28 @@ export interface QueuePartitionStatus {
    * The cause of the last failure, if no job was accepted since.
    */
   lastError: string;
+  /**
+   * The rest count from the group's start, or from feature level 5.
+   */
+  accepted: number;
+  cancelled: number;
+  purged: number;
+  /**
+   * Also those that were then dead-lettered.
+   */
+  expired: number;
+  /**
+   * Skipped because another job has their id.
+   */
+  deduplicated: number;
+  /**
+   * Rejected by the group's filter.
+   */
+  filtered: number;
+  /**
+   * Deliveries that were released or rejected, or whose lock expired.
+   */
+  failedDeliveries: number;
 }
 
 /**
@@ -5561,6 +5833,32 @@ export interface ResetQueueResponseInput {
 
 export interface ResetQueueResponse {
   startOffset: number;
+}
+
+export interface StartQueueRequestInput {
+  groupId?: string | undefined;
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+  /**
+   * Unless the group's settings say where it starts.
+   */
+  fromLatest?: boolean | undefined;
+}
+
+export interface StartQueueRequest {
+  groupId: string;
+  topicId: Uint8Array;
+  partition: number;
+  /**
+   * Unless the group's settings say where it starts.
+   */
+  fromLatest: boolean;
+}
+
+export interface StartQueueResponseInput {
+}
+
+export interface StartQueueResponse {
 }
 
 /**

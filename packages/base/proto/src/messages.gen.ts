@@ -20232,6 +20232,150 @@ return d;
 };
 return ListShardQueuesResponse;
 })();
+v1.TakeQueuePermitsRequest = (function() {
+function TakeQueuePermitsRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+TakeQueuePermitsRequest.prototype.groupId = "";
+TakeQueuePermitsRequest.prototype.wanted = 0;
+TakeQueuePermitsRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
+w.uint32(10).string(m.groupId);
+if (m.wanted != null && Object.hasOwnProperty.call(m, "wanted"))
+w.uint32(16).uint32(m.wanted);
+return w;
+};
+TakeQueuePermitsRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.TakeQueuePermitsRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.groupId = r.string();
+break;
+}
+case 2: {
+m.wanted = r.uint32();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+TakeQueuePermitsRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.groupId = "";
+d.wanted = 0;
+}
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
+d.groupId = m.groupId;
+}
+if (m.wanted != null && Object.hasOwnProperty.call(m, "wanted")) {
+d.wanted = m.wanted;
+}
+return d;
+};
+return TakeQueuePermitsRequest;
+})();
+v1.TakeQueuePermitsResponse = (function() {
+function TakeQueuePermitsResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+TakeQueuePermitsResponse.prototype.granted = 0;
+TakeQueuePermitsResponse.prototype.waitMs = 0;
+TakeQueuePermitsResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.granted != null && Object.hasOwnProperty.call(m, "granted"))
+w.uint32(8).uint32(m.granted);
+if (m.waitMs != null && Object.hasOwnProperty.call(m, "waitMs"))
+w.uint32(16).uint32(m.waitMs);
+return w;
+};
+TakeQueuePermitsResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.TakeQueuePermitsResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.granted = r.uint32();
+break;
+}
+case 2: {
+m.waitMs = r.uint32();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+TakeQueuePermitsResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.granted = 0;
+d.waitMs = 0;
+}
+if (m.granted != null && Object.hasOwnProperty.call(m, "granted")) {
+d.granted = m.granted;
+}
+if (m.waitMs != null && Object.hasOwnProperty.call(m, "waitMs")) {
+d.waitMs = m.waitMs;
+}
+return d;
+};
+return TakeQueuePermitsResponse;
+})();
 v1.QueueReadersRequest = (function() {
 function QueueReadersRequest(p) {
 if (p)
@@ -20854,6 +20998,15 @@ AcquireRequest.prototype.maxBytes = 0;
 AcquireRequest.prototype.maxWaitMs = 0;
 AcquireRequest.prototype.concurrency = 0;
 AcquireRequest.prototype.storedCodecs = $util.emptyArray;
+AcquireRequest.prototype.lockMs = null;
+AcquireRequest.prototype.filter = "";
+AcquireRequest.prototype.jobsPerKey = 0;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(AcquireRequest.prototype, "_lockMs", {
+get: $util.oneOfGetter($oneOfFields = ["lockMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 AcquireRequest.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -20883,6 +21036,12 @@ if (m.storedCodecs != null && m.storedCodecs.length) {
 for (var i = 0; i < m.storedCodecs.length; ++i)
 w.uint32(74).string(m.storedCodecs[i]);
 }
+if (m.lockMs != null && Object.hasOwnProperty.call(m, "lockMs"))
+w.uint32(80).int64(m.lockMs);
+if (m.filter != null && Object.hasOwnProperty.call(m, "filter"))
+w.uint32(90).string(m.filter);
+if (m.jobsPerKey != null && Object.hasOwnProperty.call(m, "jobsPerKey"))
+w.uint32(96).uint32(m.jobsPerKey);
 return w;
 };
 AcquireRequest.decode = function decode(r, l, e, n) {
@@ -20938,6 +21097,18 @@ m.storedCodecs = [];
 m.storedCodecs.push(r.string());
 break;
 }
+case 10: {
+m.lockMs = r.int64();
+break;
+}
+case 11: {
+m.filter = r.string();
+break;
+}
+case 12: {
+m.jobsPerKey = r.uint32();
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -20965,6 +21136,8 @@ d.maxRecords = 0;
 d.maxBytes = 0;
 d.maxWaitMs = 0;
 d.concurrency = 0;
+d.filter = "";
+d.jobsPerKey = 0;
 }
 if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
 d.groupId = m.groupId;
@@ -20998,6 +21171,22 @@ d.storedCodecs = [];
 for (var j = 0; j < m.storedCodecs.length; ++j) {
 d.storedCodecs[j] = m.storedCodecs[j];
 }
+}
+if (m.lockMs != null && Object.hasOwnProperty.call(m, "lockMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.lockMs = typeof m.lockMs === "number" ? BigInt(m.lockMs) : $util.Long.fromBits(m.lockMs.low >>> 0, m.lockMs.high >>> 0, false).toBigInt();
+else if (typeof m.lockMs === "number")
+d.lockMs = o.longs === String ? String(m.lockMs) : m.lockMs;
+else
+d.lockMs = o.longs === String ? $util.Long.prototype.toString.call(m.lockMs) : o.longs === Number ? new $util.LongBits(m.lockMs.low >>> 0, m.lockMs.high >>> 0).toNumber() : m.lockMs;
+if (o.oneofs)
+d._lockMs = "lockMs";
+}
+if (m.filter != null && Object.hasOwnProperty.call(m, "filter")) {
+d.filter = m.filter;
+}
+if (m.jobsPerKey != null && Object.hasOwnProperty.call(m, "jobsPerKey")) {
+d.jobsPerKey = m.jobsPerKey;
 }
 return d;
 };
@@ -21415,6 +21604,7 @@ Acknowledgement.prototype.delayMs = null;
 Acknowledgement.prototype.cause = "";
 Acknowledgement.prototype.stack = "";
 Acknowledgement.prototype.isLeaving = false;
+Acknowledgement.prototype.lockMs = null;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(Acknowledgement.prototype, "_deliveryCount", {
@@ -21424,6 +21614,11 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(Acknowledgement.prototype, "_delayMs", {
 get: $util.oneOfGetter($oneOfFields = ["delayMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(Acknowledgement.prototype, "_lockMs", {
+get: $util.oneOfGetter($oneOfFields = ["lockMs"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 Acknowledgement.encode = function encode(m, w, q) {
@@ -21453,6 +21648,8 @@ if (m.stack != null && Object.hasOwnProperty.call(m, "stack"))
 w.uint32(74).string(m.stack);
 if (m.isLeaving != null && Object.hasOwnProperty.call(m, "isLeaving"))
 w.uint32(80).bool(m.isLeaving);
+if (m.lockMs != null && Object.hasOwnProperty.call(m, "lockMs"))
+w.uint32(88).int64(m.lockMs);
 return w;
 };
 Acknowledgement.decode = function decode(r, l, e, n) {
@@ -21506,6 +21703,10 @@ break;
 }
 case 10: {
 m.isLeaving = r.bool();
+break;
+}
+case 11: {
+m.lockMs = r.int64();
 break;
 }
 default:
@@ -21595,6 +21796,16 @@ d.stack = m.stack;
 }
 if (m.isLeaving != null && Object.hasOwnProperty.call(m, "isLeaving")) {
 d.isLeaving = m.isLeaving;
+}
+if (m.lockMs != null && Object.hasOwnProperty.call(m, "lockMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.lockMs = typeof m.lockMs === "number" ? BigInt(m.lockMs) : $util.Long.fromBits(m.lockMs.low >>> 0, m.lockMs.high >>> 0, false).toBigInt();
+else if (typeof m.lockMs === "number")
+d.lockMs = o.longs === String ? String(m.lockMs) : m.lockMs;
+else
+d.lockMs = o.longs === String ? $util.Long.prototype.toString.call(m.lockMs) : o.longs === Number ? new $util.LongBits(m.lockMs.low >>> 0, m.lockMs.high >>> 0).toNumber() : m.lockMs;
+if (o.oneofs)
+d._lockMs = "lockMs";
 }
 return d;
 };
@@ -21940,10 +22151,17 @@ JobSummary.prototype.offset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
 JobSummary.prototype.state = "";
 JobSummary.prototype.deliveryCount = 0;
 JobSummary.prototype.dueTimeMs = null;
+JobSummary.prototype.priority = 0;
+JobSummary.prototype.expiryTimeMs = null;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(JobSummary.prototype, "_dueTimeMs", {
 get: $util.oneOfGetter($oneOfFields = ["dueTimeMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(JobSummary.prototype, "_expiryTimeMs", {
+get: $util.oneOfGetter($oneOfFields = ["expiryTimeMs"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 JobSummary.encode = function encode(m, w, q) {
@@ -21961,6 +22179,10 @@ if (m.deliveryCount != null && Object.hasOwnProperty.call(m, "deliveryCount"))
 w.uint32(24).int32(m.deliveryCount);
 if (m.dueTimeMs != null && Object.hasOwnProperty.call(m, "dueTimeMs"))
 w.uint32(32).int64(m.dueTimeMs);
+if (m.priority != null && Object.hasOwnProperty.call(m, "priority"))
+w.uint32(40).int32(m.priority);
+if (m.expiryTimeMs != null && Object.hasOwnProperty.call(m, "expiryTimeMs"))
+w.uint32(48).int64(m.expiryTimeMs);
 return w;
 };
 JobSummary.decode = function decode(r, l, e, n) {
@@ -21992,6 +22214,14 @@ case 4: {
 m.dueTimeMs = r.int64();
 break;
 }
+case 5: {
+m.priority = r.int32();
+break;
+}
+case 6: {
+m.expiryTimeMs = r.int64();
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -22015,6 +22245,7 @@ d.offset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber()
 d.offset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
 d.state = "";
 d.deliveryCount = 0;
+d.priority = 0;
 }
 if (m.offset != null && Object.hasOwnProperty.call(m, "offset")) {
 if (typeof BigInt !== "undefined" && o.longs === BigInt)
@@ -22040,9 +22271,832 @@ d.dueTimeMs = o.longs === String ? $util.Long.prototype.toString.call(m.dueTimeM
 if (o.oneofs)
 d._dueTimeMs = "dueTimeMs";
 }
+if (m.priority != null && Object.hasOwnProperty.call(m, "priority")) {
+d.priority = m.priority;
+}
+if (m.expiryTimeMs != null && Object.hasOwnProperty.call(m, "expiryTimeMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.expiryTimeMs = typeof m.expiryTimeMs === "number" ? BigInt(m.expiryTimeMs) : $util.Long.fromBits(m.expiryTimeMs.low >>> 0, m.expiryTimeMs.high >>> 0, false).toBigInt();
+else if (typeof m.expiryTimeMs === "number")
+d.expiryTimeMs = o.longs === String ? String(m.expiryTimeMs) : m.expiryTimeMs;
+else
+d.expiryTimeMs = o.longs === String ? $util.Long.prototype.toString.call(m.expiryTimeMs) : o.longs === Number ? new $util.LongBits(m.expiryTimeMs.low >>> 0, m.expiryTimeMs.high >>> 0).toNumber() : m.expiryTimeMs;
+if (o.oneofs)
+d._expiryTimeMs = "expiryTimeMs";
+}
 return d;
 };
 return JobSummary;
+})();
+v1.ListJobsRequest = (function() {
+function ListJobsRequest(p) {
+this.states = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ListJobsRequest.prototype.groupId = "";
+ListJobsRequest.prototype.topicId = $util.newBuffer([]);
+ListJobsRequest.prototype.partition = 0;
+ListJobsRequest.prototype.fromOffset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+ListJobsRequest.prototype.limit = 0;
+ListJobsRequest.prototype.states = $util.emptyArray;
+ListJobsRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
+w.uint32(10).string(m.groupId);
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(18).bytes(m.topicId);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(24).int32(m.partition);
+if (m.fromOffset != null && Object.hasOwnProperty.call(m, "fromOffset"))
+w.uint32(32).int64(m.fromOffset);
+if (m.limit != null && Object.hasOwnProperty.call(m, "limit"))
+w.uint32(40).uint32(m.limit);
+if (m.states != null && m.states.length) {
+for (var i = 0; i < m.states.length; ++i)
+w.uint32(50).string(m.states[i]);
+}
+return w;
+};
+ListJobsRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListJobsRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.groupId = r.string();
+break;
+}
+case 2: {
+m.topicId = r.bytes();
+break;
+}
+case 3: {
+m.partition = r.int32();
+break;
+}
+case 4: {
+m.fromOffset = r.int64();
+break;
+}
+case 5: {
+m.limit = r.uint32();
+break;
+}
+case 6: {
+if (!(m.states && m.states.length))
+m.states = [];
+m.states.push(r.string());
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ListJobsRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.states = [];
+}
+if (o.defaults) {
+d.groupId = "";
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.partition = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.fromOffset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.fromOffset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.limit = 0;
+}
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
+d.groupId = m.groupId;
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.fromOffset != null && Object.hasOwnProperty.call(m, "fromOffset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.fromOffset = typeof m.fromOffset === "number" ? BigInt(m.fromOffset) : $util.Long.fromBits(m.fromOffset.low >>> 0, m.fromOffset.high >>> 0, false).toBigInt();
+else if (typeof m.fromOffset === "number")
+d.fromOffset = o.longs === String ? String(m.fromOffset) : m.fromOffset;
+else
+d.fromOffset = o.longs === String ? $util.Long.prototype.toString.call(m.fromOffset) : o.longs === Number ? new $util.LongBits(m.fromOffset.low >>> 0, m.fromOffset.high >>> 0).toNumber() : m.fromOffset;
+}
+if (m.limit != null && Object.hasOwnProperty.call(m, "limit")) {
+d.limit = m.limit;
+}
+if (m.states && m.states.length) {
+d.states = [];
+for (var j = 0; j < m.states.length; ++j) {
+d.states[j] = m.states[j];
+}
+}
+return d;
+};
+return ListJobsRequest;
+})();
+v1.ListJobsResponse = (function() {
+function ListJobsResponse(p) {
+this.jobs = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ListJobsResponse.prototype.jobs = $util.emptyArray;
+ListJobsResponse.prototype.nextOffset = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(ListJobsResponse.prototype, "_nextOffset", {
+get: $util.oneOfGetter($oneOfFields = ["nextOffset"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+ListJobsResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.jobs != null && m.jobs.length) {
+for (var i = 0; i < m.jobs.length; ++i)
+$root.varve.v1.JobSummary.encode(m.jobs[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+if (m.nextOffset != null && Object.hasOwnProperty.call(m, "nextOffset"))
+w.uint32(16).int64(m.nextOffset);
+return w;
+};
+ListJobsResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListJobsResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.jobs && m.jobs.length))
+m.jobs = [];
+m.jobs.push($root.varve.v1.JobSummary.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 2: {
+m.nextOffset = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ListJobsResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.jobs = [];
+}
+if (m.jobs && m.jobs.length) {
+d.jobs = [];
+for (var j = 0; j < m.jobs.length; ++j) {
+d.jobs[j] = $root.varve.v1.JobSummary.toObject(m.jobs[j], o, q + 1);
+}
+}
+if (m.nextOffset != null && Object.hasOwnProperty.call(m, "nextOffset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.nextOffset = typeof m.nextOffset === "number" ? BigInt(m.nextOffset) : $util.Long.fromBits(m.nextOffset.low >>> 0, m.nextOffset.high >>> 0, false).toBigInt();
+else if (typeof m.nextOffset === "number")
+d.nextOffset = o.longs === String ? String(m.nextOffset) : m.nextOffset;
+else
+d.nextOffset = o.longs === String ? $util.Long.prototype.toString.call(m.nextOffset) : o.longs === Number ? new $util.LongBits(m.nextOffset.low >>> 0, m.nextOffset.high >>> 0).toNumber() : m.nextOffset;
+if (o.oneofs)
+d._nextOffset = "nextOffset";
+}
+return d;
+};
+return ListJobsResponse;
+})();
+v1.ChangeJobsRequest = (function() {
+function ChangeJobsRequest(p) {
+this.offsets = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ChangeJobsRequest.prototype.groupId = "";
+ChangeJobsRequest.prototype.topicId = $util.newBuffer([]);
+ChangeJobsRequest.prototype.partition = 0;
+ChangeJobsRequest.prototype.offsets = $util.emptyArray;
+ChangeJobsRequest.prototype.action = "";
+ChangeJobsRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
+w.uint32(10).string(m.groupId);
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(18).bytes(m.topicId);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(24).int32(m.partition);
+if (m.offsets != null && m.offsets.length) {
+w.uint32(34).fork();
+for (var i = 0; i < m.offsets.length; ++i)
+w.int64(m.offsets[i]);
+w.ldelim();
+}
+if (m.action != null && Object.hasOwnProperty.call(m, "action"))
+w.uint32(42).string(m.action);
+return w;
+};
+ChangeJobsRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ChangeJobsRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.groupId = r.string();
+break;
+}
+case 2: {
+m.topicId = r.bytes();
+break;
+}
+case 3: {
+m.partition = r.int32();
+break;
+}
+case 4: {
+if (!(m.offsets && m.offsets.length))
+m.offsets = [];
+if ((t & 7) === 2) {
+var c2 = r.uint32() + r.pos;
+while (r.pos < c2)
+m.offsets.push(r.int64());
+} else
+m.offsets.push(r.int64());
+break;
+}
+case 5: {
+m.action = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ChangeJobsRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.offsets = [];
+}
+if (o.defaults) {
+d.groupId = "";
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.partition = 0;
+d.action = "";
+}
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
+d.groupId = m.groupId;
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.offsets && m.offsets.length) {
+d.offsets = [];
+for (var j = 0; j < m.offsets.length; ++j) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.offsets[j] = typeof m.offsets[j] === "number" ? BigInt(m.offsets[j]) : $util.Long.fromBits(m.offsets[j].low >>> 0, m.offsets[j].high >>> 0, false).toBigInt();
+else if (typeof m.offsets[j] === "number")
+d.offsets[j] = o.longs === String ? String(m.offsets[j]) : m.offsets[j];
+else
+d.offsets[j] = o.longs === String ? $util.Long.prototype.toString.call(m.offsets[j]) : o.longs === Number ? new $util.LongBits(m.offsets[j].low >>> 0, m.offsets[j].high >>> 0).toNumber() : m.offsets[j];
+}
+}
+if (m.action != null && Object.hasOwnProperty.call(m, "action")) {
+d.action = m.action;
+}
+return d;
+};
+return ChangeJobsRequest;
+})();
+v1.ChangeJobsResponse = (function() {
+function ChangeJobsResponse(p) {
+this.results = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ChangeJobsResponse.prototype.results = $util.emptyArray;
+ChangeJobsResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.results != null && m.results.length) {
+for (var i = 0; i < m.results.length; ++i)
+w.uint32(10).string(m.results[i]);
+}
+return w;
+};
+ChangeJobsResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ChangeJobsResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.results && m.results.length))
+m.results = [];
+m.results.push(r.string());
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ChangeJobsResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.results = [];
+}
+if (m.results && m.results.length) {
+d.results = [];
+for (var j = 0; j < m.results.length; ++j) {
+d.results[j] = m.results[j];
+}
+}
+return d;
+};
+return ChangeJobsResponse;
+})();
+v1.PurgeJobsRequest = (function() {
+function PurgeJobsRequest(p) {
+this.states = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+PurgeJobsRequest.prototype.groupId = "";
+PurgeJobsRequest.prototype.topicId = $util.newBuffer([]);
+PurgeJobsRequest.prototype.partition = 0;
+PurgeJobsRequest.prototype.states = $util.emptyArray;
+PurgeJobsRequest.prototype.beforeOffset = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(PurgeJobsRequest.prototype, "_beforeOffset", {
+get: $util.oneOfGetter($oneOfFields = ["beforeOffset"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+PurgeJobsRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
+w.uint32(10).string(m.groupId);
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(18).bytes(m.topicId);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(24).int32(m.partition);
+if (m.states != null && m.states.length) {
+for (var i = 0; i < m.states.length; ++i)
+w.uint32(34).string(m.states[i]);
+}
+if (m.beforeOffset != null && Object.hasOwnProperty.call(m, "beforeOffset"))
+w.uint32(40).int64(m.beforeOffset);
+return w;
+};
+PurgeJobsRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PurgeJobsRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.groupId = r.string();
+break;
+}
+case 2: {
+m.topicId = r.bytes();
+break;
+}
+case 3: {
+m.partition = r.int32();
+break;
+}
+case 4: {
+if (!(m.states && m.states.length))
+m.states = [];
+m.states.push(r.string());
+break;
+}
+case 5: {
+m.beforeOffset = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+PurgeJobsRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.states = [];
+}
+if (o.defaults) {
+d.groupId = "";
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.partition = 0;
+}
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
+d.groupId = m.groupId;
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.states && m.states.length) {
+d.states = [];
+for (var j = 0; j < m.states.length; ++j) {
+d.states[j] = m.states[j];
+}
+}
+if (m.beforeOffset != null && Object.hasOwnProperty.call(m, "beforeOffset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.beforeOffset = typeof m.beforeOffset === "number" ? BigInt(m.beforeOffset) : $util.Long.fromBits(m.beforeOffset.low >>> 0, m.beforeOffset.high >>> 0, false).toBigInt();
+else if (typeof m.beforeOffset === "number")
+d.beforeOffset = o.longs === String ? String(m.beforeOffset) : m.beforeOffset;
+else
+d.beforeOffset = o.longs === String ? $util.Long.prototype.toString.call(m.beforeOffset) : o.longs === Number ? new $util.LongBits(m.beforeOffset.low >>> 0, m.beforeOffset.high >>> 0).toNumber() : m.beforeOffset;
+if (o.oneofs)
+d._beforeOffset = "beforeOffset";
+}
+return d;
+};
+return PurgeJobsRequest;
+})();
+v1.PurgeJobsResponse = (function() {
+function PurgeJobsResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+PurgeJobsResponse.prototype.purged = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+PurgeJobsResponse.prototype.beforeOffset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+PurgeJobsResponse.prototype.more = false;
+PurgeJobsResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.purged != null && Object.hasOwnProperty.call(m, "purged"))
+w.uint32(8).int64(m.purged);
+if (m.beforeOffset != null && Object.hasOwnProperty.call(m, "beforeOffset"))
+w.uint32(16).int64(m.beforeOffset);
+if (m.more != null && Object.hasOwnProperty.call(m, "more"))
+w.uint32(24).bool(m.more);
+return w;
+};
+PurgeJobsResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PurgeJobsResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.purged = r.int64();
+break;
+}
+case 2: {
+m.beforeOffset = r.int64();
+break;
+}
+case 3: {
+m.more = r.bool();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+PurgeJobsResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.purged = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.purged = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.beforeOffset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.beforeOffset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.more = false;
+}
+if (m.purged != null && Object.hasOwnProperty.call(m, "purged")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.purged = typeof m.purged === "number" ? BigInt(m.purged) : $util.Long.fromBits(m.purged.low >>> 0, m.purged.high >>> 0, false).toBigInt();
+else if (typeof m.purged === "number")
+d.purged = o.longs === String ? String(m.purged) : m.purged;
+else
+d.purged = o.longs === String ? $util.Long.prototype.toString.call(m.purged) : o.longs === Number ? new $util.LongBits(m.purged.low >>> 0, m.purged.high >>> 0).toNumber() : m.purged;
+}
+if (m.beforeOffset != null && Object.hasOwnProperty.call(m, "beforeOffset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.beforeOffset = typeof m.beforeOffset === "number" ? BigInt(m.beforeOffset) : $util.Long.fromBits(m.beforeOffset.low >>> 0, m.beforeOffset.high >>> 0, false).toBigInt();
+else if (typeof m.beforeOffset === "number")
+d.beforeOffset = o.longs === String ? String(m.beforeOffset) : m.beforeOffset;
+else
+d.beforeOffset = o.longs === String ? $util.Long.prototype.toString.call(m.beforeOffset) : o.longs === Number ? new $util.LongBits(m.beforeOffset.low >>> 0, m.beforeOffset.high >>> 0).toNumber() : m.beforeOffset;
+}
+if (m.more != null && Object.hasOwnProperty.call(m, "more")) {
+d.more = m.more;
+}
+return d;
+};
+return PurgeJobsResponse;
+})();
+v1.StartQueueRequest = (function() {
+function StartQueueRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+StartQueueRequest.prototype.groupId = "";
+StartQueueRequest.prototype.topicId = $util.newBuffer([]);
+StartQueueRequest.prototype.partition = 0;
+StartQueueRequest.prototype.fromLatest = false;
+StartQueueRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
+w.uint32(10).string(m.groupId);
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(18).bytes(m.topicId);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(24).int32(m.partition);
+if (m.fromLatest != null && Object.hasOwnProperty.call(m, "fromLatest"))
+w.uint32(32).bool(m.fromLatest);
+return w;
+};
+StartQueueRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.StartQueueRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.groupId = r.string();
+break;
+}
+case 2: {
+m.topicId = r.bytes();
+break;
+}
+case 3: {
+m.partition = r.int32();
+break;
+}
+case 4: {
+m.fromLatest = r.bool();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+StartQueueRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.groupId = "";
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.partition = 0;
+d.fromLatest = false;
+}
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
+d.groupId = m.groupId;
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.fromLatest != null && Object.hasOwnProperty.call(m, "fromLatest")) {
+d.fromLatest = m.fromLatest;
+}
+return d;
+};
+return StartQueueRequest;
+})();
+v1.StartQueueResponse = (function() {
+function StartQueueResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+StartQueueResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+return w;
+};
+StartQueueResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.StartQueueResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+StartQueueResponse.toObject = function toObject() {
+return {};
+};
+return StartQueueResponse;
 })();
 v1.ResetQueueRequest = (function() {
 function ResetQueueRequest(p) {
@@ -23409,6 +24463,13 @@ QueuePartitionStatus.prototype.removed = $util.Long ? $util.Long.fromBits(0,0,fa
 QueuePartitionStatus.prototype.idleMs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
 QueuePartitionStatus.prototype.problems = $util.emptyArray;
 QueuePartitionStatus.prototype.lastError = "";
+QueuePartitionStatus.prototype.accepted = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+QueuePartitionStatus.prototype.cancelled = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+QueuePartitionStatus.prototype.purged = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+QueuePartitionStatus.prototype.expired = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+QueuePartitionStatus.prototype.deduplicated = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+QueuePartitionStatus.prototype.filtered = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+QueuePartitionStatus.prototype.failedDeliveries = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
 QueuePartitionStatus.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -23444,6 +24505,20 @@ $root.varve.v1.QueueProblem.encode(m.problems[i], w.uint32(98).fork(), q + 1).ld
 }
 if (m.lastError != null && Object.hasOwnProperty.call(m, "lastError"))
 w.uint32(106).string(m.lastError);
+if (m.accepted != null && Object.hasOwnProperty.call(m, "accepted"))
+w.uint32(112).int64(m.accepted);
+if (m.cancelled != null && Object.hasOwnProperty.call(m, "cancelled"))
+w.uint32(120).int64(m.cancelled);
+if (m.purged != null && Object.hasOwnProperty.call(m, "purged"))
+w.uint32(128).int64(m.purged);
+if (m.expired != null && Object.hasOwnProperty.call(m, "expired"))
+w.uint32(136).int64(m.expired);
+if (m.deduplicated != null && Object.hasOwnProperty.call(m, "deduplicated"))
+w.uint32(144).int64(m.deduplicated);
+if (m.filtered != null && Object.hasOwnProperty.call(m, "filtered"))
+w.uint32(152).int64(m.filtered);
+if (m.failedDeliveries != null && Object.hasOwnProperty.call(m, "failedDeliveries"))
+w.uint32(160).int64(m.failedDeliveries);
 return w;
 };
 QueuePartitionStatus.decode = function decode(r, l, e, n) {
@@ -23511,6 +24586,34 @@ break;
 }
 case 13: {
 m.lastError = r.string();
+break;
+}
+case 14: {
+m.accepted = r.int64();
+break;
+}
+case 15: {
+m.cancelled = r.int64();
+break;
+}
+case 16: {
+m.purged = r.int64();
+break;
+}
+case 17: {
+m.expired = r.int64();
+break;
+}
+case 18: {
+m.deduplicated = r.int64();
+break;
+}
+case 19: {
+m.filtered = r.int64();
+break;
+}
+case 20: {
+m.failedDeliveries = r.int64();
 break;
 }
 default:
@@ -23584,6 +24687,41 @@ d.idleMs = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber()
 } else
 d.idleMs = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
 d.lastError = "";
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.accepted = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.accepted = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.cancelled = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.cancelled = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.purged = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.purged = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.expired = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.expired = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.deduplicated = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.deduplicated = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.filtered = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.filtered = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.failedDeliveries = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.failedDeliveries = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
 }
 if (m.error != null && Object.hasOwnProperty.call(m, "error")) {
 d.error = $root.varve.v1.Error.toObject(m.error, o, q + 1);
@@ -23676,6 +24814,62 @@ d.problems[j] = $root.varve.v1.QueueProblem.toObject(m.problems[j], o, q + 1);
 }
 if (m.lastError != null && Object.hasOwnProperty.call(m, "lastError")) {
 d.lastError = m.lastError;
+}
+if (m.accepted != null && Object.hasOwnProperty.call(m, "accepted")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.accepted = typeof m.accepted === "number" ? BigInt(m.accepted) : $util.Long.fromBits(m.accepted.low >>> 0, m.accepted.high >>> 0, false).toBigInt();
+else if (typeof m.accepted === "number")
+d.accepted = o.longs === String ? String(m.accepted) : m.accepted;
+else
+d.accepted = o.longs === String ? $util.Long.prototype.toString.call(m.accepted) : o.longs === Number ? new $util.LongBits(m.accepted.low >>> 0, m.accepted.high >>> 0).toNumber() : m.accepted;
+}
+if (m.cancelled != null && Object.hasOwnProperty.call(m, "cancelled")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.cancelled = typeof m.cancelled === "number" ? BigInt(m.cancelled) : $util.Long.fromBits(m.cancelled.low >>> 0, m.cancelled.high >>> 0, false).toBigInt();
+else if (typeof m.cancelled === "number")
+d.cancelled = o.longs === String ? String(m.cancelled) : m.cancelled;
+else
+d.cancelled = o.longs === String ? $util.Long.prototype.toString.call(m.cancelled) : o.longs === Number ? new $util.LongBits(m.cancelled.low >>> 0, m.cancelled.high >>> 0).toNumber() : m.cancelled;
+}
+if (m.purged != null && Object.hasOwnProperty.call(m, "purged")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.purged = typeof m.purged === "number" ? BigInt(m.purged) : $util.Long.fromBits(m.purged.low >>> 0, m.purged.high >>> 0, false).toBigInt();
+else if (typeof m.purged === "number")
+d.purged = o.longs === String ? String(m.purged) : m.purged;
+else
+d.purged = o.longs === String ? $util.Long.prototype.toString.call(m.purged) : o.longs === Number ? new $util.LongBits(m.purged.low >>> 0, m.purged.high >>> 0).toNumber() : m.purged;
+}
+if (m.expired != null && Object.hasOwnProperty.call(m, "expired")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.expired = typeof m.expired === "number" ? BigInt(m.expired) : $util.Long.fromBits(m.expired.low >>> 0, m.expired.high >>> 0, false).toBigInt();
+else if (typeof m.expired === "number")
+d.expired = o.longs === String ? String(m.expired) : m.expired;
+else
+d.expired = o.longs === String ? $util.Long.prototype.toString.call(m.expired) : o.longs === Number ? new $util.LongBits(m.expired.low >>> 0, m.expired.high >>> 0).toNumber() : m.expired;
+}
+if (m.deduplicated != null && Object.hasOwnProperty.call(m, "deduplicated")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.deduplicated = typeof m.deduplicated === "number" ? BigInt(m.deduplicated) : $util.Long.fromBits(m.deduplicated.low >>> 0, m.deduplicated.high >>> 0, false).toBigInt();
+else if (typeof m.deduplicated === "number")
+d.deduplicated = o.longs === String ? String(m.deduplicated) : m.deduplicated;
+else
+d.deduplicated = o.longs === String ? $util.Long.prototype.toString.call(m.deduplicated) : o.longs === Number ? new $util.LongBits(m.deduplicated.low >>> 0, m.deduplicated.high >>> 0).toNumber() : m.deduplicated;
+}
+if (m.filtered != null && Object.hasOwnProperty.call(m, "filtered")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.filtered = typeof m.filtered === "number" ? BigInt(m.filtered) : $util.Long.fromBits(m.filtered.low >>> 0, m.filtered.high >>> 0, false).toBigInt();
+else if (typeof m.filtered === "number")
+d.filtered = o.longs === String ? String(m.filtered) : m.filtered;
+else
+d.filtered = o.longs === String ? $util.Long.prototype.toString.call(m.filtered) : o.longs === Number ? new $util.LongBits(m.filtered.low >>> 0, m.filtered.high >>> 0).toNumber() : m.filtered;
+}
+if (m.failedDeliveries != null && Object.hasOwnProperty.call(m, "failedDeliveries")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.failedDeliveries = typeof m.failedDeliveries === "number" ? BigInt(m.failedDeliveries) : $util.Long.fromBits(m.failedDeliveries.low >>> 0, m.failedDeliveries.high >>> 0, false).toBigInt();
+else if (typeof m.failedDeliveries === "number")
+d.failedDeliveries = o.longs === String ? String(m.failedDeliveries) : m.failedDeliveries;
+else
+d.failedDeliveries = o.longs === String ? $util.Long.prototype.toString.call(m.failedDeliveries) : o.longs === Number ? new $util.LongBits(m.failedDeliveries.low >>> 0, m.failedDeliveries.high >>> 0).toNumber() : m.failedDeliveries;
 }
 return d;
 };

@@ -98,6 +98,10 @@ export const queueMethods: {
   readonly Acquire: MethodCodec<contract.AcquireRequestInput, contract.AcquireRequest, contract.AcquireResponseInput, contract.AcquireResponse>;
   readonly Acknowledge: MethodCodec<contract.AcknowledgeRequestInput, contract.AcknowledgeRequest, contract.AcknowledgeResponseInput, contract.AcknowledgeResponse>;
   readonly PeekQueue: MethodCodec<contract.PeekQueueRequestInput, contract.PeekQueueRequest, contract.PeekQueueResponseInput, contract.PeekQueueResponse>;
+  readonly ListJobs: MethodCodec<contract.ListJobsRequestInput, contract.ListJobsRequest, contract.ListJobsResponseInput, contract.ListJobsResponse>;
+  readonly ChangeJobs: MethodCodec<contract.ChangeJobsRequestInput, contract.ChangeJobsRequest, contract.ChangeJobsResponseInput, contract.ChangeJobsResponse>;
+  readonly PurgeJobs: MethodCodec<contract.PurgeJobsRequestInput, contract.PurgeJobsRequest, contract.PurgeJobsResponseInput, contract.PurgeJobsResponse>;
+  readonly StartQueue: MethodCodec<contract.StartQueueRequestInput, contract.StartQueueRequest, contract.StartQueueResponseInput, contract.StartQueueResponse>;
   readonly ResetQueue: MethodCodec<contract.ResetQueueRequestInput, contract.ResetQueueRequest, contract.ResetQueueResponseInput, contract.ResetQueueResponse>;
   readonly QueueHeartbeat: MethodCodec<contract.QueueHeartbeatRequestInput, contract.QueueHeartbeatRequest, contract.QueueHeartbeatResponseInput, contract.QueueHeartbeatResponse>;
   readonly DescribeQueueConfig: MethodCodec<contract.DescribeQueueConfigRequestInput, contract.DescribeQueueConfigRequest, contract.DescribeQueueConfigResponseInput, contract.DescribeQueueConfigResponse>;
@@ -109,6 +113,10 @@ export const queueMethods: {
   Acquire: ["AcquireRequest", "AcquireResponse"],
   Acknowledge: ["AcknowledgeRequest", "AcknowledgeResponse"],
   PeekQueue: ["PeekQueueRequest", "PeekQueueResponse"],
+  ListJobs: ["ListJobsRequest", "ListJobsResponse"],
+  ChangeJobs: ["ChangeJobsRequest", "ChangeJobsResponse"],
+  PurgeJobs: ["PurgeJobsRequest", "PurgeJobsResponse"],
+  StartQueue: ["StartQueueRequest", "StartQueueResponse"],
   ResetQueue: ["ResetQueueRequest", "ResetQueueResponse"],
   QueueHeartbeat: ["QueueHeartbeatRequest", "QueueHeartbeatResponse"],
   DescribeQueueConfig: ["DescribeQueueConfigRequest", "DescribeQueueConfigResponse"],
@@ -215,6 +223,7 @@ export const coordinationMethods: {
   readonly CheckTransactions: MethodCodec<contract.CheckTransactionsRequestInput, contract.CheckTransactionsRequest, contract.CheckTransactionsResponseInput, contract.CheckTransactionsResponse>;
   readonly LoadQueueState: MethodCodec<contract.LoadQueueStateRequestInput, contract.LoadQueueStateRequest, contract.LoadQueueStateResponseInput, contract.LoadQueueStateResponse>;
   readonly WriteQueueState: MethodCodec<contract.WriteQueueStateRequestInput, contract.WriteQueueStateRequest, contract.WriteQueueStateResponseInput, contract.WriteQueueStateResponse>;
+  readonly TakeQueuePermits: MethodCodec<contract.TakeQueuePermitsRequestInput, contract.TakeQueuePermitsRequest, contract.TakeQueuePermitsResponseInput, contract.TakeQueuePermitsResponse>;
   readonly ListShardQueues: MethodCodec<contract.ListShardQueuesRequestInput, contract.ListShardQueuesRequest, contract.ListShardQueuesResponseInput, contract.ListShardQueuesResponse>;
   readonly QueueReaders: MethodCodec<contract.QueueReadersRequestInput, contract.QueueReadersRequest, contract.QueueReadersResponseInput, contract.QueueReadersResponse>;
   readonly QueueHeartbeat: MethodCodec<contract.QueueHeartbeatRequestInput, contract.QueueHeartbeatRequest, contract.QueueHeartbeatResponseInput, contract.QueueHeartbeatResponse>;
@@ -231,6 +240,7 @@ export const coordinationMethods: {
   CheckTransactions: ["CheckTransactionsRequest", "CheckTransactionsResponse"],
   LoadQueueState: ["LoadQueueStateRequest", "LoadQueueStateResponse"],
   WriteQueueState: ["WriteQueueStateRequest", "WriteQueueStateResponse"],
+  TakeQueuePermits: ["TakeQueuePermitsRequest", "TakeQueuePermitsResponse"],
   ListShardQueues: ["ListShardQueuesRequest", "ListShardQueuesResponse"],
   QueueReaders: ["QueueReadersRequest", "QueueReadersResponse"],
   QueueHeartbeat: ["QueueHeartbeatRequest", "QueueHeartbeatResponse"],

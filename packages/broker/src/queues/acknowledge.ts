@@ -1,7 +1,15 @@
 // Handles Acknowledge: applies each action, and responds once its partition's state is durable.
 
 import type { Acknowledgement, AcknowledgeRequest, Outcome } from "@varve/api";
-import { acknowledgementsMax, ClusterError, type Failure, failureOf, partitionKey } from "@varve/model";
+import {
+  acknowledgementsMax,
+  ClusterError,
+  type Failure,
+  failureOf,
+  featureLevels,
+  jobLockMsMax,
+  partitionKey,
+} from "@varve/model";
 import { acknowledgedOffsetsMax } from "./limits.ts";
 import type { LoadedQueue } from "./loaded-queue.ts";
 import { failed } from "./outcomes.ts";
@@ -10,7 +18,11 @@ import type { QueueRegistry } from "./queue-registry.ts";
 const done: Outcome<void> = { kind: "ok", value: undefined };
 
 /** @throws {ClusterError} INVALID_REQUEST if the request is too large. */
-export async function acknowledge(registry: QueueRegistry, request: AcknowledgeRequest): Promise<Outcome<void>[]> {
+export async function acknowledge(
+  registry: QueueRegistry,
+  request: AcknowledgeRequest,
+  featureLevel: number,
+): Promise<Outcome<void>[]> {
   const { groupId, memberId, acknowledgements } = request;
   const offsets = acknowledgements.reduce(
     (sum, { firstOffset, lastOffset }) => sum + Math.max(0, lastOffset - firstOffset) + 1,
@@ -32,7 +44,9 @@ export async function acknowledge(registry: QueueRegistry, request: AcknowledgeR
       const queue = await registry.get(groupId, acknowledgements[positions[0]!]!.id, undefined);
       const now = queue.advance();
       const ranges = positions.map((at) => acknowledgements[at]!);
-      const failures = ranges.map((range) => check(queue, range) ?? queue.jobs.acknowledge(memberId, range, now));
+      const failures = ranges.map(
+        (range) => check(queue, range, featureLevel) ?? queue.jobs.acknowledge(memberId, range, now),
+      );
       await queue.commit();
       return failures;
     };
@@ -49,14 +63,27 @@ export async function acknowledge(registry: QueueRegistry, request: AcknowledgeR
   return outcomes;
 }
 
-function check({ source }: LoadedQueue, { firstOffset, lastOffset, action }: Acknowledgement): Failure | undefined {
+function check(
+  { source }: LoadedQueue,
+  { firstOffset, lastOffset, action }: Acknowledgement,
+  featureLevel: number,
+): Failure | undefined {
   const invalid = (message: string): Failure => ({ code: "INVALID_REQUEST", message });
   if (!(firstOffset >= 0 && firstOffset <= lastOffset))
     return invalid(`offsets ${firstOffset} to ${lastOffset} are not a range`);
+  if (action.kind === "renew" && action.lockMs !== undefined) return lockFailure(action.lockMs, featureLevel);
   if (action.kind !== "release" || action.delayMs === undefined) return undefined;
   const { delayMs } = action;
   if (!(delayMs >= 0 && delayMs <= Number.MAX_SAFE_INTEGER))
     return invalid(`the delay is ${delayMs} ms; it must be 0 or more`);
-  if (delayMs <= source.retentionMs) return undefined;
-  return invalid(`the delay of ${delayMs} ms exceeds the topic's retention of ${source.retentionMs} ms`);
+  if (delayMs <= source.delayMsMax) return undefined;
+  return invalid(`the delay of ${delayMs} ms exceeds the ${source.delayMsMax} ms for which retention keeps a job`);
+}
+
+/** Why a worker may not choose this duration for a lock. */
+export function lockFailure(lockMs: number, featureLevel: number): Failure | undefined {
+  if (featureLevel < featureLevels.jobs)
+    return { code: "UNSUPPORTED_VERSION", message: `a lock's own duration needs feature level ${featureLevels.jobs}` };
+  if (Number.isInteger(lockMs) && lockMs >= 0 && lockMs <= jobLockMsMax) return undefined;
+  return { code: "INVALID_REQUEST", message: `a lock lasts from 0 to ${jobLockMsMax} ms, not ${lockMs}` };
 }

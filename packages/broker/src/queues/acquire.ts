@@ -1,159 +1,163 @@
-// Handles Acquire: locks jobs from the requested partitions in turn, waits if there are none, and
-// responds once the locks are durable.
+// Handles Acquire: locks jobs from the requested partitions, waits if there are none, applies the rate
+// limit, and responds once the locks are durable.
 
-import type { AcquiredJobs, AcquiredRange, AcquireRequest, Outcome } from "@varve/api";
-import { acquireRecordsMax, type Compression, failureOf, type Offset, type QueueSettings } from "@varve/model";
+import type { AcquiredJobs, AcquireRequest, Outcome } from "@varve/api";
+import { acquireRecordsMax, failureOf, type PartitionId } from "@varve/model";
 import { type Clock, turn } from "@varve/runtime";
+import { type Allowance, Claim, rangeOf, takeShares } from "./claim.ts";
 import { JobBatches } from "./job-batches.ts";
 import { acquireBytesMax, acquireWaitMsMax } from "./limits.ts";
-import type { Allowance, LoadedQueue, Share, TakenRun } from "./loaded-queue.ts";
 import { failed } from "./outcomes.ts";
 import { instant, type QueueContext } from "./queue-context.ts";
 import { isStale, type QueueRegistry } from "./queue-registry.ts";
 
-/** One partition's part of a request. */
-interface Claim extends Share {
-  readonly queue: LoadedQueue | undefined;
-  /** Those under which the jobs were chosen. */
-  settings: QueueSettings | undefined;
-  error: unknown;
-}
+/** A partition that could not be loaded has only an error. */
+type Part = Claim | { readonly error: unknown };
 
 interface Choice {
   /** A time before the first lock. */
   readonly chosenMs: number;
   /** What the jobs leave of the response's size limit. */
   readonly spareBytes: number;
+  readonly jobs: number;
 }
 
+/** Reads with which one request looks for jobs of a higher priority. The next request continues. */
+const lookAheadReadsMax = 64;
+
 export class Acquirer {
+  readonly #context: QueueContext;
   readonly #clock: Clock;
   readonly #registry: QueueRegistry;
-  readonly #compression: Compression;
 
-  constructor({ broker }: QueueContext, registry: QueueRegistry) {
-    this.#clock = broker.clock;
+  constructor(context: QueueContext, registry: QueueRegistry) {
+    this.#context = context;
+    this.#clock = context.broker.clock;
     this.#registry = registry;
-    this.#compression = broker.compression;
   }
 
   async acquire(request: AcquireRequest, receivedMs: number, signal: AbortSignal): Promise<Outcome<AcquiredJobs>[]> {
     const deadlineMs = receivedMs + Math.min(request.maxWaitMs, acquireWaitMsMax);
     for (let isRetry = false; ; isRetry = true) {
-      const claims = await Promise.all(request.partitions.map((id) => this.#claim(request, id)));
-      const { chosenMs, spareBytes } = await this.#choose(request, claims, deadlineMs, signal);
-      await Promise.all(claims.map(commit));
-      // Settings arrive with a write. Jobs chosen under older ones could violate a new share.order.
-      const isOutdated = claims.some(
-        ({ queue, settings }) => settings !== undefined && settings !== queue!.jobs.settings,
+      const parts = await Promise.all(request.partitions.map((id) => this.#claim(request, id)));
+      const claims = parts.filter((part) => part instanceof Claim);
+      const { chosenMs, spareBytes, jobs } = await this.#choose(request, parts, claims, deadlineMs, signal).finally(
+        () => {
+          for (const claim of claims) claim.close();
+        },
       );
-      if (signal.aborted || isOutdated || (!isRetry && claims.some(({ error }) => isStale(error)))) {
-        for (const claim of claims) this.#giveBack(request.memberId, claim);
+      const isDenied = jobs > 0 && rateLimitOf(claims) >= 0 && !(await this.#applyRateLimit(claims, jobs, signal));
+      await Promise.all(claims.map((claim) => claim.commit()));
+      // Settings arrive with a write. Jobs chosen under older ones could violate a new order, pause or limit.
+      const isOutdated = claims.some(
+        ({ queue, settings }) => settings !== undefined && settings !== queue.jobs.settings,
+      );
+      if (signal.aborted || isOutdated || isDenied || (!isRetry && parts.some(({ error }) => isStale(error)))) {
+        for (const claim of claims) claim.giveBack();
         signal.throwIfAborted();
         continue;
       }
-      const batches = new JobBatches(this.#compression, request.storedCodecs ?? [], spareBytes);
-      return claims.map((claim) => this.#outcome(claim, batches, Math.floor(chosenMs - receivedMs)));
+      const batches = new JobBatches(this.#context.broker.compression, request.storedCodecs ?? [], spareBytes);
+      const waitedMs = Math.floor(chosenMs - receivedMs);
+      return parts.map((part) =>
+        part instanceof Claim && part.error === undefined
+          ? outcomeOf(part, batches, request.lockMs, waitedMs)
+          : failed(failureOf(part.error)),
+      );
     }
   }
 
-  async #claim({ groupId, from }: AcquireRequest, id: AcquireRequest["partitions"][number]): Promise<Claim> {
-    const claim = { queue: undefined, taken: [], hasSuspects: false, settings: undefined, error: undefined };
-    return this.#registry.get(groupId, id, from).then(
-      (queue) => {
-        queue.jobs.times.noteUse(instant(this.#clock));
-        return { ...claim, queue };
-      },
-      (error) => ({ ...claim, error }),
-    );
+  async #claim(request: AcquireRequest, id: PartitionId): Promise<Part> {
+    try {
+      const queue = await this.#registry.get(request.groupId, id, request.from);
+      queue.jobs.times.noteUse(instant(this.#clock));
+      return new Claim(queue, request, this.#clock);
+    } catch (error) {
+      return { error };
+    }
   }
 
   /** Returns once a partition has yielded a job, a suspect or an error. */
   async #choose(
     request: AcquireRequest,
+    parts: readonly Part[],
     claims: readonly Claim[],
     deadlineMs: number,
     signal: AbortSignal,
   ): Promise<Choice> {
-    const records = Math.min(request.maxRecords, acquireRecordsMax);
-    const queues = claims.flatMap(({ queue }) => queue ?? []);
     for (;;) {
       const startMs = this.#clock.monotonicMs();
-      if (signal.aborted) return { chosenMs: startMs, spareBytes: 0 };
+      if (signal.aborted) return { chosenMs: startMs, spareBytes: 0, jobs: 0 };
+      const limit = rateLimitOf(claims);
+      const records = Math.min(request.maxRecords, acquireRecordsMax, limit < 0 ? acquireRecordsMax : limit);
       const bytes = Math.min(request.maxBytes, request.bytesMaxNow?.() ?? acquireBytesMax, acquireBytesMax);
-      const allowance: Allowance = { records, bytes, taken: 0, concurrency: request.concurrency };
-      // The second pass spends what partitions with few jobs left of their share.
-      await takeShares(request.memberId, claims, allowance);
-      if (allowance.taken > 0) await takeShares(request.memberId, claims, allowance);
+      const allowance: Allowance = { records, bytes, taken: 0, reads: lookAheadReadsMax };
+      await takeShares(claims, allowance);
       const isOver = claims.length === 0 || this.#clock.monotonicMs() >= deadlineMs;
-      if (allowance.taken > 0 || isOver || claims.some(({ error, hasSuspects }) => error !== undefined || hasSuspects))
-        return { chosenMs: startMs, spareBytes: allowance.bytes };
-      for (const queue of queues) queue.changed();
-      await (queues.some((queue) => queue.hasWork) ? turn(this.#clock) : this.#wait(queues, deadlineMs, signal));
+      const hasNews = parts.some(({ error }) => error !== undefined) || claims.some(({ hasSuspects }) => hasSuspects);
+      if (allowance.taken > 0 || isOver || hasNews)
+        return { chosenMs: startMs, spareBytes: allowance.bytes, jobs: allowance.taken };
+      for (const { queue } of claims) queue.changed();
+      await (claims.some((claim) => claim.hasWork) ? turn(this.#clock) : this.#wait(claims, deadlineMs, signal));
     }
   }
 
-  #wait(queues: readonly LoadedQueue[], deadlineMs: number, signal: AbortSignal): Promise<void> {
+  #wait(claims: readonly Claim[], deadlineMs: number, signal: AbortSignal): Promise<void> {
     return new Promise((resolve) => {
       if (signal.aborted) return resolve();
       const wake = () => {
         timer.cancel();
         signal.removeEventListener("abort", wake);
-        for (const { waiters } of queues) waiters.delete(wake);
+        for (const { queue } of claims) queue.waiters.delete(wake);
         resolve();
       };
       const timer = this.#clock.setTimer(deadlineMs - this.#clock.monotonicMs(), wake);
       signal.addEventListener("abort", wake);
-      for (const { waiters } of queues) waiters.add(wake);
+      for (const { queue, selection } of claims) queue.waiters.set(wake, selection.view);
     });
   }
 
-  #giveBack(memberId: string, { queue, taken }: Claim): void {
-    if (queue === undefined || queue.place.signal.aborted || taken.length === 0) return;
-    const now = instant(this.#clock);
-    for (const range of taken.map(rangeOf))
-      queue.jobs.acknowledge(memberId, { ...range, action: { kind: "return" } }, now);
-    queue.commit().catch(failureOf);
-  }
-
-  #outcome({ queue, taken, hasSuspects, error }: Claim, batches: JobBatches, waitedMs: number): Outcome<AcquiredJobs> {
-    if (error !== undefined) return failed(failureOf(error));
-    taken.sort((one, other) => one.records[0]!.offset - other.records[0]!.offset);
-    const records = taken.flatMap((run) => run.records);
-    const chunks = batches.chunksOf(records, queue!.place.leadership.leaderEpoch);
-    queue!.delivered(taken);
-    const lockMs = queue!.jobs.settings["share.record.lock.duration.ms"];
-    return { kind: "ok", value: { ranges: taken.map(rangeOf), chunks, lockMs, waitedMs, hasSuspects } };
-  }
-}
-
-/** Offers each partition with work an equal share, beginning with the one that was served longest ago. */
-async function takeShares(memberId: string, claims: readonly Claim[], allowance: Allowance): Promise<void> {
-  const open = claims.filter(
-    ({ queue, error }) => error === undefined && (queue!.place.signal.aborted || queue!.hasWork),
-  );
-  open.sort((one, other) => one.queue!.lastServedMs - other.queue!.lastServedMs);
-  for (const [at, claim] of open.entries()) {
-    if (allowance.records <= 0) return;
-    const queue = claim.queue!;
-    claim.settings ??= queue.jobs.settings;
+  /**
+   * Asks the coordinator for a permit per job, and gives back the jobs that get none.
+   * @returns false if the limit allows no job now.
+   */
+  async #applyRateLimit(claims: readonly Claim[], jobs: number, signal: AbortSignal): Promise<boolean> {
+    const { router } = this.#context;
+    const { groupId } = claims[0]!.queue.place;
     try {
-      await queue.take(memberId, Math.ceil(allowance.records / (open.length - at)), allowance, claim);
+      const permits = await router.toShard(router.shardOf(groupId), signal, (peer, within) =>
+        peer.takeQueuePermits(groupId, jobs, within),
+      );
+      for (const claim of claims) {
+        claim.queue.throttle(permits);
+        claim.giveBack(permits.granted);
+      }
+      return permits.granted > 0;
     } catch (error) {
-      // Jobs that were locked before a failed read are delivered; the next request meets the error.
-      if (claim.taken.length === 0) claim.error = error;
+      for (const claim of claims) {
+        claim.giveBack();
+        claim.error ??= error;
+      }
+      return true;
     }
   }
 }
 
-async function commit(claim: Claim): Promise<void> {
-  try {
-    await claim.queue?.commit();
-  } catch (error) {
-    claim.error = error;
-  }
+/** -1 for none. The partitions differ only while a change reaches them. */
+function rateLimitOf(claims: readonly Claim[]): number {
+  return claims.reduce((limit, { queue }) => Math.max(limit, queue.jobs.settings["share.rate.limit.jobs"]), -1);
 }
 
-function rangeOf({ records, deliveryCount }: TakenRun): AcquiredRange {
-  return { firstOffset: records[0]!.offset as Offset, lastOffset: records.at(-1)!.offset as Offset, deliveryCount };
+function outcomeOf(
+  { queue, taken, hasSuspects }: Claim,
+  batches: JobBatches,
+  chosenLockMs: number | undefined,
+  waitedMs: number,
+): Outcome<AcquiredJobs> {
+  taken.sort((one, other) => one.records[0]!.offset - other.records[0]!.offset);
+  const records = taken.flatMap((run) => run.records);
+  const chunks = batches.chunksOf(records, queue.place.leadership.leaderEpoch);
+  queue.delivered(taken);
+  const lockMs = chosenLockMs ?? queue.jobs.settings["share.record.lock.duration.ms"];
+  return { kind: "ok", value: { ranges: taken.map(rangeOf), chunks, lockMs, waitedMs, hasSuspects } };
 }

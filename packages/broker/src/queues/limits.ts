@@ -8,11 +8,9 @@ export const acquireBytesMax = 4_194_304;
 export const jobBytesMax = 12_582_000;
 /** A record with more is dead-lettered without them: a decoded header is a hundred times its smallest encoding. */
 export const jobHeadersMax = 10_000;
-/**
- * 366 days. A job with a longer delay is dead-lettered, unless its topic's retention is longer: it
- * would keep all later records.
- */
-export const delayMsMax = 31_622_400_000;
+/** Different filters with which workers wait in one queue partition. */
+export const filtersPerPartitionMax = 256;
+export const jobsPerKeyMax = 1_000;
 export const acquireWaitMsMax = 60_000;
 /** Offsets that the ranges of one acknowledge request cover. */
 export const acknowledgedOffsetsMax = 250_000;

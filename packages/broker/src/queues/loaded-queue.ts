@@ -1,41 +1,20 @@
 // A queue partition that this broker serves, for one state epoch. Changes apply in memory at once;
 // a caller must await `commit` before it responds. A failed write unloads the partition.
 
-import type { JobSummary, QueueConfig, QueuePartitionStatus } from "@varve/api";
-import { concurrencyMaxOf, type Instant, JobQueue, takeBlocks } from "@varve/coordinators";
-import { ClusterError, failureOf, type Offset, parseQueueConfig } from "@varve/model";
+import type { QueueConfig, QueuePartitionStatus, QueuePermits } from "@varve/api";
+import { type Instant, JobQueue, type ReadyView, takeBlocks, trackedJobsMax } from "@varve/coordinators";
+import { ClusterError, failureOf, featureLevels, type Offset, parseQueueConfig } from "@varve/model";
 import { type Timer, turn } from "@varve/runtime";
+import type { TakenRun } from "./claim.ts";
 import { DeadLetters } from "./dead-letters.ts";
+import { FilterViews } from "./filter-views.ts";
 import { GroupCommit } from "./group-commit.ts";
-import type { JobRecord } from "./job-record.ts";
 import { queueIdleMsMax } from "./limits.ts";
 import { instant, type QueueContext, type QueuePlace } from "./queue-context.ts";
 import { queueProblems } from "./queue-problems.ts";
 import { QueueSource } from "./queue-source.ts";
 import { RecordCache } from "./record-cache.ts";
 import { writeBytesMax } from "./state-writes.ts";
-
-/** Consecutive jobs with one delivery count. */
-export interface TakenRun {
-  readonly records: JobRecord[];
-  readonly deliveryCount: number;
-}
-
-/** What an acquire request may still take. `take` deducts from it. */
-export interface Allowance {
-  records: number;
-  bytes: number;
-  /** Jobs so far. */
-  taken: number;
-  /** As in `AcquireRequest`. */
-  readonly concurrency: number | undefined;
-}
-
-/** What one partition adds to an acquire response. */
-export interface Share {
-  readonly taken: TakenRun[];
-  hasSuspects: boolean;
-}
 
 export interface LoadedQueueOptions {
   readonly stateEpoch: number;
@@ -45,8 +24,11 @@ export interface LoadedQueueOptions {
   unload(reason: unknown): void;
 }
 
-/** Reads and index steps in one call, so that a long search does not hold back a response. */
-const stepsMax = 16;
+/** Reads in one call, so that a long search does not hold back a response. */
+const statusStepsMax = 16;
+const readAheadStepsMax = 256;
+/** The most by which a throttled broker lets others go first. */
+const turnMsMax = 40;
 /** Also bounds how late a jump of the wall clock or of the log start is noticed. */
 const tickMsMax = 5_000;
 
@@ -54,20 +36,25 @@ export class LoadedQueue {
   readonly place: QueuePlace;
   readonly jobs: JobQueue;
   readonly source: QueueSource;
+  readonly filters: FilterViews;
   readonly #context: QueueContext;
   readonly #options: LoadedQueueOptions;
   readonly #cache: RecordCache;
   readonly #commits: GroupCommit;
   readonly #deadLetters: DeadLetters;
-  /** Long polls, oldest first. Each removes itself when called. */
-  readonly waiters: Set<() => void> = new Set();
+  /** Long polls, oldest first, with their filters. Each removes itself when called. */
+  readonly waiters: Map<() => void, ReadyView | undefined> = new Map();
   /** When a job was last locked, in monotonic time. */
   lastServedMs = 0;
+  /** When a suspect last limited a response (monotonic). */
+  suspectMs: number = Number.NEGATIVE_INFINITY;
   #config: QueueConfig;
   #timer: { readonly handle: Timer; readonly atMs: number } | undefined;
   #lastUseMs = 0;
-  /** When a suspect last limited a response (monotonic). */
-  #suspectMs = Number.NEGATIVE_INFINITY;
+  /** Until when the rate limit has no permit (monotonic). */
+  #throttledUntilMs = 0;
+  /** Requests for permits that got none, since the last that did. */
+  #denials = 0;
   /** Since when a status has found records held back at this offset (monotonic). */
   #heldAt: { readonly offset: number; readonly sinceMs: number } | undefined;
 
@@ -82,6 +69,7 @@ export class LoadedQueue {
       finished: (offset) => this.#cache.delete(offset),
     });
     this.source = new QueueSource(context, place, this.jobs, this.#cache);
+    this.filters = new FilterViews(this.jobs, this.#cache);
     this.#commits = new GroupCommit(context.broker.clock, () => this.#store());
     this.#deadLetters = new DeadLetters(context, place, this.jobs, this.source, () => this.commit());
   }
@@ -95,7 +83,7 @@ export class LoadedQueue {
       stopListening();
       this.#timer?.handle.cancel();
       this.#cache.clear();
-      for (const wake of this.waiters) wake();
+      for (const wake of this.waiters.keys()) wake();
     });
     this.markUsed();
   }
@@ -128,47 +116,67 @@ export class LoadedQueue {
     this.#schedule();
   }
 
-  /** Wakes the longest waiting poll if there may be a job. That poll passes the turn on. */
+  /** Wakes the longest waiting poll for which there may be a job. That poll passes the turn on. */
   wakeNext(): void {
-    const [wake] = this.waiters;
-    if (wake !== undefined && this.hasWork) wake();
+    for (const [wake, view] of this.waiters) {
+      if (this.hasWork(view)) return wake();
+      if (view === undefined) return;
+    }
   }
 
-  get hasWork(): boolean {
+  hasWork(view?: ReadyView): boolean {
+    if (this.isHeld) return false;
     // Dropping deleted jobs may free their keys and locks.
     if (this.place.partition.log.logStart > this.jobs.head.floor) return true;
-    return this.jobs.canLock && (this.jobs.hasCandidates(instant(this.#context.broker.clock)) || this.#canScan);
+    return this.jobs.canLock && (this.jobs.hasCandidates(instant(this.#context.broker.clock), view) || this.canScan);
   }
 
-  /** Locks up to `count` jobs and adds them to `share`, also if it then throws. @throws {ClusterError} */
-  async take(memberId: string, count: number, allowance: Allowance, share: Share): Promise<void> {
-    const lock = this.jobs.locker(memberId);
-    const recordsLeft = Math.max(0, allowance.records - count);
-    for (let step = 0; step < stepsMax; step += 1) {
-      const now = this.advance();
-      let job = this.jobs.next(now);
-      for (; job !== undefined; job = this.jobs.next(now)) {
-        const record = this.source.cached(job.offset);
-        if (record === undefined) break;
-        const bytes = record.sizeBytes;
-        if (bytes > allowance.bytes && allowance.taken > 0) return;
-        const concurrencyMax = concurrencyMaxOf(job, this.jobs.settings, allowance.concurrency !== undefined);
-        const isAdmitted = admit(concurrencyMax, allowance, share);
-        if (share.hasSuspects) this.#suspectMs = now.monotonicMs;
-        if (!isAdmitted) return;
-        addTo(share.taken, record, lock(job, now, concurrencyMax === 1));
-        allowance.records -= 1;
-        allowance.bytes -= bytes;
-        allowance.taken += 1;
-        this.lastServedMs = now.monotonicMs;
-        if (allowance.records <= recordsLeft) return;
+  /** Whether a pause or the rate limit keeps all jobs back. */
+  get isHeld(): boolean {
+    return this.jobs.settings["share.paused"] || this.#context.broker.clock.monotonicMs() < this.#throttledUntilMs;
+  }
+
+  /** Waits for the next permits. A broker that got none asks a little sooner, so that no partition starves. */
+  throttle({ granted, waitMs }: QueuePermits): void {
+    this.#denials = granted > 0 ? 0 : this.#denials + 1;
+    const turnMs = Math.min(turnMsMax, this.jobs.settings["share.rate.limit.interval.ms"] / 25) / (1 + this.#denials);
+    if (waitMs > 0) this.#throttledUntilMs = this.#context.broker.clock.monotonicMs() + waitMs + turnMs;
+  }
+
+  /** Until the queue next changes without a request; Infinity if nothing is pending. */
+  idleMs(now: Instant): number {
+    const throttledMs = this.#throttledUntilMs - now.monotonicMs;
+    return Math.min(this.jobs.idleMs(now), throttledMs > 0 ? throttledMs : Number.POSITIVE_INFINITY);
+  }
+
+  /** Whether to read more records for a worker. */
+  get canScan(): boolean {
+    return this.canReadAhead && !this.jobs.isFull;
+  }
+
+  /** Whether more jobs can be tracked, although no worker needs them yet. */
+  get canReadAhead(): boolean {
+    const { jobs, blocks } = this.jobs.counts;
+    return this.source.hasUnread && jobs < trackedJobsMax && blocks < this.#options.blocksMax();
+  }
+
+  /**
+   * Turns the records below `end` into jobs, with a bounded number of reads.
+   * @returns whether it got there, or to the end of the committed records.
+   * @throws {ClusterError} POLICY_VIOLATION if no more jobs can be tracked, or the error of a read.
+   */
+  async readAhead(end: number): Promise<boolean> {
+    const isDone = () => this.jobs.head.readOffset >= end || !this.source.hasUnread;
+    for (let step = 0; step < readAheadStepsMax && !isDone(); step += 1) {
+      if (!this.canReadAhead) {
+        const tracked = `queue ${this.place.groupId} already tracks ${this.jobs.counts.jobs} earlier jobs in this partition`;
+        throw new ClusterError("POLICY_VIOLATION", `${tracked}, and can reach later ones only when some are finished`);
       }
-      const offset = job?.offset;
-      if (offset === undefined && !this.hasWork) return;
-      if (step > 1) await turn(this.#context.broker.clock);
-      if (offset !== undefined) await this.source.fetch(offset);
-      else if (!this.jobs.hasCandidates(this.advance()) && this.#canScan) await this.source.scan();
+      if (step > 0) await turn(this.#context.broker.clock);
+      this.advance();
+      await this.source.scan({ isAhead: true });
     }
+    return isDone();
   }
 
   /** The runs are in a response. */
@@ -176,11 +184,13 @@ export class LoadedQueue {
     for (const { records, deliveryCount } of runs) if (deliveryCount === 1) this.#cache.delivered(records);
   }
 
-  /** Reads ahead until a job is due, because only a record tells its age. */
+  /** Reads ahead until a job is due, and through those that have expired, because only a record tells its age. */
   async status(): Promise<QueuePartitionStatus> {
-    for (let step = 0; step < stepsMax && !this.jobs.hasCandidates(this.advance()) && this.#canScan; step += 1) {
+    for (let step = 0; step < statusStepsMax; step += 1) {
+      const reading = this.#readForStatus();
+      if (reading === undefined) break;
       // The rest of the status is most needed when the log is unreadable.
-      await this.source.scan().catch(failureOf);
+      await reading.catch(failureOf);
       await turn(this.#context.broker.clock);
     }
     const now = this.advance();
@@ -199,20 +209,11 @@ export class LoadedQueue {
       status,
       deadLetterFailure: this.#deadLetters.failure,
       heldBackMs,
-      sinceSuspectMs: now.monotonicMs - this.#suspectMs,
+      sinceSuspectMs: now.monotonicMs - this.suspectMs,
       sinceServedMs: now.monotonicMs - this.lastServedMs,
       now,
     });
     return { ...status, problems: [...problems], lastError: jobs.failures?.lastCause ?? "" };
-  }
-
-  async peek(from: number, limit: number): Promise<JobSummary[]> {
-    this.advance();
-    const tracked = this.jobs.peek(from, limit);
-    return [
-      ...tracked,
-      ...(await this.source.peekUnread(Math.max(from, this.jobs.head.readOffset), limit - tracked.length)),
-    ];
   }
 
   /** An offset below the log start means the log start. @throws {ClusterError} OFFSET_OUT_OF_RANGE */
@@ -225,18 +226,28 @@ export class LoadedQueue {
       );
     }
     const offset = Math.max(to === "latest" ? leadership.lastStableOffset : to, partition.log.logStart);
+    const { isStarted, counts, head } = this.jobs;
+    if (isStarted && to === "latest") this.jobs.edits.countPurged(counts.jobs + Math.max(0, offset - head.readOffset));
     this.jobs.reset(offset, leadership.leaderEpoch);
+    this.source.scout.restart();
     this.#cache.clear();
     return offset as Offset;
   }
 
-  get #canScan(): boolean {
-    return this.source.hasUnread && !this.jobs.isFull && this.jobs.counts.blocks < this.#options.blocksMax();
+  /** The read that a status needs next, if any. */
+  #readForStatus(): Promise<void> | undefined {
+    const { jobs, source } = this;
+    const now = this.advance();
+    if (!jobs.hasCandidates(now) && this.canScan) return source.scan();
+    if (!this.canReadAhead) return undefined;
+    if (jobs.head.readOffset < source.scout.expiredEnd(now.wallMs)) return source.scan({ isAhead: true });
+    return source.scout.hasUnread ? source.scout.step() : undefined;
   }
 
   async #store(): Promise<void> {
     const { groupId, partition, signal } = this.place;
     signal.throwIfAborted();
+    if (this.#context.broker.metadata.image.featureLevel >= featureLevels.jobs) this.jobs.storeAllCounters();
     const changes = this.jobs.takeChanges();
     try {
       do {
@@ -258,6 +269,7 @@ export class LoadedQueue {
     if (config.size === this.#config.size && [...config].every(([key, value]) => this.#config.get(key) === value))
       return;
     this.#config = config;
+    this.#throttledUntilMs = 0;
     this.jobs.configure(parseQueueConfig(config));
     this.changed();
   }
@@ -265,7 +277,7 @@ export class LoadedQueue {
   #schedule(): void {
     const { clock } = this.#context.broker;
     const now = instant(clock);
-    const delayMs = Math.min(Math.ceil(this.jobs.idleMs(now)), tickMsMax);
+    const delayMs = Math.min(Math.ceil(this.idleMs(now)), tickMsMax);
     if (this.#timer !== undefined && this.#timer.atMs <= now.monotonicMs + delayMs) return;
     this.#timer?.handle.cancel();
     this.#timer = { handle: clock.setTimer(delayMs, () => this.#tick()), atMs: now.monotonicMs + delayMs };
@@ -275,25 +287,9 @@ export class LoadedQueue {
     this.#timer = undefined;
     const { monotonicMs } = this.advance();
     const { locked, dead } = this.jobs.counts;
+    this.filters.dropIdle(monotonicMs);
     if (this.jobs.hasChanges) this.commit().catch(failureOf);
     else if (locked + dead + this.waiters.size > 0 || monotonicMs < this.#lastUseMs + queueIdleMsMax) this.changed();
     else this.#options.unload(new ClusterError("FENCED_STATE_EPOCH", "the queue was idle"));
   }
-}
-
-function addTo(runs: TakenRun[], record: JobRecord, deliveryCount: number): void {
-  const last = runs.at(-1);
-  if (last?.deliveryCount === deliveryCount && last.records.at(-1)!.offset === record.offset - 1)
-    last.records.push(record);
-  else runs.push({ records: [record], deliveryCount });
-}
-
-/** Whether a job that may have `concurrencyMax - 1` neighbours can join the response. If so, it limits the rest. */
-function admit(concurrencyMax: number, allowance: Allowance, share: Share): boolean {
-  if (concurrencyMax === Number.POSITIVE_INFINITY) return true;
-  const { concurrency = 1 } = allowance;
-  share.hasSuspects ||= concurrency === 1 || concurrencyMax < concurrency;
-  if (concurrencyMax < concurrency || concurrencyMax <= allowance.taken) return false;
-  allowance.records = Math.min(allowance.records, concurrencyMax - allowance.taken);
-  return true;
 }

@@ -1,14 +1,32 @@
 // Serves the queue calls of clients: checks them, and runs them here or at the group's coordinator.
 
-import type { BrokerQueueApi, QueuePage, QueuePeerApi, QueueSummary } from "@varve/api";
+import type {
+  AcquireRequest,
+  BrokerQueueApi,
+  JobPage,
+  JobQuery,
+  QueuePage,
+  QueuePeerApi,
+  QueueSummary,
+} from "@varve/api";
 import { partitionForId, type QueueShard, queueMemberIdLengthMax, queuesPerPageMax } from "@varve/coordinators";
 import { offsetsTopicOf } from "@varve/metadata";
-import { ClusterError, type Failure, failureOf, partitionKey, validateGroupId } from "@varve/model";
+import {
+  ClusterError,
+  compileJobFilter,
+  type Failure,
+  failureOf,
+  featureLevels,
+  partitionKey,
+  requireFeature,
+  validateGroupId,
+} from "@varve/model";
 import type { ShardHost } from "../coordinators/shard-host.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
-import { acknowledge } from "./acknowledge.ts";
+import { acknowledge, lockFailure } from "./acknowledge.ts";
 import { Acquirer } from "./acquire.ts";
-import { peekJobsMax } from "./limits.ts";
+import { changeJobs, listJobs, purgeJobs } from "./job-admin.ts";
+import { jobsPerKeyMax } from "./limits.ts";
 import { instant, type QueueContext } from "./queue-context.ts";
 import type { QueueRegistry } from "./queue-registry.ts";
 import { unavailable } from "./queue-router.ts";
@@ -44,6 +62,11 @@ export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, reg
     return router.toShard(router.shardOf(groupId), signal, call);
   }
 
+  async function list(query: JobQuery, signal: AbortSignal): Promise<JobPage> {
+    await requireTopic(query.groupId, signal);
+    return registry.use(query.groupId, query.id, undefined, (queue) => listJobs(queue, query, broker.clock));
+  }
+
   async function listQueues(after: string, signal: AbortSignal): Promise<QueuePage> {
     const shards = (await hasTopic(signal)) ? [...host.topic!.partitions.keys()] : [];
     const list = (shard: number) =>
@@ -70,13 +93,14 @@ export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, reg
       if (new Set(partitions.map(partitionKey)).size < partitions.length) {
         throw new ClusterError("INVALID_REQUEST", "the request lists a partition twice");
       }
+      validateSelection(request, broker.metadata.image.featureLevel);
       await ensureTopic(signal);
       return acquirer.acquire(maxRecords === 0 ? { ...request, maxWaitMs: 0 } : request, receivedMs, signal);
     },
     async acknowledge(request, signal) {
       validateMember(request);
       await ensureTopic(signal);
-      return acknowledge(registry, request);
+      return acknowledge(registry, request, broker.metadata.image.featureLevel);
     },
     releaseMember(groupId, memberId) {
       for (const queue of registry.ofGroup(groupId)) {
@@ -84,11 +108,23 @@ export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, reg
         if (queue.jobs.hasChanges) queue.commit().catch(failureOf);
       }
     },
-    async peekQueue(groupId, id, from, limit, signal) {
-      await requireTopic(groupId, signal);
-      return registry.use(groupId, id, undefined, (queue) =>
-        queue.peek(from, Math.max(0, Math.min(limit, peekJobsMax))),
-      );
+    peekQueue: async (groupId, id, fromOffset, limit, signal) =>
+      (await list({ groupId, id, fromOffset, limit, states: [] }, signal)).jobs,
+    listJobs: list,
+    async changeJobs(request, signal) {
+      requireFeature("changing single jobs", featureLevels.jobs, broker.metadata.image.featureLevel);
+      await requireTopic(request.groupId, signal);
+      return registry.use(request.groupId, request.id, undefined, (queue) => changeJobs(queue, request));
+    },
+    async purgeJobs(request, signal) {
+      requireFeature("a purge by state", featureLevels.jobs, broker.metadata.image.featureLevel);
+      await requireTopic(request.groupId, signal);
+      return registry.use(request.groupId, request.id, undefined, (queue) => purgeJobs(queue, request, broker.clock));
+    },
+    async startQueue(groupId, id, from, signal) {
+      validateGroupId(groupId);
+      await ensureTopic(signal);
+      await registry.use(groupId, id, from, () => {});
     },
     async resetQueue(groupId, id, to, signal) {
       validateGroupId(groupId);
@@ -138,6 +174,14 @@ export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, reg
       return local;
     },
   };
+}
+
+function validateSelection({ lockMs, filter, jobsPerKey = 1 }: AcquireRequest, featureLevel: number): void {
+  const failure = lockMs === undefined ? undefined : lockFailure(lockMs, featureLevel);
+  if (failure !== undefined) throw new ClusterError(failure.code, failure.message);
+  if (!(Number.isInteger(jobsPerKey) && jobsPerKey >= 1 && jobsPerKey <= jobsPerKeyMax))
+    throw new ClusterError("INVALID_REQUEST", `jobsPerKey must be from 1 to ${jobsPerKeyMax}, not ${jobsPerKey}`);
+  if (filter !== undefined) compileJobFilter(filter);
 }
 
 function validateMember({ groupId, memberId }: { readonly groupId: string; readonly memberId: string }): void {

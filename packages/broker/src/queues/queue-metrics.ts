@@ -14,7 +14,7 @@ export function queueMetrics(metrics: Metrics): QueueMetrics {
   return {
     jobs: metrics.counter({
       name: "varve_queue_jobs_total",
-      help: "Jobs that were accepted, released, expired, dead-lettered, or dropped instead of dead-lettered.",
+      help: "Jobs by event: an ack, a lock that expired, or an ending such as dead-lettered or cancelled.",
       labels: ["event"],
     }),
     lost: metrics.counter({

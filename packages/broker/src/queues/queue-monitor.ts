@@ -32,7 +32,7 @@ const healthKinds: readonly QueueProblem["kind"][] = [
   "suspects",
   "failing-jobs",
 ];
-const workerKinds: readonly QueueProblem["kind"][] = ["dead-letters", "open-transaction", "lock-limit"];
+const workerKinds: readonly QueueProblem["kind"][] = ["dead-letters", "open-transaction", "lock-limit", "paused"];
 
 export class QueueMonitor {
   readonly #context: QueueContext;

@@ -2,7 +2,15 @@
 
 import type { QueuePeerApi } from "@varve/api";
 import type { QueueShard } from "@varve/coordinators";
-import { ClusterError } from "@varve/model";
+import {
+  ClusterError,
+  failureOf,
+  featureLevels,
+  jobsLevelSetting,
+  type QueueConfigKey,
+  requireFeature,
+} from "@varve/model";
+import { attempt } from "../attempt.ts";
 import type { ShardHost } from "../coordinators/shard-host.ts";
 import { produce } from "../handlers/produce.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
@@ -15,6 +23,15 @@ import { unavailable } from "./queue-router.ts";
 import { queueStatuses } from "./queue-statuses.ts";
 
 const deadLetterTimeoutMs = 15_000;
+const pushTimeoutMs = 2_000;
+/** A waiting worker makes no write, so these would not reach its leader. */
+const pushedSettings: readonly string[] = [
+  "share.paused",
+  "share.rate.limit.jobs",
+  "share.rate.limit.interval.ms",
+  "share.filter",
+  "share.expired.dead.letter",
+] satisfies QueueConfigKey[];
 
 export function queuePeerApi(
   context: QueueContext,
@@ -43,7 +60,20 @@ export function queuePeerApi(
       return { ...shard.heartbeat(request), problems: monitor.problemsOf(groupId, topicNames), missingTopic };
     },
     describeQueueConfig: async (groupId, signal) => (await confirmed(shardOf(groupId), signal)).config(groupId),
-    alterQueueConfig: async (change) => shardOf(change.groupId).alterConfig(change),
+    async alterQueueConfig(change, signal) {
+      const { groupId, set, unset } = change;
+      const shard = shardOf(groupId);
+      const newer = jobsLevelSetting(set);
+      if (newer !== undefined) requireFeature(`this ${newer}`, featureLevels.jobs, broker.metadata.image.featureLevel);
+      const before = shard.configOf(groupId);
+      await shard.alterConfig(change);
+      const isChanged = (key: string) => before.get(key) !== shard.configOf(groupId).get(key);
+      if (![...set.keys(), ...unset].some((key) => pushedSettings.includes(key) && isChanged(key))) return;
+      // A status makes each leader write, and so learn the settings. One that is missed learns from the monitor's.
+      const push = async (within: AbortSignal) => queueStatuses(context, await shard.describe(groupId), within);
+      await attempt(broker.clock, pushTimeoutMs, signal, push).catch(failureOf);
+    },
+    takeQueuePermits: async (groupId, wanted) => shardOf(groupId).takePermits(groupId, wanted),
     async describeQueue(groupId, signal) {
       const { config, members, topicIds } = await (await confirmed(shardOf(groupId), signal)).describe(groupId);
       return { groupId, config, members, partitions: await queueStatuses(context, { groupId, topicIds }, signal) };

@@ -41,6 +41,8 @@ export function* queueProblems(context: QueueContext, condition: QueueCondition)
   yield* retentionRisk(context, condition);
   const hold = context.retention.holdOf(partition, groupId, status.startOffset);
   if (hold !== undefined) yield overdueProblem(hold);
+  if (jobs.settings["share.paused"] && status.depth > 0)
+    yield { kind: "paused", what: `queue ${groupId} is paused`, next: `\`varve queue resume ${groupId}\` resumes it` };
   if (heldBackMs >= longTransactionMs) {
     yield {
       kind: "open-transaction",

@@ -47,7 +47,7 @@ export class QueueRegistry {
   get nextDeadlineMs(): number | undefined {
     const now = instant(this.#context.broker.clock);
     let idleMs = Number.POSITIVE_INFINITY;
-    for (const { queue } of this.#entries.values()) idleMs = Math.min(idleMs, queue?.jobs.idleMs(now) ?? idleMs);
+    for (const { queue } of this.#entries.values()) idleMs = Math.min(idleMs, queue?.idleMs(now) ?? idleMs);
     return Number.isFinite(idleMs) ? now.wallMs + idleMs : undefined;
   }
 

@@ -2,43 +2,44 @@
 // reports the jobs whose records are gone.
 
 import type { JobSummary } from "@varve/api";
-import { type JobQueue, type NewJob, toJob } from "@varve/coordinators";
-import type { Offset } from "@varve/model";
-import { turn } from "@varve/runtime";
+import { type JobQueue, type NewJob, summaryOf, toJob } from "@varve/coordinators";
+import { compileJobFilter, featureLevels, type JobPredicate, jobDelayMsMax } from "@varve/model";
 import { type CommittedRecords, readCommittedRecords } from "./committed-records.ts";
 import { withoutForeignCopies } from "./foreign-copies.ts";
 import type { JobRecord } from "./job-record.ts";
-import { delayMsMax, jobBytesMax, jobHeadersMax } from "./limits.ts";
+import { jobBytesMax, jobHeadersMax } from "./limits.ts";
 import type { QueueContext, QueuePlace } from "./queue-context.ts";
 import type { LossCause } from "./queue-metrics.ts";
 import type { RecordCache } from "./record-cache.ts";
-
-const peekReadsMax = 256;
+import { Scout } from "./scout.ts";
 
 export class QueueSource {
+  readonly scout: Scout;
   readonly #context: QueueContext;
   readonly #place: QueuePlace;
   readonly #jobs: JobQueue;
   readonly #cache: RecordCache;
   #reading: Promise<void> | undefined;
+  #filter: { readonly text: string; readonly matches: JobPredicate | undefined } = { text: "", matches: undefined };
 
   constructor(context: QueueContext, place: QueuePlace, jobs: JobQueue, cache: RecordCache) {
     this.#context = context;
     this.#place = place;
     this.#jobs = jobs;
     this.#cache = cache;
+    this.scout = new Scout(context, place, () => jobs.head.readOffset);
   }
 
   get hasUnread(): boolean {
     return this.#jobs.head.readOffset < this.#place.leadership.lastStableOffset;
   }
 
-  /** Infinity if the topic does not delete by age. */
-  get retentionMs(): number {
-    const { config } = this.#place.partition;
-    return config["cleanup.policy"].includes("delete") && config["retention.ms"] >= 0
-      ? config["retention.ms"]
-      : Number.POSITIVE_INFINITY;
+  /** The longest delay for which the topic keeps a job's record. Infinity if it does not delete by age. */
+  get delayMsMax(): number {
+    const { partition } = this.#place;
+    const { "cleanup.policy": policy, "retention.ms": retentionMs } = partition.config;
+    if (!policy.includes("delete") || retentionMs < 0) return Number.POSITIVE_INFINITY;
+    return this.#context.retention.protects(partition) ? Math.max(jobDelayMsMax, retentionMs) : retentionMs;
   }
 
   cached(offset: number): JobRecord | undefined {
@@ -64,13 +65,19 @@ export class QueueSource {
     this.#place.logger[cause === "compacted" ? "debug" : "warn"]("queue lost unfinished jobs", { jobs, cause, reason });
   }
 
-  /** Reads one step of new records, or waits for the read in progress. @throws {ClusterError} */
-  scan(): Promise<void> {
+  /**
+   * Reads one step of new records, or waits for the read in progress.
+   * @param options.isAhead earlier jobs are still waiting, so only urgent records are worth caching.
+   * @throws {ClusterError}
+   */
+  scan({ isAhead = false }: { readonly isAhead?: boolean } = {}): Promise<void> {
     const from = this.#jobs.head.readOffset;
     return this.#read(from, ({ records, nextOffset, leaderEpoch, bytes, corruption }) => {
       if (this.#jobs.head.readOffset !== from || nextOffset <= from) return;
       const jobs = this.#toJobs(records);
-      const soon = records.filter((_, at) => !jobs[at]!.isDelayed);
+      const isSoon = ({ isDelayed, ending, priority = 0 }: NewJob) =>
+        !isDelayed && !ending && (!isAhead || priority > 0);
+      const soon = records.filter((_, at) => isSoon(jobs[at]!));
       this.#jobs.append(jobs, nextOffset, leaderEpoch);
       this.#cache.add(soon, bytes);
       if (corruption !== undefined) this.reportLoss(nextOffset - from, "corrupt", corruption);
@@ -97,32 +104,32 @@ export class QueueSource {
     });
   }
 
-  /** What the records at and above the read position would become. */
-  async peekUnread(from: number, limit: number): Promise<JobSummary[]> {
-    const { partition, leadership, signal } = this.#place;
-    const { clock } = this.#context.broker;
-    const jobs: JobSummary[] = [];
-    let next = from;
-    for (let reads = 0; reads < peekReadsMax && jobs.length < limit && next < leadership.lastStableOffset; reads += 1) {
-      const { records, nextOffset } = await this.#readJobRecords(next);
-      for (const { offset, isDelayed, dueMs, cause } of this.#toJobs(records)) {
-        const state = cause !== undefined ? "dead" : isDelayed ? "delayed" : "ready";
-        jobs.push({ offset: offset as Offset, state, deliveryCount: 0, dueTimeMs: isDelayed ? dueMs : undefined });
-      }
-      next = Math.max(nextOffset, partition.log.logStart);
-      await turn(clock);
-      signal.throwIfAborted();
-    }
-    return jobs.slice(0, limit);
+  /** What one read's records, at or above the read position, would become. */
+  async peekUnread(from: number): Promise<{ readonly jobs: JobSummary[]; readonly nextOffset: number }> {
+    const { records, nextOffset } = await this.#readJobRecords(from);
+    this.#place.signal.throwIfAborted();
+    const nowMs = this.#context.broker.clock.wallMs();
+    const jobs = this.#toJobs(records).flatMap(({ isDelayed, cause, ending, priority = 0, expiresMs = 0, ...job }) => {
+      if (ending !== undefined || (expiresMs > 0 && expiresMs <= nowMs)) return [];
+      const state = cause !== undefined ? "dead" : isDelayed ? "delayed" : "ready";
+      return summaryOf({ ...job, state, deliveryCount: 0, priority, expiresMs });
+    });
+    return { jobs, nextOffset: Math.max(nextOffset, this.#place.partition.log.logStart) };
   }
 
   #toJobs(records: readonly JobRecord[]): NewJob[] {
-    const { broker, retention } = this.#context;
-    const keptMs = retention.protects(this.#place.partition)
-      ? Math.max(delayMsMax, this.retentionMs)
-      : this.retentionMs;
-    const nowMs = broker.clock.wallMs();
-    return records.map((record) => jobOf(record, keptMs, nowMs));
+    const { clock, metadata } = this.#context.broker;
+    const { delayMsMax } = this;
+    const nowMs = clock.wallMs();
+    const hasTraits = metadata.image.featureLevel >= featureLevels.jobs;
+    const text = this.#jobs.settings["share.filter"];
+    if (text !== this.#filter.text) this.#filter = { text, matches: text === "" ? undefined : compileJobFilter(text) };
+    const { matches } = this.#filter;
+    return records.map((record) => {
+      const job = checked(record, toJob(record, delayMsMax, nowMs, hasTraits));
+      const isUnknown = record.problem !== undefined || record.headerCount > jobHeadersMax;
+      return matches === undefined || isUnknown || matches(record) ? job : { ...job, ending: "filtered" };
+    });
   }
 
   async #readJobRecords(from: number): Promise<CommittedRecords> {
@@ -147,9 +154,8 @@ export class QueueSource {
   }
 }
 
-/** As `toJob`, but a record that no worker could receive is dead. */
-function jobOf(record: JobRecord, keptMs: number, nowMs: number): NewJob {
-  const job = toJob(record, keptMs, nowMs);
+/** Makes the job dead if no worker could receive its record. */
+function checked(record: JobRecord, job: NewJob): NewJob {
   if (record.problem !== undefined) return { ...job, cause: `the record cannot be read: ${record.problem}` };
   if (record.headerCount > jobHeadersMax) {
     return {

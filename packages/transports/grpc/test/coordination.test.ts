@@ -23,7 +23,16 @@ const stamp = { coordinatorEpoch: 2, transactionNumber: 2 ** 40 };
 const config = new Map([["share.order", "key"]]);
 const problems = [{ kind: "failing-jobs", what: "3 jobs failed", next: "see the last error" }];
 const counts = { depth: 5, locked: 1, delayed: 2, heldBack: 3, deadLettered: 4, dropped: 6, removed: 7 };
-const status = { startOffset: 2 ** 40, ...counts, oldestAgeMs: 900, idleMs: 80, problems, lastError: "boom" };
+const endings = { accepted: 9, cancelled: 8, purged: 7, expired: 6, deduplicated: 5, filtered: 4, failedDeliveries: 3 };
+const status = {
+  startOffset: 2 ** 40,
+  ...counts,
+  ...endings,
+  oldestAgeMs: 900,
+  idleMs: 80,
+  problems,
+  lastError: "boom",
+};
 const member = { memberId: "m", clientId: "mailer", clientHost: "10.0.0.1", topicNames: ["mail"] };
 const range = { firstOffset: 7, lastOffset: 9 };
 const blocks = [
@@ -99,17 +108,32 @@ const clientRows: readonly Row[] = [
         { kind: "release", delayMs: 0, cause: "später" },
         { kind: "reject", cause: "bad" },
         { kind: "renew" },
+        { kind: "renew", lockMs: 0 },
         { kind: "return" },
       ),
     ],
-    [ok(), failed, ok(), ok(), ok(), ok()],
+    [ok(), failed, ok(), ok(), ok(), ok(), ok()],
   ],
   [
     "queues",
     "peekQueue",
     ["g", id, 4, 10],
-    [{ offset: 4, state: "delayed", deliveryCount: 1, dueTimeMs: 1_800_000_000_000 }],
+    [{ offset: 4, state: "delayed", deliveryCount: 1, dueTimeMs: 1_800_000_000_000, priority: 0 }],
   ],
+  [
+    "queues",
+    "listJobs",
+    [{ groupId: "g", id, fromOffset: 4, limit: 10, states: ["ready", "dead"] }],
+    { jobs: [{ offset: 4, state: "ready", deliveryCount: 0, priority: -3, expiryTimeMs: 2 ** 41 }], nextOffset: 9 },
+  ],
+  ["queues", "changeJobs", [{ groupId: "g", id, offsets: [0, 2 ** 40], action: "abort" }], ["changed", "unread"]],
+  [
+    "queues",
+    "purgeJobs",
+    [{ groupId: "g", id, states: ["ready"], beforeOffset: 7 }],
+    { purged: 3, beforeOffset: 7, more: true },
+  ],
+  ["queues", "startQueue", ["g", id, "latest"], undefined],
   ["queues", "listQueues", ["a"], { queues: [{ groupId: "g", memberCount: 2 }], more: true }],
   ...forwardedRows,
 ];
@@ -130,6 +154,7 @@ const peerRows: readonly Row[] = [
     { stateEpoch: 2 ** 40, config, isAddedPartition: true, blocks, more: true },
   ],
   ["queues", "writeQueueState", [[{ groupId: "g", id, stateEpoch: 2 ** 40, blocks }]], [ok(config)]],
+  ["queues", "takeQueuePermits", ["g", 7], { granted: 3, waitMs: 900 }],
   ["queues", "listShardQueues", [3, "a"], { queues: [{ groupId: "g", memberCount: 0 }], more: false }],
   ["queues", "queueStatus", ["g", [id, id]], [ok(status), failed]],
   ["queues", "appendDeadLetters", [id, Uint8Array.of(1, 2, 3)], undefined],

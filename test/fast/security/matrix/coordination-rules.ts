@@ -83,6 +83,25 @@ export const coordinationRules: Rules<GrpcClient> = {
     needs: ["read group", "read topic"],
     call: ({ queues }, { group, id }) => queues.peekQueue(group, id, start, 1, signal),
   },
+  "Queues/ListJobs": {
+    needs: ["read group", "read topic"],
+    call: ({ queues }, { group, id }) =>
+      queues.listJobs({ groupId: group, id, fromOffset: start, limit: 1, states: [] }, signal),
+  },
+  "Queues/ChangeJobs": {
+    needs: ["read group", "read topic"],
+    call: ({ queues }, { group, id }) =>
+      queues.changeJobs({ groupId: group, id, offsets: [start], action: "cancel" }, signal),
+  },
+  "Queues/PurgeJobs": {
+    needs: ["read group", "read topic"],
+    call: ({ queues }, { group, id }) =>
+      queues.purgeJobs({ groupId: group, id, states: ["ready"], beforeOffset: undefined }, signal),
+  },
+  "Queues/StartQueue": {
+    needs: ["read group", "read topic"],
+    call: ({ queues }, { group, id }) => queues.startQueue(group, id, "earliest", signal),
+  },
   "Queues/ResetQueue": {
     needs: ["read group", "read topic"],
     call: ({ queues }, { group, id }) => queues.resetQueue(group, id, "latest", signal),

@@ -1,6 +1,7 @@
 // The settings of a share group. Keys that Kafka has keep its names and defaults.
 
 import { ClusterError } from "../errors.ts";
+import { compileJobFilter } from "../job-filter.ts";
 import { topicNameProblem } from "../topic-name.ts";
 import { defaults, parseValue, type Table, type Values } from "./property.ts";
 
@@ -31,16 +32,16 @@ export const queueConfigTable = {
   "share.delivery.count.limit": {
     type: "count",
     default: 5,
-    min: 1,
+    min: -1,
     max: 10_000,
     restart: false,
-    about: "A job is dead-lettered when this many deliveries have failed.",
+    about: "A job is dead-lettered when this many deliveries have failed. -1 is no limit.",
   },
   "share.partition.max.record.locks": {
     type: "count",
     default: 10_000,
     min: 1,
-    max: 100_000,
+    max: 250_000,
     restart: false,
     about: "Jobs of one partition that can be locked at once.",
   },
@@ -73,6 +74,56 @@ export const queueConfigTable = {
     restart: false,
     about: "Gets the jobs that are rejected or run out of deliveries. If empty, they are dropped.",
   },
+  "share.expired.dead.letter": {
+    type: "boolean",
+    default: false,
+    restart: false,
+    about: "Dead-letters expired jobs. Otherwise they are only counted.",
+  },
+  "share.paused": {
+    type: "boolean",
+    default: false,
+    restart: false,
+    about: "Delivers no jobs. Running ones finish, and new ones wait.",
+  },
+  "share.rate.limit.jobs": {
+    type: "count",
+    default: -1,
+    min: -1,
+    max: 1_000_000_000,
+    restart: false,
+    about: "The most deliveries in any share.rate.limit.interval.ms, for all workers together. -1 is no limit.",
+  },
+  "share.rate.limit.interval.ms": {
+    type: "ms",
+    default: 1_000,
+    min: 10,
+    max: 86_400_000,
+    restart: false,
+    about: "The window of share.rate.limit.jobs.",
+  },
+  "share.filter": {
+    type: "text",
+    default: "",
+    restart: false,
+    about: "A filter on key and headers, as JSON. Records that it rejects are no jobs of this queue.",
+  },
+  "share.deduplication.window.ms": {
+    type: "ms",
+    default: 300_000,
+    min: 0,
+    max: 2_592_000_000,
+    restart: false,
+    about: "A job is skipped if one with its id is unfinished, or was sent less than this long before it.",
+  },
+  "share.result.retention.ms": {
+    type: "ms",
+    default: 3_600_000,
+    min: 0,
+    max: 2_592_000_000,
+    restart: false,
+    about: "How long the result of a job is kept, if its sender asked for it.",
+  },
 } as const;
 queueConfigTable satisfies Table;
 
@@ -98,5 +149,27 @@ export function parseQueueConfig(texts: ReadonlyMap<string, string>): QueueSetti
   const deadLetterTopic = settings["errors.deadletterqueue.topic.name"];
   const problem = deadLetterTopic === "" ? undefined : topicNameProblem(deadLetterTopic);
   if (problem !== undefined) throw new ClusterError("INVALID_CONFIG", `errors.deadletterqueue.topic.name: ${problem}`);
+  for (const key of ["share.delivery.count.limit", "share.rate.limit.jobs"] as const) {
+    if (settings[key] === 0) throw new ClusterError("INVALID_CONFIG", `${key} must be 1 or more, or -1 for no limit`);
+  }
+  if (settings["share.filter"] !== "") compileJobFilter(settings["share.filter"]);
   return settings;
+}
+
+const jobsLevelKeys: readonly QueueConfigKey[] = [
+  "share.expired.dead.letter",
+  "share.paused",
+  "share.rate.limit.jobs",
+  "share.rate.limit.interval.ms",
+  "share.filter",
+  "share.deduplication.window.ms",
+  "share.result.retention.ms",
+];
+
+/** The first setting that a node below `featureLevels.jobs` would reject. @throws as `parseQueueConfig` */
+export function jobsLevelSetting(texts: ReadonlyMap<string, string>): QueueConfigKey | undefined {
+  const settings = parseQueueConfig(texts);
+  if (settings["share.delivery.count.limit"] < 0) return "share.delivery.count.limit";
+  if (settings["share.partition.max.record.locks"] > 100_000) return "share.partition.max.record.locks";
+  return jobsLevelKeys.find((key) => texts.has(key));
 }

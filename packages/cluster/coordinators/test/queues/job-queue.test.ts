@@ -159,12 +159,15 @@ test.each([false, true])(
   },
 );
 
-test.each([[[1]], [[0, 5]], [[0, 5, 0, 5, 0]], [[0, 5, 3, 0, 9, 1]]])("the malformed block %j is rejected", (bytes) => {
-  const { jobs, now } = new StoredQueue();
-  expect(() => jobs.restore({ index: 1, bytes: Uint8Array.from(bytes) }, now)).toThrow(
-    /block 1 of the queue's state is malformed/,
-  );
-});
+test.each([[[2]], [[1, 5, 0]], [[0, 5]], [[0, 5, 0, 5, 0]], [[0, 5, 3, 0, 9, 1]]])(
+  "the malformed block %j is rejected",
+  (bytes) => {
+    const { jobs, now } = new StoredQueue();
+    expect(() => jobs.restore({ index: 1, bytes: Uint8Array.from(bytes) }, now)).toThrow(
+      /block 1 of the queue's state is malformed/,
+    );
+  },
+);
 
 describe("a record's headers", () => {
   test.each([

@@ -7,7 +7,17 @@ import { OffsetMap } from "../../src/queues/partition/offset-map.ts";
 test.each([0, 2 ** 40 - 300])("from offset %d, jobs with gaps survive updates and deletes in any order", (start) => {
   const [table, map, model] = [new JobTable(), new OffsetMap(), new Map()];
   const put = (offset: number, deliveryCount: number) => {
-    const job = { offset, state: "ready", deliveryCount, excused: 0, dueMs: offset, keyHash: 7 } as const;
+    const job = {
+      offset,
+      state: "ready",
+      deliveryCount,
+      excused: 0,
+      dueMs: offset,
+      keyHash: 7,
+      priority: (offset % 5) - 2,
+      expiresMs: offset,
+      isTracked: offset % 2 === 0,
+    } as const;
     table.put(job);
     map.set(offset, job);
     model.set(offset, job);

@@ -1,7 +1,7 @@
 // The rows of the Queues service. See table.ts.
 
-import type { AcquireRequest, QueueApi, QueuePeerApi } from "@varve/api";
-import { acknowledgementsMax, acquireRecordsMax, codecs } from "@varve/model";
+import type { AcquireRequest, JobChangeRequest, JobState, QueueApi, QueuePeerApi } from "@varve/api";
+import { acknowledgementsMax, acquireRecordsMax, changedJobsMax, codecs } from "@varve/model";
 import { atLeast, invalidRequest, mapOutcomes, onePerItem, required } from "../admin/values.ts";
 import { checkPartitions } from "../groups/values.ts";
 import { acquireWaitMsMax, entriesMax, fetchBytesMax, groupTopicsMax, throttledFetchMsMax } from "../limits.ts";
@@ -10,6 +10,9 @@ import { repeatedPartition } from "../server/request-validation.ts";
 import { defineOperations, type Operations } from "./table.ts";
 import type * as values from "./values.gen.ts";
 import { type QueueService, queueService } from "./values.gen.ts";
+
+const jobStates: readonly JobState[] = ["ready", "locked", "delayed", "blocked", "dead"];
+const jobChanges: readonly JobChangeRequest["action"][] = ["cancel", "abort", "promote"];
 
 export const queueOperations: Operations<QueueApi> = defineOperations<QueueApi, QueueService, keyof QueuePeerApi>(
   queueService(),
@@ -62,6 +65,42 @@ export const queueOperations: Operations<QueueApi> = defineOperations<QueueApi, 
         }),
       },
       result: "jobs",
+    },
+    listJobs: {
+      route: "leader",
+      request: {
+        decode: (query) => [{ ...query, states: query.states.map(toJobState) }],
+        encode: (query) => ({ ...query, limit: Math.min(query.limit, acquireRecordsMax) }),
+      },
+      bounds: { states: 16 },
+      result: "*",
+    },
+    changeJobs: {
+      route: "leader",
+      request: {
+        decode: (request) => [{ ...request, action: oneOf(jobChanges, request.action, "action") }],
+        encode: (request) => request,
+      },
+      bounds: { offsets: changedJobsMax },
+      result: "results",
+      send: async (call, request) => onePerItem(request.offsets, await call(request)),
+    },
+    purgeJobs: {
+      route: "leader",
+      request: {
+        decode: (request) => [{ ...request, states: request.states.map(toJobState) }],
+        encode: (request) => request,
+      },
+      bounds: { states: 16 },
+      result: "*",
+    },
+    startQueue: {
+      route: "leader",
+      request: {
+        decode: ({ groupId, id, fromLatest }) => [groupId, id, fromLatest ? "latest" : "earliest"],
+        encode: (groupId, id, from) => ({ groupId, id, fromLatest: from === "latest" }),
+      },
+      result: "nothing",
     },
     resetQueue: {
       route: "forward to leader",
@@ -117,6 +156,16 @@ export const queueOperations: Operations<QueueApi> = defineOperations<QueueApi, 
   },
 );
 
+function oneOf<Choice extends string>(choices: readonly Choice[], text: string, field: string): Choice {
+  const choice = choices.find((each) => each === text);
+  if (choice === undefined) throw invalidRequest(`${field} must be one of ${choices.join(", ")}`);
+  return choice;
+}
+
+function toJobState(text: string): JobState {
+  return oneOf(jobStates, text, "a state");
+}
+
 function toAcquireRequest(request: values.AcquireRequest): AcquireRequest {
   const { groupId, memberId, partitions } = request;
   const repeated = repeatedPartition(partitions.map((id) => ({ id })));
@@ -131,6 +180,9 @@ function toAcquireRequest(request: values.AcquireRequest): AcquireRequest {
     from,
     concurrency: request.concurrency || undefined,
     storedCodecs: codecs.filter((codec) => request.storedCodecs.includes(codec)),
+    lockMs: request.lockMs,
+    filter: request.filter || undefined,
+    jobsPerKey: request.jobsPerKey || undefined,
     ...withinLimits(request),
   };
 }

@@ -108,6 +108,10 @@ export interface QueueService {
   readonly acquire: Rpc<ValueCodec<AcquireRequestInput, AcquireRequest, "partitions" | "storedCodecs">, ValueCodec<AcquireResponseInput, AcquireResponse, "results" | "ranges">>;
   readonly acknowledge: Rpc<ValueCodec<AcknowledgeRequestInput, AcknowledgeRequest, "acknowledgements">, ValueCodec<AcknowledgeResponseInput, AcknowledgeResponse, "results">>;
   readonly peekQueue: Rpc<ValueCodec<PeekQueueRequestInput, PeekQueueRequest, never>, ValueCodec<PeekQueueResponseInput, PeekQueueResponse, "jobs">>;
+  readonly listJobs: Rpc<ValueCodec<ListJobsRequestInput, ListJobsRequest, "states">, ValueCodec<ListJobsResponseInput, ListJobsResponse, "jobs">>;
+  readonly changeJobs: Rpc<ValueCodec<ChangeJobsRequestInput, ChangeJobsRequest, "offsets">, ValueCodec<ChangeJobsResponseInput, ChangeJobsResponse, "results">>;
+  readonly purgeJobs: Rpc<ValueCodec<PurgeJobsRequestInput, PurgeJobsRequest, "states">, ValueCodec<PurgeJobsResponseInput, PurgeJobsResponse, never>>;
+  readonly startQueue: Rpc<ValueCodec<StartQueueRequestInput, StartQueueRequest, never>, ValueCodec<StartQueueResponseInput, StartQueueResponse, never>>;
   readonly resetQueue: Rpc<ValueCodec<ResetQueueRequestInput, ResetQueueRequest, never>, ValueCodec<ResetQueueResponseInput, ResetQueueResponse, never>>;
   readonly queueHeartbeat: Rpc<ValueCodec<QueueHeartbeatRequestInput, QueueHeartbeatRequest, "topicNames">, ValueCodec<QueueHeartbeatResponseInput, QueueHeartbeatResponse, "assignment" | "problems" | "partitions">>;
   readonly describeQueueConfig: Rpc<ValueCodec<DescribeQueueConfigRequestInput, DescribeQueueConfigRequest, never>, ValueCodec<DescribeQueueConfigResponseInput, DescribeQueueConfigResponse, never>>;
@@ -121,6 +125,10 @@ return {
   acquire: rpc(proto.queueMethods.Acquire, toAcquireRequest, fromAcquireRequest, toAcquireResponse, fromAcquireResponse),
   acknowledge: rpc(proto.queueMethods.Acknowledge, toAcknowledgeRequest, fromAcknowledgeRequest, toAcknowledgeResponse, fromAcknowledgeResponse),
   peekQueue: rpc(proto.queueMethods.PeekQueue, toPeekQueueRequest, fromPeekQueueRequest, toPeekQueueResponse, fromPeekQueueResponse),
+  listJobs: rpc(proto.queueMethods.ListJobs, toListJobsRequest, fromListJobsRequest, toListJobsResponse, fromListJobsResponse),
+  changeJobs: rpc(proto.queueMethods.ChangeJobs, toChangeJobsRequest, fromChangeJobsRequest, toChangeJobsResponse, fromChangeJobsResponse),
+  purgeJobs: rpc(proto.queueMethods.PurgeJobs, toPurgeJobsRequest, fromPurgeJobsRequest, toPurgeJobsResponse, fromPurgeJobsResponse),
+  startQueue: rpc(proto.queueMethods.StartQueue, toStartQueueRequest, fromStartQueueRequest, toStartQueueResponse, fromStartQueueResponse),
   resetQueue: rpc(proto.queueMethods.ResetQueue, toResetQueueRequest, fromResetQueueRequest, toResetQueueResponse, fromResetQueueResponse),
   queueHeartbeat: rpc(proto.queueMethods.QueueHeartbeat, toQueueHeartbeatRequest, fromQueueHeartbeatRequest, toQueueHeartbeatResponse, fromQueueHeartbeatResponse),
   describeQueueConfig: rpc(proto.queueMethods.DescribeQueueConfig, toDescribeQueueConfigRequest, fromDescribeQueueConfigRequest, toDescribeQueueConfigResponse, fromDescribeQueueConfigResponse),
@@ -232,6 +240,7 @@ export interface CoordinationService {
   readonly checkTransactions: Rpc<ValueCodec<CheckTransactionsRequestInput, CheckTransactionsRequest, "transactions">, ValueCodec<CheckTransactionsResponseInput, CheckTransactionsResponse, "results">>;
   readonly loadQueueState: Rpc<ValueCodec<LoadQueueStateRequestInput, LoadQueueStateRequest, never>, ValueCodec<LoadQueueStateResponseInput, LoadQueueStateResponse, "blocks">>;
   readonly writeQueueState: Rpc<ValueCodec<WriteQueueStateRequestInput, WriteQueueStateRequest, "writes" | "blocks">, ValueCodec<WriteQueueStateResponseInput, WriteQueueStateResponse, "results">>;
+  readonly takeQueuePermits: Rpc<ValueCodec<TakeQueuePermitsRequestInput, TakeQueuePermitsRequest, never>, ValueCodec<TakeQueuePermitsResponseInput, TakeQueuePermitsResponse, never>>;
   readonly listShardQueues: Rpc<ValueCodec<ListShardQueuesRequestInput, ListShardQueuesRequest, never>, ValueCodec<ListShardQueuesResponseInput, ListShardQueuesResponse, "queues">>;
   readonly queueReaders: Rpc<ValueCodec<QueueReadersRequestInput, QueueReadersRequest, never>, ValueCodec<QueueReadersResponseInput, QueueReadersResponse, "readers">>;
   readonly queueHeartbeat: Rpc<ValueCodec<QueueHeartbeatRequestInput, QueueHeartbeatRequest, "topicNames">, ValueCodec<QueueHeartbeatResponseInput, QueueHeartbeatResponse, "assignment" | "problems" | "partitions">>;
@@ -250,6 +259,7 @@ return {
   checkTransactions: rpc(proto.coordinationMethods.CheckTransactions, toCheckTransactionsRequest, fromCheckTransactionsRequest, toCheckTransactionsResponse, fromCheckTransactionsResponse),
   loadQueueState: rpc(proto.coordinationMethods.LoadQueueState, toLoadQueueStateRequest, fromLoadQueueStateRequest, toLoadQueueStateResponse, fromLoadQueueStateResponse),
   writeQueueState: rpc(proto.coordinationMethods.WriteQueueState, toWriteQueueStateRequest, fromWriteQueueStateRequest, toWriteQueueStateResponse, fromWriteQueueStateResponse),
+  takeQueuePermits: rpc(proto.coordinationMethods.TakeQueuePermits, toTakeQueuePermitsRequest, fromTakeQueuePermitsRequest, toTakeQueuePermitsResponse, fromTakeQueuePermitsResponse),
   listShardQueues: rpc(proto.coordinationMethods.ListShardQueues, toListShardQueuesRequest, fromListShardQueuesRequest, toListShardQueuesResponse, fromListShardQueuesResponse),
   queueReaders: rpc(proto.coordinationMethods.QueueReaders, toQueueReadersRequest, fromQueueReadersRequest, toQueueReadersResponse, fromQueueReadersResponse),
   queueHeartbeat: rpc(proto.coordinationMethods.QueueHeartbeat, toQueueHeartbeatRequest, fromQueueHeartbeatRequest, toQueueHeartbeatResponse, fromQueueHeartbeatResponse),
@@ -3091,6 +3101,9 @@ export type AcquireRequest = {
   readonly maxWaitMs: number;
   readonly concurrency: number;
   readonly storedCodecs: readonly string[];
+  readonly lockMs: number | undefined;
+  readonly filter: string;
+  readonly jobsPerKey: number;
 };
 export type AcquireRequestInput = {
   readonly groupId?: string | undefined;
@@ -3102,6 +3115,9 @@ export type AcquireRequestInput = {
   readonly maxWaitMs?: number | undefined;
   readonly concurrency?: number | undefined;
   readonly storedCodecs?: readonly string[] | undefined;
+  readonly lockMs?: number | undefined;
+  readonly filter?: string | undefined;
+  readonly jobsPerKey?: number | undefined;
 };
 export function toAcquireRequest(message: contract.AcquireRequest, bounds: Bounds): AcquireRequest {
 return {
@@ -3114,6 +3130,9 @@ return {
   maxWaitMs: message.maxWaitMs,
   concurrency: message.concurrency,
   storedCodecs: withinBound(message.storedCodecs, "stored_codecs", bounds.storedCodecs),
+  lockMs: message.lockMs != null ? toSafeInteger(message.lockMs, "lock_ms") : undefined,
+  filter: message.filter,
+  jobsPerKey: message.jobsPerKey,
 };
 }
 export function fromAcquireRequest(value: AcquireRequestInput): contract.AcquireRequestInput {
@@ -3127,6 +3146,9 @@ return {
   maxWaitMs: value.maxWaitMs,
   concurrency: value.concurrency,
   storedCodecs: value.storedCodecs,
+  lockMs: value.lockMs,
+  filter: value.filter,
+  jobsPerKey: value.jobsPerKey,
 };
 }
 
@@ -3191,6 +3213,7 @@ export type Acknowledgement = {
   readonly cause: string;
   readonly stack: string;
   readonly isLeaving: boolean;
+  readonly lockMs: number | undefined;
 };
 export type AcknowledgementInput = {
   readonly id: PartitionId;
@@ -3202,6 +3225,7 @@ export type AcknowledgementInput = {
   readonly cause?: string | undefined;
   readonly stack?: string | undefined;
   readonly isLeaving?: boolean | undefined;
+  readonly lockMs?: number | undefined;
 };
 export function toAcknowledgement(message: contract.Acknowledgement, _bounds: Bounds): Acknowledgement {
 return {
@@ -3214,6 +3238,7 @@ return {
   cause: message.cause,
   stack: message.stack,
   isLeaving: message.isLeaving,
+  lockMs: message.lockMs != null ? toSafeInteger(message.lockMs, "lock_ms") : undefined,
 };
 }
 export function fromAcknowledgement(value: AcknowledgementInput): contract.AcknowledgementInput {
@@ -3227,6 +3252,7 @@ return {
   cause: value.cause,
   stack: value.stack,
   isLeaving: value.isLeaving,
+  lockMs: value.lockMs,
 };
 }
 
@@ -3252,12 +3278,16 @@ export type JobSummary = {
   readonly state: api.JobState;
   readonly deliveryCount: number;
   readonly dueTimeMs: number | undefined;
+  readonly priority: number;
+  readonly expiryTimeMs: number | undefined;
 };
 export type JobSummaryInput = {
   readonly offset?: number | undefined;
   readonly state?: api.JobState | undefined;
   readonly deliveryCount?: number | undefined;
   readonly dueTimeMs?: number | undefined;
+  readonly priority?: number | undefined;
+  readonly expiryTimeMs?: number | undefined;
 };
 export function toJobSummary(message: contract.JobSummary, _bounds: Bounds): JobSummary {
 return {
@@ -3265,6 +3295,8 @@ return {
   state: message.state as api.JobState,
   deliveryCount: message.deliveryCount,
   dueTimeMs: message.dueTimeMs != null ? toSafeInteger(message.dueTimeMs, "due_time_ms") : undefined,
+  priority: message.priority,
+  expiryTimeMs: message.expiryTimeMs != null ? toSafeInteger(message.expiryTimeMs, "expiry_time_ms") : undefined,
 };
 }
 export function fromJobSummary(value: JobSummaryInput): contract.JobSummaryInput {
@@ -3273,6 +3305,8 @@ return {
   state: value.state,
   deliveryCount: value.deliveryCount,
   dueTimeMs: value.dueTimeMs,
+  priority: value.priority,
+  expiryTimeMs: value.expiryTimeMs,
 };
 }
 
@@ -3302,6 +3336,198 @@ return {
   topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
   fromOffset: value.fromOffset,
   limit: value.limit,
+};
+}
+
+export type ListJobsResponse = {
+  readonly jobs: readonly JobSummary[];
+  readonly nextOffset: Offset | undefined;
+};
+export type ListJobsResponseInput = {
+  readonly jobs?: readonly JobSummaryInput[] | undefined;
+  readonly nextOffset?: number | undefined;
+};
+export function toListJobsResponse(message: contract.ListJobsResponse, bounds: Bounds): ListJobsResponse {
+return {
+  jobs: withinBound(message.jobs, "jobs", bounds.jobs).map((item) => toJobSummary(item, bounds)),
+  nextOffset: message.nextOffset != null ? toOffset(message.nextOffset, "next_offset") : undefined,
+};
+}
+export function fromListJobsResponse(value: ListJobsResponseInput): contract.ListJobsResponseInput {
+return {
+  jobs: value.jobs === undefined ? undefined : value.jobs.map((item) => fromJobSummary(item)),
+  nextOffset: value.nextOffset,
+};
+}
+
+export type ListJobsRequest = {
+  readonly groupId: string;
+  readonly id: PartitionId;
+  readonly fromOffset: Offset;
+  readonly limit: number;
+  readonly states: readonly string[];
+};
+export type ListJobsRequestInput = {
+  readonly groupId?: string | undefined;
+  readonly id: PartitionId;
+  readonly fromOffset?: number | undefined;
+  readonly limit?: number | undefined;
+  readonly states?: readonly string[] | undefined;
+};
+export function toListJobsRequest(message: contract.ListJobsRequest, bounds: Bounds): ListJobsRequest {
+return {
+  groupId: message.groupId,
+  id: { topicId: toTopicId(message.topicId, "topic_id"), partition: message.partition },
+  fromOffset: toOffset(message.fromOffset, "from_offset"),
+  limit: atLeast(1, message.limit, "limit"),
+  states: withinBound(message.states, "states", bounds.states),
+};
+}
+export function fromListJobsRequest(value: ListJobsRequestInput): contract.ListJobsRequestInput {
+return {
+  groupId: value.groupId,
+  topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
+  fromOffset: value.fromOffset,
+  limit: value.limit,
+  states: value.states,
+};
+}
+
+export type ChangeJobsResponse = {
+  readonly results: readonly api.JobChangeResult[];
+};
+export type ChangeJobsResponseInput = {
+  readonly results?: readonly api.JobChangeResult[] | undefined;
+};
+export function toChangeJobsResponse(message: contract.ChangeJobsResponse, bounds: Bounds): ChangeJobsResponse {
+return {
+  results: withinBound(message.results, "results", bounds.results).map((item) => item as api.JobChangeResult),
+};
+}
+export function fromChangeJobsResponse(value: ChangeJobsResponseInput): contract.ChangeJobsResponseInput {
+return {
+  results: value.results,
+};
+}
+
+export type ChangeJobsRequest = {
+  readonly groupId: string;
+  readonly id: PartitionId;
+  readonly offsets: readonly Offset[];
+  readonly action: string;
+};
+export type ChangeJobsRequestInput = {
+  readonly groupId?: string | undefined;
+  readonly id: PartitionId;
+  readonly offsets?: readonly number[] | undefined;
+  readonly action?: string | undefined;
+};
+export function toChangeJobsRequest(message: contract.ChangeJobsRequest, bounds: Bounds): ChangeJobsRequest {
+return {
+  groupId: message.groupId,
+  id: { topicId: toTopicId(message.topicId, "topic_id"), partition: message.partition },
+  offsets: withinBound(message.offsets, "offsets", bounds.offsets).map((item) => toOffset(item, "offsets")),
+  action: message.action,
+};
+}
+export function fromChangeJobsRequest(value: ChangeJobsRequestInput): contract.ChangeJobsRequestInput {
+return {
+  groupId: value.groupId,
+  topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
+  offsets: value.offsets,
+  action: value.action,
+};
+}
+
+export type PurgeJobsResponse = {
+  readonly purged: number;
+  readonly beforeOffset: Offset;
+  readonly more: boolean;
+};
+export type PurgeJobsResponseInput = {
+  readonly purged?: number | undefined;
+  readonly beforeOffset?: number | undefined;
+  readonly more?: boolean | undefined;
+};
+export function toPurgeJobsResponse(message: contract.PurgeJobsResponse, _bounds: Bounds): PurgeJobsResponse {
+return {
+  purged: toSafeInteger(message.purged, "purged"),
+  beforeOffset: toOffset(message.beforeOffset, "before_offset"),
+  more: message.more,
+};
+}
+export function fromPurgeJobsResponse(value: PurgeJobsResponseInput): contract.PurgeJobsResponseInput {
+return {
+  purged: value.purged,
+  beforeOffset: value.beforeOffset,
+  more: value.more,
+};
+}
+
+export type PurgeJobsRequest = {
+  readonly groupId: string;
+  readonly id: PartitionId;
+  readonly states: readonly string[];
+  readonly beforeOffset: Offset | undefined;
+};
+export type PurgeJobsRequestInput = {
+  readonly groupId?: string | undefined;
+  readonly id: PartitionId;
+  readonly states?: readonly string[] | undefined;
+  readonly beforeOffset?: number | undefined;
+};
+export function toPurgeJobsRequest(message: contract.PurgeJobsRequest, bounds: Bounds): PurgeJobsRequest {
+return {
+  groupId: message.groupId,
+  id: { topicId: toTopicId(message.topicId, "topic_id"), partition: message.partition },
+  states: withinBound(message.states, "states", bounds.states),
+  beforeOffset: message.beforeOffset != null ? toOffset(message.beforeOffset, "before_offset") : undefined,
+};
+}
+export function fromPurgeJobsRequest(value: PurgeJobsRequestInput): contract.PurgeJobsRequestInput {
+return {
+  groupId: value.groupId,
+  topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
+  states: value.states,
+  beforeOffset: value.beforeOffset,
+};
+}
+
+export type StartQueueResponse = {
+};
+export type StartQueueResponseInput = {
+};
+export function toStartQueueResponse(_message: contract.StartQueueResponse, _bounds: Bounds): StartQueueResponse {
+return {
+};
+}
+export function fromStartQueueResponse(_value: StartQueueResponseInput): contract.StartQueueResponseInput {
+return {
+};
+}
+
+export type StartQueueRequest = {
+  readonly groupId: string;
+  readonly id: PartitionId;
+  readonly fromLatest: boolean;
+};
+export type StartQueueRequestInput = {
+  readonly groupId?: string | undefined;
+  readonly id: PartitionId;
+  readonly fromLatest?: boolean | undefined;
+};
+export function toStartQueueRequest(message: contract.StartQueueRequest, _bounds: Bounds): StartQueueRequest {
+return {
+  groupId: message.groupId,
+  id: { topicId: toTopicId(message.topicId, "topic_id"), partition: message.partition },
+  fromLatest: message.fromLatest,
+};
+}
+export function fromStartQueueRequest(value: StartQueueRequestInput): contract.StartQueueRequestInput {
+return {
+  groupId: value.groupId,
+  topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
+  fromLatest: value.fromLatest,
 };
 }
 
@@ -3663,6 +3889,13 @@ export type QueuePartitionStatus = api.Outcome<{
   readonly idleMs: number;
   readonly problems: readonly QueueProblem[];
   readonly lastError: string;
+  readonly accepted: number;
+  readonly cancelled: number;
+  readonly purged: number;
+  readonly expired: number;
+  readonly deduplicated: number;
+  readonly filtered: number;
+  readonly failedDeliveries: number;
 }>;
 export type QueuePartitionStatusInput = api.Outcome<{
   readonly startOffset?: number | undefined;
@@ -3677,6 +3910,13 @@ export type QueuePartitionStatusInput = api.Outcome<{
   readonly idleMs?: number | undefined;
   readonly problems?: readonly QueueProblemInput[] | undefined;
   readonly lastError?: string | undefined;
+  readonly accepted?: number | undefined;
+  readonly cancelled?: number | undefined;
+  readonly purged?: number | undefined;
+  readonly expired?: number | undefined;
+  readonly deduplicated?: number | undefined;
+  readonly filtered?: number | undefined;
+  readonly failedDeliveries?: number | undefined;
 }>;
 export function toQueuePartitionStatus(message: contract.QueuePartitionStatus, bounds: Bounds): QueuePartitionStatus {
 return toOutcome(message, () => ({
@@ -3692,6 +3932,13 @@ return toOutcome(message, () => ({
   idleMs: toSafeInteger(message.idleMs, "idle_ms"),
   problems: withinBound(message.problems, "problems", bounds.problems).map((item) => toQueueProblem(item, bounds)),
   lastError: message.lastError,
+  accepted: toSafeInteger(message.accepted, "accepted"),
+  cancelled: toSafeInteger(message.cancelled, "cancelled"),
+  purged: toSafeInteger(message.purged, "purged"),
+  expired: toSafeInteger(message.expired, "expired"),
+  deduplicated: toSafeInteger(message.deduplicated, "deduplicated"),
+  filtered: toSafeInteger(message.filtered, "filtered"),
+  failedDeliveries: toSafeInteger(message.failedDeliveries, "failed_deliveries"),
 }));
 }
 export function fromQueuePartitionStatus(value: QueuePartitionStatusInput): contract.QueuePartitionStatusInput {
@@ -3708,6 +3955,13 @@ return fromOutcome(value, (value) => ({
   idleMs: value.idleMs,
   problems: value.problems === undefined ? undefined : value.problems.map((item) => fromQueueProblem(item)),
   lastError: value.lastError,
+  accepted: value.accepted,
+  cancelled: value.cancelled,
+  purged: value.purged,
+  expired: value.expired,
+  deduplicated: value.deduplicated,
+  filtered: value.filtered,
+  failedDeliveries: value.failedDeliveries,
 }));
 }
 
@@ -5710,6 +5964,48 @@ return {
   topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
   stateEpoch: value.stateEpoch,
   blocks: value.blocks === undefined ? undefined : value.blocks.map((item) => fromQueueStateBlock(item)),
+};
+}
+
+export type TakeQueuePermitsResponse = {
+  readonly granted: number;
+  readonly waitMs: number;
+};
+export type TakeQueuePermitsResponseInput = {
+  readonly granted?: number | undefined;
+  readonly waitMs?: number | undefined;
+};
+export function toTakeQueuePermitsResponse(message: contract.TakeQueuePermitsResponse, _bounds: Bounds): TakeQueuePermitsResponse {
+return {
+  granted: message.granted,
+  waitMs: message.waitMs,
+};
+}
+export function fromTakeQueuePermitsResponse(value: TakeQueuePermitsResponseInput): contract.TakeQueuePermitsResponseInput {
+return {
+  granted: value.granted,
+  waitMs: value.waitMs,
+};
+}
+
+export type TakeQueuePermitsRequest = {
+  readonly groupId: string;
+  readonly wanted: number;
+};
+export type TakeQueuePermitsRequestInput = {
+  readonly groupId?: string | undefined;
+  readonly wanted?: number | undefined;
+};
+export function toTakeQueuePermitsRequest(message: contract.TakeQueuePermitsRequest, _bounds: Bounds): TakeQueuePermitsRequest {
+return {
+  groupId: message.groupId,
+  wanted: message.wanted,
+};
+}
+export function fromTakeQueuePermitsRequest(value: TakeQueuePermitsRequestInput): contract.TakeQueuePermitsRequestInput {
+return {
+  groupId: value.groupId,
+  wanted: value.wanted,
 };
 }
 

@@ -22,7 +22,7 @@ export function toAcknowledgement(message: values.Acknowledgement): Acknowledgem
   return { id, firstOffset, lastOffset, action: toAction(message), deliveryCount };
 }
 
-function toAction({ action, delayMs, cause, stack, isLeaving }: values.Acknowledgement): JobAction {
+function toAction({ action, delayMs, cause, stack, isLeaving, lockMs }: values.Acknowledgement): JobAction {
   switch (action) {
     case jobActions.JOB_ACTION_ACCEPT:
       return { kind: "accept" };
@@ -35,7 +35,7 @@ function toAction({ action, delayMs, cause, stack, isLeaving }: values.Acknowled
     case jobActions.JOB_ACTION_REJECT:
       return { kind: "reject", ...shortened(cause, stack) };
     case jobActions.JOB_ACTION_RENEW:
-      return isLeaving ? { kind: "renew", isLeaving } : { kind: "renew" };
+      return { kind: "renew", ...(isLeaving && { isLeaving }), ...(lockMs !== undefined && { lockMs }) };
     case jobActions.JOB_ACTION_RETURN:
       return { kind: "return" };
     default:
@@ -71,6 +71,7 @@ export function fromAcknowledgement({
     cause,
     stack,
     isLeaving,
+    lockMs: action.kind === "renew" ? action.lockMs : undefined,
   };
 }
 

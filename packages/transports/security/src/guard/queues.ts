@@ -13,6 +13,8 @@ export function guardQueues(queues: BrokerQueueApi, caller: Caller, topics: Topi
   const requireGroup = (operation: AclOperation, name: string) => caller.require(operation, { type: "group", name });
   const isListed = ({ groupId: name }: QueueSummary) =>
     caller.allows("describe", clusterResource) || caller.allows("describe", { type: "group", name });
+  const placeOf = (groupId: string, { topicId, partition }: PartitionId) =>
+    `${groupId}: ${topics.nameOf(topicId) ?? topicId}-${partition}`;
 
   async function requireReader(groupId: string, id: PartitionId, signal: AbortSignal): Promise<void> {
     requireGroup("read", groupId);
@@ -87,9 +89,28 @@ export function guardQueues(queues: BrokerQueueApi, caller: Caller, topics: Topi
       await requireReader(groupId, id, signal);
       return queues.peekQueue(groupId, id, from, limit, signal);
     },
+    async listJobs(query, signal) {
+      await requireReader(query.groupId, query.id, signal);
+      return queues.listJobs(query, signal);
+    },
+    async changeJobs(request, signal) {
+      const { groupId, id, action, offsets } = request;
+      await requireReader(groupId, id, signal);
+      const target = `${placeOf(groupId, id)} ${action} ${offsets.length} from ${offsets[0]}`;
+      return auditOne(caller, "change-jobs", target, queues.changeJobs(request, signal));
+    },
+    async purgeJobs(request, signal) {
+      await requireReader(request.groupId, request.id, signal);
+      const target = `${placeOf(request.groupId, request.id)} ${request.states.join(", ")}`;
+      return auditOne(caller, "purge-jobs", target, queues.purgeJobs(request, signal));
+    },
+    async startQueue(groupId, id, from, signal) {
+      await requireReader(groupId, id, signal);
+      return queues.startQueue(groupId, id, from, signal);
+    },
     async resetQueue(groupId, id, to, signal) {
       await requireReader(groupId, id, signal);
-      const target = `${groupId}: ${topics.nameOf(id.topicId) ?? id.topicId}-${id.partition} to ${to}`;
+      const target = `${placeOf(groupId, id)} to ${to}`;
       return auditOne(caller, "reset-queue", target, queues.resetQueue(groupId, id, to, signal));
     },
 

@@ -7,6 +7,7 @@ import type {
   QueueHeartbeatResponse,
   QueueMember,
   QueuePage,
+  QueuePermits,
   QueueReader,
   QueueStatePage,
   QueueStateQuery,
@@ -19,6 +20,7 @@ import { type CoordinatorLog, type CoordinatorPorts, ReplicatedState } from "../
 import { queuesPerPageMax } from "../limits.ts";
 import { alterConfig, configOf, groupNotFound, loadState, topicTombstones, writeState } from "./decisions.ts";
 import { Members } from "./members.ts";
+import { takePermits } from "./permits.ts";
 import { storedStartOf } from "./progress.ts";
 import type { QueueRecord } from "./records.ts";
 import { queueMachine, type ShardState } from "./state.ts";
@@ -156,6 +158,8 @@ export class QueueShard {
       const group = groups.get(groupId);
       if (group === undefined) throw groupNotFound(groupId);
       const records = topicTombstones(groupId, group, topicIds ?? group.topics.keys());
+      if (topicIds === undefined && group.grants !== undefined)
+        records.push({ kind: "permits", key: { groupId }, value: null });
       if (topicIds === undefined) records.push({ kind: "group", key: { groupId }, value: null });
       return { records, response: undefined, canSplit: true };
     });
@@ -171,6 +175,11 @@ export class QueueShard {
 
   writeState(write: QueueStateWrite): Promise<QueueConfig> {
     return this.#replicated.execute((state) => writeState(state, write));
+  }
+
+  takePermits(groupId: string, wanted: number): Promise<QueuePermits> {
+    const nowMs = Math.floor(this.#options.clock.wallMs());
+    return this.#replicated.execute((state) => takePermits(state, groupId, wanted, nowMs));
   }
 
   /** Deletes the state of deleted topics, and retries until the log accepts that. */

@@ -16,11 +16,18 @@ export interface PartitionEpochs {
   readonly stateEpoch: number;
   readonly leaderEpoch: number;
 }
+/** Deliveries that count against a group's rate limit. */
+export interface PermitGrant {
+  readonly atMs: number;
+  readonly jobs: number;
+}
 
 interface Layouts {
   /** The shard's last state epoch. It outlives groups, so no epoch repeats. */
   epoch: [Record<never, never>, { readonly stateEpoch: number }];
   group: [GroupKey, { readonly config: readonly { readonly key: string; readonly value: string }[] }];
+  /** Oldest first. */
+  permits: [GroupKey, { readonly grants: readonly PermitGrant[] }];
   topic: [TopicKey, { readonly firstAddedPartition: number }];
   partition: [PartitionKey, PartitionEpochs];
   block: [PartitionKey & { readonly index: number }, { readonly bytes: Uint8Array }];
@@ -54,6 +61,11 @@ const codecs: { readonly [K in Kind]: Codec<Layouts[K][0], Layouts[K][1]> } = {
   topic: { type: 1002, key: keyStruct({ groupId: keyString, topicId }), value: struct({ firstAddedPartition: int32 }) },
   partition: { type: 1003, key: keyStruct(partitionFields), value: struct({ stateEpoch: long, leaderEpoch: int32 }) },
   block: { type: 1004, key: keyStruct({ ...partitionFields, index: long }), value: struct({ bytes: blob }) },
+  permits: {
+    type: 1005,
+    key: keyStruct({ groupId: keyString }),
+    value: struct({ grants: array(struct({ atMs: long, jobs: int32 })) }),
+  },
 };
 const kindsByType = new Map(Object.entries(codecs).map(([kind, { type }]) => [type, kind as Kind]));
 

@@ -4,7 +4,7 @@
 import type { QueueConfig, QueueStateBlock } from "@varve/api";
 import type { TopicId } from "@varve/model";
 import type { StateMachine } from "../../shard/index.ts";
-import { decodeRecord, encodeRecord, type PartitionEpochs, type QueueRecord } from "./records.ts";
+import { decodeRecord, encodeRecord, type PartitionEpochs, type PermitGrant, type QueueRecord } from "./records.ts";
 
 export interface StoredPartition {
   epochs: PartitionEpochs | undefined;
@@ -19,6 +19,7 @@ export interface StoredTopic {
 
 export interface StoredGroup {
   config: QueueConfig | undefined;
+  grants?: readonly PermitGrant[] | undefined;
   readonly topics: Map<TopicId, StoredTopic>;
 }
 
@@ -61,11 +62,13 @@ function replay(state: ShardState, record: QueueRecord): void {
     state.lastStateEpoch = record.value?.stateEpoch ?? state.lastStateEpoch;
     return;
   }
-  const group = state.groups.get(record.key.groupId) ?? { config: undefined, topics: new Map() };
+  const group: StoredGroup = state.groups.get(record.key.groupId) ?? { config: undefined, topics: new Map() };
   if (record.kind === "group")
     group.config = record.value ? new Map(record.value.config.map(({ key, value }) => [key, value])) : undefined;
+  else if (record.kind === "permits") group.grants = record.value?.grants;
   else replayInGroup(state, group, record);
-  keepIf(group.config !== undefined || group.topics.size > 0, state.groups, record.key.groupId, group);
+  const isUsed = group.config !== undefined || group.grants !== undefined || group.topics.size > 0;
+  keepIf(isUsed, state.groups, record.key.groupId, group);
 }
 
 function replayInGroup(

@@ -21,7 +21,7 @@ export interface AcknowledgementsOptions {
   readonly times: Timekeeper;
   settings(): QueueSettings;
   /** Removes an accepted job. */
-  finish(offset: number): void;
+  finish(job: Job): void;
 }
 
 const rememberedFailuresMax = 1_000;
@@ -53,13 +53,17 @@ export class Acknowledgements {
         return { code: "INVALID_RECORD_STATE", message };
       }
     }
-    for (const job of jobs) this.#applyTo(job, action, now);
+    // An earlier job's ending can unblock a later one, so each is read again.
+    for (const job of jobs)
+      this.#applyTo(job.state === "locked" ? job : store.index.table.get(job.offset)!, action, now);
+    if (action.kind === "release" || action.kind === "reject") this.#countFailedDeliveries(jobs.length);
     return jobs.length;
   }
 
   /** Ends deliveries whose worker has vanished. @param delayMs undefined for the group's backoff. */
   expire(offsets: readonly number[], delayMs: number | undefined, cause: string, now: Instant): void {
     const { store, settings } = this.#options;
+    this.#countFailedDeliveries(offsets.filter((offset) => !store.index.locks.get(offset)!.isLeaving).length);
     for (const offset of offsets) {
       const job = store.index.table.get(offset)!;
       const { isAlone, isLeaving } = store.index.locks.get(offset)!;
@@ -73,10 +77,11 @@ export class Acknowledgements {
   }
 
   /** The job has left the queue without an accept. */
-  noteFailed({ offset, excused }: Job): void {
+  noteFailed({ offset, state, excused }: Job): void {
     const { store } = this.#options;
-    // Only after an expiry can a worker still be running the job, and send its accept to the next leader.
-    if (excused > 0) store.record({ lapsed: [...store.history.lapsed, offset].slice(-storedFailuresMax) });
+    // Only then can a worker still be running the job, and send its accept to the next leader.
+    if (excused > 0 || state === "locked")
+      store.record({ lapsed: [...store.history.lapsed, offset].slice(-storedFailuresMax) });
     this.#failed.add(offset);
     if (this.#failed.size > rememberedFailuresMax) this.#failed.delete(this.#failed.values().next().value!);
   }
@@ -117,7 +122,7 @@ export class Acknowledgements {
     switch (action.kind) {
       case "accept":
         this.failures = undefined;
-        return finish(job.offset);
+        return finish(job);
       case "release":
       case "reject": {
         const failure: JobFailure = { cause: action.cause, stack: action.stack };
@@ -127,7 +132,7 @@ export class Acknowledgements {
         return this.#retry(job, action.delayMs, now);
       }
       case "renew":
-        return index.locks.renew(job.offset, now.monotonicMs, action.isLeaving === true);
+        return index.locks.renew(job.offset, now, action.isLeaving === true, action.lockMs);
       case "return": {
         const deliveryCount = job.deliveryCount - 1;
         if (job.state === "locked") return index.unlock({ ...job, state: "ready", deliveryCount });
@@ -144,6 +149,11 @@ export class Acknowledgements {
     store.index.unlock(
       waitMs > 0 ? { ...job, state: "delayed", dueMs: now.wallMs + waitMs } : { ...job, state: "ready" },
     );
+  }
+
+  #countFailedDeliveries(count: number): void {
+    const { store } = this.#options;
+    if (count > 0) store.record({ failedDeliveries: store.history.failedDeliveries + count });
   }
 
   #countFailure(lastCause: string, now: Instant): void {

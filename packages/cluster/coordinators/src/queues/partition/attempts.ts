@@ -21,7 +21,7 @@ const narrowing = 8;
  */
 export function concurrencyMaxOf({ excused }: Deliveries, settings: QueueSettings, stopsOtherJobs: boolean): number {
   if (excused === 0) return Number.POSITIVE_INFINITY;
-  const steps = stopsOtherJobs ? excusedMax : Math.min(settings["share.delivery.count.limit"] - 1, excusedMax);
+  const steps = stopsOtherJobs ? excusedMax : Math.min(attemptsOf(settings) - 1, excusedMax);
   const stepsLeft = Math.max(0, steps - excused);
   // Most workers die of something other than a job, so one expiry slows nothing down.
   return excused === 1 && stepsLeft > 0 ? Number.POSITIVE_INFINITY : narrowing ** stepsLeft;
@@ -29,7 +29,7 @@ export function concurrencyMaxOf({ excused }: Deliveries, settings: QueueSetting
 
 /** After the handler has failed. */
 export function isExhausted({ deliveryCount, excused }: Deliveries, settings: QueueSettings): boolean {
-  return deliveryCount - excused >= settings["share.delivery.count.limit"];
+  return deliveryCount - excused >= attemptsOf(settings);
 }
 
 /** After the worker has vanished. @returns undefined if the job has no attempt left. */
@@ -39,7 +39,11 @@ export function excusedAfterExpiry(
   ranAlone: boolean,
 ): number | undefined {
   if (excused < excusedMax && !ranAlone) return excused + 1;
-  return deliveryCount < settings["share.delivery.count.limit"] ? excused : undefined;
+  return deliveryCount < attemptsOf(settings) ? excused : undefined;
+}
+
+function attemptsOf({ "share.delivery.count.limit": limit }: QueueSettings): number {
+  return limit < 0 ? Number.POSITIVE_INFINITY : limit;
 }
 
 export function backoffMsOf({ deliveryCount, excused }: Deliveries, settings: QueueSettings): number {

@@ -4,6 +4,7 @@
 import type { JobState, QueueStateBlock } from "@varve/api";
 import { ClusterError, deadLetterCauseLengthMax } from "@varve/model";
 import { blockOffsets, type Job } from "./job-table.ts";
+import type { Lock } from "./locks.ts";
 
 export interface Head {
   /** Jobs below it are finished even if a block still lists them. */
@@ -27,7 +28,15 @@ export interface History {
   readonly idleSinceMs: number;
   /** About when the last backoff began. */
   readonly backoffAtMs: number;
-  /** The offsets of the latest jobs that were dead-lettered or dropped after a lock had expired. */
+  /** This and the next six are as in `QueuePartitionStatus`, and are stored only in version 1. */
+  readonly accepted: number;
+  readonly cancelled: number;
+  readonly purged: number;
+  readonly expired: number;
+  readonly deduplicated: number;
+  readonly filtered: number;
+  readonly failedDeliveries: number;
+  /** The offsets of the latest jobs that ended without an accept while a worker may have been running them. */
   readonly lapsed: readonly number[];
 }
 
@@ -38,6 +47,13 @@ export const noHistory: History = {
   removedAtMs: 0,
   idleSinceMs: 0,
   backoffAtMs: 0,
+  accepted: 0,
+  cancelled: 0,
+  purged: 0,
+  expired: 0,
+  deduplicated: 0,
+  filtered: 0,
+  failedDeliveries: 0,
   lapsed: [],
 };
 
@@ -45,36 +61,50 @@ export interface StoredJob {
   readonly job: Job;
   /** Of a locked job: the hash of the member id. */
   readonly owner: number;
+  /** Of a lock whose duration the worker chose. */
+  readonly chosenLock: { readonly durationMs: number; readonly wallDeadlineMs: number } | undefined;
   /** Of a dead job. */
   readonly cause: string;
 }
 
 export const headIndex = 0;
 
-const version = 0;
+/** Version 1 needs `featureLevels.jobs`. */
+const versionMax = 1;
 /** Release 0.2 writes no history, and ignores one. */
 const historyAt = 21;
-const historyFields = ["deadLettered", "dropped", "removed", "removedAtMs", "idleSinceMs", "backoffAtMs"] as const;
-const lapsedAt = historyAt + 8 * historyFields.length;
+const firstFields = ["deadLettered", "dropped", "removed", "removedAtMs", "idleSinceMs", "backoffAtMs"] as const;
+/** By version. */
+const historyFields = [
+  firstFields,
+  [...firstFields, "accepted", "cancelled", "purged", "expired", "deduplicated", "filtered", "failedDeliveries"],
+] as const;
 const states: readonly JobState[] = ["ready", "locked", "delayed", "dead"];
 const stateMask = 3;
 const hasCount = 4;
 const hasDueTime = 8;
 const hasKey = 16;
 const excusedShift = 5;
-const entryBytesMax = 20 + 3 * deadLetterCauseLengthMax;
+/** The second byte of flags, in version 1. */
+const hasPriority = 1;
+const hasExpiry = 2;
+const tracked = 4;
+const hasChosenLock = 8;
+const entryBytesMax = 43 + 3 * deadLetterCauseLengthMax;
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 let scratch: Uint8Array | undefined;
 
-export function encodeHead({ floor, readOffset, readEpoch }: Head, history: History): QueueStateBlock {
+export function encodeHead({ floor, readOffset, readEpoch }: Head, history: History, version: 0 | 1): QueueStateBlock {
+  const fields = historyFields[version];
+  const lapsedAt = historyAt + 8 * fields.length;
   const view = new DataView(new ArrayBuffer(lapsedAt + 8 * history.lapsed.length));
   view.setUint8(0, version);
   view.setFloat64(1, floor);
   view.setFloat64(9, readOffset);
   view.setInt32(17, readEpoch);
-  for (const [at, field] of historyFields.entries()) view.setFloat64(historyAt + 8 * at, history[field]);
+  for (const [at, field] of fields.entries()) view.setFloat64(historyAt + 8 * at, history[field]);
   for (const [at, offset] of history.lapsed.entries()) view.setFloat64(lapsedAt + 8 * at, offset);
   return { index: headIndex, bytes: new Uint8Array(view.buffer) };
 }
@@ -83,33 +113,42 @@ export function encodeHead({ floor, readOffset, readEpoch }: Head, history: Hist
 export function decodeHead(block: QueueStateBlock): { readonly head: Head; readonly history: History } {
   return decoding(block, (view) => {
     const head = { floor: view.getFloat64(1), readOffset: view.getFloat64(9), readEpoch: view.getInt32(17) };
+    const fields = historyFields[view.getUint8(0)]!;
     const lapsed: number[] = [];
-    for (let at = lapsedAt; at < view.byteLength; at += 8) lapsed.push(view.getFloat64(at));
+    for (let at = historyAt + 8 * fields.length; at < view.byteLength; at += 8) lapsed.push(view.getFloat64(at));
     const history = { ...noHistory, lapsed };
     if (view.byteLength > historyAt)
-      for (const [at, field] of historyFields.entries()) history[field] = view.getFloat64(historyAt + 8 * at);
+      for (const [at, field] of fields.entries()) history[field] = view.getFloat64(historyAt + 8 * at);
     return { head, history };
   });
 }
 
-/** Empty bytes if there are no jobs, which deletes the block. */
+/** Empty bytes if there are no jobs, which deletes the block. The version is 0 unless a job needs 1. */
 export function encodeJobs(
   block: number,
   jobs: readonly Job[],
-  ownerOf: (offset: number) => number,
+  lockOf: (offset: number) => Lock,
   causeOf: (offset: number) => string,
 ): QueueStateBlock {
   scratch ??= new Uint8Array(1 + blockOffsets * entryBytesMax);
   const view = new DataView(scratch.buffer);
+  const traitsOf = ({ offset, state, priority, expiresMs, isTracked }: Job) =>
+    (priority !== 0 ? hasPriority : 0) |
+    (expiresMs > 0 ? hasExpiry : 0) |
+    (isTracked ? tracked : 0) |
+    (state === "locked" && lockOf(offset).wallDeadlineMs !== undefined ? hasChosenLock : 0);
+  const version = Number(jobs.some((job) => traitsOf(job) !== 0));
   view.setUint8(0, version);
   let at = 1;
   let previousDueMs = 0;
-  for (const { offset, state, deliveryCount, excused, dueMs, keyHash } of jobs) {
+  for (const job of jobs) {
+    const { offset, state, deliveryCount, excused, dueMs, keyHash } = job;
     const fields =
       (deliveryCount > 0 ? hasCount : 0) | (dueMs !== previousDueMs ? hasDueTime : 0) | (keyHash !== 0 ? hasKey : 0);
     view.setUint8(at, offset % blockOffsets);
     view.setUint8(at + 1, (excused << excusedShift) | fields | states.indexOf(state === "blocked" ? "ready" : state));
     at += 2;
+    if (version > 0) at = encodeTraits(view, at, traitsOf(job), job, lockOf);
     if (fields & hasCount) {
       view.setUint16(at, deliveryCount);
       at += 2;
@@ -123,7 +162,7 @@ export function encodeJobs(
       at += 4;
     }
     if (state === "locked") {
-      view.setInt32(at, ownerOf(offset));
+      view.setInt32(at, lockOf(offset).owner);
       at += 4;
     } else if (state === "dead") {
       const { written } = encoder.encodeInto(causeOf(offset), scratch.subarray(at + 2));
@@ -133,6 +172,32 @@ export function encodeJobs(
     previousDueMs = dueMs;
   }
   return { index: block + 1, bytes: scratch.slice(0, jobs.length === 0 ? 0 : at) };
+}
+
+/** @returns the position after them. */
+function encodeTraits(
+  view: DataView,
+  start: number,
+  traits: number,
+  job: Job,
+  lockOf: (offset: number) => Lock,
+): number {
+  view.setUint8(start, traits);
+  let at = start + 1;
+  if (traits & hasPriority) {
+    view.setInt16(at, job.priority);
+    at += 2;
+  }
+  if (traits & hasExpiry) {
+    view.setFloat64(at, job.expiresMs);
+    at += 8;
+  }
+  if (traits & hasChosenLock) {
+    view.setUint32(at, lockOf(job.offset).durationMs);
+    view.setFloat64(at + 4, lockOf(job.offset).wallDeadlineMs!);
+    at += 12;
+  }
+  return at;
 }
 
 /** @throws {ClusterError} INVALID_RECORD */
@@ -151,6 +216,14 @@ export function decodeJobs(block: QueueStateBlock): StoredJob[] {
       if (offset <= (jobs.at(-1)?.job.offset ?? -1)) throw new RangeError("its offsets do not ascend");
       const flags = view.getUint8(advance(1));
       const state = states[flags & stateMask]!;
+      const traits = view.getUint8(0) > 0 ? view.getUint8(advance(1)) : 0;
+      const priority = traits & hasPriority ? view.getInt16(advance(2)) : 0;
+      const expiresMs = traits & hasExpiry ? view.getFloat64(advance(8)) : 0;
+      const isTracked = (traits & tracked) !== 0;
+      const chosenLock =
+        traits & hasChosenLock
+          ? { durationMs: view.getUint32(advance(4)), wallDeadlineMs: view.getFloat64(advance(8)) }
+          : undefined;
       const deliveryCount = flags & hasCount ? view.getUint16(advance(2)) : 0;
       if (flags & hasDueTime) dueMs = view.getFloat64(advance(8));
       const keyHash = flags & hasKey ? view.getInt32(advance(4)) : 0;
@@ -158,8 +231,19 @@ export function decodeJobs(block: QueueStateBlock): StoredJob[] {
       const cause =
         state === "dead" ? decoder.decode(block.bytes.subarray(advance(view.getUint16(advance(2))), at)) : "";
       jobs.push({
-        job: { offset, state, deliveryCount, excused: flags >> excusedShift, dueMs, keyHash },
+        job: {
+          offset,
+          state,
+          deliveryCount,
+          excused: flags >> excusedShift,
+          dueMs,
+          keyHash,
+          priority,
+          expiresMs,
+          isTracked,
+        },
         owner,
+        chosenLock,
         cause,
       });
     }
@@ -169,7 +253,8 @@ export function decodeJobs(block: QueueStateBlock): StoredJob[] {
 
 function decoding<T>({ index, bytes }: QueueStateBlock, decode: (view: DataView) => T): T {
   try {
-    if (bytes[0] !== version) throw new RangeError(`its version is ${bytes[0]}; was it written by a newer release?`);
+    if (!(bytes[0]! <= versionMax))
+      throw new RangeError(`its version is ${bytes[0]}; was it written by a newer release?`);
     return decode(new DataView(bytes.buffer, bytes.byteOffset, bytes.length));
   } catch (error) {
     if (!(error instanceof RangeError)) throw error;

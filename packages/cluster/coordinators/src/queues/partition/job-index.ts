@@ -9,13 +9,18 @@ import {
   hotKeysMax,
   trackedJobsMax,
 } from "../limits.ts";
-import { type Job, JobTable } from "./job-table.ts";
-import { KeyOrder } from "./key-order.ts";
-import { Locks } from "./locks.ts";
+import { type Job, JobTable, rankOf } from "./job-table.ts";
+import { KeyOrder, type KeyRuns } from "./key-order.ts";
+import { type Lock, Locks } from "./locks.ts";
 import { OffsetHeap } from "./offset-heap.ts";
+import type { ReadyView } from "./ready-view.ts";
 
 /** Jobs that one call moves between indexes, which bounds its duration. */
 const stepJobs = 4_096;
+/** A heap is rebuilt when most of its entries are stale, and at least this many. */
+const staleEntriesMin = 1_024;
+/** The limit of Kafka's protocol. A job without a limit on attempts stays at it. */
+const deliveryCountMax = 32_767;
 const causeNotKept: JobFailure = { cause: "the cause was not kept, because too many dead letters were waiting" };
 
 /** Why a job is dead. */
@@ -25,14 +30,23 @@ export interface JobFailure {
   readonly stack?: string | undefined;
 }
 
+/** How a worker narrows or widens the jobs that it may get. */
+export interface Selection {
+  readonly view?: ReadyView | undefined;
+  readonly runs?: KeyRuns | undefined;
+}
+
 export class JobIndex {
   readonly table: JobTable = new JobTable();
   readonly locks: Locks = new Locks();
   /** The causes of dead jobs, in the order in which their dead letters are to be written. */
   readonly dead: Map<number, JobFailure> = new Map();
-  /** Both heaps may hold offsets of jobs that have been removed, and `#delayed` those of backoffs that ended early. */
-  readonly #ready = new OffsetHeap();
+  /** Each is told of the jobs that become ready. */
+  readonly views: Set<ReadyView> = new Set();
+  /** By rank. Like the other heaps, it may hold jobs that have since changed their state. */
+  readonly #ready = new OffsetHeap(true);
   #delayed = new OffsetHeap(true);
+  readonly #expiries = new OffsetHeap(true);
   #order: KeyOrder | undefined;
   #delayedCount = 0;
   #blockedCount = 0;
@@ -59,6 +73,11 @@ export class JobIndex {
     return this.#delayed.firstRank;
   }
 
+  /** Infinity if no job has an expiry. */
+  get nextExpiryMs(): number {
+    return this.#expiries.firstRank;
+  }
+
   /** Jobs that are locked stay locked, and each key waits for all of them. */
   setOrdered(isOrdered: boolean): void {
     if (isOrdered === (this.#order !== undefined)) return;
@@ -72,6 +91,7 @@ export class JobIndex {
   /** Adds a job above all others. The caller adds the lock of a locked job. */
   add(job: Job, failure?: JobFailure): void {
     this.#place(job, failure);
+    this.#watchExpiry(job);
     this.#order?.adopt(job);
   }
 
@@ -85,33 +105,60 @@ export class JobIndex {
     }
   }
 
-  /** The lowest job that may be locked. Undefined also after a step's worth of work without a result. */
-  next(nowMs: number): Job | undefined {
+  /** Waiting jobs whose time has passed, up to a step's worth. The caller must end each before it takes the next. */
+  *expired(nowMs: number): Iterable<Job> {
+    for (let step = 0; step < stepJobs && this.nextExpiryMs <= nowMs; step += 1) {
+      const job = this.table.get(this.#expiries.pop()!);
+      if (job !== undefined && job.state !== "locked" && job.state !== "dead") yield job;
+    }
+  }
+
+  /** @param job a delayed job. */
+  makeDue(job: Job, nowMs: number): void {
+    this.#delayedCount -= 1;
+    this.#makeReady({ ...job, dueMs: Math.min(job.dueMs, nowMs) });
+  }
+
+  /** @param job a job that is neither locked nor dead. */
+  markDead(job: Job, failure: JobFailure): void {
+    if (job.state === "delayed") this.#delayedCount -= 1;
+    if (job.state === "blocked") this.#blockedCount -= 1;
+    this.#place({ ...job, state: "dead" }, failure);
+    this.#order?.changed(job, false);
+  }
+
+  /** The first job that may be locked. Undefined also after a step's worth of work without a result. */
+  next(nowMs: number, { view, runs }: Selection): Job | undefined {
     // A due job that is still to be promoted may precede the ready jobs of its key.
     if (this.#order !== undefined && this.nextDueMs <= nowMs) return undefined;
-    for (let step = 0; step < stepJobs && this.hasReady; step += 1) {
-      const job = this.table.get(this.#ready.first!);
-      if (job !== undefined && (this.#order?.admit(job) ?? true)) return job;
-      this.#ready.pop();
-      if (job !== undefined) this.#place({ ...job, state: "blocked" });
+    if (this.nextExpiryMs <= nowMs) return undefined;
+    view?.fill(this.table);
+    const ready = view?.candidates ?? this.#ready;
+    for (let step = 0; step < stepJobs && ready.size > 0; step += 1) {
+      const job = this.table.get(ready.first!);
+      const isWanted = job?.state === "ready" && (view === undefined || view.accepts(job));
+      if (isWanted === undefined || (isWanted && (this.#order?.admit(job!, runs) ?? true))) return job;
+      ready.pop();
+      if (isWanted) this.#place({ ...job!, state: "blocked" });
     }
     return undefined;
   }
 
   /** @param job what `next` has just returned. */
-  lock(job: Job, owner: number, durationMs: number, nowMs: number, isAlone: boolean): void {
-    this.#ready.pop();
+  lock(job: Job, lock: Lock, { view, runs }: Selection): void {
+    (view?.candidates ?? this.#ready).pop();
     job.state = "locked";
-    job.deliveryCount += 1;
+    job.deliveryCount = Math.min(job.deliveryCount + 1, deliveryCountMax);
     this.table.put(job);
-    this.locks.add(job.offset, owner, durationMs, nowMs, isAlone);
-    this.#order?.locked(job);
+    this.locks.add(job.offset, lock);
+    this.#order?.locked(job, runs);
   }
 
   /** @param job a locked job, with its new state. */
   unlock(job: Job, failure?: JobFailure): void {
     this.locks.delete(job.offset);
     this.#place(job, failure);
+    this.#watchExpiry(job);
     this.#order?.changed(job, true);
   }
 
@@ -120,10 +167,8 @@ export class JobIndex {
    * @param job an unlocked job, with new counts.
    */
   takeBack(job: Job, nowMs: number): void {
-    if (job.state === "delayed") {
-      this.#delayedCount -= 1;
-      this.#makeReady({ ...job, dueMs: Math.min(job.dueMs, nowMs) });
-    } else this.table.put(job);
+    if (job.state === "delayed") this.makeDue(job, nowMs);
+    else this.table.put(job);
     this.#order?.changed(job, false);
   }
 
@@ -158,15 +203,30 @@ export class JobIndex {
     this.#order?.changed(job, job.state === "locked");
   }
 
-  /** Frees the heap entries of jobs that were removed below `start`, once they are the majority. */
-  trim(start: number): void {
-    if (this.#delayed.size > 2 * this.#delayedCount) this.#delayed.dropBelow(start);
-    while ((this.#ready.first ?? start) < start) this.#ready.pop();
+  /** Frees stale heap entries, once they are the majority. */
+  trim(): void {
+    const { table } = this;
+    const isMostlyStale = ({ size }: OffsetHeap, live: number) => size > (live === 0 ? 0 : 2 * live + staleEntriesMin);
+    if (isMostlyStale(this.#ready, table.size)) this.#ready.retain((offset) => table.get(offset)?.state === "ready");
+    if (isMostlyStale(this.#expiries, table.size)) this.#expiries.retain((offset) => table.get(offset) !== undefined);
+    if (isMostlyStale(this.#delayed, this.#delayedCount)) {
+      this.#delayed.retain((offset, dueMs) => {
+        const job = table.get(offset);
+        return job?.state === "delayed" && job.dueMs === dueMs;
+      });
+    }
+  }
+
+  #watchExpiry({ offset, expiresMs }: Job): void {
+    if (expiresMs > 0) this.#expiries.push(offset, expiresMs);
   }
 
   #place(job: Job, failure: JobFailure = causeNotKept): void {
     this.table.put(job);
-    if (job.state === "ready") this.#ready.push(job.offset);
+    if (job.state === "ready") {
+      this.#ready.push(job.offset, rankOf(job));
+      if (this.views.size > 0) for (const view of this.views) view.offer(job);
+    }
     if (job.state === "blocked") this.#blockedCount += 1;
     if (job.state === "delayed") {
       this.#delayed.push(job.offset, job.dueMs);

@@ -6,26 +6,27 @@ import type { Failure, Offset, QueueSettings } from "@varve/model";
 import { Acknowledgements, type FailureRun } from "./acknowledgements.ts";
 import type { Head, History } from "./block-codec.ts";
 import { hashText } from "./hash.ts";
-import type { JobFailure, JobIndex } from "./job-index.ts";
+import { JobEdits } from "./job-edits.ts";
+import { JobEndings, type JobQueueObserver } from "./job-endings.ts";
+import type { JobFailure, JobIndex, Selection } from "./job-index.ts";
 import { JobStore } from "./job-store.ts";
 import type { Job } from "./job-table.ts";
+import { type Lock, newLock } from "./locks.ts";
 import type { NewJob } from "./new-job.ts";
+import type { ReadyView } from "./ready-view.ts";
 import { type Instant, Timekeeper } from "./timekeeper.ts";
-
-export type JobEvent = "accepted" | "released" | "expired";
-
-export interface JobQueueObserver {
-  count(event: JobEvent, jobs: number): void;
-  /** The job has left the queue, for whatever reason except a reset. */
-  finished(offset: number): void;
-}
 
 export interface DeadJob extends JobFailure {
   readonly offset: number;
   readonly deliveryCount: number;
 }
 
+const anyJob: Selection = {};
+
 export class JobQueue {
+  /** What an operator does to jobs. */
+  readonly edits: JobEdits;
+  readonly #endings: JobEndings;
   readonly #observer: JobQueueObserver;
   readonly #store = new JobStore();
   readonly times: Timekeeper = new Timekeeper(this.#store);
@@ -33,13 +34,15 @@ export class JobQueue {
     store: this.#store,
     times: this.times,
     settings: () => this.#settings,
-    finish: (offset) => this.#finish(offset),
+    finish: (job) => this.#endings.finish(job, "accepted"),
   });
   #settings: QueueSettings;
 
   constructor(settings: QueueSettings, observer: JobQueueObserver) {
     this.#settings = settings;
     this.#observer = observer;
+    this.#endings = new JobEndings(this.#store, observer);
+    this.edits = new JobEdits(this.#store, this.#endings, this.#acks);
     this.configure(settings);
   }
 
@@ -64,9 +67,9 @@ export class JobQueue {
     return this.#acks.failures;
   }
 
-  get counts(): { readonly locked: number; readonly dead: number; readonly blocks: number } {
+  get counts(): { readonly locked: number; readonly dead: number; readonly blocks: number; readonly jobs: number } {
     const { locks, dead, table } = this.#index;
-    return { locked: locks.size, dead: dead.size, blocks: table.blockCount };
+    return { locked: locks.size, dead: dead.size, blocks: table.blockCount, jobs: table.size };
   }
 
   get hasChanges(): boolean {
@@ -82,14 +85,25 @@ export class JobQueue {
     return this.#index.locks.size < this.#settings["share.partition.max.record.locks"];
   }
 
+  /** Add a view before selecting with it, and delete it afterwards. */
+  get views(): Set<ReadyView> {
+    return this.#index.views;
+  }
+
   /** Whether `advance` and `next` may find a job without more records. */
-  hasCandidates(now: Instant): boolean {
-    return this.#index.hasReady || this.#index.nextDueMs <= now.wallMs;
+  hasCandidates(now: Instant, view?: ReadyView): boolean {
+    return (view?.hasCandidates ?? this.#index.hasReady) || this.#index.nextDueMs <= now.wallMs;
   }
 
   /** Milliseconds until `advance` has something to do; Infinity if nothing is pending. */
   idleMs(now: Instant): number {
-    return Math.max(0, Math.min(this.#index.nextDueMs - now.wallMs, this.#index.locks.nextScanMs - now.monotonicMs));
+    const { nextDueMs, nextExpiryMs, locks } = this.#index;
+    return Math.max(0, Math.min(Math.min(nextDueMs, nextExpiryMs) - now.wallMs, locks.nextScanMs - now.monotonicMs));
+  }
+
+  /** Call once the cluster is at `featureLevels.jobs`. Until then the newer counters are not stored. */
+  storeAllCounters(): void {
+    this.#store.headVersion = 1;
   }
 
   configure(settings: QueueSettings): void {
@@ -103,7 +117,7 @@ export class JobQueue {
    * @throws {ClusterError} INVALID_RECORD
    */
   restore(block: QueueStateBlock, now: Instant): number {
-    return this.#store.restore(block, this.#lockMs, now.monotonicMs);
+    return this.#store.restore(block, this.#lockMs, now);
   }
 
   /** Voids the state at and above `end`, where the log was truncated. Call before jobs are restored. */
@@ -128,36 +142,63 @@ export class JobQueue {
 
   /** Adds the jobs among the records from the read position up to `readOffset`. */
   append(jobs: readonly NewJob[], readOffset: number, readEpoch: number): void {
-    for (const { offset, keyHash, dueMs, isDelayed, cause } of jobs) {
+    const skipped = { deduplicated: [] as Job[], filtered: [] as Job[] };
+    for (const {
+      offset,
+      keyHash,
+      dueMs,
+      isDelayed,
+      cause,
+      priority = 0,
+      expiresMs = 0,
+      isTracked = false,
+      ending,
+    } of jobs) {
       const state = cause !== undefined ? "dead" : isDelayed ? "delayed" : "ready";
-      this.#index.add(
-        { offset, state, deliveryCount: 0, excused: 0, dueMs, keyHash },
-        cause === undefined ? undefined : { cause },
-      );
+      const job: Job = { offset, state, deliveryCount: 0, excused: 0, dueMs, keyHash, priority, expiresMs, isTracked };
+      if (ending !== undefined) {
+        skipped[ending].push(job);
+        continue;
+      }
+      this.#index.add(job, cause === undefined ? undefined : { cause });
       this.#store.touch(offset);
     }
+    this.#endings.skip(skipped.deduplicated, "deduplicated");
+    this.#endings.skip(skipped.filtered, "filtered");
     this.#store.head = { floor: this.#store.head.floor, readOffset, readEpoch };
   }
 
-  /** Expires locks and makes due jobs ready. */
+  /** Expires locks and jobs, and makes due jobs ready. */
   advance(now: Instant): void {
     this.times.advance(now);
     const expired = this.#index.locks.expired(now.monotonicMs);
     this.#acks.expire(expired, undefined, "the job's lock expired", now);
     if (expired.length > 0) this.#observer.count("expired", expired.length);
+    if (this.#index.nextExpiryMs <= now.wallMs)
+      this.edits.expire(now.wallMs, this.#settings["share.expired.dead.letter"]);
     this.#index.promote(now.wallMs);
+    this.#index.trim();
   }
 
-  /** The job that `lockNext` would lock. */
-  next(now: Instant): Job | undefined {
-    return this.canLock ? this.#index.next(now.wallMs) : undefined;
+  /** The job to lock next, or one whose record the view needs first. */
+  next(now: Instant, selection: Selection = anyJob): Job | undefined {
+    return this.canLock ? this.#index.next(now.wallMs, selection) : undefined;
   }
 
-  /** Returns a function that locks the job which `next` has just returned, and returns its delivery count. */
-  locker(memberId: string): (job: Job, now: Instant, isAlone?: boolean) => number {
+  /**
+   * Returns a function that locks the job which `next` has just returned, and returns its delivery count.
+   * @param lockMs overrides the group's duration.
+   */
+  locker(
+    memberId: string,
+    selection: Selection = anyJob,
+    lockMs?: number,
+  ): (job: Job, now: Instant, isAlone?: boolean) => number {
     const owner = hashText(memberId);
+    let shared: { readonly lock: Lock; readonly now: Instant } | undefined;
     return (job, now, isAlone = false) => {
-      this.#index.lock(job, owner, this.#lockMs, now.monotonicMs, isAlone);
+      if (shared?.now !== now) shared = { lock: newLock(owner, this.#lockMs, lockMs, now), now };
+      this.#index.lock(job, isAlone ? { ...shared.lock, isAlone } : shared.lock, selection);
       this.#store.touch(job.offset);
       return job.deliveryCount;
     };
@@ -167,7 +208,7 @@ export class JobQueue {
   acknowledge(memberId: string, acknowledgement: Omit<Acknowledgement, "id">, now: Instant): Failure | undefined {
     const jobs = this.#acks.apply(hashText(memberId), acknowledgement, now);
     if (typeof jobs !== "number") return jobs;
-    if (acknowledgement.action.kind === "accept") this.#observer.count("accepted", jobs);
+    if (acknowledgement.action.kind === "accept") this.#endings.count("accepted", jobs);
     if (acknowledgement.action.kind === "release") this.#observer.count("released", jobs);
     return undefined;
   }
@@ -207,9 +248,10 @@ export class JobQueue {
   /** @returns false if the job is no longer dead, as after a reset. */
   finishDead(offset: number, ending: "deadLettered" | "dropped"): boolean {
     if (!this.#index.dead.has(offset)) return false;
-    this.#acks.noteFailed(this.#index.table.get(offset)!);
-    this.#finish(offset);
-    this.#store.record({ [ending]: this.history[ending] + 1 });
+    const job = this.#index.table.get(offset)!;
+    this.#acks.noteFailed(job);
+    this.#endings.finish(job, ending);
+    this.#endings.count(ending, 1);
     return true;
   }
 
@@ -217,9 +259,9 @@ export class JobQueue {
   finishRange(start: number, end: number): number {
     const { table } = this.#index;
     const before = table.size;
-    for (const { offset } of table.from(start)) {
-      if (offset >= end) break;
-      this.#finish(offset);
+    for (const job of table.from(start)) {
+      if (job.offset >= end) break;
+      this.#endings.finish(job, "removed");
     }
     return before - table.size;
   }
@@ -235,13 +277,13 @@ export class JobQueue {
       readEpoch: unread > 0 ? leaderEpoch : readEpoch,
     };
     const lost = unread + this.finishRange(0, logStart);
-    this.#index.trim(logStart);
+    this.#index.trim();
     return lost;
   }
 
   /** @param end the offset after the last acknowledged record. */
   status(end: number, now: Instant): Omit<QueuePartitionStatus, "heldBack" | "problems" | "lastError"> {
-    const { deadLettered, dropped, removed } = this.history;
+    const { removedAtMs, idleSinceMs, backoffAtMs, lapsed, ...counters } = this.history;
     const { table, locks, delayedCount } = this.#index;
     const [first] = table.from(0);
     return {
@@ -250,9 +292,7 @@ export class JobQueue {
       locked: locks.size,
       delayed: delayedCount,
       oldestAgeMs: table.size === delayedCount ? 0 : Math.max(0, now.wallMs - table.oldestDueMs()),
-      deadLettered,
-      dropped,
-      removed,
+      ...counters,
       idleMs: this.times.idleMs(now),
     };
   }
@@ -261,8 +301,7 @@ export class JobQueue {
     const jobs: JobSummary[] = [];
     for (const job of this.#index.table.from(from)) {
       if (jobs.length >= limit) break;
-      const { offset, state, deliveryCount, dueMs } = job;
-      jobs.push({ offset: offset as Offset, state, deliveryCount, dueTimeMs: state === "delayed" ? dueMs : undefined });
+      jobs.push(summaryOf(job));
     }
     return jobs;
   }
@@ -274,10 +313,10 @@ export class JobQueue {
   get #lockMs(): number {
     return this.#settings["share.record.lock.duration.ms"];
   }
+}
 
-  #finish(offset: number): void {
-    this.#index.remove(offset);
-    this.#store.touch(offset);
-    this.#observer.finished(offset);
-  }
+export function summaryOf(job: Omit<Job, "excused" | "keyHash" | "isTracked">): JobSummary {
+  const { offset, state, deliveryCount, dueMs, priority, expiresMs } = job;
+  const dueTimeMs = state === "delayed" ? dueMs : undefined;
+  return { offset: offset as Offset, state, deliveryCount, dueTimeMs, priority, expiryTimeMs: expiresMs || undefined };
 }

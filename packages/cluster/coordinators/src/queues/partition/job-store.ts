@@ -10,9 +10,12 @@ import {
   type History,
   headIndex,
   noHistory,
+  type StoredJob,
 } from "./block-codec.ts";
 import { JobIndex } from "./job-index.ts";
 import { blockOf } from "./job-table.ts";
+import { type Lock, newLock } from "./locks.ts";
+import type { Instant } from "./timekeeper.ts";
 
 const unstarted: Head = { floor: 0, readOffset: 0, readEpoch: -1 };
 
@@ -21,6 +24,8 @@ export class JobStore {
   index: JobIndex = new JobIndex();
   head: Head = unstarted;
   history: History = noHistory;
+  /** 1 once the cluster's feature level allows it. */
+  headVersion: 0 | 1 = 0;
   readonly #dirtyBlocks = new Set<number>();
   /** A dirty block, or -1. */
   #lastTouched = -1;
@@ -48,7 +53,7 @@ export class JobStore {
   }
 
   /** @returns how many of the block's jobs were void. */
-  restore(block: QueueStateBlock, lockMs: number, monotonicMs: number): number {
+  restore(block: QueueStateBlock, lockMs: number, now: Instant): number {
     if (block.index === headIndex) {
       ({ head: this.head, history: this.history } = decodeHead(block));
       this.#storedHead = this.head;
@@ -56,21 +61,27 @@ export class JobStore {
       return 0;
     }
     let voided = 0;
-    for (const { job, owner, cause } of decodeJobs(block)) {
+    for (const stored of decodeJobs(block)) {
+      const { job, cause } = stored;
       if (job.offset < this.head.floor || job.offset >= this.head.readOffset) {
         this.touch(job.offset);
         voided += 1;
         continue;
       }
       this.index.add(job, { cause });
-      if (job.state === "locked") this.index.locks.add(job.offset, owner, lockMs, monotonicMs);
+      if (job.state === "locked") this.index.locks.add(job.offset, restoredLock(stored, lockMs, now));
     }
     return voided;
   }
 
   reset(offset: number, readEpoch: number): void {
     for (const block of this.index.table.blockNumbers()) this.#dirtyBlocks.add(block);
+    const { views } = this.index;
     this.index = new JobIndex();
+    for (const view of views) {
+      view.restart();
+      this.index.views.add(view);
+    }
     this.head = { floor: offset, readOffset: offset, readEpoch };
     this.#resetHead = this.head;
   }
@@ -78,12 +89,12 @@ export class JobStore {
   /** The head of a reset comes first and voids the old blocks. The current head comes last. */
   takeChanges(): QueueStateBlock[] {
     const { table, locks, dead } = this.index;
-    const ownerOf = (offset: number) => locks.ownerOf(offset)!;
+    const lockOf = (offset: number) => locks.get(offset)!;
     const causeOf = (offset: number) => dead.get(offset)!.cause;
-    const blocks = [...this.#dirtyBlocks].map((block) => encodeJobs(block, table.inBlock(block), ownerOf, causeOf));
-    if (this.#resetHead !== undefined) blocks.unshift(encodeHead(this.#resetHead, this.history));
+    const blocks = [...this.#dirtyBlocks].map((block) => encodeJobs(block, table.inBlock(block), lockOf, causeOf));
+    if (this.#resetHead !== undefined) blocks.unshift(encodeHead(this.#resetHead, this.history, this.headVersion));
     if (this.head !== (this.#resetHead ?? this.#storedHead) || this.history !== this.#storedHistory)
-      blocks.push(encodeHead(this.head, this.history));
+      blocks.push(encodeHead(this.head, this.history, this.headVersion));
     this.#dirtyBlocks.clear();
     this.#lastTouched = -1;
     this.#storedHead = this.head;
@@ -91,4 +102,12 @@ export class JobStore {
     this.#resetHead = undefined;
     return blocks;
   }
+}
+
+/** A lock restarts. A chosen one keeps its deadline, but its worker gets as long to renew it as any other. */
+function restoredLock({ owner, chosenLock }: StoredJob, groupMs: number, now: Instant): Lock {
+  if (chosenLock === undefined) return newLock(owner, groupMs, undefined, now);
+  const { durationMs, wallDeadlineMs } = chosenLock;
+  const leftMs = Math.min(durationMs, Math.max(wallDeadlineMs - now.wallMs, groupMs));
+  return { ...newLock(owner, groupMs, leftMs, now), durationMs };
 }

@@ -1,5 +1,5 @@
 // The unfinished jobs of a partition, grouped into blocks of consecutive offsets. A block is one
-// array of unboxed numbers, so a job costs 24 bytes. Finished jobs are marked, and dropped from
+// array of unboxed numbers, so a job costs 32 bytes. Finished jobs are marked, and dropped from
 // their block once they are the majority.
 
 import type { JobState } from "@varve/api";
@@ -15,13 +15,23 @@ export interface Job {
   dueMs: number;
   /** 0 for a record without a key. */
   readonly keyHash: number;
+  /** Higher ones are delivered first. */
+  readonly priority: number;
+  /** Wall time from which the job is not delivered; 0 for never. */
+  readonly expiresMs: number;
+  /** The job has an id, so its ending is reported. */
+  readonly isTracked: boolean;
 }
 
 export const blockOffsets = 256;
 
 const states: readonly JobState[] = ["ready", "locked", "delayed", "blocked", "dead"];
-/** Per job: position, state and both counts in one number; then due time; then key hash. */
-const stride = 3;
+/** Per job: position, state and both counts in one number; due time; key hash with priority and tracking; expiry. */
+const stride = 4;
+/** The factor of priority and tracking, above the key hash. */
+const traitsFactor = 2 ** 32;
+/** Ranks are exact, and one step of priority outweighs any backlog. */
+const priorityFactor = 2 ** 43;
 const stateShift = 8;
 const excusedShift = 11;
 const countShift = 14;
@@ -39,11 +49,17 @@ export function blockOf(offset: number): number {
   return Math.floor(offset / blockOffsets);
 }
 
+/** Jobs are delivered in ascending rank. Without a priority it is the offset. */
+export function rankOf({ offset, priority }: Job): number {
+  return offset - priority * priorityFactor;
+}
+
 export class JobTable {
   /** Ascending, because jobs are added in offset order. */
   readonly #blocks = new Map<number, Block>();
   #lastUsed: Block | undefined;
   #size = 0;
+  #hasUrgent = false;
 
   get size(): number {
     return this.#size;
@@ -64,15 +80,16 @@ export class JobTable {
   }
 
   /** Updates a job, or adds one above all others. */
-  put({ offset, state, deliveryCount, excused, dueMs, keyHash }: Job): void {
+  put({ offset, state, deliveryCount, excused, dueMs, keyHash, priority, expiresMs, isTracked }: Job): void {
     const number = blockOf(offset);
     const position = offset - number * blockOffsets;
     const packed =
       position | (states.indexOf(state) << stateShift) | (excused << excusedShift) | (deliveryCount << countShift);
     const block = this.#block(number);
-    if (block === undefined) this.#blocks.set(number, { number, entries: [packed, dueMs, keyHash], size: 1 });
+    const traits = (keyHash >>> 0) + (2 * priority + Number(isTracked)) * traitsFactor;
+    if (block === undefined) this.#blocks.set(number, { number, entries: [packed, dueMs, traits, expiresMs], size: 1 });
     else if (position > positionOf(block.entries[block.entries.length - stride]!)) {
-      block.entries.push(packed, dueMs, keyHash);
+      block.entries.push(packed, dueMs, traits, expiresMs);
       block.size += 1;
     } else {
       const at = find(block.entries, offset);
@@ -81,6 +98,7 @@ export class JobTable {
       return;
     }
     this.#size += 1;
+    this.#hasUrgent ||= priority > 0;
   }
 
   /** The job must exist. */
@@ -109,6 +127,16 @@ export class JobTable {
       if (block < blockOf(start)) continue;
       for (const job of this.inBlock(block)) if (job.offset >= start) yield job;
     }
+  }
+
+  /** The first ready jobs with a priority above 0. */
+  urgent(limit: number): Job[] {
+    const jobs: Job[] = [];
+    for (const { number, entries } of this.#hasUrgent ? this.#blocks.values() : []) {
+      for (let at = 0; at < entries.length && jobs.length < limit; at += stride)
+        if (entries[at + 2]! >= 2 * traitsFactor && stateCode(entries[at]!) === 0) jobs.push(read(number, entries, at));
+    }
+    return jobs;
   }
 
   /** The earliest due time of the jobs that are not delayed; Infinity if there is none. */
@@ -140,6 +168,7 @@ function stateCode(packed: number): number {
 
 function read(block: number, entries: readonly number[], at: number): Job {
   const packed = entries[at]!;
+  const traits = Math.floor(entries[at + 2]! / traitsFactor);
   return {
     offset: block * blockOffsets + positionOf(packed),
     state: states[stateCode(packed)]!,
@@ -147,6 +176,9 @@ function read(block: number, entries: readonly number[], at: number): Job {
     excused: (packed >> excusedShift) & 7,
     dueMs: entries[at + 1]!,
     keyHash: entries[at + 2]! | 0,
+    priority: traits >> 1,
+    expiresMs: entries[at + 3]!,
+    isTracked: (traits & 1) === 1,
   };
 }
 

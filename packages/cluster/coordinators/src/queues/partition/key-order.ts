@@ -1,17 +1,32 @@
 // Order per key. A delivered job holds its key until it is finished; the key's other jobs are set
-// aside as they reach the front of the queue, and come back one at a time.
+// aside as they reach the front of the queue, and come back one at a time, or as a run for one worker.
 
-import type { Job, JobTable } from "./job-table.ts";
+import { type Job, type JobTable, rankOf } from "./job-table.ts";
 import { OffsetHeap } from "./offset-heap.ts";
+
+/** One acquire that takes several jobs of each key. Its identity tells acquires apart. */
+export interface KeyRuns {
+  readonly jobsPerKey: number;
+}
+
+/** The jobs of a key that may still join those that an acquire has just locked. */
+interface OpenRun {
+  readonly runs: KeyRuns;
+  left: number;
+  /** The first job of the key that still waits. */
+  readonly endRank: number;
+}
 
 export class KeyOrder {
   readonly #jobs: JobTable;
   readonly #unblock: (job: Job) => void;
   readonly #holders = new Map<number, number>();
-  /** Locked jobs per key. More than one only if they were locked before the order was enabled. */
+  /** Locked jobs per key. More than one only in a run, or if they were locked before the order was enabled. */
   readonly #lockCounts = new Map<number, number>();
   /** Blocked jobs, and delivered jobs that do not hold their key. Entries may be stale. */
   readonly #waiting = new Map<number, OffsetHeap>();
+  /** Any other event of the key closes its run, since the run could then skip a job. */
+  readonly #openRuns = new Map<number, OpenRun>();
 
   /** @param unblock makes a blocked job ready. */
   constructor(jobs: JobTable, unblock: (job: Job) => void) {
@@ -33,22 +48,34 @@ export class KeyOrder {
   }
 
   /** Whether the job may be locked now. If not, the caller must mark it as blocked. */
-  admit(job: Job): boolean {
+  admit(job: Job, runs: KeyRuns | undefined): boolean {
+    const run = this.#openRuns.get(job.keyHash);
+    if (run !== undefined && run.runs === runs && run.left > 0 && rankOf(job) < run.endRank) return true;
+    this.#openRuns.delete(job.keyHash);
     const holder = this.#holders.get(job.keyHash);
     if ((holder ?? job.offset) === job.offset && !this.#lockCounts.has(job.keyHash)) return true;
     if (holder !== job.offset) this.#wait(job);
     return false;
   }
 
-  locked({ keyHash, offset }: Job): void {
+  locked(job: Job, runs: KeyRuns | undefined): void {
+    const { keyHash, offset } = job;
     if (keyHash === 0) return;
-    this.#holders.set(keyHash, offset);
     this.#countLock(keyHash, 1);
+    const run = this.#openRuns.get(keyHash);
+    if (run !== undefined) {
+      run.left -= 1;
+      this.#wait(job);
+      return;
+    }
+    this.#holders.set(keyHash, offset);
+    if (runs !== undefined) this.#openRun(keyHash, runs);
   }
 
   /** Call after the table reflects that the job was unlocked or finished. */
   changed({ keyHash, offset }: Job, wasLocked: boolean): void {
     if (keyHash === 0) return;
+    this.#openRuns.delete(keyHash);
     if (wasLocked) this.#countLock(keyHash, -1);
     if (this.#holders.get(keyHash) === offset && !this.#jobs.get(offset)?.deliveryCount) this.#holders.delete(keyHash);
     const holder = this.#holders.get(keyHash);
@@ -56,6 +83,21 @@ export class KeyOrder {
     if (next === undefined) return;
     if (next.deliveryCount > 0) this.#holders.set(keyHash, next.offset);
     if (next.state === "blocked") this.#unblock(next);
+  }
+
+  /** Makes the next waiting jobs ready, up to one that is in its backoff. */
+  #openRun(keyHash: number, runs: KeyRuns): void {
+    const waiting = this.#waiting.get(keyHash);
+    for (let left = runs.jobsPerKey - 1; left > 0 && waiting?.size; waiting.pop()) {
+      const job = this.#jobs.get(waiting.first!);
+      if (job?.state === "delayed" || job?.state === "dead") break;
+      if (job?.state !== "blocked") continue;
+      this.#unblock(job);
+      left -= 1;
+    }
+    if (waiting?.size === 0) this.#waiting.delete(keyHash);
+    const endRank = waiting?.firstRank ?? Number.POSITIVE_INFINITY;
+    this.#openRuns.set(keyHash, { runs, left: runs.jobsPerKey - 1, endRank });
   }
 
   #nextWaiting(keyHash: number): Job | undefined {
@@ -68,10 +110,10 @@ export class KeyOrder {
     return undefined;
   }
 
-  #wait({ keyHash, offset }: Job): void {
-    const waiting = this.#waiting.get(keyHash) ?? new OffsetHeap();
-    waiting.push(offset);
-    this.#waiting.set(keyHash, waiting);
+  #wait(job: Job): void {
+    const waiting = this.#waiting.get(job.keyHash) ?? new OffsetHeap(true);
+    waiting.push(job.offset, rankOf(job));
+    this.#waiting.set(job.keyHash, waiting);
   }
 
   #countLock(keyHash: number, change: number): void {

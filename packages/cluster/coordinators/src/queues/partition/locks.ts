@@ -1,6 +1,7 @@
 // The locks of one partition and their deadlines, in monotonic time.
 
 import { OffsetMap } from "./offset-map.ts";
+import type { Instant } from "./timekeeper.ts";
 
 /** Shared by the jobs that were locked together. */
 export interface Lock {
@@ -8,18 +9,28 @@ export interface Lock {
   readonly owner: number;
   readonly durationMs: number;
   readonly deadlineMs: number;
+  /** Set if the worker chose the duration. Only such a lock is stored with its times. */
+  readonly wallDeadlineMs: number | undefined;
   /** The job was delivered as a suspect without neighbours. Like `isLeaving`, it is not stored. */
   readonly isAlone: boolean;
   /** The last renewal said that the worker is shutting down. */
   readonly isLeaving: boolean;
 }
 
-/** Expiry scans all locks, so it runs at most this often. */
+/** Expiry scans all locks, so it runs at most this often, and less often for very many. */
 const scanIntervalMs = 20;
+const scannedLocksPerMs = 500;
+
+/** @param chosenMs the worker's duration, which overrides the group's. */
+export function newLock(owner: number, groupMs: number, chosenMs: number | undefined, now: Instant): Lock {
+  const durationMs = chosenMs ?? groupMs;
+  const wallDeadlineMs = chosenMs === undefined ? undefined : now.wallMs + chosenMs;
+  const deadlineMs = now.monotonicMs + durationMs;
+  return { owner, durationMs, deadlineMs, wallDeadlineMs, isAlone: false, isLeaving: false };
+}
 
 export class Locks {
   readonly #locks = new OffsetMap<Lock>();
-  #lastAdded: Lock | undefined;
   #nextScanMs = Number.POSITIVE_INFINITY;
 
   get size(): number {
@@ -47,23 +58,16 @@ export class Locks {
     return offsets;
   }
 
-  add(offset: number, owner: number, durationMs: number, nowMs: number, isAlone = false): void {
-    const deadlineMs = nowMs + durationMs;
-    const last = this.#lastAdded;
-    const isSame =
-      last?.owner === owner &&
-      last.durationMs === durationMs &&
-      last.deadlineMs === deadlineMs &&
-      last.isAlone === isAlone;
-    this.#lastAdded = isSame ? last : { owner, durationMs, deadlineMs, isAlone, isLeaving: false };
-    this.#locks.set(offset, this.#lastAdded);
-    this.#nextScanMs = Math.min(this.#nextScanMs, deadlineMs);
+  add(offset: number, lock: Lock): void {
+    this.#locks.set(offset, lock);
+    this.#nextScanMs = Math.min(this.#nextScanMs, lock.deadlineMs);
   }
 
-  /** Keeps the duration that the worker was told, even if the group's setting has changed. */
-  renew(offset: number, nowMs: number, isLeaving: boolean): void {
-    const lock = this.#locks.get(offset)!;
-    this.#locks.set(offset, { ...lock, deadlineMs: nowMs + lock.durationMs, isLeaving });
+  /** Without `chosenMs`, keeps the duration that the worker was told, even if the group's setting has changed. */
+  renew(offset: number, now: Instant, isLeaving: boolean, chosenMs: number | undefined): void {
+    const { owner, durationMs, wallDeadlineMs, isAlone } = this.#locks.get(offset)!;
+    const ownMs = chosenMs ?? (wallDeadlineMs === undefined ? undefined : durationMs);
+    this.add(offset, { ...newLock(owner, durationMs, ownMs, now), isAlone, isLeaving });
   }
 
   delete(offset: number): void {
@@ -79,7 +83,7 @@ export class Locks {
       if (deadlineMs <= nowMs) offsets.push(offset);
       else nextMs = Math.min(nextMs, deadlineMs);
     });
-    this.#nextScanMs = Math.max(nextMs, nowMs + scanIntervalMs);
+    this.#nextScanMs = Math.max(nextMs, nowMs + Math.max(scanIntervalMs, this.size / scannedLocksPerMs));
     return offsets;
   }
 }

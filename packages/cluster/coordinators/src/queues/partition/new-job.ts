@@ -1,7 +1,7 @@
-// Decides what a record means to a group: a job that is ready, delayed or dead.
+// Decides what a record means to a group: a job that is ready, delayed or dead, and its priority and expiry.
 
-import { queueHeaders } from "@varve/model";
-import type { LogRecord } from "@varve/record";
+import { jobPriorityMax, queueHeaders } from "@varve/model";
+import type { LogRecord, RecordHeader } from "@varve/record";
 import { hashBytes } from "./hash.ts";
 
 export interface NewJob {
@@ -11,27 +11,44 @@ export interface NewJob {
   readonly isDelayed: boolean;
   /** Set if the job is to be dead-lettered without a delivery. */
   readonly cause: string | undefined;
+  /** This and the next two are as in `Job`. */
+  readonly priority?: number;
+  readonly expiresMs?: number;
+  readonly isTracked?: boolean;
+  /** Set if the record ends without becoming a job. */
+  readonly ending?: "deduplicated" | "filtered";
+}
+
+/** A malformed header counts as absent, and sets `cause`. */
+export interface JobTraits {
+  readonly priority: number;
+  readonly expiresMs: number;
+  readonly cause: string | undefined;
 }
 
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const quotedBytesMax = 40;
+const unixTime = /^\d{1,15}$/;
 
-/** @param delayMsMax how long the topic keeps the record of a delayed job; Infinity if it has no limit. */
-export function toJob(record: LogRecord, delayMsMax: number, nowMs: number): NewJob {
+/**
+ * @param delayMsMax how long the topic keeps the record of a delayed job; Infinity if it has no limit.
+ * @param hasTraits whether the cluster's feature level has priorities and expiry.
+ */
+export function toJob(record: LogRecord, delayMsMax: number, nowMs: number, hasTraits = true): NewJob {
   const { offset, timestamp, key, headers } = record;
   const writtenMs = timestamp < 0 ? nowMs : timestamp;
-  const job = {
+  const plain = {
     offset,
     keyHash: key === null ? 0 : hashBytes(key),
     dueMs: Math.min(writtenMs, nowMs),
     isDelayed: false,
     cause: undefined,
   };
-  const delay = headers.findLast((header) => header.key === queueHeaders.deliverAt);
-  if (delay === undefined) return job;
-  const text = decoder.decode(delay.value?.subarray(0, quotedBytesMax) ?? new Uint8Array(0));
-  if (!/^\d{1,15}$/.test(text))
-    return { ...job, cause: `${queueHeaders.deliverAt} is ${JSON.stringify(text)}, not a Unix time in ms` };
+  if (headers.length === 0) return plain;
+  const job = hasTraits ? { ...plain, ...traitsOf(headers) } : plain;
+  const text = headerText(headers, queueHeaders.deliverAt);
+  if (text === undefined || job.cause !== undefined) return job;
+  if (!unixTime.test(text)) return { ...job, cause: malformed(queueHeaders.deliverAt, text, "a Unix time in ms") };
   const dueMs = Number(text);
   if (dueMs <= nowMs) return { ...job, dueMs: Math.max(dueMs, job.dueMs) };
   if (dueMs - writtenMs <= delayMsMax) return { ...job, dueMs, isDelayed: true };
@@ -39,4 +56,28 @@ export function toJob(record: LogRecord, delayMsMax: number, nowMs: number): New
     ...job,
     cause: `the delay of ${dueMs - writtenMs} ms exceeds the ${delayMsMax} ms for which the topic's retention keeps a job`,
   };
+}
+
+export function traitsOf(headers: readonly RecordHeader[]): JobTraits {
+  const priorityText = headerText(headers, queueHeaders.priority) ?? "0";
+  const expiryText = headerText(headers, queueHeaders.expiresAt);
+  // Adding avoids -0.
+  const priority = /^-?\d{1,3}$/.test(priorityText) ? Number(priorityText) + 0 : Number.NaN;
+  if (!(Math.abs(priority) <= jobPriorityMax)) {
+    const expected = `a whole number from -${jobPriorityMax} to ${jobPriorityMax}`;
+    return { priority: 0, expiresMs: 0, cause: malformed(queueHeaders.priority, priorityText, expected) };
+  }
+  if (expiryText === undefined) return { priority, expiresMs: 0, cause: undefined };
+  return unixTime.test(expiryText)
+    ? { priority, expiresMs: Math.max(1, Number(expiryText)), cause: undefined }
+    : { priority, expiresMs: 0, cause: malformed(queueHeaders.expiresAt, expiryText, "a Unix time in ms") };
+}
+
+function headerText(headers: readonly RecordHeader[], name: string): string | undefined {
+  const header = headers.findLast(({ key }) => key === name);
+  return header && decoder.decode(header.value?.subarray(0, quotedBytesMax) ?? new Uint8Array(0));
+}
+
+function malformed(name: string, text: string, expected: string): string {
+  return `${name} is ${JSON.stringify(text)}, not ${expected}`;
 }

@@ -56,12 +56,18 @@ export class OffsetHeap {
     return first;
   }
 
-  /** Removes the offsets below `start`. */
-  dropBelow(start: number): void {
+  /** Keeps one entry of each offset that `isLive` accepts. */
+  retain(isLive: (offset: number, rank: number) => boolean): void {
     const offsets = this.#offsets;
     const ranks = this.#ranks ?? offsets;
     this.#offsets = [];
     this.#ranks &&= [];
-    for (let at = 0; at < offsets.length; at += 1) if (offsets[at]! >= start) this.push(offsets[at]!, ranks[at]!);
+    const kept = new Set<number>();
+    for (let at = 0; at < offsets.length; at += 1) {
+      const offset = offsets[at]!;
+      if (kept.has(offset) || !isLive(offset, ranks[at]!)) continue;
+      kept.add(offset);
+      this.push(offset, ranks[at]!);
+    }
   }
 }

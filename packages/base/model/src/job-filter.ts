@@ -1,0 +1,122 @@
+// Filters that choose a queue's jobs by key and headers. They are JSON, so that a gateway can compile its
+// protocol's selectors to them, and their cost is linear in their size and the record's.
+
+import { ClusterError } from "./errors.ts";
+
+/** Tests the last header of that name, or without `header` the key. Every given test must hold. */
+export interface FieldFilter {
+  readonly header?: string;
+  /** Whether the field is present and not null. All other tests fail if it is not. */
+  readonly exists?: boolean;
+  readonly equals?: string;
+  readonly prefix?: string;
+  /** An MQTT topic filter: levels are separated by `/`, `+` matches one, and a final `#` any number. */
+  readonly subject?: string;
+  /** Inclusive bounds on a decimal number. */
+  readonly min?: number;
+  readonly max?: number;
+}
+
+export type JobFilter =
+  | { readonly all: readonly JobFilter[] }
+  | { readonly any: readonly JobFilter[] }
+  | { readonly not: JobFilter }
+  | FieldFilter;
+
+export interface FilteredRecord {
+  readonly key: Uint8Array | null;
+  readonly headers: readonly { readonly key: string; readonly value: Uint8Array | null }[];
+}
+
+export type JobPredicate = (record: FilteredRecord) => boolean;
+
+export const jobFilterLengthMax = 4_096;
+export const jobFilterDepthMax = 16;
+
+/** Only this much of a field is tested. It exceeds any operand. */
+const comparedBytesMax = 65_536;
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+
+type FieldTest = (text: string) => boolean;
+
+/**
+ * @param text a `JobFilter` as JSON.
+ * @throws {ClusterError} INVALID_CONFIG
+ */
+export function compileJobFilter(text: string): JobPredicate {
+  if (text.length > jobFilterLengthMax) throw invalid(`it exceeds ${jobFilterLengthMax} characters`);
+  let filter: unknown;
+  try {
+    filter = JSON.parse(text);
+  } catch {
+    throw invalid('it is not JSON, such as {"header":"region","equals":"eu"}');
+  }
+  return compile(filter, 1);
+}
+
+function compile(filter: unknown, depth: number): JobPredicate {
+  if (depth > jobFilterDepthMax) throw invalid(`it is nested more than ${jobFilterDepthMax} deep`);
+  if (typeof filter !== "object" || filter === null || Array.isArray(filter)) throw invalid("expected an object");
+  const entries = Object.entries(filter);
+  const [name, operand] = entries.find(([key]) => key === "all" || key === "any" || key === "not") ?? [];
+  if (name === undefined) return compileField(filter);
+  if (entries.length > 1) throw invalid(`"${name}" must be the only field of its object`);
+  if (name === "not") {
+    const negated = compile(operand, depth + 1);
+    return (record) => !negated(record);
+  }
+  if (!Array.isArray(operand)) throw invalid(`"${name}" takes a list of filters`);
+  const parts = operand.map((part) => compile(part, depth + 1));
+  return name === "all"
+    ? (record) => parts.every((part) => part(record))
+    : (record) => parts.some((part) => part(record));
+}
+
+function compileField({ header, exists, ...operands }: Partial<Record<keyof FieldFilter, unknown>>): JobPredicate {
+  if (header !== undefined && typeof header !== "string") throw invalid('"header" takes a string');
+  if (exists !== undefined && typeof exists !== "boolean") throw invalid('"exists" takes true or false');
+  const tests = Object.entries(operands).map(([name, operand]) => compileTest(name, operand));
+  if (tests.length === 0 && exists === undefined) throw invalid("an object has no test");
+  return ({ key, headers }) => {
+    const bytes = header === undefined ? key : (headers.findLast((each) => each.key === header)?.value ?? null);
+    if (bytes === null) return exists === false && tests.length === 0;
+    if (exists === false) return false;
+    const text = tests.length === 0 ? "" : decoder.decode(bytes.subarray(0, comparedBytesMax));
+    return tests.every((test) => test(text));
+  };
+}
+
+function compileTest(name: string, operand: unknown): FieldTest {
+  if (name === "min" || name === "max") {
+    if (typeof operand !== "number") throw invalid(`"${name}" takes a number`);
+    return name === "min" ? (text) => numberOf(text) >= operand : (text) => numberOf(text) <= operand;
+  }
+  if (name !== "equals" && name !== "prefix" && name !== "subject") {
+    const known = "all, any, not, header, exists, equals, prefix, subject, min and max";
+    throw invalid(`${JSON.stringify(name.slice(0, 40))} is not one of ${known}`);
+  }
+  if (typeof operand !== "string") throw invalid(`"${name}" takes a string`);
+  if (name === "subject") return subjectTest(operand);
+  return name === "equals" ? (text) => text === operand : (text) => text.startsWith(operand);
+}
+
+function subjectTest(pattern: string): FieldTest {
+  const levels = pattern.split("/");
+  const hasRest = levels.at(-1) === "#";
+  if (hasRest) levels.pop();
+  if (levels.some((level) => level !== "+" && /[+#]/.test(level)))
+    throw invalid('in "subject", + must be a whole level, and # the whole last level');
+  return (text) => {
+    const found = text.split("/", levels.length + 1);
+    const hasLength = hasRest ? found.length >= levels.length : found.length === levels.length;
+    return hasLength && levels.every((level, at) => level === "+" || level === found[at]);
+  };
+}
+
+function numberOf(text: string): number {
+  return /^-?\d{1,30}(\.\d{1,30})?([eE][-+]?\d{1,3})?$/.test(text) ? Number(text) : Number.NaN;
+}
+
+function invalid(reason: string): ClusterError {
+  return new ClusterError("INVALID_CONFIG", `the job filter is invalid: ${reason}`);
+}

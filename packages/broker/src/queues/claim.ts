@@ -1,0 +1,204 @@
+// One partition's part of an acquire request: finds the best jobs for the worker, and locks them.
+
+import type { AcquiredRange, AcquireRequest } from "@varve/api";
+import { concurrencyMaxOf, type Selection } from "@varve/coordinators";
+import { failureOf, type Offset, type QueueSettings } from "@varve/model";
+import { type Clock, turn } from "@varve/runtime";
+import type { JobRecord } from "./job-record.ts";
+import type { LoadedQueue } from "./loaded-queue.ts";
+import { instant } from "./queue-context.ts";
+
+/** Consecutive jobs with one delivery count. */
+export interface TakenRun {
+  readonly records: JobRecord[];
+  readonly deliveryCount: number;
+  /** How many jobs the request had taken before. */
+  readonly place: number;
+}
+
+/** What an acquire request may still take. `take` deducts from it. */
+export interface Allowance {
+  records: number;
+  bytes: number;
+  /** Jobs so far. */
+  taken: number;
+  /** Reads for `lookAhead`. */
+  reads: number;
+}
+
+/** Reads and index steps in one call, so that a long search does not hold back a response. */
+const stepsMax = 16;
+
+export class Claim {
+  readonly queue: LoadedQueue;
+  taken: TakenRun[] = [];
+  hasSuspects = false;
+  /** Those under which the jobs were chosen. */
+  settings: QueueSettings | undefined;
+  error: unknown;
+  readonly selection: Selection;
+  readonly #request: AcquireRequest;
+  readonly #clock: Clock;
+
+  /** Call `close` afterwards. @throws as `FilterViews.open` */
+  constructor(queue: LoadedQueue, request: AcquireRequest, clock: Clock) {
+    const { filter, jobsPerKey = 1 } = request;
+    this.queue = queue;
+    this.#request = request;
+    this.#clock = clock;
+    this.selection = {
+      view: filter === undefined ? undefined : queue.filters.open(filter),
+      runs: jobsPerKey > 1 ? { jobsPerKey } : undefined,
+    };
+  }
+
+  get hasWork(): boolean {
+    return this.queue.hasWork(this.selection.view);
+  }
+
+  /** Of the next job; 0 if that is not known yet. @throws {ClusterError} */
+  get priority(): number {
+    return this.queue.jobs.next(this.queue.advance(), this.selection)?.priority ?? 0;
+  }
+
+  close(): void {
+    const { filter } = this.#request;
+    if (filter !== undefined) this.queue.filters.close(filter, this.#clock.monotonicMs());
+  }
+
+  /** Reads on while an unread job may outrank the next one. @throws {ClusterError} */
+  async lookAhead(allowance: Allowance): Promise<void> {
+    const { queue } = this;
+    const { jobs, source } = queue;
+    for (let step = 0; allowance.reads > 0 && source.hasUnread; step += 1, allowance.reads -= 1) {
+      if (step > 1) await turn(this.#clock);
+      const isEmpty = !jobs.hasCandidates(queue.advance(), this.selection.view);
+      if (queue.canScan && (isEmpty || this.priority < 0)) await source.scan();
+      else if (!queue.canReadAhead) return;
+      else if (jobs.head.readOffset < source.scout.priorityEnd) await source.scan({ isAhead: true });
+      else if (source.scout.hasUnread) await source.scout.step();
+      else return;
+    }
+  }
+
+  /** Locks up to `count` jobs of at least `priorityMin`, and keeps them also if it then throws. @throws {ClusterError} */
+  async take(count: number, priorityMin: number, allowance: Allowance): Promise<void> {
+    const { queue, selection } = this;
+    const { jobs, source } = queue;
+    const { memberId, lockMs, concurrency } = this.#request;
+    const lock = jobs.locker(memberId, selection, lockMs);
+    const recordsLeft = Math.max(0, allowance.records - count);
+    for (let step = 0; step < stepsMax; step += 1) {
+      const now = queue.advance();
+      if (queue.isHeld) return;
+      let job = jobs.next(now, selection);
+      for (; job !== undefined; job = jobs.next(now, selection)) {
+        if (job.priority < priorityMin) return;
+        const record = source.cached(job.offset);
+        if (record === undefined) break;
+        const bytes = record.sizeBytes;
+        if (bytes > allowance.bytes && allowance.taken > 0) return;
+        const concurrencyMax = concurrencyMaxOf(job, jobs.settings, concurrency !== undefined);
+        const isAdmitted = this.#admit(concurrencyMax, allowance);
+        if (this.hasSuspects) queue.suspectMs = now.monotonicMs;
+        if (!isAdmitted) return;
+        this.#add(record, lock(job, now, concurrencyMax === 1), allowance.taken);
+        allowance.records -= 1;
+        allowance.bytes -= bytes;
+        allowance.taken += 1;
+        queue.lastServedMs = now.monotonicMs;
+        if (allowance.records <= recordsLeft) return;
+      }
+      const offset = job?.offset;
+      if (offset === undefined && !this.hasWork) return;
+      if (step > 1) await turn(this.#clock);
+      if (offset !== undefined) await source.fetch(offset);
+      else if (!jobs.hasCandidates(queue.advance(), selection.view) && queue.canScan) await source.scan();
+    }
+  }
+
+  async commit(): Promise<void> {
+    try {
+      await this.queue.commit();
+    } catch (error) {
+      this.error = error;
+    }
+  }
+
+  /** Returns the jobs to the queue, except the first `kept` that the request took. */
+  giveBack(kept = 0): void {
+    const { queue } = this;
+    const returned = this.taken.map((run) => ({ ...run, records: run.records.splice(Math.max(0, kept - run.place)) }));
+    this.taken = this.taken.filter(({ records }) => records.length > 0);
+    const ranges = returned.filter(({ records }) => records.length > 0).map(rangeOf);
+    if (queue.place.signal.aborted || ranges.length === 0) return;
+    const now = instant(this.#clock);
+    for (const range of ranges)
+      queue.jobs.acknowledge(this.#request.memberId, { ...range, action: { kind: "return" } }, now);
+    queue.commit().catch(failureOf);
+  }
+
+  #add(record: JobRecord, deliveryCount: number, place: number): void {
+    const last = this.taken.at(-1);
+    const isNext =
+      last?.deliveryCount === deliveryCount &&
+      last.place + last.records.length === place &&
+      last.records.at(-1)!.offset === record.offset - 1;
+    if (isNext) last.records.push(record);
+    else this.taken.push({ records: [record], deliveryCount, place });
+  }
+
+  /** Whether a job that may have `concurrencyMax - 1` neighbours can join the response. If so, it limits the rest. */
+  #admit(concurrencyMax: number, allowance: Allowance): boolean {
+    if (concurrencyMax === Number.POSITIVE_INFINITY) return true;
+    const { concurrency = 1 } = this.#request;
+    this.hasSuspects ||= concurrency === 1 || concurrencyMax < concurrency;
+    if (concurrencyMax < concurrency || concurrencyMax <= allowance.taken) return false;
+    allowance.records = Math.min(allowance.records, concurrencyMax - allowance.taken);
+    return true;
+  }
+}
+
+export function rangeOf({ records, deliveryCount }: TakenRun): AcquiredRange {
+  return { firstOffset: records[0]!.offset as Offset, lastOffset: records.at(-1)!.offset as Offset, deliveryCount };
+}
+
+/**
+ * Takes the jobs of the highest priority first. Within one priority, each partition gets an equal share,
+ * beginning with the one that was served longest ago, and a second pass spends what is left.
+ */
+export async function takeShares(claims: readonly Claim[], allowance: Allowance): Promise<void> {
+  const attempt = async <T>(claim: Claim, work: () => Promise<T>) =>
+    work().catch((error) => {
+      // Jobs that were locked before a failed read are delivered; the next request meets the error.
+      if (claim.taken.length === 0) claim.error = error;
+      return undefined;
+    });
+  let level = { priority: Number.POSITIVE_INFINITY, passes: 0, taken: 0 };
+  while (allowance.records > 0) {
+    const open = claims.filter(
+      (claim) => claim.error === undefined && (claim.queue.place.signal.aborted || claim.hasWork),
+    );
+    open.sort((one, other) => one.queue.lastServedMs - other.queue.lastServedMs);
+    const priorities: number[] = [];
+    for (const claim of open) {
+      claim.settings ??= claim.queue.jobs.settings;
+      const found = await attempt(claim, () =>
+        claim
+          .lookAhead(allowance)
+          .catch(failureOf)
+          .then(() => claim.priority),
+      );
+      priorities.push(found ?? Number.NEGATIVE_INFINITY);
+    }
+    const priority = Math.max(...priorities);
+    if (priority < level.priority) level = { priority, passes: 0, taken: -1 };
+    if (priority === Number.NEGATIVE_INFINITY || level.passes === 2 || level.taken === allowance.taken) return;
+    level = { ...level, passes: level.passes + 1, taken: allowance.taken };
+    const best = open.filter((_, at) => priorities[at] === priority);
+    for (const [at, claim] of best.entries()) {
+      if (allowance.records <= 0) return;
+      await attempt(claim, () => claim.take(Math.ceil(allowance.records / (best.length - at)), priority, allowance));
+    }
+  }
+}

@@ -1,0 +1,98 @@
+// Looks through a queue's unread backlog for records with a priority or an expiry. The queue reads ahead,
+// and so tracks more jobs, only as far as it finds some.
+
+import { trackedJobsMax, traitsOf } from "@varve/coordinators";
+import { failureOf, featureLevels, type Offset, type Steps } from "@varve/model";
+import { batchSize, lastOffsetOf, RecordReader } from "@varve/record";
+import { runInSteps } from "@varve/runtime";
+import { unreadable } from "../handlers/unreadable.ts";
+import { jobHeadersMax } from "./limits.ts";
+import type { QueueContext, QueuePlace } from "./queue-context.ts";
+
+const readBytes = 1_048_576;
+
+export class Scout {
+  /** After the last record with a priority above 0. */
+  priorityEnd = 0;
+  readonly #context: QueueContext;
+  readonly #place: QueuePlace;
+  readonly #readOffset: () => number;
+  #position = 0;
+  /** After the last record with an expiry, and the earliest of those that were unread. */
+  #expiries = { end: 0, firstMs: Number.POSITIVE_INFINITY };
+  #reading: Promise<void> | undefined;
+
+  constructor(context: QueueContext, place: QueuePlace, readOffset: () => number) {
+    this.#context = context;
+    this.#place = place;
+    this.#readOffset = readOffset;
+  }
+
+  /** It looks no further than the queue could follow. */
+  get hasUnread(): boolean {
+    const readOffset = this.#readOffset();
+    const end = Math.min(this.#place.leadership.lastStableOffset, readOffset + trackedJobsMax);
+    const isEnabled = this.#context.broker.metadata.image.featureLevel >= featureLevels.jobs;
+    return isEnabled && Math.max(this.#position, readOffset) < end;
+  }
+
+  /** Where the unread records end that may have expired. */
+  expiredEnd(nowMs: number): number {
+    return this.#expiries.firstMs <= nowMs ? this.#expiries.end : 0;
+  }
+
+  /** The read position has moved back. */
+  restart(): void {
+    this.#position = 0;
+  }
+
+  /** Reads one step, or waits for the read in progress. @throws {ClusterError} */
+  step(): Promise<void> {
+    this.#reading ??= this.#step().finally(() => {
+      this.#reading = undefined;
+    });
+    return this.#reading;
+  }
+
+  async #step(): Promise<void> {
+    const { partition, leadership } = this.#place;
+    const from = Math.max(this.#position, this.#readOffset());
+    this.#position = from;
+    if (this.#expiries.end <= this.#readOffset()) this.#expiries = { end: 0, firstMs: Number.POSITIVE_INFINITY };
+    const read = await Promise.resolve(partition.readCommitted(leadership, from as Offset, readBytes)).catch(
+      unreadable,
+    );
+    let next = leadership.lastStableOffset as number;
+    // The queue itself reports what cannot be read, when it gets there.
+    if ("kind" in read && read.kind === "damaged") next = read.resumeAt;
+    else if ("chunks" in read && read.chunks.length > 0)
+      next = await runInSteps(this.#context.broker.clock, this.#search(read.chunks));
+    if (this.#position === from) this.#position = next;
+  }
+
+  /** @returns the offset after the last batch. */
+  *#search(chunks: readonly Uint8Array[]): Steps<number> {
+    const reader = new RecordReader(this.#context.broker.compression);
+    const visit = () => {
+      if (reader.headerCount === 0 || reader.headerCount > jobHeadersMax) return;
+      const { priority, expiresMs } = traitsOf(reader.headers());
+      if (priority > 0) this.priorityEnd = Math.max(this.priorityEnd, reader.offset + 1);
+      if (expiresMs > 0)
+        this.#expiries = { end: reader.offset + 1, firstMs: Math.min(this.#expiries.firstMs, expiresMs) };
+    };
+    let next = 0;
+    for (const chunk of chunks) {
+      for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) {
+        next = lastOffsetOf(chunk, at) + 1;
+        try {
+          reader.open(chunk, at, { verify: false });
+          yield* reader.scan(visit);
+        } catch (error) {
+          failureOf(error);
+        }
+      }
+    }
+    reader.close();
+    return next;
+  }
+}

@@ -1,0 +1,87 @@
+// Changes to jobs that no worker makes: cancelling, purging, promoting and expiry.
+
+import type { JobChangeRequest, JobChangeResult, JobState } from "@varve/api";
+import type { Acknowledgements } from "./acknowledgements.ts";
+import type { JobEndings } from "./job-endings.ts";
+import type { JobStore } from "./job-store.ts";
+import type { Job } from "./job-table.ts";
+
+/** Jobs that one step of a purge looks at. */
+const purgeStepJobs = 4_096;
+
+export class JobEdits {
+  readonly #store: JobStore;
+  readonly #endings: JobEndings;
+  readonly #acks: Acknowledgements;
+
+  constructor(store: JobStore, endings: JobEndings, acks: Acknowledgements) {
+    this.#store = store;
+    this.#endings = endings;
+    this.#acks = acks;
+  }
+
+  /** @param offset below the read position. */
+  change(offset: number, action: JobChangeRequest["action"], nowMs: number): JobChangeResult {
+    const { index } = this.#store;
+    const job = index.table.get(offset);
+    if (job === undefined) return "finished";
+    if (action === "promote") {
+      if (job.state !== "delayed") return job.state;
+      index.makeDue(job, nowMs);
+      this.#store.touch(offset);
+      return "changed";
+    }
+    // A dead job's letter may be on its way.
+    if (job.state === "dead" || (job.state === "locked" && action === "cancel")) return job.state;
+    this.#remove(job, "cancelled");
+    this.#endings.count("cancelled", 1);
+    return "changed";
+  }
+
+  /**
+   * One step of removing the jobs in [start, end) that have one of the states.
+   * @returns their number, and where to continue.
+   */
+  purge(states: readonly JobState[], start: number, end: number): { readonly purged: number; readonly next: number } {
+    const { index, head } = this.#store;
+    let next = Math.min(end, head.readOffset);
+    let purged = 0;
+    let seen = 0;
+    for (const job of index.table.from(start)) {
+      if (job.offset >= end) break;
+      if (seen === purgeStepJobs) {
+        next = job.offset;
+        break;
+      }
+      seen += 1;
+      if (!states.includes(job.state) && !(job.state === "blocked" && states.includes("ready"))) continue;
+      this.#remove(job, "purged");
+      purged += 1;
+    }
+    this.#endings.count("purged", purged);
+    return { purged, next };
+  }
+
+  /** Counts jobs that a reset or a jump of the read position has dropped. */
+  countPurged(jobs: number): void {
+    this.#endings.count("purged", jobs);
+  }
+
+  /** Ends a step's worth of waiting jobs whose time has passed. */
+  expire(nowMs: number, isDeadLettered: boolean): void {
+    const { index } = this.#store;
+    let expired = 0;
+    for (const job of index.expired(nowMs)) {
+      expired += 1;
+      this.#store.touch(job.offset);
+      if (isDeadLettered) index.markDead(job, { cause: `the job expired at ${new Date(job.expiresMs).toISOString()}` });
+      else this.#remove(job, "expired");
+    }
+    this.#endings.count("expired", expired);
+  }
+
+  #remove(job: Job, ending: "cancelled" | "purged" | "expired"): void {
+    if (job.deliveryCount > 0) this.#acks.noteFailed(job);
+    this.#endings.finish(job, ending);
+  }
+}
