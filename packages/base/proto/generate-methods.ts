@@ -19,6 +19,7 @@ export const services: Readonly<Record<string, string>> = {
   "varve.v1.Security": "security",
   "varve.v1.Cluster": "cluster",
   "varve.v1.Coordination": "coordination",
+  "varve.v1.Catalog": "catalog",
   "grpc.health.v1.Health": "health",
 };
 

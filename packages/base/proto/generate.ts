@@ -19,6 +19,7 @@ const repository = fileURLToPath(new URL("../../..", import.meta.url));
 const outDirectory = fileURLToPath(new URL("src/", import.meta.url));
 const protoFiles = [
   "varve/v1/admin.proto",
+  "varve/v1/catalog.proto",
   "varve/v1/cluster.proto",
   "varve/v1/coordination.proto",
   "varve/v1/data.proto",
@@ -32,7 +33,7 @@ const protoFiles = [
 /** Its codecs are in packages/gateways/grpc, which loads on first use. */
 const recordsFile = "varve/v1/records.proto";
 /** Reflection does not show the traffic between nodes. */
-const peerFiles = /\/(?:cluster|coordination|metadata)\.proto$/;
+const peerFiles = /\/(?:catalog|cluster|coordination|metadata)\.proto$/;
 
 /** Returns the text of each generated file, by its absolute path. */
 export async function generate(): Promise<ReadonlyMap<string, string>> {

@@ -5,6 +5,8 @@ import type {
   BrokerQueueApi,
   BrokerRegistration,
   BrokerTransactionApi,
+  Catalog,
+  CatalogPeerApi,
   CoordinatorApi,
   FollowerMessage,
   HealthFinding,
@@ -40,6 +42,7 @@ import { RemovalReports } from "./appliers/removal-reports.ts";
 import { Repairs } from "./appliers/repairs.ts";
 import { TopicsApplier } from "./appliers/topics.ts";
 import { attempt } from "./attempt.ts";
+import { createCatalog } from "./catalog/catalog.ts";
 import { clientApi } from "./client-api.ts";
 import type { BrokerCluster, MetadataListener } from "./cluster.ts";
 import { type BrokerContext, brokerMetrics } from "./context.ts";
@@ -101,7 +104,10 @@ export interface Broker {
   groupApi(listener: ListenerId): CoordinatorApi;
   transactionApi(listener: ListenerId): BrokerTransactionApi;
   readonly queueApi: BrokerQueueApi;
+  /** For code inside the node. It checks no permissions. */
+  readonly catalog: Catalog;
   /** What other brokers call. */
+  readonly catalogPeerApi: CatalogPeerApi;
   readonly transactionPeerApi: TransactionPeerApi;
   readonly queuePeerApi: QueuePeerApi;
   /** Users, ACLs and quotas. It checks no permissions. */
@@ -268,9 +274,10 @@ export function createBroker(
   const localBounds = (ids: readonly PartitionId[]) => logBounds(partitions, ids);
   const bounds = { nodeId, clock, connect: cluster.connect, image: () => metadata.image, localBounds };
   const groups = groupCoordinator(context, logger, metrics, options.groups);
+  const catalog = createCatalog(context, logger, metrics, lifetime.signal);
   const transactions = createTransactions(context, groups, logger, metrics);
   const queues = createQueues(context, logger, metrics, new BoundsCache(bounds));
-  const coordinators = [groups, transactions, queues];
+  const coordinators = [groups, catalog, transactions, queues];
   const draining: DrainingOptions = {
     clock,
     nodeId,
@@ -318,6 +325,8 @@ export function createBroker(
     groupApi: (listener) => groupApi(context, groups, listener),
     transactionApi: transactions.api,
     queueApi: queues.api,
+    catalog: catalog.api,
+    catalogPeerApi: catalog.peerApi,
     transactionPeerApi: transactions.peerApi,
     queuePeerApi: queues.peerApi,
     security: securityStore(context),

@@ -49,7 +49,7 @@ export interface BrokerContext {
   readonly logs: LogStore;
   readonly partitions: Partitions;
   /** The locally applied metadata. */
-  readonly metadata: Pick<AppliedMetadata, "image" | "waitImage">;
+  readonly metadata: Pick<AppliedMetadata, "image" | "index" | "waitImage">;
   readonly link: ControllerLink;
   readonly membership: Membership;
   readonly peers: PeerLinks;

@@ -114,6 +114,7 @@ export class FakeController {
         healthFindings: unplayed,
         transactions: {} as never,
         queues: {} as never,
+        catalog: {} as never,
       },
       close: async () => {},
     });

@@ -125,6 +125,7 @@ export function connectTo(voters: readonly FakeVoter[]): ConnectPeer {
       healthFindings: unplayed,
       transactions: {} as never,
       queues: {} as never,
+      catalog: {} as never,
     },
     close: async () => {},
   });

@@ -45,6 +45,7 @@ function withPeers(
             healthFindings: async () => [],
             transactions: {} as never,
             queues: {} as never,
+            catalog: {} as never,
           },
         };
       },

@@ -20,6 +20,9 @@ export function peerApi({ quorum, controller, broker }: NodeRoles, describe: () 
       logBounds: async (ids) => requireRole(broker, "broker").logBounds(ids),
       logSizes: async (ids) => requireRole(broker, "broker").logSizes(ids),
       logPositions: async (queries) => requireRole(broker, "broker").logPositions(queries),
+      get catalog() {
+        return requireRole(broker, "broker").catalogPeerApi;
+      },
       get transactions() {
         return requireRole(broker, "broker").transactionPeerApi;
       },

@@ -4,6 +4,7 @@ export * from "./admin.ts";
 export * from "./balancing.ts";
 export * from "./broker-api.ts";
 export * from "./catalog.ts";
+export * from "./catalog-peers.ts";
 export * from "./cluster-api.ts";
 export * from "./controller-api.ts";
 export * from "./coordinator-api.ts";

@@ -4,6 +4,7 @@
 import type { ClusterError, FeatureLevelRange, NodeId, Offset, PartitionId } from "@varve/model";
 import type { HealthFinding } from "./admin.ts";
 import type { LogSizes } from "./balancing.ts";
+import type { CatalogPeerApi } from "./catalog-peers.ts";
 import type { ControllerApi } from "./controller-api.ts";
 import type { QueuePeerApi } from "./queue-peers.ts";
 import type { FollowerMessage, LeaderMessage } from "./replication.ts";
@@ -105,6 +106,8 @@ export interface NodeApi {
   /** Served by brokers from feature level 4, as is `queues`. */
   readonly transactions: TransactionPeerApi;
   readonly queues: QueuePeerApi;
+  /** Served by brokers from `featureLevels.catalog`. */
+  readonly catalog: CatalogPeerApi;
 }
 
 /** What a node serves to its peers. An `accept` method rejects a stream by throwing `ClusterError`. */

@@ -4,7 +4,7 @@ import { inertTopicConfigTable } from "./config/inert-topic-config.ts";
 import { configValueLengthMax, throttledReplicasTable } from "./config/throttled-replicas.ts";
 import { baseBatchBytesMax, parseTopicConfig } from "./config/topic-config.ts";
 import { ClusterError } from "./errors.ts";
-import { queueTopicName, transactionTopicName } from "./internal-topics.ts";
+import { catalogTopicName, queueTopicName, transactionTopicName } from "./internal-topics.ts";
 
 export const featureLevels = {
   /** Replicated logs. A cluster without a feature level record is at this level. */
@@ -83,6 +83,7 @@ const configGates: readonly ConfigGate[] = [
   // A coordinator cannot start without its compacted topic.
   { level: featureLevels.transactions, key: "cleanup.policy", value: "compact", topicName: transactionTopicName },
   { level: featureLevels.queues, key: "cleanup.policy", value: "compact", topicName: queueTopicName },
+  { level: featureLevels.catalog, key: "cleanup.policy", value: "compact", topicName: catalogTopicName },
   { level: featureLevels.queueRetention, key: "retention.strict" },
   { level: featureLevels.compaction, key: "cleanup.policy", value: "compact" },
   { level: featureLevels.compaction, key: "delete.retention.ms" },

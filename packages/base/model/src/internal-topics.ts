@@ -4,5 +4,11 @@
 export const offsetsTopicName = "__consumer_offsets";
 export const transactionTopicName = "__transaction_state";
 export const queueTopicName = "__share_group_state";
+export const catalogTopicName = "__varve_catalog";
 
-export const internalTopicNames: readonly string[] = [offsetsTopicName, transactionTopicName, queueTopicName];
+export const internalTopicNames: readonly string[] = [
+  offsetsTopicName,
+  transactionTopicName,
+  queueTopicName,
+  catalogTopicName,
+];

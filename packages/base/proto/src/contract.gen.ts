@@ -1460,6 +1460,282 @@ export interface TopicSummary {
   replicationFactor: number;
 }
 
+/**
+ * Lets the shard apply a write at most once.
+ */
+export interface CatalogAttemptInput {
+  nodeId?: number | undefined;
+  slot?: number | undefined;
+  brokerEpoch?: number | undefined;
+  sequence?: number | undefined;
+  /**
+   * Of the write's first attempt with an unknown outcome, or else `sequence`.
+   */
+  firstSequence?: number | undefined;
+}
+
+/**
+ * Lets the shard apply a write at most once.
+ */
+export interface CatalogAttempt {
+  nodeId: number;
+  slot: number;
+  brokerEpoch: number;
+  sequence: number;
+  /**
+   * Of the write's first attempt with an unknown outcome, or else `sequence`.
+   */
+  firstSequence: number;
+}
+
+export interface CatalogChangeInput {
+  /**
+   * "put", "delete" or "check".
+   */
+  kind?: string | undefined;
+  key?: string | undefined;
+  /**
+   * 0 requires that the key is absent.
+   */
+  ifVersion?: number | undefined;
+  value?: Uint8Array | undefined;
+  expiresAtMs?: number | undefined;
+  owner?: CatalogOwnershipInput | null | undefined;
+  _ifVersion?: "ifVersion" | undefined;
+  _expiresAtMs?: "expiresAtMs" | undefined;
+}
+
+export interface CatalogChange {
+  /**
+   * "put", "delete" or "check".
+   */
+  kind: string;
+  key: string;
+  /**
+   * 0 requires that the key is absent.
+   */
+  ifVersion?: number | undefined;
+  value: Uint8Array;
+  expiresAtMs?: number | undefined;
+  owner: CatalogOwnership | null;
+  _ifVersion?: "ifVersion" | undefined;
+  _expiresAtMs?: "expiresAtMs" | undefined;
+}
+
+export interface CatalogEntryInput {
+  key?: string | undefined;
+  value?: Uint8Array | undefined;
+  version?: number | undefined;
+  expiresAtMs?: number | undefined;
+  owner?: CatalogOwnershipInput | null | undefined;
+  releasedAtMs?: number | undefined;
+  _expiresAtMs?: "expiresAtMs" | undefined;
+  _releasedAtMs?: "releasedAtMs" | undefined;
+}
+
+export interface CatalogEntry {
+  key: string;
+  value: Uint8Array;
+  version: number;
+  expiresAtMs?: number | undefined;
+  owner: CatalogOwnership | null;
+  releasedAtMs?: number | undefined;
+  _expiresAtMs?: "expiresAtMs" | undefined;
+  _releasedAtMs?: "releasedAtMs" | undefined;
+}
+
+export interface CatalogOwnershipInput {
+  nodeId?: number | undefined;
+  epoch?: number | undefined;
+  /**
+   * Whether fencing the owner keeps the entry.
+   */
+  isReleased?: boolean | undefined;
+}
+
+export interface CatalogOwnership {
+  nodeId: number;
+  epoch: number;
+  /**
+   * Whether fencing the owner keeps the entry.
+   */
+  isReleased: boolean;
+}
+
+export interface CatalogTableInput {
+  name?: string | undefined;
+  /**
+   * "table" or "key".
+   */
+  shardBy?: string | undefined;
+  entriesMax?: number | undefined;
+  bytesMax?: number | undefined;
+}
+
+export interface CatalogTable {
+  name: string;
+  /**
+   * "table" or "key".
+   */
+  shardBy: string;
+  entriesMax: number;
+  bytesMax: number;
+}
+
+export interface CatalogUpdateInput {
+  key?: string | undefined;
+  version?: number | undefined;
+  /**
+   * Unset if the key was deleted.
+   */
+  entry?: CatalogEntryInput | null | undefined;
+  /**
+   * "write", "expiry" or "fencing".
+   */
+  cause?: string | undefined;
+}
+
+export interface CatalogUpdate {
+  key: string;
+  version: number;
+  /**
+   * Unset if the key was deleted.
+   */
+  entry: CatalogEntry | null;
+  /**
+   * "write", "expiry" or "fencing".
+   */
+  cause: string;
+}
+
+export interface PollCatalogRequestInput {
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+  table?: string | undefined;
+  prefix?: string | undefined;
+  /**
+   * The revision of the previous response. Unset starts a watch.
+   */
+  after?: number | undefined;
+  /**
+   * Whether to wait a few seconds if there are no updates.
+   */
+  mayWait?: boolean | undefined;
+  _after?: "after" | undefined;
+}
+
+export interface PollCatalogRequest {
+  topicId: Uint8Array;
+  partition: number;
+  table: string;
+  prefix: string;
+  /**
+   * The revision of the previous response. Unset starts a watch.
+   */
+  after?: number | undefined;
+  /**
+   * Whether to wait a few seconds if there are no updates.
+   */
+  mayWait: boolean;
+  _after?: "after" | undefined;
+}
+
+export interface PollCatalogResponseInput {
+  updates?: readonly CatalogUpdateInput[] | undefined;
+  /**
+   * Unset if the leader does not have the updates that follow `after`.
+   */
+  revision?: number | undefined;
+  _revision?: "revision" | undefined;
+}
+
+export interface PollCatalogResponse {
+  updates: readonly CatalogUpdate[];
+  /**
+   * Unset if the leader does not have the updates that follow `after`.
+   */
+  revision?: number | undefined;
+  _revision?: "revision" | undefined;
+}
+
+export interface ReadCatalogRequestInput {
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+  table?: string | undefined;
+  prefix?: string | undefined;
+  /**
+   * Selects only the key that equals the prefix.
+   */
+  isExact?: boolean | undefined;
+  after?: string | undefined;
+  limit?: number | undefined;
+}
+
+export interface ReadCatalogRequest {
+  topicId: Uint8Array;
+  partition: number;
+  table: string;
+  prefix: string;
+  /**
+   * Selects only the key that equals the prefix.
+   */
+  isExact: boolean;
+  after: string;
+  limit: number;
+}
+
+export interface ReadCatalogResponseInput {
+  entries?: readonly CatalogEntryInput[] | undefined;
+  more?: boolean | undefined;
+  /**
+   * The version of the last write to the table in this shard.
+   */
+  revision?: number | undefined;
+}
+
+export interface ReadCatalogResponse {
+  entries: readonly CatalogEntry[];
+  more: boolean;
+  /**
+   * The version of the last write to the table in this shard.
+   */
+  revision: number;
+}
+
+export interface WriteCatalogRequestInput {
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+  table?: CatalogTableInput | null | undefined;
+  changes?: readonly CatalogChangeInput[] | undefined;
+  attempt?: CatalogAttemptInput | null | undefined;
+}
+
+export interface WriteCatalogRequest {
+  topicId: Uint8Array;
+  partition: number;
+  table: CatalogTable | null;
+  changes: readonly CatalogChange[];
+  attempt: CatalogAttempt | null;
+}
+
+export interface WriteCatalogResponseInput {
+  /**
+   * 0 after a conflict.
+   */
+  version?: number | undefined;
+  conflictKey?: string | undefined;
+  current?: CatalogEntryInput | null | undefined;
+}
+
+export interface WriteCatalogResponse {
+  /**
+   * 0 after a conflict.
+   */
+  version: number;
+  conflictKey: string;
+  current: CatalogEntry | null;
+}
+
 export interface AllocateProducerIdsRequestInput {
 }
 
@@ -4224,6 +4500,10 @@ export interface BrokerRecordInput {
    * The data directory's generation in this incarnation. Absent below feature level 3.
    */
   generation?: GenerationInput | null | undefined;
+  /**
+   * How often this registration was fenced while the catalog existed, which needs feature level 5.
+   */
+  fencings?: number | undefined;
 }
 
 /**
@@ -4272,6 +4552,10 @@ export interface BrokerRecord {
    * The data directory's generation in this incarnation. Absent below feature level 3.
    */
   generation: Generation | null;
+  /**
+   * How often this registration was fenced while the catalog existed, which needs feature level 5.
+   */
+  fencings: number;
 }
 
 /**

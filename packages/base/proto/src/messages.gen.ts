@@ -7262,6 +7262,1418 @@ return {};
 };
 return AlterSettingsResponse;
 })();
+v1.CatalogOwnership = (function() {
+function CatalogOwnership(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+CatalogOwnership.prototype.nodeId = 0;
+CatalogOwnership.prototype.epoch = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+CatalogOwnership.prototype.isReleased = false;
+CatalogOwnership.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.nodeId != null && Object.hasOwnProperty.call(m, "nodeId"))
+w.uint32(8).int32(m.nodeId);
+if (m.epoch != null && Object.hasOwnProperty.call(m, "epoch"))
+w.uint32(16).int64(m.epoch);
+if (m.isReleased != null && Object.hasOwnProperty.call(m, "isReleased"))
+w.uint32(24).bool(m.isReleased);
+return w;
+};
+CatalogOwnership.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CatalogOwnership();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.nodeId = r.int32();
+break;
+}
+case 2: {
+m.epoch = r.int64();
+break;
+}
+case 3: {
+m.isReleased = r.bool();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+CatalogOwnership.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.nodeId = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.epoch = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.epoch = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.isReleased = false;
+}
+if (m.nodeId != null && Object.hasOwnProperty.call(m, "nodeId")) {
+d.nodeId = m.nodeId;
+}
+if (m.epoch != null && Object.hasOwnProperty.call(m, "epoch")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.epoch = typeof m.epoch === "number" ? BigInt(m.epoch) : $util.Long.fromBits(m.epoch.low >>> 0, m.epoch.high >>> 0, false).toBigInt();
+else if (typeof m.epoch === "number")
+d.epoch = o.longs === String ? String(m.epoch) : m.epoch;
+else
+d.epoch = o.longs === String ? $util.Long.prototype.toString.call(m.epoch) : o.longs === Number ? new $util.LongBits(m.epoch.low >>> 0, m.epoch.high >>> 0).toNumber() : m.epoch;
+}
+if (m.isReleased != null && Object.hasOwnProperty.call(m, "isReleased")) {
+d.isReleased = m.isReleased;
+}
+return d;
+};
+return CatalogOwnership;
+})();
+v1.CatalogEntry = (function() {
+function CatalogEntry(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+CatalogEntry.prototype.key = "";
+CatalogEntry.prototype.value = $util.newBuffer([]);
+CatalogEntry.prototype.version = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+CatalogEntry.prototype.expiresAtMs = null;
+CatalogEntry.prototype.owner = null;
+CatalogEntry.prototype.releasedAtMs = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(CatalogEntry.prototype, "_expiresAtMs", {
+get: $util.oneOfGetter($oneOfFields = ["expiresAtMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(CatalogEntry.prototype, "_releasedAtMs", {
+get: $util.oneOfGetter($oneOfFields = ["releasedAtMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+CatalogEntry.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.key != null && Object.hasOwnProperty.call(m, "key"))
+w.uint32(10).string(m.key);
+if (m.value != null && Object.hasOwnProperty.call(m, "value"))
+w.uint32(18).bytes(m.value);
+if (m.version != null && Object.hasOwnProperty.call(m, "version"))
+w.uint32(24).int64(m.version);
+if (m.expiresAtMs != null && Object.hasOwnProperty.call(m, "expiresAtMs"))
+w.uint32(32).int64(m.expiresAtMs);
+if (m.owner != null && Object.hasOwnProperty.call(m, "owner"))
+$root.varve.v1.CatalogOwnership.encode(m.owner, w.uint32(42).fork(), q + 1).ldelim();
+if (m.releasedAtMs != null && Object.hasOwnProperty.call(m, "releasedAtMs"))
+w.uint32(48).int64(m.releasedAtMs);
+return w;
+};
+CatalogEntry.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CatalogEntry();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.key = r.string();
+break;
+}
+case 2: {
+m.value = r.bytes();
+break;
+}
+case 3: {
+m.version = r.int64();
+break;
+}
+case 4: {
+m.expiresAtMs = r.int64();
+break;
+}
+case 5: {
+m.owner = $root.varve.v1.CatalogOwnership.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 6: {
+m.releasedAtMs = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+CatalogEntry.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.key = "";
+if (o.bytes === String)
+d.value = "";
+else {
+d.value = [];
+if (o.bytes !== Array)
+d.value = $util.newBuffer(d.value);
+}
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.version = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.version = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.owner = null;
+}
+if (m.key != null && Object.hasOwnProperty.call(m, "key")) {
+d.key = m.key;
+}
+if (m.value != null && Object.hasOwnProperty.call(m, "value")) {
+d.value = o.bytes === String ? $util.base64.encode(m.value, 0, m.value.length) : o.bytes === Array ? Array.prototype.slice.call(m.value) : m.value;
+}
+if (m.version != null && Object.hasOwnProperty.call(m, "version")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.version = typeof m.version === "number" ? BigInt(m.version) : $util.Long.fromBits(m.version.low >>> 0, m.version.high >>> 0, false).toBigInt();
+else if (typeof m.version === "number")
+d.version = o.longs === String ? String(m.version) : m.version;
+else
+d.version = o.longs === String ? $util.Long.prototype.toString.call(m.version) : o.longs === Number ? new $util.LongBits(m.version.low >>> 0, m.version.high >>> 0).toNumber() : m.version;
+}
+if (m.expiresAtMs != null && Object.hasOwnProperty.call(m, "expiresAtMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.expiresAtMs = typeof m.expiresAtMs === "number" ? BigInt(m.expiresAtMs) : $util.Long.fromBits(m.expiresAtMs.low >>> 0, m.expiresAtMs.high >>> 0, false).toBigInt();
+else if (typeof m.expiresAtMs === "number")
+d.expiresAtMs = o.longs === String ? String(m.expiresAtMs) : m.expiresAtMs;
+else
+d.expiresAtMs = o.longs === String ? $util.Long.prototype.toString.call(m.expiresAtMs) : o.longs === Number ? new $util.LongBits(m.expiresAtMs.low >>> 0, m.expiresAtMs.high >>> 0).toNumber() : m.expiresAtMs;
+if (o.oneofs)
+d._expiresAtMs = "expiresAtMs";
+}
+if (m.owner != null && Object.hasOwnProperty.call(m, "owner")) {
+d.owner = $root.varve.v1.CatalogOwnership.toObject(m.owner, o, q + 1);
+}
+if (m.releasedAtMs != null && Object.hasOwnProperty.call(m, "releasedAtMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.releasedAtMs = typeof m.releasedAtMs === "number" ? BigInt(m.releasedAtMs) : $util.Long.fromBits(m.releasedAtMs.low >>> 0, m.releasedAtMs.high >>> 0, false).toBigInt();
+else if (typeof m.releasedAtMs === "number")
+d.releasedAtMs = o.longs === String ? String(m.releasedAtMs) : m.releasedAtMs;
+else
+d.releasedAtMs = o.longs === String ? $util.Long.prototype.toString.call(m.releasedAtMs) : o.longs === Number ? new $util.LongBits(m.releasedAtMs.low >>> 0, m.releasedAtMs.high >>> 0).toNumber() : m.releasedAtMs;
+if (o.oneofs)
+d._releasedAtMs = "releasedAtMs";
+}
+return d;
+};
+return CatalogEntry;
+})();
+v1.ReadCatalogRequest = (function() {
+function ReadCatalogRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ReadCatalogRequest.prototype.topicId = $util.newBuffer([]);
+ReadCatalogRequest.prototype.partition = 0;
+ReadCatalogRequest.prototype.table = "";
+ReadCatalogRequest.prototype.prefix = "";
+ReadCatalogRequest.prototype.isExact = false;
+ReadCatalogRequest.prototype.after = "";
+ReadCatalogRequest.prototype.limit = 0;
+ReadCatalogRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(10).bytes(m.topicId);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(16).int32(m.partition);
+if (m.table != null && Object.hasOwnProperty.call(m, "table"))
+w.uint32(26).string(m.table);
+if (m.prefix != null && Object.hasOwnProperty.call(m, "prefix"))
+w.uint32(34).string(m.prefix);
+if (m.isExact != null && Object.hasOwnProperty.call(m, "isExact"))
+w.uint32(40).bool(m.isExact);
+if (m.after != null && Object.hasOwnProperty.call(m, "after"))
+w.uint32(50).string(m.after);
+if (m.limit != null && Object.hasOwnProperty.call(m, "limit"))
+w.uint32(56).int32(m.limit);
+return w;
+};
+ReadCatalogRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReadCatalogRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topicId = r.bytes();
+break;
+}
+case 2: {
+m.partition = r.int32();
+break;
+}
+case 3: {
+m.table = r.string();
+break;
+}
+case 4: {
+m.prefix = r.string();
+break;
+}
+case 5: {
+m.isExact = r.bool();
+break;
+}
+case 6: {
+m.after = r.string();
+break;
+}
+case 7: {
+m.limit = r.int32();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ReadCatalogRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.partition = 0;
+d.table = "";
+d.prefix = "";
+d.isExact = false;
+d.after = "";
+d.limit = 0;
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.table != null && Object.hasOwnProperty.call(m, "table")) {
+d.table = m.table;
+}
+if (m.prefix != null && Object.hasOwnProperty.call(m, "prefix")) {
+d.prefix = m.prefix;
+}
+if (m.isExact != null && Object.hasOwnProperty.call(m, "isExact")) {
+d.isExact = m.isExact;
+}
+if (m.after != null && Object.hasOwnProperty.call(m, "after")) {
+d.after = m.after;
+}
+if (m.limit != null && Object.hasOwnProperty.call(m, "limit")) {
+d.limit = m.limit;
+}
+return d;
+};
+return ReadCatalogRequest;
+})();
+v1.ReadCatalogResponse = (function() {
+function ReadCatalogResponse(p) {
+this.entries = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ReadCatalogResponse.prototype.entries = $util.emptyArray;
+ReadCatalogResponse.prototype.more = false;
+ReadCatalogResponse.prototype.revision = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+ReadCatalogResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.entries != null && m.entries.length) {
+for (var i = 0; i < m.entries.length; ++i)
+$root.varve.v1.CatalogEntry.encode(m.entries[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+if (m.more != null && Object.hasOwnProperty.call(m, "more"))
+w.uint32(16).bool(m.more);
+if (m.revision != null && Object.hasOwnProperty.call(m, "revision"))
+w.uint32(24).int64(m.revision);
+return w;
+};
+ReadCatalogResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReadCatalogResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.entries && m.entries.length))
+m.entries = [];
+m.entries.push($root.varve.v1.CatalogEntry.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 2: {
+m.more = r.bool();
+break;
+}
+case 3: {
+m.revision = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ReadCatalogResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.entries = [];
+}
+if (o.defaults) {
+d.more = false;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.revision = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.revision = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.entries && m.entries.length) {
+d.entries = [];
+for (var j = 0; j < m.entries.length; ++j) {
+d.entries[j] = $root.varve.v1.CatalogEntry.toObject(m.entries[j], o, q + 1);
+}
+}
+if (m.more != null && Object.hasOwnProperty.call(m, "more")) {
+d.more = m.more;
+}
+if (m.revision != null && Object.hasOwnProperty.call(m, "revision")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.revision = typeof m.revision === "number" ? BigInt(m.revision) : $util.Long.fromBits(m.revision.low >>> 0, m.revision.high >>> 0, false).toBigInt();
+else if (typeof m.revision === "number")
+d.revision = o.longs === String ? String(m.revision) : m.revision;
+else
+d.revision = o.longs === String ? $util.Long.prototype.toString.call(m.revision) : o.longs === Number ? new $util.LongBits(m.revision.low >>> 0, m.revision.high >>> 0).toNumber() : m.revision;
+}
+return d;
+};
+return ReadCatalogResponse;
+})();
+v1.CatalogTable = (function() {
+function CatalogTable(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+CatalogTable.prototype.name = "";
+CatalogTable.prototype.shardBy = "";
+CatalogTable.prototype.entriesMax = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+CatalogTable.prototype.bytesMax = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+CatalogTable.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.name != null && Object.hasOwnProperty.call(m, "name"))
+w.uint32(10).string(m.name);
+if (m.shardBy != null && Object.hasOwnProperty.call(m, "shardBy"))
+w.uint32(18).string(m.shardBy);
+if (m.entriesMax != null && Object.hasOwnProperty.call(m, "entriesMax"))
+w.uint32(24).int64(m.entriesMax);
+if (m.bytesMax != null && Object.hasOwnProperty.call(m, "bytesMax"))
+w.uint32(32).int64(m.bytesMax);
+return w;
+};
+CatalogTable.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CatalogTable();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.name = r.string();
+break;
+}
+case 2: {
+m.shardBy = r.string();
+break;
+}
+case 3: {
+m.entriesMax = r.int64();
+break;
+}
+case 4: {
+m.bytesMax = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+CatalogTable.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.name = "";
+d.shardBy = "";
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.entriesMax = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.entriesMax = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.bytesMax = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.bytesMax = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.name != null && Object.hasOwnProperty.call(m, "name")) {
+d.name = m.name;
+}
+if (m.shardBy != null && Object.hasOwnProperty.call(m, "shardBy")) {
+d.shardBy = m.shardBy;
+}
+if (m.entriesMax != null && Object.hasOwnProperty.call(m, "entriesMax")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.entriesMax = typeof m.entriesMax === "number" ? BigInt(m.entriesMax) : $util.Long.fromBits(m.entriesMax.low >>> 0, m.entriesMax.high >>> 0, false).toBigInt();
+else if (typeof m.entriesMax === "number")
+d.entriesMax = o.longs === String ? String(m.entriesMax) : m.entriesMax;
+else
+d.entriesMax = o.longs === String ? $util.Long.prototype.toString.call(m.entriesMax) : o.longs === Number ? new $util.LongBits(m.entriesMax.low >>> 0, m.entriesMax.high >>> 0).toNumber() : m.entriesMax;
+}
+if (m.bytesMax != null && Object.hasOwnProperty.call(m, "bytesMax")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.bytesMax = typeof m.bytesMax === "number" ? BigInt(m.bytesMax) : $util.Long.fromBits(m.bytesMax.low >>> 0, m.bytesMax.high >>> 0, false).toBigInt();
+else if (typeof m.bytesMax === "number")
+d.bytesMax = o.longs === String ? String(m.bytesMax) : m.bytesMax;
+else
+d.bytesMax = o.longs === String ? $util.Long.prototype.toString.call(m.bytesMax) : o.longs === Number ? new $util.LongBits(m.bytesMax.low >>> 0, m.bytesMax.high >>> 0).toNumber() : m.bytesMax;
+}
+return d;
+};
+return CatalogTable;
+})();
+v1.CatalogChange = (function() {
+function CatalogChange(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+CatalogChange.prototype.kind = "";
+CatalogChange.prototype.key = "";
+CatalogChange.prototype.ifVersion = null;
+CatalogChange.prototype.value = $util.newBuffer([]);
+CatalogChange.prototype.expiresAtMs = null;
+CatalogChange.prototype.owner = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(CatalogChange.prototype, "_ifVersion", {
+get: $util.oneOfGetter($oneOfFields = ["ifVersion"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(CatalogChange.prototype, "_expiresAtMs", {
+get: $util.oneOfGetter($oneOfFields = ["expiresAtMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+CatalogChange.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.kind != null && Object.hasOwnProperty.call(m, "kind"))
+w.uint32(10).string(m.kind);
+if (m.key != null && Object.hasOwnProperty.call(m, "key"))
+w.uint32(18).string(m.key);
+if (m.ifVersion != null && Object.hasOwnProperty.call(m, "ifVersion"))
+w.uint32(24).int64(m.ifVersion);
+if (m.value != null && Object.hasOwnProperty.call(m, "value"))
+w.uint32(34).bytes(m.value);
+if (m.expiresAtMs != null && Object.hasOwnProperty.call(m, "expiresAtMs"))
+w.uint32(40).int64(m.expiresAtMs);
+if (m.owner != null && Object.hasOwnProperty.call(m, "owner"))
+$root.varve.v1.CatalogOwnership.encode(m.owner, w.uint32(50).fork(), q + 1).ldelim();
+return w;
+};
+CatalogChange.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CatalogChange();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.kind = r.string();
+break;
+}
+case 2: {
+m.key = r.string();
+break;
+}
+case 3: {
+m.ifVersion = r.int64();
+break;
+}
+case 4: {
+m.value = r.bytes();
+break;
+}
+case 5: {
+m.expiresAtMs = r.int64();
+break;
+}
+case 6: {
+m.owner = $root.varve.v1.CatalogOwnership.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+CatalogChange.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.kind = "";
+d.key = "";
+if (o.bytes === String)
+d.value = "";
+else {
+d.value = [];
+if (o.bytes !== Array)
+d.value = $util.newBuffer(d.value);
+}
+d.owner = null;
+}
+if (m.kind != null && Object.hasOwnProperty.call(m, "kind")) {
+d.kind = m.kind;
+}
+if (m.key != null && Object.hasOwnProperty.call(m, "key")) {
+d.key = m.key;
+}
+if (m.ifVersion != null && Object.hasOwnProperty.call(m, "ifVersion")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.ifVersion = typeof m.ifVersion === "number" ? BigInt(m.ifVersion) : $util.Long.fromBits(m.ifVersion.low >>> 0, m.ifVersion.high >>> 0, false).toBigInt();
+else if (typeof m.ifVersion === "number")
+d.ifVersion = o.longs === String ? String(m.ifVersion) : m.ifVersion;
+else
+d.ifVersion = o.longs === String ? $util.Long.prototype.toString.call(m.ifVersion) : o.longs === Number ? new $util.LongBits(m.ifVersion.low >>> 0, m.ifVersion.high >>> 0).toNumber() : m.ifVersion;
+if (o.oneofs)
+d._ifVersion = "ifVersion";
+}
+if (m.value != null && Object.hasOwnProperty.call(m, "value")) {
+d.value = o.bytes === String ? $util.base64.encode(m.value, 0, m.value.length) : o.bytes === Array ? Array.prototype.slice.call(m.value) : m.value;
+}
+if (m.expiresAtMs != null && Object.hasOwnProperty.call(m, "expiresAtMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.expiresAtMs = typeof m.expiresAtMs === "number" ? BigInt(m.expiresAtMs) : $util.Long.fromBits(m.expiresAtMs.low >>> 0, m.expiresAtMs.high >>> 0, false).toBigInt();
+else if (typeof m.expiresAtMs === "number")
+d.expiresAtMs = o.longs === String ? String(m.expiresAtMs) : m.expiresAtMs;
+else
+d.expiresAtMs = o.longs === String ? $util.Long.prototype.toString.call(m.expiresAtMs) : o.longs === Number ? new $util.LongBits(m.expiresAtMs.low >>> 0, m.expiresAtMs.high >>> 0).toNumber() : m.expiresAtMs;
+if (o.oneofs)
+d._expiresAtMs = "expiresAtMs";
+}
+if (m.owner != null && Object.hasOwnProperty.call(m, "owner")) {
+d.owner = $root.varve.v1.CatalogOwnership.toObject(m.owner, o, q + 1);
+}
+return d;
+};
+return CatalogChange;
+})();
+v1.CatalogAttempt = (function() {
+function CatalogAttempt(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+CatalogAttempt.prototype.nodeId = 0;
+CatalogAttempt.prototype.slot = 0;
+CatalogAttempt.prototype.brokerEpoch = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+CatalogAttempt.prototype.sequence = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+CatalogAttempt.prototype.firstSequence = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+CatalogAttempt.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.nodeId != null && Object.hasOwnProperty.call(m, "nodeId"))
+w.uint32(8).int32(m.nodeId);
+if (m.slot != null && Object.hasOwnProperty.call(m, "slot"))
+w.uint32(16).int32(m.slot);
+if (m.brokerEpoch != null && Object.hasOwnProperty.call(m, "brokerEpoch"))
+w.uint32(24).int64(m.brokerEpoch);
+if (m.sequence != null && Object.hasOwnProperty.call(m, "sequence"))
+w.uint32(32).int64(m.sequence);
+if (m.firstSequence != null && Object.hasOwnProperty.call(m, "firstSequence"))
+w.uint32(40).int64(m.firstSequence);
+return w;
+};
+CatalogAttempt.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CatalogAttempt();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.nodeId = r.int32();
+break;
+}
+case 2: {
+m.slot = r.int32();
+break;
+}
+case 3: {
+m.brokerEpoch = r.int64();
+break;
+}
+case 4: {
+m.sequence = r.int64();
+break;
+}
+case 5: {
+m.firstSequence = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+CatalogAttempt.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.nodeId = 0;
+d.slot = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.brokerEpoch = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.brokerEpoch = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.sequence = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.sequence = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.firstSequence = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.firstSequence = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.nodeId != null && Object.hasOwnProperty.call(m, "nodeId")) {
+d.nodeId = m.nodeId;
+}
+if (m.slot != null && Object.hasOwnProperty.call(m, "slot")) {
+d.slot = m.slot;
+}
+if (m.brokerEpoch != null && Object.hasOwnProperty.call(m, "brokerEpoch")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.brokerEpoch = typeof m.brokerEpoch === "number" ? BigInt(m.brokerEpoch) : $util.Long.fromBits(m.brokerEpoch.low >>> 0, m.brokerEpoch.high >>> 0, false).toBigInt();
+else if (typeof m.brokerEpoch === "number")
+d.brokerEpoch = o.longs === String ? String(m.brokerEpoch) : m.brokerEpoch;
+else
+d.brokerEpoch = o.longs === String ? $util.Long.prototype.toString.call(m.brokerEpoch) : o.longs === Number ? new $util.LongBits(m.brokerEpoch.low >>> 0, m.brokerEpoch.high >>> 0).toNumber() : m.brokerEpoch;
+}
+if (m.sequence != null && Object.hasOwnProperty.call(m, "sequence")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.sequence = typeof m.sequence === "number" ? BigInt(m.sequence) : $util.Long.fromBits(m.sequence.low >>> 0, m.sequence.high >>> 0, false).toBigInt();
+else if (typeof m.sequence === "number")
+d.sequence = o.longs === String ? String(m.sequence) : m.sequence;
+else
+d.sequence = o.longs === String ? $util.Long.prototype.toString.call(m.sequence) : o.longs === Number ? new $util.LongBits(m.sequence.low >>> 0, m.sequence.high >>> 0).toNumber() : m.sequence;
+}
+if (m.firstSequence != null && Object.hasOwnProperty.call(m, "firstSequence")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.firstSequence = typeof m.firstSequence === "number" ? BigInt(m.firstSequence) : $util.Long.fromBits(m.firstSequence.low >>> 0, m.firstSequence.high >>> 0, false).toBigInt();
+else if (typeof m.firstSequence === "number")
+d.firstSequence = o.longs === String ? String(m.firstSequence) : m.firstSequence;
+else
+d.firstSequence = o.longs === String ? $util.Long.prototype.toString.call(m.firstSequence) : o.longs === Number ? new $util.LongBits(m.firstSequence.low >>> 0, m.firstSequence.high >>> 0).toNumber() : m.firstSequence;
+}
+return d;
+};
+return CatalogAttempt;
+})();
+v1.WriteCatalogRequest = (function() {
+function WriteCatalogRequest(p) {
+this.changes = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+WriteCatalogRequest.prototype.topicId = $util.newBuffer([]);
+WriteCatalogRequest.prototype.partition = 0;
+WriteCatalogRequest.prototype.table = null;
+WriteCatalogRequest.prototype.changes = $util.emptyArray;
+WriteCatalogRequest.prototype.attempt = null;
+WriteCatalogRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(10).bytes(m.topicId);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(16).int32(m.partition);
+if (m.table != null && Object.hasOwnProperty.call(m, "table"))
+$root.varve.v1.CatalogTable.encode(m.table, w.uint32(26).fork(), q + 1).ldelim();
+if (m.changes != null && m.changes.length) {
+for (var i = 0; i < m.changes.length; ++i)
+$root.varve.v1.CatalogChange.encode(m.changes[i], w.uint32(34).fork(), q + 1).ldelim();
+}
+if (m.attempt != null && Object.hasOwnProperty.call(m, "attempt"))
+$root.varve.v1.CatalogAttempt.encode(m.attempt, w.uint32(42).fork(), q + 1).ldelim();
+return w;
+};
+WriteCatalogRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.WriteCatalogRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topicId = r.bytes();
+break;
+}
+case 2: {
+m.partition = r.int32();
+break;
+}
+case 3: {
+m.table = $root.varve.v1.CatalogTable.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 4: {
+if (!(m.changes && m.changes.length))
+m.changes = [];
+m.changes.push($root.varve.v1.CatalogChange.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 5: {
+m.attempt = $root.varve.v1.CatalogAttempt.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+WriteCatalogRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.changes = [];
+}
+if (o.defaults) {
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.partition = 0;
+d.table = null;
+d.attempt = null;
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.table != null && Object.hasOwnProperty.call(m, "table")) {
+d.table = $root.varve.v1.CatalogTable.toObject(m.table, o, q + 1);
+}
+if (m.changes && m.changes.length) {
+d.changes = [];
+for (var j = 0; j < m.changes.length; ++j) {
+d.changes[j] = $root.varve.v1.CatalogChange.toObject(m.changes[j], o, q + 1);
+}
+}
+if (m.attempt != null && Object.hasOwnProperty.call(m, "attempt")) {
+d.attempt = $root.varve.v1.CatalogAttempt.toObject(m.attempt, o, q + 1);
+}
+return d;
+};
+return WriteCatalogRequest;
+})();
+v1.WriteCatalogResponse = (function() {
+function WriteCatalogResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+WriteCatalogResponse.prototype.version = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+WriteCatalogResponse.prototype.conflictKey = "";
+WriteCatalogResponse.prototype.current = null;
+WriteCatalogResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.version != null && Object.hasOwnProperty.call(m, "version"))
+w.uint32(8).int64(m.version);
+if (m.conflictKey != null && Object.hasOwnProperty.call(m, "conflictKey"))
+w.uint32(18).string(m.conflictKey);
+if (m.current != null && Object.hasOwnProperty.call(m, "current"))
+$root.varve.v1.CatalogEntry.encode(m.current, w.uint32(26).fork(), q + 1).ldelim();
+return w;
+};
+WriteCatalogResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.WriteCatalogResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.version = r.int64();
+break;
+}
+case 2: {
+m.conflictKey = r.string();
+break;
+}
+case 3: {
+m.current = $root.varve.v1.CatalogEntry.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+WriteCatalogResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.version = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.version = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.conflictKey = "";
+d.current = null;
+}
+if (m.version != null && Object.hasOwnProperty.call(m, "version")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.version = typeof m.version === "number" ? BigInt(m.version) : $util.Long.fromBits(m.version.low >>> 0, m.version.high >>> 0, false).toBigInt();
+else if (typeof m.version === "number")
+d.version = o.longs === String ? String(m.version) : m.version;
+else
+d.version = o.longs === String ? $util.Long.prototype.toString.call(m.version) : o.longs === Number ? new $util.LongBits(m.version.low >>> 0, m.version.high >>> 0).toNumber() : m.version;
+}
+if (m.conflictKey != null && Object.hasOwnProperty.call(m, "conflictKey")) {
+d.conflictKey = m.conflictKey;
+}
+if (m.current != null && Object.hasOwnProperty.call(m, "current")) {
+d.current = $root.varve.v1.CatalogEntry.toObject(m.current, o, q + 1);
+}
+return d;
+};
+return WriteCatalogResponse;
+})();
+v1.PollCatalogRequest = (function() {
+function PollCatalogRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+PollCatalogRequest.prototype.topicId = $util.newBuffer([]);
+PollCatalogRequest.prototype.partition = 0;
+PollCatalogRequest.prototype.table = "";
+PollCatalogRequest.prototype.prefix = "";
+PollCatalogRequest.prototype.after = null;
+PollCatalogRequest.prototype.mayWait = false;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(PollCatalogRequest.prototype, "_after", {
+get: $util.oneOfGetter($oneOfFields = ["after"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+PollCatalogRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(10).bytes(m.topicId);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(16).int32(m.partition);
+if (m.table != null && Object.hasOwnProperty.call(m, "table"))
+w.uint32(26).string(m.table);
+if (m.prefix != null && Object.hasOwnProperty.call(m, "prefix"))
+w.uint32(34).string(m.prefix);
+if (m.after != null && Object.hasOwnProperty.call(m, "after"))
+w.uint32(40).int64(m.after);
+if (m.mayWait != null && Object.hasOwnProperty.call(m, "mayWait"))
+w.uint32(48).bool(m.mayWait);
+return w;
+};
+PollCatalogRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PollCatalogRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topicId = r.bytes();
+break;
+}
+case 2: {
+m.partition = r.int32();
+break;
+}
+case 3: {
+m.table = r.string();
+break;
+}
+case 4: {
+m.prefix = r.string();
+break;
+}
+case 5: {
+m.after = r.int64();
+break;
+}
+case 6: {
+m.mayWait = r.bool();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+PollCatalogRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.partition = 0;
+d.table = "";
+d.prefix = "";
+d.mayWait = false;
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.table != null && Object.hasOwnProperty.call(m, "table")) {
+d.table = m.table;
+}
+if (m.prefix != null && Object.hasOwnProperty.call(m, "prefix")) {
+d.prefix = m.prefix;
+}
+if (m.after != null && Object.hasOwnProperty.call(m, "after")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.after = typeof m.after === "number" ? BigInt(m.after) : $util.Long.fromBits(m.after.low >>> 0, m.after.high >>> 0, false).toBigInt();
+else if (typeof m.after === "number")
+d.after = o.longs === String ? String(m.after) : m.after;
+else
+d.after = o.longs === String ? $util.Long.prototype.toString.call(m.after) : o.longs === Number ? new $util.LongBits(m.after.low >>> 0, m.after.high >>> 0).toNumber() : m.after;
+if (o.oneofs)
+d._after = "after";
+}
+if (m.mayWait != null && Object.hasOwnProperty.call(m, "mayWait")) {
+d.mayWait = m.mayWait;
+}
+return d;
+};
+return PollCatalogRequest;
+})();
+v1.CatalogUpdate = (function() {
+function CatalogUpdate(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+CatalogUpdate.prototype.key = "";
+CatalogUpdate.prototype.version = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+CatalogUpdate.prototype.entry = null;
+CatalogUpdate.prototype.cause = "";
+CatalogUpdate.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.key != null && Object.hasOwnProperty.call(m, "key"))
+w.uint32(10).string(m.key);
+if (m.version != null && Object.hasOwnProperty.call(m, "version"))
+w.uint32(16).int64(m.version);
+if (m.entry != null && Object.hasOwnProperty.call(m, "entry"))
+$root.varve.v1.CatalogEntry.encode(m.entry, w.uint32(26).fork(), q + 1).ldelim();
+if (m.cause != null && Object.hasOwnProperty.call(m, "cause"))
+w.uint32(34).string(m.cause);
+return w;
+};
+CatalogUpdate.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CatalogUpdate();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.key = r.string();
+break;
+}
+case 2: {
+m.version = r.int64();
+break;
+}
+case 3: {
+m.entry = $root.varve.v1.CatalogEntry.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 4: {
+m.cause = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+CatalogUpdate.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.key = "";
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.version = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.version = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.entry = null;
+d.cause = "";
+}
+if (m.key != null && Object.hasOwnProperty.call(m, "key")) {
+d.key = m.key;
+}
+if (m.version != null && Object.hasOwnProperty.call(m, "version")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.version = typeof m.version === "number" ? BigInt(m.version) : $util.Long.fromBits(m.version.low >>> 0, m.version.high >>> 0, false).toBigInt();
+else if (typeof m.version === "number")
+d.version = o.longs === String ? String(m.version) : m.version;
+else
+d.version = o.longs === String ? $util.Long.prototype.toString.call(m.version) : o.longs === Number ? new $util.LongBits(m.version.low >>> 0, m.version.high >>> 0).toNumber() : m.version;
+}
+if (m.entry != null && Object.hasOwnProperty.call(m, "entry")) {
+d.entry = $root.varve.v1.CatalogEntry.toObject(m.entry, o, q + 1);
+}
+if (m.cause != null && Object.hasOwnProperty.call(m, "cause")) {
+d.cause = m.cause;
+}
+return d;
+};
+return CatalogUpdate;
+})();
+v1.PollCatalogResponse = (function() {
+function PollCatalogResponse(p) {
+this.updates = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+PollCatalogResponse.prototype.updates = $util.emptyArray;
+PollCatalogResponse.prototype.revision = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(PollCatalogResponse.prototype, "_revision", {
+get: $util.oneOfGetter($oneOfFields = ["revision"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+PollCatalogResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.updates != null && m.updates.length) {
+for (var i = 0; i < m.updates.length; ++i)
+$root.varve.v1.CatalogUpdate.encode(m.updates[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+if (m.revision != null && Object.hasOwnProperty.call(m, "revision"))
+w.uint32(16).int64(m.revision);
+return w;
+};
+PollCatalogResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PollCatalogResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.updates && m.updates.length))
+m.updates = [];
+m.updates.push($root.varve.v1.CatalogUpdate.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 2: {
+m.revision = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+PollCatalogResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.updates = [];
+}
+if (m.updates && m.updates.length) {
+d.updates = [];
+for (var j = 0; j < m.updates.length; ++j) {
+d.updates[j] = $root.varve.v1.CatalogUpdate.toObject(m.updates[j], o, q + 1);
+}
+}
+if (m.revision != null && Object.hasOwnProperty.call(m, "revision")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.revision = typeof m.revision === "number" ? BigInt(m.revision) : $util.Long.fromBits(m.revision.low >>> 0, m.revision.high >>> 0, false).toBigInt();
+else if (typeof m.revision === "number")
+d.revision = o.longs === String ? String(m.revision) : m.revision;
+else
+d.revision = o.longs === String ? $util.Long.prototype.toString.call(m.revision) : o.longs === Number ? new $util.LongBits(m.revision.low >>> 0, m.revision.high >>> 0).toNumber() : m.revision;
+if (o.oneofs)
+d._revision = "revision";
+}
+return d;
+};
+return PollCatalogResponse;
+})();
 v1.Hello = (function() {
 function Hello(p) {
 if (p)
@@ -12955,6 +14367,7 @@ BrokerRecord.prototype.fenced = false;
 BrokerRecord.prototype.draining = false;
 BrokerRecord.prototype.listeners = $util.emptyArray;
 BrokerRecord.prototype.generation = null;
+BrokerRecord.prototype.fencings = 0;
 BrokerRecord.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -12990,6 +14403,8 @@ $root.varve.v1.NamedListener.encode(m.listeners[i], w.uint32(90).fork(), q + 1).
 }
 if (m.generation != null && Object.hasOwnProperty.call(m, "generation"))
 $root.varve.v1.Generation.encode(m.generation, w.uint32(98).fork(), q + 1).ldelim();
+if (m.fencings != null && Object.hasOwnProperty.call(m, "fencings"))
+w.uint32(104).uint32(m.fencings);
 return w;
 };
 BrokerRecord.decode = function decode(r, l, e, n) {
@@ -13057,6 +14472,10 @@ case 12: {
 m.generation = $root.varve.v1.Generation.decode(r, r.uint32(), undefined, n + 1);
 break;
 }
+case 13: {
+m.fencings = r.uint32();
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -13103,6 +14522,7 @@ d.directoryId = $util.newBuffer(d.directoryId);
 d.fenced = false;
 d.draining = false;
 d.generation = null;
+d.fencings = 0;
 }
 if (m.brokerId != null && Object.hasOwnProperty.call(m, "brokerId")) {
 d.brokerId = m.brokerId;
@@ -13150,6 +14570,9 @@ d.listeners[j] = $root.varve.v1.NamedListener.toObject(m.listeners[j], o, q + 1)
 }
 if (m.generation != null && Object.hasOwnProperty.call(m, "generation")) {
 d.generation = $root.varve.v1.Generation.toObject(m.generation, o, q + 1);
+}
+if (m.fencings != null && Object.hasOwnProperty.call(m, "fencings")) {
+d.fencings = m.fencings;
 }
 return d;
 };

@@ -254,6 +254,16 @@ export const coordinationMethods: {
   AppendDeadLetters: ["AppendDeadLettersRequest", "AppendDeadLettersResponse"],
 });
 
+export const catalogMethods: {
+  readonly ReadCatalog: MethodCodec<contract.ReadCatalogRequestInput, contract.ReadCatalogRequest, contract.ReadCatalogResponseInput, contract.ReadCatalogResponse>;
+  readonly WriteCatalog: MethodCodec<contract.WriteCatalogRequestInput, contract.WriteCatalogRequest, contract.WriteCatalogResponseInput, contract.WriteCatalogResponse>;
+  readonly PollCatalog: MethodCodec<contract.PollCatalogRequestInput, contract.PollCatalogRequest, contract.PollCatalogResponseInput, contract.PollCatalogResponse>;
+} = /* @__PURE__ */ methodCodecs("varve.v1.Catalog", varveMessages, {
+  ReadCatalog: ["ReadCatalogRequest", "ReadCatalogResponse"],
+  WriteCatalog: ["WriteCatalogRequest", "WriteCatalogResponse"],
+  PollCatalog: ["PollCatalogRequest", "PollCatalogResponse"],
+});
+
 export const healthMethods: {
   readonly Check: MethodCodec<contract.HealthCheckRequestInput, contract.HealthCheckRequest, contract.HealthCheckResponseInput, contract.HealthCheckResponse>;
   readonly Watch: MethodCodec<contract.HealthCheckRequestInput, contract.HealthCheckRequest, contract.HealthCheckResponseInput, contract.HealthCheckResponse>;

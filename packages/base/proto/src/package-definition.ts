@@ -5,6 +5,7 @@ import type { PackageDefinition } from "@grpc/proto-loader";
 
 /** Between them, these import every other file. */
 const files = [
+  "varve/v1/catalog.proto",
   "varve/v1/coordination.proto",
   "varve/v1/data.proto",
   "varve/v1/records.proto",

@@ -1,11 +1,13 @@
-// Rejects client requests that would corrupt an internal topic.
+// Rejects client requests that would corrupt an internal topic, or reveal the catalog.
 
 import type { ConfigChange } from "@varve/api";
 import { type MetadataImage, stateTopicOf } from "@varve/metadata";
-import { ClusterError, type Failure, internalTopicNames } from "@varve/model";
+import { ClusterError, catalogTopicName, type Failure, internalTopicNames } from "@varve/model";
+import type { BrokerContext } from "../context.ts";
 
 export function internalTopicFailure(topicName: string): Failure {
-  const message = `${topicName} is an internal topic; change it with \`varve group\`, \`varve txn\` or \`varve queue\``;
+  const commands = topicName === catalogTopicName ? "`varve schedule`" : "`varve group`, `varve txn` or `varve queue`";
+  const message = `${topicName} is an internal topic; change it with ${commands}`;
   return { code: "INVALID_TOPIC_EXCEPTION", message };
 }
 
@@ -15,6 +17,13 @@ export function isInternal(image: MetadataImage, topicName: string): boolean {
     internalTopicNames.includes(topicName) &&
     (!image.topicIds.has(topicName) || stateTopicOf(image, topicName) !== undefined)
   );
+}
+
+/** The catalog holds messages for all topics, so a grant on its own topic would bypass their ACLs. */
+export function readDenial({ metadata, settings }: BrokerContext, topicName: string): Failure | undefined {
+  if (topicName !== catalogTopicName || settings["access.control"] === "off") return undefined;
+  if (!isInternal(metadata.image, topicName)) return undefined;
+  return { code: "TOPIC_AUTHORIZATION_FAILED", message: `no client may read ${topicName} while access.control is on` };
 }
 
 /** @throws {ClusterError} INVALID_TOPIC_EXCEPTION */

@@ -1,5 +1,5 @@
 // Hosts a coordinator shard for each partition of an internal topic that this broker leads: loads it
-// on election, unloads it when the leadership ends, and tells it about topic changes.
+// on election, unloads it when the leadership ends, and tells it about metadata changes.
 
 import type { CoordinatorAddress } from "@varve/api";
 import { type CoordinatorLog, partitionForId } from "@varve/coordinators";
@@ -17,6 +17,8 @@ export interface HostedShard {
   readonly signal: AbortSignal;
   /** Called after the load, and when a topic or partition was created or deleted. */
   topicsChanged?(): void;
+  /** Called after the load, and when a broker registered, changed its state or was removed. */
+  brokersChanged?(): void;
   close(reason: string): void;
 }
 
@@ -126,7 +128,8 @@ export class ShardHost<Shard extends HostedShard> {
       const { image: before, index } = metadata;
       this.#reconcile();
       await metadata.waitImage(index + 1, this.#lifetime.signal);
-      const { topicIds, partitionCount } = metadata.image;
+      const { brokers, topicIds, partitionCount } = metadata.image;
+      if (brokers !== before.brokers) for (const shard of this.shards()) shard.brokersChanged?.();
       if (topicIds === before.topicIds && partitionCount === before.partitionCount) continue;
       for (const shard of this.shards()) shard.topicsChanged?.();
     }
@@ -194,6 +197,7 @@ export class ShardHost<Shard extends HostedShard> {
       closed.throwIfAborted();
       this.#slots.set(partition, { kind: "loaded", shard, log });
       shard.topicsChanged?.();
+      shard.brokersChanged?.();
       if (count(shard) > 0) this.#logger.info(`loaded ${entries}`, { ...fields, [entries]: count(shard) });
       await new Promise<void>((resolve) => closed.addEventListener("abort", () => resolve()));
       if (count(shard) > 0)

@@ -6,6 +6,7 @@ import { brokerAddress, effectiveSetting } from "@varve/metadata";
 import { type Failure, featureLevels, type ListenerId, type NodeId, type Offset, type PartitionId } from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
 import type { BrokerContext } from "../context.ts";
+import { readDenial } from "../coordinators/internal-topic.ts";
 
 export interface ClientLocation {
   /** Undefined if the client reads only from leaders. */
@@ -32,6 +33,8 @@ export function readSource(
 ): ReadSource | { readonly kind: "failed"; readonly failure: Failure } {
   const partition = context.partitions.get(id);
   if (partition === undefined) return { kind: "failed", failure: context.partitions.missing(id) };
+  const denial = readDenial(context, partition.topicName);
+  if (denial !== undefined) return { kind: "failed", failure: denial };
   const followership = client.rack === undefined || isLeaderOnly ? undefined : partition.readableFollowership;
   if (
     followership !== undefined &&

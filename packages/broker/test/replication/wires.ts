@@ -111,6 +111,7 @@ export class Wires {
           healthFindings: unused,
           transactions: {} as never,
           queues: {} as never,
+          catalog: {} as never,
         },
         openReplication: (events) => {
           const stream = this.#openStream(from, nodeId, events);

@@ -124,10 +124,10 @@ function fromMessage(message: contract.MetadataRecord): MetadataRecord {
     const { brokerId, incarnation, epoch, addresses, clusterAddress, rack, host, directoryId, fenced, draining } =
       message.broker;
     const ids = { incarnation: uuidToText(incarnation), directoryId: uuidToText(directoryId) };
-    const { listeners, generation } = message.broker;
+    const { listeners, generation, fencings } = message.broker;
     const location = { addresses, ...(listeners.length === 0 ? {} : { listeners }), clusterAddress, rack, host };
     const state = { ...(generation == null ? {} : { generation }), isFenced: fenced, isDraining: draining };
-    return { kind: "broker", brokerId, ...ids, epoch, ...location, ...state };
+    return { kind: "broker", brokerId, ...ids, epoch, ...location, ...state, ...(fencings > 0 && { fencings }) };
   }
   if (message.removeBroker != null) return { kind: "remove-broker", brokerId: message.removeBroker.brokerId };
   if (message.brokerEpochs != null)

@@ -65,7 +65,12 @@ function isSame<K, V>(change: Change<K, V>, same: (before: V, after: V) => boole
 
 /** The other fields change only by registration, which bumps the epoch. */
 function sameBroker(before: BrokerImage, after: BrokerImage): boolean {
-  return before.epoch === after.epoch && before.isFenced === after.isFenced && before.isDraining === after.isDraining;
+  return (
+    before.epoch === after.epoch &&
+    before.isFenced === after.isFenced &&
+    before.isDraining === after.isDraining &&
+    before.fencings === after.fencings
+  );
 }
 
 /** Every change bumps the partition epoch. */

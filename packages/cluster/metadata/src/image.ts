@@ -41,6 +41,8 @@ export interface BrokerImage {
   readonly generation?: Generation;
   /** A fenced broker leads no partition and is in no ISR. */
   readonly isFenced: boolean;
+  /** See `BrokerRecord.fencings`. */
+  readonly fencings?: number;
   /** Leaderships move off a draining broker, as in Kafka's controlled shutdown. */
   readonly isDraining: boolean;
 }

@@ -52,6 +52,8 @@ export interface BrokerRecord {
   readonly generation?: Generation;
   /** A fenced broker leads no partition and is in no ISR. */
   readonly isFenced: boolean;
+  /** How often this registration was fenced while the catalog existed. Omitted when 0. */
+  readonly fencings?: number;
   /** Leaderships move off a draining broker, as in Kafka's controlled shutdown. */
   readonly isDraining: boolean;
 }

@@ -6,9 +6,10 @@ import {
   type MetadataRecord,
   type PartitionState,
   replay,
+  stateTopicOf,
   type TopicImage,
 } from "@varve/metadata";
-import type { NodeId } from "@varve/model";
+import { catalogTopicName, type NodeId } from "@varve/model";
 import { changedPartition, type PartitionChange, rulesFor } from "./partition-change.ts";
 
 /**
@@ -41,7 +42,10 @@ export function changeBrokerState(
 ): readonly MetadataRecord[] {
   if (broker.isFenced === isFenced && broker.isDraining === isDraining) return [];
   const { id: brokerId, ...state } = broker;
-  const record: MetadataRecord = { kind: "broker", brokerId, ...state, isFenced, isDraining };
+  // The catalog must learn of each fencing, even if it misses the images in which the broker is fenced.
+  const isCounted = isFenced && !broker.isFenced && stateTopicOf(image, catalogTopicName) !== undefined;
+  const count = isCounted ? { fencings: (broker.fencings ?? 0) + 1 } : {};
+  const record: MetadataRecord = { kind: "broker", brokerId, ...state, ...count, isFenced, isDraining };
   const changes = changesOfBroker(replay(image, record), brokerId, () => ({}));
   // Ordered so that no intermediate image has a fenced broker in an ISR.
   return isFenced ? [...changes, record] : [record, ...changes];

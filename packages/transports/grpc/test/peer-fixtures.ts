@@ -110,6 +110,7 @@ export class PlayedNode {
   controller: Partial<ControllerApi> = {};
   readonly transactions: Partial<NodeApi["transactions"]> = {};
   readonly queues: Partial<NodeApi["queues"]> = {};
+  readonly catalog: Partial<NodeApi["catalog"]> = {};
 
   get api(): PeerApi {
     const take = (kind: PeerStreamName) => (from: PeerIdentity, stream: PeerStream<never>) => {
@@ -130,6 +131,7 @@ export class PlayedNode {
         healthFindings: async () => [],
         transactions: this.transactions as never,
         queues: this.queues as never,
+        catalog: this.catalog as never,
       },
       acceptQuorum: take("quorum"),
       acceptSnapshot: take("snapshot"),

@@ -115,5 +115,29 @@ export const coordinatorConfigTable = {
     restart: true,
     about: "Segment size of __share_group_state; applies when the first queue creates the topic.",
   },
+  "catalog.topic.num.partitions": {
+    type: "count",
+    default: 4,
+    min: 1,
+    max: 64,
+    restart: true,
+    about: "Partitions of __varve_catalog, which stores schedules; applies when the first write creates the topic.",
+  },
+  "catalog.topic.replication.factor": {
+    type: "count",
+    default: 3,
+    min: 1,
+    max: 32_767,
+    restart: true,
+    about: "Replicas of __varve_catalog. With fewer brokers, replicas are added as brokers join.",
+  },
+  "catalog.topic.segment.bytes": {
+    type: "bytes",
+    default: 16_777_216,
+    min: 4096,
+    max: 1_073_741_824,
+    restart: true,
+    about: "Segment size of __varve_catalog; applies when the first write creates the topic.",
+  },
 } as const;
 coordinatorConfigTable satisfies Table;

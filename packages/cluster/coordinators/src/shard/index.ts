@@ -1,6 +1,7 @@
 // Runs a state machine on a partition of an internal topic.
 
 export { partitionForId } from "./partition-for-id.ts";
+export { type RecordCodec, type RecordOf, recordCodec } from "./record-codec.ts";
 export { type CoordinatorPorts, commitTimeoutMs, ReplicatedState } from "./replicated-state.ts";
 export * as schema from "./schema.ts";
 export type { CoordinatorLog, Decision, StateMachine, StoredRecord } from "./state-machine.ts";

@@ -274,6 +274,19 @@ return {
 };
 }
 
+export interface CatalogService {
+  readonly readCatalog: Rpc<ValueCodec<ReadCatalogRequestInput, ReadCatalogRequest, never>, ValueCodec<ReadCatalogResponseInput, ReadCatalogResponse, "entries">>;
+  readonly writeCatalog: Rpc<ValueCodec<WriteCatalogRequestInput, WriteCatalogRequest, "changes">, ValueCodec<WriteCatalogResponseInput, WriteCatalogResponse, never>>;
+  readonly pollCatalog: Rpc<ValueCodec<PollCatalogRequestInput, PollCatalogRequest, never>, ValueCodec<PollCatalogResponseInput, PollCatalogResponse, "updates">>;
+}
+export function catalogService(): CatalogService {
+return {
+  readCatalog: rpc(proto.catalogMethods.ReadCatalog, toReadCatalogRequest, fromReadCatalogRequest, toReadCatalogResponse, fromReadCatalogResponse),
+  writeCatalog: rpc(proto.catalogMethods.WriteCatalog, toWriteCatalogRequest, fromWriteCatalogRequest, toWriteCatalogResponse, fromWriteCatalogResponse),
+  pollCatalog: rpc(proto.catalogMethods.PollCatalog, toPollCatalogRequest, fromPollCatalogRequest, toPollCatalogResponse, fromPollCatalogResponse),
+};
+}
+
 export type DescribeClusterResponse = {
   readonly clusterId: string;
   readonly controllerId: number;
@@ -6259,5 +6272,365 @@ export function fromAppendDeadLettersRequest(value: AppendDeadLettersRequestInpu
 return {
   topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
   batch: value.batch,
+};
+}
+
+export type ReadCatalogResponse = {
+  readonly entries: readonly CatalogEntry[];
+  readonly more: boolean;
+  readonly revision: number;
+};
+export type ReadCatalogResponseInput = {
+  readonly entries?: readonly CatalogEntryInput[] | undefined;
+  readonly more?: boolean | undefined;
+  readonly revision?: number | undefined;
+};
+export function toReadCatalogResponse(message: contract.ReadCatalogResponse, bounds: Bounds): ReadCatalogResponse {
+return {
+  entries: withinBound(message.entries, "entries", bounds.entries).map((item) => toCatalogEntry(item, bounds)),
+  more: message.more,
+  revision: toSafeInteger(message.revision, "revision"),
+};
+}
+export function fromReadCatalogResponse(value: ReadCatalogResponseInput): contract.ReadCatalogResponseInput {
+return {
+  entries: value.entries === undefined ? undefined : value.entries.map((item) => fromCatalogEntry(item)),
+  more: value.more,
+  revision: value.revision,
+};
+}
+
+export type CatalogEntry = {
+  readonly key: string;
+  readonly value: Uint8Array;
+  readonly version: number;
+  readonly expiresAtMs: number | undefined;
+  readonly owner: CatalogOwnership | undefined;
+  readonly releasedAtMs: number | undefined;
+};
+export type CatalogEntryInput = {
+  readonly key?: string | undefined;
+  readonly value?: Uint8Array | undefined;
+  readonly version?: number | undefined;
+  readonly expiresAtMs?: number | undefined;
+  readonly owner?: CatalogOwnershipInput | undefined;
+  readonly releasedAtMs?: number | undefined;
+};
+export function toCatalogEntry(message: contract.CatalogEntry, bounds: Bounds): CatalogEntry {
+return {
+  key: message.key,
+  value: toBytes(message.value),
+  version: toSafeInteger(message.version, "version"),
+  expiresAtMs: message.expiresAtMs != null ? toSafeInteger(message.expiresAtMs, "expires_at_ms") : undefined,
+  owner: message.owner != null ? toCatalogOwnership(message.owner, bounds) : undefined,
+  releasedAtMs: message.releasedAtMs != null ? toSafeInteger(message.releasedAtMs, "released_at_ms") : undefined,
+};
+}
+export function fromCatalogEntry(value: CatalogEntryInput): contract.CatalogEntryInput {
+return {
+  key: value.key,
+  value: value.value,
+  version: value.version,
+  expiresAtMs: value.expiresAtMs,
+  owner: value.owner === undefined ? undefined : fromCatalogOwnership(value.owner),
+  releasedAtMs: value.releasedAtMs,
+};
+}
+
+export type CatalogOwnership = {
+  readonly nodeId: number;
+  readonly epoch: number;
+  readonly isReleased: boolean;
+};
+export type CatalogOwnershipInput = {
+  readonly nodeId?: number | undefined;
+  readonly epoch?: number | undefined;
+  readonly isReleased?: boolean | undefined;
+};
+export function toCatalogOwnership(message: contract.CatalogOwnership, _bounds: Bounds): CatalogOwnership {
+return {
+  nodeId: message.nodeId,
+  epoch: toSafeInteger(message.epoch, "epoch"),
+  isReleased: message.isReleased,
+};
+}
+export function fromCatalogOwnership(value: CatalogOwnershipInput): contract.CatalogOwnershipInput {
+return {
+  nodeId: value.nodeId,
+  epoch: value.epoch,
+  isReleased: value.isReleased,
+};
+}
+
+export type ReadCatalogRequest = {
+  readonly id: PartitionId;
+  readonly table: string;
+  readonly prefix: string;
+  readonly isExact: boolean;
+  readonly after: string;
+  readonly limit: number;
+};
+export type ReadCatalogRequestInput = {
+  readonly id: PartitionId;
+  readonly table?: string | undefined;
+  readonly prefix?: string | undefined;
+  readonly isExact?: boolean | undefined;
+  readonly after?: string | undefined;
+  readonly limit?: number | undefined;
+};
+export function toReadCatalogRequest(message: contract.ReadCatalogRequest, _bounds: Bounds): ReadCatalogRequest {
+return {
+  id: { topicId: toTopicId(message.topicId, "topic_id"), partition: message.partition },
+  table: message.table,
+  prefix: message.prefix,
+  isExact: message.isExact,
+  after: message.after,
+  limit: message.limit,
+};
+}
+export function fromReadCatalogRequest(value: ReadCatalogRequestInput): contract.ReadCatalogRequestInput {
+return {
+  topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
+  table: value.table,
+  prefix: value.prefix,
+  isExact: value.isExact,
+  after: value.after,
+  limit: value.limit,
+};
+}
+
+export type WriteCatalogResponse = {
+  readonly version: number;
+  readonly conflictKey: string;
+  readonly current: CatalogEntry | undefined;
+};
+export type WriteCatalogResponseInput = {
+  readonly version?: number | undefined;
+  readonly conflictKey?: string | undefined;
+  readonly current?: CatalogEntryInput | undefined;
+};
+export function toWriteCatalogResponse(message: contract.WriteCatalogResponse, bounds: Bounds): WriteCatalogResponse {
+return {
+  version: toSafeInteger(message.version, "version"),
+  conflictKey: message.conflictKey,
+  current: message.current != null ? toCatalogEntry(message.current, bounds) : undefined,
+};
+}
+export function fromWriteCatalogResponse(value: WriteCatalogResponseInput): contract.WriteCatalogResponseInput {
+return {
+  version: value.version,
+  conflictKey: value.conflictKey,
+  current: value.current === undefined ? undefined : fromCatalogEntry(value.current),
+};
+}
+
+export type WriteCatalogRequest = {
+  readonly id: PartitionId;
+  readonly table: CatalogTable | undefined;
+  readonly changes: readonly CatalogChange[];
+  readonly attempt: CatalogAttempt | undefined;
+};
+export type WriteCatalogRequestInput = {
+  readonly id: PartitionId;
+  readonly table?: CatalogTableInput | undefined;
+  readonly changes?: readonly CatalogChangeInput[] | undefined;
+  readonly attempt?: CatalogAttemptInput | undefined;
+};
+export function toWriteCatalogRequest(message: contract.WriteCatalogRequest, bounds: Bounds): WriteCatalogRequest {
+return {
+  id: { topicId: toTopicId(message.topicId, "topic_id"), partition: message.partition },
+  table: message.table != null ? toCatalogTable(message.table, bounds) : undefined,
+  changes: withinBound(message.changes, "changes", bounds.changes).map((item) => toCatalogChange(item, bounds)),
+  attempt: message.attempt != null ? toCatalogAttempt(message.attempt, bounds) : undefined,
+};
+}
+export function fromWriteCatalogRequest(value: WriteCatalogRequestInput): contract.WriteCatalogRequestInput {
+return {
+  topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
+  table: value.table === undefined ? undefined : fromCatalogTable(value.table),
+  changes: value.changes === undefined ? undefined : value.changes.map((item) => fromCatalogChange(item)),
+  attempt: value.attempt === undefined ? undefined : fromCatalogAttempt(value.attempt),
+};
+}
+
+export type CatalogTable = {
+  readonly name: string;
+  readonly shardBy: string;
+  readonly entriesMax: number;
+  readonly bytesMax: number;
+};
+export type CatalogTableInput = {
+  readonly name?: string | undefined;
+  readonly shardBy?: string | undefined;
+  readonly entriesMax?: number | undefined;
+  readonly bytesMax?: number | undefined;
+};
+export function toCatalogTable(message: contract.CatalogTable, _bounds: Bounds): CatalogTable {
+return {
+  name: message.name,
+  shardBy: message.shardBy,
+  entriesMax: toSafeInteger(message.entriesMax, "entries_max"),
+  bytesMax: toSafeInteger(message.bytesMax, "bytes_max"),
+};
+}
+export function fromCatalogTable(value: CatalogTableInput): contract.CatalogTableInput {
+return {
+  name: value.name,
+  shardBy: value.shardBy,
+  entriesMax: value.entriesMax,
+  bytesMax: value.bytesMax,
+};
+}
+
+export type CatalogChange = {
+  readonly kind: string;
+  readonly key: string;
+  readonly ifVersion: number | undefined;
+  readonly value: Uint8Array;
+  readonly expiresAtMs: number | undefined;
+  readonly owner: CatalogOwnership | undefined;
+};
+export type CatalogChangeInput = {
+  readonly kind?: string | undefined;
+  readonly key?: string | undefined;
+  readonly ifVersion?: number | undefined;
+  readonly value?: Uint8Array | undefined;
+  readonly expiresAtMs?: number | undefined;
+  readonly owner?: CatalogOwnershipInput | undefined;
+};
+export function toCatalogChange(message: contract.CatalogChange, bounds: Bounds): CatalogChange {
+return {
+  kind: message.kind,
+  key: message.key,
+  ifVersion: message.ifVersion != null ? toSafeInteger(message.ifVersion, "if_version") : undefined,
+  value: toBytes(message.value),
+  expiresAtMs: message.expiresAtMs != null ? toSafeInteger(message.expiresAtMs, "expires_at_ms") : undefined,
+  owner: message.owner != null ? toCatalogOwnership(message.owner, bounds) : undefined,
+};
+}
+export function fromCatalogChange(value: CatalogChangeInput): contract.CatalogChangeInput {
+return {
+  kind: value.kind,
+  key: value.key,
+  ifVersion: value.ifVersion,
+  value: value.value,
+  expiresAtMs: value.expiresAtMs,
+  owner: value.owner === undefined ? undefined : fromCatalogOwnership(value.owner),
+};
+}
+
+export type CatalogAttempt = {
+  readonly nodeId: number;
+  readonly slot: number;
+  readonly brokerEpoch: number;
+  readonly sequence: number;
+  readonly firstSequence: number;
+};
+export type CatalogAttemptInput = {
+  readonly nodeId?: number | undefined;
+  readonly slot?: number | undefined;
+  readonly brokerEpoch?: number | undefined;
+  readonly sequence?: number | undefined;
+  readonly firstSequence?: number | undefined;
+};
+export function toCatalogAttempt(message: contract.CatalogAttempt, _bounds: Bounds): CatalogAttempt {
+return {
+  nodeId: message.nodeId,
+  slot: message.slot,
+  brokerEpoch: toSafeInteger(message.brokerEpoch, "broker_epoch"),
+  sequence: toSafeInteger(message.sequence, "sequence"),
+  firstSequence: toSafeInteger(message.firstSequence, "first_sequence"),
+};
+}
+export function fromCatalogAttempt(value: CatalogAttemptInput): contract.CatalogAttemptInput {
+return {
+  nodeId: value.nodeId,
+  slot: value.slot,
+  brokerEpoch: value.brokerEpoch,
+  sequence: value.sequence,
+  firstSequence: value.firstSequence,
+};
+}
+
+export type PollCatalogResponse = {
+  readonly updates: readonly CatalogUpdate[];
+  readonly revision: number | undefined;
+};
+export type PollCatalogResponseInput = {
+  readonly updates?: readonly CatalogUpdateInput[] | undefined;
+  readonly revision?: number | undefined;
+};
+export function toPollCatalogResponse(message: contract.PollCatalogResponse, bounds: Bounds): PollCatalogResponse {
+return {
+  updates: withinBound(message.updates, "updates", bounds.updates).map((item) => toCatalogUpdate(item, bounds)),
+  revision: message.revision != null ? toSafeInteger(message.revision, "revision") : undefined,
+};
+}
+export function fromPollCatalogResponse(value: PollCatalogResponseInput): contract.PollCatalogResponseInput {
+return {
+  updates: value.updates === undefined ? undefined : value.updates.map((item) => fromCatalogUpdate(item)),
+  revision: value.revision,
+};
+}
+
+export type CatalogUpdate = {
+  readonly key: string;
+  readonly version: number;
+  readonly entry: CatalogEntry | undefined;
+  readonly cause: string;
+};
+export type CatalogUpdateInput = {
+  readonly key?: string | undefined;
+  readonly version?: number | undefined;
+  readonly entry?: CatalogEntryInput | undefined;
+  readonly cause?: string | undefined;
+};
+export function toCatalogUpdate(message: contract.CatalogUpdate, bounds: Bounds): CatalogUpdate {
+return {
+  key: message.key,
+  version: toSafeInteger(message.version, "version"),
+  entry: message.entry != null ? toCatalogEntry(message.entry, bounds) : undefined,
+  cause: message.cause,
+};
+}
+export function fromCatalogUpdate(value: CatalogUpdateInput): contract.CatalogUpdateInput {
+return {
+  key: value.key,
+  version: value.version,
+  entry: value.entry === undefined ? undefined : fromCatalogEntry(value.entry),
+  cause: value.cause,
+};
+}
+
+export type PollCatalogRequest = {
+  readonly id: PartitionId;
+  readonly table: string;
+  readonly prefix: string;
+  readonly after: number | undefined;
+  readonly mayWait: boolean;
+};
+export type PollCatalogRequestInput = {
+  readonly id: PartitionId;
+  readonly table?: string | undefined;
+  readonly prefix?: string | undefined;
+  readonly after?: number | undefined;
+  readonly mayWait?: boolean | undefined;
+};
+export function toPollCatalogRequest(message: contract.PollCatalogRequest, _bounds: Bounds): PollCatalogRequest {
+return {
+  id: { topicId: toTopicId(message.topicId, "topic_id"), partition: message.partition },
+  table: message.table,
+  prefix: message.prefix,
+  after: message.after != null ? toSafeInteger(message.after, "after") : undefined,
+  mayWait: message.mayWait,
+};
+}
+export function fromPollCatalogRequest(value: PollCatalogRequestInput): contract.PollCatalogRequestInput {
+return {
+  topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
+  table: value.table,
+  prefix: value.prefix,
+  after: value.after,
+  mayWait: value.mayWait,
 };
 }

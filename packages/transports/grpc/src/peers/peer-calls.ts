@@ -7,6 +7,7 @@ import { callerMessage, type contract } from "@varve/proto";
 import type { Clock, MessageConnection } from "@varve/runtime";
 import { callUnary } from "../client/call-unary.ts";
 import { controllerCallMsMax, coordinationCallMsMax, forwardedCallMsMax, forwardedCallsMax } from "../limits.ts";
+import { catalogOperations } from "../operations/catalog.ts";
 import { controllerOperations, nodeOperations } from "../operations/cluster.ts";
 import { queuePeerOperations, transactionPeerOperations } from "../operations/coordination.ts";
 import { type CallOperation, callerOf } from "../operations/table.ts";
@@ -57,6 +58,7 @@ export function peerCalls(
   });
   const node = {
     ...callerOf(nodeOperations, callOwn),
+    catalog: callerOf(catalogOperations, coordinate),
     transactions: callerOf(transactionPeerOperations, coordinate),
     queues: callerOf(queuePeerOperations, coordinate),
   };

@@ -23,6 +23,7 @@ import {
   peerContentBytesMax,
   peerMessageBytesMax,
 } from "../limits.ts";
+import { catalogOperations } from "../operations/catalog.ts";
 import { controllerOperations, nodeOperations } from "../operations/cluster.ts";
 import { queuePeerOperations, transactionPeerOperations } from "../operations/coordination.ts";
 import { invoke, type Operation } from "../operations/table.ts";
@@ -118,6 +119,7 @@ class PeerServer implements PeerListener {
     this.#handlers = new Map([
       ...this.#unary(controllerOperations, "controller", () => api.controller),
       ...this.#unary(nodeOperations, "controller", () => api.node),
+      ...this.#unary(catalogOperations, "coordination", () => api.node.catalog),
       ...this.#unary(transactionPeerOperations, "coordination", () => api.node.transactions),
       ...this.#unary(queuePeerOperations, "coordination", () => api.node.queues),
       this.#stream(kinds.quorum, (from, stream) => api.acceptQuorum(from, stream)),

@@ -1,0 +1,64 @@
+// What a broker asks of the leader of a catalog shard.
+
+import type { NodeId, PartitionId } from "@varve/model";
+import type { CatalogChange, CatalogPage, CatalogTable, CatalogUpdate, CatalogWriteResult } from "./catalog.ts";
+
+export interface CatalogSelection {
+  /** The shard, as a partition of the catalog's topic. */
+  readonly id: PartitionId;
+  readonly table: string;
+  readonly prefix: string;
+}
+
+export interface CatalogRead extends CatalogSelection {
+  /** Selects only the key that equals `prefix`. */
+  readonly isExact: boolean;
+  /** Empty for the first page. */
+  readonly after: string;
+  readonly limit: number;
+}
+
+export interface CatalogShardPage extends CatalogPage {
+  /** The version of the last write to the table in this shard; 0 if there is none. */
+  readonly revision: number;
+}
+
+/** Identifies one attempt at a write, so that the write is applied at most once. */
+export interface CatalogAttempt {
+  readonly nodeId: NodeId;
+  /** A broker runs one write at a time in each slot. */
+  readonly slot: number;
+  readonly brokerEpoch: number;
+  /** Increases with each attempt of the broker. */
+  readonly sequence: number;
+  /** Of the write's first attempt with an unknown outcome, or else `sequence`. */
+  readonly firstSequence: number;
+}
+
+export interface CatalogWrite {
+  readonly id: PartitionId;
+  readonly table: CatalogTable;
+  readonly changes: readonly CatalogChange[];
+  readonly attempt: CatalogAttempt;
+}
+
+export interface CatalogPoll extends CatalogSelection {
+  /** The revision of the previous response. Undefined starts a watch and returns at once. */
+  readonly after: number | undefined;
+  /** Whether to wait a few seconds if there are no updates. */
+  readonly mayWait: boolean;
+}
+
+export interface CatalogUpdates {
+  /** Of whole writes, oldest first. */
+  readonly updates: readonly CatalogUpdate[];
+  /** Up to which the updates are complete. Undefined if the leader does not have those that follow `after`. */
+  readonly revision: number | undefined;
+}
+
+export interface CatalogPeerApi {
+  readCatalog(read: CatalogRead, signal: AbortSignal): Promise<CatalogShardPage>;
+  /** @throws {ClusterError} also OUT_OF_ORDER_SEQUENCE_NUMBER if the slot has seen a later attempt. */
+  writeCatalog(write: CatalogWrite, signal: AbortSignal): Promise<CatalogWriteResult>;
+  pollCatalog(poll: CatalogPoll, signal: AbortSignal): Promise<CatalogUpdates>;
+}

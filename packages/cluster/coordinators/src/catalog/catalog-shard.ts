@@ -1,0 +1,229 @@
+// One shard of the catalog, during one leader epoch: reads, writes, watches and hosted services.
+
+import type {
+  CatalogAttempt,
+  CatalogChange,
+  CatalogPoll,
+  CatalogRead,
+  CatalogService,
+  CatalogShardPage,
+  CatalogTable,
+  CatalogUpdates,
+  CatalogWriteResult,
+  HostedTable,
+} from "@varve/api";
+import type { MetadataImage } from "@varve/metadata";
+import { ClusterError, failureOf } from "@varve/model";
+import { sleep } from "@varve/runtime";
+import { type CoordinatorLog, type CoordinatorPorts, ReplicatedState } from "../shard/index.ts";
+import {
+  type DecisionContext,
+  decideAttempt,
+  decideSweep,
+  decideWrite,
+  recordsOf,
+  type TableWrite,
+} from "./decisions.ts";
+import { History, writeBytes } from "./history.ts";
+import { catalogShardOf, checkCatalogQuery, checkCatalogWrite } from "./keys.ts";
+import { tableUncommittedBytesMax } from "./limits.ts";
+import { isLive } from "./owners.ts";
+import type { CatalogRecord } from "./records.ts";
+import { type CatalogState, catalogMachine, tableOf } from "./state.ts";
+import { Sweeper } from "./sweeper.ts";
+
+export interface HostedService {
+  readonly table: CatalogTable;
+  start(hosted: HostedTable): CatalogService;
+}
+
+export interface CatalogShardOptions extends CoordinatorPorts {
+  readonly shard: number;
+  readonly shardCount: number;
+  readonly leaderEpoch: number;
+  /** By table name. */
+  readonly services: ReadonlyMap<string, HostedService>;
+  /** Has every owner that an earlier leader knew, so an unknown owner was fenced. */
+  image(): MetadataImage;
+  /**
+   * Resolves when the metadata committed before the call is applied, which closes the shard of a
+   * deposed leader. @throws {ClusterError} COORDINATOR_NOT_AVAILABLE
+   */
+  readBarrier(): Promise<void>;
+}
+
+const pollWaitMs = 5_000;
+/** Leaves 10^15 safe integers above it, whatever the clock says. */
+const firstVersionMax = 8e15;
+
+export class CatalogShard {
+  readonly #replicated: ReplicatedState<CatalogState, CatalogRecord>;
+  readonly #options: CatalogShardOptions;
+  readonly #sweeper: Sweeper;
+  /** From the clock, so that versions differ also from those of a log that was lost or deleted. */
+  readonly #firstVersion: number;
+  /** By table name, as are the next two. */
+  readonly #histories = new Map<string, History>();
+  readonly #services = new Map<string, CatalogService>();
+  readonly #uncommittedBytes = new Map<string, number>();
+
+  private constructor(replicated: ReplicatedState<CatalogState, CatalogRecord>, options: CatalogShardOptions) {
+    this.#replicated = replicated;
+    this.#options = options;
+    this.#firstVersion = Math.min(options.clock.wallMs() * 1_000, firstVersionMax);
+    this.#sweeper = new Sweeper(options.clock, this.signal, () => this.#sweep());
+    for (const { nextExpiryMs } of replicated.state.tables.values()) this.#sweeper.runBy(nextExpiryMs);
+    for (const name of options.services.keys()) if (tableOf(replicated.state, name).size > 0) this.#start(name);
+  }
+
+  /** @throws {ClusterError} if the log cannot be read or decoded. */
+  static async load(log: CoordinatorLog, options: CatalogShardOptions): Promise<CatalogShard> {
+    return new CatalogShard(await ReplicatedState.load(options, log, catalogMachine), options);
+  }
+
+  get signal(): AbortSignal {
+    return this.#replicated.signal;
+  }
+
+  /** Includes uncommitted changes; for monitoring. */
+  usage(): { readonly table: string; readonly entries: number; readonly bytes: number }[] {
+    return [...this.#replicated.state.tables].map(([table, { size, bytes }]) => ({ table, entries: size, bytes }));
+  }
+
+  async read({ table, isExact, ...query }: Omit<CatalogRead, "id">): Promise<CatalogShardPage> {
+    const { prefix, after, limit } = checkCatalogQuery(table, query);
+    await this.#options.readBarrier();
+    return this.#replicated.read((state) => {
+      const stored = tableOf(state, table);
+      if (!isExact) return { ...stored.page(prefix, after, limit), revision: stored.revision };
+      const entry = stored.get(prefix);
+      return { entries: entry === undefined ? [] : [entry], more: false, revision: stored.revision };
+    });
+  }
+
+  /** As `CatalogPeerApi.writeCatalog`. A hosted service has no `attempt`, since it never retries. */
+  async write(
+    table: CatalogTable,
+    changes: readonly CatalogChange[],
+    attempt?: CatalogAttempt,
+  ): Promise<CatalogWriteResult> {
+    const { shard, shardCount, image, readBarrier } = this.#options;
+    const { state } = this.#replicated;
+    checkCatalogWrite(table, changes);
+    if (catalogShardOf(table, changes[0]!.key, shardCount) !== shard)
+      throw new ClusterError("INVALID_REQUEST", `${table.name}: the keys do not belong to catalog shard ${shard}`);
+    // The caller may have learned of its own return before this broker.
+    const isUnknown = (change: CatalogChange) =>
+      change.kind === "put" && change.owner && !isLive(image(), change.owner);
+    if (attempt !== undefined && changes.some(isUnknown)) await readBarrier();
+    this.signal.throwIfAborted();
+    if ((this.#uncommittedBytes.get(table.name) ?? 0) >= tableUncommittedBytesMax)
+      throw new ClusterError("COORDINATOR_NOT_AVAILABLE", `${table.name}: too many writes are uncommitted`);
+    const decide = () => decideWrite(state, table, changes, this.#context());
+    const { write, receipt, response } = attempt === undefined ? decide() : decideAttempt(state, attempt, decide);
+    const receipts = receipt === undefined ? [] : [receipt];
+    if (write === undefined) this.#replicated.accept(receipts);
+    else this.#accept(write, receipts);
+    // A commit proves leadership. Without one, a deposed leader would judge by stale entries.
+    await (write === undefined && receipt === undefined ? this.#confirm() : this.#replicated.committed());
+    if (response instanceof ClusterError) throw response;
+    return response;
+  }
+
+  /** As `CatalogPeerApi.pollCatalog`. */
+  async poll({ table, prefix, after, mayWait }: Omit<CatalogPoll, "id">, signal: AbortSignal): Promise<CatalogUpdates> {
+    checkCatalogQuery(table, { prefix });
+    const stored = () => tableOf(this.#replicated.state, table);
+    const history = this.#histories.get(table) ?? new History(stored().revision);
+    this.#histories.set(table, history);
+    if (after === undefined) return this.#replicated.read(() => ({ updates: [], revision: stored().revision }));
+
+    let found = history.since(after, prefix);
+    const isOver = () => found.updates.length > 0 || found.revision === undefined;
+    if (mayWait && !isOver()) {
+      const over = new AbortController();
+      const onWrite = () => {
+        if (!isOver()) found = history.since(found.revision!, prefix);
+        if (isOver()) over.abort();
+      };
+      history.listeners.add(onWrite);
+      await sleep(this.#options.clock, pollWaitMs, AbortSignal.any([over.signal, signal, this.signal])).catch(() => {});
+      history.listeners.delete(onWrite);
+    }
+    return this.#replicated.read(() => found);
+  }
+
+  /** Looks for the entries of fenced owners. */
+  brokersChanged(): void {
+    if (this.#replicated.state.tables.size > 0) this.#sweeper.runBy(0);
+  }
+
+  close(reason: string): void {
+    this.#replicated.close(reason);
+  }
+
+  #context(): DecisionContext {
+    const { clock, image } = this.#options;
+    const version = Math.max(this.#replicated.state.revision + 1, this.#firstVersion);
+    return { image: image(), nowMs: clock.wallMs(), version };
+  }
+
+  /** @throws as `ReplicatedState.accept` */
+  #accept(write: TableWrite, receipts: readonly CatalogRecord[]): void {
+    const { table, updates } = write;
+    this.#replicated.accept([...recordsOf(write), ...receipts]);
+    this.#histories.get(table)?.add(write);
+    for (const { entry } of updates) if (entry?.expiresAtMs !== undefined) this.#sweeper.runBy(entry.expiresAtMs);
+    const bytes = writeBytes(write);
+    this.#uncommittedBytes.set(table, (this.#uncommittedBytes.get(table) ?? 0) + bytes);
+    this.#replicated.committed().then(() => {
+      this.#uncommittedBytes.set(table, this.#uncommittedBytes.get(table)! - bytes);
+      if (this.signal.aborted || updates.length === 0) return;
+      const service = this.#services.get(table);
+      if (service === undefined) this.#start(table);
+      else service.updated(updates);
+    }, failureOf);
+  }
+
+  async #confirm(): Promise<void> {
+    await this.#options.readBarrier();
+    await this.#replicated.committed();
+  }
+
+  /** One step for each table, each in its own turn of the event loop. */
+  async #sweep(): Promise<number> {
+    const { state } = this.#replicated;
+    let dueMs = Number.POSITIVE_INFINITY;
+    for (const [name, table] of state.tables) {
+      const write = decideSweep(state, name, this.#context());
+      dueMs = Math.min(dueMs, write === undefined ? table.nextExpiryMs : 0);
+      if (write === undefined) continue;
+      this.#accept(write, []);
+      await this.#replicated.committed();
+    }
+    return dueMs;
+  }
+
+  #start(name: string): void {
+    const { shard, leaderEpoch, services } = this.#options;
+    const service = services.get(name);
+    if (service === undefined) return;
+    const stored = tableOf(this.#replicated.state, name);
+    const hosted: HostedTable = {
+      shard,
+      leaderEpoch,
+      signal: this.signal,
+      get size() {
+        return stored.size;
+      },
+      get: (key) => stored.get(key),
+      list(query) {
+        const { prefix, after, limit } = checkCatalogQuery(name, query);
+        return stored.page(prefix, after, limit);
+      },
+      write: (changes) => this.write(service.table, changes),
+      confirm: () => this.#confirm(),
+    };
+    this.#services.set(name, service.start(hosted));
+  }
+}

@@ -1,0 +1,59 @@
+// The recent writes to a watched table. All watchers share them, so a slow one costs nothing more.
+
+import type { CatalogUpdate, CatalogUpdates } from "@varve/api";
+import { SortedMap } from "@varve/metadata";
+import type { TableWrite } from "./decisions.ts";
+import { entryBytes } from "./keys.ts";
+import { historyBytesMax, responseBytesTarget, updateOverheadBytes } from "./limits.ts";
+
+export function writeBytes({ updates }: TableWrite): number {
+  return updates.reduce((sum, update) => sum + updateBytes(update), updateOverheadBytes);
+}
+
+function updateBytes(update: CatalogUpdate): number {
+  return updateOverheadBytes + entryBytes(update.entry ?? update);
+}
+
+export class History {
+  /** The table's revision before the oldest write that is kept. */
+  #base: number;
+  /** By version. */
+  #writes = SortedMap.empty<number, TableWrite>();
+  #bytes = 0;
+  /** Called after each write. */
+  readonly listeners: Set<() => void> = new Set();
+
+  constructor(revision: number) {
+    this.#base = revision;
+  }
+
+  add(write: TableWrite): void {
+    this.#writes = this.#writes.set(write.version, write);
+    this.#bytes += writeBytes(write);
+    for (const oldest of this.#writes.values()) {
+      if (this.#bytes <= historyBytesMax) break;
+      this.#writes = this.#writes.delete(oldest.version);
+      this.#bytes -= writeBytes(oldest);
+      this.#base = oldest.version;
+    }
+    for (const listener of this.listeners) listener();
+  }
+
+  /** `after` must match a revision exactly, so a watcher also notices writes that the log has lost. */
+  since(after: number, prefix: string): CatalogUpdates {
+    if (after !== this.#base && !this.#writes.has(after)) return { updates: [], revision: undefined };
+    const updates: CatalogUpdate[] = [];
+    let revision = after;
+    let bytes = 0;
+    for (const [version, write] of this.#writes.entriesAbove(after)) {
+      if (bytes >= responseBytesTarget) break;
+      revision = version;
+      for (const update of write.updates) {
+        if (!update.key.startsWith(prefix)) continue;
+        updates.push(update);
+        bytes += updateBytes(update);
+      }
+    }
+    return { updates, revision };
+  }
+}

@@ -1,0 +1,3 @@
+export { CatalogShard, type CatalogShardOptions, type HostedService } from "./catalog-shard.ts";
+export { catalogShardOf, catalogShardsOf, checkCatalogQuery, checkCatalogWrite } from "./keys.ts";
+export { catalogOwnerOf } from "./owners.ts";

@@ -1,0 +1,17 @@
+// The bounds of a catalog shard. Those that callers must know are `catalogLimits`.
+
+export const tablesMax = 64;
+/** The most that a table may declare. */
+export const tableEntriesMax = 250_000;
+export const tableBytesMax = 268_435_456;
+/** A page or a batch of updates ends once it has this much. */
+export const responseBytesTarget = 1_048_576;
+/** The recent writes that a watched table keeps. A watcher that is further behind takes a new snapshot. */
+export const historyBytesMax = 4_194_304;
+/** Counted for each update and each write in the history, so that tiny ones are bounded too. */
+export const updateOverheadBytes = 128;
+/** A table's writes are rejected while this much of them is uncommitted, which leaves capacity for the others. */
+export const tableUncommittedBytesMax = 2_097_152;
+/** One step of expiry or fencing changes this much of a table. */
+export const sweepEntriesMax = 200;
+export const sweepBytesTarget = 262_144;

@@ -1,0 +1,19 @@
+// Derives the owners of catalog entries from the cluster's metadata.
+
+import type { CatalogOwner } from "@varve/api";
+import type { MetadataImage } from "@varve/metadata";
+import type { NodeId } from "@varve/model";
+
+/** A broker keeps its epoch when it returns from fencing, so an owner's epoch also counts fencings. */
+const fencingsPerEpoch = 2 ** 24;
+
+/** Undefined if the broker is fenced or unknown. */
+export function catalogOwnerOf(image: MetadataImage, nodeId: NodeId): CatalogOwner | undefined {
+  const broker = image.brokers.get(nodeId);
+  if (broker === undefined || broker.isFenced) return undefined;
+  return { nodeId, epoch: broker.epoch * fencingsPerEpoch + (broker.fencings ?? 0) };
+}
+
+export function isLive(image: MetadataImage, { nodeId, epoch }: CatalogOwner): boolean {
+  return catalogOwnerOf(image, nodeId)?.epoch === epoch;
+}

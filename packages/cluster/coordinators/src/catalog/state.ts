@@ -1,0 +1,45 @@
+// The state of a catalog shard, and how records change it.
+
+import type { StateMachine } from "../shard/index.ts";
+import { type CatalogRecord, catalogCodec, type Receipt, type Slot } from "./records.ts";
+import { TableState } from "./table-state.ts";
+
+export interface CatalogState {
+  /** The highest version of any table. */
+  revision: number;
+  /** A table stays once it was written, for its revision. */
+  readonly tables: Map<string, TableState>;
+  /** By `slotKey`. */
+  readonly receipts: Map<string, Receipt>;
+}
+
+const emptyTable = new TableState();
+
+/** For reading only. */
+export function tableOf({ tables }: CatalogState, name: string): TableState {
+  return tables.get(name) ?? emptyTable;
+}
+
+export function slotKey({ nodeId, slot }: Slot): string {
+  return `${nodeId}:${slot}`;
+}
+
+export const catalogMachine: StateMachine<CatalogState, CatalogRecord> = {
+  ...catalogCodec,
+  initial: () => ({ revision: 0, tables: new Map(), receipts: new Map() }),
+  replay(state, record) {
+    if (record.kind === "receipt") {
+      if (record.value === null) state.receipts.delete(slotKey(record.key));
+      else state.receipts.set(slotKey(record.key), record.value);
+      return;
+    }
+    const table = state.tables.get(record.key.table) ?? new TableState();
+    state.tables.set(record.key.table, table);
+    if (record.kind === "entry") {
+      const { key } = record.key;
+      table.set(key, record.value === null ? undefined : { ...record.value, key });
+    }
+    table.revision = Math.max(table.revision, record.value?.version ?? 0);
+    state.revision = Math.max(state.revision, table.revision);
+  },
+};
