@@ -1,6 +1,7 @@
 // A read-only view of a running server's live state; nothing is copied. The simulator checks
 // cluster invariants against it after every event.
 
+import type { Catalog } from "@varve/api";
 import type { PartitionLog } from "@varve/log";
 import type { MetadataImage } from "@varve/metadata";
 import type { NodeId, Offset, PartitionId } from "@varve/model";
@@ -34,6 +35,8 @@ export interface BrokerView {
   /** The applied metadata that requests are served from. */
   readonly metadata: MetadataView;
   partitions(): Iterable<PartitionView>;
+  /** Not read-only: the simulator calls it in place of code inside the node. */
+  readonly catalog: Catalog;
 }
 
 export interface ServerView {

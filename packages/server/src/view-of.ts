@@ -16,6 +16,7 @@ export function viewOf(
     broker: broker && {
       metadata: { image: broker.image, index: broker.imageIndex },
       partitions: () => broker.partitions(),
+      catalog: broker.catalog,
     },
     controller: controller && { ...controller.committed, ...quorumStatusOf(controller) },
   };
