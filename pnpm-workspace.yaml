@@ -21,6 +21,7 @@ catalog:
   "@types/ws": 8.18.2
   ajv: 8.20.0
   amqplib: 2.4.4
+  bullmq: 6.9.0
   commander: 15.1.0
   csv-parse: 7.0.3
   diff: 10.0.1
@@ -29,6 +30,7 @@ catalog:
   fastify: 5.12.10
   hdr-histogram-js: 3.0.1
   jose: 6.3.1
+  ioredis: 6.2.0
   kafkajs: 2.2.4
   level: 10.0.0
   lz4-napi: 2.10.0
@@ -61,6 +63,7 @@ allowBuilds:
   esbuild: false
   cpu-features: false
   ssh2: false
+  msgpackr-extract: false
 
 overrides:
   protobufjs: 7.6.5

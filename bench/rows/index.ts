@@ -2,6 +2,7 @@
 
 import type { Row } from "../row.ts";
 import { balancePlan } from "./balance-plan.ts";
+import { bullMqRows } from "./bullmq.ts";
 import { clusterStart } from "./cluster-start.ts";
 import { compaction } from "./compaction.ts";
 import { gapHang, gapKill, gapStop } from "./failover.ts";
@@ -56,6 +57,7 @@ export const rows: readonly Row[] = [
   transactionCommit,
   queueVersusRabbitMq,
   queueVersusKafka,
+  ...bullMqRows,
   queueDelayed,
   restProduce,
   subscribers,

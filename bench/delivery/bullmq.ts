@@ -1,0 +1,40 @@
+// Starts Debian's Redis on loopback, and opens BullMQ queues on it.
+
+import { mkdtempSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { Queue, Worker } from "bullmq";
+import { Subprocess } from "../../scripts/kafka/subprocess.ts";
+import { freeAddress } from "../versus/cluster.ts";
+import { until } from "../versus/polling.ts";
+import type { JobData, OpenQueue } from "./job-loads.ts";
+
+/** @param isDurable syncs each write before its reply. Otherwise Redis has its defaults, and only takes snapshots. */
+export async function startBullMq(
+  parentDirectory: string,
+  resources: AsyncDisposableStack,
+  isDurable: boolean,
+): Promise<OpenQueue> {
+  const directory = mkdtempSync(join(parentDirectory, "redis-"));
+  resources.defer(() => rmSync(directory, { recursive: true, force: true }));
+  const connection = { host: "127.0.0.1", port: Number((await freeAddress()).split(":")[1]) };
+  const durability = isDurable ? ["--appendonly", "yes", "--appendfsync", "always"] : [];
+  const flags = ["--bind", connection.host, "--port", String(connection.port), "--dir", directory, ...durability];
+  const redis = resources.use(new Subprocess("redis-server", flags));
+  await until("Redis", () => !redis.isRunning || redis.stdout.includes("Ready to accept connections"));
+  if (!redis.isRunning) throw new Error(`Redis did not start; on Debian, install redis-server\n${redis.stderr}`);
+  return async (name, concurrency, started, finished) => {
+    const queue = new Queue<JobData>(name, { connection, defaultJobOptions: { removeOnComplete: true } });
+    const worker = new Worker<JobData>(name, async ({ data }) => started(data), { connection, concurrency });
+    worker.on("completed", finished);
+    await worker.waitUntilReady();
+    return {
+      add: (jobs) =>
+        jobs.length === 1 ? queue.add("job", jobs[0]!) : queue.addBulk(jobs.map((data) => ({ name: "job", data }))),
+      async [Symbol.asyncDispose]() {
+        await worker.close();
+        await queue.obliterate();
+        await queue.close();
+      },
+    };
+  };
+}

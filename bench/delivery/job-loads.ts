@@ -1,0 +1,98 @@
+// Loads that add and finish jobs at the same time, on any job queue, and Varve's side of them.
+
+import { setTimeout as sleep } from "node:timers/promises";
+import { connect } from "@varve/client";
+
+export interface JobData {
+  readonly addedMs: number;
+  readonly text: string;
+}
+
+export interface JobQueue extends AsyncDisposable {
+  /** Resolves once the jobs are stored. */
+  add(jobs: readonly JobData[]): Promise<unknown>;
+}
+
+/** Opens a new queue with one worker. @param finished is called once the server has confirmed a job's end. */
+export type OpenQueue = (
+  name: string,
+  concurrency: number,
+  started: (job: JobData) => void,
+  finished: () => void,
+) => Promise<JobQueue>;
+
+/** About 1 KiB as JSON. */
+const text = "job ".repeat(246);
+const concurrency = 128;
+const jobsInFlight = 1_000;
+
+/** The sender and the worker each have a client, as in BullMQ. */
+export function varveQueues(bootstrap: readonly string[]): OpenQueue {
+  return async (name, concurrency, started, finished) => {
+    const [sender, receiver] = await Promise.all([connect(bootstrap), connect(bootstrap)]);
+    await sender.admin.createTopic({ name, partitions: 1 });
+    const worker = receiver.work(name, { group: name, concurrency }, (job) => {
+      started(job.json());
+      void job.accept().then(finished);
+    });
+    await worker.ready();
+    return {
+      add: (jobs) =>
+        sender.send(
+          name,
+          jobs.map((job) => ({ value: JSON.stringify(job) })),
+        ),
+      async [Symbol.asyncDispose]() {
+        await receiver.close();
+        await sender.admin.deleteTopic(name);
+        await sender.close();
+      },
+    };
+  };
+}
+
+/** @returns jobs per second, from the first add to the last confirmed end. */
+export async function addAndFinish(open: OpenQueue, name: string, seconds: number, perCall: number): Promise<number> {
+  const drained = Promise.withResolvers<void>();
+  let added = 0;
+  let finished = 0;
+  let isAdding = true;
+  await using queue = await open(
+    name,
+    concurrency,
+    () => {},
+    () => {
+      if (++finished === added && !isAdding) drained.resolve();
+    },
+  );
+  const startMs = performance.now();
+  const add = async () => {
+    while (performance.now() - startMs < 1_000 * seconds) {
+      added += perCall;
+      await queue.add(Array.from({ length: perCall }, () => ({ addedMs: 0, text })));
+    }
+  };
+  await Promise.all(Array.from({ length: jobsInFlight / perCall }, add));
+  isAdding = false;
+  if (finished < added) await drained.promise;
+  return added / ((performance.now() - startMs) / 1_000);
+}
+
+/** Adds single jobs at a steady rate, without waiting for each. @returns the p99 from add to start, in ms. */
+export async function addToStart(open: OpenQueue, name: string, seconds: number, perSecond: number): Promise<number> {
+  const count = seconds * perSecond;
+  const latencies: number[] = [];
+  const drained = Promise.withResolvers<void>();
+  const started = ({ addedMs }: JobData) => {
+    if (latencies.push(performance.now() - addedMs) === count) drained.resolve();
+  };
+  await using queue = await open(name, concurrency, started, () => {});
+  const startMs = performance.now();
+  for (let added = 0; added < count; added++) {
+    const waitMs = startMs + (1_000 * added) / perSecond - performance.now();
+    if (waitMs > 0) await sleep(waitMs);
+    queue.add([{ addedMs: performance.now(), text }]).catch(drained.reject);
+  }
+  await drained.promise;
+  return latencies.sort((one, other) => one - other)[Math.floor(0.99 * count)]!;
+}

@@ -1,0 +1,43 @@
+// Jobs against BullMQ, on a Redis that syncs every write and on one with its defaults.
+
+import { startBullMq } from "../delivery/bullmq.ts";
+import { addAndFinish, addToStart, type OpenQueue, varveQueues } from "../delivery/job-loads.ts";
+import { pairedRow } from "../delivery/paired-row.ts";
+import type { Goal } from "../figures.ts";
+import { type Row, shown } from "../row.ts";
+
+type Load = (open: OpenQueue, name: string, seconds: number) => Promise<number>;
+
+/** The goal applies to the durable Redis. */
+function versusBullMq(name: string, about: string, unit: string, goal: Goal, load: Load): Row[] {
+  return [true, false].map((isDurable) =>
+    pairedRow(
+      isDurable ? name : `${name}-unsynced`,
+      `${about}: one broker with fsync against BullMQ on Redis with ${isDurable ? "appendfsync always" : "its defaults"}`,
+      { unit, goal: isDurable ? goal : shown },
+      async ({ bootstrap, directory, resources, isQuick }) => {
+        const bullMq = await startBullMq(directory, resources, isDurable);
+        const seconds = isQuick ? 1 : 2;
+        return [(queue) => load(varveQueues(bootstrap), queue, seconds), (queue) => load(bullMq, queue, seconds)];
+      },
+    ),
+  );
+}
+
+const threeTimes: Goal = { kind: "ratio at least", ratio: 3 };
+
+export const bullMqRows: readonly Row[] = [
+  ...versusBullMq("jobs-single", "1 KiB jobs added one by one and finished", "jobs/s", threeTimes, (...load) =>
+    addAndFinish(...load, 1),
+  ),
+  ...versusBullMq("jobs-bulk", "1 KiB jobs added 100 at a time and finished", "jobs/s", threeTimes, (...load) =>
+    addAndFinish(...load, 100),
+  ),
+  ...versusBullMq(
+    "jobs-latency",
+    "from add to start at 500 jobs a second",
+    "ms, p99",
+    { kind: "ratio at most", ratio: 1 },
+    (...load) => addToStart(...load, 500),
+  ),
+];
