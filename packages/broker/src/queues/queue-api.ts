@@ -181,6 +181,7 @@ function validateSelection({ lockMs, filter, jobsPerKey = 1 }: AcquireRequest, f
   if (failure !== undefined) throw new ClusterError(failure.code, failure.message);
   if (!(Number.isInteger(jobsPerKey) && jobsPerKey >= 1 && jobsPerKey <= jobsPerKeyMax))
     throw new ClusterError("INVALID_REQUEST", `jobsPerKey must be from 1 to ${jobsPerKeyMax}, not ${jobsPerKey}`);
+  if (jobsPerKey > 1) requireFeature("acquiring several jobs of a key", featureLevels.jobs, featureLevel);
   if (filter !== undefined) compileJobFilter(filter);
 }
 

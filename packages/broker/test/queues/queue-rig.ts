@@ -1,6 +1,6 @@
 // A single broker with the topics `orders` and `dlq`, and short forms of the queue calls of group `g`.
 
-import { queueTopicName } from "@varve/model";
+import { featureLevels, queueTopicName } from "@varve/model";
 import { BatchBuilder, batchSize, readRecords } from "@varve/record";
 import { nodeCompression } from "@varve/runtime/node";
 import { machine, orders, partitionRecord, signal, topicId, topicRecords, withBroker } from "../broker-rig.ts";
@@ -14,8 +14,9 @@ export const newEpoch = (id, leaderEpoch) => ({
 });
 export const stateTopic = topicId(9);
 
-export function controllerWith(partitions = 1): FakeController {
+export function controllerWith(partitions = 1, level?: number): FakeController {
   const state = [...topicRecords(stateTopic, queueTopicName), setting(stateTopic, "cleanup.policy", "compact")];
+  if (level !== undefined) state.push({ kind: "feature-level", level });
   return new FakeController([...topicRecords(orders, "orders", partitions), ...topicRecords(dlq, "dlq"), ...state]);
 }
 
@@ -107,6 +108,14 @@ class QueueRig {
     return outcome.failure?.code;
   }
 
+  start(from = "earliest") {
+    return this.api.startQueue("g", { topicId: orders, partition: 0 }, from, signal);
+  }
+
+  async status() {
+    return (await this.api.describeQueue("g", signal)).partitions[0].status.value;
+  }
+
   async states() {
     const jobs = await this.api.peekQueue("g", { topicId: orders, partition: 0 }, 0, 100, signal);
     return jobs.map(({ offset, state }) => `${offset} ${state}`);
@@ -117,6 +126,11 @@ class QueueRig {
     const [{ chunks }] = await this.broker.api(0).fetch({ maxWaitMs: 0, minBytes: 0, maxBytes: 1e7, entries }, signal);
     return chunks.flatMap(recordsOf);
   }
+}
+
+/** At the feature level that has priorities, expiry and the like. */
+export function withJobs(script, partitions = 1) {
+  return withQueues(script, { controller: controllerWith(partitions, featureLevels.jobs) });
 }
 
 export function withQueues(script, { controller = controllerWith(), host = machine(), ...options } = {}) {

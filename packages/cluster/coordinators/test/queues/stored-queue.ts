@@ -1,7 +1,7 @@
 // A job queue with the blocks that a coordinator would store for it, and a clock that tests move.
 
 import { parseQueueConfig } from "@varve/model";
-import { JobQueue } from "../../src/queues/index.ts";
+import { JobQueue, ReadyView } from "../../src/queues/index.ts";
 
 export class StoredQueue {
   readonly blocks = new Map<number, Uint8Array>();
@@ -19,9 +19,10 @@ export class StoredQueue {
     return { wallMs: this.nowMs + this.wallErrorMs, monotonicMs: this.nowMs };
   }
 
-  append(...jobs: { keyHash?: number; delayMs?: number }[]): void {
+  append(...jobs: { keyHash?: number; delayMs?: number; priority?: number; expiresMs?: number }[]): void {
     const { readOffset } = this.jobs.head;
-    const added = jobs.map(({ keyHash = 0, delayMs = 0 }, at) => ({
+    const added = jobs.map(({ keyHash = 0, delayMs = 0, ...traits }, at) => ({
+      ...traits,
       offset: readOffset + at,
       keyHash,
       dueMs: this.nowMs + delayMs,
@@ -31,16 +32,22 @@ export class StoredQueue {
     this.jobs.append(added, readOffset + jobs.length, 0);
   }
 
-  acquire(memberId: string, limit: number): number[] {
-    const lockNext = this.jobs.locker(memberId);
+  view(accepts): ReadyView {
+    const view = new ReadyView(accepts);
+    this.jobs.views.add(view);
+    return view;
+  }
+
+  acquire(memberId: string, limit: number, selection = {}): number[] {
+    const lockNext = this.jobs.locker(memberId, selection);
     const offsets: number[] = [];
     do {
       this.jobs.advance(this.now);
-      const job = this.jobs.next(this.now);
+      const job = this.jobs.next(this.now, selection);
       if (job === undefined) continue;
       lockNext(job, this.now);
       offsets.push(job.offset);
-    } while (offsets.length < limit && this.jobs.canLock && this.jobs.hasCandidates(this.now));
+    } while (offsets.length < limit && this.jobs.canLock && this.jobs.hasCandidates(this.now, selection.view));
     return offsets;
   }
 

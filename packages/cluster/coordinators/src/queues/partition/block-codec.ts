@@ -90,6 +90,7 @@ const hasPriority = 1;
 const hasExpiry = 2;
 const tracked = 4;
 const hasChosenLock = 8;
+const inRun = 16;
 const entryBytesMax = 43 + 3 * deadLetterCauseLengthMax;
 
 const encoder = new TextEncoder();
@@ -132,10 +133,11 @@ export function encodeJobs(
 ): QueueStateBlock {
   scratch ??= new Uint8Array(1 + blockOffsets * entryBytesMax);
   const view = new DataView(scratch.buffer);
-  const traitsOf = ({ offset, state, priority, expiresMs, isTracked }: Job) =>
+  const traitsOf = ({ offset, state, priority, expiresMs, isTracked, isInRun }: Job) =>
     (priority !== 0 ? hasPriority : 0) |
     (expiresMs > 0 ? hasExpiry : 0) |
     (isTracked ? tracked : 0) |
+    (isInRun ? inRun : 0) |
     (state === "locked" && lockOf(offset).wallDeadlineMs !== undefined ? hasChosenLock : 0);
   const version = Number(jobs.some((job) => traitsOf(job) !== 0));
   view.setUint8(0, version);
@@ -219,7 +221,7 @@ export function decodeJobs(block: QueueStateBlock): StoredJob[] {
       const traits = view.getUint8(0) > 0 ? view.getUint8(advance(1)) : 0;
       const priority = traits & hasPriority ? view.getInt16(advance(2)) : 0;
       const expiresMs = traits & hasExpiry ? view.getFloat64(advance(8)) : 0;
-      const isTracked = (traits & tracked) !== 0;
+      const marks = { isTracked: (traits & tracked) !== 0, isInRun: (traits & inRun) !== 0 };
       const chosenLock =
         traits & hasChosenLock
           ? { durationMs: view.getUint32(advance(4)), wallDeadlineMs: view.getFloat64(advance(8)) }
@@ -240,7 +242,7 @@ export function decodeJobs(block: QueueStateBlock): StoredJob[] {
           keyHash,
           priority,
           expiresMs,
-          isTracked,
+          ...marks,
         },
         owner,
         chosenLock,

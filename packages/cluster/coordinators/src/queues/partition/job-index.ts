@@ -132,9 +132,13 @@ export class JobIndex {
     // A due job that is still to be promoted may precede the ready jobs of its key.
     if (this.#order !== undefined && this.nextDueMs <= nowMs) return undefined;
     if (this.nextExpiryMs <= nowMs) return undefined;
-    view?.fill(this.table);
     const ready = view?.candidates ?? this.#ready;
-    for (let step = 0; step < stepJobs && ready.size > 0; step += 1) {
+    for (let step = 0; step < stepJobs; step += 1) {
+      if (view?.fill(this.table)) {
+        step += stepJobs / 4;
+        continue;
+      }
+      if (ready.size === 0) break;
       const job = this.table.get(ready.first!);
       const isWanted = job?.state === "ready" && (view === undefined || view.accepts(job));
       if (isWanted === undefined || (isWanted && (this.#order?.admit(job!, runs) ?? true))) return job;
@@ -148,6 +152,7 @@ export class JobIndex {
   lock(job: Job, lock: Lock, { view, runs }: Selection): void {
     (view?.candidates ?? this.#ready).pop();
     job.state = "locked";
+    job.isInRun ||= runs !== undefined && this.#order !== undefined && job.keyHash !== 0;
     job.deliveryCount = Math.min(job.deliveryCount + 1, deliveryCountMax);
     this.table.put(job);
     this.locks.add(job.offset, lock);

@@ -155,7 +155,18 @@ export class JobQueue {
       ending,
     } of jobs) {
       const state = cause !== undefined ? "dead" : isDelayed ? "delayed" : "ready";
-      const job: Job = { offset, state, deliveryCount: 0, excused: 0, dueMs, keyHash, priority, expiresMs, isTracked };
+      const job: Job = {
+        offset,
+        state,
+        deliveryCount: 0,
+        excused: 0,
+        dueMs,
+        keyHash,
+        priority,
+        expiresMs,
+        isTracked,
+        isInRun: false,
+      };
       if (ending !== undefined) {
         skipped[ending].push(job);
         continue;
@@ -315,7 +326,7 @@ export class JobQueue {
   }
 }
 
-export function summaryOf(job: Omit<Job, "excused" | "keyHash" | "isTracked">): JobSummary {
+export function summaryOf(job: Omit<Job, "excused" | "keyHash" | "isTracked" | "isInRun">): JobSummary {
   const { offset, state, deliveryCount, dueMs, priority, expiresMs } = job;
   const dueTimeMs = state === "delayed" ? dueMs : undefined;
   return { offset: offset as Offset, state, deliveryCount, dueTimeMs, priority, expiryTimeMs: expiresMs || undefined };

@@ -21,14 +21,16 @@ export interface Job {
   readonly expiresMs: number;
   /** The job has an id, so its ending is reported. */
   readonly isTracked: boolean;
+  /** It was delivered with other jobs of its key, and keeps its place among them even if it is returned. */
+  isInRun: boolean;
 }
 
 export const blockOffsets = 256;
 
 const states: readonly JobState[] = ["ready", "locked", "delayed", "blocked", "dead"];
-/** Per job: position, state and both counts in one number; due time; key hash with priority and tracking; expiry. */
+/** Per job: position, state and both counts in one number; due time; key hash with priority and flags; expiry. */
 const stride = 4;
-/** The factor of priority and tracking, above the key hash. */
+/** The factor of priority and flags, above the key hash. */
 const traitsFactor = 2 ** 32;
 /** Ranks are exact, and one step of priority outweighs any backlog. */
 const priorityFactor = 2 ** 43;
@@ -80,13 +82,13 @@ export class JobTable {
   }
 
   /** Updates a job, or adds one above all others. */
-  put({ offset, state, deliveryCount, excused, dueMs, keyHash, priority, expiresMs, isTracked }: Job): void {
+  put({ offset, state, deliveryCount, excused, dueMs, keyHash, priority, expiresMs, isTracked, isInRun }: Job): void {
     const number = blockOf(offset);
     const position = offset - number * blockOffsets;
     const packed =
       position | (states.indexOf(state) << stateShift) | (excused << excusedShift) | (deliveryCount << countShift);
     const block = this.#block(number);
-    const traits = (keyHash >>> 0) + (2 * priority + Number(isTracked)) * traitsFactor;
+    const traits = (keyHash >>> 0) + (4 * priority + (isInRun ? 2 : 0) + (isTracked ? 1 : 0)) * traitsFactor;
     if (block === undefined) this.#blocks.set(number, { number, entries: [packed, dueMs, traits, expiresMs], size: 1 });
     else if (position > positionOf(block.entries[block.entries.length - stride]!)) {
       block.entries.push(packed, dueMs, traits, expiresMs);
@@ -95,6 +97,7 @@ export class JobTable {
       const at = find(block.entries, offset);
       block.entries[at] = packed;
       block.entries[at + 1] = dueMs;
+      block.entries[at + 2] = traits;
       return;
     }
     this.#size += 1;
@@ -134,7 +137,7 @@ export class JobTable {
     const jobs: Job[] = [];
     for (const { number, entries } of this.#hasUrgent ? this.#blocks.values() : []) {
       for (let at = 0; at < entries.length && jobs.length < limit; at += stride)
-        if (entries[at + 2]! >= 2 * traitsFactor && stateCode(entries[at]!) === 0) jobs.push(read(number, entries, at));
+        if (entries[at + 2]! >= 4 * traitsFactor && stateCode(entries[at]!) === 0) jobs.push(read(number, entries, at));
     }
     return jobs;
   }
@@ -176,9 +179,10 @@ function read(block: number, entries: readonly number[], at: number): Job {
     excused: (packed >> excusedShift) & 7,
     dueMs: entries[at + 1]!,
     keyHash: entries[at + 2]! | 0,
-    priority: traits >> 1,
+    priority: traits >> 2,
     expiresMs: entries[at + 3]!,
-    isTracked: (traits & 1) === 1,
+    isTracked: (traits & 1) !== 0,
+    isInRun: (traits & 2) !== 0,
   };
 }
 

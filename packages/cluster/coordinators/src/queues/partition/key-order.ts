@@ -17,6 +17,11 @@ interface OpenRun {
   readonly endRank: number;
 }
 
+/** Whether the job comes before the key's undelivered jobs. */
+function hasPlace(job: Job | undefined): boolean {
+  return job !== undefined && (job.deliveryCount > 0 || job.isInRun);
+}
+
 export class KeyOrder {
   readonly #jobs: JobTable;
   readonly #unblock: (job: Job) => void;
@@ -41,7 +46,7 @@ export class KeyOrder {
 
   /** Registers a job that was loaded, or that predates the order. Call in offset order. */
   adopt(job: Job): void {
-    if (job.keyHash === 0 || job.deliveryCount === 0) return;
+    if (job.keyHash === 0 || !hasPlace(job)) return;
     if (job.state === "locked") this.#countLock(job.keyHash, 1);
     if (this.#holders.has(job.keyHash)) this.#wait(job);
     else this.#holders.set(job.keyHash, job.offset);
@@ -77,20 +82,22 @@ export class KeyOrder {
     if (keyHash === 0) return;
     this.#openRuns.delete(keyHash);
     if (wasLocked) this.#countLock(keyHash, -1);
-    if (this.#holders.get(keyHash) === offset && !this.#jobs.get(offset)?.deliveryCount) this.#holders.delete(keyHash);
+    if (this.#holders.get(keyHash) === offset && !hasPlace(this.#jobs.get(offset))) this.#holders.delete(keyHash);
     const holder = this.#holders.get(keyHash);
     const next = holder === undefined ? this.#nextWaiting(keyHash) : this.#jobs.get(holder);
     if (next === undefined) return;
-    if (next.deliveryCount > 0) this.#holders.set(keyHash, next.offset);
+    if (hasPlace(next)) this.#holders.set(keyHash, next.offset);
     if (next.state === "blocked") this.#unblock(next);
   }
 
   /** Makes the next waiting jobs ready, up to one that is in its backoff. */
   #openRun(keyHash: number, runs: KeyRuns): void {
     const waiting = this.#waiting.get(keyHash);
+    const placed = new Map<number, Job>();
     for (let left = runs.jobsPerKey - 1; left > 0 && waiting?.size; waiting.pop()) {
       const job = this.#jobs.get(waiting.first!);
       if (job?.state === "delayed" || job?.state === "dead") break;
+      if (hasPlace(job)) placed.set(job!.offset, job!);
       if (job?.state !== "blocked") continue;
       this.#unblock(job);
       left -= 1;
@@ -98,6 +105,8 @@ export class KeyOrder {
     if (waiting?.size === 0) this.#waiting.delete(keyHash);
     const endRank = waiting?.firstRank ?? Number.POSITIVE_INFINITY;
     this.#openRuns.set(keyHash, { runs, left: runs.jobsPerKey - 1, endRank });
+    // The run may end before it reaches them.
+    for (const job of placed.values()) this.#wait(job);
   }
 
   #nextWaiting(keyHash: number): Job | undefined {
@@ -105,7 +114,7 @@ export class KeyOrder {
     while (waiting?.size) {
       const job = this.#jobs.get(waiting.pop()!);
       if (waiting.size === 0) this.#waiting.delete(keyHash);
-      if (job !== undefined && (job.state === "blocked" || job.deliveryCount > 0)) return job;
+      if (job !== undefined && (job.state === "blocked" || hasPlace(job))) return job;
     }
     return undefined;
   }

@@ -43,21 +43,22 @@ export class ReadyView {
     this.#hasUrgent = false;
   }
 
-  /** Adds the next jobs if the best candidate might not be the best job. */
-  fill(table: JobTable): void {
+  /** Adds the next jobs if the best candidate might not be the best job. @returns whether it did. */
+  fill(table: JobTable): boolean {
     if (!this.#hasUrgent) {
       for (const job of table.urgent(fillJobs)) this.candidates.push(job.offset, rankOf(job));
       this.#hasUrgent = true;
     }
     const isAhead = this.candidates.firstRank < this.#cursor || this.candidates.size > candidatesMax / 2;
-    if (isAhead || this.#cursor >= this.#end) return;
+    if (isAhead || this.#cursor >= this.#end) return false;
     let seen = 0;
     for (const job of table.from(this.#cursor)) {
       if (job.state === "ready") this.candidates.push(job.offset, rankOf(job));
       this.#cursor = job.offset + 1;
       seen += 1;
-      if (seen === fillJobs) return;
+      if (seen === fillJobs) return true;
     }
     this.#end = this.#cursor;
+    return true;
   }
 }
