@@ -20,6 +20,7 @@ import { inspectionApi } from "./handlers/inspection.ts";
 import { listOffsets } from "./handlers/list-offsets.ts";
 import { produce } from "./handlers/produce.ts";
 import { removeBroker } from "./handlers/remove-broker.ts";
+import { describeReplicas } from "./handlers/replica-sizes.ts";
 import { describeCluster, describeConfigs, describeTopics, findTopic, listTopics } from "./handlers/topics.ts";
 import { describeTraffic } from "./handlers/traffic.ts";
 import { describeSettings } from "./settings/describe-settings.ts";
@@ -65,6 +66,7 @@ export function clientApi(context: BrokerContext, gate: WriteGate, listener: Lis
     },
     describeSettings: (resource, signal) => describeSettings(context, resource, signal),
     alterSettings: (change, signal) => link.alterSettings(change, signal),
+    describeReplicas: async (brokerId, ids) => describeReplicas(context, brokerId, ids),
     deleteRecords: (entries, signal) => deleteRecords(context, entries, signal),
     listOffsets: (entries, signal) => listOffsets(context, entries, signal),
     endOfEpoch: (lookup) => endOfEpoch(context, lookup),

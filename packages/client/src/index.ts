@@ -61,6 +61,7 @@ export type { BalancingAdmin } from "./admin/balancing-admin.ts";
 export { type HealthProblem, healthProblems, healthWarnings } from "./admin/health-problems.ts";
 export { type HeldPartition, type HoldingTransaction, heldPartitionNotes } from "./admin/held-partitions.ts";
 export type { SettingsAdmin, SettingsScope } from "./admin/settings-admin.ts";
+export type { SizedTopic } from "./admin/topic-sizes.ts";
 export type { TransactionAdmin } from "./admin/transaction-admin.ts";
 export type { ClientPorts } from "./client-context.ts";
 export { connect, defaultPort } from "./connect.ts";

@@ -216,6 +216,7 @@ export class FakeCluster implements BrokerHost {
       alterConfigs: async ({ set }) => {
         if (set.has("nonsense")) throw new ClusterError("INVALID_CONFIG", "nonsense is no key");
       },
+      describeReplicas: notPlayed,
       describeSettings: notPlayed,
       alterSettings: notPlayed,
       describeHealth: notPlayed,

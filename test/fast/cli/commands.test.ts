@@ -33,7 +33,15 @@ describe("topic", () => {
       run(["topic", "desc", "one", "--format", "json"]),
       run(["topic", "desc", "one"]),
     ]);
-    expect(json(list.out)).toContainEqual({ name: "one", topicId, partitions: 2, replicationFactor: 1 });
+    expect(json(list.out)).toContainEqual({
+      name: "one",
+      topicId,
+      partitions: 2,
+      replicationFactor: 1,
+      records: 0,
+      bytes: 0,
+      diskBytes: 0,
+    });
     const topic = json(described.out) as {
       partitions: { leader: number; start: number; end: number }[];
       settings: { key: string; value: string }[];

@@ -86,6 +86,13 @@ export interface BrokerTraffic {
   readonly fetchedBytes: number;
 }
 
+export interface ReplicaSize {
+  /** Of the log's segments. */
+  readonly bytes: number;
+  /** The offsets from the log's start to the high watermark that this replica knows. */
+  readonly records: number;
+}
+
 /** An offset range of one replica. */
 export interface ReplicaRange {
   readonly id: PartitionId;

@@ -15,6 +15,7 @@ import type {
   PartitionTarget,
   RangeChecksum,
   ReplicaRange,
+  ReplicaSize,
   TopicDescription,
   TopicPage,
   TopicReference,
@@ -59,6 +60,12 @@ export interface ClusterApi extends BalancingApi, SettingsApi {
   ): Promise<void>;
   describeConfigs(topicName: string, signal: AbortSignal): Promise<readonly ConfigEntry[]>;
   alterConfigs(change: ConfigChange, signal: AbortSignal): Promise<void>;
+  /** The receiving broker's logs. @throws {ClusterError} INVALID_REQUEST if `brokerId` is another broker. */
+  describeReplicas(
+    brokerId: NodeId,
+    partitions: readonly PartitionId[],
+    signal: AbortSignal,
+  ): Promise<readonly Outcome<ReplicaSize>[]>;
   /** @returns the log start of each partition, once it is durable. */
   deleteRecords(entries: readonly DeleteRecordsEntry[], signal: AbortSignal): Promise<readonly Outcome<Offset>[]>;
   listOffsets(entries: readonly ListOffsetsEntry[], signal: AbortSignal): Promise<readonly Outcome<ListedOffset>[]>;

@@ -28,7 +28,7 @@ export interface MemberSettings {
   /** Makes the member static (KIP-345). */
   readonly instanceId: string | undefined;
   readonly clientId: string;
-  /** Known only for Kafka clients, as is `rackId`. Neither affects the assignment. */
+  /** Set by the broker. `rackId` is known only for Kafka clients. Neither affects the assignment. */
   readonly clientHost?: string | undefined;
   readonly rackId?: string | undefined;
   /** Set if the member uses Kafka's classic protocol in a group that has switched: the assignors it offers. */

@@ -2,7 +2,7 @@
 
 import type { AffectedPartitions, ClusterHealth, HealthFinding } from "@varve/api";
 import { brokerAddress, effectiveMinInSync, type PartitionImage, type TopicImage } from "@varve/metadata";
-import { ClusterError, type ListenerId, type PartitionId } from "@varve/model";
+import { ClusterError, internalTopicNames, type ListenerId, type PartitionId } from "@varve/model";
 import { TimeSlicer } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import { balanceFindings } from "../health/balance-findings.ts";
@@ -25,8 +25,10 @@ export async function describeHealth(
   const underReplicated = new Affected();
   const belowMinInSync = new Affected();
   const slicer = new TimeSlicer(clock);
-  for (const topicId of topicIds.values()) {
-    const topic = topics.get(topicId)!;
+  const all = Array.from(topicIds.values(), (topicId) => topics.get(topicId)!);
+  const isInternal = ({ name }: TopicImage) => internalTopicNames.includes(name);
+  // Only the first partitions are named, and an operator looks for the users' topics.
+  for (const topic of [...all.filter((one) => !isInternal(one)), ...all.filter(isInternal)]) {
     for (const [partition, state] of topic.partitions) {
       const { leader, inSyncReplicas, replicas } = state;
       if (leader === undefined) leaderless.add(topic, partition);

@@ -1,11 +1,12 @@
-// `varve topic desc`: a topic's partitions with their offsets, and its settings.
+// `varve topic desc`: a topic's partitions with their offsets and sizes, and its settings.
 
 import type { PartitionDescription, PartitionOffset } from "@varve/client";
 import { withCluster } from "../cluster/connection.ts";
+import { sizedOrUnknown } from "../cluster/sizes.ts";
 import { visibleConfig } from "../cluster/topic-config.ts";
 import type { Invocation } from "../definition/command.ts";
 import type { connectionFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
-import { grouped, table } from "../terminal/table.ts";
+import { grouped, sized, table } from "../terminal/table.ts";
 
 export async function run(
   invocation: Invocation<typeof formatFlags & typeof connectionFlags & typeof timeoutFlags>,
@@ -14,15 +15,21 @@ export async function run(
   const name = args[0]!;
   const topic = await withCluster(invocation, async ({ admin }) => {
     const { topicId, partitions } = await admin.describeTopic(name, { signal });
-    const [settings, starts, ends] = await Promise.all([
+    const [settings, [size], starts, ends] = await Promise.all([
       visibleConfig(admin, name, signal),
+      admin.describeSizes([name], { signal }),
       admin.listOffsets(name, "earliest", { signal }),
       admin.listOffsets(name, "latest", { signal }),
     ]);
     return {
       name,
       topicId,
-      partitions: partitions.map((partition) => withOffsets(partition, starts, ends)),
+      bytes: size?.bytes ?? null,
+      diskBytes: size?.diskBytes ?? null,
+      partitions: partitions.map((partition, at) => ({
+        ...withOffsets(partition, starts, ends),
+        bytes: size?.partitions[at]?.bytes ?? null,
+      })),
       settings:
         settings?.map(({ key, value, isSet, defaultValue, defaultSource, about }) => ({
           key,
@@ -39,21 +46,26 @@ export async function run(
     return 0;
   }
   const records = topic.partitions.reduce((sum, { start, end }) => sum + (end ?? 0) - (start ?? 0), 0);
+  const size =
+    topic.bytes === null ? "" : `, ${sized(topic.bytes)} (${sizedOrUnknown(topic.diskBytes)} on disk with replicas)`;
   output.print(
-    `${name}  id ${topic.topicId}, ${topic.partitions.length} partitions, ${grouped(records)} offsets in use\n`,
+    `${name}  id ${topic.topicId}, ${topic.partitions.length} partitions, ${grouped(records)} offsets in use${size}\n`,
   );
-  const rows = topic.partitions.map(({ partition, leader, leaderEpoch, replicas, inSyncReplicas, start, end }) => {
-    return [
-      partition,
-      leader ?? "none",
-      leaderEpoch,
-      replicas.join(","),
-      inSyncReplicas.join(","),
-      start ?? "?",
-      end ?? "?",
-    ];
-  });
-  output.print(table(["PARTITION", "LEADER", "EPOCH", "REPLICAS", "IN SYNC", "START", "END"], rows));
+  const rows = topic.partitions.map(
+    ({ partition, leader, leaderEpoch, replicas, inSyncReplicas, start, end, bytes }) => {
+      return [
+        partition,
+        leader ?? "none",
+        leaderEpoch,
+        replicas.join(","),
+        inSyncReplicas.join(","),
+        start ?? "?",
+        end ?? "?",
+        sizedOrUnknown(bytes),
+      ];
+    },
+  );
+  output.print(table(["PARTITION", "LEADER", "EPOCH", "REPLICAS", "IN SYNC", "START", "END", "SIZE"], rows));
   if (topic.settings === null) {
     output.print("\nThe settings are hidden; they need describe-configs on the topic.");
     return 0;

@@ -38,9 +38,11 @@ import { SecurityAdmin } from "../security-admin/security-admin.ts";
 import { type ChangeOptions, type ConfigChanges, configMap, type TopicSpec } from "./admin-options.ts";
 import { BalancingAdmin } from "./balancing-admin.ts";
 import { SettingsAdmin } from "./settings-admin.ts";
+import { type SizedTopic, withSizes } from "./topic-sizes.ts";
 import { TransactionAdmin } from "./transaction-admin.ts";
 
 const topicsPerPage = 1_000;
+const sizesMs = 2_000;
 
 export interface CreateTopicOptions extends ChangeOptions {
   /** The default of each topic's `ifNotExists`. */
@@ -123,6 +125,25 @@ export class Admin {
       ({ admin }, signal) => admin.describeTopics(references, signal),
       options.signal,
     );
+  }
+
+  /**
+   * Describes topics with their sizes. A broker that is down, or needs more than two seconds, is left out.
+   * @returns those of the topics that exist and that the user may describe, in request order.
+   */
+  async describeSizes(names: readonly string[], options: CallOptions = {}): Promise<readonly SizedTopic[]> {
+    const { signal } = options;
+    const topics: TopicDescription[] = [];
+    for (let at = 0; at < names.length; at += topicsPerPage)
+      for (const outcome of await this.describeTopics(names.slice(at, at + topicsPerPage), options))
+        if (outcome.kind === "ok") topics.push(outcome.value);
+    const sized = await withSizes(topics, (brokerId, ids) =>
+      withDeadline(this.#context.ports.clock, sizesMs, "reading log sizes", signal, (soon) =>
+        this.#callBroker(brokerId, ({ admin }, within) => admin.describeReplicas(brokerId, ids, within), soon),
+      ),
+    );
+    signal?.throwIfAborted();
+    return sized;
   }
 
   /** @throws {ClusterError} TOPIC_ALREADY_EXISTS, INVALID_TOPIC_EXCEPTION, INVALID_PARTITIONS, INVALID_CONFIG, … */

@@ -27,7 +27,7 @@ export const groupSchema = object({
     object({
       memberId: text(),
       clientId: text(),
-      clientHost: nullable(text("Known only for Kafka clients.")),
+      clientHost: nullable(text("Null if an older broker is the coordinator.")),
       instanceId: nullable(text("Set for a static member.")),
       topics: array(text()),
       topicPattern: nullable(text()),

@@ -146,6 +146,11 @@ const operations: readonly { name: keyof ClusterApi; args: readonly unknown[]; r
       ],
     },
   },
+  {
+    name: "describeReplicas",
+    args: [2, [id, id]],
+    result: [{ kind: "ok", value: { bytes: 2 ** 40, records: 3 } }, failed],
+  },
   { name: "electLeaders", args: [[], "preferred"], result: [{ kind: "ok", value: { id, leader: 0 } }, failed] },
   { name: "electLeaders", args: [[id], "unclean"], result: [{ kind: "ok", value: { id, leader: 3 } }] },
   {

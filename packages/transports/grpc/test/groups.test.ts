@@ -29,6 +29,7 @@ const settings: MemberSettings = {
   assignor: "range",
   instanceId: undefined,
   clientId: "worker",
+  clientHost: "client",
   sessionTimeoutMs: 10_000,
   rebalanceTimeoutMs: 90_000_000,
   disconnectTimeoutMs: 0,
@@ -283,7 +284,13 @@ test("a stock grpc-js client needs only groups.proto", async () => {
       heartbeats: [1, 2, 3].map((correlation) => ({ correlation, groupId: "billing", memberId: "a", settings })),
     });
     await eventually(() => held.length === 3, "the heartbeats arrive");
-    expect(held[0]!.request).toEqual({ ...idle, memberEpoch: 0, assignmentVersion: 0, waitMs: 0, settings });
+    expect(held[0]!.request).toEqual({
+      ...idle,
+      memberEpoch: 0,
+      assignmentVersion: 0,
+      waitMs: 0,
+      settings: { ...settings, clientHost: "127.0.0.1" },
+    });
     held[1]!.resolve({ ...unchanged, assignment: assigned });
     held[0]!.reject(new ClusterError("FENCED_MEMBER_EPOCH", "fenced"));
     const [{ results }] = await once(stream, "data");

@@ -182,6 +182,10 @@ export const grpcRules: Rules<GrpcClient> = {
     needs: ["delete topic"],
     call: ({ admin }, { id }) => admin.deleteRecords([{ id, before: undefined }], signal),
   },
+  "Admin/DescribeReplicas": {
+    needs: ["describe topic"],
+    call: ({ admin }, { id }) => admin.describeReplicas(1, [id], signal),
+  },
   "Admin/ListOffsets": {
     needs: ["describe topic"],
     call: ({ admin }, { id }) =>

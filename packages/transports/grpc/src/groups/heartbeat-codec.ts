@@ -33,13 +33,17 @@ export function decodeHeartbeats(bytes: Uint8Array): readonly contract.MemberHea
 }
 
 /** @throws {ClusterError} for an invalid value, which fails only this heartbeat. */
-export function toHeartbeatRequest(message: contract.MemberHeartbeat): GroupHeartbeatRequest {
+/** @param clientHost from the connection, whatever the message claims. */
+export function toHeartbeatRequest(
+  message: contract.MemberHeartbeat,
+  clientHost: string | undefined,
+): GroupHeartbeatRequest {
   return {
     groupId: message.groupId,
     memberId: message.memberId,
     memberEpoch: atLeast(staticLeaveEpoch, message.memberEpoch, "member_epoch"),
     assignmentVersion: atLeast(0, message.assignmentVersion, "assignment_version"),
-    settings: message.settings === null ? undefined : toSettings(message.settings),
+    settings: message.settings === null ? undefined : toSettings(message.settings, clientHost),
     owned: message.owned === null ? undefined : toTopicPartitions(message.owned.topics),
     waitMs: atLeast(0, message.waitMs, "wait_ms"),
     reason: message.reason,

@@ -1,7 +1,7 @@
 // The server's end of a heartbeat stream, which multiplexes the long polls of many members.
 
 import type { GroupApi } from "@varve/api";
-import { ClusterError } from "@varve/model";
+import { ClusterError, hostOf } from "@varve/model";
 import type { contract } from "@varve/proto";
 import type { IncomingStream, StreamStatus } from "@varve/runtime";
 import {
@@ -29,6 +29,7 @@ export class HeartbeatStream implements ServedStream {
   readonly #context: ServedContext;
   readonly #onClosed: (stream: ServedStream) => void;
   readonly #groups: GroupApi;
+  readonly #clientHost: string | undefined;
   /** Shared by all heartbeats. Its abort tells the coordinator that their members disconnected. */
   readonly #lifetime = new AbortController();
   /** Bounded, because the stream is not read while the transport is full. */
@@ -49,6 +50,7 @@ export class HeartbeatStream implements ServedStream {
     this.#context = context;
     this.#onClosed = onClosed;
     this.#groups = groups;
+    this.#clientHost = hostOf(stream.connection.address);
     this.#activeAtMs = context.clock.monotonicMs();
   }
 
@@ -119,7 +121,10 @@ export class HeartbeatStream implements ServedStream {
         metrics.rejections.add(1, { reason: "in-flight" });
         throw new ClusterError("THROTTLING_QUOTA_EXCEEDED", "too many heartbeats are pending");
       }
-      outcome = { kind: "ok", value: await this.#groups.heartbeat(toHeartbeatRequest(heartbeat), signal) };
+      outcome = {
+        kind: "ok",
+        value: await this.#groups.heartbeat(toHeartbeatRequest(heartbeat, this.#clientHost), signal),
+      };
     } catch (error) {
       const { code, message } = toClusterError(error);
       outcome = { kind: "failed", failure: { code, message } };

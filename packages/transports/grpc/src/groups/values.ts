@@ -37,7 +37,7 @@ export function fromTopics(
   return topics.map((topic) => ({ ...topic, topicId: fromTopicId(topic.topicId) }));
 }
 
-export function toSettings(message: contract.MemberSettings): MemberSettings {
+export function toSettings(message: contract.MemberSettings, clientHost: string | undefined): MemberSettings {
   const { assignor } = message;
   if (assignor !== undefined && assignor !== "uniform" && assignor !== "range") {
     throw new ClusterError(
@@ -51,6 +51,7 @@ export function toSettings(message: contract.MemberSettings): MemberSettings {
     assignor,
     instanceId: message.instanceId,
     clientId: message.clientId,
+    ...(clientHost && { clientHost }),
     sessionTimeoutMs: atLeast(0, message.sessionTimeoutMs, "session_timeout_ms"),
     rebalanceTimeoutMs: atLeast(0, message.rebalanceTimeoutMs, "rebalance_timeout_ms"),
     disconnectTimeoutMs: atLeast(0, message.disconnectTimeoutMs, "disconnect_timeout_ms"),

@@ -71,6 +71,12 @@ export const adminOperations: Operations<AdminApi> = defineOperations<AdminApi, 
       bounds: { unset: entriesMax },
       result: "nothing",
     },
+    describeReplicas: {
+      route: "broker",
+      request: ["brokerId", "partitions"],
+      bounds: { partitions: entriesMax },
+      result: "results",
+    },
     deleteRecords: {
       route: "leader",
       request: ["entries"],

@@ -53,5 +53,5 @@ export const groupOperations: Operations<UnaryGroupApi> = defineOperations<Unary
 
 function toMember(member: values.MemberDescription): MemberDescription {
   if (member.settings === undefined) throw invalidRequest("a member description has no settings");
-  return { ...member, settings: toSettings(member.settings) };
+  return { ...member, settings: toSettings(member.settings, member.settings.clientHost) };
 }

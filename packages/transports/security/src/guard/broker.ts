@@ -125,6 +125,12 @@ export function guardBroker(api: BrokerApi, caller: Caller, topics: TopicAccess)
         : auditOne(caller, "alter-configs", `${topicName}: ${describeSettings(request)}`, change);
     },
     ...guardSettings(api, caller),
+    describeReplicas: (brokerId, ids, signal) =>
+      runAllowed(
+        ids,
+        (id) => topics.check("describe", id),
+        (allowed) => api.describeReplicas(brokerId, allowed, signal),
+      ),
     deleteRecords: (entries, signal) =>
       runAllowed(entries, onPartition("delete"), (allowed) => {
         const targets = allowed.map(

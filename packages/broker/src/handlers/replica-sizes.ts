@@ -1,0 +1,20 @@
+// Handles DescribeReplicas: reports the size of this broker's logs.
+
+import type { Outcome, ReplicaSize } from "@varve/api";
+import { ClusterError, type NodeId, type PartitionId } from "@varve/model";
+import type { BrokerContext } from "../context.ts";
+
+/** @throws {ClusterError} INVALID_REQUEST for another broker's id. */
+export function describeReplicas(
+  { nodeId, partitions }: BrokerContext,
+  brokerId: NodeId,
+  ids: readonly PartitionId[],
+): readonly Outcome<ReplicaSize>[] {
+  if (brokerId !== nodeId) throw new ClusterError("INVALID_REQUEST", `this is broker ${nodeId}, not ${brokerId}`);
+  return ids.map((id) => {
+    const partition = partitions.get(id);
+    if (partition === undefined) return { kind: "failed", failure: partitions.missing(id) };
+    const { log, highWatermark } = partition;
+    return { kind: "ok", value: { bytes: log.byteLength, records: Math.max(0, highWatermark - log.logStart) } };
+  });
+}

@@ -1,0 +1,68 @@
+// Adds up the sizes of topics from the brokers that hold their replicas.
+
+import type { Outcome, PartitionDescription, ReplicaSize, TopicDescription } from "@varve/api";
+import { ClusterError, type NodeId, type PartitionId } from "@varve/model";
+
+/** Each figure is undefined if some partition has no replica whose broker responded. */
+export interface Size {
+  /** One copy of the log, as it is stored: compressed, and without indexes. */
+  readonly bytes: number | undefined;
+  /** The copies on all brokers that responded. */
+  readonly diskBytes: number | undefined;
+  /** Committed offsets in use. With compaction or transactions, an upper bound on the number of records. */
+  readonly records: number | undefined;
+}
+
+export interface SizedTopic extends TopicDescription, Size {
+  readonly partitions: readonly (PartitionDescription & Size)[];
+}
+
+type DescribeReplicas = (brokerId: NodeId, ids: readonly PartitionId[]) => Promise<readonly Outcome<ReplicaSize>[]>;
+
+const replicasPerRequest = 1_000;
+
+export async function withSizes(
+  topics: readonly TopicDescription[],
+  describeReplicas: DescribeReplicas,
+): Promise<readonly SizedTopic[]> {
+  const replicas = topics.flatMap(({ topicId, partitions }) =>
+    partitions.flatMap((state) =>
+      state.replicas.map((brokerId) => ({ brokerId, state, id: { topicId, partition: state.partition } })),
+    ),
+  );
+  const byBroker = new Map<NodeId, typeof replicas>(replicas.map(({ brokerId }) => [brokerId, []]));
+  for (const replica of replicas) byBroker.get(replica.brokerId)!.push(replica);
+  const sizes = new Map<PartitionDescription, Size>();
+  const measure = async (brokerId: NodeId, held: typeof replicas) => {
+    for (let start = 0; start < held.length; start += replicasPerRequest) {
+      const asked = held.slice(start, start + replicasPerRequest);
+      const outcomes = await describeReplicas(
+        brokerId,
+        asked.map(({ id }) => id),
+      );
+      asked.forEach(({ state }, at) => {
+        const outcome = outcomes[at];
+        if (outcome?.kind !== "ok") return;
+        const known = sizes.get(state);
+        const { bytes, records } = known === undefined || brokerId === state.leader ? outcome.value : known;
+        sizes.set(state, { bytes, records, diskBytes: (known?.diskBytes ?? 0) + outcome.value.bytes });
+      });
+    }
+  };
+  await Promise.all(Array.from(byBroker, ([brokerId, held]) => measure(brokerId, held).catch(ignoreClusterError)));
+  return topics.map((topic) => {
+    const partitions = topic.partitions.map((state) => ({ ...state, ...(sizes.get(state) ?? unknownSize) }));
+    const total = (figure: keyof Size) =>
+      partitions.some((one) => one[figure] === undefined)
+        ? undefined
+        : partitions.reduce((sum, one) => sum + (one[figure] ?? 0), 0);
+    return { ...topic, partitions, bytes: total("bytes"), diskBytes: total("diskBytes"), records: total("records") };
+  });
+}
+
+const unknownSize: Size = { bytes: undefined, diskBytes: undefined, records: undefined };
+
+/** A broker that is down, stalls or is too old to report sizes only leaves its replicas out. */
+function ignoreClusterError(error: unknown): void {
+  if (!(error instanceof ClusterError)) throw error;
+}
