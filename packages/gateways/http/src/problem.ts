@@ -9,6 +9,7 @@ import { ClusterError, type ErrorCode, errorTable, withoutRelayAddresses } from 
 import type { Problem } from "@varve/rest-api";
 import type { Logger } from "@varve/runtime";
 import type { FastifyReply, FastifyRequest } from "fastify";
+import { remedyOf } from "./remedy.ts";
 
 interface ProblemExtras {
   /** Replaces the error table's advice. */
@@ -64,7 +65,8 @@ export function statusOf(code: ErrorCode): number {
 /** Any thrown value. The message of an unexpected error is not revealed. */
 export function problemOf(thrown: unknown): Problem {
   const error = asClusterError(thrown);
-  const { code, help: advice } = error;
+  const { code } = error;
+  const advice = remedyOf(error);
   const detail = withoutRelayAddresses(error.message);
   const status = error instanceof HttpError ? error.status : statusOf(code);
   return {

@@ -66,6 +66,53 @@ test("settings are set and reset, partitions added, and the topic deleted", asyn
   ]);
 });
 
+test("the list has sizes, policy and health on request, and sorts by them across pages", async () => {
+  const configs = { "disk.a": { "cleanup.policy": "compact" }, "disk.b": { "retention.ms": -1 }, "disk.c": {} };
+  for (const [at, [name, config]] of Object.entries(configs).entries()) {
+    await call("POST /v1/topics", { name, partitions: 1, config });
+    await call(`POST /v1/topics/${name}/records`, Array([3, 20, 1][at]).fill({ key: "k", value: "v" }));
+  }
+  const list = async (query: string) => (await call(`GET /v1/topics?search=disk.&${query}`)).json;
+  const names = async (query: string) => (await list(query)).topics.map(({ name }) => name);
+  expect((await list("")).topics[0]).not.toHaveProperty("bytes");
+  const first = await list("details=true&sort=bytes&descending=true&limit=2");
+  const { bytes } = (await call("GET /v1/topics/disk.b")).json.partitions[0];
+  expect(bytes).toBeGreaterThan(61);
+  expect(first.topics).toMatchObject([
+    { name: "disk.b", records: 20, bytes, diskBytes: 3 * bytes, retentionMs: -1, health: "healthy" },
+    { name: "disk.a", records: 3, cleanupPolicy: "compact" },
+  ]);
+  expect(await names(`sort=bytes&descending=true&after=${first.next}`)).toEqual(["disk.c"]);
+  expect(await names("sort=policy")).toEqual(["disk.c", "disk.b", "disk.a"]);
+  expect(await names("descending=true&after=disk.c")).toEqual(["disk.b", "disk.a"]);
+});
+
+test("a topic lists the groups and queues that read it", async () => {
+  const { admin } = await cluster.connect();
+  await admin.groups.seek("reader", { offset: 5 }, { topics: ["disk.b"] });
+  await admin.groups.seek("other", "start", { topics: ["disk.a"] });
+  await call("POST /v1/queues/worker/take", { topic: "disk.b", waitMs: 5_000 });
+  expect((await call("GET /v1/topics/disk.b/consumers")).json).toEqual({
+    groups: [{ groupId: "reader", state: "empty", memberCount: 0, lag: 15 }],
+    queues: [{ groupId: "worker", memberCount: 0, depth: 20 }],
+    unchecked: 0,
+  });
+});
+
+test("records are deleted after a preview, and never past the end", async () => {
+  const remove = (body: object) => call("POST /v1/topics/disk.b/delete-records", body);
+  const start = async () => (await call("GET /v1/topics/disk.b")).json.partitions[0].startOffset;
+  expect((await remove({ before: "end", dryRun: true })).json).toEqual({
+    applied: false,
+    partitions: [{ partition: 0, startOffset: 0, endOffset: 20, offset: 20 }],
+  });
+  expect((await remove({ before: "21" })).json).toMatchObject({ code: "OFFSET_OUT_OF_RANGE" });
+  expect((await remove({ before: "-1h" })).json).toMatchObject({ partitions: [{ offset: 0 }] });
+  expect(await start()).toBe(0);
+  expect((await remove({ before: { offsets: [{ partition: 0, offset: 7 }] } })).json.applied).toBe(true);
+  expect(await start()).toBe(7);
+});
+
 test.each([
   ["POST /v1/topics", { name: "spread" }, 409, "TOPIC_ALREADY_EXISTS", /spread/],
   [
@@ -105,6 +152,11 @@ test("the other nodes keep serving after a kill, and the node returns on its por
   expect((await call("POST /v1/topics/spread/records", records)).json.records.map(({ offset }) => offset)).toEqual([
     3, 3, 3,
   ]);
+  const [degraded] = (await call("GET /v1/topics?search=spread&details=true")).json.topics;
+  expect(degraded).toMatchObject({ health: "under-replicated", records: 12, diskBytes: 2 * degraded.bytes });
+  const { admin } = await cluster.connect();
+  const named = (await admin.describeHealth()).underReplicated.first.map(({ topicName }) => topicName);
+  expect([named[0], named.at(-1)]).toEqual(["Shop.b", expect.stringMatching(/^__/)]);
   await expect(nodes[2]!("GET /v1/topics")).rejects.toThrow(/ECONNREFUSED/);
   await cluster.restart(3);
   expect((await nodes[2]!("GET /v1/topics/spread/records")).json.records).toHaveLength(12);

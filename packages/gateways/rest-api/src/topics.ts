@@ -1,14 +1,36 @@
 // Topics and their partitions.
 
-import { array, integer, nullable, object, type Static, text } from "./schema.ts";
+import { array, boolean, integer, nullable, object, type Static, text } from "./schema.ts";
+
+const sizes = {
+  bytes: nullable(integer("One copy of the records, as stored. Null if no replica of some partition responded.")),
+  diskBytes: nullable(integer("The copies on all brokers that responded.")),
+};
+
+const details = {
+  records: nullable(integer("Offsets in use. With compaction or transactions, an upper bound on the records.")),
+  ...sizes,
+  cleanupPolicy: nullable(text("This and retentionMs are null without the describe-configs permission.")),
+  retentionMs: nullable(integer("-1 for no limit.")),
+  health: nullable(text("That of the worst partition.", { enum: ["healthy", "under-replicated", "offline", null] })),
+};
+
+export type TopicOrder = Static<typeof topicOrder>;
+export const topicOrder = text(undefined, {
+  enum: ["name", "partitions", "replicas", "records", "bytes", "policy", "health"],
+  default: "name",
+});
 
 export type TopicRow = Static<typeof topicRowSchema>;
-export const topicRowSchema = object({
-  name: text(),
-  topicId: text(),
-  partitionCount: integer(),
-  replicationFactor: integer(),
-});
+export const topicRowSchema = object(
+  {
+    name: text(),
+    topicId: text(),
+    partitionCount: integer(),
+    replicationFactor: integer(),
+  },
+  details,
+);
 
 const nodeIds = array(integer());
 
@@ -17,6 +39,7 @@ export type Topic = Static<typeof topicSchema>;
 export const topicSchema = object({
   name: text(),
   topicId: text(),
+  ...sizes,
   partitions: array(
     object({
       partition: integer(),
@@ -27,6 +50,36 @@ export const topicSchema = object({
       targetReplicas: array(integer(), "The target of a reassignment in progress."),
       startOffset: nullable(integer("Null if the leader did not respond.")),
       endOffset: nullable(integer("The high watermark. Null if the leader did not respond.")),
+      bytes: sizes.bytes,
+    }),
+  ),
+});
+
+export type TopicConsumers = Static<typeof topicConsumersSchema>;
+export const topicConsumersSchema = object({
+  groups: array(
+    object({
+      groupId: text(),
+      state: text(undefined, { enum: ["empty", "reconciling", "stable"] }),
+      memberCount: integer(),
+      lag: integer("In this topic."),
+    }),
+  ),
+  queues: array(
+    object({ groupId: text(), memberCount: integer(), depth: nullable(integer("Unfinished jobs in this topic.")) }),
+  ),
+  unchecked: integer("Groups and queues that could not be checked in time, and may read the topic too."),
+});
+
+export type DeletedRecords = Static<typeof deletedRecordsSchema>;
+export const deletedRecordsSchema = object({
+  applied: boolean(),
+  partitions: array(
+    object({
+      partition: integer(),
+      startOffset: integer("Before the deletion."),
+      endOffset: integer(),
+      offset: integer("The start offset after the deletion."),
     }),
   ),
 });

@@ -7,6 +7,7 @@ import { readBody } from "../body.ts";
 import type { App, AppContext } from "../context.ts";
 import { recordsBodyBytesMax } from "../limits.ts";
 import { HttpError, statusOf } from "../problem.ts";
+import { remedyOf } from "../remedy.ts";
 import { documentationOnly } from "../validation.ts";
 
 /** The objects that hold a record until its response is written. */
@@ -127,7 +128,7 @@ function failureOf(first: DeliveryError, deliveries: readonly Delivery[]): HttpE
   );
   const count = (outcome: string) => records.filter((record) => record.outcome === outcome).length;
   const counts = `${count("stored")} stored, ${count("refused")} not stored, ${count("unknown")} unknown`;
-  const advice = `${first.help} "records" has the outcome of each record; sending a stored or unknown one again may duplicate it.`;
+  const advice = `${remedyOf(first)} "records" has the outcome of each record; sending a stored or unknown one again may duplicate it.`;
   const members = { records, ...(count("stored") > 0 && { retriable: false }) };
   return new HttpError(statusOf(first.code), first.code, `${first.message} (${counts})`, { advice, members });
 }

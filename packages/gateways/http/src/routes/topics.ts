@@ -1,28 +1,27 @@
-// /v1/topics: list, create, describe and delete topics, change their settings, and add partitions.
+// /v1/topics: create, describe and delete topics, change their settings, and add partitions.
 
 import type { PartitionDescription, Varve } from "@varve/client";
-import { ClusterError, internalTopicNames } from "@varve/model";
+import { ClusterError } from "@varve/model";
 import {
-  array,
-  boolean,
   int32Max,
   integer,
   noContent,
   object,
-  pageFields,
   responses,
   settingChanges,
   settingList,
   settingValues,
-  text,
   topicName,
   topicParams,
   topicRowSchema,
   topicSchema,
 } from "@varve/rest-api";
-import type { App } from "../context.ts";
+import type { App, AppContext } from "../context.ts";
 import { withinDeadline } from "../deadline.ts";
 import { changesOf } from "../settings.ts";
+import { deleteRecordsRoute } from "./delete-records.ts";
+import { topicConsumersRoute } from "./topic-consumers.ts";
+import { topicListRoute } from "./topic-list.ts";
 
 const tags = ["topics"];
 const count = { minimum: 1, maximum: int32Max };
@@ -30,41 +29,10 @@ const count = { minimum: 1, maximum: int32Max };
 /** A description does not wait longer for offsets, so that it stays quick during an outage. */
 const offsetsMs = 2_000;
 
-export function topicRoutes(app: App): void {
-  app.get(
-    "/v1/topics",
-    {
-      schema: {
-        operationId: "listTopics",
-        summary: "List topics by name",
-        tags,
-        querystring: object(
-          {},
-          {
-            search: text("Only names that contain this text, in any case.", { default: "" }),
-            after: text("The `next` of the previous page.", { default: "" }),
-            limit: integer(undefined, { default: 100, minimum: 1, maximum: 10_000 }),
-            internal: boolean("Includes the cluster's own topics.", { default: false }),
-          },
-        ),
-        response: responses({ 200: object({ topics: array(topicRowSchema), ...pageFields }) }),
-      },
-    },
-    async ({ caller, query: { search, after, limit, internal } }) => {
-      const { admin } = await caller.client();
-      const wanted = search.toLowerCase();
-      const all = await admin.listTopics({ signal: caller.signal });
-      const matches = all.filter(
-        ({ name }) => (internal || !internalTopicNames.includes(name)) && name.toLowerCase().includes(wanted),
-      );
-      const rest = matches.filter(({ name }) => name > after);
-      return {
-        topics: rest.slice(0, limit),
-        total: matches.length,
-        next: rest.length > limit ? rest[limit - 1]!.name : null,
-      };
-    },
-  );
+export function topicRoutes(app: App, context: AppContext): void {
+  topicListRoute(app);
+  topicConsumersRoute(app);
+  deleteRecordsRoute(app, context);
 
   app.post(
     "/v1/topics",
@@ -99,7 +67,7 @@ export function topicRoutes(app: App): void {
     {
       schema: {
         operationId: "describeTopic",
-        summary: "Describe a topic's partitions, with leader, ISR and offsets",
+        summary: "Describe a topic's partitions, with leader, ISR, offsets and size",
         tags,
         params: topicParams,
         response: responses({ 200: topicSchema }),
@@ -191,15 +159,22 @@ async function describeTopic(varve: Varve, name: string, signal: AbortSignal) {
       (await Promise.all(byLeader.map((some) => listOffsets(varve, name, some, position, signal)))).flat(),
     );
   };
-  const [starts, ends] = await Promise.all([offsetsAt("earliest"), offsetsAt("latest")]);
+  const [starts, ends, [size]] = await Promise.all([
+    offsetsAt("earliest"),
+    offsetsAt("latest"),
+    varve.admin.describeSizes([name], { signal }),
+  ]);
   return {
     name,
     topicId,
+    bytes: size?.bytes ?? null,
+    diskBytes: size?.diskBytes ?? null,
     partitions: partitions.map((one) => ({
       ...one,
       leader: one.leader ?? null,
       startOffset: starts.get(one.partition) ?? null,
       endOffset: ends.get(one.partition) ?? null,
+      bytes: size?.partitions[one.partition]?.bytes ?? null,
     })),
   };
 }

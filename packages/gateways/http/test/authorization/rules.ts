@@ -41,6 +41,11 @@ export const rules: Readonly<Record<string, Rule | readonly Rule[]>> = {
   "GET /v1/topics/:topic/settings": { needs: ["describe-configs topic"] },
   "PATCH /v1/topics/:topic/settings": { needs: ["alter-configs topic"], body: () => ({ "retention.ms": "1d" }) },
   "POST /v1/topics/:topic/partitions": { needs: ["alter topic"], body: () => ({ partitions: 2 }) },
+  "GET /v1/topics/:topic/consumers": { needs: ["describe topic"], reveals: "describe group", fixture: "group" },
+  "POST /v1/topics/:topic/delete-records": [
+    { needs: ["delete topic"], body: () => ({ before: "end" }) },
+    { needs: ["describe topic"], body: () => ({ before: "end", dryRun: true }) },
+  ],
   "POST /v1/topics/:topic/records": { needs: ["write topic"], body: () => ({ value: "v" }) },
   "GET /v1/topics/:topic/records": [{ needs: ["read topic"] }, { needs: ["read topic"], query: () => "format=csv" }],
 
