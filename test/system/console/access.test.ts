@@ -41,13 +41,12 @@ test("a user sees only what the ACLs allow, and is told what is denied", async (
   await screen.screenshot("denied");
   await screen.click("Topics");
   await screen.sees("1 topic");
-  expect(await screen.rows()).toEqual([["orders", "1", "3"]]);
+  expect((await screen.rows()).map((row) => row.slice(0, 3))).toEqual([["orders", "healthy", "2"]]);
   await screen.click("orders");
-  await screen.click("Produce");
-  await screen.click("Send");
-  await screen.sees("TOPIC_AUTHORIZATION_FAILED");
+  await screen.click('Not allowed. User bob lacks the write permission on topic "orders".');
+  await screen.sees("varve acl allow bob write --topic orders");
   await screen.page.goto(`${url}/#/topics/payroll`);
-  await screen.sees("Access denied");
+  await screen.sees("varve acl allow bob describe --topic payroll");
 });
 
 test("deleting the user ends the tail and shows the login form", async () => {

@@ -150,11 +150,14 @@ test("records are found by offset, time and filter, and exported", async () => {
   await screen.click("Apply");
   await firstOffset().toBe("120");
 
-  await screen.fill({ "Filter (CEL)": "value.id >" });
+  await screen.fill({ "Search or filter": 'ID":142,' });
+  await screen.click("Apply");
+  await screen.sees('1 record with “ID":142,”');
+  await screen.fill({ "Search or filter": "value.id >" });
   await screen.click("Apply");
   await screen.sees("Invalid request");
   await screen.screenshot("bad-filter");
-  await screen.fill({ "Jump to": "200", "Filter (CEL)": "value.city == 'Oslo' && value.id < 210" });
+  await screen.fill({ "Jump to": "200", "Search or filter": "value.city == 'Oslo' && value.id < 210" });
   await screen.click("Apply");
   await screen.sees("2 records, oldest first");
   const offsetsIn = (lines: string) =>

@@ -12,6 +12,7 @@ import { FormDialog } from "../ui/dialog.tsx";
 import { Card } from "../ui/page.tsx";
 import { Empty, Notice } from "../ui/states.tsx";
 import { column, numberColumn, Table } from "../ui/table.tsx";
+import { withZone } from "../ui/time.tsx";
 import { showToast } from "../ui/toast.tsx";
 
 type Move = SeekResult["partitions"][number];
@@ -42,7 +43,7 @@ export function ResetOffsets({
   const [previewed, setPreviewed] = useState<{ fields: object; seek: SeekResult }>();
   const seek = previewed?.fields === fields ? previewed.seek : undefined;
   const path = url`/groups/${id}/seek`;
-  const to = fields.to.trim();
+  const to = withZone(fields.to.trim());
   const submit = async () => {
     if (seek === undefined) {
       setPreviewed({
@@ -77,7 +78,7 @@ export function ResetOffsets({
       onClose={onClose}
     >
       <div class="fields">
-        <TextField label="New position" required hint={positionHint} {...bind("to")} />
+        <TextField label="New position" required hint={positionHint()} {...bind("to")} />
         <SelectField label="Topic" options={topics} {...bind("topic")} />
       </div>
       {seek && (

@@ -6,14 +6,19 @@ import { type Query, url, withQuery } from "../api/url.ts";
 import { useResource } from "../api/use-resource.ts";
 import { setQuery, useRoute } from "../shell/router.ts";
 import { cliPosition } from "../text/cli.ts";
+import { celOf, plainTextOf } from "../text/filter.ts";
 import { count, plural, sentence } from "../text/format.ts";
 import { CopyCli } from "../ui/copy-cli.tsx";
 import { DialogButton } from "../ui/dialog.tsx";
 import { Card } from "../ui/page.tsx";
 import { Empty, Failed, Loading, Notice, ProblemNotice } from "../ui/states.tsx";
 import { Pager } from "../ui/table.tsx";
+import { Time } from "../ui/time.tsx";
 import { Export } from "./export.tsx";
-import { RecordBrowser } from "./record-browser.tsx";
+import { ProduceButton } from "./produce.tsx";
+import { recordColumns } from "./record-columns.tsx";
+import { RecordDetails } from "./record-details.tsx";
+import { RecordTable } from "./record-table.tsx";
 import { type Search, SearchForm } from "./search-form.tsx";
 import { type Tail, useTail } from "./use-tail.ts";
 
@@ -24,6 +29,7 @@ export function Messages({ topic }: { topic: Topic }) {
   const search = { from, partition, filter };
   const path = withQuery(url`/topics/${topic.name}/records`, {
     ...search,
+    filter: celOf(filter),
     from: from || "end",
     until,
     cursor: newer ?? older,
@@ -63,13 +69,14 @@ function Records({ path, topic, search, view, isNewestFirst, opened }: RecordsPr
   const { data: page, problem, reload } = useResource<RecordPage>(path);
   const [isPaused, setPaused] = useState(false);
   const isLive = view === "newest" && !isPaused;
-  const tail = useTail({ topic, partition, filter }, page, isLive, reload);
+  const tail = useTail({ topic, partition, filter: celOf(filter) }, page, isLive, reload);
   const records = useMemo(
     () => (isNewestFirst ? tail.records.toReversed() : tail.records),
     [tail.records, isNewestFirst],
   );
   if (page === undefined) return <Card>{problem ? <Failed problem={problem} onRetry={reload} /> : <Loading />}</Card>;
 
+  const sought = plainTextOf(filter);
   const isForward = view === "position" || view === "newer";
   const move = (query: Query) => () =>
     setQuery({ newer: undefined, older: undefined, until: undefined, record: undefined, ...query });
@@ -77,7 +84,13 @@ function Records({ path, topic, search, view, isNewestFirst, opened }: RecordsPr
   const olderQuery = tail.isTrimmed ? { until: tail.records[0]!.timestamp + 1 } : { older: page.previous };
   const Older = (isForward || page.more || tail.isTrimmed) && move(olderQuery);
   const Newer = view !== "newest" && (!isForward || page.more) && move({ newer: page.cursor });
-  const flags = { from: cliPosition(from) || "end", follow: isNewestFirst, partition, where: filter, format: "json" };
+  const flags = {
+    from: cliPosition(from) || "end",
+    follow: isNewestFirst,
+    partition,
+    where: celOf(filter),
+    format: "json",
+  };
   return (
     <>
       <div class="row">
@@ -101,17 +114,34 @@ function Records({ path, topic, search, view, isNewestFirst, opened }: RecordsPr
       </div>
       <ProblemNotice problem={tail.problem} />
       {page.warning && <Notice tone="warn">{sentence(page.warning)}</Notice>}
-      <RecordBrowser
-        rows={records.map((record) => ({ record }))}
+      <RecordTable
+        rows={records}
+        columns={recordColumns}
+        noun="record"
+        recordOf={(record) => record}
+        details={(record, close) => (
+          <RecordDetails
+            title={`Partition ${record.partition}, offset ${record.offset}`}
+            record={record}
+            onClose={close}
+          >
+            <div class="row">
+              <p class="grow muted">
+                <Time ms={record.timestamp} isExact hasZone />
+              </p>
+              <ProduceButton label="Resend" topic={topic} original={record} />
+            </div>
+          </RecordDetails>
+        )}
         opened={opened}
         onHold={() => setPaused(true)}
         empty={<NoRecords page={page} filter={filter} isLive={isLive} />}
       >
         <Pager
-          summary={`${plural(records.length, "record")}, ${isNewestFirst ? "newest" : "oldest"} first`}
+          summary={`${plural(records.length, "record")}${sought === undefined ? "" : ` with “${sought}”`}, ${isNewestFirst ? "newest" : "oldest"} first`}
           moves={isNewestFirst ? { Newer, Older } : { Older, Newer }}
         />
-      </RecordBrowser>
+      </RecordTable>
     </>
   );
 }

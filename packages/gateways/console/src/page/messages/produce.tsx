@@ -1,19 +1,36 @@
-// The dialog that stores one record.
+// The dialog that stores one record, a new one or an edited copy.
 
+import type { LogRecord } from "@varve/rest-api";
 import { request } from "../api/request.ts";
 import { url } from "../api/url.ts";
-import { optionalNumber, pairsOf, TextField, useFields } from "../ui/controls.tsx";
-import { FormDialog } from "../ui/dialog.tsx";
+import { Permitted } from "../shell/permitted.tsx";
+import { Segmented, TextField, useFields } from "../ui/controls.tsx";
+import { DialogButton, FormDialog } from "../ui/dialog.tsx";
+import { Notice } from "../ui/states.tsx";
 import { showToast } from "../ui/toast.tsx";
+import { draftOf, envelopeOf, valueForms } from "./draft.ts";
 
-export function Produce({ topic, onClose }: { topic: string; onClose(): void }) {
-  const [{ key, value, headers, partition }, bind] = useFields({ key: "", value: "", headers: "", partition: "" });
-  const envelope = () => ({
-    key: key || undefined,
-    value,
-    headers: headers === "" ? undefined : pairsOf(headers),
-    partition: optionalNumber(partition),
-  });
+interface ProduceProps {
+  readonly topic: string;
+  /** Fills in the fields. */
+  readonly original?: LogRecord | undefined;
+  /** Shows the job options at once. */
+  readonly isJob?: boolean | undefined;
+}
+
+export function ProduceButton({ label, class: kind = "", ...props }: ProduceProps & { label: string; class?: string }) {
+  return (
+    <Permitted needs={[["write", "topic", props.topic]]}>
+      <DialogButton label={label} class={kind}>
+        {(close) => <Produce {...props} onClose={close} />}
+      </DialogButton>
+    </Permitted>
+  );
+}
+
+function Produce({ topic, original, isJob, onClose }: ProduceProps & { onClose(): void }) {
+  const [draft, bind] = useFields(draftOf(original));
+  const envelope = () => envelopeOf(draft, original, Date.now());
   const send = async () => {
     const { records } = await request<{ records: [{ partition: number; offset: number }] }>(
       "POST",
@@ -29,18 +46,30 @@ export function Produce({ topic, onClose }: { topic: string; onClose(): void }) 
     input: JSON.stringify(envelope()),
   });
   return (
-    <FormDialog title={`Produce to ${topic}`} submitLabel="Send" command={command} onSubmit={send} onClose={onClose}>
+    <FormDialog
+      title={`${original ? "Resend" : "Produce"} to ${topic}`}
+      submitLabel="Send"
+      command={command}
+      onSubmit={send}
+      onClose={onClose}
+    >
       <div class="fields">
-        <TextField label="Key" placeholder="None" {...bind("key")} />
+        <TextField label={draft.keyForm === "Base64" ? "Key (base64)" : "Key"} placeholder="None" {...bind("key")} />
         <TextField label="Partition" type="number" placeholder="By key" {...bind("partition")} />
       </div>
-      <TextField
-        label="Value"
-        rows={6}
-        placeholder={'{"total": 19.9}'}
-        hint="Stored exactly as written."
-        {...bind("value")}
-      />
+      <div class="stack tight">
+        {draft.valueForm === "Tombstone" ? (
+          <Notice tone="info">The record has no value. In a compacted topic, it deletes its key.</Notice>
+        ) : (
+          <TextField
+            label="Value"
+            rows={6}
+            placeholder={draft.valueForm === "Text" ? '{"total": 19.9}' : "AAAAHQ=="}
+            {...bind("value")}
+          />
+        )}
+        <Segmented<string> label="Kind of value" options={valueForms} {...bind("valueForm")} />
+      </div>
       <TextField
         label="Headers"
         rows={2}
@@ -48,6 +77,21 @@ export function Produce({ topic, onClose }: { topic: string; onClose(): void }) 
         hint="One name=value per line."
         {...bind("headers")}
       />
+      <details open={isJob || draftOf(original).priority !== ""}>
+        <summary>Delay and job options, for queues</summary>
+        <div class="fields">
+          <TextField label="Delay" placeholder="30s, 10m, 2h" {...bind("delay")} />
+          <TextField label="Expires in" placeholder="Never" {...bind("expiry")} />
+          <TextField label="Job id" placeholder="None" hint="A queue skips a repeated id." {...bind("jobId")} />
+          <TextField
+            label="Priority"
+            type="number"
+            placeholder="0"
+            hint="From -255 to 255, higher first."
+            {...bind("priority")}
+          />
+        </div>
+      </details>
     </FormDialog>
   );
 }

@@ -1,10 +1,11 @@
 // One record in full, as JSON, text or hex.
 
 import type { Field, LogRecord } from "@varve/rest-api";
+import type { ComponentChildren } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { url } from "../api/url.ts";
-import { bytesOf, hexDump, textOf, visible } from "../text/fields.ts";
-import { bytes, time } from "../text/format.ts";
+import { bytesOf, hexDump, integerOf, isBinary, textOf, visible } from "../text/fields.ts";
+import { bytes } from "../text/format.ts";
 import { indentJson } from "../text/json-tokens.ts";
 import { Segmented } from "../ui/controls.tsx";
 import { CopyButton } from "../ui/copy-cli.tsx";
@@ -20,28 +21,27 @@ export function recordHref({ topic, partition, offset }: Pick<LogRecord, "topic"
   return url`#/topics/${topic}?partition=${partition}&from=@${offset}&record=${partition}:${offset}`;
 }
 
-export function RecordDetails({
-  record,
-  note,
-  onClose,
-}: {
-  record: LogRecord;
-  note: string | undefined;
+interface DetailsProps {
+  readonly title: string;
+  readonly record: LogRecord;
+  /** Shown above the record's content. */
+  readonly children: ComponentChildren;
   onClose(): void;
-}) {
-  const { partition, offset, timestamp, key, value, headers } = record;
+}
+
+export function RecordDetails({ title, record, children, onClose }: DetailsProps) {
+  const { key, value, headers } = record;
   const [format, setFormat] = useState<Format>("JSON");
   return (
     <aside class="card details" aria-label="Record">
       <header>
-        <h2>
-          Partition {partition}, offset {offset}
-        </h2>
+        <h2>{title}</h2>
         <button type="button" class="close" aria-label="Close record" onClick={onClose}>
           ×
         </button>
       </header>
       <div class="padded stack">
+        {children}
         <div class="row">
           <Segmented label="Format" options={formats} value={format} onChange={setFormat} />
           <span class="grow" />
@@ -50,9 +50,6 @@ export function RecordDetails({
             <CopyButton label="Copy value" text={() => (typeof value === "string" ? value : value.b64)} />
           )}
         </div>
-        <p class="muted">
-          {time(timestamp)} UTC{note && ` · ${visible(note)}`}
-        </p>
         <FieldView title="Key" field={key} format={format} />
         <FieldView title="Value" field={value} format={format} />
         {headers.length > 0 && (
@@ -62,7 +59,9 @@ export function RecordDetails({
               {headers.map(([name, field], at) => (
                 <div key={at}>
                   <dt>{visible(name)}</dt>
-                  <dd>{field === null ? "null" : render(field, format === "Hex" ? format : "Text")}</dd>
+                  <dd>
+                    {field === null ? "null" : render(field, format === "Hex" || isBinary(field) ? "Hex" : "Text")}
+                  </dd>
                 </div>
               ))}
             </dl>
@@ -73,7 +72,7 @@ export function RecordDetails({
   );
 }
 
-function FieldView({ title, field, format }: { title: string; field: Field; format: Format }) {
+export function FieldView({ title, field, format = "JSON" }: { title: string; field: Field; format?: Format }) {
   const size = useMemo(() => (field === null ? 0 : bytesOf(field).length), [field]);
   const content = useMemo(
     () => (field === null ? <span class="muted">null</span> : render(field, format)),
@@ -82,7 +81,8 @@ function FieldView({ title, field, format }: { title: string; field: Field; form
   return (
     <section aria-label={title}>
       <h3>
-        {title} {field !== null && <span class="muted">{bytes(size)}</span>}
+        {title}{" "}
+        {field !== null && <span class="muted">{[bytes(size), integerOf(field)].filter(Boolean).join(" · ")}</span>}
         {size > shownBytesMax && <span class="muted">, of which the start is shown</span>}
       </h3>
       <pre>{content}</pre>
@@ -90,9 +90,9 @@ function FieldView({ title, field, format }: { title: string; field: Field; form
   );
 }
 
-/** JSON falls back to text, or to hex for bytes that are not UTF-8. */
+/** JSON falls back to text, or to hex for binary data. */
 function render(field: NonNullable<Field>, format: Format) {
-  if (format === "Hex" || (format === "JSON" && typeof field !== "string")) {
+  if (format === "Hex" || (format === "JSON" && isBinary(field))) {
     return <span class="hex">{hexDump(bytesOf(field).subarray(0, shownBytesMax))}</span>;
   }
   const text = textOf(field).slice(0, shownBytesMax);

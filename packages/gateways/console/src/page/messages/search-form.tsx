@@ -3,12 +3,15 @@
 import { useLayoutEffect, useMemo } from "preact/hooks";
 import { setQuery } from "../shell/router.ts";
 import { Form, SelectField, TextField, useFields } from "../ui/controls.tsx";
+import { isUtc, withZone } from "../ui/time.tsx";
 
 /** Empty text stands for the newest records, all partitions, and no filter. */
 export type Search = Readonly<Record<"from" | "partition" | "filter", string>>;
 
-export const positionHint = "start, end, an offset, -2h or a UTC time.";
+export const positionHint = (): string => `start, end, an offset, -2h or a ${isUtc.value ? "UTC" : "local"} time.`;
 export const filterExample = 'value.total > 100 && text.contains("EUR")';
+
+export const searchExample = "Text in the key or value, or CEL: value.total > 100";
 
 export function SearchForm({ search, partitionCount }: { search: Search; partitionCount: number }) {
   const [typed, bind, setTyped] = useFields(search);
@@ -19,13 +22,13 @@ export function SearchForm({ search, partitionCount }: { search: Search; partiti
   );
   const apply = (partition: string) => {
     const paging = { newer: undefined, older: undefined, until: undefined, record: undefined };
-    setQuery({ ...paging, from: typed.from.trim(), filter: typed.filter.trim(), partition });
+    setQuery({ ...paging, from: withZone(typed.from.trim()), filter: typed.filter.trim(), partition });
   };
   return (
     <Form class="search-form" onSubmit={() => apply(search.partition)}>
       <TextField label="Jump to" placeholder="start, 42, -2h, 2026-05-01" {...bind("from")} />
       <SelectField label="Partition" options={partitions} value={search.partition} onChange={apply} />
-      <TextField label="Filter (CEL)" type="search" placeholder={filterExample} {...bind("filter")} />
+      <TextField label="Search or filter" type="search" placeholder={searchExample} {...bind("filter")} />
       <button type="submit">Apply</button>
     </Form>
   );

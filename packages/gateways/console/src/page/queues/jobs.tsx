@@ -3,7 +3,9 @@
 import type { Job } from "@varve/rest-api";
 import { url } from "../api/url.ts";
 import { type Resource, slowPollMs, useResource } from "../api/use-resource.ts";
-import { RecordBrowser } from "../messages/record-browser.tsx";
+import { recordColumns } from "../messages/record-columns.tsx";
+import { RecordDetails } from "../messages/record-details.tsx";
+import { Preview, type RecordColumn, RecordTable } from "../messages/record-table.tsx";
 import { plural } from "../text/format.ts";
 import { DialogButton } from "../ui/dialog.tsx";
 import { Card } from "../ui/page.tsx";
@@ -60,18 +62,29 @@ function JobTable({
   describe(job: Job): string;
 }) {
   const noteOf = (job: Job) => describe(job) + (job.deliveryCount ? `, ${plural(job.deliveryCount, "attempt")}` : "");
+  const columns: RecordColumn<Job>[] = [
+    ...recordColumns.map((one): RecordColumn<Job> => ({ ...one, cell: (job, opener) => one.cell(job.record, opener) })),
+    { name: "error", title: noteTitle, cell: (job) => <Preview field={noteOf(job)} /> },
+  ];
   return (
     <Loaded resource={jobs}>
       {({ jobs: all }) => (
-        <RecordBrowser
-          rows={all.map((job) => ({ record: job.record, note: noteOf(job) }))}
-          noteTitle={noteTitle}
+        <RecordTable
+          rows={all}
+          columns={columns}
+          noun="job"
+          recordOf={(job) => job.record}
+          details={(job, close) => (
+            <RecordDetails title="Job" record={job.record} onClose={close}>
+              {noteOf(job)}
+            </RecordDetails>
+          )}
           empty={<Empty title={`No ${noun}s`} />}
         >
           {all.length > 0 && (
             <Pager summary={`${all.length === limit ? "The first " : ""}${plural(all.length, noun)}`} />
           )}
-        </RecordBrowser>
+        </RecordTable>
       )}
     </Loaded>
   );

@@ -9,6 +9,7 @@ import type { Command } from "../text/cli.ts";
 import { Form, TextField, useFields } from "../ui/controls.tsx";
 import { CopyCli } from "../ui/copy-cli.tsx";
 import { ProblemNotice } from "../ui/states.tsx";
+import { withZone } from "../ui/time.tsx";
 
 /** The fields start with the URL's parameters. */
 export function useSelection() {
@@ -17,8 +18,8 @@ export function useSelection() {
   const given = (text: string) => text.trim() || undefined;
   const selection: ReplayRange = {
     topic: fields.source,
-    from: given(fields.from),
-    until: given(fields.until),
+    from: given(withZone(fields.from)),
+    until: given(withZone(fields.until)),
     filter: given(fields.filter),
   };
   return { fields, bind, selection };
@@ -55,7 +56,7 @@ export function SelectionForm({
         <TextField label="Target topic" required hint={targetHint} {...bind("target")} />
       </div>
       <div class="fields">
-        <TextField label="From" placeholder="start" hint={positionHint} {...bind("from")} />
+        <TextField label="From" placeholder="start" hint={positionHint()} {...bind("from")} />
         <TextField label="Until" placeholder="end" {...bind("until")} />
       </div>
       <div class="fields">

@@ -21,12 +21,26 @@ export function textOf(field: NonNullable<Field>): string {
   return typeof field === "string" ? field : new TextDecoder().decode(bytesOf(field));
 }
 
+/** Whether hex shows it better than text. Small integers and Avro are often valid UTF-8. */
+export function isBinary(field: NonNullable<Field>): boolean {
+  if (typeof field !== "string") return true;
+  return field.length <= 8 ? /(?![\t\n\r])\p{Cc}/u.test(field) : field.slice(0, previewLength).includes("\0");
+}
+
+/** The number in a binary field of four or eight bytes, as Kafka's integer serializers write it. */
+export function integerOf(field: NonNullable<Field>): string | undefined {
+  if (!isBinary(field) || (typeof field === "string" ? field : field.b64).length > 12) return undefined;
+  const view = new DataView(bytesOf(field).buffer);
+  if (view.byteLength === 4) return `int32 ${view.getInt32(0)}`;
+  return view.byteLength === 8 ? `int64 ${view.getBigInt64(0)}` : undefined;
+}
+
 const previewLength = 240;
 
 /** The start of a field, for a table cell. */
 export function preview(field: NonNullable<Field>): string {
-  if (typeof field === "string") return visible(field.slice(0, previewLength));
-  return hex(bytesOf({ b64: field.b64.slice(0, previewLength / 2) }));
+  if (typeof field !== "string") return hex(bytesOf({ b64: field.b64.slice(0, previewLength / 2) }));
+  return isBinary(field) ? hex(bytesOf(field.slice(0, previewLength / 3))) : visible(field.slice(0, previewLength));
 }
 
 function hex(bytes: Uint8Array): string {

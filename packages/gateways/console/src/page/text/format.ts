@@ -32,6 +32,16 @@ export function duration(ms: Figure): string {
   return `${Number((ms / size).toFixed(ms < 10 * size ? 1 : 0))} ${unit}`;
 }
 
+/** Reads `90s`, `1h30m` or `2 d`. @throws if the text is no such duration. */
+export function parseDuration(name: string, text: string): number {
+  const part = /\s*(\d+(?:\.\d+)?)\s*(ms|s|min|m|h|d|w)\s*/gy;
+  const sizes: Record<string, number> = { ...Object.fromEntries(units), ms: 1, m: 60_000, w: 604_800_000 };
+  const parts = [...text.matchAll(part)];
+  if (text === "" || parts.map(([whole]) => whole).join("") !== text)
+    throw new Error(`${name} must be a duration with a unit, such as 30s, 10m or 2h, not ${JSON.stringify(text)}`);
+  return Math.round(parts.reduce((sum, [, amount, unit]) => sum + Number(amount) * sizes[unit!]!, 0));
+}
+
 /** As in "in 2 h" or "5 min ago". */
 export function relative(fromNowMs: number): string {
   const distance = Math.abs(fromNowMs);

@@ -1,11 +1,17 @@
-// A topic's partitions with their leaders, ISRs and offsets.
+// A topic's partitions with their leaders, ISRs, offsets and sizes.
 
 import type { Partition, Topic } from "@varve/rest-api";
 import { url } from "../api/url.ts";
+import { Permitted } from "../shell/permitted.tsx";
+import { bytes } from "../text/format.ts";
+import { DialogButton } from "../ui/dialog.tsx";
 import { Badge, Card } from "../ui/page.tsx";
 import { column, numberColumn, Table } from "../ui/table.tsx";
+import { AddPartitions } from "./add-partitions.tsx";
+import { DeleteRecords } from "./delete-records.tsx";
 
-export function Partitions({ topic: { name, partitions } }: { topic: Topic }) {
+export function Partitions({ topic, onChanged }: { topic: Topic; onChanged(): void }) {
+  const { name, partitions } = topic;
   const columns = [
     column<Partition>("Partition", ({ partition }) => (
       <a href={url`#/topics/${name}?partition=${partition}`}>{partition}</a>
@@ -17,11 +23,29 @@ export function Partitions({ topic: { name, partitions } }: { topic: Topic }) {
     numberColumn<Partition>("Leader epoch", (one) => one.leaderEpoch),
     numberColumn<Partition>("Start offset", (one) => one.startOffset),
     numberColumn<Partition>("End offset", (one) => one.endOffset),
+    numberColumn<Partition>("Size", (one) => one.bytes, bytes),
   ];
   return (
-    <Card>
-      <Table columns={columns} rows={partitions} />
-    </Card>
+    <>
+      <div class="row">
+        <p class="grow muted toolbar-text">
+          {topic.diskBytes !== null && `${bytes(topic.diskBytes)} on disk with replicas`}
+        </p>
+        <Permitted needs={[["delete", "topic", name]]}>
+          <DialogButton label="Delete records">
+            {(close) => <DeleteRecords topic={topic} onDone={onChanged} onClose={close} />}
+          </DialogButton>
+        </Permitted>
+        <Permitted needs={[["alter", "topic", name]]}>
+          <DialogButton label="Add partitions">
+            {(close) => <AddPartitions topic={topic} onDone={onChanged} onClose={close} />}
+          </DialogButton>
+        </Permitted>
+      </div>
+      <Card>
+        <Table columns={columns} rows={partitions} />
+      </Card>
+    </>
   );
 }
 

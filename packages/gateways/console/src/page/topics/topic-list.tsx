@@ -1,20 +1,63 @@
-// Lists and searches the topics.
+// Lists, sorts and searches the topics.
 
 import type { TopicRow } from "@varve/rest-api";
 import { url } from "../api/url.ts";
+import { Permitted } from "../shell/permitted.tsx";
 import { setQuery, useRoute } from "../shell/router.ts";
+import { bytes, duration } from "../text/format.ts";
 import { CopyCli } from "../ui/copy-cli.tsx";
 import { DialogButton } from "../ui/dialog.tsx";
-import { PageHeader } from "../ui/page.tsx";
+import { Badge, PageHeader } from "../ui/page.tsx";
 import { SearchList } from "../ui/search-list.tsx";
-import { column, numberColumn } from "../ui/table.tsx";
+import { type Column, column, numberColumn } from "../ui/table.tsx";
 import { CreateTopic } from "./create-topic.tsx";
 
+const healthTones = { healthy: "good", "under-replicated": "warn", offline: "bad" } as const;
+
+const sorted = (sortKey: string, plain: Column<TopicRow>): Column<TopicRow> => ({ ...plain, sortKey });
+
 const columns = [
-  column<TopicRow>("Name", ({ name }) => <a href={url`#/topics/${name}`}>{name}</a>),
-  numberColumn<TopicRow>("Partitions", (topic) => topic.partitionCount),
-  numberColumn<TopicRow>("Replication factor", (topic) => topic.replicationFactor),
+  sorted(
+    "name",
+    column("Name", ({ name }) => <a href={url`#/topics/${name}`}>{name}</a>),
+  ),
+  sorted(
+    "health",
+    column("Health", ({ health }) => (health ? <Badge tone={healthTones[health]}>{health}</Badge> : "–")),
+  ),
+  sorted(
+    "records",
+    numberColumn("Records", (topic) => topic.records),
+  ),
+  sorted("bytes", {
+    title: "Size",
+    isNumeric: true,
+    cell: (topic) => (
+      <span class="nowrap" title={`${bytes(topic.diskBytes)} on disk with replicas`}>
+        {bytes(topic.bytes)}
+      </span>
+    ),
+  }),
+  sorted(
+    "partitions",
+    numberColumn("Partitions", (topic) => topic.partitionCount),
+  ),
+  sorted(
+    "replicas",
+    numberColumn("Replicas", (topic) => topic.replicationFactor),
+  ),
+  sorted(
+    "policy",
+    column("Policy", (topic) => <span class="nowrap">{policyOf(topic)}</span>),
+  ),
 ];
+
+function policyOf({ cleanupPolicy, retentionMs }: TopicRow): string {
+  if (cleanupPolicy == null || retentionMs == null) return "–";
+  const isLimited = cleanupPolicy.includes("delete") && retentionMs >= 0 && retentionMs < Number.MAX_SAFE_INTEGER;
+  if (cleanupPolicy.includes("compact")) return isLimited ? `Compact, keep ${duration(retentionMs)}` : "Compact";
+  return isLimited ? `Keep ${duration(retentionMs)}` : "No time limit";
+}
 
 export function TopicList() {
   const internal = useRoute().query.internal === "true";
@@ -22,11 +65,27 @@ export function TopicList() {
     <>
       <PageHeader title="Topics">
         <CopyCli command={() => ({ path: "topic list" })} />
-        <DialogButton label="Create topic" class="primary">
-          {(close) => <CreateTopic onClose={close} />}
-        </DialogButton>
+        <Permitted
+          needs={[
+            {
+              anyOf: [
+                ["create", "topic"],
+                ["create", "cluster"],
+              ],
+            },
+          ]}
+        >
+          <DialogButton label="Create topic" class="primary">
+            {(close) => <CreateTopic onClose={close} />}
+          </DialogButton>
+        </Permitted>
       </PageHeader>
-      <SearchList kind="topic" columns={columns} query={{ internal }} emptyHint="Create a topic to store records in.">
+      <SearchList
+        kind="topic"
+        columns={columns}
+        query={{ internal, details: true }}
+        emptyHint="Create a topic to store records in."
+      >
         <label class="row">
           <input
             type="checkbox"

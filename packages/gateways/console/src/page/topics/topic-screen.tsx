@@ -1,26 +1,27 @@
-// One topic, with tabs for its messages, partitions and settings.
+// One topic, with tabs for its messages, partitions, consumers and settings.
 
 import type { Topic } from "@varve/rest-api";
 import { url } from "../api/url.ts";
 import { pollMs, slowPollMs, useResource } from "../api/use-resource.ts";
 import { Messages } from "../messages/messages.tsx";
-import { Produce } from "../messages/produce.tsx";
-import { plural } from "../text/format.ts";
+import { ProduceButton } from "../messages/produce.tsx";
+import { bytes, plural } from "../text/format.ts";
 import { CopyCli } from "../ui/copy-cli.tsx";
 import { DeleteButton } from "../ui/delete-button.tsx";
-import { DialogButton } from "../ui/dialog.tsx";
 import { PageHeader, Tabs } from "../ui/page.tsx";
 import { Settings } from "../ui/settings.tsx";
 import { Loaded } from "../ui/states.tsx";
+import { Consumers } from "./consumers.tsx";
 import { Partitions } from "./partitions.tsx";
 
-const tabs = { "": "Messages", partitions: "Partitions", settings: "Settings" };
+const tabs = { "": "Messages", partitions: "Partitions", consumers: "Consumers", settings: "Settings" };
 
 export function TopicScreen({ name, tab }: { name: string; tab: string | undefined }) {
   const resource = useResource<Topic>(url`/topics/${name}`, tab === "partitions" ? pollMs : slowPollMs);
   const { data } = resource;
   const viewOf = (topic: Topic) => {
-    if (tab === "partitions") return <Partitions topic={topic} />;
+    if (tab === "partitions") return <Partitions topic={topic} onChanged={resource.reload} />;
+    if (tab === "consumers") return <Consumers topic={name} />;
     return tab === "settings" ? <Settings kind="topic" name={name} /> : <Messages topic={topic} />;
   };
   return (
@@ -28,7 +29,14 @@ export function TopicScreen({ name, tab }: { name: string; tab: string | undefin
       <PageHeader
         title={name}
         parent="Topics"
-        badge={data && <span class="muted">{plural(data.partitions.length, "partition")}</span>}
+        badge={
+          data && (
+            <span class="muted">
+              {plural(data.partitions.length, "partition")}
+              {data.bytes !== null && ` · ${bytes(data.bytes)}`}
+            </span>
+          )
+        }
       >
         {data && (
           <>
@@ -36,9 +44,7 @@ export function TopicScreen({ name, tab }: { name: string; tab: string | undefin
               <CopyCli command={() => ({ path: "topic describe", args: [name] })} />
             )}
             <DeleteButton kind="topic" name={name} effect="All its records are deleted from every replica." />
-            <DialogButton label="Produce" class="primary">
-              {(close) => <Produce topic={name} onClose={close} />}
-            </DialogButton>
+            <ProduceButton label="Produce" class="primary" topic={name} />
           </>
         )}
       </PageHeader>

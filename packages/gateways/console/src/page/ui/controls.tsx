@@ -3,6 +3,8 @@
 import type { ComponentChildren } from "preact";
 import { useId, useState } from "preact/hooks";
 
+export { optionalNumber, pairsOf } from "../text/form-values.ts";
+
 interface Binding {
   readonly value: string;
   onChange(value: string): void;
@@ -92,18 +94,4 @@ export function Segmented<T extends string>(props: {
       ))}
     </fieldset>
   );
-}
-
-/** Parses lines of `name=value`. @throws if a line has no name. */
-export function pairsOf(text: string): [string, string][] {
-  const lines = text.split("\n").filter((line) => line.trim() !== "");
-  return lines.map((line) => {
-    const at = line.indexOf("=");
-    if (at < 1) throw new Error(`expected name=value, got ${JSON.stringify(line)}`);
-    return [line.slice(0, at).trim(), line.slice(at + 1).trim()];
-  });
-}
-
-export function optionalNumber(text: string): number | undefined {
-  return text === "" ? undefined : Number(text);
 }

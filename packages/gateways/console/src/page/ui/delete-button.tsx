@@ -3,6 +3,7 @@
 import { useState } from "preact/hooks";
 import { request } from "../api/request.ts";
 import { url } from "../api/url.ts";
+import { Permitted } from "../shell/permitted.tsx";
 import { navigate } from "../shell/router.ts";
 import { TextField } from "./controls.tsx";
 import { DialogButton, FormDialog } from "./dialog.tsx";
@@ -16,7 +17,11 @@ interface DeleteProps {
 }
 
 export function DeleteButton(props: DeleteProps) {
-  return <DialogButton label="Delete">{(close) => <DeleteDialog {...props} onClose={close} />}</DialogButton>;
+  return (
+    <Permitted needs={[["delete", props.kind === "topic" ? "topic" : "group", props.name]]}>
+      <DialogButton label="Delete">{(close) => <DeleteDialog {...props} onClose={close} />}</DialogButton>
+    </Permitted>
+  );
 }
 
 function DeleteDialog({ kind, name, effect, onClose }: DeleteProps & { onClose(): void }) {

@@ -5,7 +5,8 @@ import { useState } from "preact/hooks";
 import { request } from "../api/request.ts";
 import { url } from "../api/url.ts";
 import { useResource } from "../api/use-resource.ts";
-import { bytes, duration } from "../text/format.ts";
+import { Permitted } from "../shell/permitted.tsx";
+import { describeValue } from "../text/setting-value.ts";
 import { TextField } from "./controls.tsx";
 import { DialogButton, FormDialog } from "./dialog.tsx";
 import { Badge, Card } from "./page.tsx";
@@ -28,17 +29,20 @@ export function Settings({ kind, name }: Owner) {
       </>
     )),
     column<Setting>("Value", (setting) => (
-      <span class="row nowrap">
-        <code>{setting.value || "–"}</code>
-        <span class="muted">{readable(setting)}</span>
+      <span class="row setting-value">
+        <Value {...describeValue(setting)} />
         {setting.isSet && <Badge tone="info">Set</Badge>}
         {!setting.isSet && setting.defaultSource !== undefined && <Badge tone="info">Cluster default</Badge>}
       </span>
     )),
     column<Setting>("Action", (setting) => (
-      <DialogButton label="Edit" class="link">
-        {(close) => <EditSetting kind={kind} name={name} setting={setting} onSaved={resource.reload} onClose={close} />}
-      </DialogButton>
+      <Permitted needs={[["alter-configs", kind === "topic" ? kind : "group", name]]}>
+        <DialogButton label="Edit" class="link">
+          {(close) => (
+            <EditSetting kind={kind} name={name} setting={setting} onSaved={resource.reload} onClose={close} />
+          )}
+        </DialogButton>
+      </Permitted>
     )),
   ];
   return (
@@ -48,11 +52,13 @@ export function Settings({ kind, name }: Owner) {
   );
 }
 
-function readable({ key, value }: Setting): string {
-  const number = Number(value);
-  if (!(number >= 1_000 && number < Number.MAX_SAFE_INTEGER)) return "";
-  if (key.endsWith(".ms")) return duration(number);
-  return key.endsWith(".bytes") ? bytes(number) : "";
+function Value({ raw, words }: { raw?: string; words?: string }) {
+  return (
+    <>
+      {words && <span>{words}</span>}
+      {raw && <code class={words && "muted"}>{raw}</code>}
+    </>
+  );
 }
 
 function EditSetting({
@@ -63,6 +69,7 @@ function EditSetting({
   onClose,
 }: Owner & { setting: Setting; onSaved(): void; onClose(): void }) {
   const { key, about, defaultValue } = setting;
+  const { raw, words } = describeValue({ key, value: defaultValue, isSet: false });
   const [value, setValue] = useState(setting.isSet ? setting.value : "");
   const save = async () => {
     await request("PATCH", url`/${kind}s/${name}/settings`, { [key]: value || null });
@@ -81,7 +88,7 @@ function EditSetting({
       <p>{about}</p>
       <TextField
         label="Value"
-        placeholder={defaultValue}
+        placeholder={raw ?? words ?? ""}
         hint="Leave it empty for the default."
         value={value}
         onChange={setValue}

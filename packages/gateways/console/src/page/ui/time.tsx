@@ -1,7 +1,7 @@
 // Shows times in the browser's zone or in UTC. The browser remembers the choice.
 
 import { Store, useStore } from "../store.ts";
-import { relative, time, zoneName } from "../text/format.ts";
+import { relative, time, zoneName, zoneSuffix } from "../text/format.ts";
 
 const storageKey = "varve.utc";
 
@@ -10,6 +10,13 @@ export const isUtc = new Store(storage()?.getItem(storageKey) === "true");
 /** Minutes east of UTC at the given time, in the chosen zone. */
 export function zoneOffsetAt(ms: number): number {
   return isUtc.value ? 0 : -new Date(ms).getTimezoneOffset();
+}
+
+/** Adds the chosen zone to a typed date or time without one, which the API would take as UTC. */
+export function withZone(position: string): string {
+  const [, date, clock = "00:00:00"] = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d[:\d.]*))?$/.exec(position) ?? [];
+  const offset = zoneOffsetAt(Date.parse(`${date}T${clock}`));
+  return date === undefined || !offset ? position : `${date}T${clock}${zoneSuffix(offset)}`;
 }
 
 /** Returns a function that formats a time in the chosen zone, and renders the component again when that changes. */

@@ -1,0 +1,24 @@
+// The columns of a topic's messages.
+
+import type { LogRecord } from "@varve/rest-api";
+import { useTimeFormat, ZoneSwitch } from "../ui/time.tsx";
+import { Preview, type RecordColumn } from "./record-table.tsx";
+
+export const recordColumns: readonly RecordColumn<LogRecord>[] = [
+  { name: "time", title: <ZoneSwitch />, cell: ({ timestamp }) => <Timestamp ms={timestamp} /> },
+  { name: "partition", title: "Partition", cell: ({ partition }) => partition },
+  { name: "offset", title: "Offset", cell: ({ offset }, opener) => opener(offset) },
+  { name: "key", title: "Key", cell: ({ key }) => <Preview field={key} /> },
+  { name: "value", title: "Value", cell: ({ value }) => <Preview field={value} /> },
+];
+
+/** The date is hidden where space is short. */
+function Timestamp({ ms }: { ms: number }) {
+  const text = useTimeFormat()(ms);
+  return (
+    <>
+      <span class="date">{text.slice(0, -12)}</span>
+      {text.slice(-12)}
+    </>
+  );
+}

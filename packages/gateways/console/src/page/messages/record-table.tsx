@@ -1,0 +1,122 @@
+// A table of records or jobs, and the details of the one that is open.
+
+import type { Field, LogRecord } from "@varve/rest-api";
+import type { ComponentChildren } from "preact";
+import { useMemo, useRef, useState } from "preact/hooks";
+import { isBinary, preview } from "../text/fields.ts";
+
+export interface RecordColumn<Row> {
+  /** The cells' class, which sets their width, and their place on a narrow screen. */
+  readonly name: string;
+  readonly title: ComponentChildren;
+  /** `opener` wraps its argument in the button that opens the row. One column must use it. */
+  cell(row: Row, opener: (label: ComponentChildren) => ComponentChildren): ComponentChildren;
+}
+
+interface TableProps<Row> {
+  readonly rows: readonly Row[];
+  /** A row renders again only if it or this array changes, so that a tail formats only its new records. */
+  readonly columns: readonly RecordColumn<Row>[];
+  readonly noun: "record" | "job";
+  /** The row that is open at first, as `partition:offset`. */
+  readonly opened?: string | undefined;
+  readonly empty: ComponentChildren;
+  /** The table's footer. */
+  readonly children?: ComponentChildren;
+  recordOf(row: Row): LogRecord;
+  /** @param isListed false once the row has left the table. */
+  details(row: Row, close: () => void, isListed: boolean): ComponentChildren;
+  /** Called when the user reaches for a row, which should then stay in place. */
+  onHold?(): void;
+}
+
+export const placeOf = ({ partition, offset }: LogRecord): string => `${partition}:${offset}`;
+export const idOf = (record: LogRecord): string => `${record.topic}/${placeOf(record)}`;
+
+export function RecordTable<Row>(props: TableProps<Row>) {
+  const { rows, columns, noun, opened, empty, children, recordOf, details, onHold } = props;
+  const [open, setOpen] = useState(rows.find((row) => placeOf(recordOf(row)) === opened));
+  const body = useRef<HTMLTableSectionElement>(null);
+  const openAt = open === undefined ? -1 : rows.findIndex((row) => idOf(recordOf(row)) === idOf(recordOf(open)));
+  const focus = (at: number) => body.current?.rows[at]?.querySelector("button")?.focus();
+  const show = (at: number) => {
+    if (rows[at] === undefined) return;
+    setOpen(rows[at]);
+    focus(at);
+  };
+  const close = () => {
+    setOpen(undefined);
+    focus(openAt);
+  };
+  const onKeyDown = (event: KeyboardEvent) => {
+    const target = event.target as Element;
+    if (target.closest("dialog") !== null) return;
+    const row = target.closest("tr");
+    const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
+    if (event.key === "Escape") close();
+    if (row === null || step === undefined) return;
+    event.preventDefault();
+    show(row.sectionRowIndex + step);
+  };
+  const onClick = (at: number) => (event: Event) => (event.target as Element).closest(".select") ?? show(at);
+  return (
+    <section class={open ? "browser split" : "browser"} aria-label={`List of ${noun}s`} onKeyDown={onKeyDown}>
+      <div class="card">
+        {rows.length === 0 ? (
+          empty
+        ) : (
+          <table class={`records ${noun}-rows`}>
+            <thead>
+              <tr>
+                {columns.map(({ name, title }) => (
+                  <th key={name} scope="col" class={name}>
+                    {title}
+                  </th>
+                ))}
+              </tr>
+            </thead>
+            <tbody ref={body} onMouseDown={onHold} onFocusIn={onHold}>
+              {rows.map((row, at) => (
+                <tr key={idOf(recordOf(row))} aria-current={at === openAt} onClick={onClick(at)}>
+                  <Cells
+                    row={row}
+                    columns={columns}
+                    label={`Open ${noun} ${placeOf(recordOf(row))}`}
+                    isTabStop={at === Math.max(0, openAt)}
+                  />
+                </tr>
+              ))}
+            </tbody>
+          </table>
+        )}
+        {children}
+      </div>
+      {open && details(rows[openAt] ?? open, close, openAt >= 0)}
+    </section>
+  );
+}
+
+function Cells<Row>(props: { row: Row; columns: readonly RecordColumn<Row>[]; label: string; isTabStop: boolean }) {
+  const { row, columns, label, isTabStop } = props;
+  return useMemo(() => {
+    const opener = (text: ComponentChildren) => (
+      <button type="button" class="link" tabIndex={isTabStop ? 0 : -1} aria-label={label}>
+        {text}
+      </button>
+    );
+    return (
+      <>
+        {columns.map(({ name, cell }) => (
+          <td key={name} class={name}>
+            {cell(row, opener)}
+          </td>
+        ))}
+      </>
+    );
+  }, [row, columns, isTabStop]);
+}
+
+export function Preview({ field }: { field: Field }) {
+  if (field === null) return <span class="muted">null</span>;
+  return isBinary(field) ? <span class="muted">{preview(field)}</span> : preview(field);
+}

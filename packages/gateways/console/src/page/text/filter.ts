@@ -1,0 +1,21 @@
+// Tells a CEL filter from plain text, and turns plain text into a filter.
+
+const variable = String.raw`(?:key|value|text|headers|partition|offset|timestamp)\b`;
+/** A variable with a field, an index or an operator, or as an argument or a right operand. */
+const celSigns = new RegExp(
+  String.raw`(?:^|[\s(!&|])${variable}\s*(?:\.[a-zA-Z?]|\[|[=!]=|[<>%]|\sin\s)|(?:\w\(|[=!]=|[<>]=?\s|\sin\s)\s*${variable}`,
+);
+
+/** The text to search for, without enclosing quotes. Undefined for CEL, and if nothing was typed. */
+export function plainTextOf(typed: string): string | undefined {
+  const quoted = /^"([^"]+)"$/.exec(typed)?.[1];
+  return quoted ?? (typed === "" || celSigns.test(typed) ? undefined : typed);
+}
+
+/** Plain text matches anywhere in the key or the value, ignoring the case of ASCII letters. */
+export function celOf(typed: string): string {
+  const text = plainTextOf(typed);
+  if (text === undefined) return typed;
+  const literal = JSON.stringify(text.replace(/[A-Z]/g, (letter) => letter.toLowerCase()));
+  return ["key", "text"].map((name) => `(${name} != null && ${name}.lowerAscii().contains(${literal}))`).join(" || ");
+}

@@ -1,0 +1,44 @@
+// The dialog that raises a topic's number of partitions.
+
+import type { Topic } from "@varve/rest-api";
+import { useState } from "preact/hooks";
+import { request } from "../api/request.ts";
+import { url } from "../api/url.ts";
+import { plural } from "../text/format.ts";
+import { TextField } from "../ui/controls.tsx";
+import { FormDialog } from "../ui/dialog.tsx";
+import { Notice } from "../ui/states.tsx";
+import { showToast } from "../ui/toast.tsx";
+
+export function AddPartitions({ topic, onDone, onClose }: { topic: Topic; onDone(): void; onClose(): void }) {
+  const current = topic.partitions.length;
+  const [total, setTotal] = useState(String(current + 1));
+  const added = Number(total) - current;
+  const add = async () => {
+    await request("POST", url`/topics/${topic.name}/partitions`, { partitions: Number(total) });
+    showToast(`Added ${plural(added, "partition")}`);
+    onDone();
+  };
+  return (
+    <FormDialog
+      title={`Add partitions to ${topic.name}`}
+      submitLabel={added > 0 ? `Add ${plural(added, "partition")}` : "Add"}
+      isDisabled={!(added > 0)}
+      onSubmit={add}
+      onClose={onClose}
+    >
+      <TextField
+        label="New total"
+        type="number"
+        required
+        hint={`More than ${current}.`}
+        value={total}
+        onChange={setTotal}
+      />
+      <Notice tone="warn">
+        Most keys move to another partition, so their new records can overtake their old ones. Partitions cannot be
+        removed.
+      </Notice>
+    </FormDialog>
+  );
+}

@@ -1,0 +1,43 @@
+// The record that the produce dialog sends.
+
+import type { LogRecord } from "@varve/rest-api";
+import { expect, test } from "vitest";
+import { type Draft, draftOf, envelopeOf } from "../src/page/messages/draft.ts";
+
+const sent = (typed: Partial<Draft>, original?: LogRecord) =>
+  envelopeOf({ ...draftOf(original), ...typed }, original, 1_000);
+
+test("an empty value is empty text, unless it is a tombstone", () => {
+  expect([sent({}), sent({ key: "k", valueForm: "Tombstone" })]).toEqual([{ value: "" }, { key: "k", value: null }]);
+});
+
+test("a copy keeps its bytes, but not the headers that would make a queue skip it", () => {
+  const kept = [
+    ["a", null],
+    ["b", { b64: "/w==" }],
+    ["c", " two\nlines "],
+  ] as const;
+  const original: LogRecord = {
+    ...{ topic: "t", partition: 1, offset: 2, timestamp: 3, key: "\0\0\0\u001d", value: { b64: "AP8=" } },
+    headers: [...kept, ["varve.job.id", "j"], ["varve.expires.at", "5"], ["varve.queue.group", "q"]],
+  };
+  expect(sent({}, original)).toEqual({ key: { b64: "AAAAHQ==" }, value: { b64: "AP8=" }, headers: kept });
+  expect(sent({ headers: "a=\nc=new" }, original).headers).toEqual([
+    ["a", null],
+    ["c", "new"],
+  ]);
+});
+
+test("the job options are sent, or rejected with their name", () => {
+  expect(sent({ delay: "2s", expiry: "1m", jobId: "j", priority: "-3" })).toEqual({
+    value: "",
+    delayMs: 2_000,
+    headers: [
+      ["varve.job.id", "j"],
+      ["varve.priority", "-3"],
+      ["varve.expires.at", "61000"],
+    ],
+  });
+  expect(() => sent({ priority: "256" })).toThrow("the priority must be");
+  expect(() => sent({ delay: "2h", expiry: "1h" })).toThrow("expire before it is due");
+});
