@@ -778,6 +778,36 @@ export interface DescribeHealthResponse {
   _featureLevel?: "featureLevel" | undefined;
 }
 
+export interface DescribeReplicasRequestInput {
+  /**
+   * Must be the broker that receives the request.
+   */
+  brokerId?: number | undefined;
+  /**
+   * At most 1,000.
+   */
+  partitions?: readonly ReplicaToDescribeInput[] | undefined;
+}
+
+export interface DescribeReplicasRequest {
+  /**
+   * Must be the broker that receives the request.
+   */
+  brokerId: number;
+  /**
+   * At most 1,000.
+   */
+  partitions: readonly ReplicaToDescribe[];
+}
+
+export interface DescribeReplicasResponseInput {
+  results?: readonly ReplicaSizeResultInput[] | undefined;
+}
+
+export interface DescribeReplicasResponse {
+  results: readonly ReplicaSizeResult[];
+}
+
 export interface DescribeSettingsRequestInput {
   resource?: SettingResourceInput | null | undefined;
 }
@@ -1326,6 +1356,40 @@ export interface ReplicaList {
    * The preferred leader first.
    */
   replicas: readonly number[];
+}
+
+export interface ReplicaSizeResultInput {
+  error?: ErrorInput | null | undefined;
+  /**
+   * Of the log's segments.
+   */
+  bytes?: number | undefined;
+  /**
+   * The offsets from the log's start to the high watermark that this replica knows.
+   */
+  records?: number | undefined;
+}
+
+export interface ReplicaSizeResult {
+  error: Error | null;
+  /**
+   * Of the log's segments.
+   */
+  bytes: number;
+  /**
+   * The offsets from the log's start to the high watermark that this replica knows.
+   */
+  records: number;
+}
+
+export interface ReplicaToDescribeInput {
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+}
+
+export interface ReplicaToDescribe {
+  topicId: Uint8Array;
+  partition: number;
 }
 
 export interface SetDrainingRequestInput {
@@ -4215,9 +4279,14 @@ export interface MemberSettingsInput {
    * A dynamic member is removed this long after its stream ends, unless it reconnects.
    */
   disconnectTimeoutMs?: number | undefined;
+  /**
+   * Set in descriptions. In a heartbeat it is ignored: the broker takes the connection's address.
+   */
+  clientHost?: string | undefined;
   _topicPattern?: "topicPattern" | undefined;
   _assignor?: "assignor" | undefined;
   _instanceId?: "instanceId" | undefined;
+  _clientHost?: "clientHost" | undefined;
 }
 
 export interface MemberSettings {
@@ -4247,9 +4316,14 @@ export interface MemberSettings {
    * A dynamic member is removed this long after its stream ends, unless it reconnects.
    */
   disconnectTimeoutMs: number;
+  /**
+   * Set in descriptions. In a heartbeat it is ignored: the broker takes the connection's address.
+   */
+  clientHost?: string | undefined;
   _topicPattern?: "topicPattern" | undefined;
   _assignor?: "assignor" | undefined;
   _instanceId?: "instanceId" | undefined;
+  _clientHost?: "clientHost" | undefined;
 }
 
 export interface OffsetCommitInput {

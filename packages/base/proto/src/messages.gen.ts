@@ -2306,6 +2306,336 @@ return {};
 };
 return AlterConfigsResponse;
 })();
+v1.DescribeReplicasRequest = (function() {
+function DescribeReplicasRequest(p) {
+this.partitions = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+DescribeReplicasRequest.prototype.brokerId = 0;
+DescribeReplicasRequest.prototype.partitions = $util.emptyArray;
+DescribeReplicasRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.brokerId != null && Object.hasOwnProperty.call(m, "brokerId"))
+w.uint32(8).int32(m.brokerId);
+if (m.partitions != null && m.partitions.length) {
+for (var i = 0; i < m.partitions.length; ++i)
+$root.varve.v1.ReplicaToDescribe.encode(m.partitions[i], w.uint32(18).fork(), q + 1).ldelim();
+}
+return w;
+};
+DescribeReplicasRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeReplicasRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.brokerId = r.int32();
+break;
+}
+case 2: {
+if (!(m.partitions && m.partitions.length))
+m.partitions = [];
+m.partitions.push($root.varve.v1.ReplicaToDescribe.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+DescribeReplicasRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.partitions = [];
+}
+if (o.defaults) {
+d.brokerId = 0;
+}
+if (m.brokerId != null && Object.hasOwnProperty.call(m, "brokerId")) {
+d.brokerId = m.brokerId;
+}
+if (m.partitions && m.partitions.length) {
+d.partitions = [];
+for (var j = 0; j < m.partitions.length; ++j) {
+d.partitions[j] = $root.varve.v1.ReplicaToDescribe.toObject(m.partitions[j], o, q + 1);
+}
+}
+return d;
+};
+return DescribeReplicasRequest;
+})();
+v1.ReplicaToDescribe = (function() {
+function ReplicaToDescribe(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ReplicaToDescribe.prototype.topicId = $util.newBuffer([]);
+ReplicaToDescribe.prototype.partition = 0;
+ReplicaToDescribe.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(10).bytes(m.topicId);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(16).int32(m.partition);
+return w;
+};
+ReplicaToDescribe.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReplicaToDescribe();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topicId = r.bytes();
+break;
+}
+case 2: {
+m.partition = r.int32();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ReplicaToDescribe.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.partition = 0;
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+return d;
+};
+return ReplicaToDescribe;
+})();
+v1.DescribeReplicasResponse = (function() {
+function DescribeReplicasResponse(p) {
+this.results = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+DescribeReplicasResponse.prototype.results = $util.emptyArray;
+DescribeReplicasResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.results != null && m.results.length) {
+for (var i = 0; i < m.results.length; ++i)
+$root.varve.v1.ReplicaSizeResult.encode(m.results[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+DescribeReplicasResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeReplicasResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.results && m.results.length))
+m.results = [];
+m.results.push($root.varve.v1.ReplicaSizeResult.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+DescribeReplicasResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.results = [];
+}
+if (m.results && m.results.length) {
+d.results = [];
+for (var j = 0; j < m.results.length; ++j) {
+d.results[j] = $root.varve.v1.ReplicaSizeResult.toObject(m.results[j], o, q + 1);
+}
+}
+return d;
+};
+return DescribeReplicasResponse;
+})();
+v1.ReplicaSizeResult = (function() {
+function ReplicaSizeResult(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ReplicaSizeResult.prototype.error = null;
+ReplicaSizeResult.prototype.bytes = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+ReplicaSizeResult.prototype.records = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+ReplicaSizeResult.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.error != null && Object.hasOwnProperty.call(m, "error"))
+$root.varve.v1.Error.encode(m.error, w.uint32(10).fork(), q + 1).ldelim();
+if (m.bytes != null && Object.hasOwnProperty.call(m, "bytes"))
+w.uint32(16).int64(m.bytes);
+if (m.records != null && Object.hasOwnProperty.call(m, "records"))
+w.uint32(24).int64(m.records);
+return w;
+};
+ReplicaSizeResult.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReplicaSizeResult();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.error = $root.varve.v1.Error.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 2: {
+m.bytes = r.int64();
+break;
+}
+case 3: {
+m.records = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ReplicaSizeResult.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.error = null;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.bytes = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.bytes = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.records = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.records = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.error != null && Object.hasOwnProperty.call(m, "error")) {
+d.error = $root.varve.v1.Error.toObject(m.error, o, q + 1);
+}
+if (m.bytes != null && Object.hasOwnProperty.call(m, "bytes")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.bytes = typeof m.bytes === "number" ? BigInt(m.bytes) : $util.Long.fromBits(m.bytes.low >>> 0, m.bytes.high >>> 0, false).toBigInt();
+else if (typeof m.bytes === "number")
+d.bytes = o.longs === String ? String(m.bytes) : m.bytes;
+else
+d.bytes = o.longs === String ? $util.Long.prototype.toString.call(m.bytes) : o.longs === Number ? new $util.LongBits(m.bytes.low >>> 0, m.bytes.high >>> 0).toNumber() : m.bytes;
+}
+if (m.records != null && Object.hasOwnProperty.call(m, "records")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.records = typeof m.records === "number" ? BigInt(m.records) : $util.Long.fromBits(m.records.low >>> 0, m.records.high >>> 0, false).toBigInt();
+else if (typeof m.records === "number")
+d.records = o.longs === String ? String(m.records) : m.records;
+else
+d.records = o.longs === String ? $util.Long.prototype.toString.call(m.records) : o.longs === Number ? new $util.LongBits(m.records.low >>> 0, m.records.high >>> 0).toNumber() : m.records;
+}
+return d;
+};
+return ReplicaSizeResult;
+})();
 v1.DeleteRecordsRequest = (function() {
 function DeleteRecordsRequest(p) {
 this.entries = [];
@@ -27062,6 +27392,7 @@ MemberSettings.prototype.clientId = "";
 MemberSettings.prototype.sessionTimeoutMs = 0;
 MemberSettings.prototype.rebalanceTimeoutMs = 0;
 MemberSettings.prototype.disconnectTimeoutMs = 0;
+MemberSettings.prototype.clientHost = null;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(MemberSettings.prototype, "_topicPattern", {
@@ -27076,6 +27407,11 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(MemberSettings.prototype, "_instanceId", {
 get: $util.oneOfGetter($oneOfFields = ["instanceId"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(MemberSettings.prototype, "_clientHost", {
+get: $util.oneOfGetter($oneOfFields = ["clientHost"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 MemberSettings.encode = function encode(m, w, q) {
@@ -27103,6 +27439,8 @@ if (m.rebalanceTimeoutMs != null && Object.hasOwnProperty.call(m, "rebalanceTime
 w.uint32(56).int32(m.rebalanceTimeoutMs);
 if (m.disconnectTimeoutMs != null && Object.hasOwnProperty.call(m, "disconnectTimeoutMs"))
 w.uint32(64).int32(m.disconnectTimeoutMs);
+if (m.clientHost != null && Object.hasOwnProperty.call(m, "clientHost"))
+w.uint32(74).string(m.clientHost);
 return w;
 };
 MemberSettings.decode = function decode(r, l, e, n) {
@@ -27150,6 +27488,10 @@ break;
 }
 case 8: {
 m.disconnectTimeoutMs = r.int32();
+break;
+}
+case 9: {
+m.clientHost = r.string();
 break;
 }
 default:
@@ -27208,6 +27550,11 @@ d.rebalanceTimeoutMs = m.rebalanceTimeoutMs;
 }
 if (m.disconnectTimeoutMs != null && Object.hasOwnProperty.call(m, "disconnectTimeoutMs")) {
 d.disconnectTimeoutMs = m.disconnectTimeoutMs;
+}
+if (m.clientHost != null && Object.hasOwnProperty.call(m, "clientHost")) {
+d.clientHost = m.clientHost;
+if (o.oneofs)
+d._clientHost = "clientHost";
 }
 return d;
 };

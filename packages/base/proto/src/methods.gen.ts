@@ -15,6 +15,7 @@ export const adminMethods: {
   readonly AlterConfigs: MethodCodec<contract.AlterConfigsRequestInput, contract.AlterConfigsRequest, contract.AlterConfigsResponseInput, contract.AlterConfigsResponse>;
   readonly DescribeSettings: MethodCodec<contract.DescribeSettingsRequestInput, contract.DescribeSettingsRequest, contract.DescribeSettingsResponseInput, contract.DescribeSettingsResponse>;
   readonly AlterSettings: MethodCodec<contract.AlterSettingsRequestInput, contract.AlterSettingsRequest, contract.AlterSettingsResponseInput, contract.AlterSettingsResponse>;
+  readonly DescribeReplicas: MethodCodec<contract.DescribeReplicasRequestInput, contract.DescribeReplicasRequest, contract.DescribeReplicasResponseInput, contract.DescribeReplicasResponse>;
   readonly DeleteRecords: MethodCodec<contract.DeleteRecordsRequestInput, contract.DeleteRecordsRequest, contract.DeleteRecordsResponseInput, contract.DeleteRecordsResponse>;
   readonly ListOffsets: MethodCodec<contract.ListOffsetsRequestInput, contract.ListOffsetsRequest, contract.ListOffsetsResponseInput, contract.ListOffsetsResponse>;
   readonly InitProducerId: MethodCodec<contract.InitProducerIdRequestInput, contract.InitProducerIdRequest, contract.InitProducerIdResponseInput, contract.InitProducerIdResponse>;
@@ -40,6 +41,7 @@ export const adminMethods: {
   AlterConfigs: ["AlterConfigsRequest", "AlterConfigsResponse"],
   DescribeSettings: ["DescribeSettingsRequest", "DescribeSettingsResponse"],
   AlterSettings: ["AlterSettingsRequest", "AlterSettingsResponse"],
+  DescribeReplicas: ["DescribeReplicasRequest", "DescribeReplicasResponse"],
   DeleteRecords: ["DeleteRecordsRequest", "DeleteRecordsResponse"],
   ListOffsets: ["ListOffsetsRequest", "ListOffsetsResponse"],
   InitProducerId: ["InitProducerIdRequest", "InitProducerIdResponse"],

@@ -18,6 +18,7 @@ export interface AdminService {
   readonly alterConfigs: Rpc<ValueCodec<AlterConfigsRequestInput, AlterConfigsRequest, "unset">, ValueCodec<AlterConfigsResponseInput, AlterConfigsResponse, never>>;
   readonly describeSettings: Rpc<ValueCodec<DescribeSettingsRequestInput, DescribeSettingsRequest, never>, ValueCodec<DescribeSettingsResponseInput, DescribeSettingsResponse, "settings" | "layers" | "differing">>;
   readonly alterSettings: Rpc<ValueCodec<AlterSettingsRequestInput, AlterSettingsRequest, "unset">, ValueCodec<AlterSettingsResponseInput, AlterSettingsResponse, never>>;
+  readonly describeReplicas: Rpc<ValueCodec<DescribeReplicasRequestInput, DescribeReplicasRequest, "partitions">, ValueCodec<DescribeReplicasResponseInput, DescribeReplicasResponse, "results">>;
   readonly deleteRecords: Rpc<ValueCodec<DeleteRecordsRequestInput, DeleteRecordsRequest, "entries">, ValueCodec<DeleteRecordsResponseInput, DeleteRecordsResponse, "results">>;
   readonly listOffsets: Rpc<ValueCodec<ListOffsetsRequestInput, ListOffsetsRequest, "entries">, ValueCodec<ListOffsetsResponseInput, ListOffsetsResponse, "results">>;
   readonly initProducerId: Rpc<ValueCodec<InitProducerIdRequestInput, InitProducerIdRequest, never>, ValueCodec<InitProducerIdResponseInput, InitProducerIdResponse, never>>;
@@ -45,6 +46,7 @@ return {
   alterConfigs: rpc(proto.adminMethods.AlterConfigs, toAlterConfigsRequest, fromAlterConfigsRequest, toAlterConfigsResponse, fromAlterConfigsResponse),
   describeSettings: rpc(proto.adminMethods.DescribeSettings, toDescribeSettingsRequest, fromDescribeSettingsRequest, toDescribeSettingsResponse, fromDescribeSettingsResponse),
   alterSettings: rpc(proto.adminMethods.AlterSettings, toAlterSettingsRequest, fromAlterSettingsRequest, toAlterSettingsResponse, fromAlterSettingsResponse),
+  describeReplicas: rpc(proto.adminMethods.DescribeReplicas, toDescribeReplicasRequest, fromDescribeReplicasRequest, toDescribeReplicasResponse, fromDescribeReplicasResponse),
   deleteRecords: rpc(proto.adminMethods.DeleteRecords, toDeleteRecordsRequest, fromDeleteRecordsRequest, toDeleteRecordsResponse, fromDeleteRecordsResponse),
   listOffsets: rpc(proto.adminMethods.ListOffsets, toListOffsetsRequest, fromListOffsetsRequest, toListOffsetsResponse, fromListOffsetsResponse),
   initProducerId: rpc(proto.adminMethods.InitProducerId, toInitProducerIdRequest, fromInitProducerIdRequest, toInitProducerIdResponse, fromInitProducerIdResponse),
@@ -1025,6 +1027,65 @@ return {
   set: value.set === undefined ? undefined : Object.fromEntries(value.set),
   unset: value.unset,
   validateOnly: value.validateOnly,
+};
+}
+
+export type DescribeReplicasResponse = {
+  readonly results: readonly ReplicaSizeResult[];
+};
+export type DescribeReplicasResponseInput = {
+  readonly results?: readonly ReplicaSizeResultInput[] | undefined;
+};
+export function toDescribeReplicasResponse(message: contract.DescribeReplicasResponse, bounds: Bounds): DescribeReplicasResponse {
+return {
+  results: withinBound(message.results, "results", bounds.results).map((item) => toReplicaSizeResult(item, bounds)),
+};
+}
+export function fromDescribeReplicasResponse(value: DescribeReplicasResponseInput): contract.DescribeReplicasResponseInput {
+return {
+  results: value.results === undefined ? undefined : value.results.map((item) => fromReplicaSizeResult(item)),
+};
+}
+
+export type ReplicaSizeResult = api.Outcome<{
+  readonly bytes: number;
+  readonly records: number;
+}>;
+export type ReplicaSizeResultInput = api.Outcome<{
+  readonly bytes?: number | undefined;
+  readonly records?: number | undefined;
+}>;
+export function toReplicaSizeResult(message: contract.ReplicaSizeResult, _bounds: Bounds): ReplicaSizeResult {
+return toOutcome(message, () => ({
+  bytes: toSafeInteger(message.bytes, "bytes"),
+  records: toSafeInteger(message.records, "records"),
+}));
+}
+export function fromReplicaSizeResult(value: ReplicaSizeResultInput): contract.ReplicaSizeResultInput {
+return fromOutcome(value, (value) => ({
+  bytes: value.bytes,
+  records: value.records,
+}));
+}
+
+export type DescribeReplicasRequest = {
+  readonly brokerId: number;
+  readonly partitions: readonly PartitionId[];
+};
+export type DescribeReplicasRequestInput = {
+  readonly brokerId?: number | undefined;
+  readonly partitions?: readonly PartitionId[] | undefined;
+};
+export function toDescribeReplicasRequest(message: contract.DescribeReplicasRequest, bounds: Bounds): DescribeReplicasRequest {
+return {
+  brokerId: message.brokerId,
+  partitions: withinBound(message.partitions, "partitions", bounds.partitions).map((item) => toPartitionId(item)),
+};
+}
+export function fromDescribeReplicasRequest(value: DescribeReplicasRequestInput): contract.DescribeReplicasRequestInput {
+return {
+  brokerId: value.brokerId,
+  partitions: value.partitions === undefined ? undefined : value.partitions.map((item) => fromPartitionId(item)),
 };
 }
 
@@ -2519,6 +2580,7 @@ export type MemberSettings = {
   readonly sessionTimeoutMs: number;
   readonly rebalanceTimeoutMs: number;
   readonly disconnectTimeoutMs: number;
+  readonly clientHost: string | undefined;
 };
 export type MemberSettingsInput = {
   readonly topicNames?: readonly string[] | undefined;
@@ -2529,6 +2591,7 @@ export type MemberSettingsInput = {
   readonly sessionTimeoutMs?: number | undefined;
   readonly rebalanceTimeoutMs?: number | undefined;
   readonly disconnectTimeoutMs?: number | undefined;
+  readonly clientHost?: string | undefined;
 };
 export function toMemberSettings(message: contract.MemberSettings, bounds: Bounds): MemberSettings {
 return {
@@ -2540,6 +2603,7 @@ return {
   sessionTimeoutMs: message.sessionTimeoutMs,
   rebalanceTimeoutMs: message.rebalanceTimeoutMs,
   disconnectTimeoutMs: message.disconnectTimeoutMs,
+  clientHost: message.clientHost != null ? message.clientHost : undefined,
 };
 }
 export function fromMemberSettings(value: MemberSettingsInput): contract.MemberSettingsInput {
@@ -2552,6 +2616,7 @@ return {
   sessionTimeoutMs: value.sessionTimeoutMs,
   rebalanceTimeoutMs: value.rebalanceTimeoutMs,
   disconnectTimeoutMs: value.disconnectTimeoutMs,
+  clientHost: value.clientHost,
 };
 }
 
