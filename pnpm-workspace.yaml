@@ -22,6 +22,7 @@ catalog:
   ajv: 8.20.0
   amqplib: 2.4.4
   bullmq: 6.9.0
+  arktype: 3.0.7
   commander: 15.1.0
   csv-parse: 7.0.3
   diff: 10.0.1
@@ -50,8 +51,10 @@ catalog:
   testcontainers: 12.2.2
   typescript: 7.0.2
   uplot: 1.6.32
+  valibot: 1.6.0
   vitest: 5.1.1
   yaml: 2.9.1
+  zod: 4.6.7
 
 # The launcher runs the pnpm that package.json names; pnpm itself need neither check that nor lock its own packages.
 pmOnFail: ignore

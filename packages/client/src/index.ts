@@ -56,7 +56,7 @@ export {
   type RecordsBefore,
   type ReplicaOffsets,
 } from "./admin/admin.ts";
-export type { BalanceOptions, ChangeOptions, ConfigChanges, TopicSpec } from "./admin/admin-options.ts";
+export type { BalanceOptions, ChangeOptions, ConfigChanges, TopicSpec, TopicToCreate } from "./admin/admin-options.ts";
 export type { BalancingAdmin } from "./admin/balancing-admin.ts";
 export { type HealthProblem, healthProblems, healthWarnings } from "./admin/health-problems.ts";
 export { type HeldPartition, type HoldingTransaction, heldPartitionNotes } from "./admin/held-partitions.ts";
@@ -108,7 +108,6 @@ export {
 } from "./options/options.ts";
 export { partitionOfKey } from "./producer/partitioner.ts";
 export type { Receipt, Settled } from "./producer/pending-batch.ts";
-export { Producer } from "./producer/producer.ts";
 export type { ProducerOptions, SendOptions, WaitOptions } from "./producer/producer-options.ts";
 export type { HeadersInput, ProducerRecord } from "./producer/producer-record.ts";
 export type { RawBatch, RawClient } from "./producer/raw-client.ts";
@@ -120,4 +119,5 @@ export type { PartitionOffset, Position } from "./routing/list-positions.ts";
 export type { GroupRun, HandlerContext, RecordHandler, RetryOptions, RunOptions } from "./run/run-options.ts";
 export type * from "./security-admin/index.ts";
 export * from "./transaction/index.ts";
+export * from "./typed/index.ts";
 export { Varve, type VarveSendOptions } from "./varve.ts";

@@ -13,7 +13,7 @@ import type { GroupConsumerOptions, Subscription } from "./group/group-options.t
 import type { Member } from "./group/member.ts";
 import type { CallOptions } from "./options/call-options.ts";
 import type { Receipt } from "./producer/pending-batch.ts";
-import { Producer } from "./producer/producer.ts";
+import type { Producer as UntypedProducer } from "./producer/producer.ts";
 import type { ProducerOptions, SendOptions, WaitOptions } from "./producer/producer-options.ts";
 import type { ProducerRecord } from "./producer/producer-record.ts";
 import { RawClient } from "./producer/raw-client.ts";
@@ -22,6 +22,7 @@ import type {
   JobHandler,
   JobStream,
   QueueRun,
+  RequestContext,
   RequestHandler,
   RequestOptions,
   ServeOptions,
@@ -31,15 +32,32 @@ import { Queues } from "./queue/queues.ts";
 import { abandonable } from "./retries/deadline.ts";
 import { closedError } from "./routing/brokers.ts";
 import { startRun } from "./run/dispatcher.ts";
-import type { GroupRun, RecordHandler, RunOptions } from "./run/run-options.ts";
-import type {
-  Pipeline,
-  PipelineHandler,
-  PipelineOptions,
-  TransactionBody,
-  TransactionOptions,
-} from "./transaction/options.ts";
+import type { GroupRun, HandlerContext, RecordHandler, RunOptions } from "./run/run-options.ts";
+import type { Pipeline, PipelineOptions, TransactionOptions } from "./transaction/options.ts";
 import { Transactions } from "./transaction/transactions.ts";
+import { decodeConsumer } from "./typed/consumers.ts";
+import { decodingHandler, decodingServer, JobDecoder, untypedPipeline } from "./typed/handlers.ts";
+import type {
+  InvalidRecordOptions,
+  JobOf,
+  ProducerRecordOf,
+  RecordOf,
+  ReplyOf,
+  ServeReturn,
+  TopicRefs,
+  TypedAssignment,
+  TypedConsumer,
+  TypedGroupConsumer,
+  TypedJobStream,
+  TypedOptions,
+  TypedPipelineOptions,
+  WorkReturn,
+} from "./typed/inference.ts";
+import { Producer } from "./typed/producer.ts";
+import { SendOrder } from "./typed/send-order.ts";
+import { isTopic, type TopicRef } from "./typed/topic.ts";
+import { TopicReader, topicNames, untypedOptions } from "./typed/topic-reader.ts";
+import { type TypedPipelineTransaction, type TypedTransaction, typedBody } from "./typed/transactions.ts";
 
 export interface VarveSendOptions extends SendOptions {
   /** See `ProducerOptions.acks`. Default "all". */
@@ -47,7 +65,68 @@ export interface VarveSendOptions extends SendOptions {
   readonly compression?: Codec | undefined;
 }
 
+// The overloads for typed topics. Declared before the class, they are tried after its own, so a
+// compile error points at the wrong field of a value, while `Parameters` and `ReturnType` of a method
+// still give its form for topic names.
+export interface Varve {
+  /** @throws {InvalidValueError} if a value does not match the topic's schema. Then no record is sent. */
+  send<T extends TopicRef>(topic: T, record: ProducerRecordOf<T>, options?: VarveSendOptions): Promise<Receipt>;
+  send<T extends TopicRef>(
+    topic: T,
+    records: readonly ProducerRecordOf<T>[],
+    options?: VarveSendOptions,
+  ): Promise<readonly Receipt[]>;
+  send<T extends TopicRef>(
+    topic: T,
+    records: ProducerRecordOf<T> | readonly ProducerRecordOf<T>[],
+    options?: VarveSendOptions,
+  ): Promise<Receipt | readonly Receipt[]>;
+  /** @returns the record with its value encoded, to be sent to the topic's name. */
+  delayed<T extends TopicRef>(
+    topic: T,
+    record: ProducerRecordOf<T>,
+    options: DelayOptions & CallOptions,
+  ): Promise<ProducerRecord>;
+  /** Reads typed topics without a group. An invalid record ends the loop, unless `onInvalid` is given. */
+  consume<const T extends TopicRefs | readonly TypedAssignment[]>(
+    what: T,
+    options?: ConsumerOptions & InvalidRecordOptions & { readonly group?: undefined },
+  ): TypedConsumer<RecordOf<T>>;
+  /** Reads typed topics in a group. An invalid record ends the loop, unless `onInvalid` is given. */
+  consume<const T extends TopicRefs | RegExp>(
+    topics: T,
+    options: GroupConsumerOptions & InvalidRecordOptions,
+  ): TypedGroupConsumer<RecordOf<T>>;
+  /** An invalid record skips the handler and its retries, and goes to `deadLetter` or `onInvalid`. */
+  run<const T extends TopicRefs | RegExp>(
+    topics: T,
+    options: TypedOptions<RunOptions>,
+    handler: (record: RecordOf<T>, context: HandlerContext) => unknown,
+  ): GroupRun;
+  /** An invalid job skips the handler and its retries, and is dead-lettered. */
+  work<const T extends TopicRefs>(
+    topics: T,
+    options: TypedOptions<WorkOptions>,
+    handler: (job: JobOf<T>) => WorkReturn<T>,
+  ): QueueRun;
+  work<const T extends TopicRefs>(topics: T, options: TypedOptions<WorkOptions>): TypedJobStream<JobOf<T>>;
+  /** @throws {InvalidValueError} for an invalid request; {InvalidRecordError} for an invalid reply. */
+  request<T extends TopicRef>(topic: T, record: ProducerRecordOf<T>, options?: RequestOptions): Promise<ReplyOf<T>>;
+  /** With a `reply` schema, the handler returns the reply's value. An invalid request gets an error reply. */
+  serve<T extends TopicRef>(
+    topic: T,
+    handler: (request: RecordOf<T>, context: RequestContext) => ServeReturn<T>,
+    options?: TypedOptions<ServeOptions>,
+  ): QueueRun;
+  /** An invalid record skips the handler and its retries, and goes to `deadLetter` or `onInvalid`. */
+  pipeline<const T extends TopicRefs | RegExp>(
+    options: TypedPipelineOptions<T>,
+    handler: (record: RecordOf<T>, tx: TypedPipelineTransaction) => unknown,
+  ): Pipeline;
+}
+
 /** A client of one cluster. Release it with `close` or `await using`. */
+// biome-ignore lint/suspicious/noUnsafeDeclarationMerging: the interface only adds overloads
 export class Varve implements AsyncDisposable {
   readonly admin: Admin;
   /** For tools that write encoded batches. Applications use `send` or `producer`. */
@@ -55,11 +134,12 @@ export class Varve implements AsyncDisposable {
   readonly #context: ClientContext;
   /** The shared producers behind `send`, keyed by acks and compression. */
   readonly #senders = new Map<string, Producer>();
-  readonly #producers = new Set<Producer>();
+  readonly #producers = new Set<UntypedProducer>();
   readonly #consumers = new Set<Consumer>();
   readonly #members = new Set<Member>();
   readonly #transactions: Transactions;
   readonly #queues: Queues;
+  readonly #order: SendOrder;
   #areProducersClosed = false;
   #closing: Promise<void> | undefined;
 
@@ -67,6 +147,7 @@ export class Varve implements AsyncDisposable {
   constructor(context: ClientContext) {
     this.#context = context;
     this.admin = new Admin(context);
+    this.#order = new SendOrder(context.ports.clock);
     this.raw = new RawClient(context);
     this.#transactions = new Transactions(context, this.#members);
     this.#queues = new Queues(context, (topic, record, signal) => this.send(topic, record, { signal }));
@@ -86,10 +167,18 @@ export class Varve implements AsyncDisposable {
     records: ProducerRecord | readonly ProducerRecord[],
     options?: VarveSendOptions,
   ): Promise<Receipt | readonly Receipt[]>;
-  async send(
+  send(topic: TopicRef, records: unknown, options: VarveSendOptions = {}): Promise<Receipt | readonly Receipt[]> {
+    if (this.#order.isDirect(topic)) return this.#send(topic, records as ProducerRecord, options);
+    return this.#order.send(topic, records, {
+      pass: (name, encoded) => this.#send(name, encoded, options),
+      signal: options?.signal,
+    });
+  }
+
+  async #send(
     topic: string,
     records: ProducerRecord | readonly ProducerRecord[],
-    options: VarveSendOptions = {},
+    options: VarveSendOptions,
   ): Promise<Receipt | readonly Receipt[]> {
     this.#context.unknownOptions.check("send", options);
     const { acks = "all", compression = "none", signal, delayMs, deliverAt } = options;
@@ -108,9 +197,14 @@ export class Varve implements AsyncDisposable {
    * ```
    * @throws {ClusterError} INVALID_REQUEST if the topic's retention could delete it before it is due.
    */
-  async delayed(topic: string, record: ProducerRecord, options: DelayOptions & CallOptions): Promise<ProducerRecord> {
+  delayed(topic: string, record: ProducerRecord, options: DelayOptions & CallOptions): Promise<ProducerRecord>;
+  async delayed(topic: TopicRef, record: unknown, options: DelayOptions & CallOptions): Promise<ProducerRecord> {
     this.#context.unknownOptions.check("delayed", options);
-    return this.#queues.delays.apply(topic, record, options ?? {}, options?.signal);
+    return this.#order.send(topic, record, {
+      pass: (name, encoded) =>
+        this.#queues.delays.apply(name, encoded as ProducerRecord, options ?? {}, options?.signal),
+      signal: options?.signal,
+    });
   }
 
   /** Creates a producer with its own settings, buffer and producer id. Closing the client closes it. */
@@ -137,9 +231,16 @@ export class Varve implements AsyncDisposable {
    * console.log(record.offset, record.text()); ```
    */
   consume(what: string | readonly string[] | readonly Assignment[], options?: ConsumerOptions): Consumer;
-  consume(
+  consume(what: unknown, options: ConsumerOptions | GroupConsumerOptions = {}): unknown {
+    const reader = TopicReader.of(what, options);
+    const consumer = this.#consume(topicNames(what), untypedOptions(options, reader));
+    if (reader !== undefined) decodeConsumer(consumer, reader);
+    return consumer;
+  }
+
+  #consume(
     what: Subscription | readonly Assignment[],
-    options: ConsumerOptions | GroupConsumerOptions = {},
+    options: ConsumerOptions | GroupConsumerOptions,
   ): Consumer | GroupConsumer {
     if (this.#closing !== undefined) throw closedError();
     if (typeof options !== "object" || options === null)
@@ -166,10 +267,18 @@ export class Varve implements AsyncDisposable {
    * await varve.run("orders", { group: "mailer", concurrency: 64, orderBy: "key" }, sendMail);
    * ```
    */
-  run(topics: Subscription, options: RunOptions, handler: RecordHandler): GroupRun {
+  run(topics: Subscription, options: RunOptions, handler: RecordHandler): GroupRun;
+  run(topics: unknown, given: object, givenHandler: AnyHandler): GroupRun {
     if (this.#closing !== undefined) throw closedError();
+    const reader = TopicReader.of(topics, given);
+    const [options, handler] = decodingHandler(
+      reader,
+      untypedOptions<RunOptions>(given, reader),
+      givenHandler as RecordHandler,
+      true,
+    );
     this.#context.unknownOptions.check("run", options);
-    return startRun(this.#context, topics, options, handler, this.#members);
+    return startRun(this.#context, topicNames(topics), options, handler, this.#members);
   }
 
   /**
@@ -188,11 +297,16 @@ export class Varve implements AsyncDisposable {
    * sendMail(job.json()).then(() => job.accept()); ```
    */
   work(topics: string | readonly string[], options: WorkOptions): JobStream;
-  work(topics: string | readonly string[], options: WorkOptions, handler?: JobHandler): QueueRun | JobStream {
+  work(topics: unknown, given: object, givenHandler?: AnyHandler): unknown {
     if (this.#closing !== undefined) throw closedError();
+    const reader = TopicReader.of(topics, given);
+    const options = untypedOptions<WorkOptions>(given, reader);
     this.#context.unknownOptions.check("work", options);
     this.#context.unknownOptions.check("work retry", options?.retry);
-    return this.#queues.work(topics, options, handler);
+    const decoder = reader && new JobDecoder(reader, options, this.#context.warn);
+    const handler = givenHandler as JobHandler | undefined;
+    const started = this.#queues.work(topicNames(topics), options, decoder?.wrapHandler(handler) ?? handler);
+    return decoder === undefined || started instanceof Promise ? started : decoder.wrapStream(started as JobStream);
   }
 
   /**
@@ -200,9 +314,14 @@ export class Varve implements AsyncDisposable {
    * @throws {RemoteError} if the handler threw; {ClusterError} REQUEST_TIMED_OUT, after which the
    * handler may have run; the errors of `send`; the signal's reason.
    */
-  async request(topic: string, record: ProducerRecord, options: RequestOptions = {}): Promise<ConsumerRecord> {
+  request(topic: string, record: ProducerRecord, options?: RequestOptions): Promise<ConsumerRecord>;
+  async request(topic: TopicRef, record: unknown, options: RequestOptions = {}): Promise<unknown> {
     this.#context.unknownOptions.check("request", options);
-    return this.#queues.requester.request(topic, record, options);
+    const reply = await this.#order.send(topic, record, {
+      pass: (name, encoded) => this.#queues.requester.request(name, encoded as ProducerRecord, options),
+      signal: options?.signal,
+    });
+    return isTopic(topic) && topic.reply !== undefined ? topic.reply.decode(reply) : reply;
   }
 
   /**
@@ -212,11 +331,14 @@ export class Varve implements AsyncDisposable {
    * await varve.serve("prices", (request) => String(priceOf(request.text())));
    * ```
    */
-  serve(topic: string, handler: RequestHandler, options: ServeOptions = {}): QueueRun {
+  serve(topic: string, handler: RequestHandler, options?: ServeOptions): QueueRun;
+  serve(topic: TopicRef, handler: AnyHandler, given: object = {}): QueueRun {
     if (this.#closing !== undefined) throw closedError();
+    const reader = TopicReader.of(topic, given);
+    const options = untypedOptions<ServeOptions>(given, reader);
     this.#context.unknownOptions.check("serve", options);
     this.#context.unknownOptions.check("work retry", options.retry);
-    return this.#queues.serve(topic, handler, options);
+    return this.#queues.serve(topicNames(topic), decodingServer(reader, handler as RequestHandler), options);
   }
 
   /**
@@ -231,9 +353,9 @@ export class Varve implements AsyncDisposable {
    * ```
    * @throws {CommitUnknownError} if the transaction may have committed. After any other error it has not.
    */
-  async transaction<T>(body: TransactionBody<T>, options: TransactionOptions = {}): Promise<T> {
+  async transaction<T>(body: (tx: TypedTransaction) => T | Promise<T>, options: TransactionOptions = {}): Promise<T> {
     this.#context.unknownOptions.check("transaction", options);
-    return this.#transactions.run(body, options);
+    return this.#transactions.run(typedBody(this.#context.ports.clock, body), options);
   }
 
   /**
@@ -244,8 +366,13 @@ export class Varve implements AsyncDisposable {
    * await varve.pipeline({ id: "billing", topics: "orders" }, (order, tx) => tx.send("invoices", invoiceOf(order)));
    * ```
    */
-  pipeline(options: PipelineOptions, handler: PipelineHandler): Pipeline {
+  pipeline(
+    options: PipelineOptions,
+    handler: (record: ConsumerRecord, tx: TypedPipelineTransaction) => unknown,
+  ): Pipeline;
+  pipeline(given: object, givenHandler: AnyHandler): Pipeline {
     if (this.#closing !== undefined) throw closedError();
+    const [options, handler] = untypedPipeline(this.#context.ports.clock, given, givenHandler);
     this.#context.unknownOptions.check("pipeline", options);
     return this.#transactions.pipeline(options, handler);
   }
@@ -267,6 +394,8 @@ export class Varve implements AsyncDisposable {
     for (const consumer of [...this.#consumers]) consumer.close();
     // Handlers that are finishing may still send.
     if (this.#members.size + this.#queues.workers.size > 0) await this.#closeMembers(options.signal);
+    if (this.#order.waiting > 0)
+      await this.#order.passed(options.signal).catch(() => this.#order.abandon(closedError()));
     this.#queues.requester.close();
     await this.#transactions.close(options);
     this.#areProducersClosed = true;
@@ -286,11 +415,13 @@ export class Varve implements AsyncDisposable {
     }
   }
 
-  #forget(producer: Producer): void {
+  #forget(producer: UntypedProducer): void {
     this.#producers.delete(producer);
     for (const [key, sender] of this.#senders) if (sender === producer) this.#senders.delete(key);
   }
 }
+
+type AnyHandler = (record: never, context: never) => unknown;
 
 const emptyRangeWarning =
   'consume: until is the end of the log, where reading also starts by default, so nothing is read; add from: "earliest"';

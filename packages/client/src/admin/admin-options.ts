@@ -1,6 +1,7 @@
 // The arguments of the admin client's changes.
 
 import type { CallOptions } from "../options/call-options.ts";
+import { isTopic, type Topic } from "../typed/topic.ts";
 
 export interface ChangeOptions extends CallOptions {
   /** Validates the change without applying it. */
@@ -23,6 +24,14 @@ export interface TopicSpec {
   readonly config?: Readonly<Record<string, string | number | boolean>> | undefined;
   /** If the topic exists, returns it unchanged instead of failing with TOPIC_ALREADY_EXISTS. */
   readonly ifNotExists?: boolean | undefined;
+}
+
+/** A typed topic stands for its name, alone or as the `name` of a spec. */
+export type TopicToCreate = Topic | (Omit<TopicSpec, "name"> & { readonly name: string | Topic });
+
+export function specOf(topic: TopicToCreate): TopicSpec {
+  if (isTopic(topic)) return { name: topic.name };
+  return isTopic(topic?.name) ? { ...topic, name: topic.name.name } : (topic as TopicSpec);
 }
 
 export interface ConfigChanges {

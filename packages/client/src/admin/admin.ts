@@ -35,7 +35,15 @@ import type { Connection } from "../routing/connections.ts";
 import { callLeaders, type LeaderCall, type TopicPartition } from "../routing/leader-calls.ts";
 import { listPositions, type PartitionOffset } from "../routing/list-positions.ts";
 import { SecurityAdmin } from "../security-admin/security-admin.ts";
-import { type ChangeOptions, type ConfigChanges, configMap, type TopicSpec } from "./admin-options.ts";
+import { type TopicRef, topicName } from "../typed/topic.ts";
+import {
+  type ChangeOptions,
+  type ConfigChanges,
+  configMap,
+  specOf,
+  type TopicSpec,
+  type TopicToCreate,
+} from "./admin-options.ts";
 import { BalancingAdmin } from "./balancing-admin.ts";
 import { SettingsAdmin } from "./settings-admin.ts";
 import { type SizedTopic, withSizes } from "./topic-sizes.ts";
@@ -113,13 +121,16 @@ export class Admin {
   }
 
   /** @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION. */
-  async describeTopic(name: string, options: CallOptions = {}): Promise<TopicDescription> {
+  async describeTopic(name: TopicRef, options: CallOptions = {}): Promise<TopicDescription> {
     return unwrap((await this.describeTopics([name], options))[0]!);
   }
 
   /** @returns one outcome per name, in request order. */
-  describeTopics(names: readonly string[], options: CallOptions = {}): Promise<readonly Outcome<TopicDescription>[]> {
-    const references = names.map((name) => ({ name }));
+  describeTopics(
+    topics: readonly TopicRef[],
+    options: CallOptions = {},
+  ): Promise<readonly Outcome<TopicDescription>[]> {
+    const references = topics.map((topic) => ({ name: topicName(topic) }));
     return this.#context.brokers.lookUp(
       "describing topics",
       ({ admin }, signal) => admin.describeTopics(references, signal),
@@ -147,15 +158,16 @@ export class Admin {
   }
 
   /** @throws {ClusterError} TOPIC_ALREADY_EXISTS, INVALID_TOPIC_EXCEPTION, INVALID_PARTITIONS, INVALID_CONFIG, … */
-  async createTopic(topic: TopicSpec, options: CreateTopicOptions = {}): Promise<TopicSummary> {
+  async createTopic(topic: TopicToCreate, options: CreateTopicOptions = {}): Promise<TopicSummary> {
     return unwrap((await this.createTopics([topic], options))[0]!);
   }
 
   /** @returns one outcome per topic, in request order. */
   async createTopics(
-    topics: readonly TopicSpec[],
+    specs: readonly TopicToCreate[],
     options: CreateTopicOptions = {},
   ): Promise<readonly Outcome<TopicSummary>[]> {
+    const topics = specs.map(specOf);
     for (const topic of topics) {
       if (typeof topic === "string")
         throw new ClusterError("INVALID_CONFIG", `a topic to create is an object, as in { name: "${topic}" }`);
@@ -206,12 +218,16 @@ export class Admin {
   }
 
   /** @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION. */
-  async deleteTopic(name: string, options: CallOptions = {}): Promise<DeletedTopic> {
+  async deleteTopic(name: TopicRef, options: CallOptions = {}): Promise<DeletedTopic> {
     return unwrap((await this.deleteTopics([name], options))[0]!);
   }
 
   /** @returns one outcome per name, in request order. */
-  async deleteTopics(names: readonly string[], options: CallOptions = {}): Promise<readonly Outcome<DeletedTopic>[]> {
+  async deleteTopics(
+    topics: readonly TopicRef[],
+    options: CallOptions = {},
+  ): Promise<readonly Outcome<DeletedTopic>[]> {
+    const names = topics.map((topic) => topicName(topic));
     const references = names.map((name) => ({ name }));
     const outcomes = await this.#context.brokers.change(
       "deleting topics",
@@ -227,7 +243,8 @@ export class Admin {
    * Adds partitions to a topic.
    * @param partitions the new total.
    */
-  async createPartitions(topic: string, partitions: number, options: ChangeOptions = {}): Promise<void> {
+  async createPartitions(nameOrTopic: TopicRef, partitions: number, options: ChangeOptions = {}): Promise<void> {
+    const topic = topicName(nameOrTopic);
     this.#context.unknownOptions.check("admin", options);
     const { validateOnly = false, signal } = options;
     await this.#context.brokers.change(
@@ -239,7 +256,8 @@ export class Admin {
   }
 
   /** Returns a topic's settings. */
-  describeConfigs(topic: string, options: CallOptions = {}): Promise<readonly ConfigEntry[]> {
+  describeConfigs(nameOrTopic: TopicRef, options: CallOptions = {}): Promise<readonly ConfigEntry[]> {
+    const topic = topicName(nameOrTopic);
     const what = `describing the configuration of ${topic}`;
     return this.#context.brokers.lookUp(
       what,
@@ -249,7 +267,8 @@ export class Admin {
   }
 
   /** Sets or resets the given topic settings, and leaves the others unchanged. */
-  alterConfigs(topic: string, changes: ConfigChanges, options: ChangeOptions = {}): Promise<void> {
+  alterConfigs(nameOrTopic: TopicRef, changes: ConfigChanges, options: ChangeOptions = {}): Promise<void> {
+    const topic = topicName(nameOrTopic);
     this.#context.unknownOptions.check("admin", options);
     const { validateOnly = false, signal } = options;
     this.#context.unknownOptions.check("alterConfigs", changes);
@@ -263,10 +282,11 @@ export class Admin {
    * @returns the new log start offsets, in request order.
    */
   async deleteRecords(
-    topic: string,
+    nameOrTopic: TopicRef,
     records: readonly RecordsBefore[],
     options: CallOptions = {},
   ): Promise<readonly Offset[]> {
+    const topic = topicName(nameOrTopic);
     for (const entry of records) this.#context.unknownOptions.check("deleteRecords", entry);
     // Resolved before the first attempt, so that a delayed attempt cannot delete newer records.
     const unbounded = records
@@ -304,13 +324,14 @@ export class Admin {
    * @returns one result per partition, in request order.
    */
   async listOffsets(
-    topic: string,
+    nameOrTopic: TopicRef,
     place: Exclude<LogPlaceInput, { readonly offset: number } | `@${number}`>,
     options: CallOptions & {
       readonly partitions?: readonly number[] | undefined;
       readonly isolation?: Isolation | undefined;
     } = {},
   ): Promise<readonly PartitionOffset[]> {
+    const topic = topicName(nameOrTopic);
     const position = resolvePlace(this.#context, "the position", place);
     if (typeof position === "object" && "offset" in position)
       throw new ClusterError("INVALID_CONFIG", "listOffsets takes the start, the end or a time, not an offset");

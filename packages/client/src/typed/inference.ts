@@ -1,0 +1,113 @@
+// Derives the types of a call's records, handler and options from the topics that it is given.
+
+import type { LogPlaceInput } from "@varve/model";
+import type { Consumer } from "../consumer/consumer.ts";
+import type { Assignment } from "../consumer/consumer-options.ts";
+import type { ConsumerRecord } from "../consumer/consumer-record.ts";
+import type { CommitOptions, Committable, GroupConsumer } from "../group/group-consumer.ts";
+import type { CallOptions } from "../options/call-options.ts";
+import type { ProducerRecord } from "../producer/producer-record.ts";
+import type { Job } from "../queue/job.ts";
+import type { RequestHandler } from "../queue/request-server.ts";
+import type { WorkControls } from "../queue/work-options.ts";
+import type { PipelineOptions } from "../transaction/options.ts";
+import type { InvalidRecordError } from "./errors.ts";
+import type { StandardSchema } from "./standard-schema.ts";
+import type { Topic, TopicRef } from "./topic.ts";
+import type { TypedBatch, TypedJob, TypedRecord } from "./typed-record.ts";
+
+/** What is sent to the topic: its schema's input. */
+export type InputOf<T> = T extends { readonly schema: StandardSchema<infer Input, unknown> } ? Input : never;
+/** What is read from the topic: its schema's output. */
+export type OutputOf<T> = T extends { readonly schema: StandardSchema<unknown, infer Output> } ? Output : never;
+
+export interface TypedProducerRecord<Value> extends Omit<ProducerRecord, "value"> {
+  /** The schema's input. `null` is a tombstone, if the schema accepts it. */
+  readonly value: Value;
+}
+
+/** The record to send to a topic. */
+export type ProducerRecordOf<T> = T extends Topic ? TypedProducerRecord<InputOf<T>> : ProducerRecord;
+
+export type TopicRefs = TopicRef | readonly TopicRef[];
+
+export interface TypedAssignment extends Omit<Assignment, "topic"> {
+  readonly topic: TopicRef;
+}
+
+/** The record read from a topic. For a list, a union that `record.topic` discriminates. */
+export type RecordOf<T> = T extends Topic
+  ? TypedRecord<OutputOf<T>, T["name"]>
+  : T extends readonly (infer Item)[] | { readonly topic: infer Item }
+    ? RecordOf<Item>
+    : ConsumerRecord & { readonly topic: T extends string ? T : string };
+
+/** The job of a topic. For a list, a union that `job.topic` discriminates. */
+export type JobOf<T> = T extends Topic
+  ? TypedJob<OutputOf<T>, T["name"]>
+  : T extends readonly (infer Item)[]
+    ? JobOf<Item>
+    : Job & { readonly topic: T };
+
+type BatchOf<Item> = Item extends { readonly topic: infer Name } ? TypedBatch<Item> & { readonly topic: Name } : never;
+
+// biome-ignore lint/suspicious/noConfusingVoidType: a handler without a return statement returns null
+type Returned<Value> = null extends Value ? Value | void | Promise<Value | void> : Value | Promise<Value>;
+
+/** What a `work` handler returns: the input of the topic's `result` schema, or anything. */
+export type WorkReturn<T> = T extends { readonly result: infer Result extends Topic }
+  ? Returned<InputOf<Result>>
+  : T extends readonly (infer Item)[]
+    ? WorkReturn<Item>
+    : unknown;
+
+/** What a `serve` handler returns: the input of the topic's `reply` schema, or an untyped reply. */
+export type ServeReturn<T> = T extends { readonly reply: infer Reply extends Topic }
+  ? Returned<InputOf<Reply>>
+  : ReturnType<RequestHandler>;
+
+/** What `request` resolves to. */
+export type ReplyOf<T> = T extends { readonly reply: infer Reply extends Topic }
+  ? TypedRecord<OutputOf<Reply>>
+  : ConsumerRecord;
+
+export interface InvalidRecordOptions {
+  /**
+   * Called and awaited for each record that fails its topic's schema. When it returns, the record
+   * is dead-lettered if the reader has a dead-letter topic, and otherwise skipped. Without either,
+   * an invalid record ends a consumer, run or pipeline, uncommitted.
+   */
+  readonly onInvalid?: ((error: InvalidRecordError) => unknown) | undefined;
+}
+
+/** The options of a handler's call on typed topics. */
+export type TypedOptions<Options extends { readonly deadLetter?: unknown }> = Omit<Options, "deadLetter"> &
+  InvalidRecordOptions & { readonly deadLetter?: Options["deadLetter"] | Topic };
+
+export interface TypedPipelineOptions<T> extends Omit<TypedOptions<PipelineOptions>, "topics" | "from"> {
+  /** The input topics. */
+  readonly topics: T;
+  /** Where to start in partitions without a committed offset. Default "earliest". */
+  readonly from?: LogPlaceInput | undefined;
+}
+
+type Reading = "batches" | "take" | "commit" | typeof Symbol.asyncIterator;
+
+/** A `Consumer` of typed topics. */
+export interface TypedConsumer<Item> extends Omit<Consumer, Reading> {
+  [Symbol.asyncIterator](): AsyncIterableIterator<Item, undefined>;
+  batches(): AsyncIterableIterator<BatchOf<Item>, undefined>;
+  take(options?: CallOptions): Promise<BatchOf<Item> | undefined>;
+}
+
+/** A `GroupConsumer` of typed topics. */
+export interface TypedGroupConsumer<Item> extends Omit<GroupConsumer, Reading> {
+  [Symbol.asyncIterator](): AsyncIterableIterator<Item, undefined>;
+  batches(): AsyncIterableIterator<BatchOf<Item>, undefined>;
+  commit(what?: TypedCommittable | readonly TypedCommittable[], options?: CommitOptions): Promise<void>;
+}
+
+export type TypedCommittable = Committable | TypedBatch<unknown>;
+
+/** A `JobStream` of typed topics. */
+export interface TypedJobStream<Item> extends AsyncIterable<Item>, AsyncDisposable, WorkControls {}

@@ -1,0 +1,135 @@
+// The default encoding of typed topics: JSON, with a check for what `JSON.stringify` alters in silence.
+
+import { toFailure } from "@varve/model";
+import { Rejection } from "./errors.ts";
+
+const utf8 = new TextDecoder("utf-8", { fatal: true });
+
+/** A part of a value that does not come back from JSON as it was. */
+export interface JsonChange {
+  readonly path: PropertyKey[];
+  readonly message: string;
+  /** Whether information is lost. If not, a schema may accept the changed form, as of a date. */
+  readonly isLoss: boolean;
+}
+
+export interface JsonText {
+  readonly text: string;
+  /** Empty if parsing the text gives an equal value. */
+  readonly changes: readonly JsonChange[];
+}
+
+const unchanged: readonly JsonChange[] = [];
+const changesMax = 100;
+/** Bounds the search for what made `JSON.stringify` throw. */
+const searchDepthMax = 32;
+
+export function toJson(value: unknown): JsonText | Rejection {
+  let text: string | undefined;
+  try {
+    text = JSON.stringify(value);
+    const changes = changesOf(value);
+    const losses = changes.filter(({ isLoss }) => isLoss);
+    if (losses.length > 0) return new Rejection(losses);
+    if (text !== undefined) return { text, changes };
+    return new Rejection([{ message: `JSON cannot hold ${value === undefined ? "undefined" : `a ${typeof value}`}` }]);
+  } catch (error) {
+    const path = pathOfBigint(value, new Set(), 0);
+    if (path !== undefined) return new Rejection([{ path, message: "JSON cannot hold a bigint; send a string" }]);
+    return new Rejection([{ message: `JSON cannot hold it: ${toFailure(error).message.split("\n")[0]}` }], error);
+  }
+}
+
+/** @returns the value, or a `Rejection`. */
+export function fromJson(stored: Uint8Array | string): unknown {
+  let text: string;
+  try {
+    text = typeof stored === "string" ? stored : utf8.decode(stored);
+  } catch {
+    return new Rejection([{ message: "not JSON: the bytes are not UTF-8" }]);
+  }
+  try {
+    const value: unknown = JSON.parse(text);
+    // Some validators copy keys by assignment, so this one would replace their output's prototype.
+    // It may also be spelled with escapes.
+    if (!text.includes("__proto__") && !text.includes("\\u00")) return value;
+    const found = changesOf(value).filter(({ path }) => path.at(-1) === "__proto__");
+    return found.length === 0 ? value : new Rejection(found);
+  } catch (error) {
+    return new Rejection([{ message: `not JSON: ${toFailure(error).message}` }], error);
+  }
+}
+
+/** Allocates nothing for plain data. */
+function changesOf(value: unknown): readonly JsonChange[] {
+  if (typeof value === "string" || typeof value === "boolean" || value === null) return unchanged;
+  if (typeof value === "number") return Number.isFinite(value) ? unchanged : loss(`JSON turns ${value} into null`);
+  if (typeof value === "bigint") return change("JSON stores a bigint by its toJSON method");
+  if (typeof value !== "object") return change(`JSON omits ${value === undefined ? "undefined" : `a ${typeof value}`}`);
+  if (typeof (value as { toJSON?: unknown }).toJSON === "function") return changeByToJson(value);
+  let changes = unchanged;
+  if (Array.isArray(value)) {
+    for (let at = 0; at < value.length; at += 1) {
+      const item: unknown = value[at];
+      const isOmitted = item === undefined || typeof item === "function" || typeof item === "symbol";
+      const found = isOmitted ? loss(`JSON turns ${typeof item} in an array into null`) : changesOf(item);
+      if (found !== unchanged) changes = merged(changes, at, found);
+    }
+    return changes;
+  }
+  const prototype: object | null = Object.getPrototypeOf(value);
+  // Under Jest, plain objects have the `Object.prototype` of another realm.
+  if (prototype !== Object.prototype && prototype !== null && Object.getPrototypeOf(prototype) !== null) {
+    const tag = tagOf(value);
+    if (tag !== "Object") return loss(`JSON loses the contents of a ${tag}; send an array, a string or a plain object`);
+    changes = change(`JSON turns an instance of ${value.constructor?.name} into a plain object`);
+  }
+  for (const key in value) {
+    const field = (value as Record<string, unknown>)[key];
+    if (typeof field === "string" && key !== "__proto__") continue;
+    const found = key === "__proto__" ? loss("this key is not allowed") : changesOf(field);
+    if (found !== unchanged && Object.hasOwn(value, key)) changes = merged(changes, key, found);
+  }
+  return changes;
+}
+
+function changeByToJson(value: object): readonly JsonChange[] {
+  if (tagOf(value) !== "Date") return change(`JSON stores a ${value.constructor?.name} by its toJSON method`);
+  if (Number.isNaN(Number(value))) return loss("JSON turns an invalid Date into null");
+  return change("JSON turns a Date into a string");
+}
+
+/** Keeps a bounded number of changes of each kind, so that no number of dates hides a loss. */
+function merged(changes: readonly JsonChange[], key: PropertyKey, found: readonly JsonChange[]): readonly JsonChange[] {
+  const all = changes === unchanged ? [] : (changes as JsonChange[]);
+  for (const one of found) {
+    if (all.length >= (one.isLoss ? 2 * changesMax : changesMax)) continue;
+    one.path.unshift(key);
+    all.push(one);
+  }
+  return all;
+}
+
+function pathOfBigint(value: unknown, seen: Set<unknown>, depth: number): PropertyKey[] | undefined {
+  if (typeof value === "bigint") return [];
+  if (typeof value !== "object" || value === null || seen.has(value) || depth === searchDepthMax) return undefined;
+  seen.add(value);
+  // Descriptors, since a getter may be what threw.
+  for (const [key, field] of Object.entries(Object.getOwnPropertyDescriptors(value))) {
+    const path = pathOfBigint(field.value, seen, depth + 1);
+    if (path !== undefined) return [Array.isArray(value) ? Number(key) : key, ...path];
+  }
+  return undefined;
+}
+
+function tagOf(value: object): string {
+  return Object.prototype.toString.call(value).slice("[object ".length, -1);
+}
+
+function loss(message: string): JsonChange[] {
+  return [{ path: [], message, isLoss: true }];
+}
+
+function change(message: string): JsonChange[] {
+  return [{ path: [], message, isLoss: false }];
+}

@@ -1,0 +1,152 @@
+// Encodes and decodes one value. A schema's input is stored, and readers get its output, so a
+// transform applies once. Both directions stay synchronous unless the schema or codec is not.
+
+import { toFailure } from "@varve/model";
+import type { RecordField } from "@varve/record";
+import { describeValue } from "../errors/describe-value.ts";
+import { Rejection } from "./errors.ts";
+import { fromJson, type JsonChange, toJson } from "./json.ts";
+import type { SchemaResult, StandardSchema } from "./standard-schema.ts";
+
+export interface CodecContext {
+  readonly topic: string;
+}
+
+/**
+ * Turns values into bytes and back. It never sees `null`, which is a tombstone. An error marks the
+ * value as invalid, unless it has `retriable: true`, as it should when a registry is unreachable.
+ */
+export interface ValueCodec<Value = unknown> {
+  /** @param value the schema's input, which has passed validation. */
+  encode(value: Value, context: CodecContext): Uint8Array | string | PromiseLike<Uint8Array | string>;
+  /** @returns what was encoded, or a promise of it. The schema then validates it. */
+  decode(bytes: Uint8Array, context: CodecContext): unknown;
+}
+
+export interface ValueFormat {
+  readonly name: string;
+  readonly schema: StandardSchema;
+  /** Undefined for JSON. */
+  readonly codec: ValueCodec<never> | undefined;
+}
+
+export type MaybePromise<T> = T | Promise<T>;
+/** Boxed, since an output may itself have a `then` property. */
+export type Decoded = { readonly value: unknown } | Rejection;
+
+/** @throws only a retriable error of the schema or codec. */
+export function encodeValue(format: ValueFormat, value: unknown): MaybePromise<RecordField | Rejection> {
+  const { schema, codec, name } = format;
+  if (value === null) return andThen(validateTombstone(schema), (checked) => orRejection(checked, null));
+  if (codec !== undefined)
+    return andThen(validate(schema, value), (checked) =>
+      checked instanceof Rejection
+        ? checked
+        : guarded("codec", () => codec.encode(value as never, { topic: name }), toField),
+    );
+  // The text comes first, since a validator may change its argument.
+  const json = toJson(value);
+  if (json instanceof Rejection) return json;
+  const { text, changes } = json;
+  const checked = validate(schema, value);
+  if (changes.length === 0 && !(checked instanceof Promise)) return orRejection(checked, text);
+  return andThen(checked, (settled) =>
+    settled instanceof Rejection || changes.length === 0
+      ? orRejection(settled, text)
+      : checkReadable(schema, text, changes),
+  );
+}
+
+/** @throws only a retriable error of the schema or codec. */
+export function decodeValue({ schema, codec, name }: ValueFormat, bytes: Uint8Array | null): MaybePromise<Decoded> {
+  if (bytes === null) return validateTombstone(schema);
+  if (codec === undefined) return parseAndValidate(schema, bytes);
+  const decoded = guarded(
+    "codec",
+    () => codec.decode(bytes, { topic: name }),
+    (value) => ({ value }),
+  );
+  return andThen(decoded, (settled) => (settled instanceof Rejection ? settled : validate(schema, settled.value)));
+}
+
+export function andThen<T, U>(value: MaybePromise<T>, next: (value: T) => MaybePromise<U>): MaybePromise<U> {
+  return value instanceof Promise ? value.then(next) : next(value);
+}
+
+/** Unlike `instanceof`, also true for a promise of another realm or library. */
+export function isThenable(value: unknown): value is PromiseLike<unknown> {
+  return typeof (value as PromiseLike<unknown> | undefined)?.then === "function";
+}
+
+function parseAndValidate(schema: StandardSchema, stored: Uint8Array | string): MaybePromise<Decoded> {
+  const value = fromJson(stored);
+  return value instanceof Rejection ? value : validate(schema, value);
+}
+
+/** Reads the text as a consumer would, and blames the changes that its issues point at. */
+function checkReadable(
+  schema: StandardSchema,
+  text: string,
+  changes: readonly JsonChange[],
+): MaybePromise<string | Rejection> {
+  return andThen(parseAndValidate(schema, text), (read) => {
+    if (!(read instanceof Rejection)) return text;
+    const path = Array.from(read.issues[0]?.path ?? [], (step) => (typeof step === "object" ? step.key : step));
+    const blamed = changes.filter((change) => change.path.every((key, at) => key === path[at]));
+    const effect = `which readers would reject (${read.issues[0]?.message})`;
+    const issues = blamed.length > 0 ? blamed : changes;
+    return new Rejection(issues.map(({ path, message }) => ({ path, message: `${message}, ${effect}` })));
+  });
+}
+
+function validate(schema: StandardSchema, value: unknown): MaybePromise<Decoded> {
+  return guarded("schema", () => schema["~standard"].validate(value), toDecoded);
+}
+
+function validateTombstone(schema: StandardSchema): MaybePromise<Decoded> {
+  return andThen(validate(schema, null), (checked) =>
+    checked instanceof Rejection
+      ? new Rejection([{ message: "null is a tombstone, which needs a nullable schema" }], checked.cause)
+      : checked,
+  );
+}
+
+/** Calls the application's code, and turns what it throws into a `Rejection`. */
+function guarded<T, U>(
+  who: string,
+  call: () => T | PromiseLike<T>,
+  finish: (result: T) => U,
+): MaybePromise<U | Rejection> {
+  try {
+    const result = call();
+    if (!isThenable(result)) return finish(result);
+    return Promise.resolve(result)
+      .then((settled) => finish(settled as T))
+      .catch((error: unknown) => thrownBy(who, error));
+  } catch (error) {
+    return thrownBy(who, error);
+  }
+}
+
+function thrownBy(who: string, error: unknown): Rejection {
+  if ((error as { retriable?: unknown } | undefined)?.retriable === true) throw error;
+  return new Rejection([{ message: `the ${who} threw: ${toFailure(error).message}` }], error);
+}
+
+function toDecoded(result: SchemaResult<unknown>): Decoded {
+  return result.issues ? new Rejection(result.issues) : result;
+}
+
+function toField(encoded: unknown): RecordField | Rejection {
+  if (typeof encoded === "string") return encoded;
+  // A copy, since a codec may reuse its buffer while the record waits for its turn.
+  if (ArrayBuffer.isView(encoded))
+    return new Uint8Array(encoded.buffer, encoded.byteOffset, encoded.byteLength).slice();
+  return new Rejection([
+    { message: `the codec returned ${describeValue(encoded)}; expected a Uint8Array or a string` },
+  ]);
+}
+
+function orRejection<T>(checked: Decoded, field: T): T | Rejection {
+  return checked instanceof Rejection ? checked : field;
+}
