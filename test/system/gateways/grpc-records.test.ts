@@ -1,5 +1,6 @@
 // The Records service on a real server with TLS: revoked access, quotas and a subscriber that stops reading.
 
+import * as grpc from "@grpc/grpc-js";
 import { connect } from "@varve/client";
 import { loadPackageDefinition } from "@varve/proto";
 import type { StreamStatus } from "@varve/runtime";
@@ -51,6 +52,22 @@ function call(user: string, method: typeof Publish, request: object, { isPaused 
     offsets: () => responses.flatMap(({ records }) => records.map(({ offset }) => offset)),
   };
 }
+
+test("Publish copies the call's traceparent into its records", async () => {
+  await createUser("traced");
+  const client = new grpc.Client(node.address, grpc.credentials.createSsl(Buffer.from(trust.ca)));
+  onTestFinished(() => client.close());
+  const traceparent = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
+  const metadata = grpc.Metadata.fromHttp2Headers({ traceparent, authorization: basic("traced") });
+  const { path, requestSerialize, responseDeserialize } = Publish;
+  const request = { topic: "traced", records: [{ value: "x" }] };
+  const error = await new Promise((resolve) =>
+    client.makeUnaryRequest(path, requestSerialize, responseDeserialize, request, metadata, resolve),
+  );
+  expect(error).toBeNull();
+  const records = await Array.fromAsync(root.consume("traced", { from: "earliest", until: "end" }));
+  expect(records.map((record) => record.header("traceparent"))).toEqual([traceparent]);
+});
 
 test("a subscription ends when its ACL is deleted", async () => {
   await createUser("alice");

@@ -111,6 +111,8 @@ export interface IncomingStream extends StreamEnd {
   readonly connection: IncomingConnection;
   /** The request's `authorization` header. */
   readonly authorization: string | undefined;
+  /** The request's `traceparent` header, if it has the length of one. */
+  readonly traceparent?: string | undefined;
   /** Only the kernel reads the large parts of a written message, so they may map a file. */
   readonly acceptsMappings?: boolean;
   /**

@@ -15,4 +15,5 @@ export { fieldJson, type RecordJsonOptions, recordJson } from "./records/json-ou
 export { checkJson } from "./records/json-scanner.ts";
 export { type Delivery, type GatewayRecord, produceRecords } from "./records/produce.ts";
 export { RecordError } from "./records/record-error.ts";
+export { parseTraceContext } from "./records/trace-context.ts";
 export * from "./subscriptions/index.ts";

@@ -36,7 +36,7 @@ export async function grpcGateway(gateway: Gateway): Promise<GrpcGateway> {
       notifyListener(closed);
     };
     if (stream.method === gatewayMethods.publish) {
-      const handler = publishHandler(gateway, session, stream.connection, context.producePool);
+      const handler = publishHandler(gateway, session, stream, context.producePool);
       const call = new UnaryCall(stream, { ...context, callBytesMax: publishBytesMax }, onClosed, "publish", handler);
       publishes.add(call);
       return call;

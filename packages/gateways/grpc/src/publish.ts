@@ -1,9 +1,9 @@
 // Records.Publish: stores the records of one request, and responds once they are durable.
 
 import { DeliveryError } from "@varve/client";
-import { type Delivery, type Gateway, produceRecords } from "@varve/gateway";
+import { type Delivery, type Gateway, parseTraceContext, produceRecords } from "@varve/gateway";
 import { ClusterError } from "@varve/model";
-import type { IncomingConnection, MemoryPool, MemoryShare, StreamStatus } from "@varve/runtime";
+import type { IncomingConnection, IncomingStream, MemoryPool, MemoryShare, StreamStatus } from "@varve/runtime";
 import { type GrpcSession, toClusterError, type UnaryHandler } from "@varve/transport-grpc";
 import { namedStatus } from "./named-status.ts";
 import { decodePublishRequest, encodePublishResponse } from "./publish-codec.ts";
@@ -18,7 +18,7 @@ const shares = new WeakMap<IncomingConnection, MemoryShare>();
 export function publishHandler(
   gateway: Gateway,
   session: GrpcSession,
-  connection: IncomingConnection,
+  { connection, traceparent }: IncomingStream,
   pool: MemoryPool,
 ): UnaryHandler {
   const share = shares.get(connection) ?? pool.join();
@@ -38,7 +38,8 @@ export function publishHandler(
       hold(message.length);
       const { topic, records, headerCount } = await decodePublishRequest(message, gateway.ports.clock);
       hold(records.length * recordOverheadBytes + headerCount * headerOverheadBytes);
-      return responseTo(await produceRecords(gateway, session, topic, records, signal));
+      const trace = parseTraceContext(traceparent);
+      return responseTo(await produceRecords(gateway, session, topic, records, { signal, trace }));
     } catch (error) {
       return namedStatus(toClusterError(error));
     } finally {

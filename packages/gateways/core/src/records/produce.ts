@@ -9,6 +9,7 @@ import type { ClientLease } from "../client-pool.ts";
 import type { Gateway } from "../gateway.ts";
 import type { KnownTopic } from "../options.ts";
 import { RecordError } from "./record-error.ts";
+import { type TraceHeaders, withTrace } from "./trace-context.ts";
 
 export interface GatewayRecord extends ProducerRecord {
   /** Queues deliver the record no earlier than this long from now. */
@@ -17,12 +18,18 @@ export interface GatewayRecord extends ProducerRecord {
 
 export type Delivery = Receipt | DeliveryError;
 
+export interface ProduceOptions {
+  /** Stops the sending. Records that were sent before are still awaited. */
+  readonly signal?: AbortSignal | undefined;
+  /** The request's trace context, for records that have none. */
+  readonly trace?: TraceHeaders | undefined;
+}
+
 /** The clock is read once per this many records. */
 const sliceRecords = 256;
 
 /**
  * Checks all records, then sends them in order with acks=all.
- * @param signal stops the sending. Records that were sent before are still awaited.
  * @returns one result per record, once each is stored or has failed.
  * @throws {RecordError} or another `ClusterError`, only if nothing was sent.
  */
@@ -31,7 +38,7 @@ export async function produceRecords(
   caller: Pick<Session<unknown>, "principal" | "permissions">,
   topic: string,
   records: readonly GatewayRecord[],
-  signal?: AbortSignal,
+  { signal, trace }: ProduceOptions = {},
 ): Promise<readonly Delivery[]> {
   // The leaders check again. This check keeps `gateway.topic` from revealing a topic.
   const denial = caller.permissions.check("write", { type: "topic", name: topic });
@@ -41,7 +48,7 @@ export async function produceRecords(
   const lease = await gateway.acquire(caller.principal);
   const slicer = new TimeSlicer(clock);
   // Not awaited: a suspended function would keep the records alive until their acks, at a cost in garbage collection.
-  return checkAll(lease, topic, records, check, slicer)
+  return checkAll(lease, topic, records, check, slicer, trace)
     .then((checked) => send(lease, topic, checked, slicer, signal))
     .finally(() => lease[Symbol.dispose]());
 }
@@ -66,13 +73,20 @@ async function checkAll(
   records: readonly GatewayRecord[],
   check: RecordCheck,
   slicer: TimeSlicer,
+  trace: TraceHeaders | undefined,
 ): Promise<readonly ProducerRecord[]> {
   const checked: ProducerRecord[] = [];
   for (const given of records) {
     const record = given.delayMs === undefined ? given : await withDelay(lease, topic, given, checked.length);
     const failure = check(record);
     if (failure !== undefined) throw new RecordError(failure.code, checked.length, failure.message);
-    if (checked.push(record) % sliceRecords === 0 && slicer.shouldYield) await slicer.yieldNow();
+    const traced = trace && withTrace(record, trace);
+    // A record that fits its topic only without the trace context is stored without it.
+    if (
+      checked.push(traced !== undefined && check(traced) === undefined ? traced : record) % sliceRecords === 0 &&
+      slicer.shouldYield
+    )
+      await slicer.yieldNow();
   }
   return checked;
 }

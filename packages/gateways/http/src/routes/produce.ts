@@ -1,7 +1,7 @@
 // POST /v1/topics/:topic/records: stores records, and responds once they are durable.
 
 import { DeliveryError } from "@varve/client";
-import { type Delivery, type GatewayRecord, parseJsonRecords, produceRecords } from "@varve/gateway";
+import { type Delivery, type GatewayRecord, parseJsonRecords, parseTraceContext, produceRecords } from "@varve/gateway";
 import { array, boolean, integer, nullable, object, responses, serialized, text, topicParams } from "@varve/rest-api";
 import { readBody } from "../body.ts";
 import type { App, AppContext } from "../context.ts";
@@ -35,7 +35,8 @@ const schema = {
   operationId: "produce",
   summary: "Store records",
   description:
-    "Takes one record, an array, or JSON lines, with any content type. If one record is invalid, none is stored.",
+    "Takes one record, an array, or JSON lines, with any content type. If one record is invalid, none is stored. " +
+    "A record without a traceparent header gets the request's traceparent and tracestate.",
   tags: ["records"],
   params: topicParams,
   querystring: object(
@@ -79,6 +80,7 @@ export function produceRoute(app: App, { gateway, memory }: AppContext): void {
       using reservation = memory.reserve(caller.holder);
       const warnings = new Set<string>();
       const onWarning = (warning: string) => warnings.add(warning);
+      const trace = parseTraceContext(raw.headers.traceparent, raw.headers.tracestate);
       // As a chain, so that no variable keeps the body or the records alive while the acks are awaited.
       const deliveries = await readBody(raw, recordsBodyBytesMax, reservation)
         .then((body) =>
@@ -91,7 +93,7 @@ export function produceRoute(app: App, { gateway, memory }: AppContext): void {
         .then((records) => {
           reservation.grow(records.length * recordOverheadBytes);
           if (records.some(isDated1970)) warnings.add(secondsWarning);
-          return produceRecords(gateway, caller, topic, records);
+          return produceRecords(gateway, caller, topic, records, { trace });
         });
       const receipts = receiptsJson(deliveries);
       stored.add(deliveries.length);

@@ -29,12 +29,15 @@ const reserveFactor = 64;
 const timeoutUnitsMs: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1_000, m: 1, u: 1e-3, n: 1e-6 };
 /** `setTimeout` takes an int32. */
 const timerMsMax = 2_147_483_647;
+/** Source: W3C Trace Context, version 00. */
+const traceparentLength = 55;
 
 export class Http2IncomingStream implements IncomingStream {
   readonly method: string;
   readonly peer: string;
   readonly connection: IncomingConnection;
   readonly authorization: string | undefined;
+  readonly traceparent: string | undefined;
   readonly acceptsMappings: boolean;
   readonly #stream: ServerHttp2Stream;
   readonly #reader: MessageReader;
@@ -53,6 +56,7 @@ export class Http2IncomingStream implements IncomingStream {
     this.peer = connection.address;
     this.connection = connection;
     this.authorization = headers.authorization;
+    this.traceparent = headers.traceparent?.length === traceparentLength ? String(headers.traceparent) : undefined;
     this.acceptsMappings = !connection.isTls;
     this.#stream = stream;
     this.#flushStallMsMax = flushStallMsMax;
