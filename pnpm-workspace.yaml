@@ -15,6 +15,8 @@ catalog:
   "@grpc/proto-loader": 0.8.1
   "@marcbachmann/cel-js": 8.0.0
   "@node-rs/crc32": 1.10.8
+  "@opentelemetry/api": 1.10.0
+  "@opentelemetry/sdk-trace-node": 2.12.2
   "@peculiar/x509": 3.1.0
   "@platformatic/kafka": 2.12.1
   "@types/node": 26.6.6

@@ -49,6 +49,8 @@ interface Manifest {
   readonly license: string;
   readonly engines: Readonly<Record<string, string>>;
   readonly dependencies: Readonly<Record<string, string>>;
+  /** All are optional. */
+  readonly peerDependencies?: Readonly<Record<string, string>>;
 }
 
 function readManifest(directory: string): Manifest {
@@ -63,7 +65,8 @@ function dependenciesOf(chunks: readonly OutputChunk[]): Record<string, string> 
 }
 
 function manifestOf(name: string, { directory, kind, shares }: PackageSource, chunks: readonly OutputChunk[]): object {
-  const { version, description, license, engines } = readManifest(directory);
+  const { version, description, license, engines, peerDependencies } = readManifest(directory);
+  const peers = { ...peerDependencies, ...Object.fromEntries(shares.map((peer) => [peer, version])) };
   return {
     name,
     version,
@@ -76,9 +79,9 @@ function manifestOf(name: string, { directory, kind, shares }: PackageSource, ch
     sideEffects: kind === "command",
     files: ["dist", "proto"],
     dependencies: dependenciesOf(chunks),
-    peerDependencies: Object.fromEntries(shares.map((peer) => [peer, version])),
+    peerDependencies: peers,
     // npm would fetch a required peer from the registry, where the name is not ours.
-    peerDependenciesMeta: Object.fromEntries(shares.map((peer) => [peer, { optional: true }])),
+    peerDependenciesMeta: Object.fromEntries(Object.keys(peers).map((peer) => [peer, { optional: true }])),
   };
 }
 

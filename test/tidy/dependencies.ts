@@ -13,6 +13,7 @@ const programs = ["node", "@biomejs/biome", "@types/node", "@types/ws", "rolldow
 interface Manifest {
   readonly dependencies?: Readonly<Record<string, string>>;
   readonly devDependencies?: Readonly<Record<string, string>>;
+  readonly peerDependencies?: Readonly<Record<string, string>>;
 }
 
 function manifestOf(tree: Tree, path: string): Manifest {
@@ -39,29 +40,34 @@ interface Use {
   readonly line: number;
   readonly name: string;
   readonly isProduction: boolean;
+  readonly isType: boolean;
 }
 
 function usesIn(tree: Tree, directory: string): readonly Use[] {
   return sources(tree)
     .filter((path) => path.startsWith(`${directory}/`))
     .flatMap((path) =>
-      sourceOf(tree.read(path)).imports.flatMap(({ specifier, line }) => {
+      sourceOf(tree.read(path)).imports.flatMap(({ specifier, line, kind }) => {
         const name = dependencyOf(specifier);
         // Contract suites are tests, but live in src so that other packages can run them.
         const isProduction = partOf(path) === "src" && !path.startsWith(`${directory}/src/contract/`);
-        return name === undefined ? [] : [{ path, line, name, isProduction }];
+        return name === undefined ? [] : [{ path, line, name, isProduction, isType: kind === "type" }];
       }),
     );
 }
 
-/** Production imports must be in `dependencies`. Tests may also use local or root `devDependencies`. */
+/**
+ * Production imports must be in `dependencies`, except the types of an optional peer. Tests may also use
+ * local or root `devDependencies`.
+ */
 export const importsAreDeclared: Rule = (tree) => {
   const atRoot = namesOf(manifestOf(tree, "package.json").devDependencies);
   return packagesOf(tree).flatMap((directory) => {
-    const { dependencies, devDependencies } = manifestOf(tree, `${directory}/package.json`);
+    const { dependencies, devDependencies, peerDependencies } = manifestOf(tree, `${directory}/package.json`);
     const own = `@varve/${nameOfPackage(directory)}`;
     const forTests = [...namesOf(dependencies), ...namesOf(devDependencies), ...atRoot, own];
-    return usesIn(tree, directory).flatMap(({ path, line, name, isProduction }) => {
+    return usesIn(tree, directory).flatMap(({ path, line, name, isProduction, isType }) => {
+      if (isType && namesOf(peerDependencies).includes(name)) return [];
       if ((isProduction ? namesOf(dependencies) : forTests).includes(name)) return [];
       return [
         `${path}:${line}: imports ${name}: add it to "${isProduction ? "dependencies" : "devDependencies"}" of ${directory}/package.json`,

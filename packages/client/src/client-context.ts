@@ -5,12 +5,16 @@ import type { MetadataCache } from "./metadata/metadata-cache.ts";
 import type { WaitWarnings } from "./retries/wait-warnings.ts";
 import type { Brokers } from "./routing/brokers.ts";
 import type { CoordinatorCalls } from "./routing/coordinator-calls.ts";
+import type { ClientLog, LogFields } from "./telemetry/client-log.ts";
+import type { Tracing } from "./telemetry/tracing.ts";
 
 /** A client's I/O. If these are supplied, no Node module is loaded. */
 export type ClientPorts = Pick<Ports, "clock" | "entropy" | "network" | "compression"> & {
   /** Needed for SCRAM logins, and to set passwords. */
   readonly hashing?: Hashing | undefined;
   readonly heap?: Heap | undefined;
+  /** Returns what the application has registered through `@opentelemetry/api`. Needed for tracing. */
+  readonly openTelemetry?: (() => object | undefined) | undefined;
 };
 
 export interface Heap {
@@ -61,8 +65,10 @@ export interface ClientContext {
   readonly coordinators: CoordinatorCalls;
   readonly metadata: MetadataCache;
   readonly unknownOptions: OptionChecker;
-  /** Emits a process warning, or calls `onWarning`. */
-  readonly warn: (message: string) => void;
+  /** See `ClientLog.warning`. */
+  readonly warn: (message: string, fields?: Partial<LogFields>) => void;
+  readonly log: ClientLog;
+  readonly tracing: Tracing;
   readonly waits: WaitWarnings;
   /** Where the client runs; undefined if consumers read only from leaders. */
   readonly rack?: string | undefined;

@@ -1,8 +1,8 @@
 // `connect`: parses bootstrap addresses, builds the client and waits for a broker to respond.
 
-import { ClusterError, type Failure } from "@varve/model";
+import { ClusterError, type Failure, toFailure } from "@varve/model";
 import { grpcCaller, loadGrpcNetwork, secureNetwork } from "@varve/transport-grpc";
-import type { ClientPorts } from "./client-context.ts";
+import type { ClientContext, ClientPorts } from "./client-context.ts";
 import { describeValue } from "./errors/describe-value.ts";
 import { ConnectError } from "./errors/errors.ts";
 import { MetadataCache } from "./metadata/metadata-cache.ts";
@@ -15,6 +15,8 @@ import { type Wait, type WaitCause, WaitWarnings } from "./retries/wait-warnings
 import { Brokers } from "./routing/brokers.ts";
 import { CoordinatorCalls } from "./routing/coordinator-calls.ts";
 import { isBrokerUnavailable } from "./routing/hedged-request.ts";
+import { ClientLog } from "./telemetry/client-log.ts";
+import { Tracing } from "./telemetry/tracing.ts";
 import { Varve } from "./varve.ts";
 
 /** Used for an address without a port. */
@@ -40,10 +42,14 @@ const slowConnectMs = 3_000;
  */
 export async function connect(bootstrap: string | readonly string[], options: ConnectOptions = {}): Promise<Varve> {
   const addresses = parseBootstrap(bootstrap);
-  const { signal, ports: given, onUnreachable, onWarning, tls: tlsOptions, auth, rack, ...numbers } = options;
-  // In a microtask, so that a callback that throws cannot break the code that warns.
-  const warn = (message: string) => void Promise.resolve(message).then(onWarning ?? warnProcess);
-  const unknownOptions = new UnknownOptions(warn);
+  const { signal, ports: given, onUnreachable, onWarning, logger, tls: tlsOptions, auth, rack, ...rest } = options;
+  const { tracing: tracingOption, ...numbers } = rest;
+  const tracing = new Tracing(tracingOption, (error) =>
+    warn(`tracing: OpenTelemetry threw, so spans may be missing: ${toFailure(error).message}`),
+  );
+  const log = new ClientLog({ logger, onWarning, warnProcess, tracing });
+  const warn: ClientContext["warn"] = (message, fields) => log.warning(message, fields);
+  const unknownOptions = new UnknownOptions((message) => warn(message, { event: "option.ignored" }));
   unknownOptions.check("connect", options);
   const settings = withDefaults(connectBounds, numbers);
   if (rack !== undefined && (typeof rack !== "string" || rack.length > rackLengthMax)) {
@@ -59,11 +65,12 @@ export async function connect(bootstrap: string | readonly string[], options: Co
   const { clock, entropy, hashing } = ports;
   if (credentials !== undefined && hashing === undefined)
     throw new ClusterError("INVALID_CONFIG", "auth: the ports given to connect() lack hashing");
+  tracing.start(ports.openTelemetry);
   const login = credentials && hashing && { clock, entropy, hashing, credentials };
   const network =
     tls === undefined && login === undefined ? ports.network : secureNetwork(ports.network, { clock, tls, login });
   const { requestTimeoutMs, retryBackoffMs, retryBackoffMsMax } = settings;
-  const waits = new WaitWarnings(clock, warn);
+  const waits = new WaitWarnings(clock, (message, code) => warn(message, { event: "waiting", code }));
   const brokers = new Brokers({
     clock,
     entropy,
@@ -72,7 +79,7 @@ export async function connect(bootstrap: string | readonly string[], options: Co
     retryBackoffMs,
     retryBackoffMsMax,
     waits,
-    onUnreachable,
+    onUnreachable: log.withOutages(onUnreachable),
     dial: (address, isData = false) =>
       resolveWildcardHosts(grpcCaller({ network, address, clock, callTimeoutMs: requestTimeoutMs, isData })),
   });
@@ -86,6 +93,8 @@ export async function connect(bootstrap: string | readonly string[], options: Co
     metadata,
     unknownOptions,
     warn,
+    log,
+    tracing,
     waits,
     rack: rack || undefined,
     requestTimeoutMs,
@@ -103,7 +112,7 @@ export async function connect(bootstrap: string | readonly string[], options: Co
   };
   const warnOfSilence = () => {
     const waiting = `connect: no response from ${addresses.join(", ")} yet; trying for up to ${requestTimeoutMs} ms. Is a broker running there?`;
-    warn(lastFailure === undefined ? waiting : `${waiting} ${withPortHint(lastFailure)}`);
+    warn(lastFailure === undefined ? waiting : `${waiting} ${withPortHint(lastFailure)}`, { event: "waiting" });
   };
   // A caller with its own handler or ports reports outages itself.
   const slow =
@@ -117,6 +126,7 @@ export async function connect(bootstrap: string | readonly string[], options: Co
   } finally {
     slow?.cancel();
   }
+  log.write("info", "connected", { event: "client.connected", bootstrap: addresses });
   return varve;
 }
 
@@ -128,9 +138,8 @@ function withPortHint({ message, details }: Pick<Failure, "message" | "details">
 
 async function nodePorts(): Promise<ClientPorts> {
   // Destructured, so that a bundler can drop the server-only exports.
-  const { nodeClock, nodeCompression, nodeEntropy, nodeHashing, nodeHeap, reuseSlabs } = await import(
-    "@varve/runtime/node"
-  );
+  const { nodeClock, nodeCompression, nodeEntropy, nodeHashing, nodeHeap, registeredOpenTelemetry, reuseSlabs } =
+    await import("@varve/runtime/node");
   reuseSlabs();
   return {
     clock: nodeClock,
@@ -138,6 +147,7 @@ async function nodePorts(): Promise<ClientPorts> {
     compression: nodeCompression,
     hashing: nodeHashing,
     heap: nodeHeap,
+    openTelemetry: registeredOpenTelemetry,
     network: await loadGrpcNetwork(),
   };
 }

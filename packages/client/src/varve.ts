@@ -378,6 +378,18 @@ export class Varve implements AsyncDisposable {
   }
 
   /**
+   * Calls `handler` in a span that continues the record's trace, for loops over `consume` or `work`.
+   * Without tracing it only calls it. See docs/observability.md.
+   */
+  async trace<T>(
+    record: ConsumerRecord,
+    handler: () => T,
+    options: { readonly group?: string } = {},
+  ): Promise<Awaited<T>> {
+    return await this.#context.tracing.handle(handler, record, options.group, undefined);
+  }
+
+  /**
    * Closes consumers and workers, flushes producers and disconnects. Aborting the signal fails unacknowledged
    * records.
    */

@@ -72,6 +72,7 @@ async function withConnection<T>(
     signal,
     onUnreachable,
     onWarning,
+    tracing: false,
   }).finally(() => clearTimeout(slow));
   isConnected = true;
   try {

@@ -6,6 +6,7 @@ import { ClusterError } from "@varve/model";
 import { Backoff, sleep, type Timer, turn } from "@varve/runtime";
 import type { ClientContext } from "../client-context.ts";
 import type { ConsumedBatch } from "../consumer/consumed-batch.ts";
+import type { ConsumerRecord } from "../consumer/consumer-record.ts";
 import { retryIndefinitely } from "../consumer/locator.ts";
 import { PartitionReader } from "../consumer/partition-reader.ts";
 import { type Resolved, resolveRange } from "../consumer/places.ts";
@@ -74,6 +75,7 @@ export class Member implements OwnershipHost {
         const what = `group ${options.group} skips ${to - from} unread record${to - from === 1 ? "" : "s"} of ${topic}-${partition}`;
         context.warn(
           `${what}: offset ${from} was deleted, so it continues at ${to}; raise the topic's retention, or pass onReset`,
+          { event: "records.skipped", group: options.group, topic, partition, from, to },
         );
       },
     };
@@ -82,6 +84,7 @@ export class Member implements OwnershipHost {
     this.closed = this.#run(prepare).finally(() => members.delete(this));
     this.closed.then(this.#ready.resolve, this.#ready.reject);
     this.#ready.promise.catch(() => {});
+    context.log.follow("consumer", options.group, this.#ready.promise, this.closed);
   }
 
   get closing(): AbortSignal {
@@ -131,9 +134,10 @@ export class Member implements OwnershipHost {
     return this.#yielding;
   }
 
-  async notify(callback: () => unknown): Promise<void> {
+  /** Runs a callback of the application, in the trace of `record` or else in none. */
+  async notify(callback: () => unknown, record?: ConsumerRecord): Promise<void> {
     try {
-      await callback();
+      await this.context.tracing.within(record, callback);
     } catch (error) {
       this.fail(error);
     }

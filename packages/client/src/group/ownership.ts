@@ -18,6 +18,7 @@ import { findStartPositions } from "./start-positions.ts";
 
 /** How long a revocation waits for a start position to be committed. */
 const startGraceMs = 2_000;
+const changes = { onAssigned: "assigned", onRevoked: "revoked", onLost: "lost" } as const;
 /** How long a closing member retries its final commit. Outlasts a coordinator failover. */
 const finalCommitMs = 10_000;
 
@@ -241,6 +242,7 @@ export class Ownership {
   async #callBack(name: "onAssigned" | "onRevoked" | "onLost", partitions: readonly OwnedPartition[]): Promise<void> {
     const host = this.#host;
     const callback = host.options[name];
+    host.context.log.partitions(changes[name], host.options.group, partitions);
     if (callback === undefined || partitions.length === 0) return;
     const { processingTimeoutMs } = host.timeouts;
     const timer = host.context.ports.clock.setTimer(processingTimeoutMs, () =>

@@ -2,6 +2,7 @@
 
 import type { ClusterError } from "@varve/model";
 import type { ClientPorts } from "../client-context.ts";
+import type { ClientLogger } from "../telemetry/client-log.ts";
 
 /** Certificates and keys are PEM text, not paths. */
 export interface TlsOptions {
@@ -59,6 +60,16 @@ export interface ConnectOptions {
    * are process warnings named `VarveWarning`.
    */
   readonly onWarning?: ((message: string) => void) | undefined;
+  /**
+   * Gets warnings and lifecycle events with structured fields, in place of process warnings. Takes
+   * pino's, winston's or `console`. See docs/observability.md.
+   */
+  readonly logger?: ClientLogger | undefined;
+  /**
+   * Whether to create OpenTelemetry spans once the application has registered a tracer provider.
+   * With "linked", each handler call starts a trace that links to the sender's. Default true.
+   */
+  readonly tracing?: boolean | "linked" | undefined;
   /** Total time limit for a lookup or admin call, including retries at other brokers. Default 30,000. */
   readonly requestTimeoutMs?: number | undefined;
   /**

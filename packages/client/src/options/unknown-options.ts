@@ -77,7 +77,10 @@ const worker = {
 };
 
 const known: { readonly [Place in OptionPlace]: Record<keyof OptionsByPlace[Place], unknown> } = {
-  connect: { ...names("signal", "ports", "onUnreachable", "onWarning", "tls", "auth", "rack"), ...connectBounds },
+  connect: {
+    ...names("signal", "ports", "onUnreachable", "onWarning", "logger", "tracing", "tls", "auth", "rack"),
+    ...connectBounds,
+  },
   tls: names("ca", "cert", "key", "passphrase", "serverName"),
   auth: names("username", "password", "mechanism", "token"),
   producer: { ...names("acks", "compression", "idempotent", "stopOnError", "extendOnProgress"), ...producerBounds },
@@ -109,6 +112,8 @@ const suggestions: ReadonlyMap<string, string> = new Map([
   ["ssl", "tls: true, or tls: { ca, cert, key }"],
   ["sasl", "auth: { username, password, mechanism }, or auth: { token }"],
   ["oauthbearerprovider", "token"],
+  ["logcreator", "logger"],
+  ["telemetry", "tracing"],
   ["clientrack", "rack"],
   ["rackid", "rack"],
   ["numpartitions", "partitions"],

@@ -71,13 +71,18 @@ export function headerFields(headers: HeadersInput): readonly HeaderField[] {
   const fields: HeaderField[] = [];
   for (const pair of pairs) {
     // Untyped callers may pass objects instead of pairs.
-    if (!Array.isArray(pair)) throw badField("header", pair);
-    const [key, value] = pair as readonly [string, RecordField];
+    if (!Array.isArray(pair) && !isConsumedHeader(pair)) throw badField("header", pair);
+    const [key, value] = Array.isArray(pair) ? pair : [pair.key, pair.value];
     if (typeof key !== "string") throw badField("header's key", key);
     if (!isField(value)) throw badField(`header "${key}"`, value);
     fields.push({ key, value });
   }
   return fields;
+}
+
+/** A consumed record may be sent on as it is, also once tracing has given it headers. */
+function isConsumedHeader(header: unknown): header is HeaderField {
+  return (header as HeaderField | null | undefined)?.value instanceof Uint8Array;
 }
 
 function isPairs(headers: HeadersInput): headers is readonly (readonly [string, RecordField])[] {

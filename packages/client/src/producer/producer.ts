@@ -34,6 +34,7 @@ export class Producer implements AsyncDisposable {
   readonly #waiters: BufferWaiters;
   readonly #ending = new AbortController();
   readonly #onClosed: (producer: Producer) => void;
+  readonly #onUnreported: (error: DeliveryError) => void;
   #state: State = { kind: "open" };
   #delays: Delays | undefined;
   /** The first failure of a record posted without a callback, for the next `flush` to throw. */
@@ -78,6 +79,10 @@ export class Producer implements AsyncDisposable {
     this.#context = context;
     this.#settings = settings;
     this.#onClosed = onClosed;
+    this.#onUnreported = (error) => {
+      this.#unreported ??= error;
+      transaction?.failed(error);
+    };
     this.#waiters = new BufferWaiters(settings.waitingSendsMax);
     const backoff = new Backoff(entropy, retryBackoffMs, retryBackoffMsMax);
     const builders = new BuilderPool(
@@ -116,10 +121,7 @@ export class Producer implements AsyncDisposable {
         isDisconnected: (address) => this.#sender.isDisconnected(address),
         stored: progressed,
         released: () => this.#released(),
-        unreported: (error) => {
-          this.#unreported ??= error;
-          transaction?.failed(error);
-        },
+        unreported: this.#onUnreported,
         failed: (failure) => this.#fail(failure),
       },
     );
@@ -190,6 +192,9 @@ export class Producer implements AsyncDisposable {
 
   /** @param acceptedIn the flush generation of a record that was accepted earlier, while the producer was open. */
   #send(topic: string, record: ProducerRecord, signal: AbortSignal | undefined, acceptedIn?: number): Promise<Receipt> {
+    const { tracing } = this.#context;
+    if (tracing.wants(record))
+      return tracing.send(topic, record, (traced) => this.#send(topic, traced, signal, acceptedIn));
     return new Promise((resolve, reject) => {
       if (acceptedIn === undefined) this.#assertOpen();
       signal?.throwIfAborted();
@@ -238,6 +243,8 @@ export class Producer implements AsyncDisposable {
         `topic ${topic}: the buffer is full; await ready() when post() returns false`,
       );
     }
+    const { tracing } = this.#context;
+    if (tracing.wants(record)) return tracing.post(this, topic, record, settled, this.#onUnreported);
     this.#add(topic, record, settled, accumulator.flushes.generation);
     return accumulator.hasSpace;
   }

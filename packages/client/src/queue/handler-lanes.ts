@@ -37,13 +37,13 @@ async function runLane(worker: QueueWorker, handler: JobHandler): Promise<void> 
     // Only `onError` needs the job after the handler.
     const reported = worker.options.onError === undefined ? undefined : job;
     try {
-      await handler(job);
+      await worker.context.tracing.handle(handler, job, worker.options.group, job.deliveryCount);
       finish(worker, lease, reported, actionOnReturn(worker, lease));
     } catch (thrown) {
       // A handler often throws a bare AbortError, which hides why its signal aborted.
       const error = lease.hasTimedOut ? lease.signal.reason : thrown;
       finish(worker, lease, reported, { kind: "release", delayMs: undefined, ...failureOf(error) });
-      void report(worker, error, lease, reported);
+      void report(worker, error, lease, job);
     }
     buffer.measure(clock.monotonicMs() - startMs);
   }
@@ -69,8 +69,9 @@ function finish(worker: QueueWorker, lease: Lease, job: Job | undefined, action:
 async function report(worker: QueueWorker, error: unknown, lease: Lease, job: Job | undefined): Promise<void> {
   const { onError } = worker.options;
   try {
-    if (onError !== undefined && job !== undefined) await onError.call(worker.options, error, job);
-    else if (!lease.isInterrupted) worker.warnings.jobFailed(lease, error);
+    if (onError !== undefined && job !== undefined)
+      await worker.context.tracing.within(job, () => onError.call(worker.options, error, job));
+    else if (!lease.isInterrupted) worker.warnings.jobFailed(lease, error, job);
   } catch (thrown) {
     worker.fail(thrown);
   }

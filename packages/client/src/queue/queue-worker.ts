@@ -134,6 +134,7 @@ export class QueueWorker {
     this.closed = this.#run(settings, prepare).finally(() => workers.delete(this));
     this.closed.then(this.#ready.resolve, this.#ready.reject);
     this.#ready.promise.catch(() => {});
+    context.log.follow("worker", groupId, this.#ready.promise, this.closed);
   }
 
   get closing(): AbortSignal {

@@ -68,6 +68,7 @@ export class RequestServer {
 
   async #respond(job: Job, context: RequestContext, send: (reply: ProducerRecord) => Promise<unknown>): Promise<void> {
     const fail = async (error: unknown) => {
+      this.#context.tracing.fail(job, error);
       await send({ value: null, headers: { [requestHeaders.error]: causeText(error) } });
       this.#onError?.(error, job);
     };

@@ -41,7 +41,11 @@ export class Requester {
     this.#send = send;
   }
 
-  async request(topic: string, record: ProducerRecord, options: RequestOptions): Promise<ConsumerRecord> {
+  request(topic: string, record: ProducerRecord, options: RequestOptions): Promise<ConsumerRecord> {
+    return this.#context.tracing.request(topic, () => this.#request(topic, record, options));
+  }
+
+  async #request(topic: string, record: ProducerRecord, options: RequestOptions): Promise<ConsumerRecord> {
     const { clock, entropy } = this.#context.ports;
     const { timeoutMs } = withDefaults(requestBounds, options);
     options.signal?.throwIfAborted();

@@ -4,7 +4,7 @@ import type { QueueProblem } from "@varve/api";
 import { toFailure } from "@varve/model";
 import type { ClientContext } from "../client-context.ts";
 import { describeFailure } from "../errors/describe-failure.ts";
-import { AckError } from "./job.ts";
+import { AckError, type Job } from "./job.ts";
 import type { Lease } from "./lease.ts";
 import type { QueuePartition } from "./queue-partitions.ts";
 
@@ -20,7 +20,8 @@ export class WorkerWarnings {
   }
 
   /** For a worker without `onError`. */
-  jobFailed({ name }: Lease, error: unknown): void {
+  jobFailed({ name }: Lease, error: unknown, job: Job | undefined): void {
+    if (job && this.#context.log.handlerFailed(job, this.#groupId, job.deliveryCount, error)) return;
     const advice = "Later failures are reported only to the onError option.";
     if (error instanceof AckError)
       this.#once("ack", () => `an ack failed, so its job may run again: ${error.message}. ${advice}`);
@@ -68,13 +69,13 @@ export class WorkerWarnings {
   problems(problems: readonly QueueProblem[]): void {
     const byKind = new Map(problems.map((problem) => [problem.kind, problem]));
     for (const [kind, { what, next }] of byKind)
-      if (!this.#problemKinds.has(kind)) this.#context.warn(`${what}; ${next}`);
+      if (!this.#problemKinds.has(kind)) this.#context.warn(`${what}; ${next}`, { group: this.#groupId });
     this.#problemKinds = new Set(byKind.keys());
   }
 
   #once(kind: string, text: () => string): void {
     if (this.#given.has(kind)) return;
     this.#given.add(kind);
-    this.#context.warn(`queue ${this.#groupId}: ${text()}`);
+    this.#context.warn(`queue ${this.#groupId}: ${text()}`, { group: this.#groupId });
   }
 }

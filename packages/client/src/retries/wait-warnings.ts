@@ -45,11 +45,11 @@ export interface Wait {
 
 export class WaitWarnings {
   readonly #clock: Clock;
-  readonly #warn: (message: string) => void;
+  readonly #warn: (message: string, code: string) => void;
   /** By cause. */
   readonly #outages = new Map<string, { readonly subjects: Set<string>; lastMs: number }>();
 
-  constructor(clock: Clock, warn: (message: string) => void) {
+  constructor(clock: Clock, warn: (message: string, code: string) => void) {
     this.#clock = clock;
     this.#warn = warn;
   }
@@ -74,7 +74,8 @@ export class WaitWarnings {
         const isNews = this.#joinOutage(key, subject, subjectsMax, nowMs) && !cause.isReported;
         cause.isReported = true;
         if (!isNews) return;
-        const warn = (why = message) => this.#warn(`${subject} (${Math.round(waitedMs / 1_000)} s so far): ${why}`);
+        const warn = (why = message) =>
+          this.#warn(`${subject} (${Math.round(waitedMs / 1_000)} s so far): ${why}`, code);
         if (explain === undefined) warn();
         else explain().then(warn, () => warn());
       },

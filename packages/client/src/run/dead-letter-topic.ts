@@ -22,6 +22,10 @@ import type { ProducerRecord } from "../producer/producer-record.ts";
 /** A record that just fitted its source topic must still fit with the added headers. */
 const batchBytesMax = Math.min(producerBounds.batchBytesMax.max, topicConfigTable["max.message.bytes"].max);
 
+interface LetterSender {
+  send(topic: string, record: ProducerRecord): Promise<unknown>;
+}
+
 export class DeadLetterTopic {
   readonly name: string;
   readonly #context: ClientContext;
@@ -51,13 +55,20 @@ export class DeadLetterTopic {
   async send(record: ConsumerRecord, error: unknown, attempts: number): Promise<void> {
     try {
       this.#producer ??= new Producer(this.#context, { batchBytesMax }, () => {});
-      await this.#producer.send(this.name, this.letterOf(record, error, attempts));
+      await this.sendThrough(this.#producer, record, error, attempts);
     } catch (cause) {
       throw this.writeError(record, cause);
     }
   }
 
-  letterOf(record: ConsumerRecord, error: unknown, attempts: number): ProducerRecord {
+  /** Sends the dead letter in the trace of the failed attempt. */
+  sendThrough(sender: LetterSender, record: ConsumerRecord, error: unknown, attempts: number): Promise<unknown> {
+    const { log, tracing } = this.#context;
+    log.deadLettered(record, this.#group, this.name);
+    return tracing.within(record, () => sender.send(this.name, this.#letterOf(record, error, attempts)));
+  }
+
+  #letterOf(record: ConsumerRecord, error: unknown, attempts: number): ProducerRecord {
     const { topic, partition, offset, timestamp, key, value } = record;
     const stack = describeFailure(error);
     const origin = {

@@ -45,8 +45,8 @@ export class FailurePolicy {
   /** Calls `onError`. Without it, the first failure is a warning, since a retry or a dead letter would hide it. */
   report(member: Member, error: unknown, record: ConsumerRecord, attempt: number): void {
     const { onError } = this.#options;
-    if (onError !== undefined) return void member.notify(() => onError(error, record, attempt));
-    if (this.#hasWarned) return;
+    if (onError !== undefined) return void member.notify(() => onError(error, record, attempt), record);
+    if (member.context.log.handlerFailed(record, member.options.group, attempt, error) || this.#hasWarned) return;
     this.#hasWarned = true;
     const what = `the handler of group ${member.options.group} failed at ${record.topic}-${record.partition} offset ${record.offset}`;
     member.context.warn(
@@ -61,6 +61,7 @@ export class FailurePolicy {
     const what = `the handler of group ${member.options.group} returned after processingTimeoutMs at ${topic}-${partition} offset ${offset}`;
     member.context.warn(
       `${what}, so the record counts as finished; to have it retried, call signal.throwIfAborted() instead of returning`,
+      { group: member.options.group, topic, partition, offset },
     );
   }
 

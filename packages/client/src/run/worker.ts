@@ -69,7 +69,7 @@ export class Worker {
       this.#running = running;
       this.#watchdog.start(clock.monotonicMs() + member.timeouts.processingTimeoutMs);
       try {
-        await handler(record, running.context);
+        await member.context.tracing.handle(handler, record, member.options.group, attempt, running.context);
         if (!running.context.hasReadSignal) return true;
         if (partition.signal.aborted) return false;
         if (running.timeout !== undefined) policy.reportLateReturn(member, record);

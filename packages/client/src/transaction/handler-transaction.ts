@@ -3,6 +3,7 @@
 
 import { copyOf, headerFields, type ProducerRecord } from "../producer/producer-record.ts";
 import type { DelayOptions } from "../queue/delay.ts";
+import type { Tracing } from "../telemetry/tracing.ts";
 import type { OpenTransaction } from "./open-transaction.ts";
 import type { PipelineTransaction } from "./options.ts";
 
@@ -28,19 +29,21 @@ export function directView(tx: OpenTransaction): PipelineTransaction {
 export class StagedOutput {
   readonly view: PipelineTransaction;
   readonly #direct: PipelineTransaction;
+  readonly #tracing: Tracing;
   #state: "staging" | "released" | "discarded" = "staging";
-  #sends: Parameters<PipelineTransaction["send"]>[] = [];
+  #sends: (() => Promise<void>)[] = [];
   #bytes = 0;
 
-  constructor(direct: PipelineTransaction) {
+  constructor(direct: PipelineTransaction, tracing: Tracing) {
     this.#direct = direct;
+    this.#tracing = tracing;
     this.view = { signal: direct.signal, send: (topic, records, options) => this.#send(topic, records, options) };
   }
 
   /** Passes the output on to the transaction, now and from now on. */
   release(): void {
     this.#state = "released";
-    for (const send of this.#sends.splice(0)) void this.#direct.send(...send);
+    for (const send of this.#sends.splice(0)) void send();
   }
 
   /**
@@ -83,7 +86,8 @@ export class StagedOutput {
     } catch {
       return false;
     }
-    if (copies.length > 0) this.#sends.push([topic, copies, options && { ...options }]);
+    const copied = options && { ...options };
+    if (copies.length > 0) this.#sends.push(this.#tracing.bind(() => this.#direct.send(topic, copies, copied)));
     return true;
   }
 }

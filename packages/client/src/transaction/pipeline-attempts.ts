@@ -69,9 +69,11 @@ export class PipelineAttempts {
     if (earlier?.next === "dead-letter") {
       this.#deadLetter(record, earlier);
     } else {
-      const output = this.#policy.isFailFast ? undefined : new StagedOutput(this.#view);
+      const { context, options } = this.#member;
+      const output = this.#policy.isFailFast ? undefined : new StagedOutput(this.#view, context.tracing);
+      const attempt = (earlier?.attempts ?? 0) + 1;
       try {
-        await this.#handler(record, output?.view ?? this.#view);
+        await context.tracing.handle(this.#handler, record, options.group, attempt, output?.view ?? this.#view);
       } catch (error) {
         const isClean = output?.discard() === true;
         // The abort probably caused the error, so it costs no attempt.
@@ -117,7 +119,7 @@ export class PipelineAttempts {
   #deadLetter(record: ConsumerRecord, { error, attempts }: FailedRecord): void {
     const tx = this.#tx;
     const deadLetters = this.#policy.deadLetters!;
-    tx.send(deadLetters.name, deadLetters.letterOf(record, error, attempts)).catch((cause: unknown) => {
+    deadLetters.sendThrough(tx, record, error, attempts).catch((cause: unknown) => {
       if (cause instanceof DeliveryError && cause === tx.signal.reason && cause.topic === deadLetters.name)
         this.deadLetterError ??= deadLetters.writeError(record, cause);
     });

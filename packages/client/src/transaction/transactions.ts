@@ -63,7 +63,8 @@ export class Transactions {
     );
     signal.throwIfAborted();
     const plan = { timeoutMs, compression, signal, body };
-    return this.#track(id === undefined ? this.#runPooled(plan) : this.#runNamed(id, plan));
+    const run = () => (id === undefined ? this.#runPooled(plan) : this.#runNamed(id, plan));
+    return this.#track(this.#context.tracing.transaction(run));
   }
 
   pipeline(options: PipelineOptions, handler: PipelineHandler): Pipeline {

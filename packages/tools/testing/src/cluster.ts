@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { type ConnectOptions, connect, type Varve } from "@varve/client";
 import { featureLevels, principalOf, userNameProblem, uuidToText } from "@varve/model";
 import type { MessageNetwork } from "@varve/runtime";
-import { blockingHashing, nodeCompression, nodeTcp } from "@varve/runtime/node";
+import { blockingHashing, nodeCompression, nodeTcp, registeredOpenTelemetry } from "@varve/runtime/node";
 import {
   createWorld,
   healthyDisk,
@@ -218,7 +218,7 @@ class ClusterInProcess implements TestCluster {
           auth: this.#options.superUser,
           metadataMaxAgeMs,
           ...options,
-          ports: { ...ports, clock, hashing: blockingHashing },
+          ports: { ...ports, clock, hashing: blockingHashing, openTelemetry: registeredOpenTelemetry },
         },
       ),
     );

@@ -12,6 +12,7 @@ export { lockHolder } from "./lock.ts";
 export { type LogLevel, type LogOptions, logLevels, type NodeLogger, nodeLogger } from "./logger.ts";
 export { LoopDelay, loopDelayWindowMs } from "./loop-delay.ts";
 export { type NodeMetrics, nodeMetrics } from "./metrics.ts";
+export { registeredOpenTelemetry } from "./open-telemetry.ts";
 export { type NodePortsOptions, nodePorts } from "./ports.ts";
 export { reuseSlabs } from "./slab-reuse.ts";
 export { nodeStores } from "./store.ts";
