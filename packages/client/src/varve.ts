@@ -147,7 +147,7 @@ export class Varve implements AsyncDisposable {
   constructor(context: ClientContext) {
     this.#context = context;
     this.admin = new Admin(context);
-    this.#order = new SendOrder(context.ports.clock);
+    this.#order = new SendOrder(context);
     this.raw = new RawClient(context);
     this.#transactions = new Transactions(context, this.#members);
     this.#queues = new Queues(context, (topic, record, signal) => this.send(topic, record, { signal }));
@@ -303,7 +303,7 @@ export class Varve implements AsyncDisposable {
     const options = untypedOptions<WorkOptions>(given, reader);
     this.#context.unknownOptions.check("work", options);
     this.#context.unknownOptions.check("work retry", options?.retry);
-    const decoder = reader && new JobDecoder(reader, options, this.#context.warn);
+    const decoder = reader && new JobDecoder(reader, options, this.#context);
     const handler = givenHandler as JobHandler | undefined;
     const started = this.#queues.work(topicNames(topics), options, decoder?.wrapHandler(handler) ?? handler);
     return decoder === undefined || started instanceof Promise ? started : decoder.wrapStream(started as JobStream);
@@ -355,7 +355,7 @@ export class Varve implements AsyncDisposable {
    */
   async transaction<T>(body: (tx: TypedTransaction) => T | Promise<T>, options: TransactionOptions = {}): Promise<T> {
     this.#context.unknownOptions.check("transaction", options);
-    return this.#transactions.run(typedBody(this.#context.ports.clock, body), options);
+    return this.#transactions.run(typedBody(this.#context, body), options);
   }
 
   /**
@@ -372,7 +372,7 @@ export class Varve implements AsyncDisposable {
   ): Pipeline;
   pipeline(given: object, givenHandler: AnyHandler): Pipeline {
     if (this.#closing !== undefined) throw closedError();
-    const [options, handler] = untypedPipeline(this.#context.ports.clock, given, givenHandler);
+    const [options, handler] = untypedPipeline(this.#context, given, givenHandler);
     this.#context.unknownOptions.check("pipeline", options);
     return this.#transactions.pipeline(options, handler);
   }
@@ -382,11 +382,11 @@ export class Varve implements AsyncDisposable {
    * Without tracing it only calls it. See docs/observability.md.
    */
   async trace<T>(
-    record: ConsumerRecord,
+    record: Omit<ConsumerRecord, "value">,
     handler: () => T,
     options: { readonly group?: string } = {},
   ): Promise<Awaited<T>> {
-    return await this.#context.tracing.handle(handler, record, options.group, undefined);
+    return await this.#context.tracing.handle(handler, record as ConsumerRecord, options.group, undefined);
   }
 
   /**

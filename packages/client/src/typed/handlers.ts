@@ -1,6 +1,6 @@
 // Wraps the handlers of `run`, `pipeline`, `work` and `serve`, so that they see only valid records.
 
-import type { Clock } from "@varve/runtime";
+import type { ClientContext } from "../client-context.ts";
 import type { ConsumerRecord } from "../consumer/consumer-record.ts";
 import type { Job } from "../queue/job.ts";
 import type { RequestHandler } from "../queue/request-server.ts";
@@ -49,13 +49,17 @@ export function decodingHandler<Options extends FailureOptions, Context>(
 }
 
 /** The arguments of `pipeline` as the untyped call takes them. Its output may be typed even if its input is not. */
-export function untypedPipeline(clock: Clock, given: object, handler: unknown): [PipelineOptions, PipelineHandler] {
+export function untypedPipeline(
+  context: ClientContext,
+  given: object,
+  handler: unknown,
+): [PipelineOptions, PipelineHandler] {
   // In the older form, `from` names the topics.
   const key = (given as PipelineOptions | undefined)?.topics === undefined ? "from" : "topics";
   const topics = (given as PipelineOptions | undefined)?.[key];
   const reader = TopicReader.of(topics, given);
   const options = untypedOptions<PipelineOptions>(reader ? { ...given, [key]: topicNames(topics) } : given, reader);
-  const sending = typedPipelineHandler(clock, handler as PipelineHandler);
+  const sending = typedPipelineHandler(context, handler as PipelineHandler);
   return decodingHandler(reader, options, sending, options?.deadLetter !== undefined);
 }
 
@@ -63,13 +67,13 @@ export function untypedPipeline(clock: Clock, given: object, handler: unknown): 
 export class JobDecoder {
   readonly #reader: TopicReader;
   readonly #options: WorkOptions;
-  readonly #warn: (message: string) => void;
+  readonly #context: ClientContext;
   #hasWarned = false;
 
-  constructor(reader: TopicReader, options: WorkOptions, warn: (message: string) => void) {
+  constructor(reader: TopicReader, options: WorkOptions, context: ClientContext) {
     this.#reader = reader;
     this.#options = options;
-    this.#warn = warn;
+    this.#context = context;
   }
 
   wrapHandler(handler: JobHandler | undefined): JobHandler | undefined {
@@ -100,6 +104,7 @@ export class JobDecoder {
   async #reject(error: InvalidRecordError): Promise<void> {
     const job = error.record as Job;
     const { onInvalid } = this.#reader;
+    this.#context.tracing.fail(job, error);
     await onInvalid?.(error);
     // A job whose rejection fails is delivered again.
     await job.reject(error).then(
@@ -113,8 +118,8 @@ export class JobDecoder {
     if (onError !== undefined) return onError.call(this.#options, error, job);
     const message = `queue ${group}: ${(error as Error).message}`;
     // Without a dead letter, the warning is the job's only trace.
-    if (deadLetter === false) this.#warn(message);
-    else if (!this.#hasWarned) this.#warn(`${message}; pass onError to see every failure`);
+    if (deadLetter === false) this.#context.warn(message, { group });
+    else if (!this.#hasWarned) this.#context.warn(`${message}; pass onError to see every failure`, { group });
     this.#hasWarned = true;
   }
 }

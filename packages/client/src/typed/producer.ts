@@ -38,7 +38,7 @@ export class Producer extends UntypedProducer {
   /** Made by `varve.producer`. */
   constructor(context: ClientContext, options: ProducerOptions, onClosed: (producer: UntypedProducer) => void) {
     super(context, options, onClosed);
-    this.#order = new SendOrder(context.ports.clock, options);
+    this.#order = new SendOrder(context, options);
   }
 
   override send(topic: string, record: ProducerRecord, options?: SendOptions): Promise<Receipt>;

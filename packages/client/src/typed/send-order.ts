@@ -3,6 +3,7 @@
 
 import { ClusterError } from "@varve/model";
 import type { Clock, Timer } from "@varve/runtime";
+import type { ClientContext } from "../client-context.ts";
 import { describeValue } from "../errors/describe-value.ts";
 import { producerBounds } from "../options/options.ts";
 import { copyOf, type ProducerRecord } from "../producer/producer-record.ts";
@@ -13,6 +14,8 @@ import { isTopic, type Topic, type TopicRef, topicName } from "./topic.ts";
 import { andThen, encodeValue, type MaybePromise } from "./values.ts";
 
 export type Records = ProducerRecord | readonly ProducerRecord[];
+
+export type SendContext = Pick<ClientContext, "ports" | "tracing">;
 
 export interface SendLimits {
   readonly deliveryTimeoutMs?: number | undefined;
@@ -45,6 +48,7 @@ interface Line {
 
 export class SendOrder {
   readonly #clock: Clock;
+  readonly #tracing: SendContext["tracing"];
   readonly #timeoutMs: number;
   readonly #waitingMax: number;
   readonly #lines = new Map<string, Line>();
@@ -52,8 +56,9 @@ export class SendOrder {
   /** A send that is being passed on may come back, as after tracing has added its header. */
   #isPassing = false;
 
-  constructor(clock: Clock, { deliveryTimeoutMs, waitingSendsMax }: SendLimits = {}) {
-    this.#clock = clock;
+  constructor({ ports, tracing }: SendContext, { deliveryTimeoutMs, waitingSendsMax }: SendLimits = {}) {
+    this.#clock = ports.clock;
+    this.#tracing = tracing;
     this.#timeoutMs = deliveryTimeoutMs ?? producerBounds.deliveryTimeoutMs.default;
     this.#waitingMax = waitingSendsMax ?? producerBounds.waitingSendsMax.default;
   }
@@ -127,6 +132,8 @@ export class SendOrder {
 
   #wait<Result>(name: string, encoded: MaybePromise<Records>, delivery: Delivery<Promise<Result>>): Promise<Result> {
     const { signal } = delivery;
+    // Its turn may come in the context of another caller.
+    const deliver = this.#tracing.bind(delivery.pass);
     const sent = new Promise<Result>((resolve, reject) => {
       const fail = (error: unknown) => {
         delivery.failed?.(name, error);
@@ -136,7 +143,7 @@ export class SendOrder {
         try {
           signal?.throwIfAborted();
           this.#isPassing = true;
-          resolve(delivery.pass(name, records));
+          resolve(deliver(name, records));
         } catch (error) {
           fail(error);
         } finally {

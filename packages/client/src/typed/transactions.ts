@@ -1,6 +1,5 @@
 // The `tx` that applications get in `transaction` and `pipeline`, which also takes typed topics.
 
-import type { Clock } from "@varve/runtime";
 import type { ConsumerRecord } from "../consumer/consumer-record.ts";
 import type { Receipt, Settled } from "../producer/pending-batch.ts";
 import type { ProducerRecord } from "../producer/producer-record.ts";
@@ -8,7 +7,7 @@ import { OpenTransaction } from "../transaction/open-transaction.ts";
 import type { PipelineHandler, PipelineTransaction, Transaction, TransactionBody } from "../transaction/options.ts";
 import type { ProducerRecordOf } from "./inference.ts";
 import { deliveryErrorOf, latePostsMax } from "./producer.ts";
-import { type Records, SendOrder } from "./send-order.ts";
+import { type Records, type SendContext, SendOrder } from "./send-order.ts";
 import { isTopic, type TopicRef, topicName } from "./topic.ts";
 import { isThenable } from "./values.ts";
 
@@ -36,10 +35,10 @@ export interface TypedPipelineTransaction extends PipelineTransaction {
   send<T extends TopicRef>(topic: T, records: OneOrMany<T>, options?: SendOptions): Promise<void>;
 }
 
-export function typedBody<T>(clock: Clock, body: (tx: TypedTransaction) => T | Promise<T>): TransactionBody<T> {
+export function typedBody<T>(context: SendContext, body: (tx: TypedTransaction) => T | Promise<T>): TransactionBody<T> {
   if (typeof body !== "function") return body;
   return (tx) => {
-    const sends = new CallSends(clock, tx);
+    const sends = new CallSends(context, tx);
     const view = {
       signal: tx.signal,
       send: (topic: TopicRef, records: unknown, options?: SendOptions) => sends.send(topic, records, options),
@@ -51,12 +50,12 @@ export function typedBody<T>(clock: Clock, body: (tx: TypedTransaction) => T | P
 }
 
 export function typedPipelineHandler(
-  clock: Clock,
+  context: SendContext,
   handler: (record: ConsumerRecord, tx: TypedPipelineTransaction) => unknown,
 ): PipelineHandler {
   if (typeof handler !== "function") return handler;
   return (record, tx) => {
-    const sends = new CallSends(clock, tx);
+    const sends = new CallSends(context, tx);
     const send = (topic: TopicRef, records: unknown, options?: SendOptions) => sends.send(topic, records, options);
     return sends.finish(handler(record, { signal: tx.signal, send } as TypedPipelineTransaction));
   };
@@ -64,14 +63,14 @@ export function typedPipelineHandler(
 
 /** The sends of one call of a body or handler. The call ends after them, and fails if one is invalid. */
 class CallSends {
-  readonly #clock: Clock;
+  readonly #context: SendContext;
   readonly #tx: Transaction | PipelineTransaction;
   #order: SendOrder | undefined;
   #failure: { readonly error: unknown } | undefined;
   #hasEnded = false;
 
-  constructor(clock: Clock, tx: Transaction | PipelineTransaction) {
-    this.#clock = clock;
+  constructor(context: SendContext, tx: Transaction | PipelineTransaction) {
+    this.#context = context;
     this.#tx = tx;
   }
 
@@ -128,7 +127,7 @@ class CallSends {
   }
 
   #orderFor(topic: TopicRef): SendOrder | undefined {
-    if (isTopic(topic)) this.#order ??= new SendOrder(this.#clock);
+    if (isTopic(topic)) this.#order ??= new SendOrder(this.#context);
     return this.#order?.isDirect(topic) === false ? this.#order : undefined;
   }
 

@@ -2,7 +2,9 @@
 
 import { context, propagation, SpanKind, SpanStatusCode } from "@opentelemetry/api";
 import { AlwaysOffSampler } from "@opentelemetry/sdk-trace-node";
+import { topic } from "@varve/client";
 import { expect, test } from "vitest";
+import { z } from "zod";
 import { activeTraceId, inSpan, parentId, registerOpenTelemetry, scenario, traceId, traceparent } from "./fixture.ts";
 
 const failed = (type: string) => ({ status: { code: SpanStatusCode.ERROR }, attributes: { "error.type": type } });
@@ -98,6 +100,24 @@ test("records that share a batch keep their own traces, and so do their callback
     const ids = spans.named("send orders").map((span) => span.spanContext().traceId);
     expect((await read("orders")).map((record) => record.header("traceparent")!.slice(3, 35))).toEqual(ids);
     expect(inCallbacks).toEqual([ids[0], ids[1], undefined]);
+  }));
+
+test("a send that waits behind another's async validation keeps its own trace", () =>
+  scenario(async ({ cluster, varve }) => {
+    const spans = registerOpenTelemetry();
+    const delayMs = z.number().refine((ms) => cluster.pass(ms).then(() => true));
+    const send = (value: number) => varve.send(topic("orders", delayMs), { value });
+    await Promise.all([inSpan("slow", () => send(500)), inSpan("fast", () => send(1))]);
+    expect(spans.leaves()).toEqual(["fast > send orders", "slow > send orders"]);
+  }));
+
+test("a job that fails its schema has a failed span", () =>
+  scenario(async ({ varve, until }) => {
+    await varve.send("mail", { value: "not JSON" });
+    const spans = registerOpenTelemetry();
+    void varve.work(topic("mail", z.number()), { group: "g" }, () => {});
+    await until(() => spans.all().length);
+    expect(spans.all()).toMatchObject([{ name: "process mail", status: { code: SpanStatusCode.ERROR } }]);
   }));
 
 test("a worker that starts inside a span does not leak it into handlers or callbacks", () =>
