@@ -11,9 +11,9 @@ export interface CatalogTable {
    * first `catalogKeySeparator`, or by the whole key if it has none.
    */
   readonly shardBy: "table" | "key";
-  /** Per shard. A write that grows the table past this or `bytesMax` is rejected. */
+  /** Per shard, at most 250,000. A write that grows the table past this or `bytesMax` is rejected. */
   readonly entriesMax: number;
-  /** Of keys and values, per shard. */
+  /** Of keys and values, per shard; at most 256 MiB. */
   readonly bytesMax: number;
 }
 
@@ -89,7 +89,7 @@ export interface CatalogUpdate {
 }
 
 export type CatalogWatchEvent =
-  /** The first event, and the next after updates were lost. Discard all entries: a snapshot follows, as updates. */
+  /** The first event. It repeats if updates were lost. Discard all entries: a snapshot follows, as updates. */
   | { readonly kind: "reset" }
   /** In order for each shard. Before "synced", a deleted key may be one that the snapshot omitted. */
   | { readonly kind: "updates"; readonly updates: readonly CatalogUpdate[] }
@@ -97,14 +97,15 @@ export type CatalogWatchEvent =
   | { readonly kind: "synced" };
 
 /**
- * Works on any broker. `get`, `write` and each shard's part of a page are linearizable. Calls retry
- * through failovers for a bounded time, then throw COORDINATOR_NOT_AVAILABLE with the cause.
+ * Works on any broker. `get`, `write` and each shard's part of a page are linearizable. Calls, including
+ * a watch, retry through failovers for 20 s, then throw COORDINATOR_NOT_AVAILABLE with the cause.
  */
 export interface CatalogApi {
   get(table: CatalogTable, key: string, signal: AbortSignal): Promise<CatalogEntry | undefined>;
   list(table: CatalogTable, query: CatalogQuery, signal: AbortSignal): Promise<CatalogPage>;
   /**
-   * Applies all changes or none, at most once. The keys are distinct and belong to one shard.
+   * Applies all changes or none, at most once. The keys are distinct and, in a table sharded by key,
+   * equal up to their first separator.
    * @throws {ClusterError} REQUEST_TIMED_OUT if the outcome is unknown, as it is once `signal` aborts.
    * Any other error means that nothing changed: INVALID_REQUEST, MESSAGE_TOO_LARGE, POLICY_VIOLATION
    * (the table is full), STALE_BROKER_EPOCH (an owner is fenced), UNSUPPORTED_VERSION (feature level).
@@ -154,6 +155,9 @@ export interface Catalog extends CatalogApi {
    * as the table has an entry there. It reads the existing entries itself, in steps, and must not throw.
    */
   host(table: CatalogTable, start: (hosted: HostedTable) => CatalogService): void;
-  /** This broker as an owner of entries; undefined while it is fenced. */
+  /**
+   * This broker as an owner of entries; undefined while it is fenced. Once the epoch differs, the
+   * entries of the earlier one are lost. A broker without metadata learns of that late.
+   */
   readonly owner: CatalogOwner | undefined;
 }

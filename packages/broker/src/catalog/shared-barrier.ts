@@ -4,18 +4,30 @@ import { ClusterError } from "@varve/model";
 import type { BrokerContext } from "../context.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
 
-/** @returns `CatalogShardOptions.readBarrier`. Each call waits for a barrier that begins after it. */
+/**
+ * @returns `CatalogShardOptions.readBarrier`. A call succeeds only by a barrier that began after it,
+ * but fails with the one in flight, so that it does not wait out two timeouts.
+ */
 export function sharedBarrier(context: BrokerContext, closeSignal: AbortSignal): () => Promise<void> {
-  let last: Promise<unknown> = Promise.resolve();
+  let running: Promise<void> | undefined;
   let next: Promise<void> | undefined;
-  return () => {
-    if (next !== undefined) return next;
-    next = last.then(async () => {
+
+  async function run(): Promise<void> {
+    const failure = await awaitCurrentMetadata(context, closeSignal).finally(() => {
+      running = undefined;
       next = undefined;
-      const failure = await awaitCurrentMetadata(context, closeSignal);
-      if (failure !== undefined) throw new ClusterError("COORDINATOR_NOT_AVAILABLE", failure.message);
     });
-    last = next.catch(() => {});
+    if (failure !== undefined) throw new ClusterError("COORDINATOR_NOT_AVAILABLE", failure.message);
+  }
+
+  function start(): Promise<void> {
+    running ??= run();
+    return running;
+  }
+
+  return () => {
+    if (running === undefined) return start();
+    next ??= running.then(start);
     return next;
   };
 }

@@ -19,6 +19,7 @@ const batchBytesMax = 8_000_000;
 export const uncommittedBytesMax = 16_777_216;
 /** Long enough for a stalled follower to leave the ISR. A slower commit closes the state. */
 export const commitTimeoutMs = 30_000;
+const recordsPerClockCheck = 128;
 
 interface PendingBatch {
   readonly outcome: PromiseWithResolvers<Failure | undefined>;
@@ -63,11 +64,12 @@ export class ReplicatedState<State, Record> {
     for await (const chunk of log.readAll()) {
       for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) {
         reader.open(chunk, at);
-        while (reader.next()) {
+        for (let count = 1; reader.next(); count += 1) {
           const { key, value } = reader;
           if (key === null)
             throw new ClusterError("INVALID_RECORD", `the record at offset ${reader.offset} has no key`);
           machine.replay(state, machine.decode({ key, value }));
+          if (count % recordsPerClockCheck === 0 && slicer.shouldYield) await slicer.yieldNow();
         }
         if (slicer.shouldYield) await slicer.yieldNow();
       }
