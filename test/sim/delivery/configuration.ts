@@ -77,6 +77,8 @@ function drawSettings(random: Random): Partial<ServerConfig> {
     "transaction.state.log.segment.bytes": 8_192,
     "share.coordinator.state.topic.num.partitions": 1,
     "share.coordinator.state.topic.segment.bytes": 8_192,
+    "catalog.topic.num.partitions": 2,
+    "catalog.topic.segment.bytes": 4_096,
     "scrub.bytes.per.second": 0,
     "broker.session.timeout.ms": sessionMs,
     "broker.heartbeat.interval.ms": sessionMs / 4,

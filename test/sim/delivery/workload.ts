@@ -3,6 +3,7 @@
 import { CommitUnknownError, type Varve } from "@varve/client";
 import { ClusterError } from "@varve/model";
 import { sleep } from "@varve/runtime";
+import { CatalogWorkload } from "../catalog/workload.ts";
 import { type ClientContext, SimClient } from "../clients/client.ts";
 import { connectWithRetry } from "../clients/producer.ts";
 import { describeViolation } from "../invariants/table.ts";
@@ -28,6 +29,7 @@ export class DeliveryWorkload {
   readonly clients: readonly SimClient[];
   readonly #sim: WorkloadHost;
   readonly #plan: DeliveryPlan;
+  readonly #catalog: CatalogWorkload;
   readonly #transactions: TransactionChecker;
   readonly #queues: QueueWorkload;
   readonly #writers: readonly SimClient[];
@@ -37,6 +39,7 @@ export class DeliveryWorkload {
   constructor(sim: WorkloadHost, plan: DeliveryPlan) {
     this.#sim = sim;
     this.#plan = plan;
+    this.#catalog = new CatalogWorkload(sim, 600);
     const report = (violation: string) => sim.report(violation);
     const transactions = new TransactionChecker(report);
     const queues = new QueueWorkload(sim, plan);
@@ -81,6 +84,7 @@ export class DeliveryWorkload {
       this.#isSetUp = true;
     });
     for (const client of this.clients) client.start();
+    this.#catalog.start();
   }
 
   /** L5 and L7, once the cluster is healthy and the writers were told to stop. Stops the other clients. */
@@ -95,6 +99,8 @@ export class DeliveryWorkload {
       if (problem !== undefined) throw new Rollback();
     });
     await sim.pollUntil("converged", () => problem, convergeMsMax);
+    await sim.pollUntil("settled", () => this.#catalog.whyNotSettled(), convergeMsMax);
+    this.#catalog.finish();
     this.#hasConverged = true;
     await sim.waitFor("a client did not close", () => this.clients.every(({ isDone }) => isDone));
   }

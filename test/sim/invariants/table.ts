@@ -20,6 +20,7 @@ const logHistories = "packages/storage/log/test/history/driver.ts";
 const groups = "test/sim/groups/group-checker.ts";
 const groupWorkload = "test/sim/groups/workload.ts";
 const compaction = "test/sim/invariants/compaction.ts";
+const catalog = "test/sim/catalog/checker.ts";
 const security = "test/sim/security/workload.ts";
 const transactions = "test/sim/delivery/transaction-checker.ts";
 const queues = "test/sim/delivery/queue-checker.ts";
@@ -213,6 +214,21 @@ export const invariantTable = {
     statement: "A redrive puts its jobs back for one queue, and hides none from another.",
     checkedBy: [queues],
     provenBy: ["146-redrive-mark-ignores-scope"],
+  },
+  X1: {
+    statement: "Catalog calls are linearizable, and a write is applied at most once.",
+    checkedBy: [catalog],
+    provenBy: ["160-catalog-retry-applied-again", "161-catalog-read-without-barrier"],
+  },
+  X2: {
+    statement: "A catalog watch gets every update, or a new snapshot.",
+    checkedBy: [catalog],
+    provenBy: ["162-catalog-watch-ignores-gap"],
+  },
+  X3: {
+    statement: "Catalog entries go when they expire or their owner is fenced, and owned ones no earlier.",
+    checkedBy: ["test/sim/catalog/workload.ts"],
+    provenBy: [],
   },
   K1: {
     statement: "A Kafka client gets no fatal error without cause.",
