@@ -14,12 +14,12 @@ import type { Member } from "./group/member.ts";
 import type { CallOptions } from "./options/call-options.ts";
 import type { Receipt } from "./producer/pending-batch.ts";
 import type { Producer as UntypedProducer } from "./producer/producer.ts";
-import type { ProducerOptions, SendOptions, WaitOptions } from "./producer/producer-options.ts";
+import { type ProducerOptions, type SendOptions, sendOptionsOf, type WaitOptions } from "./producer/producer-options.ts";
 import type { ProducerRecord } from "./producer/producer-record.ts";
 import { RawClient } from "./producer/raw-client.ts";
 import type {
-  DelayOptions,
   JobHandler,
+  JobOptions,
   JobStream,
   QueueRun,
   RequestContext,
@@ -85,7 +85,7 @@ export interface Varve {
   delayed<T extends TopicRef>(
     topic: T,
     record: ProducerRecordOf<T>,
-    options: DelayOptions & CallOptions,
+    options: JobOptions & CallOptions,
   ): Promise<ProducerRecord>;
   /** Reads typed topics without a group. An invalid record ends the loop, unless `onInvalid` is given. */
   consume<const T extends TopicRefs | readonly TypedAssignment[]>(
@@ -155,7 +155,7 @@ export class Varve implements AsyncDisposable {
 
   /**
    * Sends one or more records through a shared producer. Order is preserved per partition.
-   * With `delayMs` or `deliverAt`, queues deliver them later; see `delayed`.
+   * `JobOptions`, such as `delayMs` or `jobId`, apply to all records, or as fields to one.
    * @returns a receipt for each record.
    * @throws as `Producer.send`. For an array, the first failure; other records may still be stored.
    */
@@ -181,28 +181,27 @@ export class Varve implements AsyncDisposable {
     options: VarveSendOptions,
   ): Promise<Receipt | readonly Receipt[]> {
     this.#context.unknownOptions.check("send", options);
-    const { acks = "all", compression = "none", signal, delayMs, deliverAt } = options;
+    const { acks = "all", compression = "none" } = options;
     const key = `${acks} ${compression}`;
     const producer = this.#senders.get(key) ?? this.producer({ acks, compression });
     this.#senders.set(key, producer);
-    const send = (record: ProducerRecord) => producer.send(topic, record, { signal, delayMs, deliverAt });
-    return isSeveral(records) ? Promise.all(records.map(send)) : send(records);
+    const own = sendOptionsOf(options);
+    return isSeveral(records) ? producer.sendAll(topic, records, own) : producer.send(topic, records, own);
   }
 
   /**
-   * Returns a copy of the record that queues deliver later, for calls without delay options, such as `post`.
+   * Returns a copy of the record with its `JobOptions` as headers, for calls without them, such as `post`.
    *
    * ```ts
    * producer.post("reminders", await varve.delayed("reminders", record, { delayMs: 60_000 }));
    * ```
    * @throws {ClusterError} INVALID_REQUEST if the topic's retention could delete it before it is due.
    */
-  delayed(topic: string, record: ProducerRecord, options: DelayOptions & CallOptions): Promise<ProducerRecord>;
-  async delayed(topic: TopicRef, record: unknown, options: DelayOptions & CallOptions): Promise<ProducerRecord> {
+  delayed(topic: string, record: ProducerRecord, options: JobOptions & CallOptions): Promise<ProducerRecord>;
+  async delayed(topic: TopicRef, record: unknown, options: JobOptions & CallOptions): Promise<ProducerRecord> {
     this.#context.unknownOptions.check("delayed", options);
     return this.#order.send(topic, record, {
-      pass: (name, encoded) =>
-        this.#queues.delays.apply(name, encoded as ProducerRecord, options ?? {}, options?.signal),
+      pass: (name, encoded) => this.#queues.prepare(name, encoded as ProducerRecord, options ?? {}),
       signal: options?.signal,
     });
   }

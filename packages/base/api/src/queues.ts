@@ -81,6 +81,8 @@ export interface AcquiredJobs {
   readonly waitedMs: number;
   /** A suspect was withheld, or is among the jobs of a worker that has made way. */
   readonly hasSuspects: boolean;
+  /** The broker's Unix time when it had chosen the jobs. Absent from a broker that knows no expiry. */
+  readonly timeMs?: number | undefined;
 }
 
 export type JobAction =
@@ -255,6 +257,17 @@ export interface QueuePartitionStatus {
   readonly lastError: string;
 }
 
+/** What a sender of jobs needs to know of a topic and its cluster. */
+export interface JobTopic {
+  readonly featureLevel: number;
+  /** This and the next are undefined if age does not limit the topic's retention. */
+  readonly retentionMs: number | undefined;
+  /** A job that is due later is dead-lettered. */
+  readonly delayMsMax: number | undefined;
+  /** No queue reads the topic, so retention waits for none. False unless the caller asked. */
+  readonly hasNoQueue: boolean;
+}
+
 export interface QueueSummary {
   readonly groupId: string;
   readonly memberCount: number;
@@ -358,6 +371,8 @@ export interface QueueApi extends ForwardedQueueApi {
   purgeJobs(request: PurgeRequest, signal: AbortSignal): Promise<PurgeProgress>;
   /** Fixes the group's start in the partition now, unless it has one. From then on retention keeps its jobs. */
   startQueue(groupId: string, id: PartitionId, from: QueueStart, signal: AbortSignal): Promise<void>;
+  /** Any broker responds, and creates no queue topic. @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION */
+  describeJobTopic(topicName: string, findsQueues: boolean, signal: AbortSignal): Promise<JobTopic>;
   /** The groups of all coordinators with ids after `after`, in order. Any broker responds. */
   listQueues(after: string, signal: AbortSignal): Promise<QueuePage>;
 }

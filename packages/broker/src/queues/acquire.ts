@@ -59,9 +59,10 @@ export class Acquirer {
       }
       const batches = new JobBatches(this.#context.broker.compression, request.storedCodecs ?? [], spareBytes);
       const waitedMs = Math.floor(chosenMs - receivedMs);
+      const timeMs = Math.ceil(this.#clock.wallMs() - (this.#clock.monotonicMs() - chosenMs));
       return parts.map((part) =>
         part instanceof Claim && part.error === undefined
-          ? outcomeOf(part, batches, request.lockMs, waitedMs)
+          ? outcomeOf(part, batches, request.lockMs, { waitedMs, timeMs })
           : failed(failureOf(part.error)),
       );
     }
@@ -152,12 +153,12 @@ function outcomeOf(
   { queue, taken, hasSuspects }: Claim,
   batches: JobBatches,
   chosenLockMs: number | undefined,
-  waitedMs: number,
+  times: Pick<AcquiredJobs, "waitedMs" | "timeMs">,
 ): Outcome<AcquiredJobs> {
   taken.sort((one, other) => one.records[0]!.offset - other.records[0]!.offset);
   const records = taken.flatMap((run) => run.records);
   const chunks = batches.chunksOf(records, queue.place.leadership.leaderEpoch);
   queue.delivered(taken);
   const lockMs = chosenLockMs ?? queue.jobs.settings["share.record.lock.duration.ms"];
-  return { kind: "ok", value: { ranges: taken.map(rangeOf), chunks, lockMs, waitedMs, hasSuspects } };
+  return { kind: "ok", value: { ranges: taken.map(rangeOf), chunks, lockMs, ...times, hasSuspects } };
 }

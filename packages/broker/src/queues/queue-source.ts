@@ -3,10 +3,11 @@
 
 import type { JobSummary } from "@varve/api";
 import { type JobQueue, type NewJob, summaryOf, toJob } from "@varve/coordinators";
-import { compileJobFilter, featureLevels, type JobPredicate, jobDelayMsMax } from "@varve/model";
+import { compileJobFilter, featureLevels, type JobPredicate } from "@varve/model";
 import { type CommittedRecords, readCommittedRecords } from "./committed-records.ts";
 import { withoutForeignCopies } from "./foreign-copies.ts";
 import type { JobRecord } from "./job-record.ts";
+import { delayLimitsOf } from "./job-topic.ts";
 import { jobBytesMax, jobHeadersMax } from "./limits.ts";
 import type { QueueContext, QueuePlace } from "./queue-context.ts";
 import type { LossCause } from "./queue-metrics.ts";
@@ -36,10 +37,8 @@ export class QueueSource {
 
   /** The longest delay for which the topic keeps a job's record. Infinity if it does not delete by age. */
   get delayMsMax(): number {
-    const { partition } = this.#place;
-    const { "cleanup.policy": policy, "retention.ms": retentionMs } = partition.config;
-    if (!policy.includes("delete") || retentionMs < 0) return Number.POSITIVE_INFINITY;
-    return this.#context.retention.protects(partition) ? Math.max(jobDelayMsMax, retentionMs) : retentionMs;
+    const { featureLevel } = this.#context.broker.metadata.image;
+    return delayLimitsOf(this.#place.partition.config, featureLevel).delayMsMax ?? Number.POSITIVE_INFINITY;
   }
 
   cached(offset: number): JobRecord | undefined {

@@ -2,7 +2,7 @@
 // malformed ones surface during iteration.
 
 import type { AbortedTransaction } from "@varve/api";
-import { ClusterError, type Compression, codecs, type Offset, queueHeaders, type TopicId } from "@varve/model";
+import { ClusterError, type Compression, codecs, type Offset, queueHeaders } from "@varve/model";
 import {
   attributesOf,
   baseOffsetOf,
@@ -17,7 +17,7 @@ import {
 } from "@varve/record";
 import type { Heap } from "../client-context.ts";
 import { DamagedRecordsError } from "../errors/errors.ts";
-import { isRedrivenCopy } from "../queue/redrive-mark.ts";
+import { type GroupReader, isForeignCopy } from "../queue/redrive-mark.ts";
 import { epochAt } from "./checked-batches.ts";
 import { ConsumerRecord } from "./consumer-record.ts";
 
@@ -43,8 +43,8 @@ export interface ConsumedBatchFields {
   readonly bytes: Uint8Array;
   /** The transactions whose batches in `bytes` are hidden. */
   readonly aborted?: readonly AbortedTransaction[] | undefined;
-  /** Set for a group member, which skips the copies that a redrive wrote to this topic for one queue. */
-  readonly skipRedrivenIn?: TopicId | undefined;
+  /** Set for a group member, which skips the copies that a redrive wrote to this topic for others. */
+  readonly skipRedrivenIn?: GroupReader | undefined;
   readonly compression: Compression;
   readonly heap?: Heap | undefined;
   readonly onDamage: OnDamage;
@@ -263,7 +263,7 @@ class RecordCursor {
     this.#headers = headers;
     this.#headersOffset = reader.offset;
     const mayBeCopy = headers.some(({ key }) => key === queueHeaders.onlyGroupScope);
-    return mayBeCopy && isRedrivenCopy({ key: reader.key, value: reader.value, headers }, skipRedrivenIn);
+    return mayBeCopy && isForeignCopy({ key: reader.key, value: reader.value, headers }, skipRedrivenIn);
   }
 
   #hasKnownCodec(): boolean {

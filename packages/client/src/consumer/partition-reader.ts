@@ -267,7 +267,7 @@ export class PartitionReader implements BatchSource {
       logStart: logStart!,
       bytes: batches.bytes,
       aborted,
-      skipRedrivenIn: this.#group && position.topicId,
+      skipRedrivenIn: this.#group && position.topicId && { groupId: this.#group.groupId, topicId: position.topicId },
       compression: this.#context.ports.compression,
       onDamage: (error) => {
         if (!this.#recovery.shouldSkip(error)) throw error;

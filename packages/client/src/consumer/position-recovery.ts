@@ -14,6 +14,7 @@ import type { PartitionPosition } from "./position.ts";
  * member also decides when reading ends, and learns of deleted topics from its coordinator.
  */
 export interface GroupControl {
+  readonly groupId: string;
   /** The log does not hold `position.fetchFrom`, and reading continues at `offset`. */
   reset(position: PartitionPosition, offset: Offset): void;
 }

@@ -68,6 +68,7 @@ export class Member implements OwnershipHost {
     this.timeouts = withDefaults(groupBounds, options);
     this.settings = memberSettings(topics, options, this.timeouts);
     const control: GroupControl = {
+      groupId: options.group,
       reset: ({ topic, partition, fetchFrom: from }, to) => {
         if (options.onReset !== undefined)
           return void this.notify(() => options.onReset?.({ topic, partition, from, to }));

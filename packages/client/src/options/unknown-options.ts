@@ -10,7 +10,7 @@ import type { GroupConsumerOptions } from "../group/group-options.ts";
 import type { ProducerOptions, SendOptions } from "../producer/producer-options.ts";
 import type { ProducerRecord } from "../producer/producer-record.ts";
 import {
-  type DelayOptions,
+  type JobOptions,
   type JobRetryOptions,
   type Reply,
   type RequestOptions,
@@ -18,6 +18,7 @@ import {
   type WorkOptions,
   workBounds,
 } from "../queue/index.ts";
+import { jobOptionNames } from "../queue/job-options.ts";
 import type { RetryOptions, RunOptions } from "../run/run-options.ts";
 import {
   type PipelineOptions,
@@ -48,7 +49,7 @@ interface OptionsByPlace {
   "work retry": JobRetryOptions;
   serve: ServeOptions;
   request: RequestOptions;
-  delayed: DelayOptions & CallOptions;
+  delayed: JobOptions & CallOptions;
   transaction: TransactionOptions;
   pipeline: PipelineOptions;
   createTopic: TopicSpec;
@@ -74,6 +75,7 @@ const member = {
 const worker = {
   ...workBounds,
   ...names("group", "from", "lockMs", "orderBy", "retry", "deadLetter", "signal", "onError", "clientId"),
+  ...names("rateLimit", "filter", "deadLetterExpired", "deduplicationWindowMs", "resultRetentionMs"),
 };
 
 const known: { readonly [Place in OptionPlace]: Record<keyof OptionsByPlace[Place], unknown> } = {
@@ -84,10 +86,10 @@ const known: { readonly [Place in OptionPlace]: Record<keyof OptionsByPlace[Plac
   tls: names("ca", "cert", "key", "passphrase", "serverName"),
   auth: names("username", "password", "mechanism", "token"),
   producer: { ...names("acks", "compression", "idempotent", "stopOnError", "extendOnProgress"), ...producerBounds },
-  send: names("acks", "compression", "signal", "delayMs", "deliverAt"),
-  "producer.send": names("signal", "delayMs", "deliverAt"),
+  send: { ...names("acks", "compression", "signal"), ...jobOptionNames },
+  "producer.send": { ...names("signal"), ...jobOptionNames },
   reply: names("value", "headers"),
-  record: names("key", "value", "headers", "timestamp", "partition"),
+  record: { ...names("key", "value", "headers", "timestamp", "partition"), ...jobOptionNames },
   consume: { ...reading, ...names("partitions") },
   assignment: names("topic", "partition", "from"),
   "group consume": { ...member, ...names("commit") },
@@ -97,7 +99,7 @@ const known: { readonly [Place in OptionPlace]: Record<keyof OptionsByPlace[Plac
   "work retry": retryBounds,
   serve: worker,
   request: names("timeoutMs", "signal"),
-  delayed: names("delayMs", "deliverAt", "signal"),
+  delayed: { ...jobOptionNames, ...names("signal") },
   transaction: transactionOptionNames,
   pipeline: pipelineOptionNames,
   createTopic: names("name", "partitions", "replicationFactor", "config", "ifNotExists"),
@@ -130,6 +132,9 @@ const suggestions: ReadonlyMap<string, string> = new Map([
   ["maxbytesperpartition", "partitionMaxBytes"],
   ["maxwaittimeinms", "maxWaitMs"],
   ["retries", "attempts"],
+  ["limiter", "rateLimit: { jobs, intervalMs }"],
+  ["id", "jobId"],
+  ["ttl", "expiresInMs"],
   ["offset", "before"],
   ["dryrun", "validateOnly"],
 ]);

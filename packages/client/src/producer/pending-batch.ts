@@ -15,6 +15,8 @@ export interface Receipt {
   readonly offset: Offset | undefined;
   /** Milliseconds since the Unix epoch: the record's timestamp, or the broker's with LogAppendTime. */
   readonly timestamp: number;
+  /** Set if the record was sent with `jobId` or `keepResult`. */
+  readonly jobId?: string;
 }
 
 /** A delivery callback. Called once, with either an error or a receipt. */

@@ -2,7 +2,7 @@
 
 import type { Acks } from "@varve/api";
 import type { Codec } from "@varve/model";
-import type { DelayOptions } from "../queue/delay.ts";
+import type { JobOptions } from "../queue/job-options.ts";
 
 /** The ranges of the numeric options are in `producerBounds`. */
 export interface ProducerOptions {
@@ -60,9 +60,15 @@ export interface ProducerOptions {
   readonly inFlightMax?: number | undefined;
 }
 
-export interface SendOptions extends DelayOptions {
+export interface SendOptions extends JobOptions {
   /** Aborts the wait. A record that is already buffered may still be written. */
   readonly signal?: AbortSignal | undefined;
+}
+
+/** Leaves out all other fields, of which a producer would warn. */
+export function sendOptionsOf(options: SendOptions): Required<SendOptions> {
+  const { signal, delayMs, deliverAt, jobId, priority, expiresInMs, expiresAt, keepResult } = options;
+  return { signal, delayMs, deliverAt, jobId, priority, expiresInMs, expiresAt, keepResult };
 }
 
 export interface WaitOptions {

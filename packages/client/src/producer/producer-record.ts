@@ -3,13 +3,14 @@
 import { ClusterError } from "@varve/model";
 import type { HeaderField, RecordField } from "@varve/record";
 import { describeValue } from "../errors/describe-value.ts";
+import type { JobOptions } from "../queue/job-options.ts";
 
 /** Headers as an object, or as pairs if a key repeats. Order is preserved. */
 export type HeadersInput =
   | readonly (readonly [key: string, value: RecordField])[]
   | Readonly<Record<string, RecordField>>;
 
-export interface ProducerRecord {
+export interface ProducerRecord extends JobOptions {
   /** Records with the same key go to the same partition, in send order. */
   readonly key?: RecordField | undefined;
   /** Text is sent as UTF-8. `null` deletes the key from a compacted topic. */

@@ -6,7 +6,8 @@ import { Backoff } from "@varve/runtime";
 import type { ClientContext } from "../client-context.ts";
 import type { DeliveryError } from "../errors/errors.ts";
 import { producerBounds, type Values, withDefaults } from "../options/options.ts";
-import { Delays } from "../queue/delay.ts";
+import { JobChecks } from "../queue/job-checks.ts";
+import { hasJobFields, hasJobOptions, type PreparedJob, prepareJobs } from "../queue/job-options.ts";
 import { abandonable } from "../retries/deadline.ts";
 import { Accumulator } from "./accumulator.ts";
 import type { BatchQueue } from "./batch-queue.ts";
@@ -36,7 +37,9 @@ export class Producer implements AsyncDisposable {
   readonly #onClosed: (producer: Producer) => void;
   readonly #onUnreported: (error: DeliveryError) => void;
   #state: State = { kind: "open" };
-  #delays: Delays | undefined;
+  #jobChecks: JobChecks | undefined;
+  /** By topic, the check of the last call that waits for one. */
+  readonly #checks = new Map<string, Promise<void>>();
   /** The first failure of a record posted without a callback, for the next `flush` to throw. */
   #unreported: DeliveryError | undefined;
   /** See `QueueOptions`. */
@@ -158,34 +161,61 @@ export class Producer implements AsyncDisposable {
 
   /**
    * Sends a record. Records for the same partition are stored in call order, except that one with
-   * `delayMs` or `deliverAt` first waits for a check of the topic's retention.
+   * job options may first wait for a check of the topic.
    * @returns its partition and offset, once it is acknowledged according to `acks`.
    * @throws {DeliveryError} whose `outcome` says whether the record may be stored; {ClusterError}
    * such as INVALID_RECORD if it fails validation; the signal's reason.
    */
   send(topic: string, record: ProducerRecord, options: SendOptions = {}): Promise<Receipt> {
-    const { signal, delayMs, deliverAt } = options;
     this.#context.unknownOptions.check("producer.send", options);
-    if (delayMs !== undefined || deliverAt !== undefined) return this.#sendDelayed(topic, record, options);
-    return this.#send(topic, record, signal);
+    if (!hasJobOptions(options) && !hasJobFields(record)) return this.#send(topic, record, options.signal);
+    return this.#sendJobs(topic, [record], options).then(([receipt]) => receipt!);
   }
 
-  /** A flush or close that starts during the retention check waits for the record. */
-  async #sendDelayed(topic: string, record: ProducerRecord, options: SendOptions): Promise<Receipt> {
+  /**
+   * As `send` for each record. With job options, no record is sent unless all have valid ones.
+   * @internal
+   */
+  sendAll(topic: string, records: readonly ProducerRecord[], options: SendOptions = {}): Promise<readonly Receipt[]> {
+    if (records.length === 0 || !(hasJobOptions(options) || records.some(hasJobFields)))
+      return Promise.all(Array.from(records, (record) => this.send(topic, record, options)));
+    this.#context.unknownOptions.check("producer.send", options);
+    return this.#sendJobs(topic, records, options);
+  }
+
+  /** A flush or close that starts during the check waits for the records. */
+  async #sendJobs(topic: string, records: readonly ProducerRecord[], options: SendOptions): Promise<Receipt[]> {
     this.#assertOpen();
     const { flushes } = this.#accumulator;
     const { generation } = flushes;
-    this.#delays ??= new Delays(this.#context);
+    const { signal } = options;
+    const send = ({ record, jobId }: PreparedJob) => {
+      const sent = this.#send(topic, record, signal, generation);
+      return jobId === undefined ? sent : sent.then((receipt) => ({ ...receipt, jobId }));
+    };
+    this.#jobChecks ??= new JobChecks(this.#context);
+    const checks = this.#jobChecks;
     this.#accumulator.register(topic);
     flushes.enter(generation);
+    let check: Promise<void> | undefined;
     try {
-      const delayed = await this.#delays.apply(topic, record, options, options.signal);
+      const jobs = prepareJobs(this.#context, records, options);
+      const earlier = this.#checks.get(topic);
+      if (earlier !== undefined || !checks.passes(jobs)) {
+        // Jobs keep their call order, although their checks take different times.
+        check = Promise.allSettled([earlier, checks.check(topic, jobs, signal)]).then(([, own]) => {
+          if (own.status === "rejected") throw own.reason;
+        });
+        this.#checks.set(topic, check);
+        await abandonable(check, signal);
+      }
       if (this.#ending.signal.aborted) throw this.#ending.signal.reason;
-      return this.#send(topic, delayed, options.signal, generation);
+      return Promise.all(jobs.map(send));
     } catch (error) {
       this.#accumulator.stop(topic, toFailure(error));
       throw error;
     } finally {
+      if (this.#checks.get(topic) === check) this.#checks.delete(topic);
       flushes.leave(generation);
     }
   }
@@ -236,6 +266,8 @@ export class Producer implements AsyncDisposable {
         "INVALID_CONFIG",
         "post takes a callback as its third argument; for options such as delayMs, use send",
       );
+    if (hasJobFields(record))
+      throw new ClusterError("INVALID_CONFIG", "post takes no fields such as jobId or delayMs; use send or varve.delayed");
     const accumulator = this.#accumulator;
     if (!accumulator.hasSpace || this.#waiters.hasSends) {
       throw new ClusterError(

@@ -1,90 +1,99 @@
-// Reads the dead letters that a queue has not redriven yet, and stores how far a redrive has come.
+// Reads the outstanding dead letters of one group: those that are neither redriven nor discarded.
 
-import {
-  ClusterError,
-  deadLetterHeaderPrefix,
-  groupIdLengthMax,
-  type Offset,
-  redriveProgressSuffix,
-  type TopicId,
-} from "@varve/model";
+import { deadLetterHeaderPrefix, type Offset } from "@varve/model";
 import type { ClientContext } from "../client-context.ts";
+import type { ConsumedBatch } from "../consumer/consumed-batch.ts";
 import { Consumer } from "../consumer/consumer.ts";
 import type { ConsumerRecord } from "../consumer/consumer-record.ts";
-import { describeTopics } from "../group-admin/partition-ranges.ts";
+import { describeTopics, type PartitionRange, partitionsOf, rangesOf } from "../group-admin/partition-ranges.ts";
 import { fetchOffsets } from "../group-admin/queries.ts";
-import { deadLetterTopicKey, type QueueDetails } from "./describe.ts";
+import { type DeadLetterOwner, progressGroupOf } from "./dead-letter-owner.ts";
+import type { JobPosition } from "./job-position.ts";
+import { OffsetSet } from "./offset-set.ts";
 
-/** A header that the broker added to a dead letter. */
+/** A partition of a dead-letter topic, as one group sees it. */
+export interface LetterPartition extends PartitionRange {
+  /** The offsets that hold no outstanding dead letter of the group, as far as is known. */
+  readonly settled: OffsetSet;
+}
+
+/** Most readers stop early. */
+const prefetchBytes = 1_048_576;
+
+/** A header that was added to a dead letter. */
 export function originOf(
   letter: ConsumerRecord,
-  field: "topic" | "partition" | "group" | "attempts" | "error",
+  field: "topic" | "partition" | "offset" | "group" | "attempts" | "error" | "stack",
 ): string | undefined {
   return letter.header(deadLetterHeaderPrefix + field);
 }
 
-export class DeadLetters {
-  readonly topic: string;
-  /** Ends where the topic ended when it started. Includes the dead letters of other groups. */
-  readonly consumer: Consumer;
-  readonly #context: ClientContext;
-  readonly #topicId: TopicId;
-  readonly #progressGroup: string;
+/** Where the failed record was. Undefined if the headers do not say. */
+export function originPositionOf(letter: ConsumerRecord): JobPosition | undefined {
+  const topic = originOf(letter, "topic");
+  const [partition, offset] = [Number(originOf(letter, "partition")), Number(originOf(letter, "offset"))];
+  return topic && Number.isSafeInteger(partition) && Number.isSafeInteger(offset)
+    ? { topic, partition, offset }
+    : undefined;
+}
 
-  /** The caller closes `consumer`. @throws {ClusterError} INVALID_CONFIG if the queue has no dead-letter topic. */
-  static async open(
-    context: ClientContext,
-    { groupId, config }: QueueDetails,
-    signal: AbortSignal | undefined,
-  ): Promise<DeadLetters> {
-    const topic = config[deadLetterTopicKey];
-    if (!topic)
-      throw new ClusterError(
-        "INVALID_CONFIG",
-        `queue ${groupId} has no dead-letter topic; ${deadLetterTopicKey} sets one`,
-      );
-    const progressGroup = groupId + redriveProgressSuffix;
-    if (progressGroup.length > groupIdLengthMax) {
-      throw new ClusterError(
-        "INVALID_GROUP_ID",
-        `a redrive needs a group id of at most ${groupIdLengthMax - redriveProgressSuffix.length} characters`,
-      );
-    }
-    const { topicId, partitions } = (await describeTopics(context, [topic], "throw", signal))[0]!;
-    const committed = (await fetchOffsets(context, progressGroup, signal)).filter((each) => each.topic === topic);
-    const starts = new Map(committed.map(({ partition, offset }) => [partition, { offset }]));
-    const assignments = partitions.map(({ partition }) => ({
-      topic,
-      partition,
-      from: starts.get(partition) ?? ("earliest" as const),
-    }));
-    const consumer = new Consumer(context, assignments, { until: "end", onOutOfRange: "earliest", signal }, () => {});
-    return new DeadLetters(context, topic, topicId, progressGroup, consumer);
+/** The partitions that have unsettled offsets now, in order. */
+export async function unsettledPartitions(
+  context: ClientContext,
+  { groupId, deadLetterTopic: topic }: DeadLetterOwner,
+  signal: AbortSignal | undefined,
+): Promise<readonly LetterPartition[]> {
+  const progressGroup = progressGroupOf(groupId);
+  const all = await rangesOf(context, partitionsOf(await describeTopics(context, [topic], "throw", signal)), signal);
+  const filled = all.filter(({ start, end }) => start < end).sort((one, other) => one.partition - other.partition);
+  if (filled.length === 0) return [];
+  const committed = (await fetchOffsets(context, progressGroup, signal)).filter((each) => each.topic === topic);
+  const progress = new Map(committed.map((each) => [each.partition, each]));
+  return filled.flatMap((range) => {
+    const { offset = 0, metadata = "" } = progress.get(range.partition) ?? {};
+    // Progress beyond the end refers to records that the log has lost.
+    const settled = offset > range.end ? new OffsetSet() : OffsetSet.decode(offset, metadata);
+    settled.add(0, range.start);
+    return settled.floor < range.end ? { ...range, settled } : [];
+  });
+}
+
+/** Reads from `from` to the partition's `end`, and passes over long runs of `skipped` offsets. */
+export async function* batchesOf(
+  context: ClientContext,
+  { topic, partition, end }: PartitionRange,
+  from: number,
+  skipped: OffsetSet,
+  signal: AbortSignal | undefined,
+): AsyncGenerator<ConsumedBatch, void> {
+  const offset = skipped.nextAbsent(from);
+  if (offset >= end) return;
+  const options = { until: "end", onOutOfRange: "earliest", prefetchBytes, signal } as const;
+  const consumer = new Consumer(context, [{ topic, partition, from: { offset } }], options, () => {});
+  for await (const batch of consumer.batches()) {
+    yield batch;
+    const next = skipped.nextAbsent(batch.nextOffset);
+    if (next >= end) return;
+    if (next > batch.nextOffset) await consumer.seek(partition, next as Offset, { signal });
   }
+}
 
-  private constructor(
-    context: ClientContext,
-    topic: string,
-    topicId: TopicId,
-    progressGroup: string,
-    consumer: Consumer,
-  ) {
-    this.topic = topic;
-    this.consumer = consumer;
-    this.#context = context;
-    this.#topicId = topicId;
-    this.#progressGroup = progressGroup;
-  }
+/** A dead-letter topic may also hold the letters of other groups. */
+export function isOutstanding(letter: ConsumerRecord, groupId: string, { settled, end }: LetterPartition): boolean {
+  return letter.offset < end && !settled.has(letter.offset) && originOf(letter, "group") === groupId;
+}
 
-  /** Later readers start at `offset`. */
-  async commit(partition: number, offset: Offset, signal: AbortSignal | undefined): Promise<void> {
-    const groupId = this.#progressGroup;
-    const offsets = [{ id: { topicId: this.#topicId, partition }, offset, leaderEpoch: undefined, metadata: "" }];
-    await this.#context.coordinators.call(
-      groupId,
-      `committing the progress of ${groupId}`,
-      (groups, within) => groups.commitOffsets({ groupId, member: undefined, offsets }, within),
-      { signal },
-    );
+/** By partition and offset, starting behind `after`. */
+export async function* outstandingLetters(
+  context: ClientContext,
+  owner: DeadLetterOwner,
+  after: Pick<JobPosition, "partition" | "offset"> | undefined,
+  signal: AbortSignal | undefined,
+): AsyncGenerator<ConsumerRecord, void> {
+  for (const part of await unsettledPartitions(context, owner, signal)) {
+    if (after !== undefined && part.partition < after.partition) continue;
+    const from = part.partition === after?.partition ? after.offset + 1 : 0;
+    for await (const { records } of batchesOf(context, part, from, part.settled, signal))
+      yield* records.filter((letter) => isOutstanding(letter, owner.groupId, part));
   }
 }

@@ -15,7 +15,7 @@ export interface QueuePartition extends IdentifiedPartition {
   readonly error: Failure | undefined;
 }
 
-export interface QueueDetails {
+export interface QueueState {
   readonly groupId: string;
   /** Only the settings that were set. */
   readonly config: Readonly<Record<string, string>>;
@@ -36,7 +36,7 @@ export async function describeQueue(
   { brokers }: ClientContext,
   groupId: string,
   signal: AbortSignal | undefined,
-): Promise<QueueDetails> {
+): Promise<QueueState> {
   const queue = await brokers.lookUp(
     `describing queue ${groupId}`,
     ({ queues }, within) => queues.describeQueue(groupId, within),
@@ -54,7 +54,7 @@ export async function describeQueue(
 
 /** @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION if the scope names something that the queue does not read. */
 export function partitionsIn(
-  { groupId, partitions: all }: QueueDetails,
+  { groupId, partitions: all }: QueueState,
   { topics, partitions }: QueueScope,
 ): readonly QueuePartition[] {
   const selected = all.filter(

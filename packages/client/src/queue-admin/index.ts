@@ -1,8 +1,14 @@
 // The public types of `varve.admin.queues`.
 
 export type { JobState, QueueMember, QueueProblem, QueueSummary } from "@varve/api";
-export type { QueueDetails, QueuePartition, QueueScope } from "./describe.ts";
-export type { PeekedJob, PeekOptions } from "./peek.ts";
+export type { CreateQueueOptions } from "./create.ts";
+export type { DeadLetterCount } from "./dead-letter-counts.ts";
+export type { DeadLetterOptions } from "./dead-letter-owner.ts";
+export type { QueuePartition, QueueScope } from "./describe.ts";
+export type { CancelOptions, JobChange } from "./job-actions.ts";
+export type { QueueCounts, QueueOverview } from "./overview.ts";
+export type { JobList, ListDeadLettersOptions, ListJobsOptions, PeekedJob, PeekOptions } from "./peek.ts";
 export type { PrunedQueue, PruneOptions } from "./prune.ts";
-export type { PurgedPartition, QueueAdmin } from "./queue-admin.ts";
-export type { RedriveOptions, RedriveResult } from "./redrive.ts";
+export type { PurgedPartition, PurgeOptions } from "./purge.ts";
+export type { ListedQueue, ListQueuesOptions, QueueAdmin, QueueDetails } from "./queue-admin.ts";
+export type { DiscardOptions, DiscardResult, LetterPosition, RedriveOptions, RedriveResult } from "./redrive.ts";

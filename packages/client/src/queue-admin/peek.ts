@@ -1,26 +1,44 @@
-// Reads a queue's unfinished jobs or its dead letters, without locking or moving anything.
+// Lists a queue's unfinished jobs or its dead letters in pages, without locking or moving anything.
 
-import type { JobState, JobSummary } from "@varve/api";
-import { ClusterError, type Offset, offsetZero, type PartitionId } from "@varve/model";
+import type { JobPage, JobQuery, JobState, JobSummary } from "@varve/api";
+import { ClusterError, type Offset, offsetZero } from "@varve/model";
 import { recordBytesBound } from "@varve/record";
 import type { ClientContext } from "../client-context.ts";
 import { Consumer } from "../consumer/consumer.ts";
 import { ConsumerRecord } from "../consumer/consumer-record.ts";
-import { callLeaders, type LeaderCall, type TopicPartition } from "../routing/leader-calls.ts";
-import { DeadLetters, originOf } from "./dead-letters.ts";
-import { partitionsIn, type QueueDetails, type QueueScope } from "./describe.ts";
+import { ignoreMissingGroup } from "../group-admin/queries.ts";
+import { expiryOf, idOf, priorityOf } from "../queue/job-fields.ts";
+import type { TopicPartition } from "../routing/leader-calls.ts";
+import type { DeadLetterOptions, DeadLetterOwner } from "./dead-letter-owner.ts";
+import { originOf, originPositionOf, outstandingLetters } from "./dead-letters.ts";
+import { partitionsIn, type QueueScope, type QueueState } from "./describe.ts";
+import { type JobPosition, parseCursor, printPosition } from "./job-position.ts";
+import { callQueueLeader } from "./leader-call.ts";
 
-export interface PeekOptions extends QueueScope {
+export interface PageOptions extends QueueScope {
   /** 1 to `peekedJobsMax`. Default 10. */
   readonly limit?: number | undefined;
   /** Stops with the job whose key, value and headers bring the total to this size. Default: no limit. */
   readonly maxBytes?: number | undefined;
+  /** The `next` of the previous page. */
+  readonly after?: string | undefined;
+}
+
+export interface ListJobsOptions extends PageOptions {
+  /** Default: all. */
+  readonly states?: readonly JobState[] | undefined;
+}
+
+/** The scope selects by the dead letters' origin. */
+export interface ListDeadLettersOptions extends PageOptions, DeadLetterOptions {}
+
+export interface PeekOptions extends Omit<PageOptions, "after"> {
   /** Shows the dead letters that a redrive would put back. The scope then selects by their origin. */
   readonly deadLetters?: boolean | undefined;
 }
 
 export interface PeekedJob {
-  /** Of a dead letter: the record in the dead-letter topic, whose `varve.dlq.*` headers name its origin. */
+  /** Of a dead letter: the record in the dead-letter topic. */
   readonly record: ConsumerRecord;
   readonly state: JobState | "dead-lettered";
   readonly deliveryCount: number;
@@ -28,102 +46,127 @@ export interface PeekedJob {
   readonly dueTimeMs: number | undefined;
   /** Why a dead letter's last delivery failed. */
   readonly error: string | undefined;
+  /** That error's name, stack and causes, if known. */
+  readonly stack?: string | undefined;
+  /** Where a dead letter's job was. */
+  readonly origin?: JobPosition | undefined;
+  readonly id?: string | undefined;
+  readonly priority?: number | undefined;
+  /** Milliseconds since the Unix epoch. */
+  readonly expiresAtMs?: number | undefined;
 }
 
-/** Jobs, with their records, that one `peek` returns. */
+export interface JobList {
+  readonly jobs: readonly PeekedJob[];
+  /** The `after` of the next page; undefined on the last. */
+  readonly next: string | undefined;
+}
+
+type Limits = { readonly limit: number; readonly maxBytes: number };
+
+/** Jobs, with their records, that one page holds. */
 export const peekedJobsMax = 1_000;
-
-/** The jobs found so far. */
-export class PeekedJobs {
-  readonly jobs: PeekedJob[] = [];
-  readonly #limit: number;
-  #freeBytes: number;
-
-  constructor(limit: number, maxBytes: number) {
-    this.#limit = limit;
-    this.#freeBytes = maxBytes;
-  }
-
-  /** How many more fit. */
-  get free(): number {
-    return this.#freeBytes > 0 ? this.#limit - this.jobs.length : 0;
-  }
-
-  add(job: PeekedJob): void {
-    const { key, value, headers } = job.record;
-    this.jobs.push(job);
-    this.#freeBytes -= recordBytesBound(key, value, headers);
-  }
-}
+export const jobStates: readonly JobState[] = ["ready", "locked", "delayed", "blocked", "dead"];
 
 /** Partition by partition, lowest offset first. */
-export async function peekJobs(
-  context: ClientContext,
-  queue: QueueDetails,
-  found: PeekedJobs,
-  scope: QueueScope,
-): Promise<void> {
-  for (const partition of partitionsIn(queue, scope)) {
-    if (found.free === 0) break;
-    if (partition.error === undefined && (partition.status?.depth ?? 0) === 0) continue;
-    const summaries = await summariesOf(context, queue.groupId, partition, found.free, scope.signal);
-    if (summaries.length > 0) await addRecords(context, partition, summaries, found, scope.signal);
+export function listJobs(context: ClientContext, queue: QueueState, options: ListJobsOptions & Limits): Promise<JobList> {
+  const { states = [], limit, signal } = options;
+  const after = parseCursor(options.after);
+  const orderOf = ({ topic, partition }: TopicPartition) =>
+    after === undefined ? 1 : topic === after.topic ? partition - after.partition : topic < after.topic ? -1 : 1;
+  async function* all(): AsyncGenerator<PeekedJob> {
+    for (const each of partitionsIn(queue, options)) {
+      if (orderOf(each) < 0 || (each.error === undefined && (each.status?.depth ?? 0) === 0)) continue;
+      const fromOffset = orderOf(each) === 0 ? ((after!.offset + 1) as Offset) : offsetZero;
+      yield* unfinishedJobs(context, each, { groupId: queue.groupId, fromOffset, limit: limit + 1, states }, signal);
+    }
   }
+  return pageOf(all(), options);
 }
 
-export async function peekDeadLetters(
+export function listDeadLetters(
   context: ClientContext,
-  queue: QueueDetails,
-  found: PeekedJobs,
-  scope: QueueScope,
-): Promise<void> {
-  const { consumer } = await DeadLetters.open(context, queue, scope.signal);
-  for await (const record of consumer) {
-    if (originOf(record, "group") !== queue.groupId) continue;
-    if (scope.topics?.includes(originOf(record, "topic") ?? "") === false) continue;
-    if (scope.partitions?.includes(Number(originOf(record, "partition"))) === false) continue;
-    const deliveryCount = Number(originOf(record, "attempts")) || 0;
-    found.add({
-      record: detached(record),
-      state: "dead-lettered",
-      deliveryCount,
-      dueTimeMs: undefined,
-      error: originOf(record, "error"),
-    });
-    if (found.free === 0) break;
+  owner: DeadLetterOwner,
+  options: ListDeadLettersOptions & Limits,
+): Promise<JobList> {
+  const { topics, partitions, signal } = options;
+  const after = parseCursor(options.after);
+  async function* all(): AsyncGenerator<PeekedJob> {
+    for await (const letter of outstandingLetters(context, owner, after, signal)) {
+      if (topics?.includes(originOf(letter, "topic") ?? "") === false) continue;
+      if (partitions?.includes(Number(originOf(letter, "partition"))) !== false) yield peekedLetter(letter);
+    }
   }
+  return pageOf(all(), options);
 }
 
-async function summariesOf(
-  context: ClientContext,
-  groupId: string,
-  partition: TopicPartition,
-  limit: number,
-  signal: AbortSignal | undefined,
-): Promise<readonly JobSummary[]> {
-  const operation: LeaderCall<TopicPartition, PartitionId, readonly JobSummary[]> = {
-    what: `peeking at queue ${groupId}`,
-    entryOf: (_, id) => id,
-    call: async ({ queues }, [id], within) => [
-      { kind: "ok", value: await queues.peekQueue(groupId, id!, offsetZero, limit, within) },
-    ],
+async function pageOf(all: AsyncIterable<PeekedJob>, { limit, maxBytes }: Limits): Promise<JobList> {
+  const jobs: PeekedJob[] = [];
+  let bytes = 0;
+  for await (const job of all) {
+    if (jobs.length === limit || bytes >= maxBytes) return { jobs, next: printPosition(jobs.at(-1)!.record) };
+    jobs.push(job);
+    bytes += recordBytesBound(job.record.key, job.record.value, job.record.headers);
+  }
+  return { jobs, next: undefined };
+}
+
+export function peekedLetter(letter: ConsumerRecord): PeekedJob {
+  return {
+    record: detached(letter),
+    state: "dead-lettered",
+    deliveryCount: Number(originOf(letter, "attempts")) || 0,
+    dueTimeMs: undefined,
+    error: originOf(letter, "error"),
+    stack: originOf(letter, "stack"),
+    origin: originPositionOf(letter),
+    id: idOf(letter),
+    priority: priorityOf(letter),
   };
-  try {
-    return (await callLeaders(context, operation, [partition], signal))[0]!;
-  } catch (error) {
-    if (error instanceof ClusterError && error.code === "GROUP_ID_NOT_FOUND") return [];
-    throw error;
+}
+
+/** @param query its `limit` applies to each request. */
+export async function* unfinishedJobs(
+  context: ClientContext,
+  partition: TopicPartition,
+  query: Omit<JobQuery, "id">,
+  signal: AbortSignal | undefined,
+): AsyncGenerator<PeekedJob, void> {
+  for (let fromOffset: Offset | undefined = query.fromOffset; fromOffset !== undefined; ) {
+    const page: JobPage | undefined = await summariesOf(context, partition, { ...query, fromOffset }, signal);
+    if (page !== undefined && page.jobs.length > 0) yield* withRecords(context, partition, page.jobs, signal);
+    fromOffset = page?.nextOffset;
   }
+}
+
+/** Undefined if the queue has not read the partition. */
+function summariesOf(
+  context: ClientContext,
+  partition: TopicPartition,
+  query: Omit<JobQuery, "id">,
+  signal: AbortSignal | undefined,
+): Promise<JobPage | undefined> {
+  const { groupId, fromOffset, limit, states } = query;
+  return callQueueLeader(context, partition, `listing the jobs of queue ${groupId}`, signal, async (queues, id, within) => {
+    try {
+      return await queues.listJobs({ ...query, id }, within);
+    } catch (error) {
+      if (!(error instanceof ClusterError && error.code === "UNSUPPORTED_VERSION")) throw error;
+      // A released broker lists all states.
+      const all = await queues.peekQueue(groupId, id, fromOffset, limit, within);
+      const jobs = all.filter(({ state }) => states.length === 0 || states.includes(state));
+      return { jobs, nextOffset: all.length === 0 ? undefined : ((all.at(-1)!.offset + 1) as Offset) };
+    }
+  }).catch(ignoreMissingGroup);
 }
 
 /** Leaves out jobs whose record has just been deleted. */
-async function addRecords(
+async function* withRecords(
   context: ClientContext,
   { topic, partition }: TopicPartition,
   summaries: readonly JobSummary[],
-  found: PeekedJobs,
   signal: AbortSignal | undefined,
-): Promise<void> {
+): AsyncGenerator<PeekedJob, void> {
   const byOffset = new Map<Offset, JobSummary>(summaries.map((summary) => [summary.offset, summary]));
   const from = { offset: summaries[0]!.offset };
   const consumer = new Consumer(
@@ -136,14 +179,9 @@ async function addRecords(
     for (const record of records) {
       const job = byOffset.get(record.offset);
       if (job === undefined) continue;
-      found.add({
-        record,
-        state: job.state,
-        deliveryCount: job.deliveryCount,
-        dueTimeMs: job.dueTimeMs,
-        error: undefined,
-      });
-      if (found.free === 0) return;
+      const { state, deliveryCount, dueTimeMs } = job;
+      const fields = { id: idOf(record), priority: priorityOf(record), expiresAtMs: expiryOf(record) };
+      yield { record: detached(record), state, deliveryCount, dueTimeMs, error: undefined, ...fields };
     }
     const next = summaries.find(({ offset }) => offset >= nextOffset);
     if (next === undefined) break;

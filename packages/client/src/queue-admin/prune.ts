@@ -4,7 +4,7 @@ import { toFailure } from "@varve/model";
 import type { ClientContext } from "../client-context.ts";
 import { describeTopics, partitionsOf, rangesOf } from "../group-admin/partition-ranges.ts";
 import type { CallOptions } from "../options/call-options.ts";
-import { deadLetterTopicKey, describeQueue, type QueueDetails } from "./describe.ts";
+import { deadLetterTopicKey, describeQueue, type QueueState } from "./describe.ts";
 import { inParallel } from "./in-parallel.ts";
 
 export interface PruneOptions extends CallOptions {
@@ -56,7 +56,7 @@ export async function prune(
 }
 
 /** A queue that reads no topic has no idle time, and may have been prepared for its workers. It takes `idleMs` 0. */
-function isUnused(queue: QueueDetails, { idleMs, withJobs }: PruneOptions & { idleMs: number }): boolean {
+function isUnused(queue: QueueState, { idleMs, withJobs }: PruneOptions & { idleMs: number }): boolean {
   const { members, partitions } = queue;
   const isIdle = partitions.every(
     ({ status, error }) => error === undefined && (status === undefined || status.idleMs >= idleMs),
@@ -69,11 +69,11 @@ function isUnused(queue: QueueDetails, { idleMs, withJobs }: PruneOptions & { id
   );
 }
 
-function depthOf({ partitions }: QueueDetails): number {
+function depthOf({ partitions }: QueueState): number {
   return partitions.reduce((sum, { status }) => sum + (status?.depth ?? 0), 0);
 }
 
-function topicsOf({ config, partitions }: QueueDetails): string[] {
+function topicsOf({ config, partitions }: QueueState): string[] {
   return [...new Set([config[deadLetterTopicKey] ?? "", ...partitions.map(({ topic }) => topic)])];
 }
 

@@ -1,25 +1,55 @@
-// `varve.admin.queues`: inspects, configures, redrives, purges and deletes queues.
+// `varve.admin.queues`: inspects, configures, pauses, redrives, purges and deletes queues.
 
-import type { QueueSummary } from "@varve/api";
-import { ClusterError, deadLetterTopicConfig, type Offset, toFailure } from "@varve/model";
+import type { JobState, QueueSummary } from "@varve/api";
+import { ClusterError, deadLetterTopicConfig, toFailure, validateGroupId } from "@varve/model";
 import type { ChangeOptions, ConfigChanges, TopicSpec } from "../admin/admin-options.ts";
 import type { ClientContext } from "../client-context.ts";
+import { describeValue } from "../errors/describe-value.ts";
 import { describeTopics } from "../group-admin/partition-ranges.ts";
-import { fetchOffsets, listGroups } from "../group-admin/queries.ts";
+import { fetchOffsets, ignoreMissingGroup, listGroups } from "../group-admin/queries.ts";
 import type { CallOptions } from "../options/call-options.ts";
 import { withDefaults } from "../options/options.ts";
-import type { TopicPartition } from "../routing/leader-calls.ts";
-import { deadLetterTopicKey, describeQueue, partitionsIn, type QueueDetails, type QueueScope } from "./describe.ts";
+import { explainOlderBroker, rateLimitSettings } from "../queue/group-settings.ts";
+import type { RateLimit } from "../queue/work-options.ts";
+import { type CreateQueueOptions, createQueue } from "./create.ts";
+import type { DeadLetterCount } from "./dead-letter-counts.ts";
+import { type DeadLetterOptions, findOwner } from "./dead-letter-owner.ts";
+import { deadLetterTopicKey, describeQueue, partitionsIn, type QueueScope, type QueueState } from "./describe.ts";
 import { inParallel } from "./in-parallel.ts";
-import { type PeekedJob, PeekedJobs, type PeekOptions, peekDeadLetters, peekedJobsMax, peekJobs } from "./peek.ts";
+import { Overviews, type QueueOverview } from "./overview.ts";
+import {
+  type JobList,
+  jobStates,
+  type ListDeadLettersOptions,
+  type ListJobsOptions,
+  listDeadLetters,
+  listJobs,
+  type PeekedJob,
+  type PeekOptions,
+  peekedJobsMax,
+} from "./peek.ts";
 import { type PrunedQueue, type PruneOptions, prune } from "./prune.ts";
-import { type RedriveOptions, type RedriveResult, redrive } from "./redrive.ts";
+import { type PurgedPartition, type PurgeOptions, purge } from "./purge.ts";
+import {
+  type DiscardOptions,
+  type DiscardResult,
+  discard,
+  type LetterPosition,
+  type RedriveOptions,
+  type RedriveResult,
+  redrive,
+} from "./redrive.ts";
 
-export interface PurgedPartition extends TopicPartition {
-  /** Where the group continues. */
-  readonly startOffset: Offset;
+export interface QueueDetails extends QueueState, QueueOverview {}
+
+export interface ListQueuesOptions extends CallOptions {
+  /** Describes each queue, and adds its `QueueOverview` unless the caller may not see it. */
+  readonly counts?: boolean | undefined;
 }
 
+export interface ListedQueue extends QueueSummary, Partial<QueueOverview> {}
+
+const pageOptions = ["limit", "maxBytes", "after", "topics", "partitions"] as const;
 const peekBounds = {
   limit: { default: 10, min: 1, max: peekedJobsMax, about: "Jobs to return." },
   maxBytes: {
@@ -40,7 +70,6 @@ const pruneBounds = {
     about: "How long a queue must have been unused.",
   },
 };
-const parallelResetsMax = 16;
 
 /** What `Admin` provides for dead-letter topics. */
 interface TopicAdmin {
@@ -55,14 +84,16 @@ interface TopicAdmin {
 export class QueueAdmin {
   readonly #context: ClientContext;
   readonly #topics: TopicAdmin;
+  readonly #overviews: Overviews;
 
   constructor(context: ClientContext, topics: TopicAdmin) {
     this.#topics = topics;
     this.#context = context;
+    this.#overviews = new Overviews(context);
   }
 
   /** All queues, sorted by id. */
-  async list({ signal }: CallOptions = {}): Promise<readonly QueueSummary[]> {
+  async list({ counts = false, signal }: ListQueuesOptions = {}): Promise<readonly ListedQueue[]> {
     const listed: QueueSummary[] = [];
     for (let more = true; more; ) {
       const after = listed.at(-1)?.groupId ?? "";
@@ -74,13 +105,52 @@ export class QueueAdmin {
       listed.push(...page.queues);
       more = page.more && page.queues.length > 0;
     }
-    return listed;
+    if (!counts) return listed;
+    return inParallel(listed, async (summary) => {
+      const queue = await describeQueue(this.#context, summary.groupId, signal).catch((error: unknown) =>
+        toFailure(error).code === "GROUP_AUTHORIZATION_FAILED" ? undefined : ignoreMissingGroup(error),
+      );
+      return { ...summary, ...(queue && (await this.#overviews.of(queue, signal))) };
+    });
   }
 
-  /** Settings, workers, and the depth of each partition in the scope. */
+  /** Settings, workers, and the counts of the partitions in the scope. The count of dead letters ignores the scope. */
   async describe(groupId: string, options: QueueScope = {}): Promise<QueueDetails> {
     const queue = await describeQueue(this.#context, groupId, options.signal);
-    return { ...queue, partitions: partitionsIn(queue, options) };
+    const scoped = { ...queue, partitions: partitionsIn(queue, options) };
+    return { ...scoped, ...(await this.#overviews.of(scoped, options.signal)) };
+  }
+
+  /**
+   * Does what a queue's first worker does, without taking a job: stores the settings, and fixes where
+   * the queue starts in each topic. From then on retention keeps its jobs. It may be repeated.
+   */
+  async create(groupId: string, options: CreateQueueOptions): Promise<void> {
+    validateGroupId(groupId);
+    const { topics, ...shared } = options ?? {};
+    this.#context.unknownOptions.check("work", shared);
+    await createQueue(this.#context, groupId, { ...shared, topics });
+  }
+
+  /** No worker gets a job until `resume`. Running jobs finish, and prefetched ones may start within 250 ms. */
+  pause(groupId: string, options: CallOptions = {}): Promise<void> {
+    return this.#configureKnown(groupId, { set: { "share.paused": "true" } }, options);
+  }
+
+  resume(groupId: string, options: CallOptions = {}): Promise<void> {
+    return this.#configureKnown(groupId, { unset: ["share.paused"] }, options);
+  }
+
+  /** False removes the limit. */
+  async setRateLimit(groupId: string, limit: RateLimit | false, options: CallOptions = {}): Promise<void> {
+    await this.#configureKnown(groupId, { set: Object.fromEntries(rateLimitSettings(limit)) }, options);
+  }
+
+  /** A mistyped id must not create a queue, while the real one goes on running. */
+  async #configureKnown(groupId: string, changes: ConfigChanges, { signal }: CallOptions): Promise<void> {
+    if (Object.keys(await this.config(groupId, { signal })).length === 0)
+      await describeQueue(this.#context, groupId, signal);
+    await this.configure(groupId, changes, { signal });
   }
 
   /** The settings that were set. An unknown queue has none. */
@@ -111,7 +181,7 @@ export class QueueAdmin {
         `configuring queue ${groupId}`,
         ({ queues }, within) => queues.alterQueueConfig(change, within),
         options.signal,
-      );
+      ).catch((error: unknown) => Promise.reject(explainOlderBroker(error)));
     };
     const deadLetterTopic = set.get(deadLetterTopicKey);
     if (deadLetterTopic && !validateOnly) {
@@ -123,46 +193,69 @@ export class QueueAdmin {
     await alter(validateOnly);
   }
 
-  /** The first unfinished jobs, or dead letters, with their records. Changes nothing. */
-  async peek(groupId: string, options: PeekOptions = {}): Promise<readonly PeekedJob[]> {
-    rejectUnknown("peek", options, ["limit", "maxBytes", "deadLetters", "topics", "partitions"]);
-    const { limit, maxBytes } = withDefaults(peekBounds, options);
-    const queue = await this.describe(groupId, { signal: options.signal });
-    const found = new PeekedJobs(limit, maxBytes);
-    await (options.deadLetters ? peekDeadLetters : peekJobs)(this.#context, queue, found, options);
-    return found.jobs;
+  /** A page of unfinished jobs with their records, by partition and offset. Changes nothing. */
+  async jobs(groupId: string, options: ListJobsOptions = {}): Promise<JobList> {
+    rejectUnknown("jobs", options, [...pageOptions, "states"]);
+    checkStates(options.states);
+    const page = { ...options, ...withDefaults(peekBounds, options) };
+    return listJobs(this.#context, await describeQueue(this.#context, groupId, options.signal), page);
   }
 
   /**
-   * Puts the queue's dead letters back as new jobs, up to where the dead-letter topic ends now. The
-   * consumer group `<groupId>.redrive` holds the progress. After an interruption, or with two redrives
-   * at once, a job may be put back twice.
+   * A page of the dead letters that are neither redriven nor discarded. This and the next three calls also
+   * take the group of `run` or a pipeline.
    * @throws {ClusterError} INVALID_CONFIG if the queue has no dead-letter topic.
    */
-  async redrive(groupId: string, options: RedriveOptions = {}): Promise<RedriveResult> {
-    rejectUnknown("redrive", options, ["limit", "dryRun", "skipOrphans"]);
-    const { limit } = withDefaults(redriveBounds, options);
-    return redrive(this.#context, await this.describe(groupId, { signal: options.signal }), { ...options, limit });
+  async deadLetters(groupId: string, options: ListDeadLettersOptions = {}): Promise<JobList> {
+    rejectUnknown("deadLetters", options, [...pageOptions, "deadLetterTopic"]);
+    const page = { ...options, ...withDefaults(peekBounds, options) };
+    return listDeadLetters(this.#context, await findOwner(this.#context, groupId, options), page);
+  }
+
+  async countDeadLetters(groupId: string, options: DeadLetterOptions = {}): Promise<DeadLetterCount> {
+    rejectUnknown("countDeadLetters", options, ["deadLetterTopic"]);
+    return this.#overviews.letters.count(await findOwner(this.#context, groupId, options), options.signal);
   }
 
   /**
-   * Drops all unfinished jobs, including locked and delayed ones. The records stay in their topics.
-   * After an error, some partitions may be purged.
+   * Puts dead letters back as new jobs: the chosen ones, or all up to where their topic ends now. Callers
+   * take turns, and the consumer group `<groupId>.redrive` holds the progress, so no letter is put back
+   * twice unless a caller fails between the copy and the commit.
    */
-  async purge(groupId: string, options: QueueScope = {}): Promise<readonly PurgedPartition[]> {
-    rejectUnknown("purge", options, ["topics", "partitions"]);
-    const { partitions } = await this.describe(groupId, options);
-    const purged: PurgedPartition[] = [];
-    for (let at = 0; at < partitions.length; at += parallelResetsMax) {
-      const some = partitions.slice(at, at + parallelResetsMax);
-      const offsets = await this.#context.brokers.change(
-        `purging queue ${groupId}`,
-        ({ queues }, signal) => Promise.all(some.map((id) => queues.resetQueue(groupId, id, "latest", signal))),
-        options.signal,
-      );
-      purged.push(...some.map(({ topic, partition }, index) => ({ topic, partition, startOffset: offsets[index]! })));
-    }
-    return purged;
+  async redrive(groupId: string, options: RedriveOptions = {}): Promise<RedriveResult> {
+    rejectUnknown("redrive", options, ["limit", "dryRun", "skipOrphans", "letters", "deadLetterTopic"]);
+    const { limit } = withDefaults(redriveBounds, options);
+    return redrive(this.#context, await findOwner(this.#context, groupId, options), { ...options, limit });
+  }
+
+  /** Settles dead letters without running them again. Their records stay in the dead-letter topic. */
+  async discard(
+    groupId: string,
+    letters: readonly LetterPosition[] | "all",
+    options: DiscardOptions = {},
+  ): Promise<DiscardResult> {
+    rejectUnknown("discard", options, ["limit", "dryRun", "deadLetterTopic"]);
+    if (letters !== "all" && !Array.isArray(letters))
+      throw new ClusterError("INVALID_CONFIG", 'queues.discard takes a list of dead letters\' positions, or "all"');
+    const chosen = { ...options, ...withDefaults(redriveBounds, options), letters: letters === "all" ? undefined : letters };
+    return discard(this.#context, await findOwner(this.#context, groupId, options), chosen);
+  }
+
+  /** The first page of `jobs` or `deadLetters`. */
+  async peek(groupId: string, options: PeekOptions = {}): Promise<readonly PeekedJob[]> {
+    rejectUnknown("peek", options, ["limit", "maxBytes", "deadLetters", "topics", "partitions"]);
+    const { deadLetters, ...page } = options;
+    return (await (deadLetters ? this.deadLetters(groupId, page) : this.jobs(groupId, page))).jobs;
+  }
+
+  /**
+   * Drops the unfinished jobs in `states`, or all, including locked and delayed ones. The records stay in
+   * their topics. After an error, some jobs may be purged.
+   */
+  async purge(groupId: string, options: PurgeOptions = {}): Promise<readonly PurgedPartition[]> {
+    rejectUnknown("purge", options, ["topics", "partitions", "states"]);
+    checkStates(options.states);
+    return purge(this.#context, groupId, options);
   }
 
   /**
@@ -172,7 +265,7 @@ export class QueueAdmin {
   async delete(groupId: string, options: Omit<QueueScope, "partitions"> = {}): Promise<void> {
     rejectUnknown("delete", options, ["topics"]);
     const { topics, signal } = options;
-    const partitions = topics && (await this.describe(groupId, { topics, signal })).partitions;
+    const partitions = topics && partitionsIn(await describeQueue(this.#context, groupId, signal), { topics });
     const topicIds = partitions && [...new Set(partitions.map(({ topicId }) => topicId))];
     await this.#context.brokers.change(
       `deleting queue ${groupId}`,
@@ -197,7 +290,7 @@ export class QueueAdmin {
    * members get redriven jobs as new records if they use a Kafka client, or an SDK before 0.3.
    */
   async groupsBeside(groupId: string, { signal }: CallOptions = {}): Promise<readonly string[]> {
-    const topics = new Set((await this.describe(groupId, { signal })).partitions.map(({ topic }) => topic));
+    const topics = new Set((await describeQueue(this.#context, groupId, signal)).partitions.map(({ topic }) => topic));
     return inParallel(await listGroups(this.#context, signal), async (group) => {
       const offsets = await fetchOffsets(this.#context, group.groupId, signal).catch((error: unknown) => {
         if (toFailure(error).code !== "GROUP_AUTHORIZATION_FAILED") throw error;
@@ -217,4 +310,13 @@ function rejectUnknown<Options extends CallOptions>(
   const unknown = Object.entries(options).find(([name, value]) => value !== undefined && !valid.includes(name));
   if (unknown !== undefined)
     throw new ClusterError("INVALID_CONFIG", `queues.${call} has no option ${unknown[0]}; it has ${valid.join(", ")}`);
+}
+
+function checkStates(states: readonly JobState[] | undefined): void {
+  if (states === undefined) return;
+  const isList = Array.isArray(states) && states.length > 0;
+  const at = isList ? states.findIndex((state) => !jobStates.includes(state)) : 0;
+  if (at < 0) return;
+  const problem = isList ? `${describeValue(states[at])} is no state of an unfinished job` : "states is empty or no list";
+  throw new ClusterError("INVALID_CONFIG", `${problem}; the states are ${jobStates.join(", ")}`);
 }

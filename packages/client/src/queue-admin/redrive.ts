@@ -1,22 +1,36 @@
-// Copies a queue's dead letters back to where they came from. Progress is committed after the
-// copies are stored, so an interrupted redrive may repeat a job but never loses one.
+// Settles dead letters: a redrive copies them back to where they came from, and a discard does not.
+// Progress is committed after the copies are stored, so a crash may repeat a job but never loses one.
 
 import { ClusterError, isQueueHeader, type TopicId } from "@varve/model";
-import { decompressedBytesMax, redriveHeaders } from "@varve/record";
+import { decompressedBytesMax } from "@varve/record";
 import type { ClientContext } from "../client-context.ts";
 import type { ConsumerRecord } from "../consumer/consumer-record.ts";
 import { keyOf } from "../group-admin/partition-ranges.ts";
-import type { CallOptions } from "../options/call-options.ts";
 import { Producer } from "../producer/producer.ts";
 import type { ProducerRecord } from "../producer/producer-record.ts";
-import { DeadLetters, originOf } from "./dead-letters.ts";
-import type { QueueDetails } from "./describe.ts";
+import { consumerGroupHeader, markFor } from "../queue/redrive-mark.ts";
+import { withGrace } from "../retries/deadline.ts";
+import type { DeadLetterOptions, DeadLetterOwner } from "./dead-letter-owner.ts";
+import { batchesOf, isOutstanding, type LetterPartition, originOf, unsettledPartitions } from "./dead-letters.ts";
+import { OffsetSet } from "./offset-set.ts";
+import { type RedriveLock, withRedriveLock } from "./redrive-lock.ts";
 
-export interface RedriveOptions extends CallOptions {
-  /** Stops after this many jobs. The next redrive continues there. Default: no limit. */
+/** A position in the dead-letter topic, such as the `record` of a listed dead letter. */
+export interface LetterPosition {
+  readonly partition: number;
+  readonly offset: number;
+}
+
+export interface DiscardOptions extends DeadLetterOptions {
+  /** Stops after this many. The next call continues there. Default: no limit. */
   readonly limit?: number | undefined;
   /** Only counts. */
   readonly dryRun?: boolean | undefined;
+}
+
+export interface RedriveOptions extends DiscardOptions {
+  /** Only these. One that is not outstanding, perhaps because another caller was first, is not counted. */
+  readonly letters?: readonly LetterPosition[] | undefined;
   /**
    * Passes over dead letters from topics that the queue no longer reads, which otherwise stop the
    * redrive. They stay in the dead-letter topic, but no later redrive sees them.
@@ -36,76 +50,181 @@ export interface RedriveResult {
   readonly more: boolean;
 }
 
+export interface DiscardResult {
+  readonly deadLetterTopic: string;
+  readonly discarded: number;
+  /** `limit` stopped the call before the end. */
+  readonly more: boolean;
+}
+
+/** How long an aborted call waits for copies that it has sent, so that it can record them. */
+const graceMs = 5_000;
+
 export async function redrive(
   context: ClientContext,
-  queue: QueueDetails,
+  owner: DeadLetterOwner,
   options: RedriveOptions,
 ): Promise<RedriveResult> {
-  const { limit = Number.POSITIVE_INFINITY, dryRun = false, skipOrphans = false, signal } = options;
-  const { groupId } = queue;
-  // Headers are not proof of origin, so they must not direct the caller's writes to any other topic.
-  const topics = new Map(queue.partitions.map(({ topic, topicId }) => [topic, topicId]));
-  const partitions = new Set(queue.partitions.map(keyOf));
-  const letters = await DeadLetters.open(context, queue, signal);
-  // A job may have fitted its topic only compressed, or only without the headers that a redrive adds.
-  const producer = new Producer(
-    context,
-    { compression: "gzip", stopOnError: true },
-    () => {},
-    undefined,
-    decompressedBytesMax,
-  );
-  const result = { deadLetterTopic: letters.topic, redriven: 0, skipped: 0, orphans: 0, more: false };
+  const { count, ...result } = await new Settlement(context, owner, "redrive", options).run();
+  return { deadLetterTopic: owner.deadLetterTopic, redriven: count, ...result };
+}
 
-  /** @returns the first record that is left for a later redrive. */
-  async function copy(records: readonly ConsumerRecord[]): Promise<ConsumerRecord | undefined> {
-    for (const letter of records) {
-      const topic = originOf(letter, "topic") ?? "";
-      if (originOf(letter, "group") !== groupId) result.skipped += 1;
-      else if (result.redriven === limit || !(topics.has(topic) || skipOrphans)) return letter;
-      else if (!topics.has(topic)) result.orphans += 1;
-      else {
-        result.redriven += 1;
-        const partition = Number(originOf(letter, "partition"));
-        const job = {
-          ...jobOf(letter, topics.get(topic)!, groupId),
-          partition: partitions.has(keyOf({ topic, partition })) ? partition : undefined,
-        };
-        if (!dryRun && !producer.post(topic, job)) await producer.ready({ signal });
-      }
-    }
-    return undefined;
+export async function discard(
+  context: ClientContext,
+  owner: DeadLetterOwner,
+  options: Omit<RedriveOptions, "skipOrphans">,
+): Promise<DiscardResult> {
+  const { count, more } = await new Settlement(context, owner, "discard", options).run();
+  return { deadLetterTopic: owner.deadLetterTopic, discarded: count, more };
+}
+
+interface Tally {
+  count: number;
+  skipped: number;
+  orphans: number;
+  more: boolean;
+}
+
+/** One call's pass over the dead-letter topic. */
+class Settlement {
+  readonly #context: ClientContext;
+  readonly #owner: DeadLetterOwner;
+  readonly #action: "redrive" | "discard";
+  readonly #options: RedriveOptions;
+  /** By partition. Undefined chooses all. */
+  readonly #chosen: ReadonlyMap<number, OffsetSet> | undefined;
+  /** Headers are not proof of origin, so they must not direct the caller's writes to any other topic. */
+  readonly #topicIds: ReadonlyMap<string, TopicId>;
+  readonly #sources: ReadonlySet<string>;
+  readonly #tally: Tally = { count: 0, skipped: 0, orphans: 0, more: false };
+  #producer: Producer | undefined;
+
+  constructor(context: ClientContext, owner: DeadLetterOwner, action: "redrive" | "discard", options: RedriveOptions) {
+    this.#context = context;
+    this.#owner = owner;
+    this.#action = action;
+    this.#options = options;
+    this.#chosen = options.letters === undefined ? undefined : byPartition(options.letters, owner.deadLetterTopic);
+    this.#topicIds = new Map(owner.sources.map(({ topic, topicId }) => [topic, topicId]));
+    this.#sources = new Set(owner.sources.map(keyOf));
   }
 
-  try {
-    for await (const batch of letters.consumer.batches()) {
-      const left = await copy(batch.records);
-      if (!dryRun) {
-        await producer.flush({ signal });
-        await letters.commit(batch.partition, left?.offset ?? batch.nextOffset, signal);
-      }
-      if (left === undefined) continue;
-      if (result.redriven === limit) return { ...result, more: true };
-      throw orphanError(groupId, left);
+  async run(): Promise<Tally> {
+    const { dryRun, signal } = this.#options;
+    const read = () => unsettledPartitions(this.#context, this.#owner, signal);
+    const parts = await read();
+    try {
+      if (dryRun || parts.length === 0) await this.#settleAll(parts, undefined);
+      else await withRedriveLock(this.#context, this.#owner, signal, async (lock) => this.#settleAll(await read(), lock));
+      return this.#tally;
+    } finally {
+      await this.#producer?.close({ signal: AbortSignal.abort() }).catch(() => {});
     }
-    return result;
-  } finally {
-    letters.consumer.close();
-    await producer.close({ signal: AbortSignal.abort() }).catch(() => {});
+  }
+
+  async #settleAll(parts: readonly LetterPartition[], lock: RedriveLock | undefined): Promise<void> {
+    for (const part of parts) {
+      const end = this.#chosen === undefined ? part.end : (this.#chosen.get(part.partition)?.ranges.at(-1)?.[1] ?? 0);
+      if (!this.#tally.more) await this.#settle(part, Math.min(end, part.end), lock);
+    }
+  }
+
+  async #settle(part: LetterPartition, end: number, lock: RedriveLock | undefined): Promise<void> {
+    const { limit = Number.POSITIVE_INFINITY, skipOrphans = false } = this.#options;
+    const { groupId } = this.#owner;
+    const signal = lock?.signal ?? this.#options.signal;
+    const tally = this.#tally;
+    const chosen = this.#chosen?.get(part.partition);
+    // No letter from here to the current one stays outstanding. Settling all of that keeps the ranges few.
+    let gapStart = 0;
+    if (part.settled.floor >= end) return;
+    for await (const batch of batchesOf(this.#context, part, 0, part.settled, signal)) {
+      const taken: ConsumerRecord[] = [];
+      const before = part.settled.countAbsent(0, part.end);
+      let stop: ConsumerRecord | undefined;
+      for (const letter of batch.records) {
+        if (letter.offset >= end) break;
+        if (!isOutstanding(letter, groupId, part)) {
+          if (!part.settled.has(letter.offset)) tally.skipped += 1;
+          continue;
+        }
+        if (chosen?.has(letter.offset) === false) {
+          gapStart = letter.offset + 1;
+          continue;
+        }
+        const isOrphan = this.#action === "redrive" && !this.#topicIds.has(originOf(letter, "topic") ?? "");
+        stop = tally.count + taken.length === limit || (isOrphan && !skipOrphans) ? letter : undefined;
+        if (stop !== undefined) break;
+        if (isOrphan) tally.orphans += 1;
+        else taken.push(letter);
+        part.settled.add(gapStart, letter.offset + 1);
+      }
+      if (chosen === undefined) part.settled.add(0, stop?.offset ?? Math.min(batch.nextOffset, end));
+      if (lock !== undefined && part.settled.countAbsent(0, part.end) < before) {
+        const commit = lock.prepare(part);
+        await withGrace(this.#context.ports.clock, lock.signal, graceMs, "storing the progress", async (within) => {
+          if (this.#action === "redrive") await this.#copy(taken, within);
+          await commit(within);
+        });
+      }
+      tally.count += taken.length;
+      tally.more = stop !== undefined;
+      if (stop !== undefined && tally.count !== limit) throw orphanError(this.#owner, stop);
+      if (stop !== undefined || batch.nextOffset >= end) return;
+    }
+  }
+
+  async #copy(letters: readonly ConsumerRecord[], signal: AbortSignal): Promise<void> {
+    // A job may have fitted its topic only compressed, or only without the headers that a redrive adds.
+    const options = { compression: "gzip", stopOnError: true } as const;
+    this.#producer ??= new Producer(this.#context, options, () => {}, undefined, decompressedBytesMax);
+    for (const letter of letters) {
+      const topic = originOf(letter, "topic")!;
+      if (!this.#producer.post(topic, this.#jobOf(letter, topic))) await this.#producer.ready({ signal });
+    }
+    await this.#producer.flush({ signal });
+  }
+
+  /** A new job, due at once and without expiry, that the topic's other queues, groups and pipelines skip. */
+  #jobOf(letter: ConsumerRecord, topic: string): ProducerRecord {
+    const { key, value } = letter;
+    const partition = Number(originOf(letter, "partition"));
+    const kept = letter.headers
+      .filter(({ key: name }) => !isQueueHeader(name) && name !== consumerGroupHeader)
+      .map((header) => [header.key, header.value] as const);
+    return {
+      key,
+      value,
+      headers: [...kept, ...markFor(this.#owner, letter, this.#topicIds.get(topic)!)],
+      partition: this.#sources.has(keyOf({ topic, partition })) ? partition : undefined,
+    };
   }
 }
 
-/** A new job, due at once, that the topic's other queues, groups and pipelines skip. */
-function jobOf({ key, value, headers }: ConsumerRecord, topicId: TopicId, groupId: string): ProducerRecord {
-  const kept = headers
-    .filter((header) => !isQueueHeader(header.key))
-    .map((header) => [header.key, header.value] as const);
-  return { key, value, headers: [...kept, ...redriveHeaders({ key, value }, topicId, groupId)] };
+
+/** @throws {ClusterError} INVALID_CONFIG */
+function byPartition(letters: readonly LetterPosition[], deadLetterTopic: string): ReadonlyMap<number, OffsetSet> {
+  const invalid = (problem: string) =>
+    new ClusterError("INVALID_CONFIG", `${problem}; letters lists { partition, offset } in ${deadLetterTopic}`);
+  if (!Array.isArray(letters)) throw invalid("letters is not a list");
+  for (const [at, letter] of letters.entries()) {
+    if (![letter?.partition, letter?.offset].every((number) => Number.isSafeInteger(number) && number >= 0))
+      throw invalid(`letters[${at}] is not a position`);
+    // The position of the failed job would name some other dead letter.
+    if (letter.topic !== undefined && letter.topic !== deadLetterTopic)
+      throw invalid(`letters[${at}] is in topic ${letter.topic}`);
+  }
+  const sets = new Map<number, OffsetSet>();
+  for (const { partition, offset } of letters.toSorted((one, other) => one.offset - other.offset)) {
+    if (!sets.has(partition)) sets.set(partition, new OffsetSet());
+    sets.get(partition)!.add(offset, offset + 1);
+  }
+  return sets;
 }
 
-function orphanError(groupId: string, letter: ConsumerRecord): ClusterError {
+function orphanError({ kind, groupId }: DeadLetterOwner, letter: ConsumerRecord): ClusterError {
   const origin = JSON.stringify((originOf(letter, "topic") ?? "").slice(0, 255));
-  const problem = `offset ${letter.offset} of ${keyOf(letter)} came from topic ${origin}, which queue ${groupId} does not read or you may not see`;
+  const problem = `offset ${letter.offset} of ${keyOf(letter)} came from topic ${origin}, which ${kind} ${groupId} does not read or you may not see`;
   return new ClusterError(
     "UNKNOWN_TOPIC_OR_PARTITION",
     `${problem}; skipOrphans (--skip-orphans) passes over such dead letters`,

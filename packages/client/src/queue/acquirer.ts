@@ -301,6 +301,7 @@ export class Acquirer implements TurnTaker {
       lockMs,
       lockedAtMs,
       receivedAtMs,
+      brokerTimeMs: jobs.timeMs,
       jobBytes: 0,
       hasSuspects: isFocused && jobs.hasSuspects,
     };

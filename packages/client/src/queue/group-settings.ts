@@ -2,8 +2,11 @@
 
 import {
   ClusterError,
+  compileJobFilter,
+  type JobFilter,
   parseQueueConfig,
   type QueueConfigKey,
+  type QueueSettings,
   queueConfigTable,
   toFailure,
   topicNameProblem,
@@ -14,7 +17,7 @@ import { withDefaults } from "../options/options.ts";
 import type { Wait } from "../retries/wait-warnings.ts";
 import { isTransient } from "../routing/brokers.ts";
 import { DeadLetterTopic } from "../run/dead-letter-topic.ts";
-import type { WorkOptions } from "./work-options.ts";
+import type { RateLimit, WorkOptions } from "./work-options.ts";
 
 export type Settings = { readonly [Key in QueueConfigKey]?: string };
 
@@ -35,7 +38,7 @@ export class GroupSettings {
    * @throws {ClusterError} for invalid options.
    */
   constructor(context: ClientContext, topics: readonly string[], options: WorkOptions, newGroup: Settings) {
-    const { group, lockMs, orderBy, deadLetter, retry = {} } = options;
+    const { group, lockMs, orderBy, deadLetter, deadLetterExpired, rateLimit, filter, retry = {} } = options;
     this.#context = context;
     this.#topics = topics;
     this.#group = group;
@@ -45,14 +48,22 @@ export class GroupSettings {
     checkChoice("orderBy", orderBy, queueConfigTable["share.order"].choices);
     const numbers = [
       ["lockMs", "share.record.lock.duration.ms", lockMs],
-      ["attempts", "share.delivery.count.limit", retry.attempts],
       ["backoffMs", "share.retry.backoff.ms", retry.backoffMs],
       ["backoffMsMax", "share.retry.backoff.max.ms", retry.backoffMsMax],
+      ["deduplicationWindowMs", "share.deduplication.window.ms", options.deduplicationWindowMs],
+      ["resultRetentionMs", "share.result.retention.ms", options.resultRetentionMs],
     ] as const;
-    for (const [name, key, value] of numbers) {
-      if (value !== undefined)
-        this.#given.set(key, String(withDefaults({ [name]: queueConfigTable[key] }, { [name]: value })[name]));
-    }
+    for (const [name, key, value] of numbers) if (value !== undefined) this.#given.set(key, textOf(name, key, value));
+    const { attempts } = retry;
+    const attemptsKey = "share.delivery.count.limit";
+    if (attempts !== undefined)
+      this.#given.set(attemptsKey, attempts === Infinity ? "-1" : textOf("attempts", attemptsKey, attempts));
+    if (rateLimit !== undefined)
+      for (const [key, text] of rateLimitSettings(rateLimit)) this.#given.set(key, text);
+    if (filter !== undefined) this.#given.set("share.filter", filterText(filter));
+    if (deadLetterExpired !== undefined && typeof deadLetterExpired !== "boolean")
+      throw new ClusterError("INVALID_CONFIG", "deadLetterExpired must be true or false");
+    if (deadLetterExpired !== undefined) this.#given.set("share.expired.dead.letter", String(deadLetterExpired));
     if (orderBy !== undefined) this.#given.set("share.order", orderBy);
     if (deadLetter !== undefined)
       this.#given.set(deadLetterKey, deadLetter === false ? "" : this.#deadLetterTopic(deadLetter).name);
@@ -89,7 +100,7 @@ export class GroupSettings {
     } catch (error) {
       const { code, message } = toFailure(error);
       if (isTransient(error)) wait?.retrying({ code, message });
-      if (!code.endsWith("_AUTHORIZATION_FAILED")) throw error;
+      if (!code.endsWith("_AUTHORIZATION_FAILED")) throw explainOlderBroker(error);
       const settings = [...set].map(([key, text]) => `${key}=${text}`).join(", ");
       throw new ClusterError(
         code,
@@ -120,4 +131,40 @@ export class GroupSettings {
     const advice = `name one in the queue setting ${deadLetterKey} (the SDK's deadLetter option)`;
     throw new ClusterError("INVALID_CONFIG", `${JSON.stringify(name)} cannot name a dead-letter topic; ${advice}`);
   }
+}
+
+/** @throws {ClusterError} INVALID_CONFIG */
+export function rateLimitSettings(limit: RateLimit | false): [QueueConfigKey, string][] {
+  if (limit === false) return [["share.rate.limit.jobs", "-1"]];
+  const { jobs, intervalMs = queueConfigTable["share.rate.limit.interval.ms"].default, ...others } = limit ?? {};
+  if (jobs === undefined || Object.keys(others).length > 0)
+    throw new ClusterError("INVALID_CONFIG", "a rate limit is { jobs, intervalMs }, such as { jobs: 10 }, or false");
+  return [
+    ["share.rate.limit.jobs", textOf("rateLimit.jobs", "share.rate.limit.jobs", jobs)],
+    ["share.rate.limit.interval.ms", textOf("rateLimit.intervalMs", "share.rate.limit.interval.ms", intervalMs)],
+  ];
+}
+
+/** A released broker calls the newer settings unknown, and says so only in its message. */
+export function explainOlderBroker(error: unknown): unknown {
+  const key = error instanceof ClusterError && /"([a-z.]+)" is not a queue setting/.exec(error.message)?.[1];
+  if (!key || !Object.hasOwn(queueConfigTable, key)) return error;
+  return new ClusterError("UNSUPPORTED_VERSION", `the cluster is too old for ${key}; upgrade every node`, {
+    cause: error,
+  });
+}
+
+type NumberKey = { [Key in QueueConfigKey]: QueueSettings[Key] extends number ? Key : never }[QueueConfigKey];
+
+/** The -1 of a setting has another spelling as an option. */
+function textOf(name: string, key: NumberKey, value: number): string {
+  const { min, ...bounds } = queueConfigTable[key];
+  return String(withDefaults({ [name]: { ...bounds, min: min < 0 ? 1 : min } }, { [name]: value })[name]);
+}
+
+function filterText(filter: JobFilter | false): string {
+  if (filter === false) return "";
+  const text = JSON.stringify(filter) ?? "null";
+  compileJobFilter(text);
+  return text;
 }

@@ -1,6 +1,7 @@
 // The public names of queues.
 
-export type { DelayOptions } from "./delay.ts";
+export type { JobFilter } from "@varve/model";
+export type { DelayOptions, JobOptions } from "./job-options.ts";
 export { AckError, Job, type ReleaseOptions } from "./job.ts";
 export { requestBounds } from "./request-protocol.ts";
 export type { Reply, RequestContext, RequestHandler, ServeOptions } from "./request-server.ts";
@@ -8,6 +9,7 @@ export { RemoteError, type RequestOptions } from "./requester.ts";
 export {
   type JobHandler,
   type JobRetryOptions,
+  type RateLimit,
   type JobStream,
   type QueueRun,
   type WorkControls,

@@ -5,7 +5,8 @@ import { ClusterError, deadLetterCauseLengthMax, type ErrorCode, type Offset, to
 import { ConsumerRecord } from "../consumer/consumer-record.ts";
 import { describeFailure } from "../errors/describe-failure.ts";
 import type { DeliveryOutcome } from "../errors/errors.ts";
-import { checkDelayMs } from "./delay.ts";
+import { expiryOf, idOf, priorityOf } from "./job-fields.ts";
+import { checkDelayMs } from "./job-options.ts";
 
 export const accept: JobAction = { kind: "accept" };
 
@@ -41,6 +42,20 @@ export class Job extends ConsumerRecord {
     );
     this.deliveryCount = lock.deliveryCount;
     this.#lock = lock;
+  }
+
+  /** The `jobId` that it was sent with. */
+  get id(): string | undefined {
+    return idOf(this);
+  }
+
+  get priority(): number {
+    return priorityOf(this);
+  }
+
+  /** Milliseconds since the Unix epoch. The job is not delivered again from then on, but a running one goes on. */
+  get expiresAt(): number | undefined {
+    return expiryOf(this);
   }
 
   /** Aborts when the lock is lost or may have expired, the worker fails, or `processingTimeoutMs` passes. */

@@ -4,6 +4,7 @@ import type { JobAction } from "@varve/api";
 import type { Offset } from "@varve/model";
 import type { ConsumerRecord } from "../consumer/consumer-record.ts";
 import { type AckError, Job, type JobLock } from "./job.ts";
+import { expiryOf } from "./job-fields.ts";
 import type { QueuePartition } from "./queue-partitions.ts";
 
 /** The rest of a lock's duration allows for clock drift and late timers. */
@@ -28,6 +29,8 @@ export interface Grant {
   /** The locks started no earlier (monotonic). */
   readonly lockedAtMs: number;
   readonly receivedAtMs: number;
+  /** The broker's Unix time at `lockedAtMs`, or later. Undefined if the broker does not enforce expiry. */
+  readonly brokerTimeMs: number | undefined;
   /** The average size of a job, known once all are decoded. */
   jobBytes: number;
   /** The jobs may include one that has killed workers. */
@@ -38,6 +41,8 @@ export class Lease implements JobLock {
   readonly offset: Offset;
   readonly grant: Grant;
   readonly deliveryCount: number;
+  /** Monotonic. It follows the broker's clock, so this machine's may be wrong. */
+  readonly expiresAtMs: number;
   state: "prefetched" | "running" | "finished" = "prefetched";
   /** The lock started, or was last renewed, no earlier (monotonic). */
   lockedAtMs: number;
@@ -67,6 +72,8 @@ export class Lease implements JobLock {
     this.deliveryCount = deliveryCount;
     this.lockedAtMs = grant.lockedAtMs;
     this.offset = record.offset;
+    const leftMs = (expiryOf(record) ?? Number.NaN) - (grant.brokerTimeMs ?? Number.NaN);
+    this.expiresAtMs = Number.isNaN(leftMs) ? Number.POSITIVE_INFINITY : grant.lockedAtMs + leftMs;
     this.#job = new Job(record, this);
   }
 

@@ -71,13 +71,13 @@ export class Leases implements LeaseOwner {
     this.#schedule(lease);
   }
 
-  /** @returns false, and acknowledges the job, if its lock may have expired or this worker has just done it. */
+  /** @returns false, and acknowledges the job, if it or its lock may have expired, or this worker has just done it. */
   start(lease: Lease, nowMs: number): boolean {
     if (this.#lateAccepts.size > 0 && this.#isDone(lease, nowMs)) {
       this.finish(lease, { kind: "accept" }, () => {});
       return false;
     }
-    if (lease.isAborted || nowMs >= lease.trustedUntilMs) {
+    if (lease.isAborted || nowMs >= lease.trustedUntilMs || nowMs >= lease.expiresAtMs) {
       this.giveBack(lease);
       return false;
     }

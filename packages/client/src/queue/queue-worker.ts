@@ -265,7 +265,7 @@ export class QueueWorker {
   }
 }
 
-function topicNames(topics: string | readonly string[]): readonly string[] {
+export function topicNames(topics: string | readonly string[]): readonly string[] {
   const names = [...new Set([topics].flat())];
   if (names.length === 0 || names.some((name) => typeof name !== "string"))
     throw new ClusterError("INVALID_CONFIG", "a queue worker needs a topic name, or a list of them");

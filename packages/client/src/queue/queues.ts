@@ -2,7 +2,10 @@
 
 import { ClusterError, validateTopicName } from "@varve/model";
 import type { ClientContext } from "../client-context.ts";
-import { Delays } from "./delay.ts";
+import type { ProducerRecord } from "../producer/producer-record.ts";
+import { JobChecks } from "./job-checks.ts";
+import { hasJobFields, hasJobOptions, type JobOptions, prepareJobs } from "./job-options.ts";
+import type { CallOptions } from "../options/call-options.ts";
 import { newWorkGroup, type Settings } from "./group-settings.ts";
 import { runHandlers } from "./handler-lanes.ts";
 import { JobLoop, loopConcurrency } from "./job-loop.ts";
@@ -23,17 +26,26 @@ const serveConcurrency = 16;
 
 export class Queues {
   readonly workers: Set<QueueWorker> = new Set();
-  readonly delays: Delays;
   readonly requester: Requester;
   readonly #context: ClientContext;
   readonly #send: Send;
+  readonly #checks: JobChecks;
   readonly #turns = new SuspectTurns();
 
   constructor(context: ClientContext, send: Send) {
     this.#context = context;
     this.#send = send;
-    this.delays = new Delays(context);
+    this.#checks = new JobChecks(context);
     this.requester = new Requester(context, send);
+  }
+
+  /** @returns a copy of the record with its job options as headers. @throws as `prepareJobs` and `JobChecks.check` */
+  async prepare(topic: string, record: ProducerRecord, options: JobOptions & CallOptions): Promise<ProducerRecord> {
+    if (!hasJobOptions(options) && !hasJobFields(record))
+      throw new ClusterError("INVALID_CONFIG", "give either delayMs or deliverAt, or another job option");
+    const jobs = prepareJobs(this.#context, [record], options);
+    await this.#checks.check(topic, jobs, options.signal);
+    return jobs[0]!.record;
   }
 
   /** @throws {ClusterError} for invalid options. */

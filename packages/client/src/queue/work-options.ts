@@ -1,5 +1,6 @@
 // The public types of `varve.work`, and the defaults and bounds of its numeric options.
 
+import type { JobFilter } from "@varve/model";
 import type { CallOptions } from "../options/call-options.ts";
 import type { BoundsTable } from "../options/options.ts";
 import type { Job } from "./job.ts";
@@ -26,7 +27,7 @@ workBounds satisfies BoundsTable;
 export interface JobRetryOptions {
   /**
    * Attempts at one job, including the first. A delivery that a shutdown or another job cut short
-   * is none. Default 5.
+   * is none. `Infinity` is no limit. Default 5.
    */
   readonly attempts?: number | undefined;
   /** Delay before the first retry; it doubles each time. Default 1,000 for a new group. */
@@ -35,8 +36,15 @@ export interface JobRetryOptions {
   readonly backoffMsMax?: number | undefined;
 }
 
+/** At most `jobs` deliveries in any `intervalMs`, for all workers of a queue together. */
+export interface RateLimit {
+  readonly jobs: number;
+  /** Default 1,000. */
+  readonly intervalMs?: number | undefined;
+}
+
 /**
- * `lockMs`, `orderBy`, `retry` and `deadLetter` are stored with the group, and an omitted one keeps
+ * The options from `lockMs` to `resultRetentionMs` are stored with the group, and an omitted one keeps
  * its stored value. The ranges of the other numeric options are in `workBounds`.
  */
 export interface WorkOptions {
@@ -55,6 +63,16 @@ export interface WorkOptions {
   readonly retry?: JobRetryOptions | undefined;
   /** The topic for jobs that are rejected or out of attempts, or false to drop them. Default `dlq.<group>`. */
   readonly deadLetter?: string | false | undefined;
+  /** Whether expired jobs are dead-lettered. Default false: they are only counted. */
+  readonly deadLetterExpired?: boolean | undefined;
+  /** False removes the limit. */
+  readonly rateLimit?: RateLimit | false | undefined;
+  /** Records that it rejects are no jobs of this queue. False removes the filter. */
+  readonly filter?: JobFilter | false | undefined;
+  /** A job is skipped if one with its id was sent less than this long before it. Default 300,000. */
+  readonly deduplicationWindowMs?: number | undefined;
+  /** How long the result of a job with `keepResult` is kept. Default 3,600,000. */
+  readonly resultRetentionMs?: number | undefined;
   /** Aborts the jobs' signals and closes the worker, which then throws the signal's reason. */
   readonly signal?: AbortSignal | undefined;
   /**

@@ -2,7 +2,7 @@
 // that a failed attempt can discard.
 
 import { copyOf, headerFields, type ProducerRecord } from "../producer/producer-record.ts";
-import type { DelayOptions } from "../queue/delay.ts";
+import type { JobOptions } from "../queue/job-options.ts";
 import type { Tracing } from "../telemetry/tracing.ts";
 import type { OpenTransaction } from "./open-transaction.ts";
 import type { PipelineTransaction } from "./options.ts";
@@ -60,7 +60,7 @@ export class StagedOutput {
   #send(
     topic: string,
     records: ProducerRecord | readonly ProducerRecord[],
-    options: DelayOptions | undefined,
+    options: JobOptions | undefined,
   ): Promise<void> {
     if (this.#state === "discarded") return hasSpace;
     if (this.#state === "staging") {
@@ -74,7 +74,7 @@ export class StagedOutput {
   #stage(
     topic: string,
     records: ProducerRecord | readonly ProducerRecord[],
-    options: DelayOptions | undefined,
+    options: JobOptions | undefined,
   ): boolean {
     const copies: ProducerRecord[] = [];
     try {

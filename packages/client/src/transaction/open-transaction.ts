@@ -5,7 +5,7 @@ import { producerBounds } from "../options/options.ts";
 import type { Receipt, Settled } from "../producer/pending-batch.ts";
 import type { Producer } from "../producer/producer.ts";
 import type { ProducerRecord } from "../producer/producer-record.ts";
-import type { DelayOptions } from "../queue/delay.ts";
+import type { JobOptions } from "../queue/job-options.ts";
 import type { Transaction } from "./options.ts";
 import type { TransactionalId } from "./transactional-id.ts";
 
@@ -35,17 +35,17 @@ export class OpenTransaction implements Transaction {
     return this.#producer.bufferedBytes < producerBounds.bufferBytes.default;
   }
 
-  send(topic: string, record: ProducerRecord, options?: DelayOptions): Promise<Receipt>;
-  send(topic: string, records: readonly ProducerRecord[], options?: DelayOptions): Promise<readonly Receipt[]>;
+  send(topic: string, record: ProducerRecord, options?: JobOptions): Promise<Receipt>;
+  send(topic: string, records: readonly ProducerRecord[], options?: JobOptions): Promise<readonly Receipt[]>;
   send(
     topic: string,
     records: ProducerRecord | readonly ProducerRecord[],
-    options?: DelayOptions,
+    options?: JobOptions,
   ): Promise<Receipt | readonly Receipt[]>;
   send(
     topic: string,
     records: ProducerRecord | readonly ProducerRecord[],
-    options?: DelayOptions,
+    options?: JobOptions,
   ): Promise<Receipt | readonly Receipt[]> {
     if (this.#state !== "open") return this.#rejected();
     const producer = this.#producer;
@@ -53,7 +53,7 @@ export class OpenTransaction implements Transaction {
     if (!Array.isArray(records) || records.length > 0) this.#id.markUsed();
     this.#unsettledSends += 1;
     const sent: Promise<Receipt | readonly Receipt[]> = Array.isArray(records)
-      ? Promise.all(Array.from(records, (record) => producer.send(topic, record, options)))
+      ? producer.sendAll(topic, records, options)
       : producer.send(topic, records as ProducerRecord, options);
     // The transaction reports a failure, so the caller may ignore the promise.
     sent.then(this.#sendSettled, this.#sendFailed);

@@ -6,7 +6,7 @@ import type { GroupOptions, Subscription } from "../group/group-options.ts";
 import { type BoundsTable, consumerBounds, groupBounds } from "../options/options.ts";
 import type { Receipt, Settled } from "../producer/pending-batch.ts";
 import type { ProducerRecord } from "../producer/producer-record.ts";
-import type { DelayOptions } from "../queue/delay.ts";
+import type { JobOptions } from "../queue/job-options.ts";
 import type { FailureOptions, GroupRun } from "../run/run-options.ts";
 
 /** An open transaction. Any record that fails aborts it, whether or not the caller awaits the failure. */
@@ -17,12 +17,12 @@ export interface Transaction {
    * Resolves when the records are stored, though not yet committed. The commit waits for every send.
    * @throws as `Producer.send`; the cause of an earlier failure; INVALID_TXN_STATE after the end.
    */
-  send(topic: string, record: ProducerRecord, options?: DelayOptions): Promise<Receipt>;
-  send(topic: string, records: readonly ProducerRecord[], options?: DelayOptions): Promise<readonly Receipt[]>;
+  send(topic: string, record: ProducerRecord, options?: JobOptions): Promise<Receipt>;
+  send(topic: string, records: readonly ProducerRecord[], options?: JobOptions): Promise<readonly Receipt[]>;
   send(
     topic: string,
     records: ProducerRecord | readonly ProducerRecord[],
-    options?: DelayOptions,
+    options?: JobOptions,
   ): Promise<Receipt | readonly Receipt[]>;
   /**
    * As `Producer.post`: buffers a record without creating a promise.
@@ -57,7 +57,7 @@ export interface PipelineTransaction {
    * Buffers the records, and resolves when the buffer has space for more. It does not wait for an
    * ack, which would cost a round trip for each input record; the commit does.
    */
-  send(topic: string, records: ProducerRecord | readonly ProducerRecord[], options?: DelayOptions): Promise<void>;
+  send(topic: string, records: ProducerRecord | readonly ProducerRecord[], options?: JobOptions): Promise<void>;
 }
 
 /** Called for one record at a time, and again for the records of an aborted transaction. */

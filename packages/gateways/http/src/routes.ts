@@ -4,6 +4,7 @@ import type { App, AppContext } from "./context.ts";
 import { balanceRoutes } from "./routes/balance.ts";
 import { clusterRoutes } from "./routes/cluster.ts";
 import { consoleRoutes } from "./routes/console.ts";
+import { deadLetterRoutes } from "./routes/dead-letters.ts";
 import { diffRoute } from "./routes/diff.ts";
 import { groupRoutes } from "./routes/groups.ts";
 import { produceRoute } from "./routes/produce.ts";
@@ -36,6 +37,7 @@ export const routeModules: readonly RouteModule[] = [
   seekRoute,
   queueRoutes,
   queueJobRoutes,
+  deadLetterRoutes,
   workerRoutes,
   transactionRoutes,
   replayRoutes,

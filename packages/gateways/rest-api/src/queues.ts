@@ -1,5 +1,6 @@
 // Queues and their jobs, as an operator sees them.
 
+import { topicName } from "./names.ts";
 import { recordRef } from "./records.ts";
 import { array, boolean, integer, nullable, object, type Static, text } from "./schema.ts";
 
@@ -15,6 +16,11 @@ const summary = {
   topics: array(text()),
   deadLetterTopic: nullable(text()),
   ...figures,
+  isPaused: boolean(),
+  deadLetters: nullable(integer("Those that are neither redriven nor discarded. Null if unknown.")),
+  isDeadLettersExact: boolean("If false, deadLetters is an upper bound."),
+  accepted: nullable(integer("Jobs since the queue began. This and the next are null if they are unknown.")),
+  failed: nullable(integer("Deliveries that have failed since the queue began.")),
 };
 
 export type QueueRow = Static<typeof queueRowSchema>;
@@ -23,9 +29,17 @@ export const queueRowSchema = object(summary);
 export type Queue = Static<typeof queueSchema>;
 export const queueSchema = object({
   ...summary,
-  deadLettered: integer("This and the next two count jobs since the queue began, in the partitions that gave figures."),
+  deadLettered: integer(
+    "This and the next seven count jobs since the queue began, in the partitions that gave figures.",
+  ),
   dropped: integer("Failed jobs that had no dead-letter topic to go to."),
   removed: integer("Unfinished jobs whose records were deleted, compacted or lost."),
+  cancelled: integer(),
+  purged: integer("By a purge with states."),
+  expired: integer(),
+  deduplicated: integer("Skipped because another job had their id."),
+  filtered: integer("Skipped by the queue's filter."),
+  rateLimit: nullable(object({ jobs: integer(), intervalMs: integer() })),
   problems: array(object({ kind: text(), what: text(), next: text("What to do about it.") })),
   members: array(object({ memberId: text(), clientId: text(), clientHost: text(), topics: array(text()) })),
   partitions: array(
@@ -39,15 +53,53 @@ export const queueSchema = object({
   ),
 });
 
+export const deadLetterTopicName = {
+  ...topicName,
+  description: "For a consumer group, unless it is dlq.<group> or an earlier redrive has named it.",
+};
+export const offsetNumber = integer(undefined, { minimum: 0, maximum: Number.MAX_SAFE_INTEGER });
+
+export const jobStates = ["ready", "locked", "delayed", "blocked", "dead"] as const;
+export const jobPositionSchema = object({ topic: text(), partition: integer(), offset: integer() });
+
 export type Job = Static<typeof jobSchema>;
 export const jobSchema = object({
   state: text("blocked waits for an earlier job with its key; dead waits for its dead letter to be stored.", {
-    enum: ["ready", "locked", "delayed", "blocked", "dead", "dead-lettered"],
+    enum: [...jobStates, "dead-lettered"],
   }),
   deliveryCount: integer(),
   dueTimeMs: nullable(integer("When a delayed job is due.")),
   error: nullable(text("Why a dead letter's last delivery failed.")),
+  stack: nullable(text("That error's name, stack and causes.")),
+  origin: nullable({ ...jobPositionSchema, description: "Where a dead letter's job was." }),
+  id: nullable(text()),
+  priority: integer(),
+  expiresAtMs: nullable(integer()),
   record: recordRef,
+});
+
+export type JobPage = Static<typeof jobPageSchema>;
+export const jobPageSchema = object({ next: nullable(text("Null on the last page.")), jobs: array(jobSchema) });
+
+export type DeadLetterCount = Static<typeof deadLetterCountSchema>;
+export const deadLetterCountSchema = object({
+  count: integer("Dead letters that are neither redriven nor discarded."),
+  isExact: boolean("If false, the count is an upper bound."),
+});
+
+export type JobChange = Static<typeof jobChangeSchema>;
+export const jobChangeSchema = object({
+  changed: boolean(),
+  outcome: text("What was done, or else the job's state.", {
+    enum: ["cancelled", "promoted", "redriven", "discarded", ...jobStates, "dead-lettered", "finished"],
+  }),
+});
+
+export type Discard = Static<typeof discardSchema>;
+export const discardSchema = object({
+  deadLetterTopic: text(),
+  discarded: integer(),
+  more: boolean("The limit stopped the request. The next one continues there."),
 });
 
 export type Redrive = Static<typeof redriveSchema>;

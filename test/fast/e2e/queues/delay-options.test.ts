@@ -39,9 +39,9 @@ test.each<[string, (varve: Varve, options: DelayOptions) => Promise<unknown>]>([
   }),
 );
 
-test("a delay beyond the retention fails a producer's send and a transaction", () =>
+test("a delay beyond a year fails a producer's send and a transaction", () =>
   scenario({}, async ({ varve, read }) => {
-    const options = { delayMs: 30 * 86_400_000 };
+    const options = { delayMs: 400 * 86_400_000 };
     await expect(varve.producer().send("jobs", record, options)).rejects.toThrow("raise the retention");
     await expect(varve.transaction((tx) => void tx.send("jobs", record, options))).rejects.toThrow(
       "raise the retention",

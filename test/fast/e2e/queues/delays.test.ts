@@ -20,9 +20,9 @@ test("a delayed job waits for its time and does not block later ones", () =>
     expect(jobs[3]!.header("trace")).toBe("t1");
   }));
 
-test("a delay beyond the retention is rejected before sending", () =>
+test("a delay beyond a strict retention is rejected before sending", () =>
   scenario({}, async ({ varve, read }) => {
-    await varve.admin.alterConfigs("jobs", { set: { "retention.ms": 60_000 } });
+    await varve.admin.alterConfigs("jobs", { set: { "retention.ms": 60_000, "retention.strict": true } });
     const { timestamp } = await varve.send("jobs", { value: "fits" }, { delayMs: 59_000 });
     await expect(varve.send("jobs", { value: "late" }, { delayMs: 61_000 })).rejects.toThrow("retention.ms=60000");
     await expect(

@@ -16,6 +16,7 @@ interface Job {
 /**
  * Sends as many of the first jobs as the caller's share of the memory allows.
  * @param countMin fails instead of sending fewer.
+ * @param members precede `jobs` in the response.
  * @returns how many it sent.
  * @throws {ClusterError} if it sent none.
  */
@@ -25,6 +26,7 @@ export function sendJobs(
   jobs: readonly Job[],
   values: ValueFormat,
   countMin: number,
+  members: object = {},
 ): number {
   const { signal, holder } = reply.request.caller;
   signal.throwIfAborted();
@@ -40,6 +42,7 @@ export function sendJobs(
   } catch (error) {
     if (lines.length < countMin) throw error;
   }
-  void reply.type("application/json; charset=utf-8").send(Buffer.from(`{"jobs":[${lines.join(",\n")}]}\n`));
+  const start = JSON.stringify({ ...members, jobs: [] }).slice(0, -2);
+  void reply.type("application/json; charset=utf-8").send(Buffer.from(`${start}${lines.join(",\n")}]}\n`));
   return lines.length;
 }

@@ -10,7 +10,9 @@ export const listMeasureMs = 2_000;
 export const jobsPerRequestMax = 100;
 /** How long a take may wait for a job. */
 export const takeWaitMsMax = 30_000;
-/** Dead letters that one request redrives. */
+/** Dead letters that one request can choose by position. */
+export const chosenLettersMax = 1_000;
+/** Dead letters that one request redrives or discards. */
 export const redriveJobsMax = 100_000;
 
 /** Diffs that run at a time on a node. Redrives have the same limit. Both have a reserve; see `poolReserveShare`. */

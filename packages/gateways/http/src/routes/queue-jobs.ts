@@ -1,118 +1,117 @@
-// An operator's view of a queue's jobs: peek at them and at the dead letters, redrive and purge.
+// An operator's view of a queue's jobs: list them and the dead letters in pages, and purge.
 
+import type { JobList, PeekedJob } from "@varve/client";
 import { pageBytesMax } from "@varve/gateway";
 import {
   array,
-  boolean,
+  deadLetterCountSchema,
+  deadLetterTopicName,
   integer,
-  jobSchema,
+  jobPageSchema,
+  jobStates,
   object,
   partitionNumbers,
   queueParams,
-  redriveSchema,
   responses,
+  type Static,
   serialized,
   text,
   topicNames,
   valueFormat,
 } from "@varve/rest-api";
+import type { FastifyReply } from "fastify";
 import { sendJobs } from "../admin/job-list.ts";
-import { jobsPerRequestMax, redriveJobsMax } from "../admin/limits.ts";
-import { LongRequests } from "../admin/long-requests.ts";
-import { requirePermission } from "../admin/permissions.ts";
+import { jobsPerRequestMax } from "../admin/limits.ts";
 import type { App, AppContext } from "../context.ts";
 import { ReadSlots } from "../records/read-slots.ts";
 
 const tags = ["queues"];
-const peekQuery = object(
-  {},
-  {
-    limit: integer("Large records leave fewer.", { default: 10, minimum: 1, maximum: jobsPerRequestMax }),
-    topic: topicNames,
-    partition: partitionNumbers,
-    values: valueFormat,
-  },
-);
-const peeked = serialized(object({ jobs: array(jobSchema) }));
-const peeks = [
-  {
-    path: "jobs",
-    deadLetters: false,
-    operationId: "peekJobs",
-    summary: "Show the first unfinished jobs without locking them",
-  },
-  {
-    path: "dead-letters",
-    deadLetters: true,
-    operationId: "peekDeadLetters",
-    summary: "Show the first dead letters that await a redrive",
-  },
-];
+const states = { ...array(text(undefined, { enum: jobStates }), "Default: all."), minItems: 1, maxItems: 5 };
+const pageFields = {
+  limit: integer("Large records leave fewer.", { default: 10, minimum: 1, maximum: jobsPerRequestMax }),
+  after: text("The `next` of the previous page.", { maxLength: 300 }),
+  topic: topicNames,
+  partition: partitionNumbers,
+  values: valueFormat,
+};
+const pageQuery = object({}, pageFields);
+const page = { tags, params: queueParams, response: responses({ 200: serialized(jobPageSchema) }) };
 
 export function queueJobRoutes(app: App, { memory }: AppContext): void {
   const slots = new ReadSlots();
-  const redrives = new LongRequests("redrive", "Its progress is kept. Send the request again, with a lower limit.");
+  const sendPage = (reply: FastifyReply, { jobs, next }: JobList, { values }: Static<typeof pageQuery>) => {
+    sendJobs(reply, memory, jobs.map(toJob), values, jobs.length, { next: next ?? null });
+    return reply;
+  };
 
-  for (const { path, deadLetters, ...about } of peeks) {
-    app.get(
-      `/v1/queues/:queue/${path}`,
-      { schema: { ...about, tags, params: queueParams, querystring: peekQuery, response: responses({ 200: peeked }) } },
-      async ({ caller, params, query }, reply) => {
-        const { admin } = await caller.client();
-        const options = {
-          deadLetters,
-          limit: query.limit,
-          maxBytes: pageBytesMax,
-          topics: query.topic,
-          partitions: query.partition,
-        };
-        const found = await slots.run(caller, (signal) => admin.queues.peek(params.queue, { ...options, signal }));
-        const jobs = found.map((job) => ({ ...job, dueTimeMs: job.dueTimeMs ?? null, error: job.error ?? null }));
-        sendJobs(reply, memory, jobs, query.values, jobs.length);
-        return reply;
-      },
-    );
-  }
-
-  app.post(
-    "/v1/queues/:queue/redrive",
+  app.get(
+    "/v1/queues/:queue/jobs",
     {
       schema: {
-        operationId: "redriveQueue",
-        summary: "Put dead letters back as new jobs",
-        tags,
-        params: queueParams,
-        body: object(
-          {},
-          {
-            limit: integer(undefined, { default: redriveJobsMax, minimum: 1, maximum: redriveJobsMax }),
-            dryRun: boolean("Only counts."),
-            skipOrphans: boolean("Passes over dead letters from topics that the queue no longer reads."),
-          },
-        ),
-        response: responses({ 200: redriveSchema }),
+        operationId: "peekJobs",
+        summary: "List unfinished jobs by partition and offset, without locking them",
+        querystring: object({}, { state: states, ...pageFields }),
+        ...page,
       },
     },
-    async ({ caller, params, body }) => {
-      // The brokers would deny the commit of the progress only after the jobs are copied.
-      if (!body.dryRun) requirePermission(caller, "read", { type: "group", name: `${params.queue}.redrive` });
-      const { admin } = await caller.client();
-      return redrives.run(caller, (signal) => admin.queues.redrive(params.queue, { ...body, signal }));
+    async ({ caller, params, query }, reply) => {
+      const { queues } = (await caller.client()).admin;
+      const options = { ...optionsOf(query), states: query.state };
+      const found = await slots.run(caller, (signal) => queues.jobs(params.queue, { ...options, signal }));
+      return sendPage(reply, found, query);
     },
   );
 
+  app.get(
+    "/v1/queues/:queue/dead-letters",
+    {
+      schema: {
+        operationId: "peekDeadLetters",
+        summary: "List the dead letters of a queue or a consumer group that are neither redriven nor discarded",
+        querystring: object({}, { ...pageFields, deadLetterTopic: deadLetterTopicName }),
+        ...page,
+      },
+    },
+    async ({ caller, params, query }, reply) => {
+      const { queues } = (await caller.client()).admin;
+      const options = { ...optionsOf(query), deadLetterTopic: query.deadLetterTopic };
+      const found = await slots.run(caller, (signal) => queues.deadLetters(params.queue, { ...options, signal }));
+      return sendPage(reply, found, query);
+    },
+  );
+
+  app.get(
+    "/v1/queues/:queue/dead-letters/count",
+    {
+      schema: {
+        operationId: "countDeadLetters",
+        summary: "Count the dead letters of a queue or a consumer group that are neither redriven nor discarded",
+        tags,
+        params: queueParams,
+        querystring: object({}, { deadLetterTopic: deadLetterTopicName }),
+        response: responses({ 200: deadLetterCountSchema }),
+      },
+    },
+    async ({ caller, params, query }) => {
+      const { queues } = (await caller.client()).admin;
+      return slots.run(caller, (signal) => queues.countDeadLetters(params.queue, { ...query, signal }));
+    },
+  );
+
+  const purged = object(
+    { topic: text(), partition: integer(), startOffset: integer() },
+    { purged: integer("With states, how many jobs were dropped.") },
+  );
   app.post(
     "/v1/queues/:queue/purge",
     {
       schema: {
         operationId: "purgeQueue",
-        summary: "Drop all unfinished jobs; their records stay in the topics",
+        summary: "Drop the unfinished jobs in some states, or all; their records stay in the topics",
         tags,
         params: queueParams,
-        body: object({}, { topics: topicNames, partitions: partitionNumbers }),
-        response: responses({
-          200: object({ partitions: array(object({ topic: text(), partition: integer(), startOffset: integer() })) }),
-        }),
+        body: object({}, { states, topics: topicNames, partitions: partitionNumbers }),
+        response: responses({ 200: object({ partitions: array(purged) }) }),
       },
     },
     async ({ caller, params, body }) => {
@@ -120,4 +119,13 @@ export function queueJobRoutes(app: App, { memory }: AppContext): void {
       return { partitions: await admin.queues.purge(params.queue, { ...body, signal: caller.signal }) };
     },
   );
+}
+
+function optionsOf({ limit, after, topic, partition }: Static<typeof pageQuery>) {
+  return { limit, after: after || undefined, maxBytes: pageBytesMax, topics: topic, partitions: partition };
+}
+
+function toJob({ record, state, deliveryCount, priority = 0, ...optional }: PeekedJob) {
+  const { dueTimeMs = null, error = null, stack = null, origin = null, id = null, expiresAtMs = null } = optional;
+  return { state, deliveryCount, dueTimeMs, error, stack, origin, id, priority, expiresAtMs, record };
 }

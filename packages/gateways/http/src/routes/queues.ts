@@ -1,4 +1,4 @@
-// /v1/queues: list, describe and delete queues, and change their settings.
+// /v1/queues: list, describe, pause and delete queues, and change their settings.
 
 import type { QueueDetails } from "@varve/client";
 import { printValue, queueConfigTable } from "@varve/model";
@@ -22,7 +22,12 @@ import type { App } from "../context.ts";
 import { changesOf } from "../settings.ts";
 
 const tags = ["queues"];
-const unknownFigures = { depth: null, locked: null, delayed: null, oldestAgeMs: null };
+const unknownFigures = { depth: null, locked: null, delayed: null, oldestAgeMs: null, accepted: null, failed: null };
+const unknownRow = { topics: [], deadLetterTopic: null, isPaused: false, deadLetters: null, isDeadLettersExact: false };
+const switches = [
+  ["pause", "Deliver no jobs until the queue is resumed; running ones finish"],
+  ["resume", "Deliver jobs again"],
+] as const;
 
 export function queueRoutes(app: App): void {
   app.get(
@@ -46,9 +51,7 @@ export function queueRoutes(app: App): void {
         summarize(await queues.describe(groupId, { signal })),
       );
       return {
-        queues: rows.map(
-          (row) => measured.get(row) ?? { ...row, topics: [], deadLetterTopic: null, ...unknownFigures },
-        ),
+        queues: rows.map((row) => measured.get(row) ?? { ...row, ...unknownRow, ...unknownFigures }),
         ...page,
       };
     },
@@ -68,12 +71,12 @@ export function queueRoutes(app: App): void {
     async ({ caller, params }) => {
       const { admin } = await caller.client();
       const queue = await admin.queues.describe(params.queue, { signal: caller.signal });
+      const { deadLettered, dropped, removed, cancelled, purged, expired, deduplicated, filtered } = queue.counts;
       const problems = queue.partitions.flatMap(({ status }) => status?.problems ?? []);
       return {
         ...summarize(queue),
-        deadLettered: sumOf(queue, "deadLettered"),
-        dropped: sumOf(queue, "dropped"),
-        removed: sumOf(queue, "removed"),
+        ...{ deadLettered, dropped, removed, cancelled, purged, expired, deduplicated, filtered },
+        rateLimit: queue.rateLimit ?? null,
         problems: [...new Map(problems.map((problem) => [problem.what, problem])).values()],
         members: queue.members.map(({ topicNames, ...member }) => ({ ...member, topics: topicNames })),
         partitions: queue.partitions.map(({ topic, partition, status, error }) => ({
@@ -107,6 +110,19 @@ export function queueRoutes(app: App): void {
       return reply.code(204).send();
     },
   );
+
+  for (const [action, summary] of switches) {
+    const response = responses({ 204: noContent });
+    app.post(
+      `/v1/queues/:queue/${action}`,
+      { schema: { operationId: `${action}Queue`, summary, tags, params: queueParams, response } },
+      async ({ caller, params }, reply) => {
+        const { admin } = await caller.client();
+        await admin.queues[action](params.queue, { signal: caller.signal });
+        return reply.code(204).send();
+      },
+    );
+  }
 
   app.get(
     "/v1/queues/:queue/settings",
@@ -150,25 +166,19 @@ export function queueRoutes(app: App): void {
   );
 }
 
-function sumOf(
-  { partitions }: QueueDetails,
-  figure: "depth" | "locked" | "delayed" | "deadLettered" | "dropped" | "removed",
-): number {
-  return partitions.reduce((total, { status }) => total + (status?.[figure] ?? 0), 0);
-}
-
 function summarize(queue: QueueDetails): QueueRow {
-  const { groupId, config, members, partitions } = queue;
+  const { groupId, config, members, partitions, counts, isPaused } = queue;
+  const { depth, locked, delayed, accepted, failedDeliveries: failed } = counts;
   const statuses = partitions.flatMap(({ status }) => status ?? []);
   const oldestAgeMs = statuses.reduce((oldest, status) => Math.max(oldest, status.oldestAgeMs), 0);
-  const isComplete = partitions.every(({ error }) => error === undefined);
   return {
     groupId,
     memberCount: members.length,
     topics: [...new Set(partitions.map(({ topic }) => topic))],
     deadLetterTopic: config["errors.deadletterqueue.topic.name"] || null,
-    ...(isComplete
-      ? { depth: sumOf(queue, "depth"), locked: sumOf(queue, "locked"), delayed: sumOf(queue, "delayed"), oldestAgeMs }
-      : unknownFigures),
+    ...(counts.isComplete ? { depth, locked, delayed, oldestAgeMs, accepted, failed } : unknownFigures),
+    isPaused,
+    deadLetters: counts.deadLetters ?? null,
+    isDeadLettersExact: counts.isDeadLettersExact,
   };
 }

@@ -101,6 +101,17 @@ export const rules: Readonly<Record<string, Rule | readonly Rule[]>> = {
     fixture: "queue",
     body: () => ({}),
   },
+  "GET /v1/queues/:queue/dead-letters/count": {
+    needs: ["describe queue", "describe redriveGroup", "describe deadLetters"],
+    fixture: "queue",
+  },
+  "POST /v1/queues/:queue/discard": {
+    needs: ["describe queue", "read redriveGroup", "read deadLetters"],
+    fixture: "queue",
+    body: () => ({ all: true }),
+  },
+  "POST /v1/queues/:queue/pause": { needs: ["alter-configs queue"], fixture: "queue" },
+  "POST /v1/queues/:queue/resume": { needs: ["alter-configs queue"], fixture: "queue" },
   "POST /v1/queues/:queue/purge": {
     needs: ["read queue", "read topic"],
     fixture: "queue",

@@ -1,0 +1,31 @@
+// Creates a queue ahead of its workers.
+
+import type { ClientContext } from "../client-context.ts";
+import { checkChoice } from "../group/group-options.ts";
+import { describeTopics, partitionsOf } from "../group-admin/partition-ranges.ts";
+import { GroupSettings, newWorkGroup } from "../queue/group-settings.ts";
+import { topicNames } from "../queue/queue-worker.ts";
+import type { WorkOptions, workBounds } from "../queue/work-options.ts";
+import { inParallel } from "./in-parallel.ts";
+import { callQueueLeader } from "./leader-call.ts";
+
+/** The options of `work` that belong to the group. */
+export interface CreateQueueOptions
+  extends Omit<WorkOptions, "group" | "onError" | "clientId" | keyof typeof workBounds> {
+  readonly topics: string | readonly string[];
+}
+
+export async function createQueue(context: ClientContext, groupId: string, options: CreateQueueOptions): Promise<void> {
+  const { from = "earliest", signal } = options;
+  checkChoice("from", from, ["earliest", "latest", "start", "end"]);
+  const start = from === "latest" || from === "end" ? "latest" : "earliest";
+  const topics = topicNames(options.topics);
+  const settings = new GroupSettings(context, topics, { ...options, group: groupId }, newWorkGroup);
+  const partitions = partitionsOf(await describeTopics(context, topics, "throw", signal));
+  await settings.store(signal ?? context.brokers.signal);
+  await inParallel(partitions, (partition) =>
+    callQueueLeader(context, partition, `creating queue ${groupId}`, signal, (queues, id, within) =>
+      queues.startQueue(groupId, id, start, within),
+    ),
+  );
+}

@@ -1,0 +1,95 @@
+// A set of offsets as sorted ranges, with a text form that fits the metadata of a committed offset.
+
+/** `to` is exclusive. */
+type Range = readonly [from: number, to: number];
+
+const prefix = "settled:";
+const digits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+const digitBits = 6;
+
+export class OffsetSet {
+  /** Ascending, with a gap between any two. */
+  readonly #ranges: Range[] = [];
+
+  /** The inverse of `floor` and `encode`. Text that another tool has written adds nothing. */
+  static decode(floor: number, text: string): OffsetSet {
+    const set = new OffsetSet();
+    set.add(0, floor);
+    if (!text.startsWith(prefix)) return set;
+    const bits = Array.from(text.slice(prefix.length), (digit) =>
+      Math.max(0, digits.indexOf(digit)).toString(2).padStart(digitBits, "0"),
+    ).join("");
+    let offset = floor;
+    for (let at = 0, isGap = true; bits.includes("1", at); isGap = !isGap) {
+      const first = bits.indexOf("1", at);
+      at = 2 * first - at + 1;
+      const length = Number.parseInt(bits.slice(first, at), 2);
+      if (!isGap) set.add(offset, offset + length);
+      offset += length;
+    }
+    return set;
+  }
+
+  /** The lowest offset that is not in the set. */
+  get floor(): number {
+    return this.nextAbsent(0);
+  }
+
+  get ranges(): readonly Range[] {
+    return this.#ranges;
+  }
+
+  add(from: number, to: number): void {
+    if (from >= to) return;
+    const first = this.#firstEndingAfter(from - 1);
+    let end = first;
+    while (end < this.#ranges.length && this.#ranges[end]![0] <= to) end += 1;
+    const merged: Range =
+      end === first ? [from, to] : [Math.min(from, this.#ranges[first]![0]), Math.max(to, this.#ranges[end - 1]![1])];
+    this.#ranges.splice(first, end - first, merged);
+  }
+
+  has(offset: number): boolean {
+    return this.nextAbsent(offset) > offset;
+  }
+
+  /** The lowest offset from `offset` on that is not in the set. */
+  nextAbsent(offset: number): number {
+    const range = this.#ranges[this.#firstEndingAfter(offset)];
+    return range !== undefined && range[0] <= offset ? range[1] : offset;
+  }
+
+  /** How many offsets from `from` to below `to` are not in the set. */
+  countAbsent(from: number, to: number): number {
+    let absent = Math.max(0, to - from);
+    for (let at = this.#firstEndingAfter(from); absent > 0 && (this.#ranges[at]?.[0] ?? to) < to; at += 1)
+      absent -= Math.min(to, this.#ranges[at]![1]) - Math.max(from, this.#ranges[at]![0]);
+    return absent;
+  }
+
+  /** The lengths of the gaps and ranges above `floor`, in Elias gamma code, as base64url digits. */
+  encode(): string {
+    const gamma = (length: number) => "0".repeat(length.toString(2).length - 1) + length.toString(2);
+    let offset = this.floor;
+    let bits = "";
+    for (const [from, to] of this.#ranges) {
+      if (from < offset) continue;
+      bits += gamma(from - offset) + gamma(to - from);
+      offset = to;
+    }
+    let text = bits && prefix;
+    for (let at = 0; at < bits.length; at += digitBits)
+      text += digits[Number.parseInt(bits.slice(at, at + digitBits).padEnd(digitBits, "0"), 2)];
+    return text;
+  }
+
+  #firstEndingAfter(offset: number): number {
+    let [low, high] = [0, this.#ranges.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (this.#ranges[middle]![1] > offset) high = middle;
+      else low = middle + 1;
+    }
+    return low;
+  }
+}

@@ -1,0 +1,79 @@
+// A queue's totals over its partitions, its outstanding dead letters, and whether it is held back.
+
+import { ClusterError, parseQueueConfig, queueConfigTable } from "@varve/model";
+import type { ClientContext } from "../client-context.ts";
+import { abandonable, withDeadline } from "../retries/deadline.ts";
+import { DeadLetterCounts } from "./dead-letter-counts.ts";
+import { queueOwner } from "./dead-letter-owner.ts";
+import { deadLetterTopicKey, type QueueState } from "./describe.ts";
+
+const summed = [
+  "depth",
+  "locked",
+  "delayed",
+  "accepted",
+  "failedDeliveries",
+  "deadLettered",
+  "dropped",
+  "removed",
+  "cancelled",
+  "purged",
+  "expired",
+  "deduplicated",
+  "filtered",
+] as const;
+
+/** The sums of the partitions' statuses. All but the first three count from the queue's start. */
+export interface QueueCounts extends Readonly<Record<(typeof summed)[number], number>> {
+  /** False if a partition gave no status, and is left out. */
+  readonly isComplete: boolean;
+  /** Those that are neither redriven nor discarded. Undefined if their topic is missing, hidden or slow to respond. */
+  readonly deadLetters: number | undefined;
+  /** False if `deadLetters` is an upper bound: the topic is large and partly unread, or the caller may not read it. */
+  readonly isDeadLettersExact: boolean;
+}
+
+export interface QueueOverview {
+  readonly counts: QueueCounts;
+  readonly isPaused: boolean;
+  readonly rateLimit: { readonly jobs: number; readonly intervalMs: number } | undefined;
+}
+
+/** An unavailable dead-letter topic must not hide the rest. */
+const countMsMax = 1_500;
+
+export class Overviews {
+  readonly letters: DeadLetterCounts;
+  readonly #context: ClientContext;
+
+  constructor(context: ClientContext) {
+    this.#context = context;
+    this.letters = new DeadLetterCounts(context);
+  }
+
+  async of(queue: QueueState, signal: AbortSignal | undefined): Promise<QueueOverview> {
+    const { config, partitions } = queue;
+    const sumOf = (field: (typeof summed)[number]) =>
+      partitions.reduce((sum, { status }) => sum + (status?.[field] ?? 0), 0);
+    const letters = config[deadLetterTopicKey] ? await this.#count(queue, signal) : { count: 0, isExact: true };
+    const counts = {
+      ...(Object.fromEntries(summed.map((field) => [field, sumOf(field)])) as Record<(typeof summed)[number], number>),
+      isComplete: partitions.every(({ error }) => error === undefined),
+      deadLetters: letters?.count,
+      isDeadLettersExact: letters?.isExact ?? false,
+    };
+    // A newer broker may have more keys.
+    const settings = parseQueueConfig(new Map(Object.entries(config).filter(([key]) => key in queueConfigTable)));
+    const { "share.rate.limit.jobs": jobs, "share.rate.limit.interval.ms": intervalMs } = settings;
+    return { counts, isPaused: settings["share.paused"], rateLimit: jobs > 0 ? { jobs, intervalMs } : undefined };
+  }
+
+  #count(queue: QueueState, signal: AbortSignal | undefined) {
+    return withDeadline(this.#context.ports.clock, countMsMax, "counting dead letters", signal, (within) =>
+      abandonable(this.letters.count(queueOwner(queue), within), within),
+    ).catch((error: unknown) => {
+      if (signal?.aborted || !(error instanceof ClusterError)) throw error;
+      return undefined;
+    });
+  }
+}

@@ -1,0 +1,131 @@
+// Checks jobs against their cluster and topic before they are sent: an older broker would ignore an
+// id, a priority or an expiry, and retention could delete a job before it is due.
+
+import type { JobTopic } from "@varve/api";
+import { ClusterError, featureLevels } from "@varve/model";
+import type { ClientContext } from "../client-context.ts";
+import { topicsMax } from "../metadata/metadata-cache.ts";
+import { abandonable } from "../retries/deadline.ts";
+import type { PreparedJob } from "./job-options.ts";
+
+const refreshMs = 10_000;
+/** An older broker reveals the retention only with the describe-configs permission, and every denial is audited. */
+const deniedRefreshMs = 600_000;
+
+interface Lookup {
+  readonly topic: Promise<JobTopic>;
+  /** Whether it asks if a queue reads the topic. */
+  readonly findsQueues: boolean;
+  /** Monotonic. Infinite until it has ended. */
+  expiresAtMs: number;
+}
+
+export class JobChecks {
+  readonly #context: ClientContext;
+  readonly #lookups = new Map<string, Lookup>();
+  /** Stays true, since a cluster's feature level never falls. */
+  #hasJobsLevel = false;
+
+  constructor(context: ClientContext) {
+    this.#context = context;
+  }
+
+  /** Whether the jobs are known to pass, so that `check` can be skipped. */
+  passes(jobs: readonly PreparedJob[]): boolean {
+    return jobs.every(({ dueAgeMs, newOption }) => dueAgeMs === undefined && (this.#hasJobsLevel || !newOption));
+  }
+
+  /**
+   * @throws {ClusterError} UNSUPPORTED_VERSION; INVALID_REQUEST if a job could be deleted before it is due.
+   */
+  async check(name: string, jobs: readonly PreparedJob[], signal: AbortSignal | undefined): Promise<void> {
+    if (this.passes(jobs)) return;
+    const newOption = jobs.find((job) => job.newOption !== undefined)?.newOption;
+    const latest = jobs.reduce((one, other) => ((other.dueAgeMs ?? -1) > (one.dueAgeMs ?? -1) ? other : one));
+    const { dueAgeMs = -1 } = latest;
+    const errorOf = (topic: JobTopic) => levelError(newOption, topic) ?? delayError(name, latest, topic);
+    const outlasts = ({ retentionMs }: JobTopic) => retentionMs !== undefined && dueAgeMs >= retentionMs;
+    let topic = await abandonable(this.#lookUp(name, false, false), signal);
+    // The settings may have changed.
+    if (errorOf(topic) !== undefined) topic = await abandonable(this.#lookUp(name, false, true), signal);
+    const error = errorOf(topic);
+    if (error !== undefined) throw error;
+    if (outlasts(topic) && (await abandonable(this.#lookUp(name, true, false), signal)).hasNoQueue)
+      this.#context.unknownOptions.warnOnce(unqueuedWarning(name, topic));
+  }
+
+  #lookUp(name: string, findsQueues: boolean, isFresh: boolean): Promise<JobTopic> {
+    const { clock } = this.#context.ports;
+    const known = this.#lookups.get(name);
+    const neededUntilMs = isFresh ? Number.MAX_VALUE : clock.monotonicMs();
+    if (known !== undefined && known.expiresAtMs > neededUntilMs && (known.findsQueues || !findsQueues))
+      return known.topic;
+    const keep = (forMs: number, topic: JobTopic) => {
+      lookup.expiresAtMs = clock.monotonicMs() + forMs;
+      this.#hasJobsLevel ||= topic.featureLevel >= featureLevels.jobs;
+      return topic;
+    };
+    const topic = this.#describe(name, findsQueues).then(
+      (found) => keep(found === undefined ? deniedRefreshMs : refreshMs, found ?? olderTopic(undefined)),
+      (error: unknown) => {
+        this.#lookups.delete(name);
+        throw error;
+      },
+    );
+    const lookup: Lookup = { topic, findsQueues, expiresAtMs: Number.POSITIVE_INFINITY };
+    if (this.#lookups.size >= topicsMax) this.#lookups.clear();
+    this.#lookups.set(name, lookup);
+    return topic;
+  }
+
+  /** Undefined if the broker is older, and the user may not read the topic's settings. */
+  async #describe(name: string, findsQueues: boolean): Promise<JobTopic | undefined> {
+    const { brokers, metadata } = this.#context;
+    const what = `describing ${name}`;
+    await metadata.resolve(name, brokers.signal);
+    const topic = await brokers
+      .lookUp(what, ({ queues }, signal) => queues.describeJobTopic(name, findsQueues, signal))
+      .catch(ignoring("UNSUPPORTED_VERSION"));
+    if (topic !== undefined) return topic;
+    const config = await brokers
+      .lookUp(what, ({ admin }, signal) => admin.describeConfigs(name, signal))
+      .catch(ignoring("TOPIC_AUTHORIZATION_FAILED"));
+    const setting = (wanted: string) => config?.find(({ key }) => key === wanted)?.value;
+    const retentionMs = Number(setting("retention.ms"));
+    const isLimited = retentionMs >= 0 && setting("cleanup.policy")?.includes("delete");
+    return config && olderTopic(isLimited ? retentionMs : undefined);
+  }
+}
+
+function olderTopic(retentionMs: number | undefined): JobTopic {
+  return { featureLevel: featureLevels.queues, retentionMs, delayMsMax: retentionMs, hasNoQueue: false };
+}
+
+function ignoring(code: ClusterError["code"]): (error: unknown) => undefined {
+  return (error) => {
+    if (!(error instanceof ClusterError && error.code === code)) throw error;
+  };
+}
+
+function levelError(option: string | undefined, { featureLevel }: JobTopic): ClusterError | undefined {
+  if (option === undefined || featureLevel >= featureLevels.jobs) return undefined;
+  const problem = `${option} needs feature level ${featureLevels.jobs}, and this cluster would ignore it`;
+  return new ClusterError("UNSUPPORTED_VERSION", `${problem}: upgrade every node, and check feature.level.max`);
+}
+
+function delayError(name: string, { dueAgeMs, clockNote }: PreparedJob, topic: JobTopic): ClusterError | undefined {
+  const { retentionMs, delayMsMax, featureLevel } = topic;
+  if (dueAgeMs === undefined || delayMsMax === undefined || dueAgeMs < delayMsMax) return undefined;
+  const isStrict = featureLevel >= featureLevels.queueRetention && delayMsMax === retentionMs;
+  const limit =
+    delayMsMax === retentionMs
+      ? `topic ${name} has retention.ms=${retentionMs}`
+      : `topic ${name} keeps a job beyond its retention.ms=${retentionMs} only for 366 days`;
+  const advice = `shorten the delay or raise the retention${isStrict ? ", and check retention.strict" : ""}`;
+  return new ClusterError("INVALID_REQUEST", `the record is due after ${dueAgeMs} ms, but ${limit}; ${advice}${clockNote}`);
+}
+
+function unqueuedWarning(name: string, { retentionMs }: JobTopic): string {
+  const problem = `a job is due after the retention.ms=${retentionMs} of topic ${name}, which no queue reads yet`;
+  return `${problem}; start a worker or call admin.queues.create within that time, or retention deletes the job`;
+}

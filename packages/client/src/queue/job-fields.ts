@@ -1,0 +1,31 @@
+// Reads a job's id, priority and expiry from its record. As in the broker, the last header of a name counts.
+
+import { queueHeaders } from "@varve/model";
+import type { LogRecord } from "@varve/record";
+
+type Headers = Pick<LogRecord, "headers">;
+
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+
+export function idOf(record: Headers): string | undefined {
+  return textOf(record, queueHeaders.jobId);
+}
+
+export function priorityOf(record: Headers): number {
+  return integerOf(record, queueHeaders.priority) ?? 0;
+}
+
+/** Milliseconds since the Unix epoch. */
+export function expiryOf(record: Headers): number | undefined {
+  return record.headers.length === 0 ? undefined : integerOf(record, queueHeaders.expiresAt);
+}
+
+function integerOf(record: Headers, name: string): number | undefined {
+  const text = textOf(record, name);
+  return text !== undefined && /^-?\d{1,15}$/.test(text) ? Number(text) : undefined;
+}
+
+function textOf({ headers }: Headers, name: string): string | undefined {
+  const value = headers.findLast(({ key }) => key === name)?.value;
+  return value ? decoder.decode(value) : undefined;
+}
