@@ -77,6 +77,7 @@ describe.each(each)("varve %s", (words, command) => {
         "cluster config",
         "cluster decommission",
         "queue redrive",
+        "queue discard",
         "queue purge",
         "queue remove",
         "queue prune",

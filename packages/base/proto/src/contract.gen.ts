@@ -5453,6 +5453,11 @@ export interface AcquireResultInput {
    * A suspect was withheld, or is among the jobs of a worker that has made way.
    */
   hasSuspects?: boolean | undefined;
+  /**
+   * The broker's Unix time when it had chosen the jobs, against which their expiry counts.
+   */
+  timeMs?: number | undefined;
+  _timeMs?: "timeMs" | undefined;
 }
 
 export interface AcquireResult {
@@ -5478,6 +5483,11 @@ export interface AcquireResult {
    * A suspect was withheld, or is among the jobs of a worker that has made way.
    */
   hasSuspects: boolean;
+  /**
+   * The broker's Unix time when it had chosen the jobs, against which their expiry counts.
+   */
+  timeMs?: number | undefined;
+  _timeMs?: "timeMs" | undefined;
 }
 
 export interface AcquiredRangeInput {
@@ -5588,6 +5598,52 @@ export interface DeleteQueueResponseInput {
 }
 
 export interface DeleteQueueResponse {
+}
+
+export interface DescribeJobTopicRequestInput {
+  topicName?: string | undefined;
+  /**
+   * Asks every queue coordinator whether one of its groups reads the topic.
+   */
+  findsQueues?: boolean | undefined;
+}
+
+export interface DescribeJobTopicRequest {
+  topicName: string;
+  /**
+   * Asks every queue coordinator whether one of its groups reads the topic.
+   */
+  findsQueues: boolean;
+}
+
+export interface DescribeJobTopicResponseInput {
+  featureLevel?: number | undefined;
+  /**
+   * Both are unset if age does not limit the topic's retention.
+   */
+  retentionMs?: number | undefined;
+  delayMsMax?: number | undefined;
+  /**
+   * Only with `finds_queues`.
+   */
+  hasNoQueue?: boolean | undefined;
+  _retentionMs?: "retentionMs" | undefined;
+  _delayMsMax?: "delayMsMax" | undefined;
+}
+
+export interface DescribeJobTopicResponse {
+  featureLevel: number;
+  /**
+   * Both are unset if age does not limit the topic's retention.
+   */
+  retentionMs?: number | undefined;
+  delayMsMax?: number | undefined;
+  /**
+   * Only with `finds_queues`.
+   */
+  hasNoQueue: boolean;
+  _retentionMs?: "retentionMs" | undefined;
+  _delayMsMax?: "delayMsMax" | undefined;
 }
 
 export interface DescribeQueueConfigRequestInput {

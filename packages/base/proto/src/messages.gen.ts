@@ -23028,6 +23028,13 @@ AcquireResult.prototype.batches = $util.newBuffer([]);
 AcquireResult.prototype.lockMs = 0;
 AcquireResult.prototype.waitedMs = 0;
 AcquireResult.prototype.hasSuspects = false;
+AcquireResult.prototype.timeMs = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(AcquireResult.prototype, "_timeMs", {
+get: $util.oneOfGetter($oneOfFields = ["timeMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 AcquireResult.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -23049,6 +23056,8 @@ if (m.waitedMs != null && Object.hasOwnProperty.call(m, "waitedMs"))
 w.uint32(40).uint32(m.waitedMs);
 if (m.hasSuspects != null && Object.hasOwnProperty.call(m, "hasSuspects"))
 w.uint32(48).bool(m.hasSuspects);
+if (m.timeMs != null && Object.hasOwnProperty.call(m, "timeMs"))
+w.uint32(56).int64(m.timeMs);
 return w;
 };
 AcquireResult.decode = function decode(r, l, e, n) {
@@ -23088,6 +23097,10 @@ break;
 }
 case 6: {
 m.hasSuspects = r.bool();
+break;
+}
+case 7: {
+m.timeMs = r.int64();
 break;
 }
 default:
@@ -23141,6 +23154,16 @@ d.waitedMs = m.waitedMs;
 }
 if (m.hasSuspects != null && Object.hasOwnProperty.call(m, "hasSuspects")) {
 d.hasSuspects = m.hasSuspects;
+}
+if (m.timeMs != null && Object.hasOwnProperty.call(m, "timeMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.timeMs = typeof m.timeMs === "number" ? BigInt(m.timeMs) : $util.Long.fromBits(m.timeMs.low >>> 0, m.timeMs.high >>> 0, false).toBigInt();
+else if (typeof m.timeMs === "number")
+d.timeMs = o.longs === String ? String(m.timeMs) : m.timeMs;
+else
+d.timeMs = o.longs === String ? $util.Long.prototype.toString.call(m.timeMs) : o.longs === Number ? new $util.LongBits(m.timeMs.low >>> 0, m.timeMs.high >>> 0).toNumber() : m.timeMs;
+if (o.oneofs)
+d._timeMs = "timeMs";
 }
 return d;
 };
@@ -24850,6 +24873,195 @@ StartQueueResponse.toObject = function toObject() {
 return {};
 };
 return StartQueueResponse;
+})();
+v1.DescribeJobTopicRequest = (function() {
+function DescribeJobTopicRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+DescribeJobTopicRequest.prototype.topicName = "";
+DescribeJobTopicRequest.prototype.findsQueues = false;
+DescribeJobTopicRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicName != null && Object.hasOwnProperty.call(m, "topicName"))
+w.uint32(10).string(m.topicName);
+if (m.findsQueues != null && Object.hasOwnProperty.call(m, "findsQueues"))
+w.uint32(16).bool(m.findsQueues);
+return w;
+};
+DescribeJobTopicRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeJobTopicRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topicName = r.string();
+break;
+}
+case 2: {
+m.findsQueues = r.bool();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+DescribeJobTopicRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.topicName = "";
+d.findsQueues = false;
+}
+if (m.topicName != null && Object.hasOwnProperty.call(m, "topicName")) {
+d.topicName = m.topicName;
+}
+if (m.findsQueues != null && Object.hasOwnProperty.call(m, "findsQueues")) {
+d.findsQueues = m.findsQueues;
+}
+return d;
+};
+return DescribeJobTopicRequest;
+})();
+v1.DescribeJobTopicResponse = (function() {
+function DescribeJobTopicResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+DescribeJobTopicResponse.prototype.featureLevel = 0;
+DescribeJobTopicResponse.prototype.retentionMs = null;
+DescribeJobTopicResponse.prototype.delayMsMax = null;
+DescribeJobTopicResponse.prototype.hasNoQueue = false;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(DescribeJobTopicResponse.prototype, "_retentionMs", {
+get: $util.oneOfGetter($oneOfFields = ["retentionMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(DescribeJobTopicResponse.prototype, "_delayMsMax", {
+get: $util.oneOfGetter($oneOfFields = ["delayMsMax"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+DescribeJobTopicResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.featureLevel != null && Object.hasOwnProperty.call(m, "featureLevel"))
+w.uint32(8).int32(m.featureLevel);
+if (m.retentionMs != null && Object.hasOwnProperty.call(m, "retentionMs"))
+w.uint32(16).int64(m.retentionMs);
+if (m.delayMsMax != null && Object.hasOwnProperty.call(m, "delayMsMax"))
+w.uint32(24).int64(m.delayMsMax);
+if (m.hasNoQueue != null && Object.hasOwnProperty.call(m, "hasNoQueue"))
+w.uint32(32).bool(m.hasNoQueue);
+return w;
+};
+DescribeJobTopicResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeJobTopicResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.featureLevel = r.int32();
+break;
+}
+case 2: {
+m.retentionMs = r.int64();
+break;
+}
+case 3: {
+m.delayMsMax = r.int64();
+break;
+}
+case 4: {
+m.hasNoQueue = r.bool();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+DescribeJobTopicResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.featureLevel = 0;
+d.hasNoQueue = false;
+}
+if (m.featureLevel != null && Object.hasOwnProperty.call(m, "featureLevel")) {
+d.featureLevel = m.featureLevel;
+}
+if (m.retentionMs != null && Object.hasOwnProperty.call(m, "retentionMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.retentionMs = typeof m.retentionMs === "number" ? BigInt(m.retentionMs) : $util.Long.fromBits(m.retentionMs.low >>> 0, m.retentionMs.high >>> 0, false).toBigInt();
+else if (typeof m.retentionMs === "number")
+d.retentionMs = o.longs === String ? String(m.retentionMs) : m.retentionMs;
+else
+d.retentionMs = o.longs === String ? $util.Long.prototype.toString.call(m.retentionMs) : o.longs === Number ? new $util.LongBits(m.retentionMs.low >>> 0, m.retentionMs.high >>> 0).toNumber() : m.retentionMs;
+if (o.oneofs)
+d._retentionMs = "retentionMs";
+}
+if (m.delayMsMax != null && Object.hasOwnProperty.call(m, "delayMsMax")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.delayMsMax = typeof m.delayMsMax === "number" ? BigInt(m.delayMsMax) : $util.Long.fromBits(m.delayMsMax.low >>> 0, m.delayMsMax.high >>> 0, false).toBigInt();
+else if (typeof m.delayMsMax === "number")
+d.delayMsMax = o.longs === String ? String(m.delayMsMax) : m.delayMsMax;
+else
+d.delayMsMax = o.longs === String ? $util.Long.prototype.toString.call(m.delayMsMax) : o.longs === Number ? new $util.LongBits(m.delayMsMax.low >>> 0, m.delayMsMax.high >>> 0).toNumber() : m.delayMsMax;
+if (o.oneofs)
+d._delayMsMax = "delayMsMax";
+}
+if (m.hasNoQueue != null && Object.hasOwnProperty.call(m, "hasNoQueue")) {
+d.hasNoQueue = m.hasNoQueue;
+}
+return d;
+};
+return DescribeJobTopicResponse;
 })();
 v1.ResetQueueRequest = (function() {
 function ResetQueueRequest(p) {

@@ -28,6 +28,7 @@ export { decompressedBytesMax, recordsBytesBound } from "./decompressed-size.ts"
 export * from "./header.ts";
 export {
   type EnvelopeField,
+  type EnvelopeJob,
   type EnvelopeMembers,
   type EnvelopeOptions,
   envelopeFields,

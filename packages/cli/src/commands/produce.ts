@@ -9,6 +9,7 @@ import type { connectionFlags, formatFlags, produceFlags } from "../definition/f
 import { exitCodes } from "../process/exit-codes.ts";
 import { adviseOnDenials, rejectDirectory } from "../process/failure.ts";
 import type { Headers } from "../produce/input-record.ts";
+import { jobOptionsOf, soleRecord } from "../produce/job-flags.ts";
 import type { Outcome } from "../produce/outcome.ts";
 import { readerFor } from "../produce/reader.ts";
 import { parseResume, ResumeTracker } from "../produce/resume.ts";
@@ -30,6 +31,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   const warnings = new Warnings();
   const read = readerFor(flags, warnings, sources.has("input") ? undefined : file);
   const headers = parseHeaders(flags.header);
+  const job = jobOptionsOf(flags);
   const token = withoutCheck(flags.resume ?? "1", flags);
   const remainder = parseResume(token);
   if (token === flags.resume && token !== "1" && (flags["skip-lines"] > 0 || flags.columns !== undefined))
@@ -46,11 +48,14 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   return withCluster({ ...invocation, isStreaming: true }, async (varve) => {
     const rules = await TopicRules.load(varve, topic, signal);
     const tracker = new ResumeTracker(remainder, rules.partitionCount);
-    const upload = new Upload({ varve, topic, flags, headers, rules, tracker, warnings, signal });
+    const upload = new Upload({ varve, topic, flags, headers, job, rules, tracker, warnings, signal });
     const { outcome } = upload;
     // The progress line would erase what the user is typing.
     const progress = new Progress(!flags.quiet && !(file === "-" && process.stdin.isTTY), () => outcome);
-    await upload.run((stop) => read(addAbortSignal(stop, open()))).finally(() => progress.end());
+    const input = (stop: AbortSignal) => read(addAbortSignal(stop, open()));
+    await upload
+      .run((stop) => (job?.jobId === undefined ? input(stop) : soleRecord(input(stop))))
+      .finally(() => progress.end());
 
     const { records, bytes, failed, unknown, partitions, problem } = outcome;
     const resume = signal.aborted || problem !== undefined ? tracker.token() : null;

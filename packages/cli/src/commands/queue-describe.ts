@@ -4,7 +4,7 @@ import { heldPartitionNotes, type QueueDetails } from "@varve/client";
 import type { Invocation } from "../definition/command.ts";
 import { exitCodes } from "../process/exit-codes.ts";
 import type { QueueFlags } from "../queue/flags.ts";
-import { totalOf, withQueue } from "../queue/with-queue.ts";
+import { withQueue } from "../queue/with-queue.ts";
 import { age } from "../terminal/age.ts";
 import type { Output } from "../terminal/output.ts";
 import { counted, grouped, printable, table } from "../terminal/table.ts";
@@ -20,7 +20,7 @@ export async function run(invocation: Invocation<QueueFlags>): Promise<number> {
     };
   });
   const failed = queue.partitions.filter(({ error }) => error !== undefined);
-  if (flags.format === "json") output.json({ ...queue, depth: totalOf(queue.partitions, "depth"), held });
+  if (flags.format === "json") output.json({ ...queue, depth: queue.counts.depth, held });
   else {
     print(queue, [...heldPartitionNotes(held), ...notesOn(queue, held.length > 0)], output);
     await output.flush();
@@ -30,23 +30,36 @@ export async function run(invocation: Invocation<QueueFlags>): Promise<number> {
   return exitCodes[failed.length === 0 ? "ok" : "partial"].code;
 }
 
-function print({ groupId, config, members, partitions }: QueueDetails, notes: readonly string[], output: Output): void {
-  const states = `${grouped(totalOf(partitions, "locked"))} locked, ${grouped(totalOf(partitions, "delayed"))} delayed`;
+function print(queue: QueueDetails, notes: readonly string[], output: Output): void {
+  const { groupId, config, members, partitions, counts, isPaused, rateLimit } = queue;
+  const limit = rateLimit && `, at most ${counted(rateLimit.jobs, "job")} per ${grouped(rateLimit.intervalMs)} ms`;
+  const states = `${grouped(counts.locked)} locked, ${grouped(counts.delayed)} delayed`;
   output.print(
     printable(
-      `${groupId}  ${counted(totalOf(partitions, "depth"), "job")} (${states}), ${counted(members.length, "worker")}`,
+      `${groupId}  ${counted(counts.depth, "job")} (${states}), ${counted(members.length, "worker")}${isPaused ? ", paused" : ""}${limit ?? ""}`,
     ),
   );
   const endings = {
+    accepted: "accepted",
+    failedDeliveries: "failed deliveries",
     deadLettered: "dead-lettered",
     dropped: "dropped without a dead letter",
     removed: "removed unfinished",
+    cancelled: "cancelled",
+    purged: "purged",
+    expired: "expired",
+    deduplicated: "skipped as duplicates",
+    filtered: "filtered out",
   } as const;
   const ended = Object.entries(endings).flatMap(([field, label]) => {
-    const jobs = totalOf(partitions, field as keyof typeof endings);
+    const jobs = counts[field as keyof typeof endings];
     return jobs === 0 ? [] : `${grouped(jobs)} ${label}`;
   });
   if (ended.length > 0) output.print(`So far: ${ended.join(", ")}`);
+  if (counts.deadLetters !== undefined && counts.deadLetters > 0) {
+    const letters = `${counts.isDeadLettersExact ? "" : "up to "}${counted(counts.deadLetters, "dead letter")}`;
+    output.print(printable(`! ${letters} to redrive or discard; see \`varve queue peek ${groupId} --dead\``));
+  }
   for (const note of notes) output.print(printable(`! ${note}`));
   const section = (heads: readonly string[], rows: readonly (readonly (string | number)[])[]) => {
     if (rows.length > 0) output.print(`\n${table(heads, rows)}`);

@@ -2,30 +2,60 @@
 
 import type { PeekedJob } from "@varve/client";
 import { deadLetterHeaderPrefix } from "@varve/model";
-import type { Invocation } from "../definition/command.ts";
+import { type Invocation, UsageError } from "../definition/command.ts";
 import { toJson } from "../parsing/line-formats.ts";
-import { type peekFlags, type QueueFlags, type scopeFlags, scopeOf } from "../queue/flags.ts";
+import {
+  type deadLetterFlags,
+  type peekFlags,
+  type QueueFlags,
+  type scopeFlags,
+  scopeOf,
+  type stateFlags,
+  statesOf,
+} from "../queue/flags.ts";
 import { withQueue } from "../queue/with-queue.ts";
 import { age } from "../terminal/age.ts";
 import { table } from "../terminal/table.ts";
 
 const cellLengthMax = 60;
 
-export async function run(invocation: Invocation<QueueFlags & typeof peekFlags & typeof scopeFlags>): Promise<number> {
+type Flags = QueueFlags & typeof peekFlags & typeof stateFlags & typeof scopeFlags & typeof deadLetterFlags;
+
+export async function run(invocation: Invocation<Flags>): Promise<number> {
   const { flags, output, say, signal } = invocation;
-  const options = { ...scopeOf(flags), limit: flags.count, deadLetters: flags.dead, signal };
-  const jobs = await withQueue(invocation, (queues, groupId) => queues.peek(groupId, options));
+  const { "dead-letter-topic": deadLetterTopic } = flags;
+  const states = statesOf(flags);
+  if (flags.dead && states !== undefined) throw new UsageError(["give either --dead or --state"]);
+  if (!flags.dead && deadLetterTopic !== undefined) throw new UsageError(["--dead-letter-topic needs --dead"]);
+  const page = { ...scopeOf(flags), limit: flags.count, after: flags.after, signal };
+  const { jobs, next } = await withQueue(invocation, (queues, groupId) =>
+    flags.dead ? queues.deadLetters(groupId, { ...page, deadLetterTopic }) : queues.jobs(groupId, { ...page, states }),
+  );
   if (flags.format === "json") output.json(jobs.map(jsonOf));
-  else if (jobs.length === 0) say(flags.dead ? "no dead letters" : "no unfinished jobs; --dead shows the dead letters");
-  else if (flags.dead)
-    output.print(
-      table(["TOPIC", "PARTITION", "OFFSET", "DELIVERIES", "ERROR", "KEY", "VALUE"], jobs.map(deadLetterRow)),
-    );
-  else output.print(table(["TOPIC", "PARTITION", "OFFSET", "DELIVERIES", "STATE", "KEY", "VALUE"], jobs.map(jobRow)));
+  else if (jobs.length > 0) output.print(tableOf(jobs, flags.dead));
+  else if (flags.dead) say("no dead letters");
+  else say(`no ${states?.join(" or ") ?? "unfinished"} jobs; --dead shows the dead letters`);
+  if (next !== undefined && flags.format !== "json") {
+    await output.flush();
+    say(`more follow: --after ${next}`);
+  }
   return 0;
 }
 
-function jsonOf({ record, ...job }: PeekedJob): object {
+/** Ids and priorities get a column only if some job has one. */
+function tableOf(jobs: readonly PeekedJob[], isDead: boolean): string {
+  const heads = ["TOPIC", "PARTITION", "OFFSET", "DELIVERIES", isDead ? "ERROR" : "STATE", "KEY", "VALUE"];
+  const extras = Object.entries({
+    ID: ({ id }: PeekedJob) => id && cell(id),
+    PRIORITY: ({ priority }: PeekedJob) => priority,
+    LETTER: ({ record }: PeekedJob) => (isDead ? `${record.partition}:${record.offset}` : undefined),
+  }).filter(([, cellOf]) => jobs.some(cellOf));
+  const rowOf = isDead ? deadLetterRow : jobRow;
+  const rows = jobs.map((job) => [...rowOf(job), ...extras.map(([, cellOf]) => cellOf(job) ?? "-")]);
+  return table([...heads, ...extras.map(([head]) => head)], rows);
+}
+
+export function jsonOf({ record, ...job }: PeekedJob): object {
   return { ...toJson(record.topic, record.partition, { ...record, headers: () => record.headers }), ...job };
 }
 

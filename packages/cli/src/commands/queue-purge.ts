@@ -1,27 +1,54 @@
 // `varve queue purge`: drops a queue's unfinished jobs.
 
+import type { JobState } from "@varve/client";
 import type { Invocation } from "../definition/command.ts";
 import type { changeFlags } from "../group/flags.ts";
-import { type QueueFlags, type scopeFlags, scopeOf } from "../queue/flags.ts";
-import { totalOf, withQueue } from "../queue/with-queue.ts";
+import { type QueueFlags, type scopeFlags, scopeOf, type stateFlags, statesOf } from "../queue/flags.ts";
+import { withQueue } from "../queue/with-queue.ts";
 import { exitOfPlan, isApproved } from "../terminal/plan.ts";
 import { counted, printable } from "../terminal/table.ts";
 
-export async function run(
-  invocation: Invocation<QueueFlags & typeof scopeFlags & typeof changeFlags>,
-): Promise<number> {
+type Flags = QueueFlags & typeof stateFlags & typeof scopeFlags & typeof changeFlags;
+
+export async function run(invocation: Invocation<Flags>): Promise<number> {
+  const states = statesOf(invocation.flags);
+  await (states === undefined ? purgeAll(invocation) : purgeStates(invocation, states));
+  return exitOfPlan(invocation, "nothing was purged; add --yes to purge");
+}
+
+async function purgeAll(invocation: Invocation<Flags>): Promise<void> {
   const { args, flags, output, signal } = invocation;
   const scope = { ...scopeOf(flags), signal };
   const purged = isApproved(flags);
-  const { partitions } = await withQueue(invocation, async (queues, groupId) => {
+  const { partitions, counts } = await withQueue(invocation, async (queues, groupId) => {
     const before = await queues.describe(groupId, scope);
     if (purged) await queues.purge(groupId, scope);
     return before;
   });
-  const depth = totalOf(partitions, "depth");
+  const { depth } = counts;
   const uncounted = partitions.filter(({ status }) => status === undefined).length;
   const jobs = `${counted(depth, "job")}${uncounted === 0 ? "" : ` and the uncounted jobs of ${counted(uncounted, "partition")}`}`;
   if (flags.format === "json") output.json({ groupId: args[0], purged, depth, partitions });
   else output.print(printable(`${args[0]}: ${purged ? "dropped" : "would drop"} ${jobs}`));
-  return exitOfPlan(invocation, "nothing was purged; add --yes to purge");
+}
+
+/** The plan has no exact count, because the state of a job is known only once its record has been read. */
+async function purgeStates(invocation: Invocation<Flags>, states: readonly JobState[]): Promise<void> {
+  const { args, flags, output, signal } = invocation;
+  const scope = { ...scopeOf(flags), signal };
+  const purged = isApproved(flags);
+  const { depth, jobs } = await withQueue(invocation, async (queues, groupId) => {
+    const { depth } = (await queues.describe(groupId, scope)).counts;
+    // Listing checks the states, as a purge would.
+    if (!purged) await queues.jobs(groupId, { ...scope, states, limit: 1 });
+    const partitions = purged ? await queues.purge(groupId, { ...scope, states }) : undefined;
+    return { depth, jobs: partitions?.reduce((sum, each) => sum + (each.purged ?? 0), 0) ?? null };
+  });
+  const kind = states.join(" or ");
+  const what =
+    jobs === null
+      ? `would drop the ${kind} jobs among ${counted(depth, "unfinished job")}`
+      : `dropped ${counted(jobs, `${kind} job`)}`;
+  if (flags.format === "json") output.json({ groupId: args[0], purged, depth, states, jobs });
+  else output.print(printable(`${args[0]}: ${what}`));
 }

@@ -2,17 +2,28 @@
 
 import type { Invocation } from "../definition/command.ts";
 import type { changeFlags } from "../group/flags.ts";
-import type { QueueFlags, redriveFlags } from "../queue/flags.ts";
+import {
+  type deadLetterFlags,
+  type letterFlags,
+  lettersOf,
+  type QueueFlags,
+  type redriveFlags,
+} from "../queue/flags.ts";
+import { requireOutstanding } from "../queue/outstanding.ts";
 import { withQueue } from "../queue/with-queue.ts";
 import { exitOfPlan, isApproved } from "../terminal/plan.ts";
 import { counted, printable } from "../terminal/table.ts";
 
 export async function run(
-  invocation: Invocation<QueueFlags & typeof redriveFlags & typeof changeFlags>,
+  invocation: Invocation<
+    QueueFlags & typeof redriveFlags & typeof letterFlags & typeof deadLetterFlags & typeof changeFlags
+  >,
 ): Promise<number> {
   const { args, flags, output, signal } = invocation;
   const dryRun = !isApproved(flags);
-  const options = { limit: flags.count, skipOrphans: flags["skip-orphans"], dryRun, signal };
+  const letters = lettersOf(flags);
+  const chosen = { letters, deadLetterTopic: flags["dead-letter-topic"] };
+  const options = { ...chosen, limit: flags.count, skipOrphans: flags["skip-orphans"], dryRun, signal };
   const { result, groups } = await withQueue(invocation, async (queues, groupId) => ({
     result: await queues.redrive(groupId, options),
     // The plan is still of use while a group coordinator is down.
@@ -21,7 +32,7 @@ export async function run(
   const { deadLetterTopic, redriven, skipped, orphans, more } = result;
   const parts = [
     `${args[0]}: ${dryRun ? "would redrive" : "redrove"} ${counted(redriven, "job")} from ${deadLetterTopic}`,
-    ...(skipped > 0 ? [`ignoring ${counted(skipped, "record")} of other groups`] : []),
+    ...(skipped > 0 && letters === undefined ? [`ignoring ${counted(skipped, "record")} of other groups`] : []),
     ...(orphans > 0 ? [`skipping ${counted(orphans, "orphan")}`] : []),
   ];
   if (flags.format === "json") output.json({ groupId: args[0], dryRun, ...result, groups });
@@ -30,5 +41,6 @@ export async function run(
     const skipping = "SDK members from 0.3 on skip the copies; Kafka clients and older SDKs get them as new records";
     output.print(printable(`These consumer groups read the same topics: ${groups.join(", ")}. ${skipping}.`));
   }
+  if (letters !== undefined && !more) await requireOutstanding(letters, redriven + orphans, output);
   return redriven + orphans === 0 ? 0 : exitOfPlan(invocation, "nothing was redriven; add --yes to redrive");
 }

@@ -4,7 +4,7 @@ import { ClusterError } from "@varve/client";
 import type { Invocation } from "../definition/command.ts";
 import type { changeFlags } from "../group/flags.ts";
 import { type QueueFlags, scopeOf, type topicFlags } from "../queue/flags.ts";
-import { totalOf, withQueue } from "../queue/with-queue.ts";
+import { withQueue } from "../queue/with-queue.ts";
 import { exitOfPlan, isApproved } from "../terminal/plan.ts";
 import { counted, printable } from "../terminal/table.ts";
 
@@ -15,12 +15,12 @@ export async function run(
   const { topics } = scopeOf(flags);
   const deleted = isApproved(flags);
   const depth = await withQueue(invocation, async (queues, groupId) => {
-    const { members, partitions } = await queues.describe(groupId, { topics, signal });
+    const { members, counts } = await queues.describe(groupId, { topics, signal });
     if (topics === undefined && members.length > 0) {
       throw new ClusterError("NON_EMPTY_GROUP", printable(`queue ${groupId} has ${counted(members.length, "worker")}`));
     }
     if (deleted) await queues.delete(groupId, { topics, signal });
-    return totalOf(partitions, "depth");
+    return counts.depth;
   });
   const what = topics === undefined ? args[0] : `${args[0]}: the progress in ${topics.join(", ")}`;
   if (flags.format === "json") output.json({ groupId: args[0], deleted, topics, depth });

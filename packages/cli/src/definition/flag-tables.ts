@@ -311,6 +311,31 @@ export const produceFlags = {
     max: 3_153_600_000_000,
     about: "Queues deliver each record this much later, as in 10m; other consumers see it at once",
   },
+  "job-id": {
+    kind: "text",
+    value: "id",
+    about: "Queues skip the job if they know this id; the input must be one record",
+  },
+  priority: {
+    kind: "count",
+    value: "n",
+    min: -255,
+    max: 255,
+    about: "Queues deliver higher ones first; the default is 0",
+  },
+  "expires-in": {
+    kind: "ms",
+    value: "duration",
+    min: 1,
+    max: 3_153_600_000_000,
+    about: "No queue delivers a record once this long has passed",
+  },
+  "expires-at": {
+    kind: "text",
+    value: "time",
+    about: "No queue delivers the records from then on, as in 2030-05-01T12:00Z",
+  },
+  "keep-result": { kind: "switch", about: "Keep each job's result, for `varve job desc`" },
   repartition: { kind: "switch", about: "Ignore the partitions in JSON envelopes and place records by key" },
   resume: {
     kind: "text",

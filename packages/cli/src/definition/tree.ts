@@ -282,7 +282,7 @@ export const groups: Readonly<Record<string, string>> = {
   cluster: "Inspect the cluster and manage its nodes",
   topic: "Create, list, describe, change and delete topics",
   group: "Inspect consumer groups, and move or delete their offsets",
-  queue: "Inspect and configure queues, and redrive or purge their jobs",
+  queue: "Inspect, configure and pause queues, and redrive or purge their jobs",
   txn: "Inspect and abort transactions",
   controller: "Manage the controller quorum",
   partition: "List partitions, move and compare their replicas, and elect their leaders",

@@ -1,6 +1,7 @@
 // What every input format yields, and how it fails.
 
 import type { Buffer } from "node:buffer";
+import type { EnvelopeJob } from "@varve/record";
 import { CommandError } from "../process/failure.ts";
 
 export type Field = string | Uint8Array | null;
@@ -18,6 +19,8 @@ export interface InputRecord {
   readonly partition?: number | undefined;
   /** Undefined leaves it to --delay. */
   readonly delayMs?: number | undefined;
+  /** A field that is undefined leaves it to its flag. */
+  readonly job?: EnvelopeJob | undefined;
 }
 
 /** One lazy iterable per chunk, which avoids a promise per record. Exhaust each before the next. */

@@ -1,6 +1,13 @@
 // Sends the records of the input until it ends, a record fails or the command is interrupted.
 
-import { ClusterError, type Producer, partitionOfKey, producerBounds, type Varve } from "@varve/client";
+import {
+  ClusterError,
+  type JobOptions,
+  type Producer,
+  partitionOfKey,
+  producerBounds,
+  type Varve,
+} from "@varve/client";
 import { type Headers, InputError, type InputRecord, type InputRecords } from "./input-record.ts";
 import { Outcome } from "./outcome.ts";
 import type { ProduceFlags } from "./reader.ts";
@@ -14,6 +21,8 @@ export interface UploadOptions {
   readonly flags: ProduceFlags;
   /** Added to every record. */
   readonly headers: Headers;
+  /** For the records that have no such options of their own. */
+  readonly job: JobOptions | undefined;
   readonly rules: TopicRules;
   readonly tracker: ResumeTracker;
   readonly warnings: Warnings;
@@ -92,20 +101,21 @@ export class Upload {
         this.#rules = await TopicRules.load(varve, topic, signal);
         this.#rules.checkPartition(partition);
       }
-      const delayMs = record.delayMs ?? flags.delay;
-      const wait = this.#post(delayMs === undefined ? record : await this.#delayed(record, delayMs), partition);
+      const isJob = (this.#options.job ?? record.delayMs ?? record.job) !== undefined;
+      const wait = this.#post(isJob ? await this.#toJob(record) : record, partition);
       if (wait === undefined) continue;
       await wait;
       signal.throwIfAborted();
     }
   }
 
-  /** @throws {ClusterError} if the topic's retention could delete the record before it is due. */
-  async #delayed(record: InputRecord, delayMs: number): Promise<InputRecord> {
-    const { varve, topic } = this.#options;
-    const { headers, timestamp } = record;
-    const delayed = await varve.delayed(topic, { value: null, headers, timestamp }, { delayMs, signal: this.#stop });
-    return { ...record, headers: delayed.headers as Headers };
+  /** @throws {ClusterError} for a bad job option, or one that the cluster or the topic cannot honour. */
+  async #toJob(record: InputRecord): Promise<InputRecord> {
+    const { varve, topic, job } = this.#options;
+    const { headers, timestamp, delayMs } = record;
+    const own = { value: null, headers, timestamp, delayMs, ...record.job };
+    const prepared = await varve.delayed(topic, own, { ...job, signal: this.#stop });
+    return { ...record, headers: prepared.headers as Headers };
   }
 
   /** @returns what to wait for before the next record, if anything. */

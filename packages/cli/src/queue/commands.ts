@@ -1,19 +1,40 @@
 // The `varve queue` commands.
 
-import { type Command, command } from "../definition/command.ts";
+import { type Argument, type Command, command } from "../definition/command.ts";
 import { connectionFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
 import { changeFlags } from "../group/flags.ts";
-import { configFlags, peekFlags, pruneFlags, type QueueFlags, redriveFlags, scopeFlags, topicFlags } from "./flags.ts";
+import {
+  configFlags,
+  createFlags,
+  deadLetterFlags,
+  letterFlags,
+  peekFlags,
+  pruneFlags,
+  type QueueFlags,
+  redriveFlags,
+  scopeFlags,
+  stateFlags,
+  topicFlags,
+} from "./flags.ts";
 
-const flags: QueueFlags = { ...formatFlags, ...connectionFlags, ...timeoutFlags };
-const shared = Object.keys(flags);
-const group = { usage: "<group>", about: "The group id of the queue's workers" };
+export const flags: QueueFlags = { ...formatFlags, ...connectionFlags, ...timeoutFlags };
+export const shared: readonly string[] = Object.keys(flags);
+export const group: Argument = { usage: "<group>", about: "The group id of the queue's workers" };
 
 export const queueCommands: readonly Command[] = [
   command({
+    path: "queue create",
+    about: "Create a queue ahead of its workers, so that retention keeps its jobs",
+    arguments: [group, { usage: "<topic...>", about: "The topics that hold its jobs" }],
+    flags: { ...flags, ...createFlags },
+    shared,
+    example: "queue create mailer mail",
+    load: () => import("../commands/queue-create.ts"),
+  }),
+  command({
     path: "queue list",
     alias: "ls",
-    about: "List the queues",
+    about: "List the queues with their depth and dead letters",
     flags,
     shared,
     example: "queue ls",
@@ -31,9 +52,9 @@ export const queueCommands: readonly Command[] = [
   }),
   command({
     path: "queue peek",
-    about: "Show a queue's first unfinished jobs or dead letters, without taking them",
+    about: "List a queue's unfinished jobs or dead letters, without taking them",
     arguments: [group],
-    flags: { ...flags, ...peekFlags, ...scopeFlags },
+    flags: { ...flags, ...peekFlags, ...stateFlags, ...scopeFlags, ...deadLetterFlags },
     shared,
     example: "queue peek mailer --dead -n 5",
     load: () => import("../commands/queue-peek.ts"),
@@ -48,19 +69,46 @@ export const queueCommands: readonly Command[] = [
     load: () => import("../commands/queue-config.ts"),
   }),
   command({
-    path: "queue redrive",
-    about: "Put a queue's dead letters back as new jobs",
+    path: "queue pause",
+    about: "Deliver no jobs until the queue is resumed; running ones finish",
     arguments: [group],
-    flags: { ...flags, ...redriveFlags, ...changeFlags },
+    flags,
+    shared,
+    example: "queue pause mailer",
+    load: async () => ({ run: (await import("../commands/queue-pause.ts")).pause }),
+  }),
+  command({
+    path: "queue resume",
+    about: "Deliver the jobs of a paused queue again",
+    arguments: [group],
+    flags,
+    shared,
+    example: "queue resume mailer",
+    load: async () => ({ run: (await import("../commands/queue-pause.ts")).resume }),
+  }),
+  command({
+    path: "queue redrive",
+    about: "Put the dead letters of a queue, a `run` group or a pipeline back",
+    arguments: [group],
+    flags: { ...flags, ...redriveFlags, ...letterFlags, ...deadLetterFlags, ...changeFlags },
     shared,
     example: "queue redrive mailer --yes",
     load: () => import("../commands/queue-redrive.ts"),
   }),
   command({
+    path: "queue discard",
+    about: "Settle dead letters without running them again",
+    arguments: [group],
+    flags: { ...flags, ...letterFlags, ...deadLetterFlags, ...changeFlags },
+    shared,
+    example: "queue discard mailer --letter 0:42 --yes",
+    load: () => import("../commands/queue-discard.ts"),
+  }),
+  command({
     path: "queue purge",
     about: "Drop a queue's unfinished jobs; their records stay in the topic",
     arguments: [group],
-    flags: { ...flags, ...scopeFlags, ...changeFlags },
+    flags: { ...flags, ...stateFlags, ...scopeFlags, ...changeFlags },
     shared,
     example: "queue purge mailer --yes",
     load: () => import("../commands/queue-purge.ts"),

@@ -1,5 +1,7 @@
-// Flags of the `varve queue` commands.
+// Flags of the `varve queue` and `varve job` commands.
 
+import type { JobState, LetterPosition } from "@varve/client";
+import { UsageError } from "../definition/command.ts";
 import type { connectionFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
 import type { FlagValues } from "../definition/flags.ts";
 
@@ -35,9 +37,68 @@ export function scopeOf({
   };
 }
 
+export const stateFlags = {
+  state: {
+    kind: "text",
+    value: "state",
+    many: true,
+    about: "Only the jobs that are ready, locked, delayed, blocked or dead; may be repeated",
+  },
+} as const;
+
+/** The SDK rejects other names. */
+export function statesOf({ state }: FlagValues<typeof stateFlags>): readonly JobState[] | undefined {
+  return state.length === 0 ? undefined : (state.flatMap((each) => each.split(",")) as JobState[]);
+}
+
+export const deadLetterFlags = {
+  "dead-letter-topic": {
+    kind: "text",
+    value: "name",
+    about: "For the group of `run` or a pipeline: its dead-letter topic, unless that is dlq.<group>",
+  },
+} as const;
+
+export const letterFlags = {
+  letter: {
+    kind: "text",
+    value: "partition:offset",
+    many: true,
+    about: "Only this dead letter, as `queue peek --dead` shows it; may be repeated",
+  },
+} as const;
+
+/** @throws {UsageError} */
+export function lettersOf({ letter }: FlagValues<typeof letterFlags>): readonly LetterPosition[] | undefined {
+  const letters = letter.map((text) => {
+    const [, partition, offset] = /^(\d{1,10}):(\d{1,15})$/.exec(text) ?? [];
+    if (partition === undefined) throw new UsageError([`--letter is partition:offset, as in 0:42, not "${text}"`]);
+    return { partition: Number(partition), offset: Number(offset) };
+  });
+  return letters.length === 0 ? undefined : letters;
+}
+
+export const createFlags = {
+  from: {
+    kind: "choice",
+    choices: ["start", "end"],
+    default: "start",
+    about: "Where the queue starts in a topic that is new to it",
+  },
+} as const;
+
+export const positionFlags = {
+  at: { kind: "text", value: "topic:partition:offset", about: "The job's position, instead of an id" },
+} as const;
+
+export const cancelFlags = {
+  force: { kind: "switch", about: "Also cancel a running job; its worker loses the lock" },
+} as const;
+
 export const peekFlags = {
   count: { kind: "count", short: "n", value: "n", min: 1, max: 1_000, default: 10, about: "How many jobs to show" },
   dead: { kind: "switch", about: "Show the dead letters that a redrive would put back" },
+  after: { kind: "text", value: "cursor", about: "Continue behind the previous page, which prints this value" },
 } as const;
 
 export const redriveFlags = {

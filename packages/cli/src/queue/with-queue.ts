@@ -1,6 +1,6 @@
 // Connects a `varve queue` command, and explains a group id that names no queue.
 
-import { type Admin, ClusterError, type QueueAdmin, type QueueDetails } from "@varve/client";
+import { type Admin, ClusterError, type QueueAdmin } from "@varve/client";
 import { withCluster } from "../cluster/connection.ts";
 import type { Invocation } from "../definition/command.ts";
 import { CommandError } from "../process/failure.ts";
@@ -29,17 +29,9 @@ export function withQueue<T>(
 async function adviceOn({ groups, queues }: Admin, groupId: string, signal: AbortSignal): Promise<string> {
   const [group, listed] = await Promise.allSettled([groups.list({ signal }), queues.list({ signal })]);
   if (group.status === "fulfilled" && group.value.some((each) => each.groupId === groupId))
-    return "It is a consumer group; use `varve group`.";
+    return "It is a consumer group; use `varve group`. For its dead letters, add --dead-letter-topic.";
   const ids = listed.status === "fulfilled" ? listed.value.map((each) => each.groupId) : [];
   if (ids.length === 0 || ids.length > shownQueuesMax)
     return "A queue is named by its workers' group, not by its topic. `varve queue ls` lists the queues.";
   return `A queue is named by its workers' group: ${ids.join(", ")}.`;
-}
-
-/** The sum over the partitions that have a status. */
-export function totalOf(
-  partitions: QueueDetails["partitions"],
-  field: "depth" | "locked" | "delayed" | "deadLettered" | "dropped" | "removed",
-): number {
-  return partitions.reduce((sum, { status }) => sum + (status?.[field] ?? 0), 0);
 }

@@ -3,9 +3,10 @@
 
 import { ClusterError } from "@varve/model";
 import { toField, toHeaders, toKey } from "./fields.ts";
-import { excerpt } from "./source.ts";
+import { excerpt, unquote } from "./source.ts";
 
-export const envelopeFields = [
+const jobFields = ["deliverAt", "jobId", "priority", "expiresInMs", "expiresAt", "keepResult"] as const;
+export const envelopeFields: readonly EnvelopeField[] = [
   "key",
   "value",
   "headers",
@@ -14,8 +15,9 @@ export const envelopeFields = [
   "delayMs",
   "topic",
   "offset",
-] as const;
-export type EnvelopeField = (typeof envelopeFields)[number];
+  ...jobFields,
+];
+export type EnvelopeField = Exclude<keyof Envelope, "job"> | keyof EnvelopeJob | "topic" | "offset";
 
 /** The members of one envelope. */
 export interface EnvelopeMembers {
@@ -42,6 +44,17 @@ export interface Envelope {
   timestamp: number | undefined;
   partition: number | undefined;
   delayMs: number | undefined;
+  job?: EnvelopeJob;
+}
+
+/** The SDK's other job options. It checks their ranges. */
+export interface EnvelopeJob {
+  readonly deliverAt?: number | undefined;
+  readonly jobId?: string | undefined;
+  readonly priority?: number | undefined;
+  readonly expiresInMs?: number | undefined;
+  readonly expiresAt?: number | undefined;
+  readonly keepResult?: boolean | undefined;
 }
 
 /** Whether an object with these members is an envelope, where it could also be a plain value. */
@@ -74,7 +87,7 @@ export function readEnvelope(
   // Topic, partition and offset together say where an exported record came from.
   const [hasTopic, hasOffset] = [members.has("topic"), members.has("offset")];
   if ((hasTopic || hasOffset) && !(hasTopic && hasOffset && members.has("partition"))) onDroppedField();
-  return {
+  const envelope: Envelope = {
     key: members.has("key") ? (members.verbatim?.("key") ?? toKey(members.source("key"))) : undefined,
     value: hasValue ? (members.verbatim?.("value") ?? toField(members.source("value"))) : null,
     headers: members.has("headers") ? toHeaders(members.source("headers")) : undefined,
@@ -82,6 +95,31 @@ export function readEnvelope(
     partition: ignoresPartition ? undefined : toNumber(members, "partition", isStrict),
     delayMs: toNumber(members, "delayMs", true),
   };
+  for (const field of jobFields) {
+    const source = members.has(field) ? members.source(field) : "null";
+    if (source !== "null") envelope.job = { ...envelope.job, [field]: toJobField(field, source) };
+  }
+  return envelope;
+}
+
+function toJobField(field: keyof EnvelopeJob, source: string): string | number | boolean {
+  const wrong = (expected: string) => invalid(`${field} must be ${expected}, not ${source.slice(0, 60)}`);
+  const isText = source[0] === '"';
+  if (field === "keepResult") {
+    if (source === "true" || source === "false") return source === "true";
+    throw wrong("true or false");
+  }
+  if (field === "jobId") {
+    // The digits as written, since a long number would lose its last ones.
+    if (isText || /^\d+$/.test(source)) return isText ? unquote(source) : source;
+    throw wrong("a string or a whole number");
+  }
+  if (/^[-\d]/.test(source)) return Number(source);
+  if (field === "priority" || field === "expiresInMs") throw wrong("a number");
+  const timeMs =
+    isText && /^"\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d)"$/.test(source) ? Date.parse(unquote(source)) : Number.NaN;
+  if (Number.isNaN(timeMs)) throw wrong('Unix milliseconds, or a time with its zone, as in "2030-05-01T12:00:00Z"');
+  return timeMs;
 }
 
 function toNumber(

@@ -1,8 +1,8 @@
 // Produces the records of one request for a caller, and reports what became of each.
 
 import { DeliveryError, type ProducerRecord, type Receipt, type Settled } from "@varve/client";
-import { ClusterError, type Failure, failureOf } from "@varve/model";
-import { RecordRules } from "@varve/record";
+import { ClusterError, type Failure, failureOf, queueHeaders } from "@varve/model";
+import { type EnvelopeJob, RecordRules } from "@varve/record";
 import { TimeSlicer } from "@varve/runtime";
 import type { Session } from "@varve/security";
 import type { ClientLease } from "../client-pool.ts";
@@ -14,6 +14,7 @@ import { type TraceHeaders, withTrace } from "./trace-context.ts";
 export interface GatewayRecord extends ProducerRecord {
   /** Queues deliver the record no earlier than this long from now. */
   readonly delayMs?: number | undefined;
+  readonly job?: EnvelopeJob | undefined;
 }
 
 export type Delivery = Receipt | DeliveryError;
@@ -47,9 +48,11 @@ export async function produceRecords(
   const check = recordCheck(await gateway.topic(topic), clock.wallMs());
   const lease = await gateway.acquire(caller.principal);
   const slicer = new TimeSlicer(clock);
+  const jobIds = new Map<number, string>();
   // Not awaited: a suspended function would keep the records alive until their acks, at a cost in garbage collection.
-  return checkAll(lease, topic, records, check, slicer, trace)
+  return checkAll(lease, topic, records, check, slicer, trace, jobIds)
     .then((checked) => send(lease, topic, checked, slicer, signal))
+    .then((deliveries) => withJobIds(deliveries, jobIds))
     .finally(() => lease[Symbol.dispose]());
 }
 
@@ -74,10 +77,13 @@ async function checkAll(
   check: RecordCheck,
   slicer: TimeSlicer,
   trace: TraceHeaders | undefined,
+  jobIds: Map<number, string>,
 ): Promise<readonly ProducerRecord[]> {
   const checked: ProducerRecord[] = [];
   for (const given of records) {
-    const record = given.delayMs === undefined ? given : await withDelay(lease, topic, given, checked.length);
+    const record =
+      (given.delayMs ?? given.job) === undefined ? given : await toJob(lease, topic, given, checked.length);
+    if (given.job?.jobId !== undefined || given.job?.keepResult) jobIds.set(checked.length, jobIdOf(record));
     const failure = check(record);
     if (failure !== undefined) throw new RecordError(failure.code, checked.length, failure.message);
     const traced = trace && withTrace(record, trace);
@@ -91,14 +97,25 @@ async function checkAll(
   return checked;
 }
 
-async function withDelay(
+function jobIdOf({ headers }: ProducerRecord): string {
+  return (headers as readonly (readonly [string, string])[]).findLast(([name]) => name === queueHeaders.jobId)![1];
+}
+
+function withJobIds(deliveries: readonly Delivery[], jobIds: ReadonlyMap<number, string>): readonly Delivery[] {
+  if (jobIds.size === 0) return deliveries;
+  return deliveries.map((each, at) =>
+    each instanceof DeliveryError || !jobIds.has(at) ? each : { ...each, jobId: jobIds.get(at)! },
+  );
+}
+
+async function toJob(
   { varve }: ClientLease,
   topic: string,
-  { delayMs, ...record }: GatewayRecord,
+  { delayMs, job, ...record }: GatewayRecord,
   index: number,
 ): Promise<ProducerRecord> {
   try {
-    return await varve.delayed(topic, record, { delayMs });
+    return await varve.delayed(topic, record, { delayMs, ...job });
   } catch (error) {
     const { code, message } = failureOf(error);
     throw code === "INVALID_REQUEST" || code === "INVALID_CONFIG"

@@ -2,6 +2,7 @@
 
 import { DeliveryError } from "@varve/client";
 import { type Delivery, type GatewayRecord, parseJsonRecords, parseTraceContext, produceRecords } from "@varve/gateway";
+import { jobPriorityMax } from "@varve/model";
 import { array, boolean, integer, nullable, object, responses, serialized, text, topicParams } from "@varve/rest-api";
 import { readBody } from "../body.ts";
 import type { App, AppContext } from "../context.ts";
@@ -18,6 +19,7 @@ const secondsWarning =
   "a record is dated 1970, so retention may soon delete it; timestamps are in milliseconds, not seconds";
 
 const field = { description: 'A string is stored as its text, {"b64":…} as bytes, and other JSON as written.' };
+const time = { type: ["integer", "string", "null"], description: "Unix milliseconds, or an ISO time with its zone." };
 const envelope = object(
   { value: field },
   {
@@ -26,6 +28,17 @@ const envelope = object(
     partition: nullable(integer("By default chosen by the key.", { minimum: 0 })),
     timestamp: nullable(integer("Milliseconds since the Unix epoch. Defaults to now.", { minimum: -1 })),
     delayMs: nullable(integer("Queues deliver the record this much later.", { minimum: 0 })),
+    deliverAt: { ...time, description: `Instead of delayMs. ${time.description}` },
+    jobId: {
+      type: ["string", "integer", "null"],
+      description: "1 to 255 bytes. A queue skips a job whose id it knows.",
+    },
+    priority: nullable(
+      integer("Queues deliver higher ones first.", { minimum: -jobPriorityMax, maximum: jobPriorityMax }),
+    ),
+    expiresInMs: nullable(integer("No queue delivers the record once this long has passed.", { minimum: 1 })),
+    expiresAt: { ...time, description: `Instead of expiresInMs. ${time.description}` },
+    keepResult: nullable(boolean("Keeps the handler's result, and generates a jobId if there is none.")),
     topic: { description: "Ignored." },
     offset: { description: "Ignored." },
   },
@@ -59,7 +72,10 @@ const schema = {
       object(
         {
           topic: text(),
-          records: array(object({ partition: integer(), offset: nullable(integer()) }), "In the request's order."),
+          records: array(
+            object({ partition: integer(), offset: nullable(integer()) }, { jobId: text() }),
+            "In the request's order.",
+          ),
         },
         { warning: text() },
       ),
@@ -108,7 +124,8 @@ export function receiptsJson(deliveries: readonly Delivery[]): string {
   let receipts = "";
   for (const delivery of deliveries) {
     if (delivery instanceof DeliveryError) throw failureOf(delivery, deliveries);
-    receipts += `${receipts && ","}{"partition":${delivery.partition},"offset":${delivery.offset ?? null}}`;
+    const jobId = delivery.jobId === undefined ? "" : `,"jobId":${JSON.stringify(delivery.jobId)}`;
+    receipts += `${receipts && ","}{"partition":${delivery.partition},"offset":${delivery.offset ?? null}${jobId}}`;
   }
   return `[${receipts}]`;
 }

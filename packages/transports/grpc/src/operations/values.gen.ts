@@ -114,6 +114,7 @@ export interface QueueService {
   readonly changeJobs: Rpc<ValueCodec<ChangeJobsRequestInput, ChangeJobsRequest, "offsets">, ValueCodec<ChangeJobsResponseInput, ChangeJobsResponse, "results">>;
   readonly purgeJobs: Rpc<ValueCodec<PurgeJobsRequestInput, PurgeJobsRequest, "states">, ValueCodec<PurgeJobsResponseInput, PurgeJobsResponse, never>>;
   readonly startQueue: Rpc<ValueCodec<StartQueueRequestInput, StartQueueRequest, never>, ValueCodec<StartQueueResponseInput, StartQueueResponse, never>>;
+  readonly describeJobTopic: Rpc<ValueCodec<DescribeJobTopicRequestInput, DescribeJobTopicRequest, never>, ValueCodec<DescribeJobTopicResponseInput, DescribeJobTopicResponse, never>>;
   readonly resetQueue: Rpc<ValueCodec<ResetQueueRequestInput, ResetQueueRequest, never>, ValueCodec<ResetQueueResponseInput, ResetQueueResponse, never>>;
   readonly queueHeartbeat: Rpc<ValueCodec<QueueHeartbeatRequestInput, QueueHeartbeatRequest, "topicNames">, ValueCodec<QueueHeartbeatResponseInput, QueueHeartbeatResponse, "assignment" | "problems" | "partitions">>;
   readonly describeQueueConfig: Rpc<ValueCodec<DescribeQueueConfigRequestInput, DescribeQueueConfigRequest, never>, ValueCodec<DescribeQueueConfigResponseInput, DescribeQueueConfigResponse, never>>;
@@ -131,6 +132,7 @@ return {
   changeJobs: rpc(proto.queueMethods.ChangeJobs, toChangeJobsRequest, fromChangeJobsRequest, toChangeJobsResponse, fromChangeJobsResponse),
   purgeJobs: rpc(proto.queueMethods.PurgeJobs, toPurgeJobsRequest, fromPurgeJobsRequest, toPurgeJobsResponse, fromPurgeJobsResponse),
   startQueue: rpc(proto.queueMethods.StartQueue, toStartQueueRequest, fromStartQueueRequest, toStartQueueResponse, fromStartQueueResponse),
+  describeJobTopic: rpc(proto.queueMethods.DescribeJobTopic, toDescribeJobTopicRequest, fromDescribeJobTopicRequest, toDescribeJobTopicResponse, fromDescribeJobTopicResponse),
   resetQueue: rpc(proto.queueMethods.ResetQueue, toResetQueueRequest, fromResetQueueRequest, toResetQueueResponse, fromResetQueueResponse),
   queueHeartbeat: rpc(proto.queueMethods.QueueHeartbeat, toQueueHeartbeatRequest, fromQueueHeartbeatRequest, toQueueHeartbeatResponse, fromQueueHeartbeatResponse),
   describeQueueConfig: rpc(proto.queueMethods.DescribeQueueConfig, toDescribeQueueConfigRequest, fromDescribeQueueConfigRequest, toDescribeQueueConfigResponse, fromDescribeQueueConfigResponse),
@@ -3117,6 +3119,7 @@ export type AcquireResult = api.Outcome<{
   readonly lockMs: number;
   readonly waitedMs: number;
   readonly hasSuspects: boolean;
+  readonly timeMs: number | undefined;
 }>;
 export type AcquireResultInput = api.Outcome<{
   readonly ranges?: readonly AcquiredRangeInput[] | undefined;
@@ -3124,6 +3127,7 @@ export type AcquireResultInput = api.Outcome<{
   readonly lockMs?: number | undefined;
   readonly waitedMs?: number | undefined;
   readonly hasSuspects?: boolean | undefined;
+  readonly timeMs?: number | undefined;
 }>;
 export function toAcquireResult(message: contract.AcquireResult, bounds: Bounds): AcquireResult {
 return toOutcome(message, () => ({
@@ -3132,6 +3136,7 @@ return toOutcome(message, () => ({
   lockMs: message.lockMs,
   waitedMs: message.waitedMs,
   hasSuspects: message.hasSuspects,
+  timeMs: message.timeMs != null ? toSafeInteger(message.timeMs, "time_ms") : undefined,
 }));
 }
 export function fromAcquireResult(value: AcquireResultInput): contract.AcquireResultInput {
@@ -3141,6 +3146,7 @@ return fromOutcome(value, (value) => ({
   lockMs: value.lockMs,
   waitedMs: value.waitedMs,
   hasSuspects: value.hasSuspects,
+  timeMs: value.timeMs,
 }));
 }
 
@@ -3606,6 +3612,56 @@ return {
   groupId: value.groupId,
   topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
   fromLatest: value.fromLatest,
+};
+}
+
+export type DescribeJobTopicResponse = {
+  readonly featureLevel: number;
+  readonly retentionMs: number | undefined;
+  readonly delayMsMax: number | undefined;
+  readonly hasNoQueue: boolean;
+};
+export type DescribeJobTopicResponseInput = {
+  readonly featureLevel?: number | undefined;
+  readonly retentionMs?: number | undefined;
+  readonly delayMsMax?: number | undefined;
+  readonly hasNoQueue?: boolean | undefined;
+};
+export function toDescribeJobTopicResponse(message: contract.DescribeJobTopicResponse, _bounds: Bounds): DescribeJobTopicResponse {
+return {
+  featureLevel: message.featureLevel,
+  retentionMs: message.retentionMs != null ? toSafeInteger(message.retentionMs, "retention_ms") : undefined,
+  delayMsMax: message.delayMsMax != null ? toSafeInteger(message.delayMsMax, "delay_ms_max") : undefined,
+  hasNoQueue: message.hasNoQueue,
+};
+}
+export function fromDescribeJobTopicResponse(value: DescribeJobTopicResponseInput): contract.DescribeJobTopicResponseInput {
+return {
+  featureLevel: value.featureLevel,
+  retentionMs: value.retentionMs,
+  delayMsMax: value.delayMsMax,
+  hasNoQueue: value.hasNoQueue,
+};
+}
+
+export type DescribeJobTopicRequest = {
+  readonly topicName: string;
+  readonly findsQueues: boolean;
+};
+export type DescribeJobTopicRequestInput = {
+  readonly topicName?: string | undefined;
+  readonly findsQueues?: boolean | undefined;
+};
+export function toDescribeJobTopicRequest(message: contract.DescribeJobTopicRequest, _bounds: Bounds): DescribeJobTopicRequest {
+return {
+  topicName: message.topicName,
+  findsQueues: message.findsQueues,
+};
+}
+export function fromDescribeJobTopicRequest(value: DescribeJobTopicRequestInput): contract.DescribeJobTopicRequestInput {
+return {
+  topicName: value.topicName,
+  findsQueues: value.findsQueues,
 };
 }
 

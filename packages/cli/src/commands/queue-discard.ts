@@ -1,0 +1,26 @@
+// `varve queue discard`: settles dead letters without running them again.
+
+import type { Invocation } from "../definition/command.ts";
+import type { changeFlags } from "../group/flags.ts";
+import { type deadLetterFlags, type letterFlags, lettersOf, type QueueFlags } from "../queue/flags.ts";
+import { requireOutstanding } from "../queue/outstanding.ts";
+import { withQueue } from "../queue/with-queue.ts";
+import { exitOfPlan, isApproved } from "../terminal/plan.ts";
+import { counted, printable } from "../terminal/table.ts";
+
+export async function run(
+  invocation: Invocation<QueueFlags & typeof letterFlags & typeof deadLetterFlags & typeof changeFlags>,
+): Promise<number> {
+  const { args, flags, output, signal } = invocation;
+  const dryRun = !isApproved(flags);
+  const letters = lettersOf(flags);
+  const options = { deadLetterTopic: flags["dead-letter-topic"], dryRun, signal };
+  const { deadLetterTopic, discarded } = await withQueue(invocation, (queues, groupId) =>
+    queues.discard(groupId, letters ?? "all", options),
+  );
+  const what = `${dryRun ? "would discard" : "discarded"} ${counted(discarded, "dead letter")} of ${deadLetterTopic}`;
+  if (flags.format === "json") output.json({ groupId: args[0], dryRun, deadLetterTopic, discarded });
+  else output.print(printable(`${args[0]}: ${what}`));
+  if (letters !== undefined) await requireOutstanding(letters, discarded, output);
+  return discarded === 0 ? 0 : exitOfPlan(invocation, "nothing was discarded; add --yes to discard");
+}
