@@ -55,7 +55,8 @@ function call(user: string, method: typeof Publish, request: object, { isPaused 
 
 test("Publish copies the call's traceparent into its records", async () => {
   await createUser("traced");
-  const client = new grpc.Client(node.address, grpc.credentials.createSsl(Buffer.from(trust.ca)));
+  const address = node.address.replace("127.0.0.1", "localhost");
+  const client = new grpc.Client(address, grpc.credentials.createSsl(Buffer.from(trust.ca)));
   onTestFinished(() => client.close());
   const traceparent = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
   const metadata = grpc.Metadata.fromHttp2Headers({ traceparent, authorization: basic("traced") });
