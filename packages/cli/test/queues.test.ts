@@ -48,7 +48,7 @@ describe("queue", () => {
   test("dead letters are shown with their cause, and redriven only with --yes", async () => {
     await queueWithDeadLetters("mail", "a", "b", "c");
     expect((await cli("queue peek mail --dead -n 1")).out).toMatch(
-      /^TOPIC .*\nmail +0 +0 +1 +no such \\u001b\[2J address +k +a\n$/,
+      /^TOPIC .*\nmail +0 +0 +1 +no such \\u001b\[2J address +k +a +0:0\n$/,
     );
     expect(await cli("queue redrive mail")).toMatchObject({
       code: 7,
@@ -85,7 +85,7 @@ describe("queue", () => {
         await client.send("stuck", { value: "behind" });
         const { out } = await cli("queue desc stuck");
         expect(out).toMatch(
-          /^stuck {2}2 jobs .*\nSo far: 1 dead-lettered\n! .*varve txn abort slow.*\n! the dead-letter topic dlq.stuck .* does not exist/,
+          /^stuck {2}2 jobs .*\nSo far: 1 failed delivery, 1 dead-lettered\n! .*varve txn abort slow.*\n! the dead-letter topic dlq.stuck .* does not exist/,
         );
         expect(out).toContain("! last error in stuck-0: no such \\u001b[2J address");
       },
@@ -112,7 +112,7 @@ describe("queue", () => {
   test("delayed jobs are counted, shown and purged", async () => {
     await queueWithDeadLetters("later", "old");
     expect((await cli(`produce later ${file("x\ny\n")} --delay 2h`)).code).toBe(0);
-    expect(await cli(`produce later ${file("z\n")} --delay 2d`)).toMatchObject({
+    expect(await cli(`produce later ${file("z\n")} --delay 400d`)).toMatchObject({
       code: 1,
       err: has("retention.ms=86400000"),
     });

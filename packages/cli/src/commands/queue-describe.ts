@@ -41,7 +41,7 @@ function print(queue: QueueDetails, notes: readonly string[], output: Output): v
   );
   const endings = {
     accepted: "accepted",
-    failedDeliveries: "failed deliveries",
+    failedDeliveries: counts.failedDeliveries === 1 ? "failed delivery" : "failed deliveries",
     deadLettered: "dead-lettered",
     dropped: "dropped without a dead letter",
     removed: "removed unfinished",

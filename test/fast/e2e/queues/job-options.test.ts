@@ -1,0 +1,110 @@
+// Sending jobs with ids, priorities, expiry and long delays, and what a worker makes of them.
+
+import type { Job, JobOptions } from "@varve/client";
+import { expect, test } from "vitest";
+import { numbered, scenario } from "./fixture.ts";
+
+const dayMs = 86_400_000;
+const texts = (jobs: readonly Job[]) => jobs.map((job) => job.text());
+
+test("options apply to a whole list, a record's own fields override them, and handlers see them", () =>
+  scenario({}, async ({ cluster, varve, work, until, warnings }) => {
+    const expiresAt = cluster.now() + dayMs;
+    const receipts = await varve.send(
+      "jobs",
+      [{ value: "low", priority: -1 }, { value: "shared" }, { value: "high", priority: 9, jobId: "h", expiresAt }],
+      { priority: 1 },
+    );
+    const kept = await varve.transaction((tx) => tx.send("jobs", { value: "kept" }, { keepResult: true }));
+    expect(receipts).toMatchObject([{ offset: 0 }, { offset: 1 }, { offset: 2, jobId: "h" }]);
+    const { jobs } = work();
+    await until(() => jobs.length === 4);
+    expect(jobs.map((job) => [job.text(), job.id, job.priority, job.expiresAt])).toEqual([
+      ["high", "h", 9, expiresAt],
+      ["shared", undefined, 1, undefined],
+      ["kept", kept.jobId, 0, undefined],
+      ["low", undefined, -1, undefined],
+    ]);
+    expect([kept.jobId, warnings]).toEqual([expect.stringMatching(/^.{22}$/), []]);
+  }));
+
+test("a bad option names its cause, and no record of the list is sent", () =>
+  scenario({}, async ({ varve, read }) => {
+    const cases: [JobOptions, string][] = [
+      [{ priority: 256 }, "priority is 256"],
+      [{ priority: 1.5 }, "whole number"],
+      [{ jobId: "" }, "jobId is empty"],
+      [{ jobId: "é".repeat(128) }, "jobId is too long"],
+      [{ jobId: 7 as never }, "must be a string"],
+      [{ keepResult: "yes" as never }, "true or false"],
+      [{ expiresInMs: 0 }, "could never run"],
+      [{ expiresAt: 1_800_000_000 }, "not seconds"],
+      [{ expiresAt: new Date(Number.NaN) }, "expiresAt is NaN"],
+      [{ expiresAt: 1, expiresInMs: 1 }, "either expiresInMs or expiresAt"],
+      [{ delayMs: 2_000, expiresInMs: 1_000 }, "due in 2000 ms but expires in 1000 ms"],
+    ];
+    for (const [options, cause] of cases) {
+      await expect(varve.send("jobs", { value: "a" }, options)).rejects.toThrow(cause);
+      const list = [{ value: "good" }, { value: "bad", ...options }];
+      await expect(varve.send("jobs", list)).rejects.toThrow(new RegExp(`^record 1 of the list: .*${cause}`));
+    }
+    await expect(varve.send("jobs", numbered(2), { jobId: "a" })).rejects.toThrow("one jobId for a list");
+    await expect(varve.transaction((tx) => tx.send("jobs", numbered(2), { jobId: "a" }))).rejects.toThrow("one jobId");
+    expect(() => varve.producer().post("jobs", { value: "a", jobId: "a" })).toThrow("use send");
+    expect(await read("jobs")).toEqual([]);
+  }));
+
+test("jobs are stored in call order, whatever their checks need", () =>
+  scenario({}, async ({ varve, read }) => {
+    const options: JobOptions[] = [{ delayMs: 30 * dayMs }, { priority: 1 }, { delayMs: 1 }, { jobId: "a" }];
+    await Promise.all(options.map((each, at) => varve.send("jobs", { value: `${at}` }, each)));
+    expect((await read("jobs")).map((record) => record.text())).toEqual(["0", "1", "2", "3"]);
+  }));
+
+test("a cluster below the feature level rejects the new options, and still takes short delays", () =>
+  scenario({ config: { "feature.level.max": 4 } }, async ({ varve, read, work, prepare }) => {
+    const unsupported = { code: "UNSUPPORTED_VERSION", message: expect.stringContaining("feature level 5") };
+    for (const options of [{ jobId: "a" }, { priority: 1 }, { expiresInMs: 1 }, { keepResult: true }])
+      await expect(varve.send("jobs", { value: "a" }, options)).rejects.toMatchObject(unsupported);
+    await expect(varve.send("jobs", { value: "a" }, { delayMs: 8 * dayMs })).rejects.toThrow("retention.ms");
+    await prepare();
+    await expect(varve.admin.queues.pause("g")).rejects.toMatchObject(unsupported);
+    await expect(work({ rateLimit: { jobs: 1 } }).run.ready()).rejects.toMatchObject(unsupported);
+    await varve.send("jobs", { value: "soon" }, { delayMs: 1_000 });
+    expect((await read("jobs")).map((record) => record.text())).toEqual(["soon"]);
+  }));
+
+test("a delay outlasts the retention once the queue exists, and the sender is warned until then", () =>
+  scenario({ config: { "log.retention.check.interval.ms": 1_000 } }, async (fixture) => {
+    const { cluster, varve, work, until, warnings } = fixture;
+    await varve.admin.alterConfigs("jobs", { set: { "retention.ms": 5_000, "segment.ms": 1_000 } });
+    await varve.send("jobs", { value: "late" }, { delayMs: 30_000 });
+    expect(warnings.splice(0)).toEqual([expect.stringContaining("which no queue reads yet")]);
+    await varve.admin.queues.create("g", { topics: "jobs" });
+    await cluster.pass(20_000);
+    const other = await cluster.connect({ onWarning: (text) => warnings.push(text) });
+    await other.send("jobs", { value: "next year" }, { delayMs: 365 * dayMs });
+    expect(warnings).toEqual([]);
+    await expect(other.send("jobs", { value: "never" }, { delayMs: 367 * dayMs })).rejects.toThrow("366 days");
+    const { jobs } = work();
+    expect(await until(() => jobs.length > 0)).toBeGreaterThan(9_000);
+    expect(texts(jobs)).toEqual(["late"]);
+  }));
+
+test.each([0, 3_600_000, -3_600_000])("a worker whose clock is off by %i ms starts no expired job", (skewMs) =>
+  scenario({}, async ({ cluster, varve, work, until, details }) => {
+    const ports = varve.raw.ports;
+    const clock = Object.create(ports.clock, { wallMs: { value: () => ports.clock.wallMs() + skewMs } });
+    for (const name of ["monotonicMs", "setTimer", "defer"] as const) clock[name] = ports.clock[name].bind(ports.clock);
+    const client = await cluster.connect({ ports: { ...ports, clock } });
+    const { jobs } = work({}, (job) => job.text() === "slow" && cluster.pass(150), client);
+    await varve.send("jobs", numbered(20));
+    await until(() => jobs.length === 20);
+    const last = { value: "in time", expiresInMs: 5_000 };
+    await varve.send("jobs", [{ value: "slow" }, { value: "expires while prefetched", expiresInMs: 100 }, last]);
+    await cluster.pass(60);
+    expect((await details()).locked).toBe(3);
+    await until(async () => (await details()).depth === 0);
+    expect([texts(jobs.slice(20)), (await details()).expired]).toEqual([["slow", "in time"], 1]);
+  }),
+);
