@@ -14,7 +14,12 @@ import type { Member } from "./group/member.ts";
 import type { CallOptions } from "./options/call-options.ts";
 import type { Receipt } from "./producer/pending-batch.ts";
 import type { Producer as UntypedProducer } from "./producer/producer.ts";
-import { type ProducerOptions, type SendOptions, sendOptionsOf, type WaitOptions } from "./producer/producer-options.ts";
+import {
+  type ProducerOptions,
+  type SendOptions,
+  sendOptionsOf,
+  type WaitOptions,
+} from "./producer/producer-options.ts";
 import type { ProducerRecord } from "./producer/producer-record.ts";
 import { RawClient } from "./producer/raw-client.ts";
 import type {
@@ -385,6 +390,7 @@ export class Varve implements AsyncDisposable {
     handler: () => T,
     options: { readonly group?: string } = {},
   ): Promise<Awaited<T>> {
+    this.#context.tracing.refresh();
     return await this.#context.tracing.handle(handler, record as ConsumerRecord, options.group, undefined);
   }
 

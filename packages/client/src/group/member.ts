@@ -114,6 +114,7 @@ export class Member implements OwnershipHost {
       for (;;) {
         const batch = await this.reader.take(undefined, signal);
         if (batch === undefined) return undefined;
+        this.context.tracing.refresh();
         const partition = this.ownership?.get(batch);
         if (partition?.state === "active") return { batch, partition };
       }

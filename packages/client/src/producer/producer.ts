@@ -223,7 +223,7 @@ export class Producer implements AsyncDisposable {
   /** @param acceptedIn the flush generation of a record that was accepted earlier, while the producer was open. */
   #send(topic: string, record: ProducerRecord, signal: AbortSignal | undefined, acceptedIn?: number): Promise<Receipt> {
     const { tracing } = this.#context;
-    if (tracing.wants(record))
+    if (tracing.wants(record, this.#accumulator.usedBytes === 0))
       return tracing.send(topic, record, (traced) => this.#send(topic, traced, signal, acceptedIn));
     return new Promise((resolve, reject) => {
       if (acceptedIn === undefined) this.#assertOpen();
@@ -267,7 +267,10 @@ export class Producer implements AsyncDisposable {
         "post takes a callback as its third argument; for options such as delayMs, use send",
       );
     if (hasJobFields(record))
-      throw new ClusterError("INVALID_CONFIG", "post takes no fields such as jobId or delayMs; use send or varve.delayed");
+      throw new ClusterError(
+        "INVALID_CONFIG",
+        "post takes no fields such as jobId or delayMs; use send or varve.delayed",
+      );
     const accumulator = this.#accumulator;
     if (!accumulator.hasSpace || this.#waiters.hasSends) {
       throw new ClusterError(
@@ -276,7 +279,8 @@ export class Producer implements AsyncDisposable {
       );
     }
     const { tracing } = this.#context;
-    if (tracing.wants(record)) return tracing.post(this, topic, record, settled, this.#onUnreported);
+    if (tracing.wants(record, accumulator.usedBytes === 0))
+      return tracing.post(this, topic, record, settled, this.#onUnreported);
     this.#add(topic, record, settled, accumulator.flushes.generation);
     return accumulator.hasSpace;
   }

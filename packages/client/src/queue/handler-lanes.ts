@@ -30,6 +30,7 @@ async function runLane(worker: QueueWorker, handler: JobHandler): Promise<void> 
     const next = buffer.take();
     const lease = next instanceof Promise ? await next : next;
     if (lease === undefined) return;
+    if (next !== lease) worker.context.tracing.refresh();
     while (slicer.shouldYield) await slicer.yieldNow();
     const startMs = clock.monotonicMs();
     if (!worker.start(lease, startMs)) continue;

@@ -32,6 +32,7 @@ interface RecordSender {
 export class Tracing {
   readonly #option: TracingOption;
   #find: () => Registry | undefined = () => undefined;
+  #isOn = false;
   #onError: ((error: unknown) => void) | undefined;
   #tracer: { readonly provider: TracerProvider; readonly tracer: Tracer } | undefined;
   /** The context of each consumed record's latest attempt. */
@@ -58,14 +59,22 @@ export class Tracing {
       throw new ClusterError("INVALID_CONFIG", "tracing: the ports given to connect() lack openTelemetry");
   }
 
-  /** Whether the application has registered a tracer provider. It may do so after `connect`. */
-  get isOn(): boolean {
-    return this.#find()?.trace !== undefined;
+  /**
+   * Looks for a tracer provider, which the application may register after `connect`. The lookup is too
+   * slow for each record, so `wants` and `handle` trust a negative result until a batch begins.
+   * @returns whether there is one.
+   */
+  refresh(): boolean {
+    this.#isOn = this.#find()?.trace !== undefined;
+    return this.#isOn;
   }
 
-  /** Whether a producer must pass `record` to `send` or `post` here, which hand it back. */
-  wants(record: ProducerRecord): boolean {
-    return this.isOn && record !== this.#forwarded;
+  /**
+   * Whether a producer must pass `record` to `send` or `post` here, which hand it back.
+   * @param isFirst whether the producer's buffer is empty.
+   */
+  wants(record: ProducerRecord, isFirst: boolean): boolean {
+    return (this.#isOn || isFirst) && this.refresh() && record !== this.#forwarded;
   }
 
   /** @param send takes the record with its trace headers. */
@@ -104,7 +113,7 @@ export class Tracing {
 
   /** Runs `call`, which sends a request and awaits its reply, in a span. */
   request<T>(topic: string, call: () => Promise<T>): Promise<T> {
-    if (!this.isOn) return call();
+    if (!this.refresh()) return call();
     const attributes = operationAttributes("request", topic, []);
     const parent = this.#active;
     return this.#run(this.#start(`request ${topic}`, { kind: spanKinds.client, attributes }, parent), parent, call);
@@ -112,7 +121,7 @@ export class Tracing {
 
   /** Runs `call` in a span that covers a transaction up to its commit. */
   transaction<T>(call: () => Promise<T>): Promise<T> {
-    if (!this.isOn) return call();
+    if (!this.refresh()) return call();
     const options = { kind: spanKinds.internal, attributes: systemAttributes };
     const parent = this.#active;
     return this.#run(this.#start("transaction", options, parent), parent, call);
@@ -130,7 +139,7 @@ export class Tracing {
     attempt: number | undefined,
     extra?: Extra,
   ): Result | Promise<Awaited<Result>> {
-    if (!this.isOn) return callHandler(handler, record, extra);
+    if (!(this.#isOn && this.refresh())) return callHandler(handler, record, extra);
     return this.#process(
       record,
       group,
@@ -165,13 +174,13 @@ export class Tracing {
 
   /** Runs `call` in the context of the latest attempt at `record`. Without a record, it runs in no trace. */
   within<T>(record: ConsumerRecord | undefined, call: () => T): T {
-    if (!this.isOn) return call();
+    if (!this.refresh()) return call();
     return this.#with(record ? (this.#attempts.get(record) ?? this.#extract(record.headers)) : rootContext, call);
   }
 
   /** @returns a function that runs `call` in the context that is active now. */
   bind<Call extends (...args: never[]) => unknown>(call: Call): Call {
-    return this.isOn ? this.#bindTo(this.#active, call) : call;
+    return this.refresh() ? this.#bindTo(this.#active, call) : call;
   }
 
   #bindTo<Call extends (...args: never[]) => unknown>(context: Context, call: Call): Call {
