@@ -235,11 +235,13 @@ export class Acquirer implements TurnTaker {
       waitMs: maxWaitMs + throttleMsMax,
       send: (queues, signal) => queues.acquire(request, signal),
     });
-    const received = { jobs: 0, bytes: 0 };
-    for (const [at, outcome] of outcomes.entries()) {
-      const leases = this.#onOutcome(asked[at]!, outcome, sentAtMs, isFocused);
-      received.jobs += leases.length;
-      received.bytes += leases.length * (leases[0]?.grant.jobBytes ?? 0);
+    const received = outcomes.flatMap((outcome, at) => this.#onOutcome(asked[at]!, outcome, sentAtMs, isFocused));
+    // A response lists its jobs by partition and offset.
+    if (received.some(({ priority }) => priority !== 0)) received.sort((one, other) => other.priority - one.priority);
+    let bytes = 0;
+    for (const lease of received) {
+      bytes += lease.grant.jobBytes;
+      this.#options.buffer.push(lease);
     }
     const suspected = asked[outcomes.findIndex((outcome) => outcome.kind === "ok" && outcome.value.hasSuspects)];
     if (isFocused && suspected === undefined) this.#endFocus();
@@ -247,7 +249,7 @@ export class Acquirer implements TurnTaker {
       this.#focus = { partition: suspected };
       this.#options.onSuspects(suspected);
     }
-    source.hasBacklog = received.jobs >= maxRecords || received.bytes >= acquireBytesMax / 2;
+    source.hasBacklog = received.length >= maxRecords || bytes >= acquireBytesMax / 2;
     source.request = undefined;
     this.wake();
   }
@@ -292,7 +294,7 @@ export class Acquirer implements TurnTaker {
   /** @throws {ClusterError} CORRUPT_MESSAGE */
   #receive(partition: QueuePartition, jobs: AcquiredJobs, sentAtMs: number, isFocused: boolean): readonly Lease[] {
     const { ranges, lockMs, waitedMs } = jobs;
-    const { context, leases, buffer } = this.#options;
+    const { context, leases } = this.#options;
     if (ranges.length === 0) return [];
     const receivedAtMs = context.ports.clock.monotonicMs();
     const lockedAtMs = Math.min(sentAtMs + waitedMs, receivedAtMs);
@@ -310,10 +312,7 @@ export class Acquirer implements TurnTaker {
       received.push(new Lease(leases, grant, record, deliveryCount));
     });
     grant.jobBytes = Math.ceil(bytes / received.length);
-    for (const lease of received) {
-      leases.add(lease);
-      buffer.push(lease);
-    }
+    for (const lease of received) leases.add(lease);
     return received;
   }
 }

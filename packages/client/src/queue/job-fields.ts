@@ -17,7 +17,7 @@ export function priorityOf(record: Headers): number {
 
 /** Milliseconds since the Unix epoch. */
 export function expiryOf(record: Headers): number | undefined {
-  return record.headers.length === 0 ? undefined : integerOf(record, queueHeaders.expiresAt);
+  return integerOf(record, queueHeaders.expiresAt);
 }
 
 function integerOf(record: Headers, name: string): number | undefined {
@@ -26,6 +26,7 @@ function integerOf(record: Headers, name: string): number | undefined {
 }
 
 function textOf({ headers }: Headers, name: string): string | undefined {
+  if (headers.length === 0) return undefined;
   const value = headers.findLast(({ key }) => key === name)?.value;
   return value ? decoder.decode(value) : undefined;
 }

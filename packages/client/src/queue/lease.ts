@@ -4,7 +4,7 @@ import type { JobAction } from "@varve/api";
 import type { Offset } from "@varve/model";
 import type { ConsumerRecord } from "../consumer/consumer-record.ts";
 import { type AckError, Job, type JobLock } from "./job.ts";
-import { expiryOf } from "./job-fields.ts";
+import { expiryOf, priorityOf } from "./job-fields.ts";
 import type { QueuePartition } from "./queue-partitions.ts";
 
 /** The rest of a lock's duration allows for clock drift and late timers. */
@@ -41,6 +41,7 @@ export class Lease implements JobLock {
   readonly offset: Offset;
   readonly grant: Grant;
   readonly deliveryCount: number;
+  readonly priority: number;
   /** Monotonic. It follows the broker's clock, so this machine's may be wrong. */
   readonly expiresAtMs: number;
   state: "prefetched" | "running" | "finished" = "prefetched";
@@ -72,6 +73,7 @@ export class Lease implements JobLock {
     this.deliveryCount = deliveryCount;
     this.lockedAtMs = grant.lockedAtMs;
     this.offset = record.offset;
+    this.priority = priorityOf(record);
     const leftMs = (expiryOf(record) ?? Number.NaN) - (grant.brokerTimeMs ?? Number.NaN);
     this.expiresAtMs = Number.isNaN(leftMs) ? Number.POSITIVE_INFINITY : grant.lockedAtMs + leftMs;
     this.#job = new Job(record, this);
