@@ -1,5 +1,6 @@
 // The state of a catalog shard, and how records change it.
 
+import type { CatalogEntry } from "@varve/api";
 import type { StateMachine } from "../shard/index.ts";
 import { type CatalogRecord, catalogCodec, type Receipt, type Slot } from "./records.ts";
 import { TableState } from "./table-state.ts";
@@ -36,10 +37,15 @@ export const catalogMachine: StateMachine<CatalogState, CatalogRecord> = {
     const table = state.tables.get(record.key.table) ?? new TableState();
     state.tables.set(record.key.table, table);
     if (record.kind === "entry") {
-      const { key } = record.key;
-      table.set(key, record.value === null ? undefined : { ...record.value, key });
+      table.set(record.key.key, record.value === null ? undefined : entryOf(record.key.key, record.value));
     }
     table.revision = Math.max(table.revision, record.value?.version ?? 0);
     state.revision = Math.max(state.revision, table.revision);
   },
 };
+
+/** All entries get one shape, which keeps access to them fast. */
+function entryOf(key: string, stored: Omit<CatalogEntry, "key">): CatalogEntry {
+  const { value, version, expiresAtMs, owner, releasedAtMs } = stored;
+  return { key, value, version, expiresAtMs, owner, releasedAtMs };
+}

@@ -1,9 +1,9 @@
 // One table's entries in a shard, indexed by key, expiry and owner.
 
 import type { CatalogEntry, CatalogOwner, CatalogPage } from "@varve/api";
-import { SortedMap } from "@varve/metadata";
 import { entryBytes } from "./keys.ts";
 import { responseBytesTarget } from "./limits.ts";
+import { SortedList } from "./sorted-list.ts";
 
 interface Owned {
   readonly owner: CatalogOwner;
@@ -15,8 +15,9 @@ export class TableState {
   revision = 0;
   /** Of keys and values. */
   bytes = 0;
-  #entries = SortedMap.empty<string, CatalogEntry>();
-  #byExpiry = SortedMap.empty<string, CatalogEntry>();
+  readonly #entries = new Map<string, CatalogEntry>();
+  readonly #keys = new SortedList<string>((a, b) => a < b);
+  readonly #byExpiry = new SortedList<CatalogEntry>(expiresBefore);
   readonly #byOwner = new Map<string, Owned>();
 
   get size(): number {
@@ -31,17 +32,23 @@ export class TableState {
   set(key: string, entry: CatalogEntry | undefined): void {
     const before = this.#entries.get(key);
     if (before !== undefined) this.#unindex(before);
-    if (entry !== undefined) this.#index(entry);
-    this.#entries = entry === undefined ? this.#entries.delete(key) : this.#entries.set(key, entry);
+    if (entry === undefined) {
+      if (this.#entries.delete(key)) this.#keys.delete(key);
+      return;
+    }
+    if (before === undefined) this.#keys.add(key);
+    this.#entries.set(key, entry);
+    this.#index(entry);
   }
 
   page(prefix: string, after: string, limit: number): CatalogPage {
-    const first = prefix > after ? this.get(prefix) : undefined;
-    const entries = first === undefined ? [] : [first];
-    let bytes = first === undefined ? 0 : entryBytes(first);
-    for (const [key, entry] of this.#entries.entriesAbove(prefix > after ? prefix : after)) {
+    const entries: CatalogEntry[] = [];
+    let bytes = 0;
+    for (const key of this.#keys.from(prefix > after ? prefix : after)) {
       if (!key.startsWith(prefix)) break;
+      if (key === after) continue;
       if (entries.length >= limit || bytes >= responseBytesTarget) return { entries, more: true };
+      const entry = this.#entries.get(key)!;
       entries.push(entry);
       bytes += entryBytes(entry);
     }
@@ -50,12 +57,11 @@ export class TableState {
 
   /** Infinity if no entry expires. */
   get nextExpiryMs(): number {
-    const [first] = this.#byExpiry.values();
-    return first?.expiresAtMs ?? Number.POSITIVE_INFINITY;
+    return this.#byExpiry.first?.expiresAtMs ?? Number.POSITIVE_INFINITY;
   }
 
   *expired(nowMs: number): Generator<CatalogEntry> {
-    for (const entry of this.#byExpiry.values()) {
+    for (const entry of this.#byExpiry.from()) {
       if (entry.expiresAtMs! > nowMs) return;
       yield entry;
     }
@@ -68,7 +74,7 @@ export class TableState {
   #index(entry: CatalogEntry): void {
     const { owner } = entry;
     this.bytes += entryBytes(entry);
-    if (entry.expiresAtMs !== undefined) this.#byExpiry = this.#byExpiry.set(expiryKey(entry), entry);
+    if (entry.expiresAtMs !== undefined) this.#byExpiry.add(entry);
     if (owner === undefined) return;
     const owned = this.#byOwner.get(ownerKey(owner)) ?? { owner, entries: new Set() };
     owned.entries.add(entry);
@@ -78,7 +84,7 @@ export class TableState {
   #unindex(entry: CatalogEntry): void {
     const { owner } = entry;
     this.bytes -= entryBytes(entry);
-    if (entry.expiresAtMs !== undefined) this.#byExpiry = this.#byExpiry.delete(expiryKey(entry));
+    if (entry.expiresAtMs !== undefined) this.#byExpiry.delete(entry);
     if (owner === undefined) return;
     const { entries } = this.#byOwner.get(ownerKey(owner))!;
     entries.delete(entry);
@@ -86,9 +92,8 @@ export class TableState {
   }
 }
 
-/** Sorts by time, since a safe integer has at most 16 digits. */
-function expiryKey({ expiresAtMs, key }: CatalogEntry): string {
-  return String(expiresAtMs).padStart(16, "0") + key;
+function expiresBefore(a: CatalogEntry, b: CatalogEntry): boolean {
+  return a.expiresAtMs === b.expiresAtMs ? a.key < b.key : a.expiresAtMs! < b.expiresAtMs!;
 }
 
 function ownerKey({ nodeId, epoch }: CatalogOwner): string {
