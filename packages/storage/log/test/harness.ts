@@ -5,7 +5,7 @@ import { sleep } from "@varve/runtime";
 import { type DiskOnly, diskOnly, type MachinePorts } from "@varve/sim";
 import type { LogStore, LogStoreOptions, PartitionLog } from "../src/log.ts";
 import { openLogStore } from "../src/store/open-store.ts";
-import type { LogPorts } from "../src/store/store.ts";
+import type { LogPorts } from "../src/store/opened-directory.ts";
 import { clientBatch, joined, type StoredBatch, scriptCompression, takeApart } from "./history/batches.ts";
 import { turn } from "./history/crash.ts";
 

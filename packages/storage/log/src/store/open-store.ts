@@ -17,7 +17,8 @@ import type { LogStore, LogStoreOptions } from "../log.ts";
 import { quarantineDataDirectory } from "../recovery/lost-logs.ts";
 import { openClean, type Recovery, type RecoveryOptions, recover } from "../recovery/recovery.ts";
 import { createSegmentContext } from "../segments/context.ts";
-import { JournaledLogStore, type LogPorts } from "./store.ts";
+import type { LogPorts } from "./opened-directory.ts";
+import { JournaledLogStore } from "./store.ts";
 
 /** The checkpoint of a new data directory. */
 const noPoints: RecoveryCheckpoint = { generation: { number: 0, salt: 0 }, floorLsn: 1, recoveryPoints: new Map() };

@@ -1,9 +1,7 @@
-// Implements `LogStore`: creates and deletes logs, writes checkpoints, shuts down, and handles disk
-// errors.
+// Implements `LogStore`: creates and deletes logs, and handles disk errors.
 
 import {
   ClusterError,
-  type Compression,
   type Failure,
   type Generation,
   type PartitionId,
@@ -11,83 +9,26 @@ import {
   type TopicConfig,
   type TopicId,
 } from "@varve/model";
-import {
-  type Clock,
-  type Disk,
-  DiskError,
-  type DiskLock,
-  type Entropy,
-  forEachInSlices,
-  type Logger,
-  type Metrics,
-  sleep,
-} from "@varve/runtime";
+import { DiskError, sleep } from "@varve/runtime";
 import { LogCleaner } from "../compaction/log-cleaner.ts";
-import {
-  type LogStartPoint,
-  type PartitionRecoveryPoint,
-  writeLogStarts,
-  writeRecoveryPoints,
-} from "../directory/checkpoint.ts";
-import { writeCleanMarker } from "../directory/clean-marker.ts";
 import { raiseFormat } from "../directory/identity.ts";
 import { markDirectoryIncomplete } from "../directory/partition-directory.ts";
 import { quarantineReplicated } from "../directory/quarantine.ts";
-import { isTransient, settleUnlessFatal } from "../io/disk-errors.ts";
+import { isTransient } from "../io/disk-errors.ts";
 import { Journal } from "../journal/journal.ts";
 import { defaultTuning } from "../journal/tuning.ts";
-import type {
-  CompactionGate,
-  ExpiryGate,
-  LogStore,
-  LogStoreIdentity,
-  LogStoreOptions,
-  PartitionLog,
-  WriteClass,
-} from "../log.ts";
+import type { CompactionGate, ExpiryGate, LogStore, LogStoreIdentity, PartitionLog, WriteClass } from "../log.ts";
 import { JournaledLog } from "../partition-log/journaled-log.ts";
 import type { JournaledLogOptions } from "../partition-log/options.ts";
-import { clearLostLogs } from "../recovery/lost-logs.ts";
-import type { Recovery } from "../recovery/recovery.ts";
-import type { SegmentContext } from "../segments/context.ts";
 import type { SegmentedLog } from "../segments/segmented-log.ts";
+import { CheckpointWriter } from "./checkpoint-writer.ts";
 import { LogCreator } from "./log-creator.ts";
 import { LogIndex } from "./log-index.ts";
 import { Maintenance } from "./maintenance.ts";
+import type { OpenedDirectory } from "./opened-directory.ts";
 import { SpaceMonitor } from "./space-monitor.ts";
+import { StoreShutdown } from "./store-shutdown.ts";
 
-export interface LogPorts {
-  readonly clock: Clock;
-  readonly entropy: Entropy;
-  readonly disk: Disk;
-  readonly compression: Compression;
-  readonly logger: Logger;
-  readonly metrics: Metrics;
-}
-
-/** The result of opening a data directory. */
-export interface OpenedDirectory {
-  readonly ports: LogPorts;
-  readonly options: LogStoreOptions;
-  readonly context: SegmentContext;
-  readonly lock: DiskLock;
-  readonly identity: LogStoreIdentity;
-  /** See `StoredIdentity.isFormatRaised`. */
-  readonly isFormatRaised: boolean;
-  readonly startedClean: boolean;
-  readonly mayLackUnsynced: boolean;
-  /** This process's journal generation. */
-  readonly generation: Generation;
-  /** See `LogStore.generations`. */
-  readonly generations: readonly Generation[];
-  /** The recovered logs, already durable. */
-  readonly recovery: Recovery;
-  /** The content of the log start checkpoint, by partition key. */
-  readonly starts: ReadonlyMap<string, LogStartPoint>;
-}
-
-/** The maximum number of logs closed concurrently. */
-const closesAtOnceMax = 8;
 /** Backoff after a deletion hits a transient disk error. */
 const dropRetryMs = 1_000;
 /** About what the directory and files of an empty log occupy. */
@@ -107,6 +48,8 @@ export class JournaledLogStore implements LogStore {
   readonly #space: SpaceMonitor;
   readonly #maintenance: Maintenance;
   readonly #creator: LogCreator;
+  readonly #checkpoints: CheckpointWriter;
+  readonly #shutdown: StoreShutdown;
   /** Serialized, because each move takes the next quarantine number. */
   #quarantining: Promise<void> = Promise.resolve();
   #raisingFormat: Promise<void> | undefined;
@@ -114,11 +57,6 @@ export class JournaledLogStore implements LogStore {
   #lostLogs: readonly PartitionId[];
   /** The keys in the file of lost logs, which stays until shutdown. */
   readonly #lostKeys: ReadonlySet<string>;
-  /** Set during shutdown; aborts it when a disk error would block it. */
-  #abortShutdown: ((error: DiskError) => void) | undefined;
-  #checkpoint: Promise<void> = Promise.resolve();
-  /** The content of the log start checkpoint. */
-  #savedStarts: ReadonlyMap<string, LogStartPoint>;
   #state: "open" | "closing" | "closed" | "failed" = "open";
   /** The fatal disk error, if any. */
   #failure: DiskError | undefined;
@@ -136,7 +74,7 @@ export class JournaledLogStore implements LogStore {
     this.#isFormatRaised = opened.isFormatRaised;
     this.#lostLogs = opened.recovery.lost;
     this.#lostKeys = new Set(opened.recovery.lost.map(partitionKey));
-    this.#savedStarts = opened.starts;
+    this.#checkpoints = new CheckpointWriter(opened, this.#logs, this.#creator);
     this.#space = new SpaceMonitor({
       ...ports,
       freeBytesMin: options.diskFreeBytesMin,
@@ -169,6 +107,17 @@ export class JournaledLogStore implements LogStore {
       checkSpace: () => this.#space.checkInBackground(),
       onFailure,
     });
+    this.#shutdown = new StoreShutdown({
+      opened,
+      store: this,
+      logs: this.#logs,
+      changing: this.#changing,
+      journal,
+      space: this.#space,
+      maintenance: this.#maintenance,
+      creator: this.#creator,
+      checkpoints: this.#checkpoints,
+    });
   }
 
   /**
@@ -188,7 +137,7 @@ export class JournaledLogStore implements LogStore {
       tuning: { ...defaultTuning, ...options.tuning },
       generation,
       nextLsn,
-      saveCheckpoint: (floorLsn) => holder.store!.#saveCheckpoint(floorLsn),
+      saveCheckpoint: (floorLsn) => holder.store!.#checkpoints.save(floorLsn),
       onTransientError: (error) => holder.store!.#onJournalError(error),
       onStall: () => holder.store!.#onSyncStall(),
       onFailure: (error) => holder.store!.#fail(error),
@@ -196,7 +145,7 @@ export class JournaledLogStore implements LogStore {
     const store = new JournaledLogStore(opened, journal);
     holder.store = store;
     for (const { id, segments } of recovery.logs) store.#add(id, segments, options.configOf(id), nextLsn - 1);
-    await store.#saveCheckpoint(() => nextLsn);
+    await store.#checkpoints.save(() => nextLsn);
     return store;
   }
 
@@ -312,7 +261,7 @@ export class JournaledLogStore implements LogStore {
       if (log.partition.drop === undefined || !isTransient(cause)) throw error;
       if (this.#state === "open") return false;
       // Recovery will finish the deletion at the next startup.
-      this.#abortShutdown?.(cause);
+      this.#shutdown.abort(cause);
       throw error;
     }
   }
@@ -355,74 +304,17 @@ export class JournaledLogStore implements LogStore {
     if (this.#state !== "open") return;
     this.#state = "closing";
     try {
-      await this.#shutDown();
+      await this.#shutdown.cleanly();
     } catch (error) {
       const cause = error instanceof ClusterError ? error.cause : error;
       if (!(cause instanceof DiskError)) throw error;
-      if (isTransient(cause)) await this.#shutDownUncleanly(cause);
+      if (isTransient(cause)) await this.#shutdown.uncleanly(cause);
       else this.#fail(cause);
     }
     await this.#raisingFormat?.catch(() => {});
     if (this.#failure !== undefined) throw this.#failure;
     this.#state = "closed";
     await this.#opened.lock.release();
-  }
-
-  async #shutDown(): Promise<void> {
-    const { ports, generation } = this.#opened;
-    // A transient disk error could block shutdown indefinitely, so retry only once.
-    const stuck = new Promise<never>((_, reject) => {
-      this.#abortShutdown = reject;
-    });
-    if (this.#journal.isStuck) this.#journal.retryFreeing();
-    await Promise.race([stuck, this.#quiesce()]);
-    this.#space.close();
-    await this.#creator.clear();
-    const logs = [...this.#logs.values()];
-    for (let at = 0; at < logs.length; at += closesAtOnceMax)
-      await settleUnlessFatal(logs.slice(at, at + closesAtOnceMax).map((log) => log.close()));
-    await this.#journal.close();
-    const lastLsn = this.#journal.nextLsn - 1;
-    for (const { partition } of logs)
-      partition.savedUpTo({ position: partition.segments.position, coveredLsn: lastLsn });
-    await this.#saveCheckpoint(() => lastLsn + 1);
-    const marker = { generation: generation.number, lastLsn, mayLackUnsynced: this.#mayLackUnsynced };
-    if (this.#opened.recovery.lost.length > 0 && this.#lostLogs.length === 0) await clearLostLogs(ports.disk);
-    await writeCleanMarker(ports.disk, marker, ports.compression);
-  }
-
-  /**
-   * Waits for all pending changes, concurrently: one log may be waiting for a journal pinned by
-   * another log, and only that other log's error can abort the wait.
-   */
-  async #quiesce(): Promise<void> {
-    const keys = new Set([...this.#logs.keys(), ...this.#changing.keys()]);
-    await Promise.all([this.#maintenance.close(), ...[...keys].map((key) => this.#quiesceLog(key))]);
-    await this.#journal.quiesce();
-  }
-
-  async #quiesceLog(key: string): Promise<void> {
-    await Promise.allSettled([this.#changing.get(key)]);
-    const log = this.#logs.get(key);
-    if (log !== undefined && log.offline === undefined) await log.quiesce();
-  }
-
-  /**
-   * Shuts down without the marker. Waits for all I/O, so that none races with the directory's next
-   * owner.
-   */
-  async #shutDownUncleanly(cause: DiskError): Promise<void> {
-    // No acked data is lost; the next startup just has to run recovery.
-    this.#opened.ports.logger.warn("closed without a clean-shutdown marker; the next startup will run recovery", {
-      error: cause,
-    });
-    const failure: Failure = { code: "BROKER_NOT_AVAILABLE", message: "the broker is shutting down" };
-    const abandoned = this.#abandon(failure);
-    await Promise.allSettled([abandoned, this.#maintenance.close(), ...this.#changing.values()]);
-    const logs = [...this.#logs.values()];
-    // Includes logs whose creation has only just finished.
-    for (const log of logs) log.takeOffline(failure);
-    await Promise.allSettled([this.#checkpoint, ...logs.map((log) => log.quiesce())]);
   }
 
   async #create(
@@ -472,44 +364,6 @@ export class JournaledLogStore implements LogStore {
     }
   }
 
-  /** Serializes checkpoint writes. */
-  #saveCheckpoint(floorLsn: () => number): Promise<void> {
-    // A failed checkpoint must not block the next.
-    this.#checkpoint = this.#checkpoint.catch(() => {}).then(() => this.#writeCheckpoint(floorLsn));
-    return this.#checkpoint;
-  }
-
-  async #writeCheckpoint(floorLsnOf: () => number): Promise<void> {
-    const { ports, generation } = this.#opened;
-    const { clock, compression } = ports;
-    // Capture the floor, recovery points and log starts in one turn, so that they are consistent.
-    const floorLsn = floorLsnOf();
-    const captured = Array.from(this.#logs, ([key, { partition }]) => ({
-      key,
-      partition,
-      recoveryPoint: partition.synced,
-      start: partition.start,
-    }));
-    const unregistered = [...this.#creator.unregisteredBelow(floorLsn)];
-    const starts = new Map<string, LogStartPoint>();
-    const recoveryPoints = new Map<string, PartitionRecoveryPoint>();
-    let isAnyStartNew = false;
-    await forEachInSlices(clock, captured, ({ key, partition: { id }, recoveryPoint, start }) => {
-      recoveryPoints.set(key, { id, ...recoveryPoint });
-      if (start.offset === 0) return;
-      starts.set(key, { id, ...start });
-      isAnyStartNew ||= this.#savedStarts.get(key)?.lsn !== start.lsn;
-    });
-    for (const [key, recoveryPoint] of unregistered) recoveryPoints.set(key, recoveryPoint);
-    // Log starts first: the recovery point checkpoint makes their frames obsolete.
-    if (isAnyStartNew || starts.size !== this.#savedStarts.size) {
-      await writeLogStarts(ports, starts.values(), compression);
-      this.#savedStarts = starts;
-    }
-    await writeRecoveryPoints(ports, { generation, floorLsn, recoveryPoints }, compression);
-    await forEachInSlices(clock, captured, ({ partition, recoveryPoint }) => partition.savedUpTo(recoveryPoint));
-  }
-
   #resumeWrites(): void {
     this.#journal.retryFreeing();
     for (const log of this.#logs.values()) log.resumeWrites().catch((error: unknown) => this.#fail(error));
@@ -517,15 +371,7 @@ export class JournaledLogStore implements LogStore {
 
   #onJournalError(error: DiskError): void {
     this.#space.onTransientError(error);
-    if (this.#journal.isStuck) this.#abortShutdown?.(error);
-  }
-
-  /** Takes all logs offline and rejects waiters. Resolves when the journal's I/O has finished. */
-  #abandon(failure: Failure): Promise<void> {
-    const ended = this.#journal.fail();
-    this.#space.close();
-    for (const log of this.#logs.values()) log.takeOffline(failure);
-    return ended;
+    if (this.#journal.isStuck) this.#shutdown.abort(error);
   }
 
   /** Takes the store offline after a fatal disk error. Any other error is a bug and is rethrown. */
@@ -535,8 +381,8 @@ export class JournaledLogStore implements LogStore {
     this.#state = "failed";
     this.#failure = error;
     const failure: Failure = { code: "KAFKA_STORAGE_ERROR", message: `the disk failed: ${error.message}` };
-    void this.#abandon(failure);
-    this.#abortShutdown?.(error);
+    void this.#shutdown.abandon(failure);
+    this.#shutdown.abort(error);
     this.#opened.ports.logger.error("the disk failed; the log store is offline", { error });
     this.#opened.options.onDiskFailure(error);
   }

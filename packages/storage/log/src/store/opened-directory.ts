@@ -1,0 +1,37 @@
+// What opening a data directory hands to the store.
+
+import type { Compression, Generation } from "@varve/model";
+import type { Clock, Disk, DiskLock, Entropy, Logger, Metrics } from "@varve/runtime";
+import type { LogStartPoint } from "../directory/checkpoint.ts";
+import type { LogStoreIdentity, LogStoreOptions } from "../log.ts";
+import type { Recovery } from "../recovery/recovery.ts";
+import type { SegmentContext } from "../segments/context.ts";
+
+export interface LogPorts {
+  readonly clock: Clock;
+  readonly entropy: Entropy;
+  readonly disk: Disk;
+  readonly compression: Compression;
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+}
+
+export interface OpenedDirectory {
+  readonly ports: LogPorts;
+  readonly options: LogStoreOptions;
+  readonly context: SegmentContext;
+  readonly lock: DiskLock;
+  readonly identity: LogStoreIdentity;
+  /** See `StoredIdentity.isFormatRaised`. */
+  readonly isFormatRaised: boolean;
+  readonly startedClean: boolean;
+  readonly mayLackUnsynced: boolean;
+  /** This process's journal generation. */
+  readonly generation: Generation;
+  /** See `LogStore.generations`. */
+  readonly generations: readonly Generation[];
+  /** The recovered logs, already durable. */
+  readonly recovery: Recovery;
+  /** The content of the log start checkpoint, by partition key. */
+  readonly starts: ReadonlyMap<string, LogStartPoint>;
+}
