@@ -22,10 +22,10 @@ export function CopyCli({ command }: { command(): Command }) {
     const { flags, ...rest } = command();
     return commandLine({ ...rest, flags: { ...flags, bootstrap } });
   };
-  return <CopyButton label="Copy as CLI" text={line} />;
+  return <CopyButton label="Copy as CLI" class="copy cli" text={line} />;
 }
 
-export function CopyButton({ label, text }: { label: string; text(): string }) {
+export function CopyButton({ label, text, class: kind = "copy" }: { label: string; class?: string; text(): string }) {
   const copy = async () => {
     try {
       const copied = text();
@@ -38,7 +38,7 @@ export function CopyButton({ label, text }: { label: string; text(): string }) {
     }
   };
   return (
-    <button type="button" class="copy" onClick={() => void copy()}>
+    <button type="button" class={kind} onClick={() => void copy()}>
       {label}
     </button>
   );

@@ -54,9 +54,8 @@ export function Failed({ problem, onRetry }: { problem: Problem; onRetry(): void
         <Prose text={problem.detail} /> <Prose text={problem.advice} />
       </p>
       <code class="badge">{problem.code}</code>
-      {isTransient(problem) ? (
-        <span>Retrying…</span>
-      ) : (
+      {isTransient(problem) && <span>Retrying…</span>}
+      {!isTransient(problem) && problem.status !== 400 && (
         <button type="button" onClick={onRetry}>
           Try again
         </button>
