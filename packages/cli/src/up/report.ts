@@ -105,7 +105,7 @@ export function curlExample(gatewayUrl: string, topic: string, security: LocalSe
 }
 
 function securityLines(
-  { bootstrap, kafkaBootstrap }: ClusterReport,
+  { bootstrap, kafkaBootstrap, gatewayUrl }: ClusterReport,
   security: LocalSecurity,
   to: string,
 ): readonly string[] {
@@ -116,11 +116,17 @@ function securityLines(
     `  kcat -F ${shellWord(kcatConfigFile)} -L`,
     `  kafka-topics.sh --bootstrap-server ${kafkaBootstrap?.split(",")[0]} --command-config ${shellWord(javaPropertiesFile)} --list`,
   ];
+  const browser = [
+    "\nA browser warns about the console until it trusts this cluster's CA. Import this file as an authority in",
+    "its certificate settings (on macOS and Windows, the system's), and remove it when you are done:",
+    `  ${caFile}`,
+  ];
   return [
     `\nTLS, logins and ACLs are on. The super user is ${user}, with the password in ${passwordFile}`,
     ...(profile === null ? [] : [`\`varve profile use ${profile}\` makes --profile unnecessary.`]),
     `  varve user add alice --generate${to}`,
     `  varve acl allow alice read,write --topic orders${to}`,
+    ...(gatewayUrl === null ? [] : browser),
     "\nThe SDK:",
     '  import { readFileSync } from "node:fs";',
     '  import { connect } from "@varve/client";',
