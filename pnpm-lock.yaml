@@ -666,6 +666,9 @@ importers:
       '@fastify/websocket':
         specifier: 'catalog:'
         version: 11.3.8
+      '@varve/api':
+        specifier: workspace:*
+        version: link:../../base/api
       '@varve/client':
         specifier: workspace:*
         version: link:../../client

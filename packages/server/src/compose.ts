@@ -19,6 +19,8 @@ import { Gateways, type ServeGateway } from "./gateways.ts";
 import { NodeStatus } from "./lifecycle/node-status.ts";
 import { leaveCluster } from "./lifecycle/shutdown.ts";
 import { followLogLevel } from "./log-level.ts";
+import { MetricTap } from "./monitoring/metric-tap.ts";
+import { nodeFigures } from "./monitoring/node-figures.ts";
 import { peerApi } from "./peer-api.ts";
 import { type ProbeHooks, Probes } from "./probes.ts";
 import { RelayEndpoint } from "./relay/endpoint.ts";
@@ -35,6 +37,8 @@ export interface ServerHooks extends ProbeHooks {
   readonly fatal: (reason: ExitReason, error: Error) => void;
   /** Serves `gateway.listener`; omit to ignore that setting. */
   readonly serveGateway?: ServeGateway;
+  /** The release that the node reports. */
+  readonly version?: string | undefined;
   /** Changes the minimum level of log lines. */
   readonly setLogLevel?: (level: ServerConfig["log.level"]) => void;
   /** The longest recent event loop stall. */
@@ -188,9 +192,10 @@ async function start(
   const metadataSource = isMember || !config.roles.includes("broker") ? controller : undefined;
   const cluster = clusterOf(metadataSource, nodeId, voters, peers);
   metadataSource?.follow(onImage);
+  const tap = new MetricTap(ports.metrics);
   broker = config.roles.includes("broker")
     ? components.add(
-        createBroker(ports, logs, cluster, {
+        createBroker({ ...ports, metrics: tap }, logs, cluster, {
           ...brokerOptions(config, identity),
           checkpoint,
           onImage,
@@ -204,7 +209,8 @@ async function start(
     featureLevels: reportedFeatureLevels(config),
     phase: status.phase,
   });
-  const api = peerApi({ quorum, controller, broker }, describe);
+  const figures = nodeFigures(ports, { identity, version: hooks.version ?? "", broker, tap });
+  const api = peerApi({ quorum, controller, broker, figures }, describe);
   const clusterListener =
     peers && components.add(await listenForPeers(config, ports, identity, relay, api), (listener) => listener.close(0));
   status.waitsFor(quorumWait);
@@ -220,7 +226,12 @@ async function start(
     components.add(await listenForClients(config, ports, { broker, access, health, relay, loadGateway }), (open) =>
       open.drain(0),
     );
-  const gateways = broker && components.add(new Gateways(config, ports, { broker, access, relay }), closeComponent);
+  const gateways =
+    broker &&
+    components.add(
+      new Gateways(config, ports, { broker, access, relay, figures, connect: peers?.connect }),
+      closeComponent,
+    );
   const addresses = listener?.grpcAddresses ?? [];
   const kafkaAddresses = listener?.kafkaAddresses ?? [];
   const clusterAddress = config["advertised.cluster.listener"] || (clusterListener?.address ?? "");

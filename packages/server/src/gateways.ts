@@ -1,12 +1,15 @@
 // Creates a broker's gateway and its gRPC services on first use, and opens its HTTP listener if that is configured.
 
+import type { ConnectPeer } from "@varve/api";
 import type { Broker } from "@varve/broker";
 import type { Gateway } from "@varve/gateway";
 import type { GrpcGateway } from "@varve/gateway-grpc";
 import type { HttpGateway, HttpGatewayOptions } from "@varve/gateway-http";
 import { topicByName } from "@varve/metadata";
-import { hostOf, relayAddress, type ServerConfig } from "@varve/model";
+import { hostOf, relayAddress, type ServerConfig, superUsersOf } from "@varve/model";
 import type { AccessControl } from "@varve/security";
+import type { FiguresApi } from "./monitoring/node-figures.ts";
+import { PeerMonitoring } from "./monitoring/peer-monitoring.ts";
 import type { RelayEndpoint } from "./relay/endpoint.ts";
 import { RelayDialler } from "./relay/network.ts";
 import type { ServerPorts } from "./server-ports.ts";
@@ -17,6 +20,8 @@ interface Served {
   readonly broker: Broker;
   readonly access: AccessControl;
   readonly relay: RelayEndpoint;
+  readonly figures: FiguresApi;
+  readonly connect: ConnectPeer | undefined;
 }
 
 export class Gateways {
@@ -63,6 +68,8 @@ export class Gateways {
       gateway: await this.load(),
       gatekeeper: this.#served.access.bareGatekeeper(),
       accessControl: config["access.control"],
+      superUsers: superUsersOf(config),
+      monitoring: new PeerMonitoring(config, this.#ports.clock, this.#served),
       tls: this.#ports.security?.tls?.clients,
       allowedHosts: [...ownHosts, ...config["gateway.allowed.hosts"]],
       allowedOrigins: config["gateway.allowed.origins"],

@@ -25,6 +25,8 @@ export interface NodeServerOptions {
   readonly config: ServerConfig;
   /** Human-readable logs instead of JSON. */
   readonly pretty: boolean;
+  /** The release that the node reports. */
+  readonly version?: string;
 }
 
 /** How often the event loop's delay is sampled. */
@@ -38,7 +40,7 @@ const readinessWindowMs = 5_000;
  * @throws {ConfigError} if a file that a setting names, or `data.path`, is unusable; otherwise as `startServer`.
  */
 export async function startNodeServer(
-  { config, pretty }: NodeServerOptions,
+  { config, pretty, version }: NodeServerOptions,
   signal: AbortSignal,
 ): Promise<RunningServer> {
   const level = config["log.level"];
@@ -98,7 +100,7 @@ export async function startNodeServer(
   // A quieter level must not silence the audit records that go to this log.
   const audited = security && { ...security, auditLogger: security.auditLogger ?? logger.atLevel(level) };
   const hooks = { fatal, serveHttp, serveGateway, exposeMetrics: () => metrics.expose(), loopDelayMs, setLogLevel };
-  const server = await startServer(config, { ...ports, loadNetwork, security: audited }, hooks, signal);
+  const server = await startServer(config, { ...ports, loadNetwork, security: audited }, { ...hooks, version }, signal);
   startBufferCollector();
   const { stop } = server;
   return Object.assign(server, { stop: () => stop().finally(() => stopped.abort()) });

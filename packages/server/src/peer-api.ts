@@ -4,17 +4,20 @@ import type { ControllerApi, NodeDescription, PeerApi } from "@varve/api";
 import type { Broker } from "@varve/broker";
 import type { Controller, Quorum } from "@varve/controller";
 import { ClusterError } from "@varve/model";
+import type { FiguresApi } from "./monitoring/node-figures.ts";
 
 export interface NodeRoles {
   readonly quorum: Quorum | undefined;
   readonly controller: Controller | undefined;
   readonly broker: Broker | undefined;
+  readonly figures: FiguresApi;
 }
 
-export function peerApi({ quorum, controller, broker }: NodeRoles, describe: () => NodeDescription): PeerApi {
+export function peerApi({ quorum, controller, broker, figures }: NodeRoles, describe: () => NodeDescription): PeerApi {
   return {
     controller: controller?.api ?? noController,
     node: {
+      ...figures,
       describeNode: async () => describe(),
       healthFindings: async (signal) => requireRole(broker, "broker").healthFindings(signal),
       logBounds: async (ids) => requireRole(broker, "broker").logBounds(ids),

@@ -89,6 +89,44 @@ export interface LogPosition {
   readonly epochEnd: Offset;
 }
 
+export interface NodeDetails {
+  /** The release, such as "0.3.0". Empty if the node does not know it. */
+  readonly version: string;
+  readonly uptimeMs: number;
+  /** Of the file system that holds the data directory. */
+  readonly diskTotalBytes: number;
+  readonly diskFreeBytes: number;
+  /** The segments of all local replicas. */
+  readonly logBytes: number;
+}
+
+/** A group's lag, or a queue's depth, in one topic. */
+export interface Backlog {
+  readonly groupId: string;
+  readonly topicName: string;
+  readonly size: number;
+}
+
+/** Of each kind in one `BrokerSample`. */
+export const sampledBacklogsMax = 500;
+
+/** A broker's totals since its start, and the largest backlogs of the groups and queues that it coordinates. */
+export interface BrokerSample {
+  readonly incarnation: string;
+  /** By the monotonic clock. */
+  readonly uptimeMs: number;
+  readonly producedRecords: number;
+  readonly producedBytes: number;
+  readonly fetchedBytes: number;
+  readonly acceptedJobs: number;
+  /** Deliveries that were released, or whose lock expired. */
+  readonly failedJobs: number;
+  /** Also those that were dropped for lack of a dead-letter topic. */
+  readonly deadLetteredJobs: number;
+  readonly groupLags: readonly Backlog[];
+  readonly queueDepths: readonly Backlog[];
+}
+
 /** Calls that any node serves. A node that predates feature levels rejects them with UNSUPPORTED_VERSION. */
 export interface NodeApi {
   describeNode(signal: AbortSignal): Promise<NodeDescription>;
@@ -103,6 +141,9 @@ export interface NodeApi {
   logSizes(partitions: readonly PartitionId[], signal: AbortSignal): Promise<LogSizes>;
   /** The broker's own findings. An older release rejects the call. */
   healthFindings(signal: AbortSignal): Promise<readonly HealthFinding[]>;
+  /** An older release rejects this and `brokerSample` with UNSUPPORTED_VERSION. */
+  nodeDetails(signal: AbortSignal): Promise<NodeDetails>;
+  brokerSample(signal: AbortSignal): Promise<BrokerSample>;
   /** Served by brokers from feature level 4, as is `queues`. */
   readonly transactions: TransactionPeerApi;
   readonly queues: QueuePeerApi;

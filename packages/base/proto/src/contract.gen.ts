@@ -1842,6 +1842,62 @@ export interface AlterInSyncResponse {
   results: readonly InSyncResult[];
 }
 
+export interface BacklogInput {
+  groupId?: string | undefined;
+  topicName?: string | undefined;
+  size?: number | undefined;
+}
+
+export interface Backlog {
+  groupId: string;
+  topicName: string;
+  size: number;
+}
+
+export interface BrokerSampleRequestInput {
+}
+
+export interface BrokerSampleRequest {
+}
+
+/**
+ * Totals since the broker started.
+ */
+export interface BrokerSampleResponseInput {
+  incarnation?: Uint8Array | undefined;
+  uptimeMs?: number | undefined;
+  producedRecords?: number | undefined;
+  producedBytes?: number | undefined;
+  fetchedBytes?: number | undefined;
+  acceptedJobs?: number | undefined;
+  failedJobs?: number | undefined;
+  deadLetteredJobs?: number | undefined;
+  /**
+   * Of the groups and queues that the broker coordinates: the largest 500 of each.
+   */
+  groupLags?: readonly BacklogInput[] | undefined;
+  queueDepths?: readonly BacklogInput[] | undefined;
+}
+
+/**
+ * Totals since the broker started.
+ */
+export interface BrokerSampleResponse {
+  incarnation: Uint8Array;
+  uptimeMs: number;
+  producedRecords: number;
+  producedBytes: number;
+  fetchedBytes: number;
+  acceptedJobs: number;
+  failedJobs: number;
+  deadLetteredJobs: number;
+  /**
+   * Of the groups and queues that the broker coordinates: the largest 500 of each.
+   */
+  groupLags: readonly Backlog[];
+  queueDepths: readonly Backlog[];
+}
+
 export interface CallerMessageInput {
   hello?: HelloInput | null | undefined;
   /**
@@ -2472,6 +2528,40 @@ export interface MetadataUpdate {
   snapshot?: MetadataSnapshotPart | null | undefined;
   entry?: MetadataEntry | null | undefined;
   kind?: "snapshot"|"entry" | undefined;
+}
+
+export interface NodeDetailsRequestInput {
+}
+
+export interface NodeDetailsRequest {
+}
+
+export interface NodeDetailsResponseInput {
+  /**
+   * Empty if the node does not know its release.
+   */
+  version?: string | undefined;
+  uptimeMs?: number | undefined;
+  diskTotalBytes?: number | undefined;
+  diskFreeBytes?: number | undefined;
+  /**
+   * The segments of all local replicas.
+   */
+  logBytes?: number | undefined;
+}
+
+export interface NodeDetailsResponse {
+  /**
+   * Empty if the node does not know its release.
+   */
+  version: string;
+  uptimeMs: number;
+  diskTotalBytes: number;
+  diskFreeBytes: number;
+  /**
+   * The segments of all local replicas.
+   */
+  logBytes: number;
 }
 
 export const NodePhase = {

@@ -12443,6 +12443,568 @@ return d;
 };
 return HealthFindingsResponse;
 })();
+v1.NodeDetailsRequest = (function() {
+function NodeDetailsRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+NodeDetailsRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+return w;
+};
+NodeDetailsRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.NodeDetailsRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+NodeDetailsRequest.toObject = function toObject() {
+return {};
+};
+return NodeDetailsRequest;
+})();
+v1.NodeDetailsResponse = (function() {
+function NodeDetailsResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+NodeDetailsResponse.prototype.version = "";
+NodeDetailsResponse.prototype.uptimeMs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+NodeDetailsResponse.prototype.diskTotalBytes = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+NodeDetailsResponse.prototype.diskFreeBytes = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+NodeDetailsResponse.prototype.logBytes = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+NodeDetailsResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.version != null && Object.hasOwnProperty.call(m, "version"))
+w.uint32(10).string(m.version);
+if (m.uptimeMs != null && Object.hasOwnProperty.call(m, "uptimeMs"))
+w.uint32(16).int64(m.uptimeMs);
+if (m.diskTotalBytes != null && Object.hasOwnProperty.call(m, "diskTotalBytes"))
+w.uint32(24).int64(m.diskTotalBytes);
+if (m.diskFreeBytes != null && Object.hasOwnProperty.call(m, "diskFreeBytes"))
+w.uint32(32).int64(m.diskFreeBytes);
+if (m.logBytes != null && Object.hasOwnProperty.call(m, "logBytes"))
+w.uint32(40).int64(m.logBytes);
+return w;
+};
+NodeDetailsResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.NodeDetailsResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.version = r.string();
+break;
+}
+case 2: {
+m.uptimeMs = r.int64();
+break;
+}
+case 3: {
+m.diskTotalBytes = r.int64();
+break;
+}
+case 4: {
+m.diskFreeBytes = r.int64();
+break;
+}
+case 5: {
+m.logBytes = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+NodeDetailsResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.version = "";
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.uptimeMs = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.uptimeMs = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.diskTotalBytes = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.diskTotalBytes = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.diskFreeBytes = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.diskFreeBytes = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.logBytes = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.logBytes = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.version != null && Object.hasOwnProperty.call(m, "version")) {
+d.version = m.version;
+}
+if (m.uptimeMs != null && Object.hasOwnProperty.call(m, "uptimeMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.uptimeMs = typeof m.uptimeMs === "number" ? BigInt(m.uptimeMs) : $util.Long.fromBits(m.uptimeMs.low >>> 0, m.uptimeMs.high >>> 0, false).toBigInt();
+else if (typeof m.uptimeMs === "number")
+d.uptimeMs = o.longs === String ? String(m.uptimeMs) : m.uptimeMs;
+else
+d.uptimeMs = o.longs === String ? $util.Long.prototype.toString.call(m.uptimeMs) : o.longs === Number ? new $util.LongBits(m.uptimeMs.low >>> 0, m.uptimeMs.high >>> 0).toNumber() : m.uptimeMs;
+}
+if (m.diskTotalBytes != null && Object.hasOwnProperty.call(m, "diskTotalBytes")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.diskTotalBytes = typeof m.diskTotalBytes === "number" ? BigInt(m.diskTotalBytes) : $util.Long.fromBits(m.diskTotalBytes.low >>> 0, m.diskTotalBytes.high >>> 0, false).toBigInt();
+else if (typeof m.diskTotalBytes === "number")
+d.diskTotalBytes = o.longs === String ? String(m.diskTotalBytes) : m.diskTotalBytes;
+else
+d.diskTotalBytes = o.longs === String ? $util.Long.prototype.toString.call(m.diskTotalBytes) : o.longs === Number ? new $util.LongBits(m.diskTotalBytes.low >>> 0, m.diskTotalBytes.high >>> 0).toNumber() : m.diskTotalBytes;
+}
+if (m.diskFreeBytes != null && Object.hasOwnProperty.call(m, "diskFreeBytes")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.diskFreeBytes = typeof m.diskFreeBytes === "number" ? BigInt(m.diskFreeBytes) : $util.Long.fromBits(m.diskFreeBytes.low >>> 0, m.diskFreeBytes.high >>> 0, false).toBigInt();
+else if (typeof m.diskFreeBytes === "number")
+d.diskFreeBytes = o.longs === String ? String(m.diskFreeBytes) : m.diskFreeBytes;
+else
+d.diskFreeBytes = o.longs === String ? $util.Long.prototype.toString.call(m.diskFreeBytes) : o.longs === Number ? new $util.LongBits(m.diskFreeBytes.low >>> 0, m.diskFreeBytes.high >>> 0).toNumber() : m.diskFreeBytes;
+}
+if (m.logBytes != null && Object.hasOwnProperty.call(m, "logBytes")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.logBytes = typeof m.logBytes === "number" ? BigInt(m.logBytes) : $util.Long.fromBits(m.logBytes.low >>> 0, m.logBytes.high >>> 0, false).toBigInt();
+else if (typeof m.logBytes === "number")
+d.logBytes = o.longs === String ? String(m.logBytes) : m.logBytes;
+else
+d.logBytes = o.longs === String ? $util.Long.prototype.toString.call(m.logBytes) : o.longs === Number ? new $util.LongBits(m.logBytes.low >>> 0, m.logBytes.high >>> 0).toNumber() : m.logBytes;
+}
+return d;
+};
+return NodeDetailsResponse;
+})();
+v1.BrokerSampleRequest = (function() {
+function BrokerSampleRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+BrokerSampleRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+return w;
+};
+BrokerSampleRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.BrokerSampleRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+BrokerSampleRequest.toObject = function toObject() {
+return {};
+};
+return BrokerSampleRequest;
+})();
+v1.BrokerSampleResponse = (function() {
+function BrokerSampleResponse(p) {
+this.groupLags = [];
+this.queueDepths = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+BrokerSampleResponse.prototype.incarnation = $util.newBuffer([]);
+BrokerSampleResponse.prototype.uptimeMs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+BrokerSampleResponse.prototype.producedRecords = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+BrokerSampleResponse.prototype.producedBytes = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+BrokerSampleResponse.prototype.fetchedBytes = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+BrokerSampleResponse.prototype.acceptedJobs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+BrokerSampleResponse.prototype.failedJobs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+BrokerSampleResponse.prototype.deadLetteredJobs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+BrokerSampleResponse.prototype.groupLags = $util.emptyArray;
+BrokerSampleResponse.prototype.queueDepths = $util.emptyArray;
+BrokerSampleResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.incarnation != null && Object.hasOwnProperty.call(m, "incarnation"))
+w.uint32(10).bytes(m.incarnation);
+if (m.uptimeMs != null && Object.hasOwnProperty.call(m, "uptimeMs"))
+w.uint32(16).int64(m.uptimeMs);
+if (m.producedRecords != null && Object.hasOwnProperty.call(m, "producedRecords"))
+w.uint32(24).int64(m.producedRecords);
+if (m.producedBytes != null && Object.hasOwnProperty.call(m, "producedBytes"))
+w.uint32(32).int64(m.producedBytes);
+if (m.fetchedBytes != null && Object.hasOwnProperty.call(m, "fetchedBytes"))
+w.uint32(40).int64(m.fetchedBytes);
+if (m.acceptedJobs != null && Object.hasOwnProperty.call(m, "acceptedJobs"))
+w.uint32(48).int64(m.acceptedJobs);
+if (m.failedJobs != null && Object.hasOwnProperty.call(m, "failedJobs"))
+w.uint32(56).int64(m.failedJobs);
+if (m.deadLetteredJobs != null && Object.hasOwnProperty.call(m, "deadLetteredJobs"))
+w.uint32(64).int64(m.deadLetteredJobs);
+if (m.groupLags != null && m.groupLags.length) {
+for (var i = 0; i < m.groupLags.length; ++i)
+$root.varve.v1.Backlog.encode(m.groupLags[i], w.uint32(74).fork(), q + 1).ldelim();
+}
+if (m.queueDepths != null && m.queueDepths.length) {
+for (var i = 0; i < m.queueDepths.length; ++i)
+$root.varve.v1.Backlog.encode(m.queueDepths[i], w.uint32(82).fork(), q + 1).ldelim();
+}
+return w;
+};
+BrokerSampleResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.BrokerSampleResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.incarnation = r.bytes();
+break;
+}
+case 2: {
+m.uptimeMs = r.int64();
+break;
+}
+case 3: {
+m.producedRecords = r.int64();
+break;
+}
+case 4: {
+m.producedBytes = r.int64();
+break;
+}
+case 5: {
+m.fetchedBytes = r.int64();
+break;
+}
+case 6: {
+m.acceptedJobs = r.int64();
+break;
+}
+case 7: {
+m.failedJobs = r.int64();
+break;
+}
+case 8: {
+m.deadLetteredJobs = r.int64();
+break;
+}
+case 9: {
+if (!(m.groupLags && m.groupLags.length))
+m.groupLags = [];
+m.groupLags.push($root.varve.v1.Backlog.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 10: {
+if (!(m.queueDepths && m.queueDepths.length))
+m.queueDepths = [];
+m.queueDepths.push($root.varve.v1.Backlog.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+BrokerSampleResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.groupLags = [];
+d.queueDepths = [];
+}
+if (o.defaults) {
+if (o.bytes === String)
+d.incarnation = "";
+else {
+d.incarnation = [];
+if (o.bytes !== Array)
+d.incarnation = $util.newBuffer(d.incarnation);
+}
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.uptimeMs = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.uptimeMs = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.producedRecords = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.producedRecords = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.producedBytes = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.producedBytes = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.fetchedBytes = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.fetchedBytes = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.acceptedJobs = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.acceptedJobs = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.failedJobs = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.failedJobs = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.deadLetteredJobs = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.deadLetteredJobs = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.incarnation != null && Object.hasOwnProperty.call(m, "incarnation")) {
+d.incarnation = o.bytes === String ? $util.base64.encode(m.incarnation, 0, m.incarnation.length) : o.bytes === Array ? Array.prototype.slice.call(m.incarnation) : m.incarnation;
+}
+if (m.uptimeMs != null && Object.hasOwnProperty.call(m, "uptimeMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.uptimeMs = typeof m.uptimeMs === "number" ? BigInt(m.uptimeMs) : $util.Long.fromBits(m.uptimeMs.low >>> 0, m.uptimeMs.high >>> 0, false).toBigInt();
+else if (typeof m.uptimeMs === "number")
+d.uptimeMs = o.longs === String ? String(m.uptimeMs) : m.uptimeMs;
+else
+d.uptimeMs = o.longs === String ? $util.Long.prototype.toString.call(m.uptimeMs) : o.longs === Number ? new $util.LongBits(m.uptimeMs.low >>> 0, m.uptimeMs.high >>> 0).toNumber() : m.uptimeMs;
+}
+if (m.producedRecords != null && Object.hasOwnProperty.call(m, "producedRecords")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.producedRecords = typeof m.producedRecords === "number" ? BigInt(m.producedRecords) : $util.Long.fromBits(m.producedRecords.low >>> 0, m.producedRecords.high >>> 0, false).toBigInt();
+else if (typeof m.producedRecords === "number")
+d.producedRecords = o.longs === String ? String(m.producedRecords) : m.producedRecords;
+else
+d.producedRecords = o.longs === String ? $util.Long.prototype.toString.call(m.producedRecords) : o.longs === Number ? new $util.LongBits(m.producedRecords.low >>> 0, m.producedRecords.high >>> 0).toNumber() : m.producedRecords;
+}
+if (m.producedBytes != null && Object.hasOwnProperty.call(m, "producedBytes")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.producedBytes = typeof m.producedBytes === "number" ? BigInt(m.producedBytes) : $util.Long.fromBits(m.producedBytes.low >>> 0, m.producedBytes.high >>> 0, false).toBigInt();
+else if (typeof m.producedBytes === "number")
+d.producedBytes = o.longs === String ? String(m.producedBytes) : m.producedBytes;
+else
+d.producedBytes = o.longs === String ? $util.Long.prototype.toString.call(m.producedBytes) : o.longs === Number ? new $util.LongBits(m.producedBytes.low >>> 0, m.producedBytes.high >>> 0).toNumber() : m.producedBytes;
+}
+if (m.fetchedBytes != null && Object.hasOwnProperty.call(m, "fetchedBytes")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.fetchedBytes = typeof m.fetchedBytes === "number" ? BigInt(m.fetchedBytes) : $util.Long.fromBits(m.fetchedBytes.low >>> 0, m.fetchedBytes.high >>> 0, false).toBigInt();
+else if (typeof m.fetchedBytes === "number")
+d.fetchedBytes = o.longs === String ? String(m.fetchedBytes) : m.fetchedBytes;
+else
+d.fetchedBytes = o.longs === String ? $util.Long.prototype.toString.call(m.fetchedBytes) : o.longs === Number ? new $util.LongBits(m.fetchedBytes.low >>> 0, m.fetchedBytes.high >>> 0).toNumber() : m.fetchedBytes;
+}
+if (m.acceptedJobs != null && Object.hasOwnProperty.call(m, "acceptedJobs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.acceptedJobs = typeof m.acceptedJobs === "number" ? BigInt(m.acceptedJobs) : $util.Long.fromBits(m.acceptedJobs.low >>> 0, m.acceptedJobs.high >>> 0, false).toBigInt();
+else if (typeof m.acceptedJobs === "number")
+d.acceptedJobs = o.longs === String ? String(m.acceptedJobs) : m.acceptedJobs;
+else
+d.acceptedJobs = o.longs === String ? $util.Long.prototype.toString.call(m.acceptedJobs) : o.longs === Number ? new $util.LongBits(m.acceptedJobs.low >>> 0, m.acceptedJobs.high >>> 0).toNumber() : m.acceptedJobs;
+}
+if (m.failedJobs != null && Object.hasOwnProperty.call(m, "failedJobs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.failedJobs = typeof m.failedJobs === "number" ? BigInt(m.failedJobs) : $util.Long.fromBits(m.failedJobs.low >>> 0, m.failedJobs.high >>> 0, false).toBigInt();
+else if (typeof m.failedJobs === "number")
+d.failedJobs = o.longs === String ? String(m.failedJobs) : m.failedJobs;
+else
+d.failedJobs = o.longs === String ? $util.Long.prototype.toString.call(m.failedJobs) : o.longs === Number ? new $util.LongBits(m.failedJobs.low >>> 0, m.failedJobs.high >>> 0).toNumber() : m.failedJobs;
+}
+if (m.deadLetteredJobs != null && Object.hasOwnProperty.call(m, "deadLetteredJobs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.deadLetteredJobs = typeof m.deadLetteredJobs === "number" ? BigInt(m.deadLetteredJobs) : $util.Long.fromBits(m.deadLetteredJobs.low >>> 0, m.deadLetteredJobs.high >>> 0, false).toBigInt();
+else if (typeof m.deadLetteredJobs === "number")
+d.deadLetteredJobs = o.longs === String ? String(m.deadLetteredJobs) : m.deadLetteredJobs;
+else
+d.deadLetteredJobs = o.longs === String ? $util.Long.prototype.toString.call(m.deadLetteredJobs) : o.longs === Number ? new $util.LongBits(m.deadLetteredJobs.low >>> 0, m.deadLetteredJobs.high >>> 0).toNumber() : m.deadLetteredJobs;
+}
+if (m.groupLags && m.groupLags.length) {
+d.groupLags = [];
+for (var j = 0; j < m.groupLags.length; ++j) {
+d.groupLags[j] = $root.varve.v1.Backlog.toObject(m.groupLags[j], o, q + 1);
+}
+}
+if (m.queueDepths && m.queueDepths.length) {
+d.queueDepths = [];
+for (var j = 0; j < m.queueDepths.length; ++j) {
+d.queueDepths[j] = $root.varve.v1.Backlog.toObject(m.queueDepths[j], o, q + 1);
+}
+}
+return d;
+};
+return BrokerSampleResponse;
+})();
+v1.Backlog = (function() {
+function Backlog(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+Backlog.prototype.groupId = "";
+Backlog.prototype.topicName = "";
+Backlog.prototype.size = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+Backlog.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
+w.uint32(10).string(m.groupId);
+if (m.topicName != null && Object.hasOwnProperty.call(m, "topicName"))
+w.uint32(18).string(m.topicName);
+if (m.size != null && Object.hasOwnProperty.call(m, "size"))
+w.uint32(24).int64(m.size);
+return w;
+};
+Backlog.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.Backlog();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.groupId = r.string();
+break;
+}
+case 2: {
+m.topicName = r.string();
+break;
+}
+case 3: {
+m.size = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+Backlog.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.groupId = "";
+d.topicName = "";
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.size = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.size = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
+d.groupId = m.groupId;
+}
+if (m.topicName != null && Object.hasOwnProperty.call(m, "topicName")) {
+d.topicName = m.topicName;
+}
+if (m.size != null && Object.hasOwnProperty.call(m, "size")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.size = typeof m.size === "number" ? BigInt(m.size) : $util.Long.fromBits(m.size.low >>> 0, m.size.high >>> 0, false).toBigInt();
+else if (typeof m.size === "number")
+d.size = o.longs === String ? String(m.size) : m.size;
+else
+d.size = o.longs === String ? $util.Long.prototype.toString.call(m.size) : o.longs === Number ? new $util.LongBits(m.size.low >>> 0, m.size.high >>> 0).toNumber() : m.size;
+}
+return d;
+};
+return Backlog;
+})();
 v1.LogPositionsRequest = (function() {
 function LogPositionsRequest(p) {
 this.queries = [];

@@ -188,6 +188,8 @@ export const clusterMethods: {
   readonly LogPositions: MethodCodec<contract.LogPositionsRequestInput, contract.LogPositionsRequest, contract.LogPositionsResponseInput, contract.LogPositionsResponse>;
   readonly LogSizes: MethodCodec<contract.LogSizesRequestInput, contract.LogSizesRequest, contract.LogSizesResponseInput, contract.LogSizesResponse>;
   readonly HealthFindings: MethodCodec<contract.HealthFindingsRequestInput, contract.HealthFindingsRequest, contract.HealthFindingsResponseInput, contract.HealthFindingsResponse>;
+  readonly NodeDetails: MethodCodec<contract.NodeDetailsRequestInput, contract.NodeDetailsRequest, contract.NodeDetailsResponseInput, contract.NodeDetailsResponse>;
+  readonly BrokerSample: MethodCodec<contract.BrokerSampleRequestInput, contract.BrokerSampleRequest, contract.BrokerSampleResponseInput, contract.BrokerSampleResponse>;
 } = /* @__PURE__ */ methodCodecs("varve.v1.Cluster", varveMessages, {
   RegisterBroker: ["RegisterBrokerRequest", "RegisterBrokerResponse"],
   Heartbeat: ["HeartbeatRequest", "HeartbeatResponse"],
@@ -220,6 +222,8 @@ export const clusterMethods: {
   LogPositions: ["LogPositionsRequest", "LogPositionsResponse"],
   LogSizes: ["LogSizesRequest", "LogSizesResponse"],
   HealthFindings: ["HealthFindingsRequest", "HealthFindingsResponse"],
+  NodeDetails: ["NodeDetailsRequest", "NodeDetailsResponse"],
+  BrokerSample: ["BrokerSampleRequest", "BrokerSampleResponse"],
 });
 
 export const coordinationMethods: {

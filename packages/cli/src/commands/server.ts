@@ -13,6 +13,7 @@ import { type Invocation, UsageError } from "../definition/command.ts";
 import type { formatFlags, serverFlags } from "../definition/flag-tables.ts";
 import { variableOf } from "../definition/flags.ts";
 import { serverSettingFlags } from "../definition/server-flags.ts";
+import { packageVersion } from "../package-version.ts";
 import { parsePath } from "../parsing/paths.ts";
 import { printable } from "../terminal/table.ts";
 
@@ -33,7 +34,8 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   }
   const { startNodeServer } = await import("@varve/server/node");
   try {
-    const server = await startNodeServer({ config, pretty: flags.pretty || process.stderr.isTTY === true }, signal);
+    const pretty = flags.pretty || process.stderr.isTTY === true;
+    const server = await startNodeServer({ config, pretty, version: packageVersion() }, signal);
     const { address, addresses, kafkaAddresses, httpAddress, gatewayAddress, clusterId } = server;
     const scheme = config["tls.cert.file"] === "" ? "http" : "https";
     if (flags["ready-url-file"] !== undefined && httpAddress !== undefined)

@@ -23,12 +23,17 @@ export function parseJsonBodies(app: FastifyInstance, { memory }: AppContext): v
     done();
   });
   app.addContentTypeParser("*", async (request: FastifyRequest) => {
-    const { readsBody, isPublic } = request.routeOptions.config;
+    const { readsBody, isPublic, hasSecret } = request.routeOptions.config;
     if (readsBody || request.is404) return undefined;
     using reservation = memory.reserve(request.holder);
     const bytes = await readBody(request.raw, isPublic ? publicBodyBytesMax : jsonBodyBytesMax, reservation);
     if (bytes.length === 0) return undefined;
-    checkJson(bytes);
+    try {
+      checkJson(bytes);
+    } catch (error) {
+      // The error quotes the text at the fault.
+      throw hasSecret ? new HttpError(400, "INVALID_REQUEST", "the body is not valid JSON") : error;
+    }
     return JSON.parse(bytes.toString());
   });
 }

@@ -44,6 +44,8 @@ declare module "fastify" {
     isPublic?: boolean;
     /** Accepts a stream ticket in the query as its login. */
     takesTicket?: boolean;
+    /** The body holds a password or token, which no error may quote. */
+    hasSecret?: boolean;
     /** The handler reads the body from `request.raw`. Mark its body schema as `documentationOnly`. */
     readsBody?: boolean;
   }

@@ -2,5 +2,6 @@
 
 export * from "./limits.ts";
 export { type HttpGateway, serveGateway } from "./listener.ts";
+export type { Monitoring, NodeLayout } from "./monitoring/contract.ts";
 export type { HttpGatewayOptions } from "./options.ts";
 export * from "./streams/limits.ts";

@@ -1,21 +1,26 @@
 // Lists the route modules. Each gets its own fastify scope, behind the site and login checks.
 
 import type { App, AppContext } from "./context.ts";
+import { aclRoutes } from "./routes/acls.ts";
 import { balanceRoutes } from "./routes/balance.ts";
 import { clusterRoutes } from "./routes/cluster.ts";
 import { consoleRoutes } from "./routes/console.ts";
 import { deadLetterRoutes } from "./routes/dead-letters.ts";
 import { diffRoute } from "./routes/diff.ts";
 import { groupRoutes } from "./routes/groups.ts";
+import { historyRoutes } from "./routes/history.ts";
+import { nodeRoutes } from "./routes/nodes.ts";
 import { produceRoute } from "./routes/produce.ts";
 import { queueJobRoutes } from "./routes/queue-jobs.ts";
 import { queueRoutes } from "./routes/queues.ts";
+import { quotaRoutes } from "./routes/quotas.ts";
 import { readRoute } from "./routes/read.ts";
 import { replayRoutes } from "./routes/replays.ts";
 import { seekRoute } from "./routes/seek.ts";
 import { sessionRoutes } from "./routes/session.ts";
 import { topicRoutes } from "./routes/topics.ts";
 import { transactionRoutes } from "./routes/transactions.ts";
+import { userRoutes } from "./routes/users.ts";
 import { workerRoutes } from "./routes/workers.ts";
 import { streamRoutes } from "./streams/routes.ts";
 
@@ -32,6 +37,8 @@ export const routeModules: readonly RouteModule[] = [
 
   // Groups, queues, replay and the cluster
   clusterRoutes,
+  nodeRoutes,
+  historyRoutes,
   balanceRoutes,
   groupRoutes,
   seekRoute,
@@ -42,6 +49,11 @@ export const routeModules: readonly RouteModule[] = [
   transactionRoutes,
   replayRoutes,
   diffRoute,
+
+  // Access control
+  userRoutes,
+  aclRoutes,
+  quotaRoutes,
 
   // Live streams
   streamRoutes,

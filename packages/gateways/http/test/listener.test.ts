@@ -47,6 +47,8 @@ beforeAll(async () => {
     gateway,
     gatekeeper: openGatekeeper(undefined),
     accessControl: "off",
+    superUsers: [],
+    monitoring: { liveBrokers: () => [] } as never,
     tls: undefined,
     allowedHosts: ["Varve.internal"],
     allowedOrigins: ["https://app.example.com"],

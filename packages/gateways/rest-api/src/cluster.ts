@@ -9,6 +9,18 @@ const affected = object({
 });
 const advice = object({ what: text(), next: text("What to do.") });
 
+export const nodeFields = {
+  nodeId: integer(),
+  isUp: boolean(),
+  isBroker: boolean(),
+  isController: boolean(),
+  isActiveController: boolean(),
+  isDraining: boolean(),
+  address: nullable(text("A broker's gRPC address.")),
+  rack: text(),
+  host: text(),
+};
+
 export type ClusterNode = Cluster["nodes"][number];
 export type Cluster = Static<typeof clusterSchema>;
 export const clusterSchema = object({
@@ -18,19 +30,7 @@ export const clusterSchema = object({
   status: text("unavailable: some reads, writes or changes fail.", { enum: ["healthy", "degraded", "unavailable"] }),
   problems: array(advice),
   warnings: array(advice, "These need attention, but do not change the status."),
-  nodes: array(
-    object({
-      nodeId: integer(),
-      isUp: boolean(),
-      isBroker: boolean(),
-      isController: boolean(),
-      isActiveController: boolean(),
-      isDraining: boolean(),
-      address: nullable(text("A broker's gRPC address.")),
-      rack: text(),
-      host: text(),
-    }),
-  ),
+  nodes: array(object(nodeFields)),
   partitionCount: integer(),
   leaderless: affected,
   underReplicated: affected,

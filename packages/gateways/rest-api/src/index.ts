@@ -1,16 +1,21 @@
 // The REST API's schemas that several routes or the console share, and their types. The gateway
 // derives validation, handler types and OpenAPI from them; the console imports only the types.
 
+export * from "./balance.ts";
 export * from "./cluster.ts";
 export * from "./groups.ts";
+export * from "./history.ts";
 export * from "./lists.ts";
 export * from "./names.ts";
+export * from "./nodes.ts";
 export * from "./queues.ts";
 export * from "./records.ts";
 export * from "./replays.ts";
 export * from "./responses.ts";
 export * from "./schema.ts";
+export * from "./security.ts";
 export * from "./session.ts";
 export * from "./settings.ts";
 export * from "./streams.ts";
 export * from "./topics.ts";
+export * from "./transactions.ts";

@@ -7,6 +7,7 @@ export type Session = Static<typeof sessionSchema>;
 export const sessionSchema = object({
   user: text(),
   mechanism: text('How the user logged in: "PLAIN", "OAUTHBEARER", "certificate" or "none".'),
+  isSuperUser: boolean("By the responding node's super.users."),
   accessControl: text(undefined, { enum: ["off", "permissive", "enforce"] }),
   expiresMs: nullable(integer("When the login ends, in Unix time.")),
   nodeId: integer("The node that responded."),

@@ -1,50 +1,21 @@
-// /v1/cluster/balance: start, follow and cancel a balance or decommission.
+// /v1/cluster/balance: start, follow, throttle and cancel a balance or decommission.
 
 import { ClusterError } from "@varve/model";
-import { array, boolean, integer, nullable, object, responses, text } from "@varve/rest-api";
+import {
+  array,
+  balancePreviewSchema,
+  balanceStatusSchema,
+  boolean,
+  integer,
+  nullable,
+  object,
+  responses,
+  throttleSchema,
+} from "@varve/rest-api";
 import type { App } from "../context.ts";
 
 const tags = ["cluster"];
 const path = "/v1/cluster/balance";
-
-const rate = integer("What each broker may send, and receive, for the moves; 0 for no limit.", {
-  minimum: 0,
-  maximum: Number.MAX_SAFE_INTEGER,
-});
-const load = object({ replicas: integer(), leaders: integer("Preferred leaderships."), bytes: integer() });
-const preview = object({
-  planId: nullable(integer("Null if no plan was started.")),
-  moves: integer("Replicas to copy."),
-  bytes: integer(),
-  leaderChanges: integer(),
-  brokers: array(object({ brokerId: integer(), before: load, after: load })),
-  changes: array(
-    object({
-      topic: text(),
-      partition: integer(),
-      before: array(integer()),
-      after: array(integer()),
-      bytes: integer(),
-    }),
-    "Up to 1,000, of the topics that the caller may see.",
-  ),
-});
-const status = object({
-  planId: integer(),
-  goal: text(undefined, { enum: ["balance", "decommission"] }),
-  state: text(undefined, { enum: ["running", "done", "cancelled"] }),
-  isAutomatic: boolean(),
-  leaving: array(integer(), "The brokers that it empties."),
-  throttleBytesPerSecond: rate,
-  startedMs: integer(),
-  movesDone: integer(),
-  movesRunning: integer(),
-  movesTotal: integer(),
-  bytesDone: integer(),
-  bytesTotal: integer(),
-  obstacles: array(text(), "What holds moves back."),
-  stalledMs: integer("Time without progress."),
-});
 
 export function balanceRoutes(app: App): void {
   app.get(
@@ -54,7 +25,7 @@ export function balanceRoutes(app: App): void {
         operationId: "describeBalance",
         summary: "Describe the running or last balance or decommission",
         tags,
-        response: responses({ 200: object({ status: nullable(status) }) }),
+        response: responses({ 200: object({ status: nullable(balanceStatusSchema) }) }),
       },
     },
     async ({ caller }) => {
@@ -78,12 +49,12 @@ export function balanceRoutes(app: App): void {
               minItems: 1,
               maxItems: 1_000,
             },
-            throttleBytesPerSecond: rate,
+            throttleBytesPerSecond: throttleSchema,
             allowSharedRacks: boolean("Lets a decommission leave a partition in fewer racks or hosts."),
             dryRun: boolean("Only returns the plan."),
           },
         ),
-        response: responses({ 200: preview }),
+        response: responses({ 200: balancePreviewSchema }),
       },
     },
     async ({ caller, body: { decommission, dryRun, ...rest } }) => {
@@ -94,6 +65,24 @@ export function balanceRoutes(app: App): void {
     },
   );
 
+  app.patch(
+    path,
+    {
+      schema: {
+        operationId: "throttleBalance",
+        summary: "Change the rate of the running plan; the status is null if there is none",
+        tags,
+        body: object({ throttleBytesPerSecond: throttleSchema }),
+        response: responses({ 200: object({ status: nullable(balanceStatusSchema) }) }),
+      },
+    },
+    async ({ caller, body }) => {
+      const { balancing } = (await caller.client()).admin;
+      const change = balancing.setThrottle(body.throttleBytesPerSecond, { signal: caller.signal });
+      return { status: await change.catch(nullWithoutPlan) };
+    },
+  );
+
   app.delete(
     path,
     {
@@ -101,17 +90,17 @@ export function balanceRoutes(app: App): void {
         operationId: "cancelBalance",
         summary: "Cancel the running plan; the status is null if there is none",
         tags,
-        response: responses({ 200: object({ status: nullable(status) }) }),
+        response: responses({ 200: object({ status: nullable(balanceStatusSchema) }) }),
       },
     },
     async ({ caller }) => {
       const { admin } = await caller.client();
-      try {
-        return { status: await admin.balancing.cancel({ signal: caller.signal }) };
-      } catch (error) {
-        if (error instanceof ClusterError && error.code === "NO_REASSIGNMENT_IN_PROGRESS") return { status: null };
-        throw error;
-      }
+      return { status: await admin.balancing.cancel({ signal: caller.signal }).catch(nullWithoutPlan) };
     },
   );
+}
+
+function nullWithoutPlan(error: unknown): null {
+  if (error instanceof ClusterError && error.code === "NO_REASSIGNMENT_IN_PROGRESS") return null;
+  throw error;
 }

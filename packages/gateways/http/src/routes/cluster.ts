@@ -5,6 +5,7 @@ import { ClusterError, clusterResource } from "@varve/model";
 import {
   array,
   type Cluster,
+  type ClusterNode,
   clusterSchema,
   groupRowSchema,
   integer,
@@ -120,7 +121,7 @@ function describe(health: ClusterHealth): Cluster {
   };
 }
 
-function nodesOf({ brokers, controllers, controllerId }: ClusterHealth) {
+export function nodesOf({ brokers, controllers, controllerId }: ClusterHealth): readonly ClusterNode[] {
   const nodeIds = [...new Set([...brokers, ...controllers].map(({ id }) => id))].sort((a, b) => a - b);
   return nodeIds.map((nodeId) => {
     const broker = brokers.find(({ id }) => id === nodeId);

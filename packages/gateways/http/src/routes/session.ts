@@ -39,6 +39,7 @@ export function sessionRoutes(app: App, { options, gateway, connections, logins,
   const describe = ({ user, mechanism }: Principal, expiresMs: number | undefined) => ({
     user,
     mechanism,
+    isSuperUser: options.superUsers.includes(user),
     accessControl,
     expiresMs: expiresMs ?? null,
     nodeId: gateway.nodeId,
@@ -60,7 +61,7 @@ export function sessionRoutes(app: App, { options, gateway, connections, logins,
   app.post(
     "/v1/session",
     {
-      config: { isPublic: true },
+      config: { isPublic: true, hasSecret: true },
       schema: {
         operationId: "logIn",
         summary: "Log in with a password or a JWT, for a cookie that only this node accepts",

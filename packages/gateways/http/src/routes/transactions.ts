@@ -1,36 +1,33 @@
 // /v1/transactions: list, describe and abort transactions.
 
+import type { TransactionDescription } from "@varve/client";
 import { transactionalIdLengthMax } from "@varve/model";
 import {
   array,
   boolean,
-  integer,
-  listQuery,
-  nullable,
+  listFields,
   object,
   pageFields,
   responses,
   text,
-  topicPartition,
+  transactionDetailFields,
+  transactionFields,
+  transactionRowSchema,
 } from "@varve/rest-api";
 import { listRowsMax } from "../admin/limits.ts";
-import { pageOf } from "../admin/listing.ts";
-import type { App } from "../context.ts";
+import { measureEach, pageOf } from "../admin/listing.ts";
+import type { App, AppContext } from "../context.ts";
 
 const tags = ["transactions"];
 const params = object({
   id: text("The transactional id.", { minLength: 1, maxLength: transactionalIdLengthMax, examples: ["payments"] }),
 });
-const summary = {
-  transactionalId: text(),
-  producerId: integer(),
-  state: text(undefined, {
-    enum: ["Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort"],
-  }),
-  startTimeMs: nullable(integer("Null unless a transaction is open or being completed.")),
+const listOptions = {
+  open: boolean("Only those that are open or being completed.", { default: false }),
+  details: boolean("Adds the timeout and partitions of open transactions.", { default: false }),
 };
 
-export function transactionRoutes(app: App): void {
+export function transactionRoutes(app: App, { gateway }: AppContext): void {
   app.get(
     "/v1/transactions",
     {
@@ -38,18 +35,24 @@ export function transactionRoutes(app: App): void {
         operationId: "listTransactions",
         summary: "List transactional ids, with the state of their latest transaction",
         tags,
-        querystring: listQuery(listRowsMax),
-        response: responses({ 200: object({ transactions: array(object(summary)), ...pageFields }) }),
+        querystring: object({}, { ...listFields(listRowsMax), ...listOptions }),
+        response: responses({ 200: object({ transactions: array(transactionRowSchema), ...pageFields }) }),
       },
     },
     async ({ caller, query }) => {
-      const { admin } = await caller.client();
-      const { rows, ...page } = pageOf(
-        await admin.transactions.list({ signal: caller.signal }),
-        (row) => row.transactionalId,
-        query,
+      const { transactions } = (await caller.client()).admin;
+      const all = await transactions.list({ signal: caller.signal });
+      const isOpen = ({ startTimeMs }: (typeof all)[number]) => startTimeMs !== undefined;
+      const { rows, ...page } = pageOf(query.open ? all.filter(isOpen) : all, (row) => row.transactionalId, query);
+      const details = await measureEach(query.details ? rows.filter(isOpen) : [], caller.signal, async (row, signal) =>
+        described(await transactions.describe(row.transactionalId, { signal })),
       );
-      return { transactions: rows.map((row) => ({ ...row, startTimeMs: row.startTimeMs ?? null })), ...page };
+      const nowMs = Math.floor(gateway.ports.clock.wallMs());
+      const listed = rows.map((row) => {
+        const latest = details.get(row) ?? { ...row, startTimeMs: row.startTimeMs ?? null };
+        return { ...latest, ageMs: latest.startTimeMs === null ? null : Math.max(0, nowMs - latest.startTimeMs) };
+      });
+      return { transactions: listed, ...page };
     },
   );
 
@@ -61,28 +64,12 @@ export function transactionRoutes(app: App): void {
         summary: "Describe a transactional id's producer and latest transaction",
         tags,
         params,
-        response: responses({
-          200: object({
-            ...summary,
-            producerEpoch: integer(),
-            timeoutMs: integer(),
-            partitions: array(topicPartition),
-          }),
-        }),
+        response: responses({ 200: object({ ...transactionFields, ...transactionDetailFields }) }),
       },
     },
     async ({ caller, params: { id } }) => {
       const { admin } = await caller.client();
-      const {
-        startTimeMs = null,
-        partitions,
-        ...rest
-      } = await admin.transactions.describe(id, { signal: caller.signal });
-      return {
-        ...rest,
-        startTimeMs,
-        partitions: partitions.map(({ topicName, partition }) => ({ topic: topicName, partition })),
-      };
+      return described(await admin.transactions.describe(id, { signal: caller.signal }));
     },
   );
 
@@ -102,4 +89,12 @@ export function transactionRoutes(app: App): void {
       return { aborted: await admin.transactions.abort(id, { signal: caller.signal }) };
     },
   );
+}
+
+function described({ startTimeMs, partitions, ...rest }: TransactionDescription) {
+  return {
+    ...rest,
+    startTimeMs: startTimeMs ?? null,
+    partitions: partitions.map(({ topicName, partition }) => ({ topic: topicName, partition })),
+  };
 }

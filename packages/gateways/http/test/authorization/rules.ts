@@ -1,7 +1,7 @@
 // For each route under /v1: a request, and the permissions that it needs.
 
 import type { AclOperation } from "@varve/model";
-import type { Fixture, Resource, Target } from "./target.ts";
+import { aclOf, type Fixture, type Resource, secret, type Target } from "./target.ts";
 
 export type Need = `${AclOperation} ${Resource}`;
 
@@ -61,6 +61,10 @@ export const rules: Readonly<Record<string, Rule | readonly Rule[]>> = {
   "GET /v1/cluster": { needs: ["describe cluster"] },
   "GET /v1/cluster/traffic": { needs: ["describe cluster"] },
   "GET /v1/cluster/balance": { needs: ["describe cluster"] },
+  "GET /v1/cluster/nodes": { needs: ["describe cluster"] },
+  "GET /v1/cluster/history": { needs: ["describe cluster"] },
+  "POST /v1/cluster/elections": { needs: ["alter cluster"], body: () => ({}) },
+  "PATCH /v1/cluster/balance": { needs: ["alter cluster"], body: () => ({ throttleBytesPerSecond: 0 }) },
   "POST /v1/cluster/balance": { needs: ["alter cluster"], body: () => ({ dryRun: true }) },
   "DELETE /v1/cluster/balance": { needs: ["alter cluster"] },
   "GET /v1/cluster/lag": { needs: [], reveals: "describe group", fixture: "group" },
@@ -68,6 +72,7 @@ export const rules: Readonly<Record<string, Rule | readonly Rule[]>> = {
   "GET /v1/groups": { needs: [], reveals: "describe group", fixture: "group" },
   "GET /v1/groups/:group": { needs: ["describe group"], fixture: "group" },
   "GET /v1/groups/:group/lag": { needs: ["describe group"], reveals: "describe topic", fixture: "group" },
+  "GET /v1/groups/:group/history": { needs: ["describe group"] },
   "DELETE /v1/groups/:group": { needs: ["delete group"], fixture: "group" },
   "POST /v1/groups/:group/seek": [
     { needs: ["read group", "read topic"], fixture: "group", body: ({ topic }) => ({ to: "end", topics: [topic] }) },
@@ -80,6 +85,7 @@ export const rules: Readonly<Record<string, Rule | readonly Rule[]>> = {
 
   "GET /v1/queues": { needs: [], reveals: "describe queue", fixture: "queue" },
   "GET /v1/queues/:queue": { needs: ["describe queue"], reveals: "describe topic", fixture: "queue" },
+  "GET /v1/queues/:queue/history": { needs: ["describe queue"] },
   "DELETE /v1/queues/:queue": { needs: ["delete queue"], fixture: "queue" },
   "GET /v1/queues/:queue/settings": { needs: ["describe queue"], fixture: "queue" },
   "PATCH /v1/queues/:queue/settings": {
@@ -128,13 +134,31 @@ export const rules: Readonly<Record<string, Rule | readonly Rule[]>> = {
     body: ({ receipt }) => ({ receipts: [receipt] }),
   },
 
-  "GET /v1/transactions": { needs: [], reveals: "describe transactionalId", fixture: "transaction" },
+  "GET /v1/transactions": [
+    { needs: [], reveals: "describe transactionalId", fixture: "transaction" },
+    { needs: [], reveals: "describe transactionalId", fixture: "transaction", query: () => "open=true&details=true" },
+  ],
   "GET /v1/transactions/:id": {
     needs: ["describe transactionalId"],
     reveals: "describe topic",
     fixture: "transaction",
   },
   "POST /v1/transactions/:id/abort": { needs: ["write transactionalId"], fixture: "transaction" },
+
+  "GET /v1/users": { needs: ["describe cluster"] },
+  "POST /v1/users": { needs: ["alter cluster"], body: ({ user }) => ({ name: user, password: secret }) },
+  "PUT /v1/users/:user/password": { needs: ["alter cluster"], fixture: "user", body: () => ({ password: secret }) },
+  "DELETE /v1/users/:user": { needs: ["alter cluster"], fixture: "user" },
+  "GET /v1/acls": { needs: ["describe cluster"] },
+  "POST /v1/acls": { needs: ["alter cluster"], body: (target) => ({ acls: [aclOf(target)] }) },
+  "DELETE /v1/acls": {
+    needs: ["alter cluster"],
+    fixture: "user",
+    query: (target) => `${new URLSearchParams(aclOf(target))}`,
+  },
+  "GET /v1/quotas": { needs: ["describe-configs cluster"] },
+  "PATCH /v1/quotas": { needs: ["alter-configs cluster"], body: ({ user }) => ({ user, connections: 9 }) },
+  "DELETE /v1/quotas": { needs: ["alter-configs cluster"], fixture: "user", query: ({ user }) => `user=${user}` },
 
   "POST /v1/replays/plan": replay,
   "POST /v1/replays": replay,

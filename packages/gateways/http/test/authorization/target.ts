@@ -19,10 +19,10 @@ export const resourceTypes = {
   cluster: "cluster",
 } as const;
 export type Resource = keyof typeof resourceTypes;
-export type Target = Readonly<Record<Resource, string>> & { readonly receipt: string };
+export type Target = Readonly<Record<Resource, string>> & { readonly receipt: string; readonly user: string };
 
 /** What exists besides the topic. */
-export type Fixture = "group" | "queue" | "transaction";
+export type Fixture = "group" | "queue" | "transaction" | "user";
 
 export function namesOf(id: string): Target {
   return {
@@ -35,7 +35,12 @@ export function namesOf(id: string): Target {
     transactionalId: `txn-${id}-`,
     cluster: "kafka-cluster",
     receipt: "",
+    user: `user-${id}-`,
   };
+}
+
+export function aclOf({ user }: Target) {
+  return { principal: `User:${user}`, operation: "read", resourceType: "topic", resourceName: "other" } as const;
 }
 
 /** A queue gets a dead letter, a locked job and a ready job. A transaction stays open. */
@@ -50,6 +55,11 @@ export async function createTarget(
   await varve.admin.createTopic({ name: topic, partitions: 1 });
   await varve.send(topic, Array(3).fill({ value: secret }));
   if (fixture === "group") await varve.admin.groups.seek(group, { offset: 1 }, { topics: [topic] });
+  if (fixture === "user") {
+    await varve.admin.security.createUser(target.user, "first-password");
+    await varve.admin.security.createAcls([aclOf(target)]);
+    await varve.admin.security.setQuota(target.user, { connections: 5 });
+  }
   if (fixture === "transaction") {
     await new Promise<void>((resolve, reject) => {
       const body = async (tx) => {
@@ -74,13 +84,14 @@ export async function createTarget(
 
 export function snapshot(
   admin: Call,
-  { topic, newTopic, group, queue, transactionalId }: Target,
+  { topic, newTopic, group, queue, transactionalId, user }: Target,
   fixture: Fixture | undefined,
 ) {
   const paths = {
     none: [`topics/${topic}/settings`, `topics/${newTopic}`],
     group: [`groups/${group}/lag`],
     queue: ["jobs", "dead-letters", "settings"].map((part) => `queues/${queue}/${part}`),
+    user: ["users", "acls", "quotas"].map((list) => `${list}?search=${user}`),
     transaction: [`transactions/${transactionalId}`],
   }[fixture ?? "none"];
   return Promise.all([`topics/${topic}`, ...paths].map(async (path) => (await admin(`GET /v1/${path}`)).json));

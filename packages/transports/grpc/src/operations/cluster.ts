@@ -118,6 +118,13 @@ export const nodeOperations: Operations<OwnNodeApi> = defineOperations<OwnNodeAp
       return { spareBytes: responses.at(-1)!.spareBytes, sizes: responses.flatMap(({ sizes }) => sizes) };
     },
   },
+  nodeDetails: { route: "any", request: [], result: "*" },
+  brokerSample: {
+    route: "any",
+    request: [],
+    result: "*",
+    resultBounds: { groupLags: entriesMax, queueDepths: entriesMax },
+  },
   healthFindings: {
     route: "any",
     request: [],

@@ -202,6 +202,8 @@ export interface ClusterService {
   readonly logPositions: Rpc<ValueCodec<LogPositionsRequestInput, LogPositionsRequest, "queries">, ValueCodec<LogPositionsResponseInput, LogPositionsResponse, "positions">>;
   readonly logSizes: Rpc<ValueCodec<LogSizesRequestInput, LogSizesRequest, "partitions">, ValueCodec<LogSizesResponseInput, LogSizesResponse, "sizes">>;
   readonly healthFindings: Rpc<ValueCodec<HealthFindingsRequestInput, HealthFindingsRequest, never>, ValueCodec<HealthFindingsResponseInput, HealthFindingsResponse, "findings" | "topicNames" | "groupIds" | "transactionalIds">>;
+  readonly nodeDetails: Rpc<ValueCodec<NodeDetailsRequestInput, NodeDetailsRequest, never>, ValueCodec<NodeDetailsResponseInput, NodeDetailsResponse, never>>;
+  readonly brokerSample: Rpc<ValueCodec<BrokerSampleRequestInput, BrokerSampleRequest, never>, ValueCodec<BrokerSampleResponseInput, BrokerSampleResponse, "groupLags" | "queueDepths">>;
 }
 export function clusterService(): ClusterService {
 return {
@@ -236,6 +238,8 @@ return {
   logPositions: rpc(proto.clusterMethods.LogPositions, toLogPositionsRequest, fromLogPositionsRequest, toLogPositionsResponse, fromLogPositionsResponse),
   logSizes: rpc(proto.clusterMethods.LogSizes, toLogSizesRequest, fromLogSizesRequest, toLogSizesResponse, fromLogSizesResponse),
   healthFindings: rpc(proto.clusterMethods.HealthFindings, toHealthFindingsRequest, fromHealthFindingsRequest, toHealthFindingsResponse, fromHealthFindingsResponse),
+  nodeDetails: rpc(proto.clusterMethods.NodeDetails, toNodeDetailsRequest, fromNodeDetailsRequest, toNodeDetailsResponse, fromNodeDetailsResponse),
+  brokerSample: rpc(proto.clusterMethods.BrokerSample, toBrokerSampleRequest, fromBrokerSampleRequest, toBrokerSampleResponse, fromBrokerSampleResponse),
 };
 }
 
@@ -5753,6 +5757,143 @@ return {
 };
 }
 export function fromHealthFindingsRequest(_value: HealthFindingsRequestInput): contract.HealthFindingsRequestInput {
+return {
+};
+}
+
+export type NodeDetailsResponse = {
+  readonly version: string;
+  readonly uptimeMs: number;
+  readonly diskTotalBytes: number;
+  readonly diskFreeBytes: number;
+  readonly logBytes: number;
+};
+export type NodeDetailsResponseInput = {
+  readonly version?: string | undefined;
+  readonly uptimeMs?: number | undefined;
+  readonly diskTotalBytes?: number | undefined;
+  readonly diskFreeBytes?: number | undefined;
+  readonly logBytes?: number | undefined;
+};
+export function toNodeDetailsResponse(message: contract.NodeDetailsResponse, _bounds: Bounds): NodeDetailsResponse {
+return {
+  version: message.version,
+  uptimeMs: toSafeInteger(message.uptimeMs, "uptime_ms"),
+  diskTotalBytes: toSafeInteger(message.diskTotalBytes, "disk_total_bytes"),
+  diskFreeBytes: toSafeInteger(message.diskFreeBytes, "disk_free_bytes"),
+  logBytes: toSafeInteger(message.logBytes, "log_bytes"),
+};
+}
+export function fromNodeDetailsResponse(value: NodeDetailsResponseInput): contract.NodeDetailsResponseInput {
+return {
+  version: value.version,
+  uptimeMs: value.uptimeMs,
+  diskTotalBytes: value.diskTotalBytes,
+  diskFreeBytes: value.diskFreeBytes,
+  logBytes: value.logBytes,
+};
+}
+
+export type NodeDetailsRequest = {
+};
+export type NodeDetailsRequestInput = {
+};
+export function toNodeDetailsRequest(_message: contract.NodeDetailsRequest, _bounds: Bounds): NodeDetailsRequest {
+return {
+};
+}
+export function fromNodeDetailsRequest(_value: NodeDetailsRequestInput): contract.NodeDetailsRequestInput {
+return {
+};
+}
+
+export type BrokerSampleResponse = {
+  readonly incarnation: string;
+  readonly uptimeMs: number;
+  readonly producedRecords: number;
+  readonly producedBytes: number;
+  readonly fetchedBytes: number;
+  readonly acceptedJobs: number;
+  readonly failedJobs: number;
+  readonly deadLetteredJobs: number;
+  readonly groupLags: readonly Backlog[];
+  readonly queueDepths: readonly Backlog[];
+};
+export type BrokerSampleResponseInput = {
+  readonly incarnation?: string | undefined;
+  readonly uptimeMs?: number | undefined;
+  readonly producedRecords?: number | undefined;
+  readonly producedBytes?: number | undefined;
+  readonly fetchedBytes?: number | undefined;
+  readonly acceptedJobs?: number | undefined;
+  readonly failedJobs?: number | undefined;
+  readonly deadLetteredJobs?: number | undefined;
+  readonly groupLags?: readonly BacklogInput[] | undefined;
+  readonly queueDepths?: readonly BacklogInput[] | undefined;
+};
+export function toBrokerSampleResponse(message: contract.BrokerSampleResponse, bounds: Bounds): BrokerSampleResponse {
+return {
+  incarnation: toUuid(message.incarnation, "incarnation"),
+  uptimeMs: toSafeInteger(message.uptimeMs, "uptime_ms"),
+  producedRecords: toSafeInteger(message.producedRecords, "produced_records"),
+  producedBytes: toSafeInteger(message.producedBytes, "produced_bytes"),
+  fetchedBytes: toSafeInteger(message.fetchedBytes, "fetched_bytes"),
+  acceptedJobs: toSafeInteger(message.acceptedJobs, "accepted_jobs"),
+  failedJobs: toSafeInteger(message.failedJobs, "failed_jobs"),
+  deadLetteredJobs: toSafeInteger(message.deadLetteredJobs, "dead_lettered_jobs"),
+  groupLags: withinBound(message.groupLags, "group_lags", bounds.groupLags).map((item) => toBacklog(item, bounds)),
+  queueDepths: withinBound(message.queueDepths, "queue_depths", bounds.queueDepths).map((item) => toBacklog(item, bounds)),
+};
+}
+export function fromBrokerSampleResponse(value: BrokerSampleResponseInput): contract.BrokerSampleResponseInput {
+return {
+  incarnation: value.incarnation === undefined ? undefined : uuidFromText(value.incarnation),
+  uptimeMs: value.uptimeMs,
+  producedRecords: value.producedRecords,
+  producedBytes: value.producedBytes,
+  fetchedBytes: value.fetchedBytes,
+  acceptedJobs: value.acceptedJobs,
+  failedJobs: value.failedJobs,
+  deadLetteredJobs: value.deadLetteredJobs,
+  groupLags: value.groupLags === undefined ? undefined : value.groupLags.map((item) => fromBacklog(item)),
+  queueDepths: value.queueDepths === undefined ? undefined : value.queueDepths.map((item) => fromBacklog(item)),
+};
+}
+
+export type Backlog = {
+  readonly groupId: string;
+  readonly topicName: string;
+  readonly size: number;
+};
+export type BacklogInput = {
+  readonly groupId?: string | undefined;
+  readonly topicName?: string | undefined;
+  readonly size?: number | undefined;
+};
+export function toBacklog(message: contract.Backlog, _bounds: Bounds): Backlog {
+return {
+  groupId: message.groupId,
+  topicName: message.topicName,
+  size: toSafeInteger(message.size, "size"),
+};
+}
+export function fromBacklog(value: BacklogInput): contract.BacklogInput {
+return {
+  groupId: value.groupId,
+  topicName: value.topicName,
+  size: value.size,
+};
+}
+
+export type BrokerSampleRequest = {
+};
+export type BrokerSampleRequestInput = {
+};
+export function toBrokerSampleRequest(_message: contract.BrokerSampleRequest, _bounds: Bounds): BrokerSampleRequest {
+return {
+};
+}
+export function fromBrokerSampleRequest(_value: BrokerSampleRequestInput): contract.BrokerSampleRequestInput {
 return {
 };
 }

@@ -1,0 +1,115 @@
+// The last hour of the cluster's rates and of its backlogs, in bounded memory. What is unknown is
+// null, since a partial sum would look like a drop.
+
+import type { Backlog, BrokerSample } from "@varve/api";
+import type { NodeId } from "@varve/model";
+import { type Rates, rateNames } from "@varve/rest-api";
+import { historyBacklogsMax, historySamplesMax } from "./limits.ts";
+
+/** Has every live broker. One that did not respond is undefined. */
+export type Reading = ReadonlyMap<NodeId, BrokerSample | undefined>;
+export type BacklogKind = "groupLags" | "queueDepths";
+
+interface Series extends Omit<Backlog, "size"> {
+  readonly kind: BacklogKind;
+  /** A ring, by the sample's number. NaN where unknown. */
+  readonly sizes: Float64Array;
+  /** The numbers of the first and last samples that had it, and of the last in which it was not 0. */
+  readonly first: number;
+  last: number;
+  lastNonZero: number;
+}
+
+/** A topic that is missing from a group's backlog for this many samples is no longer part of it. */
+const missingSamplesMax = 30;
+
+export class History {
+  /** Oldest first. */
+  readonly #samples: { readonly atMs: number; readonly rates: Rates }[] = [];
+  readonly #series = new Map<string, Series>();
+  /** Samples since the start, which is the number of the next. */
+  #count = 0;
+  #previous: Reading = new Map();
+
+  /** @param atMs by the monotonic clock, as are the times that the other methods return. */
+  add(atMs: number, reading: Reading): void {
+    if (this.#samples.push({ atMs, rates: ratesOf(this.#previous, reading) }) > historySamplesMax)
+      this.#samples.shift();
+    this.#previous = reading;
+    this.#addBacklogs(reading, this.#count++);
+  }
+
+  rates(): readonly { readonly atMs: number; readonly rates: Rates }[] {
+    return this.#samples;
+  }
+
+  /** The sum over the topics that `isVisible` accepts. */
+  backlog(
+    kind: BacklogKind,
+    groupId: string,
+    isVisible: (topicName: string) => boolean,
+  ): readonly { readonly atMs: number; readonly size: number | null }[] {
+    const parts = [...this.#series.values()].filter(
+      (series) => series.kind === kind && series.groupId === groupId && isVisible(series.topicName),
+    );
+    return this.#samples.map(({ atMs }, at) => {
+      const number = this.#count - this.#samples.length + at;
+      const due = parts.filter(({ first, last }) => first <= number && number <= last + missingSamplesMax);
+      const size = due.reduce((sum, { sizes }) => sum + sizes[number % historySamplesMax]!, 0);
+      return { atMs, size: due.length === 0 || Number.isNaN(size) ? null : size };
+    });
+  }
+
+  #addBacklogs(reading: Reading, number: number): void {
+    const slot = number % historySamplesMax;
+    const expired = number - historySamplesMax;
+    /** These give way to a series that has something to show. */
+    const flat: string[] = [];
+    for (const [key, series] of this.#series) {
+      series.sizes[slot] = Number.NaN;
+      if (series.last <= expired) this.#series.delete(key);
+      else if (series.lastNonZero <= expired) flat.push(key);
+    }
+    for (const sample of reading.values()) {
+      for (const kind of ["groupLags", "queueDepths"] as const) {
+        for (const { groupId, topicName, size } of sample?.[kind] ?? []) {
+          // Topic names contain no space, so keys are unambiguous.
+          const key = `${kind} ${topicName} ${groupId}`;
+          let series = this.#series.get(key);
+          if (series === undefined) {
+            if (!this.#makeSpace(size > 0 ? flat : [], expired)) continue;
+            const sizes = new Float64Array(historySamplesMax).fill(Number.NaN);
+            series = { kind, groupId, topicName, sizes, first: number, last: number, lastNonZero: expired };
+            this.#series.set(key, series);
+          }
+          // After a failover, the old and the new coordinator may both report it.
+          series.sizes[slot] = Math.max(series.sizes[slot] || 0, size);
+          series.last = number;
+          if (size > 0) series.lastNonZero = number;
+        }
+      }
+    }
+  }
+
+  #makeSpace(flat: string[], expired: number): boolean {
+    while (this.#series.size >= historyBacklogsMax && flat.length > 0) {
+      const key = flat.pop()!;
+      if (this.#series.get(key)!.lastNonZero <= expired) this.#series.delete(key);
+    }
+    return this.#series.size < historyBacklogsMax;
+  }
+}
+
+/** Known only if the same processes responded both times, so that no counter was reset and none is missing. */
+function ratesOf(before: Reading, after: Reading): Rates {
+  const pairs = [...after].flatMap(([nodeId, to]) => {
+    const from = before.get(nodeId);
+    return from && to && from.incarnation === to.incarnation && from.uptimeMs < to.uptimeMs ? [{ from, to }] : [];
+  });
+  const isKnown = pairs.length > 0 && pairs.length === before.size && pairs.length === after.size;
+  const rateOf = (name: keyof Rates) => {
+    const perMs = pairs.reduce((sum, { from, to }) => sum + (to[name] - from[name]) / (to.uptimeMs - from.uptimeMs), 0);
+    return Math.round(perMs * 100_000) / 100;
+  };
+  return Object.fromEntries(rateNames.map((name) => [name, isKnown ? rateOf(name) : null])) as Rates;
+}

@@ -1,0 +1,92 @@
+// Samples the brokers for as long as the listener is open, and serves the last hour of the cluster's
+// rates, of a group's lag and of a queue's depth.
+
+import { clusterResource } from "@varve/model";
+import { backlogHistorySchema, groupParams, queueParams, rateHistorySchema, responses } from "@varve/rest-api";
+import { sleep } from "@varve/runtime";
+import type { Caller } from "../access/caller.ts";
+import { requirePermission } from "../admin/permissions.ts";
+import type { App, AppContext } from "../context.ts";
+import { askNode } from "../monitoring/ask-node.ts";
+import { type BacklogKind, History } from "../monitoring/history.ts";
+import { historyIntervalMs } from "../monitoring/limits.ts";
+
+/** The interval doubles from this, so that a node that has just started soon has rates. */
+const firstIntervalMs = 500;
+
+export function historyRoutes(app: App, context: AppContext): void {
+  const { clock } = context.gateway.ports;
+  const history = new History();
+  void keepSampling(history, context);
+
+  /** Times count back from now, so they stay in order when the wall clock is set. */
+  function dated<Sample extends { readonly atMs: number }, Row>(samples: readonly Sample[], row: (of: Sample) => Row) {
+    const [nowMs, monotonicMs] = [Math.floor(clock.wallMs()), clock.monotonicMs()];
+    return {
+      nowMs,
+      samples: samples.map((sample) => ({ timeMs: nowMs - Math.floor(monotonicMs - sample.atMs), ...row(sample) })),
+    };
+  }
+
+  function backlogOf(caller: Caller, kind: BacklogKind, groupId: string) {
+    requirePermission(caller, "describe", { type: "group", name: groupId });
+    const isVisible = (name: string) => caller.permissions.allows("describe", { type: "topic", name });
+    return dated(history.backlog(kind, groupId, isVisible), ({ size }) => ({ size }));
+  }
+
+  app.get(
+    "/v1/cluster/history",
+    {
+      schema: {
+        operationId: "getClusterHistory",
+        summary: "Get the last hour of the cluster's rates",
+        tags: ["cluster"],
+        response: responses({ 200: rateHistorySchema }),
+      },
+    },
+    async ({ caller }) => {
+      requirePermission(caller, "describe", clusterResource);
+      return dated(history.rates(), ({ rates }) => rates);
+    },
+  );
+
+  app.get(
+    "/v1/groups/:group/history",
+    {
+      schema: {
+        operationId: "getGroupHistory",
+        summary: "Get the last hour of a group's lag",
+        tags: ["groups"],
+        params: groupParams,
+        response: responses({ 200: backlogHistorySchema }),
+      },
+    },
+    async ({ caller, params }) => backlogOf(caller, "groupLags", params.group),
+  );
+
+  app.get(
+    "/v1/queues/:queue/history",
+    {
+      schema: {
+        operationId: "getQueueHistory",
+        summary: "Get the last hour of a queue's depth",
+        tags: ["queues"],
+        params: queueParams,
+        response: responses({ 200: backlogHistorySchema }),
+      },
+    },
+    async ({ caller, params }) => backlogOf(caller, "queueDepths", params.queue),
+  );
+}
+
+async function keepSampling(history: History, { options: { monitoring }, gateway, draining }: AppContext) {
+  const { clock } = gateway.ports;
+  const sample = async (nodeId: number) =>
+    [nodeId, await askNode(draining, (signal) => monitoring.sample(nodeId, signal))] as const;
+  for (let intervalMs = firstIntervalMs; !draining.aborted; intervalMs = Math.min(2 * intervalMs, historyIntervalMs)) {
+    const atMs = clock.monotonicMs();
+    const due = sleep(clock, intervalMs, draining).catch(() => {});
+    history.add(atMs, new Map(await Promise.all(monitoring.liveBrokers().map(sample))));
+    await due;
+  }
+}

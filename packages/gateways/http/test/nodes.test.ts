@@ -1,0 +1,107 @@
+// The routes for nodes, history, leaders and open transactions, on three nodes without access control.
+
+import { startCluster } from "@varve/testing";
+import { afterAll, expect, test } from "vitest";
+import { httpClient } from "./http.ts";
+
+const patience = { interval: 50, timeout: 60_000 };
+const cluster = await startCluster({
+  brokers: 3,
+  http: true,
+  kafka: true,
+  config: { "auto.leader.rebalance.enable": false },
+});
+const varve = await cluster.connect();
+const [call, atSecond] = cluster.httpUrls.map((url) => httpClient(url));
+afterAll(async () => {
+  await varve.close({ signal: AbortSignal.abort() }).catch(() => {});
+  await cluster[Symbol.asyncDispose]();
+});
+await varve.admin.createTopic({ name: "orders", partitions: 3 });
+await varve.send("orders", Array(5).fill({ value: "v", partition: 0 }));
+
+const nodes = async () => (await call("GET /v1/cluster/nodes")).json;
+
+test("each node has its listeners, partitions and disk, whichever node responds", async () => {
+  const { nodes: all, quorum } = await nodes();
+  expect(all.map(({ nodeId, leaders, replicas }) => [nodeId, leaders, replicas])).toEqual([
+    [1, 1, 3],
+    [2, 1, 3],
+    [3, 1, 3],
+  ]);
+  for (const { listeners, details } of all) {
+    expect(listeners.map(({ protocol }) => protocol)).toEqual(["grpc", "kafka", "cluster"]);
+    expect(details.logBytes).toBeGreaterThan(0);
+    expect(details.diskTotalBytes).toBeGreaterThan(details.diskFreeBytes);
+  }
+  expect(quorum.replicas.map(({ isVoter }) => isVoter)).toEqual([true, true, true]);
+  expect(all.find(({ isActiveController }) => isActiveController).nodeId).toBe(quorum.leaderId);
+});
+
+test("every node has the history of the whole cluster's rates, a group's lag and a queue's depth", async () => {
+  await varve.admin.groups.seek("billing", "start", { topics: ["orders"] });
+  const finish = async (queue: string, topic: string, action: string) => {
+    const { jobs } = (await call(`POST /v1/queues/${queue}/take`, { topic, waitMs: 20_000 })).json;
+    await call(`POST /v1/queues/${queue}/acks`, { receipts: [jobs[0].receipt], action });
+  };
+  await finish("mailers", "orders", "accept");
+  await varve.admin.createTopic({ name: "emails", partitions: 3 });
+  for (const at of [call, atSecond]) {
+    const history = async (path: string) => (await at(`GET /v1/${path}/history`)).json;
+    // The work goes on, since any one sample may be a gap on a busy machine.
+    const ratesSeen = async () => {
+      await varve.send("emails", Array(2).fill({ value: "v" }));
+      for (const action of ["accept", "release"]) await finish("senders", "emails", action);
+      const { samples } = await history("cluster");
+      return ["producedRecords", "acceptedJobs", "failedJobs"].filter((rate) => samples.some((one) => one[rate] > 0));
+    };
+    await expect.poll(ratesSeen, { ...patience, interval: 250 }).toHaveLength(3);
+    await expect.poll(async () => (await history("groups/billing")).samples.at(-1).size, patience).toBe(5);
+    await expect.poll(async () => (await history("queues/mailers")).samples.at(-1).size, patience).toBe(4);
+    const { nowMs, samples } = await history("cluster");
+    const times = [...samples.map(({ timeMs }) => timeMs), nowMs];
+    expect(times).toEqual(times.toSorted((one, other) => one - other));
+  }
+});
+
+test("the list of open transactions has their age and partitions", async () => {
+  await varve.transaction((tx) => tx.send("orders", { value: "v" }), { id: "finished" });
+  await new Promise((sent) => {
+    const body = (tx) => tx.send("orders", { value: "v", partition: 2 }).then(() => new Promise(sent));
+    varve.transaction(body, { id: "payments", timeoutMs: 600_000 }).catch(() => {});
+  });
+  const open = async () => (await call("GET /v1/transactions?open=true&details=true")).json.transactions;
+  await expect.poll(open, patience).toMatchObject([
+    {
+      transactionalId: "payments",
+      ageMs: expect.any(Number),
+      timeoutMs: 600_000,
+      partitions: [{ topic: "orders", partition: 2 }],
+    },
+  ]);
+  await call("POST /v1/transactions/payments/abort");
+  await expect.poll(open, patience).toEqual([]);
+  expect((await call("GET /v1/transactions")).json.total).toBe(2);
+});
+
+test("without access control, users and ACLs are rejected, and quotas of client ids work", async () => {
+  const disabled = { status: 409, json: { code: "SECURITY_DISABLED" } };
+  expect(await call("GET /v1/acls")).toMatchObject(disabled);
+  expect(await call("POST /v1/users", { name: "alice", password: "secret" })).toMatchObject(disabled);
+  await call("PATCH /v1/quotas", { clientId: "loader", produceBytesPerSecond: 1_000 });
+  expect((await call("GET /v1/quotas")).json.quotas).toMatchObject([{ user: "", clientId: "loader" }]);
+});
+
+test("a node that is down has no details, and an election restores its leaders", async () => {
+  expect((await call("PATCH /v1/cluster/balance", { throttleBytesPerSecond: 1 })).json).toEqual({ status: null });
+  await cluster.stop(3);
+  const third = async () => (await nodes()).nodes[2];
+  await expect.poll(third, patience).toMatchObject({ isUp: false, leaders: 0, details: null });
+
+  await cluster.restart(3);
+  await expect.poll(async () => (await call("GET /v1/cluster")).json.status, patience).toBe("healthy");
+  const { preferredLeaders, leaders } = await third();
+  expect(leaders).toBe(0);
+  expect((await call("POST /v1/cluster/elections", {})).json).toEqual({ elected: preferredLeaders });
+  await expect.poll(third, patience).toMatchObject({ leaders: preferredLeaders });
+});

@@ -1,0 +1,49 @@
+// The nodes in detail, and the controller quorum.
+
+import { nodeFields } from "./cluster.ts";
+import { array, boolean, integer, nullable, object, type Static, text } from "./schema.ts";
+
+export type NodeList = Static<typeof nodeListSchema>;
+export type NodeRow = NodeList["nodes"][number];
+export const nodeListSchema = object({
+  featureLevel: integer(),
+  nodes: array(
+    object({
+      ...nodeFields,
+      listeners: array(object({ protocol: text('"grpc", "kafka" or "cluster".'), address: text("As advertised.") })),
+      leaders: integer("Partitions that it leads."),
+      preferredLeaders: integer("Partitions whose first replica it is."),
+      replicas: integer(),
+      details: {
+        ...nullable(
+          object({
+            version: text("Empty if the node does not know its release."),
+            uptimeMs: integer(),
+            diskTotalBytes: integer("Of the file system that holds the data directory."),
+            diskFreeBytes: integer(),
+            logBytes: integer("The segments of its replicas."),
+          }),
+        ),
+        description: "Null if the node is down, slow or of an older release.",
+      },
+    }),
+  ),
+  quorum: {
+    ...nullable(
+      object({
+        leaderId: integer(),
+        term: integer(),
+        commitIndex: integer(),
+        replicas: array(
+          object({
+            nodeId: integer(),
+            address: text(),
+            isVoter: boolean("False while it catches up."),
+            matchIndex: integer("The last entry that it is known to hold."),
+          }),
+        ),
+      }),
+    ),
+    description: "Null if no controller is active.",
+  },
+});

@@ -1,0 +1,100 @@
+// Gives the HTTP API the figures of every node, over the cluster listeners.
+
+import type { BrokerSample, ConnectPeer, NodeDetails, PeerConnection, QuorumDescription } from "@varve/api";
+import type { Broker } from "@varve/broker";
+import type { Monitoring, NodeLayout } from "@varve/gateway-http";
+import { ClusterError, type NodeId, type ServerConfig } from "@varve/model";
+import { type Clock, TimeSlicer } from "@varve/runtime";
+import { votersOf } from "../config/voters.ts";
+import type { FiguresApi } from "./node-figures.ts";
+
+interface Sources {
+  readonly broker: Broker;
+  /** This node's own. */
+  readonly figures: FiguresApi;
+  readonly connect: ConnectPeer | undefined;
+}
+
+export class PeerMonitoring implements Monitoring {
+  readonly #config: ServerConfig;
+  readonly #clock: Clock;
+  readonly #sources: Sources;
+  /** They close with the node's other peer connections. */
+  readonly #connections = new Map<NodeId, PeerConnection>();
+
+  constructor(config: ServerConfig, clock: Clock, sources: Sources) {
+    this.#config = config;
+    this.#clock = clock;
+    this.#sources = sources;
+  }
+
+  liveBrokers(): readonly NodeId[] {
+    for (const [nodeId, connection] of this.#connections) {
+      if (this.#addressOf(nodeId) !== "") continue;
+      this.#connections.delete(nodeId);
+      void connection.close();
+    }
+    return [...this.#sources.broker.image.brokers.values()].filter(({ isFenced }) => !isFenced).map(({ id }) => id);
+  }
+
+  async layouts(nodeIds: readonly NodeId[]): Promise<readonly NodeLayout[]> {
+    const { brokers, topics } = this.#sources.broker.image;
+    const counts = new Map(nodeIds.map((nodeId) => [nodeId, { leaders: 0, preferredLeaders: 0, replicas: 0 }]));
+    const count = (nodeId: NodeId | undefined, what: "leaders" | "preferredLeaders" | "replicas") => {
+      const ofNode = nodeId === undefined ? undefined : counts.get(nodeId);
+      if (ofNode !== undefined) ofNode[what] += 1;
+    };
+    const slicer = new TimeSlicer(this.#clock);
+    for (const { partitions } of topics.values()) {
+      for (const { leader, replicas } of partitions.values()) {
+        count(leader, "leaders");
+        count(replicas[0], "preferredLeaders");
+        for (const replica of replicas) count(replica, "replicas");
+      }
+      if (slicer.shouldYield) await slicer.yieldNow();
+    }
+    return nodeIds.map((nodeId) => {
+      const { addresses = [], listeners = [] } = brokers.get(nodeId) ?? {};
+      const all = [
+        ...addresses.map((address) => ({ protocol: "grpc", address })),
+        ...listeners.map(({ protocol, address }) => ({ protocol, address })),
+        { protocol: "cluster", address: this.#addressOf(nodeId) },
+      ];
+      return { ...counts.get(nodeId)!, listeners: all.filter(({ address }) => address !== "") };
+    });
+  }
+
+  quorum(signal: AbortSignal): Promise<QuorumDescription> {
+    return this.#sources.broker.api(0).describeQuorum(signal);
+  }
+
+  async details(nodeId: NodeId, signal: AbortSignal): Promise<NodeDetails> {
+    return this.#node(nodeId).nodeDetails(signal);
+  }
+
+  async sample(nodeId: NodeId, signal: AbortSignal): Promise<BrokerSample> {
+    return this.#node(nodeId).brokerSample(signal);
+  }
+
+  /** Of the node's cluster listener; empty if unknown. */
+  #addressOf(nodeId: NodeId): string {
+    const { brokers, controllers } = this.#sources.broker.image;
+    const voter = [...controllers, ...votersOf(this.#config)].find((one) => one.nodeId === nodeId);
+    return brokers.get(nodeId)?.clusterAddress || (voter?.address ?? "");
+  }
+
+  #node(nodeId: NodeId): FiguresApi {
+    const { figures, connect } = this.#sources;
+    if (nodeId === this.#config["node.id"]) return figures;
+    const address = this.#addressOf(nodeId);
+    if (connect === undefined || address === "")
+      throw new ClusterError("BROKER_NOT_AVAILABLE", `there is no connection to node ${nodeId}`);
+    let connection = this.#connections.get(nodeId);
+    if (connection?.address !== address) {
+      void connection?.close();
+      connection = connect(address, nodeId);
+      this.#connections.set(nodeId, connection);
+    }
+    return connection.node;
+  }
+}
