@@ -10,8 +10,17 @@ const traffic = (timeMs: number, ...totals: (number | null)[]) => ({
   })),
 });
 
-test("the rate sums the brokers that were up in both readings and did not restart", () => {
-  expect(rateOf("producedRecords", traffic(0, 100, 0, 900, null, 5), traffic(2_000, 300, 50, 10, 70, null))).toBe(125);
+test("the rate sums the brokers", () => {
+  expect(rateOf("producedRecords", traffic(0, 100, 0), traffic(2_000, 300, 50))).toBe(125);
+});
+
+test.for([
+  { change: "restarted", before: [100, 900], after: [300, 10] },
+  { change: "did not respond", before: [100, 5], after: [300, null] },
+  { change: "responds again", before: [100, null], after: [300, 70] },
+  { change: "was fenced", before: [100, 5], after: [300] },
+])("there is no rate if a broker $change", ({ before, after }) => {
+  expect(rateOf("producedRecords", traffic(0, ...before), traffic(2_000, ...after))).toBeNull();
 });
 
 test("one reading gives no rate", () => {

@@ -1,20 +1,25 @@
-// The first screen: health with its reasons, throughput, nodes, and the groups that lag most.
+// The first screen: health with its reasons, throughput, dead letters, nodes, and the groups that lag most.
 
-import type { Cluster, ClusterNode, GroupRow } from "@varve/rest-api";
+import type { Cluster, ClusterNode, GroupRow, RateHistory } from "@varve/rest-api";
 import { pollMs, slowPollMs, useResource } from "../api/use-resource.ts";
 import { groupColumns } from "../groups/group-list.tsx";
+import { NodeState, rolesOf } from "../nodes/node-columns.tsx";
 import { count } from "../text/format.ts";
 import { CopyCli } from "../ui/copy-cli.tsx";
 import { Badge, Card, Figures, PageHeader } from "../ui/page.tsx";
 import { Prose } from "../ui/prose.tsx";
 import { Empty, Loaded, Notice } from "../ui/states.tsx";
 import { column, Table } from "../ui/table.tsx";
+import { QueueActivity } from "./queue-activity.tsx";
 import { Throughput } from "./throughput.tsx";
 
 const statusTones = { healthy: "good", degraded: "warn", unavailable: "bad" } as const;
+/** As often as the node takes a sample. */
+const historyPollMs = 10_000;
 
 export function Overview() {
   const cluster = useResource<Cluster>("/cluster", pollMs);
+  const { data: history } = useResource<RateHistory>("/cluster/history", historyPollMs);
   // A status that could not be refreshed says nothing about the present.
   const status = cluster.problem === undefined ? cluster.data?.status : undefined;
   return (
@@ -26,12 +31,18 @@ export function Overview() {
         {(data) => (
           <>
             <Health cluster={data} />
-            <Throughput />
-            <Card title="Nodes" actions={<code class="muted">{data.clusterId}</code>}>
+            <Throughput history={history} />
+            <QueueActivity history={history} />
+            <Card title="Nodes" actions={<a href="#/nodes">Disks, leaders and balancing</a>}>
               <Table
                 columns={data.nodes.some(({ rack }) => rack) ? [...nodeColumns, rackColumn] : nodeColumns}
                 rows={data.nodes}
               />
+              <footer class="pager">
+                <span>
+                  Cluster id <code>{data.clusterId}</code>
+                </span>
+              </footer>
             </Card>
           </>
         )}
@@ -76,16 +87,9 @@ function Health({
 }
 
 const nodeColumns = [
-  column<ClusterNode>("Node", ({ nodeId }) => <strong>{nodeId}</strong>),
-  column<ClusterNode>("State", ({ isUp, isDraining }) => {
-    if (!isUp) return <Badge tone="bad">Down</Badge>;
-    return isDraining ? <Badge tone="warn">Draining</Badge> : <Badge tone="good">Up</Badge>;
-  }),
-  column<ClusterNode>("Roles", ({ isBroker, isController, isActiveController }) =>
-    [isBroker && "broker", isActiveController ? "active controller" : isController && "controller"]
-      .filter(Boolean)
-      .join(", "),
-  ),
+  column<ClusterNode>("Node", ({ nodeId }) => <strong>Node {nodeId}</strong>),
+  column<ClusterNode>("State", (node) => <NodeState node={node} />),
+  column<ClusterNode>("Roles", rolesOf),
   column<ClusterNode>("Address", ({ address }) => <code>{address ?? "–"}</code>),
 ];
 const rackColumn = column<ClusterNode>("Rack", ({ rack }) => rack || "–");

@@ -1,7 +1,8 @@
 // Charts of the records and bytes per second of all brokers together.
 
-import type { Traffic } from "@varve/rest-api";
+import type { RateHistory, Traffic } from "@varve/rest-api";
 import { useMemo, useRef } from "preact/hooks";
+import { useChartHistory } from "../api/use-history.ts";
 import { useResource } from "../api/use-resource.ts";
 import { bytes, compact } from "../text/format.ts";
 import { Chart } from "../ui/chart.tsx";
@@ -11,12 +12,14 @@ import { rateOf } from "./rates.ts";
 
 const sampleMs = 1_000;
 
-export function Throughput() {
+export function Throughput({ history }: { history: RateHistory | undefined }) {
   const traffic = useResource<Traffic>("/cluster/traffic", sampleMs);
-  return <Loaded resource={traffic}>{(data) => <Charts traffic={data} />}</Loaded>;
+  return <Loaded resource={traffic}>{(data) => <Charts traffic={data} history={history} />}</Loaded>;
 }
 
-function Charts({ traffic }: { traffic: Traffic }) {
+function Charts({ traffic, history }: { traffic: Traffic; history: RateHistory | undefined }) {
+  const pastRecords = useChartHistory(history, (sample) => [sample.producedRecords]);
+  const pastBytes = useChartHistory(history, (sample) => [sample.producedBytes, sample.fetchedBytes]);
   const previous = useRef(traffic);
   const rates = useMemo(() => {
     const before = previous.current;
@@ -28,10 +31,22 @@ function Charts({ traffic }: { traffic: Traffic }) {
   return (
     <div class="columns">
       <Card title="Records per second">
-        <Chart labels={["Produced"]} values={rates.slice(0, 1)} sampleKey={traffic} format={compact} />
+        <Chart
+          labels={["Produced"]}
+          values={rates.slice(0, 1)}
+          sampleKey={traffic}
+          history={pastRecords}
+          format={compact}
+        />
       </Card>
       <Card title="Bytes per second">
-        <Chart labels={["Produced", "Fetched"]} values={rates.slice(1)} sampleKey={traffic} format={bytes} />
+        <Chart
+          labels={["Produced", "Fetched"]}
+          values={rates.slice(1)}
+          sampleKey={traffic}
+          history={pastBytes}
+          format={bytes}
+        />
       </Card>
     </div>
   );

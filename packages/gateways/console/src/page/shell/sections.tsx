@@ -3,13 +3,16 @@
 import type { ComponentChildren } from "preact";
 import { GroupList } from "../groups/group-list.tsx";
 import { GroupScreen } from "../groups/group-screen.tsx";
+import { NodesScreen } from "../nodes/nodes-screen.tsx";
 import { Overview } from "../overview/overview.tsx";
 import { QueueList } from "../queues/queue-list.tsx";
 import { QueueScreen } from "../queues/queue-screen.tsx";
 import { ReplayScreen } from "../replay/replay-screen.tsx";
 import { RunScreen } from "../replay/run-screen.tsx";
+import { SecurityScreen } from "../security/security-screen.tsx";
 import { TopicList } from "../topics/topic-list.tsx";
 import { TopicScreen } from "../topics/topic-screen.tsx";
+import { TransactionList } from "../transactions/transaction-list.tsx";
 import { denialOf, type Need } from "./permissions.ts";
 
 /** The segments that follow the section's path in the URL. */
@@ -72,6 +75,29 @@ export const sections: readonly Section[] = [
     icon: "M4 4v5h5M4.5 9A8 8 0 1 1 4 13M11 9.5v5l4-2.5z",
     screen: ({ name, tab }) =>
       name === "runs" && tab !== undefined ? <RunScreen id={tab} /> : <ReplayScreen tab={name} />,
+  },
+  {
+    name: "Transactions",
+    path: "transactions",
+    key: "x",
+    icon: "M4 8h15l-4-4M20 16H5l4 4",
+    startsWith: ["describe", "transactional-id"],
+    screen: () => <TransactionList />,
+  },
+  {
+    name: "Nodes",
+    path: "nodes",
+    key: "n",
+    icon: "M4 4h16v6H4zM4 14h16v6H4zM8 7h.01M8 17h.01",
+    needs: [["describe", "cluster"]],
+    screen: () => <NodesScreen />,
+  },
+  {
+    name: "Security",
+    path: "security",
+    key: "a",
+    icon: "M12 3l8 3v6c0 5-4 8-8 9-4-1-8-4-8-9V6zM9 12l2 2 4-4",
+    screen: ({ name }) => <SecurityScreen tab={name} />,
   },
 ];
 

@@ -6,6 +6,7 @@ import { needsLogin, request } from "../api/request.ts";
 import { useAction } from "../api/use-action.ts";
 import { useStore } from "../store.ts";
 import { Segmented } from "../ui/controls.tsx";
+import { ZoneSwitch } from "../ui/time.tsx";
 import { useDenial } from "./permissions.ts";
 import { useRoute } from "./router.ts";
 import { type Section, sections, startPath } from "./sections.tsx";
@@ -52,6 +53,7 @@ export function Sidebar({ session, isOnline }: { session: Session; isOnline: boo
         </div>
         <div class="row">
           <Shortcuts />
+          <ZoneSwitch />
           {session.accessControl !== "off" && session.mechanism !== "certificate" && (
             <button
               type="button"

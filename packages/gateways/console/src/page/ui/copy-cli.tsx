@@ -17,11 +17,10 @@ export async function findBootstrap({ accessControl, nodeId }: Session): Promise
   if (address && address !== defaultBootstrap) bootstrap = address;
 }
 
-export function CopyCli({ command }: { command(): Command }) {
-  const line = () => {
-    const { flags, ...rest } = command();
-    return commandLine({ ...rest, flags: { ...flags, bootstrap } });
-  };
+/** Several commands run in order, until one fails. */
+export function CopyCli({ command }: { command(): Command | readonly Command[] }) {
+  const lineOf = ({ flags, ...rest }: Command) => commandLine({ ...rest, flags: { ...flags, bootstrap } });
+  const line = () => [command()].flat().map(lineOf).join(" && ");
   return <CopyButton label="Copy as CLI" class="copy cli" text={line} />;
 }
 

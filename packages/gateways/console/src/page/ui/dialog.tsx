@@ -39,7 +39,7 @@ interface FormDialogProps extends DialogProps {
   readonly isDestructive?: boolean;
   readonly isDisabled?: boolean;
   /** The same change on the command line, if there is a command for it. */
-  readonly command?: (() => Command) | undefined;
+  readonly command?: (() => Command | readonly Command[]) | undefined;
   /** The dialog closes when this resolves, unless with "stay". It shows a failure. */
   onSubmit(): Promise<unknown>;
 }

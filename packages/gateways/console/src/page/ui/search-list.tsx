@@ -1,4 +1,4 @@
-// A list of topics, groups or queues that the node searches and pages.
+// A list that the node searches and pages.
 
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
@@ -10,14 +10,18 @@ import { Card } from "./page.tsx";
 import { Empty, Loaded } from "./states.tsx";
 import { type Column, Pager, type Sorting, Table } from "./table.tsx";
 
-type Kind = "topic" | "group" | "queue";
-type Listing<Row> = Readonly<Record<`${Kind}s`, readonly Row[]>> & {
+type Listing<Row> = Readonly<Record<`${string}s`, readonly Row[]>> & {
   readonly total: number;
   readonly next: string | null;
 };
 
 interface SearchListProps<Row> {
-  readonly kind: Kind;
+  /** Its plural is the API's path, and the response's field. */
+  readonly kind: string;
+  /** What the page calls a row, if not `kind`. */
+  readonly noun?: string;
+  /** The list loads again when this changes. */
+  readonly version?: number;
   readonly columns: readonly Column<Row>[];
   /** Says how the first one comes to exist. */
   readonly emptyHint: string;
@@ -29,12 +33,23 @@ interface SearchListProps<Row> {
 const limit = 50;
 const typingMs = 150;
 
-export function SearchList<Row>({ kind, columns, emptyHint, query, children }: SearchListProps<Row>) {
+export function SearchList<Row>({
+  kind,
+  noun = kind,
+  version,
+  columns,
+  emptyHint,
+  query,
+  children,
+}: SearchListProps<Row>) {
   const { search = "", after, sort, descending } = useRoute().query;
   const resource = useResource<Listing<Row>>(
     withQuery(`/${kind}s`, { ...query, search, sort, descending, after, limit }),
     slowPollMs,
   );
+  useEffect(() => {
+    if (version) resource.reload();
+  }, [version]);
   const sorting: Sorting = {
     key: sort ?? columns[0]!.sortKey ?? "",
     isDescending: descending === "true",
@@ -52,7 +67,7 @@ export function SearchList<Row>({ kind, columns, emptyHint, query, children }: S
   return (
     <>
       <div class="row">
-        <SearchBox label={`Search ${kind}s`} search={search} />
+        <SearchBox label={`Search ${noun}s`} search={search} />
         {children}
       </div>
       <Card>
@@ -61,19 +76,19 @@ export function SearchList<Row>({ kind, columns, emptyHint, query, children }: S
             <>
               <Table
                 columns={columns}
-                rows={rows}
+                rows={rows ?? []}
                 sorting={sorting}
                 empty={
                   search ? (
-                    <Empty title={`No ${kind} matches “${search}”`} />
+                    <Empty title={`No ${noun} matches “${search}”`} />
                   ) : (
-                    <Empty title={`No ${kind}s to show`}>{emptyHint}</Empty>
+                    <Empty title={`No ${noun}s to show`}>{emptyHint}</Empty>
                   )
                 }
               />
               {total > 0 && (
                 <Pager
-                  summary={plural(total, kind)}
+                  summary={plural(total, noun)}
                   moves={
                     after || next
                       ? {

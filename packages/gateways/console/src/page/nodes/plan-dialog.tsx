@@ -1,0 +1,143 @@
+// Previews a balance or a decommission, and starts it.
+
+import type { BalancePreview, BalanceStatus } from "@varve/rest-api";
+import { useEffect, useState } from "preact/hooks";
+import { type Problem, problemOf, request } from "../api/request.ts";
+import { byteRateText } from "../text/byte-rate.ts";
+import { bytes, count, plural } from "../text/format.ts";
+import { TextField, useFields } from "../ui/controls.tsx";
+import { FormDialog } from "../ui/dialog.tsx";
+import { Loading, Notice, ProblemNotice } from "../ui/states.tsx";
+import { type Column, column, numberColumn, Table } from "../ui/table.tsx";
+import { parseThrottle, ThrottleField } from "./balance-progress.tsx";
+
+interface PlanProps {
+  /** The broker to decommission. */
+  readonly leaving?: number;
+  readonly running: BalanceStatus | null | undefined;
+  onClose(): void;
+}
+
+export function PlanDialog({ leaving, running, onClose }: PlanProps) {
+  const current = running?.state === "running" ? running : undefined;
+  const [{ throttle, typed }, bind] = useFields({
+    throttle: byteRateText(current?.throttleBytesPerSecond ?? null),
+    typed: "",
+  });
+  const [allowSharedRacks, setAllowSharedRacks] = useState(false);
+  const isBalance = leaving === undefined;
+  const goal = isBalance ? {} : { decommission: [leaving], allowSharedRacks };
+  const { plan, problem } = usePreview(goal);
+  const hasWork = plan !== undefined && (!isBalance || plan.moves + plan.leaderChanges > 0);
+  const command = () => {
+    // Without the flag, the rate of a running plan would stay.
+    const flags = { throttle: byteRateText(parseThrottle(throttle)) || (current && "0") };
+    return isBalance
+      ? { path: "cluster balance", flags: { ...flags, yes: true } }
+      : {
+          path: "cluster decommission",
+          args: [`${leaving}`],
+          flags: { ...flags, "allow-shared-racks": allowSharedRacks },
+        };
+  };
+  return (
+    <FormDialog
+      title={isBalance ? "Balance the cluster" : `Decommission node ${leaving}?`}
+      submitLabel={isBalance ? "Start" : "Decommission"}
+      isDestructive={!isBalance}
+      isDisabled={!hasWork || (!isBalance && typed !== `${leaving}`)}
+      command={command}
+      onSubmit={() => request("POST", "/cluster/balance", { ...goal, throttleBytesPerSecond: parseThrottle(throttle) })}
+      onClose={onClose}
+    >
+      <p>
+        {isBalance
+          ? "Evens out replicas, bytes and leaders over the brokers, while clients keep running."
+          : "Moves all its replicas to other brokers, and then removes it from the cluster."}
+      </p>
+      {plan === undefined && problem === undefined && <Loading />}
+      <ProblemNotice problem={problem} />
+      {plan && (hasWork ? <Preview plan={plan} /> : <Notice tone="good">The cluster is balanced.</Notice>)}
+      {!isBalance && (allowSharedRacks || problem?.code === "INVALID_REPLICA_ASSIGNMENT") && (
+        <label class="check">
+          <input type="checkbox" checked={allowSharedRacks} onChange={() => setAllowSharedRacks(!allowSharedRacks)} />
+          Allow a partition to end up in fewer racks or hosts
+        </label>
+      )}
+      {hasWork && current && (
+        <Notice tone="info">
+          This {current.goal === "decommission" ? "extends" : "replaces"} the running {current.goal}.
+        </Notice>
+      )}
+      {hasWork && <ThrottleField {...bind("throttle")} />}
+      {hasWork && !isBalance && <TextField label="Type the node's id to confirm" {...bind("typed")} />}
+    </FormDialog>
+  );
+}
+
+function usePreview(goal: object): { plan?: BalancePreview; problem?: Problem } {
+  const [result, setResult] = useState({});
+  useEffect(() => {
+    const controller = new AbortController();
+    setResult({});
+    request<BalancePreview>("POST", "/cluster/balance", { ...goal, dryRun: true }, controller.signal).then(
+      (plan) => controller.signal.aborted || setResult({ plan }),
+      (error) => controller.signal.aborted || setResult({ problem: problemOf(error) }),
+    );
+    return () => controller.abort();
+  }, [JSON.stringify(goal)]);
+  return result;
+}
+
+type Broker = BalancePreview["brokers"][number];
+type Change = BalancePreview["changes"][number];
+
+function loadColumn(title: string, field: keyof Broker["before"], format = count): Column<Broker> {
+  const cell = ({ before, after }: Broker) =>
+    before[field] === after[field] ? (
+      format(after[field])
+    ) : (
+      <span class="nowrap">
+        <span class="muted">{format(before[field])} →</span> <strong>{format(after[field])}</strong>
+      </span>
+    );
+  return { title, isNumeric: true, cell };
+}
+
+const brokerColumns = [
+  column<Broker>("Broker", ({ brokerId }) => `Node ${brokerId}`),
+  loadColumn("Replicas", "replicas"),
+  loadColumn("Preferred leaders", "leaders"),
+  loadColumn("Data", "bytes", bytes),
+];
+const changeColumns = [
+  column<Change>("Topic and partition", ({ topic, partition }) => `${topic}-${partition}`),
+  column<Change>("Replicas", ({ before, after }) => (
+    <span class="nowrap">
+      <span class="muted">{before.join(", ")} →</span> {after.join(", ")}
+    </span>
+  )),
+  numberColumn<Change>("Size", (change) => change.bytes, bytes),
+];
+
+function Preview({ plan }: { plan: BalancePreview }) {
+  return (
+    <>
+      <strong>
+        Copies {plural(plan.moves, "replica")} ({bytes(plan.bytes)}) and changes{" "}
+        {plural(plan.leaderChanges, "preferred leader")}.
+      </strong>
+      <div class="card">
+        <Table columns={brokerColumns} rows={plan.brokers} />
+      </div>
+      {plan.changes.length > 0 && (
+        <details class="changes">
+          <summary>Partitions that change</summary>
+          <div class="card">
+            <Table columns={changeColumns} rows={plan.changes} />
+          </div>
+        </details>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,75 @@
+// The cluster's job rates, and the queues that have dead letters. Shows nothing without queues.
+
+import type { QueueRow, RateHistory } from "@varve/rest-api";
+import { url } from "../api/url.ts";
+import { useChartHistory } from "../api/use-history.ts";
+import { useResource } from "../api/use-resource.ts";
+import { compact, count } from "../text/format.ts";
+import { Chart } from "../ui/chart.tsx";
+import { Badge, Card } from "../ui/page.tsx";
+import { Empty } from "../ui/states.tsx";
+import { column, numberColumn, Table } from "../ui/table.tsx";
+
+/** Each poll measures up to 200 queues. */
+const queuePollMs = 10_000;
+const queuesShown = 5;
+
+const columns = [
+  column<QueueRow>("Queue", ({ groupId }) => <a href={url`#/queues/${groupId}/dead-letters`}>{groupId}</a>),
+  {
+    title: "Dead letters",
+    isNumeric: true,
+    cell: ({ deadLetters, isDeadLettersExact }: QueueRow) => (
+      <Badge tone="bad">{`${isDeadLettersExact ? "" : "about "}${count(deadLetters)}`}</Badge>
+    ),
+  },
+  numberColumn<QueueRow>("Depth", ({ depth }) => depth),
+];
+
+export function QueueActivity({ history }: { history: RateHistory | undefined }) {
+  const { data } = useResource<{ queues: readonly QueueRow[]; total: number }>("/queues?limit=200", queuePollMs);
+  if (data === undefined || data.total === 0) return null;
+  const { queues, total } = data;
+  const measured = queues.filter(({ deadLetters }) => deadLetters !== null);
+  const failing = measured
+    .filter(({ deadLetters }) => deadLetters! > 0)
+    .sort((a, b) => b.deadLetters! - a.deadLetters!);
+  const more =
+    failing.length > queuesShown ? `${count(failing.length - queuesShown)} more with dead letters` : "All queues";
+  const link = (
+    <a href="#/queues">
+      {measured.length < total ? `Measured ${count(measured.length)} of ${count(total)} queues` : more}
+    </a>
+  );
+  return (
+    <div class="columns">
+      <Card title="Jobs per second">
+        <JobRates history={history} />
+      </Card>
+      <Card title="Dead letters" actions={link}>
+        <Table
+          columns={columns}
+          rows={failing.slice(0, queuesShown)}
+          empty={
+            <Empty title={measured.length < total ? "None in the measured queues" : "No queue has dead letters"} />
+          }
+        />
+      </Card>
+    </div>
+  );
+}
+
+const jobRatesOf = (sample: RateHistory["samples"][number] | undefined) =>
+  [sample?.acceptedJobs, sample?.failedJobs, sample?.deadLetteredJobs].map((rate) => rate ?? null);
+
+function JobRates({ history }: { history: RateHistory | undefined }) {
+  return (
+    <Chart
+      labels={["Accepted", "Failed", "Dead-lettered"]}
+      values={jobRatesOf(history?.samples.at(-1))}
+      sampleKey={history}
+      history={useChartHistory(history, jobRatesOf)}
+      format={compact}
+    />
+  );
+}

@@ -1,0 +1,185 @@
+// The dialogs that create, change and delete ACLs.
+
+import type { AclRow } from "@varve/rest-api";
+import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
+import { request } from "../api/request.ts";
+import { withQuery } from "../api/url.ts";
+import { currentSession, refreshPermissions } from "../shell/permissions.ts";
+import { plural } from "../text/format.ts";
+import { Segmented, TextField, useFields } from "../ui/controls.tsx";
+import { FormDialog } from "../ui/dialog.tsx";
+import { Notice } from "../ui/states.tsx";
+import { showToast } from "../ui/toast.tsx";
+import { aclText, createCommand, deleteCommand, typeNames, userOf } from "./acl-text.ts";
+import { mayLockOut } from "./own-access.ts";
+
+type Type = AclRow["resourceType"];
+type Operation = AclRow["operation"];
+
+/** Those that some request checks. */
+const operationsByType: Readonly<Record<Type, readonly Operation[]>> = {
+  topic: ["read", "write", "create", "delete", "alter", "describe", "describe-configs", "alter-configs", "all"],
+  group: ["read", "delete", "describe", "describe-configs", "alter-configs", "all"],
+  "transactional-id": ["write", "describe", "all"],
+  cluster: [
+    "create",
+    "alter",
+    "describe",
+    "describe-configs",
+    "alter-configs",
+    "idempotent-write",
+    "cluster-action",
+    "all",
+  ],
+};
+const hints: Readonly<Record<Type, string>> = {
+  topic: "A producer needs write. A consumer or worker needs read, also on its group.",
+  group: "A consumer or worker needs read, also on its topics.",
+  "transactional-id": "A transactional producer needs write, also on its topics.",
+  cluster: "With alter, a user can grant itself everything else.",
+};
+const types = Object.keys(typeNames) as readonly Type[];
+const matches = ["Name", "Prefix", "All"] as const;
+
+/** With `replaced`, creates the new ACLs first and then deletes that one, so that access has no gap. */
+export function AclDialog({ replaced, onClose }: { replaced?: AclRow; onClose(): void }) {
+  const isNamed = replaced !== undefined && replaced.resourceType !== "cluster" && replaced.resourceName !== "*";
+  const [{ user, name, host }, bind] = useFields({
+    user: replaced ? userOf(replaced) : "",
+    name: isNamed ? replaced.resourceName : "",
+    host: replaced && replaced.host !== "*" ? replaced.host : "",
+  });
+  const [isDeny, setDeny] = useState(replaced?.permission === "deny");
+  const [type, setType] = useState(replaced?.resourceType ?? "topic");
+  const [match, setMatch] = useState<(typeof matches)[number]>(
+    replaced?.patternType === "prefixed" ? "Prefix" : replaced?.resourceName === "*" ? "All" : "Name",
+  );
+  const [checked, setChecked] = useState<readonly Operation[]>(replaced ? [replaced.operation] : []);
+  const acls = operationsByType[type]
+    .filter((operation) => checked.includes(operation))
+    .map(
+      (operation): AclRow => ({
+        principal: `User:${user.replace(/^User:/, "")}`,
+        permission: isDeny ? "deny" : "allow",
+        operation,
+        resourceType: type,
+        resourceName: type === "cluster" ? "kafka-cluster" : match === "All" ? "*" : name,
+        patternType: type !== "cluster" && match === "Prefix" ? "prefixed" : "literal",
+        host: host.trim() || "*",
+      }),
+    );
+  const isKept = (old: AclRow) =>
+    acls.some((acl) => Object.entries(acl).every(([field, value]) => old[field as keyof AclRow] === value));
+  const deleted = replaced === undefined || isKept(replaced) ? [] : [replaced];
+  const isRisky = acls.length > 0 && mayLockOut(currentSession.value!, acls, deleted);
+  const save = async () => {
+    await request("POST", "/acls", { acls }).finally(refreshPermissions);
+    for (const acl of deleted) await deleteAcl(acl);
+    showToast(replaced ? "Changed the ACL" : `Created ${plural(acls.length, "ACL")}`);
+  };
+  const command = () => {
+    if (acls.length === 0) throw new Error("choose an operation first");
+    return [createCommand(acls), ...deleted.map(deleteCommand)];
+  };
+  const toggle = (operation: Operation) =>
+    setChecked(checked.includes(operation) ? checked.filter((one) => one !== operation) : [...checked, operation]);
+  return (
+    <FormDialog
+      title={replaced ? "Change ACL" : "Create ACL"}
+      submitLabel={`${replaced ? "Save" : "Create"}${isRisky ? " anyway" : ""}`}
+      isDestructive={isRisky}
+      isDisabled={acls.length === 0}
+      command={command}
+      onSubmit={save}
+      onClose={onClose}
+    >
+      <div class="fields">
+        <TextField label="User" required hint="* is every user who has logged in." {...bind("user")} />
+        <Labelled label="Permission">
+          <Segmented
+            label="Permission"
+            options={["Allow", "Deny"]}
+            value={isDeny ? "Deny" : "Allow"}
+            onChange={(choice) => setDeny(choice === "Deny")}
+          />
+          <small>A deny wins over every allow.</small>
+        </Labelled>
+      </div>
+      <div class="fields">
+        <div class="field">
+          <label for="acl-type">Resource</label>
+          <select id="acl-type" value={type} onChange={(event) => setType(event.currentTarget.value as Type)}>
+            {types.map((one) => (
+              <option key={one} value={one}>
+                {typeNames[one]}
+              </option>
+            ))}
+          </select>
+        </div>
+        {type !== "cluster" && (
+          <Labelled label="Match">
+            <Segmented label="Match" options={matches} value={match} onChange={setMatch} />
+          </Labelled>
+        )}
+      </div>
+      {type !== "cluster" && match !== "All" && <TextField label={match} required {...bind("name")} />}
+      <Labelled label="Operations">
+        <fieldset class="checks" aria-label="Operations">
+          {operationsByType[type].map((operation) => (
+            <label key={operation} class="check">
+              <input type="checkbox" checked={checked.includes(operation)} onChange={() => toggle(operation)} />
+              {operation}
+            </label>
+          ))}
+        </fieldset>
+        <small>{hints[type]}</small>
+      </Labelled>
+      <TextField label="From IP address" placeholder="Anywhere" {...bind("host")} />
+      {isRisky && <LockOutWarning />}
+    </FormDialog>
+  );
+}
+
+export function DeleteAcl({ acl, onClose }: { acl: AclRow; onClose(): void }) {
+  const isRisky = mayLockOut(currentSession.value!, [], [acl]);
+  return (
+    <FormDialog
+      title="Delete this ACL?"
+      submitLabel={isRisky ? "Delete anyway" : "Delete ACL"}
+      isDestructive
+      command={() => deleteCommand(acl)}
+      onSubmit={() => deleteAcl(acl).then(() => showToast("Deleted the ACL"))}
+      onClose={onClose}
+    >
+      <code class="command">{aclText(acl)}</code>
+      <p>The change applies at once, also to clients that are connected.</p>
+      {isRisky && <LockOutWarning />}
+    </FormDialog>
+  );
+}
+
+function deleteAcl(acl: AclRow): Promise<void> {
+  return request("DELETE", withQuery("/acls", acl)).finally(refreshPermissions);
+}
+
+function LockOutWarning() {
+  return (
+    <Notice tone="warn">
+      <strong>This can lock you out.</strong> It affects your own permission to manage users and ACLs, which only
+      another administrator can give back.
+    </Notice>
+  );
+}
+
+/** A visible label for a group of controls that has its own accessible name. */
+function Labelled({ label, children }: { label: string; children: ComponentChildren }) {
+  return (
+    <div class="field">
+      <span class="label" aria-hidden="true">
+        {label}
+      </span>
+      {children}
+    </div>
+  );
+}

@@ -1,0 +1,143 @@
+// Lists, creates and deletes users, and sets passwords. A password leaves the page only in a request's body.
+
+import type { UserRow } from "@varve/rest-api";
+import { useState } from "preact/hooks";
+import { needsLogin, request } from "../api/request.ts";
+import { url, withQuery } from "../api/url.ts";
+import { currentSession } from "../shell/permissions.ts";
+import { TextField, useFields } from "../ui/controls.tsx";
+import { FormDialog } from "../ui/dialog.tsx";
+import { Badge } from "../ui/page.tsx";
+import { actionColumn, RowAction } from "../ui/row-action.tsx";
+import { SearchList } from "../ui/search-list.tsx";
+import { Notice } from "../ui/states.tsx";
+import { column } from "../ui/table.tsx";
+import { showToast } from "../ui/toast.tsx";
+import { useDialog } from "../ui/use-dialog.ts";
+import { ListActions } from "./list-actions.tsx";
+import { strictly } from "./own-access.ts";
+
+const need = strictly("alter");
+const isOwn = (name: string | undefined) => name === currentSession.value!.user;
+
+const columns = [
+  column<UserRow>("User", ({ name }) => (
+    <>
+      <strong>{name}</strong> {isOwn(name) && <Badge tone="plain">You</Badge>}
+    </>
+  )),
+  column<UserRow>("Access", ({ name, isSuperUser }) =>
+    isSuperUser ? (
+      <Badge tone="info">Super user</Badge>
+    ) : (
+      // The quotes make the search match the whole principal.
+      <a href={withQuery("#/security/acls", { search: JSON.stringify(`User:${name}`) })}>ACLs</a>
+    ),
+  ),
+  column<UserRow>("Credentials", ({ mechanisms }) => <span class="muted">{mechanisms.join(", ")}</span>),
+];
+
+export function UserList() {
+  const { dialog, show, version } = useDialog();
+  const actions = actionColumn<UserRow>((user) => (
+    <>
+      <RowAction
+        label="Set password"
+        subject={`of ${user.name}`}
+        need={need}
+        onClick={() => show((close) => <PasswordDialog existing={user.name} onClose={close} />)}
+      />
+      <RowAction
+        label="Delete"
+        subject={user.name}
+        need={need}
+        onClick={() => show((close) => <DeleteUser user={user} onClose={close} />)}
+      />
+    </>
+  ));
+  return (
+    <>
+      <SearchList
+        kind="user"
+        columns={[...columns, actions]}
+        version={version}
+        emptyHint="Users who log in with a certificate or a token need no entry here."
+      >
+        <ListActions
+          listing="user list"
+          label="Create user"
+          need={need}
+          onClick={() => show((close) => <PasswordDialog onClose={close} />)}
+        />
+      </SearchList>
+      {dialog}
+    </>
+  );
+}
+
+/** Creates a user, unless it is given an existing one. The copied command asks for the password itself. */
+function PasswordDialog({ existing, onClose }: { existing?: string; onClose(): void }) {
+  const [{ name, password, repeated }, bind] = useFields({ name: existing ?? "", password: "", repeated: "" });
+  const isNew = existing === undefined;
+  const endsLogin = isOwn(existing) && currentSession.value!.mechanism === "PLAIN";
+  const save = async () => {
+    if (password !== repeated) throw new Error("the two passwords differ");
+    await (isNew
+      ? request("POST", "/users", { name, password })
+      : request("PUT", url`/users/${name}/password`, { password }));
+    if (endsLogin) needsLogin.set(true);
+    else showToast(isNew ? `Created user ${name}` : `Changed the password of ${name}`);
+  };
+  const secret = { type: "password", autocomplete: "new-password", required: true } as const;
+  return (
+    <FormDialog
+      title={isNew ? "Create user" : `Set the password of ${existing}`}
+      submitLabel={isNew ? "Create" : "Set password"}
+      command={() => ({ path: isNew ? "user add" : "user passwd", args: [name] })}
+      onSubmit={save}
+      onClose={onClose}
+    >
+      {isNew ? (
+        <TextField label="Name" required hint="ACLs decide what the user may do." {...bind("name")} />
+      ) : (
+        <p>Clients that have logged in with the old password are disconnected.</p>
+      )}
+      <div class="fields">
+        <TextField label="Password" {...secret} {...bind("password")} />
+        <TextField label="Repeat password" {...secret} {...bind("repeated")} />
+      </div>
+      {endsLogin && (
+        <Notice tone="warn">This is your own user. You will have to log in again, with the new password.</Notice>
+      )}
+    </FormDialog>
+  );
+}
+
+function DeleteUser({ user: { name, isSuperUser }, onClose }: { user: UserRow; onClose(): void }) {
+  const [typed, setTyped] = useState("");
+  const remove = async () => {
+    await request("DELETE", url`/users/${name}`);
+    showToast(`Deleted user ${name}`);
+  };
+  return (
+    <FormDialog
+      title={`Delete user ${name}?`}
+      submitLabel="Delete user"
+      isDestructive
+      isDisabled={typed !== name}
+      command={() => ({ path: "user remove", args: [name], flags: { yes: true } })}
+      onSubmit={remove}
+      onClose={onClose}
+    >
+      <p>Its clients are disconnected. Its ACLs and quota remain, and apply to a new user of the same name.</p>
+      {isOwn(name) ? (
+        <Notice tone="warn">
+          <strong>This locks you out.</strong> It is your own user, and only another administrator can create it again.
+        </Notice>
+      ) : (
+        isSuperUser && <Notice tone="warn">This is a super user. Make sure that another administrator remains.</Notice>
+      )}
+      <TextField label="Type the name to confirm" value={typed} onChange={setTyped} />
+    </FormDialog>
+  );
+}

@@ -1,0 +1,23 @@
+// Reads and writes the byte rates in forms, without rounding.
+
+const units = { GB: 1e9, GiB: 2 ** 30, MB: 1e6, MiB: 2 ** 20, kB: 1e3, KiB: 2 ** 10, B: 1 };
+
+/**
+ * @returns bytes per second, or null for an empty field.
+ * @throws if the unit is missing, since a bare 10 is more likely meant as megabytes than as bytes.
+ */
+export function parseByteRate(label: string, text: string): number | null {
+  if (text.trim() === "") return null;
+  const [, amount, name] = /^(\d+(?:\.\d+)?) *([a-z]+)(?:\/s)?$/.exec(text.trim().toLowerCase()) ?? [];
+  const [, size = 0] = Object.entries(units).find(([unit]) => unit.toLowerCase() === name) ?? [];
+  const rate = Math.round(Number(amount) * size);
+  if (Number.isSafeInteger(rate) && rate >= 1) return rate;
+  throw new Error(`${label} takes a size with its unit, such as 10MB, or nothing for no limit`);
+}
+
+/** Also valid on the command line. Empty for no limit. */
+export function byteRateText(rate: number | null): string {
+  if (!rate) return "";
+  const [unit, size] = Object.entries(units).find(([, size]) => rate % size === 0)!;
+  return `${rate / size}${unit}`;
+}
