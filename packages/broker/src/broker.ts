@@ -276,7 +276,7 @@ export function createBroker(
   const groups = groupCoordinator(context, logger, metrics, options.groups);
   const catalog = createCatalog(context, logger, metrics, lifetime.signal);
   const transactions = createTransactions(context, groups, logger, metrics);
-  const queues = createQueues(context, logger, metrics, new BoundsCache(bounds));
+  const queues = createQueues(context, logger, metrics, new BoundsCache(bounds), catalog.api);
   const coordinators = [groups, catalog, transactions, queues];
   const draining: DrainingOptions = {
     clock,

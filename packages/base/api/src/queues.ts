@@ -264,8 +264,6 @@ export interface JobTopic {
   readonly retentionMs: number | undefined;
   /** A job that is due later is dead-lettered. */
   readonly delayMsMax: number | undefined;
-  /** No queue reads the topic, so retention waits for none. False unless the caller asked. */
-  readonly hasNoQueue: boolean;
 }
 
 export interface QueueSummary {
@@ -371,8 +369,12 @@ export interface QueueApi extends ForwardedQueueApi {
   purgeJobs(request: PurgeRequest, signal: AbortSignal): Promise<PurgeProgress>;
   /** Fixes the group's start in the partition now, unless it has one. From then on retention keeps its jobs. */
   startQueue(groupId: string, id: PartitionId, from: QueueStart, signal: AbortSignal): Promise<void>;
-  /** Any broker responds, and creates no queue topic. @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION */
-  describeJobTopic(topicName: string, findsQueues: boolean, signal: AbortSignal): Promise<JobTopic>;
+  /**
+   * Any broker responds, and creates no queue topic.
+   * @param holdMs unless a queue reads the topic, retention keeps its records for at least this long.
+   * @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION
+   */
+  prepareJobTopic(topicName: string, holdMs: number, signal: AbortSignal): Promise<JobTopic>;
   /** The groups of all coordinators with ids after `after`, in order. Any broker responds. */
   listQueues(after: string, signal: AbortSignal): Promise<QueuePage>;
 }

@@ -26,7 +26,7 @@ import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
 import { acknowledge, lockFailure } from "./acknowledge.ts";
 import { Acquirer } from "./acquire.ts";
 import { changeJobs, listJobs, purgeJobs } from "./job-admin.ts";
-import { describeJobTopic } from "./job-topic.ts";
+import { prepareJobTopic } from "./job-topic.ts";
 import { jobsPerKeyMax } from "./limits.ts";
 import { instant, type QueueContext } from "./queue-context.ts";
 import type { QueueRegistry } from "./queue-registry.ts";
@@ -122,7 +122,7 @@ export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, reg
       await requireTopic(request.groupId, signal);
       return registry.use(request.groupId, request.id, undefined, (queue) => purgeJobs(queue, request, broker.clock));
     },
-    describeJobTopic: (name, findsQueues, signal) => describeJobTopic(context, name, findsQueues, signal),
+    prepareJobTopic: (name, holdMs, signal) => prepareJobTopic(context, name, holdMs, signal),
     async startQueue(groupId, id, from, signal) {
       validateGroupId(groupId);
       await ensureTopic(signal);

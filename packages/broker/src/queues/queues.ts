@@ -1,7 +1,7 @@
 // A broker's part in queues: it coordinates the groups of the queue topic's partitions that it
 // leads, and hands out the jobs of the other partitions that it leads.
 
-import type { BrokerQueueApi, QueuePeerApi } from "@varve/api";
+import type { BrokerQueueApi, CatalogApi, QueuePeerApi } from "@varve/api";
 import { QueueShard } from "@varve/coordinators";
 import { ClusterError, failureOf, queueTopicName } from "@varve/model";
 import type { Logger, Metrics } from "@varve/runtime";
@@ -27,7 +27,13 @@ export interface Queues {
   close(): void;
 }
 
-export function createQueues(broker: BrokerContext, logger: Logger, metrics: Metrics, bounds: BoundsCache): Queues {
+export function createQueues(
+  broker: BrokerContext,
+  logger: Logger,
+  metrics: Metrics,
+  bounds: BoundsCache,
+  catalog: CatalogApi,
+): Queues {
   const { clock, compression, settings } = broker;
   const lifetime = new AbortController();
   const { signal } = lifetime;
@@ -50,7 +56,7 @@ export function createQueues(broker: BrokerContext, logger: Logger, metrics: Met
     logger,
     metrics: queueMetrics(metrics),
     router,
-    retention: new RetentionGates(broker, router, signal),
+    retention: new RetentionGates(broker, router, catalog, signal),
     writes,
     cacheBudget: new RecordCacheBudget(),
     signal,
@@ -61,6 +67,7 @@ export function createQueues(broker: BrokerContext, logger: Logger, metrics: Met
   broker.logs.gateExpiry((id) => context.retention.gateOf(id));
   broker.logs.gateCompaction((id, wanted) => context.retention.compactionLimit(id, wanted));
   broker.health.add(() => monitor.findings());
+  broker.health.add(() => context.retention.delays.findings());
   return {
     api: queueApi(context, host, registry),
     peerApi,

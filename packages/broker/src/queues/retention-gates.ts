@@ -2,12 +2,13 @@
 // unfinished jobs. Before a leader removes records, it asks every queue coordinator how far its
 // groups have come. Followers remove only what their leader has removed.
 
-import type { QueueReader } from "@varve/api";
+import type { CatalogApi, QueueReader } from "@varve/api";
 import type { ExpiryGate } from "@varve/log";
 import { type Failure, failureOf, featureLevels, type Offset, offsetZero, type PartitionId } from "@varve/model";
 import type { Partition } from "@varve/partition";
 import type { BrokerContext } from "../context.ts";
 import { isInternal } from "../coordinators/internal-topic.ts";
+import { DelayHolds } from "./delay-holds.ts";
 import type { QueueRouter } from "./queue-router.ts";
 
 /** A group that keeps records which their topic's config would remove. */
@@ -32,6 +33,7 @@ interface Check {
 const retryAfterMs = 10_000;
 
 export class RetentionGates {
+  readonly delays: DelayHolds;
   readonly #broker: BrokerContext;
   readonly #router: QueueRouter;
   readonly #signal: AbortSignal;
@@ -40,7 +42,8 @@ export class RetentionGates {
   readonly #compactions = new Map<Partition, Check>();
   #outage: { readonly failure: Failure; readonly atMs: number } | undefined;
 
-  constructor(broker: BrokerContext, router: QueueRouter, signal: AbortSignal) {
+  constructor(broker: BrokerContext, router: QueueRouter, catalog: CatalogApi, signal: AbortSignal) {
+    this.delays = new DelayHolds(broker, catalog);
     this.#broker = broker;
     this.#router = router;
     this.#signal = signal;
@@ -72,7 +75,7 @@ export class RetentionGates {
     // A partition exists before its image is published, and that image may hold the queue topic.
     if (partition === undefined || !metadata.image.topics.has(id.topicId)) return async () => offsetZero;
     if (
-      this.#mayHaveQueues(partition) &&
+      (this.#mayHaveQueues(partition) || this.delays.mayExist) &&
       this.protects(partition) &&
       !isInternal(metadata.image, partition.topicName)
     ) {
@@ -80,6 +83,7 @@ export class RetentionGates {
       return Object.assign((wanted: Offset) => this.#limit(this.#expiries, partition, wanted), { limitsSize });
     }
     this.#expiries.delete(partition);
+    this.delays.forget(partition);
     return undefined;
   }
 
@@ -130,7 +134,7 @@ export class RetentionGates {
 
   async #limit(checks: Map<Partition, Check>, partition: Partition, wanted: Offset): Promise<Offset> {
     const isDue = partition.role === "leader" && wanted > partition.log.logStart;
-    const readers = isDue ? await this.#readersOf(partition.id) : undefined;
+    const readers = isDue ? await this.#readersOf(partition, checks === this.#expiries) : undefined;
     const behind = readers?.filter(({ startOffset }) => startOffset < wanted) ?? [];
     // Compaction is due as soon as a segment closes, when even a busy group is still behind.
     const before = new Map(checks.get(partition)?.behind.map(({ groupId, startOffset }) => [groupId, startOffset]));
@@ -143,15 +147,18 @@ export class RetentionGates {
       : (behind.reduce((least: number, { startOffset }) => Math.min(least, startOffset), wanted) as Offset);
   }
 
-  /** Undefined unless every coordinator responds. */
-  async #readersOf(id: PartitionId): Promise<readonly QueueReader[] | undefined> {
+  /** Undefined unless every coordinator responds, and while delayed jobs wait for their first queue. */
+  async #readersOf(partition: Partition, isExpiry: boolean): Promise<readonly QueueReader[] | undefined> {
     const { clock } = this.#broker;
     if (this.#outage !== undefined && clock.monotonicMs() < this.#outage.atMs + retryAfterMs) return undefined;
     try {
       const shards = [...(this.#router.topic?.partitions.keys() ?? [])];
-      const readers = await Promise.all(shards.map((shard) => this.#router.readers(shard, id, this.#signal)));
+      const readers = await Promise.all(shards.map((shard) => this.#router.readers(shard, partition.id, this.#signal)));
+      const all = readers.flat();
+      const isHeld = isExpiry && all.length === 0 && (await this.delays.holds(partition, this.#signal));
+      if (isExpiry && !isHeld) this.delays.forget(partition);
       this.#outage = undefined;
-      return readers.flat();
+      return isHeld ? undefined : all;
     } catch (error) {
       this.#outage = { failure: failureOf(error), atMs: clock.monotonicMs() };
       return undefined;

@@ -14,8 +14,8 @@ const deniedRefreshMs = 600_000;
 
 interface Lookup {
   readonly topic: Promise<JobTopic>;
-  /** Whether it asks if a queue reads the topic. */
-  readonly findsQueues: boolean;
+  /** The longest delay for which it has made retention wait. */
+  readonly holdMs: number;
   /** Monotonic. Infinite until it has ended. */
   expiresAtMs: number;
 }
@@ -44,47 +44,47 @@ export class JobChecks {
     const latest = jobs.reduce((one, other) => ((other.dueAgeMs ?? -1) > (one.dueAgeMs ?? -1) ? other : one));
     const { dueAgeMs = -1 } = latest;
     const errorOf = (topic: JobTopic) => levelError(newOption, topic) ?? delayError(name, latest, topic);
-    const outlasts = ({ retentionMs }: JobTopic) => retentionMs !== undefined && dueAgeMs >= retentionMs;
-    let topic = await abandonable(this.#lookUp(name, false, false), signal);
+    let topic = await abandonable(this.#lookUp(name, 0, false), signal);
     // The settings may have changed.
-    if (errorOf(topic) !== undefined) topic = await abandonable(this.#lookUp(name, false, true), signal);
+    if (errorOf(topic) !== undefined) topic = await abandonable(this.#lookUp(name, 0, true), signal);
     const error = errorOf(topic);
     if (error !== undefined) throw error;
-    if (outlasts(topic) && (await abandonable(this.#lookUp(name, true, false), signal)).hasNoQueue)
-      this.#context.unknownOptions.warnOnce(unqueuedWarning(name, topic));
+    // Rounded up by at most an eighth, so that similar delays share a request.
+    const stepMs = 2 ** Math.max(0, Math.floor(Math.log2(Math.max(1, dueAgeMs))) - 3);
+    if (dueAgeMs >= (topic.retentionMs ?? Number.POSITIVE_INFINITY))
+      await abandonable(this.#lookUp(name, (Math.floor(dueAgeMs / stepMs) + 1) * stepMs, false), signal);
   }
 
-  #lookUp(name: string, findsQueues: boolean, isFresh: boolean): Promise<JobTopic> {
+  #lookUp(name: string, holdMs: number, isFresh: boolean): Promise<JobTopic> {
     const { clock } = this.#context.ports;
     const known = this.#lookups.get(name);
     const neededUntilMs = isFresh ? Number.MAX_VALUE : clock.monotonicMs();
-    if (known !== undefined && known.expiresAtMs > neededUntilMs && (known.findsQueues || !findsQueues))
-      return known.topic;
+    if (known !== undefined && known.expiresAtMs > neededUntilMs && known.holdMs >= holdMs) return known.topic;
     const keep = (forMs: number, topic: JobTopic) => {
       lookup.expiresAtMs = clock.monotonicMs() + forMs;
       this.#hasJobsLevel ||= topic.featureLevel >= featureLevels.jobs;
       return topic;
     };
-    const topic = this.#describe(name, findsQueues).then(
+    const topic = this.#describe(name, holdMs).then(
       (found) => keep(found === undefined ? deniedRefreshMs : refreshMs, found ?? olderTopic(undefined)),
       (error: unknown) => {
         this.#lookups.delete(name);
         throw error;
       },
     );
-    const lookup: Lookup = { topic, findsQueues, expiresAtMs: Number.POSITIVE_INFINITY };
+    const lookup: Lookup = { topic, holdMs, expiresAtMs: Number.POSITIVE_INFINITY };
     if (this.#lookups.size >= topicsMax) this.#lookups.clear();
     this.#lookups.set(name, lookup);
     return topic;
   }
 
   /** Undefined if the broker is older, and the user may not read the topic's settings. */
-  async #describe(name: string, findsQueues: boolean): Promise<JobTopic | undefined> {
+  async #describe(name: string, holdMs: number): Promise<JobTopic | undefined> {
     const { brokers, metadata } = this.#context;
     const what = `describing ${name}`;
     await metadata.resolve(name, brokers.signal);
     const topic = await brokers
-      .lookUp(what, ({ queues }, signal) => queues.describeJobTopic(name, findsQueues, signal))
+      .lookUp(what, ({ queues }, signal) => queues.prepareJobTopic(name, holdMs, signal))
       .catch(ignoring("UNSUPPORTED_VERSION"));
     if (topic !== undefined) return topic;
     const config = await brokers
@@ -98,7 +98,7 @@ export class JobChecks {
 }
 
 function olderTopic(retentionMs: number | undefined): JobTopic {
-  return { featureLevel: featureLevels.queues, retentionMs, delayMsMax: retentionMs, hasNoQueue: false };
+  return { featureLevel: featureLevels.queues, retentionMs, delayMsMax: retentionMs };
 }
 
 function ignoring(code: ClusterError["code"]): (error: unknown) => undefined {
@@ -122,10 +122,8 @@ function delayError(name: string, { dueAgeMs, clockNote }: PreparedJob, topic: J
       ? `topic ${name} has retention.ms=${retentionMs}`
       : `topic ${name} keeps a job beyond its retention.ms=${retentionMs} only for 366 days`;
   const advice = `shorten the delay or raise the retention${isStrict ? ", and check retention.strict" : ""}`;
-  return new ClusterError("INVALID_REQUEST", `the record is due after ${dueAgeMs} ms, but ${limit}; ${advice}${clockNote}`);
-}
-
-function unqueuedWarning(name: string, { retentionMs }: JobTopic): string {
-  const problem = `a job is due after the retention.ms=${retentionMs} of topic ${name}, which no queue reads yet`;
-  return `${problem}; start a worker or call admin.queues.create within that time, or retention deletes the job`;
+  return new ClusterError(
+    "INVALID_REQUEST",
+    `the record is due after ${dueAgeMs} ms, but ${limit}; ${advice}${clockNote}`,
+  );
 }

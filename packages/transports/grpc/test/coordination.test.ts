@@ -134,7 +134,7 @@ const clientRows: readonly Row[] = [
     { purged: 3, beforeOffset: 7, more: true },
   ],
   ["queues", "startQueue", ["g", id, "latest"], undefined],
-  ["queues", "describeJobTopic", ["mail", true], { featureLevel: 5, retentionMs: 0, delayMsMax: 9, hasNoQueue: true }],
+  ["queues", "prepareJobTopic", ["mail", 2 ** 34], { featureLevel: 5, retentionMs: 0, delayMsMax: 9 }],
   ["queues", "listQueues", ["a"], { queues: [{ groupId: "g", memberCount: 2 }], more: true }],
   ...forwardedRows,
 ];

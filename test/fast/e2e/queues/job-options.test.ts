@@ -74,21 +74,35 @@ test("a cluster below the feature level rejects the new options, and still takes
     expect((await read("jobs")).map((record) => record.text())).toEqual(["soon"]);
   }));
 
-test("a delay outlasts the retention once the queue exists, and the sender is warned until then", () =>
+test("a delay outlasts the retention, before and after its queue exists", () =>
   scenario({ config: { "log.retention.check.interval.ms": 1_000 } }, async (fixture) => {
-    const { cluster, varve, work, until, warnings } = fixture;
-    await varve.admin.alterConfigs("jobs", { set: { "retention.ms": 5_000, "segment.ms": 1_000 } });
-    await varve.send("jobs", { value: "late" }, { delayMs: 30_000 });
-    expect(warnings.splice(0)).toEqual([expect.stringContaining("which no queue reads yet")]);
+    const { cluster, varve, work, until, read, findings } = fixture;
+    const config = { "retention.ms": 5_000, "segment.ms": 1_000 };
+    await varve.admin.alterConfigs("jobs", { set: config });
+    await varve.admin.createTopic({ name: "plain", config });
+    await varve.send("plain", { value: "old" });
+    await varve.send("jobs", { value: "late" }, { delayMs: 40_000 });
+    await cluster.pass(15_000);
+    expect([await read("plain"), await findings()]).toEqual([[], ["queue-missing"]]);
     await varve.admin.queues.create("g", { topics: "jobs" });
-    await cluster.pass(20_000);
-    const other = await cluster.connect({ onWarning: (text) => warnings.push(text) });
-    await other.send("jobs", { value: "next year" }, { delayMs: 365 * dayMs });
-    expect(warnings).toEqual([]);
-    await expect(other.send("jobs", { value: "never" }, { delayMs: 367 * dayMs })).rejects.toThrow("366 days");
+    await cluster.pass(15_000);
+    expect(await findings()).not.toContain("queue-missing");
+    await varve.send("jobs", { value: "next year" }, { delayMs: 365 * dayMs });
+    await expect(varve.send("jobs", { value: "never" }, { delayMs: 367 * dayMs })).rejects.toThrow("366 days");
     const { jobs } = work();
-    expect(await until(() => jobs.length > 0)).toBeGreaterThan(9_000);
+    expect(await until(() => jobs.length > 0)).toBeGreaterThan(5_000);
     expect(texts(jobs)).toEqual(["late"]);
+  }));
+
+test("without a queue, retention resumes some time after the last job was due", () =>
+  scenario({ config: { "log.retention.check.interval.ms": 5_000 } }, async ({ cluster, varve, read, findings }) => {
+    await varve.admin.alterConfigs("jobs", { set: { "retention.ms": 1_000, "segment.ms": 1_000 } });
+    await varve.send("jobs", { value: "a" }, { delayMs: 30_000 });
+    await (await cluster.connect()).send("jobs", { value: "b" }, { delayMs: 2_000 });
+    await cluster.pass(85_000);
+    expect(await read("jobs")).toHaveLength(2);
+    await cluster.pass(20_000);
+    expect([await read("jobs"), await findings()]).toEqual([[], []]);
   }));
 
 test.each([0, 3_600_000, -3_600_000])("a worker whose clock is off by %i ms starts no expired job", (skewMs) =>

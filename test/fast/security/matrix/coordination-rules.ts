@@ -102,10 +102,10 @@ export const coordinationRules: Rules<GrpcClient> = {
     needs: ["read group", "read topic"],
     call: ({ queues }, { group, id }) => queues.startQueue(group, id, "earliest", signal),
   },
-  "Queues/DescribeJobTopic": {
-    needs: ["describe topic"],
-    call: ({ queues }, { topic }) => queues.describeJobTopic(topic, true, signal),
-  },
+  "Queues/PrepareJobTopic": [
+    { needs: ["describe topic"], call: ({ queues }, { topic }) => queues.prepareJobTopic(topic, 0, signal) },
+    { needs: ["write topic"], call: ({ queues }, { topic }) => queues.prepareJobTopic(topic, 1, signal) },
+  ],
   "Queues/ResetQueue": {
     needs: ["read group", "read topic"],
     call: ({ queues }, { group, id }) => queues.resetQueue(group, id, "latest", signal),

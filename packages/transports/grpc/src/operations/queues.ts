@@ -114,7 +114,7 @@ export const queueOperations: Operations<QueueApi> = defineOperations<QueueApi, 
       },
       result: "startOffset",
     },
-    describeJobTopic: { route: "any", request: ["topicName", "findsQueues"], result: "*" },
+    prepareJobTopic: { route: "any", request: ["topicName", "holdMs"], result: "*" },
     listQueues: { route: "any", request: ["after"], result: "*" },
     queueHeartbeat: {
       route: "forward to coordinator",

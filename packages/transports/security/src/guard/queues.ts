@@ -104,9 +104,9 @@ export function guardQueues(queues: BrokerQueueApi, caller: Caller, topics: Topi
       const target = `${placeOf(request.groupId, request.id)} ${request.states.join(", ")}`;
       return auditOne(caller, "purge-jobs", target, queues.purgeJobs(request, signal));
     },
-    async describeJobTopic(name, findsQueues, signal) {
-      caller.require("describe", { type: "topic", name });
-      return queues.describeJobTopic(name, findsQueues, signal);
+    async prepareJobTopic(name, holdMs, signal) {
+      caller.require(holdMs > 0 ? "write" : "describe", { type: "topic", name });
+      return queues.prepareJobTopic(name, holdMs, signal);
     },
     async startQueue(groupId, id, from, signal) {
       await requireReader(groupId, id, signal);
