@@ -5690,52 +5690,6 @@ export interface DeleteQueueResponseInput {
 export interface DeleteQueueResponse {
 }
 
-export interface DescribeJobTopicRequestInput {
-  topicName?: string | undefined;
-  /**
-   * Asks every queue coordinator whether one of its groups reads the topic.
-   */
-  findsQueues?: boolean | undefined;
-}
-
-export interface DescribeJobTopicRequest {
-  topicName: string;
-  /**
-   * Asks every queue coordinator whether one of its groups reads the topic.
-   */
-  findsQueues: boolean;
-}
-
-export interface DescribeJobTopicResponseInput {
-  featureLevel?: number | undefined;
-  /**
-   * Both are unset if age does not limit the topic's retention.
-   */
-  retentionMs?: number | undefined;
-  delayMsMax?: number | undefined;
-  /**
-   * Only with `finds_queues`.
-   */
-  hasNoQueue?: boolean | undefined;
-  _retentionMs?: "retentionMs" | undefined;
-  _delayMsMax?: "delayMsMax" | undefined;
-}
-
-export interface DescribeJobTopicResponse {
-  featureLevel: number;
-  /**
-   * Both are unset if age does not limit the topic's retention.
-   */
-  retentionMs?: number | undefined;
-  delayMsMax?: number | undefined;
-  /**
-   * Only with `finds_queues`.
-   */
-  hasNoQueue: boolean;
-  _retentionMs?: "retentionMs" | undefined;
-  _delayMsMax?: "delayMsMax" | undefined;
-}
-
 export interface DescribeQueueConfigRequestInput {
   groupId?: string | undefined;
 }
@@ -5997,6 +5951,44 @@ export interface PeekQueueResponseInput {
 
 export interface PeekQueueResponse {
   jobs: readonly JobSummary[];
+}
+
+export interface PrepareJobTopicRequestInput {
+  topicName?: string | undefined;
+  /**
+   * If no queue reads the topic, retention keeps its records for at least this long. 0 changes nothing.
+   */
+  holdMs?: number | undefined;
+}
+
+export interface PrepareJobTopicRequest {
+  topicName: string;
+  /**
+   * If no queue reads the topic, retention keeps its records for at least this long. 0 changes nothing.
+   */
+  holdMs: number;
+}
+
+export interface PrepareJobTopicResponseInput {
+  featureLevel?: number | undefined;
+  /**
+   * Both are unset if age does not limit the topic's retention.
+   */
+  retentionMs?: number | undefined;
+  delayMsMax?: number | undefined;
+  _retentionMs?: "retentionMs" | undefined;
+  _delayMsMax?: "delayMsMax" | undefined;
+}
+
+export interface PrepareJobTopicResponse {
+  featureLevel: number;
+  /**
+   * Both are unset if age does not limit the topic's retention.
+   */
+  retentionMs?: number | undefined;
+  delayMsMax?: number | undefined;
+  _retentionMs?: "retentionMs" | undefined;
+  _delayMsMax?: "delayMsMax" | undefined;
 }
 
 export interface PurgeJobsRequestInput {

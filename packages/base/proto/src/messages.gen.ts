@@ -25436,16 +25436,16 @@ return {};
 };
 return StartQueueResponse;
 })();
-v1.DescribeJobTopicRequest = (function() {
-function DescribeJobTopicRequest(p) {
+v1.PrepareJobTopicRequest = (function() {
+function PrepareJobTopicRequest(p) {
 if (p)
 for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
 if (p[ks[i]] != null && ks[i] !== "__proto__")
 this[ks[i]] = p[ks[i]];
 }
-DescribeJobTopicRequest.prototype.topicName = "";
-DescribeJobTopicRequest.prototype.findsQueues = false;
-DescribeJobTopicRequest.encode = function encode(m, w, q) {
+PrepareJobTopicRequest.prototype.topicName = "";
+PrepareJobTopicRequest.prototype.holdMs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+PrepareJobTopicRequest.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
 if (q === undefined)
@@ -25454,18 +25454,18 @@ if (q > $util.recursionLimit)
 throw Error("max depth exceeded");
 if (m.topicName != null && Object.hasOwnProperty.call(m, "topicName"))
 w.uint32(10).string(m.topicName);
-if (m.findsQueues != null && Object.hasOwnProperty.call(m, "findsQueues"))
-w.uint32(16).bool(m.findsQueues);
+if (m.holdMs != null && Object.hasOwnProperty.call(m, "holdMs"))
+w.uint32(16).int64(m.holdMs);
 return w;
 };
-DescribeJobTopicRequest.decode = function decode(r, l, e, n) {
+PrepareJobTopicRequest.decode = function decode(r, l, e, n) {
 if (!(r instanceof $Reader))
 r = $Reader.create(r);
 if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeJobTopicRequest();
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PrepareJobTopicRequest();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -25476,7 +25476,7 @@ m.topicName = r.string();
 break;
 }
 case 2: {
-m.findsQueues = r.bool();
+m.holdMs = r.int64();
 break;
 }
 default:
@@ -25486,7 +25486,7 @@ break;
 }
 return m;
 };
-DescribeJobTopicRequest.toObject = function toObject(m, o, q) {
+PrepareJobTopicRequest.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
 if (q === undefined)
@@ -25496,41 +25496,49 @@ throw Error("max depth exceeded");
 var d = {};
 if (o.defaults) {
 d.topicName = "";
-d.findsQueues = false;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.holdMs = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.holdMs = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
 }
 if (m.topicName != null && Object.hasOwnProperty.call(m, "topicName")) {
 d.topicName = m.topicName;
 }
-if (m.findsQueues != null && Object.hasOwnProperty.call(m, "findsQueues")) {
-d.findsQueues = m.findsQueues;
+if (m.holdMs != null && Object.hasOwnProperty.call(m, "holdMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.holdMs = typeof m.holdMs === "number" ? BigInt(m.holdMs) : $util.Long.fromBits(m.holdMs.low >>> 0, m.holdMs.high >>> 0, false).toBigInt();
+else if (typeof m.holdMs === "number")
+d.holdMs = o.longs === String ? String(m.holdMs) : m.holdMs;
+else
+d.holdMs = o.longs === String ? $util.Long.prototype.toString.call(m.holdMs) : o.longs === Number ? new $util.LongBits(m.holdMs.low >>> 0, m.holdMs.high >>> 0).toNumber() : m.holdMs;
 }
 return d;
 };
-return DescribeJobTopicRequest;
+return PrepareJobTopicRequest;
 })();
-v1.DescribeJobTopicResponse = (function() {
-function DescribeJobTopicResponse(p) {
+v1.PrepareJobTopicResponse = (function() {
+function PrepareJobTopicResponse(p) {
 if (p)
 for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
 if (p[ks[i]] != null && ks[i] !== "__proto__")
 this[ks[i]] = p[ks[i]];
 }
-DescribeJobTopicResponse.prototype.featureLevel = 0;
-DescribeJobTopicResponse.prototype.retentionMs = null;
-DescribeJobTopicResponse.prototype.delayMsMax = null;
-DescribeJobTopicResponse.prototype.hasNoQueue = false;
+PrepareJobTopicResponse.prototype.featureLevel = 0;
+PrepareJobTopicResponse.prototype.retentionMs = null;
+PrepareJobTopicResponse.prototype.delayMsMax = null;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
-Object.defineProperty(DescribeJobTopicResponse.prototype, "_retentionMs", {
+Object.defineProperty(PrepareJobTopicResponse.prototype, "_retentionMs", {
 get: $util.oneOfGetter($oneOfFields = ["retentionMs"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 // Virtual OneOf for proto3 optional field
-Object.defineProperty(DescribeJobTopicResponse.prototype, "_delayMsMax", {
+Object.defineProperty(PrepareJobTopicResponse.prototype, "_delayMsMax", {
 get: $util.oneOfGetter($oneOfFields = ["delayMsMax"]),
 set: $util.oneOfSetter($oneOfFields)
 });
-DescribeJobTopicResponse.encode = function encode(m, w, q) {
+PrepareJobTopicResponse.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
 if (q === undefined)
@@ -25543,18 +25551,16 @@ if (m.retentionMs != null && Object.hasOwnProperty.call(m, "retentionMs"))
 w.uint32(16).int64(m.retentionMs);
 if (m.delayMsMax != null && Object.hasOwnProperty.call(m, "delayMsMax"))
 w.uint32(24).int64(m.delayMsMax);
-if (m.hasNoQueue != null && Object.hasOwnProperty.call(m, "hasNoQueue"))
-w.uint32(32).bool(m.hasNoQueue);
 return w;
 };
-DescribeJobTopicResponse.decode = function decode(r, l, e, n) {
+PrepareJobTopicResponse.decode = function decode(r, l, e, n) {
 if (!(r instanceof $Reader))
 r = $Reader.create(r);
 if (n === undefined)
 n = 0;
 if (n > $Reader.recursionLimit)
 throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeJobTopicResponse();
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PrepareJobTopicResponse();
 while (r.pos < c) {
 var t = r.uint32();
 if (t === e)
@@ -25572,10 +25578,6 @@ case 3: {
 m.delayMsMax = r.int64();
 break;
 }
-case 4: {
-m.hasNoQueue = r.bool();
-break;
-}
 default:
 r.skipType(t & 7, n);
 break;
@@ -25583,7 +25585,7 @@ break;
 }
 return m;
 };
-DescribeJobTopicResponse.toObject = function toObject(m, o, q) {
+PrepareJobTopicResponse.toObject = function toObject(m, o, q) {
 if (!o)
 o = {};
 if (q === undefined)
@@ -25593,7 +25595,6 @@ throw Error("max depth exceeded");
 var d = {};
 if (o.defaults) {
 d.featureLevel = 0;
-d.hasNoQueue = false;
 }
 if (m.featureLevel != null && Object.hasOwnProperty.call(m, "featureLevel")) {
 d.featureLevel = m.featureLevel;
@@ -25618,12 +25619,9 @@ d.delayMsMax = o.longs === String ? $util.Long.prototype.toString.call(m.delayMs
 if (o.oneofs)
 d._delayMsMax = "delayMsMax";
 }
-if (m.hasNoQueue != null && Object.hasOwnProperty.call(m, "hasNoQueue")) {
-d.hasNoQueue = m.hasNoQueue;
-}
 return d;
 };
-return DescribeJobTopicResponse;
+return PrepareJobTopicResponse;
 })();
 v1.ResetQueueRequest = (function() {
 function ResetQueueRequest(p) {

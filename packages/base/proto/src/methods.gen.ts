@@ -104,7 +104,7 @@ export const queueMethods: {
   readonly ChangeJobs: MethodCodec<contract.ChangeJobsRequestInput, contract.ChangeJobsRequest, contract.ChangeJobsResponseInput, contract.ChangeJobsResponse>;
   readonly PurgeJobs: MethodCodec<contract.PurgeJobsRequestInput, contract.PurgeJobsRequest, contract.PurgeJobsResponseInput, contract.PurgeJobsResponse>;
   readonly StartQueue: MethodCodec<contract.StartQueueRequestInput, contract.StartQueueRequest, contract.StartQueueResponseInput, contract.StartQueueResponse>;
-  readonly DescribeJobTopic: MethodCodec<contract.DescribeJobTopicRequestInput, contract.DescribeJobTopicRequest, contract.DescribeJobTopicResponseInput, contract.DescribeJobTopicResponse>;
+  readonly PrepareJobTopic: MethodCodec<contract.PrepareJobTopicRequestInput, contract.PrepareJobTopicRequest, contract.PrepareJobTopicResponseInput, contract.PrepareJobTopicResponse>;
   readonly ResetQueue: MethodCodec<contract.ResetQueueRequestInput, contract.ResetQueueRequest, contract.ResetQueueResponseInput, contract.ResetQueueResponse>;
   readonly QueueHeartbeat: MethodCodec<contract.QueueHeartbeatRequestInput, contract.QueueHeartbeatRequest, contract.QueueHeartbeatResponseInput, contract.QueueHeartbeatResponse>;
   readonly DescribeQueueConfig: MethodCodec<contract.DescribeQueueConfigRequestInput, contract.DescribeQueueConfigRequest, contract.DescribeQueueConfigResponseInput, contract.DescribeQueueConfigResponse>;
@@ -120,7 +120,7 @@ export const queueMethods: {
   ChangeJobs: ["ChangeJobsRequest", "ChangeJobsResponse"],
   PurgeJobs: ["PurgeJobsRequest", "PurgeJobsResponse"],
   StartQueue: ["StartQueueRequest", "StartQueueResponse"],
-  DescribeJobTopic: ["DescribeJobTopicRequest", "DescribeJobTopicResponse"],
+  PrepareJobTopic: ["PrepareJobTopicRequest", "PrepareJobTopicResponse"],
   ResetQueue: ["ResetQueueRequest", "ResetQueueResponse"],
   QueueHeartbeat: ["QueueHeartbeatRequest", "QueueHeartbeatResponse"],
   DescribeQueueConfig: ["DescribeQueueConfigRequest", "DescribeQueueConfigResponse"],

@@ -114,7 +114,7 @@ export interface QueueService {
   readonly changeJobs: Rpc<ValueCodec<ChangeJobsRequestInput, ChangeJobsRequest, "offsets">, ValueCodec<ChangeJobsResponseInput, ChangeJobsResponse, "results">>;
   readonly purgeJobs: Rpc<ValueCodec<PurgeJobsRequestInput, PurgeJobsRequest, "states">, ValueCodec<PurgeJobsResponseInput, PurgeJobsResponse, never>>;
   readonly startQueue: Rpc<ValueCodec<StartQueueRequestInput, StartQueueRequest, never>, ValueCodec<StartQueueResponseInput, StartQueueResponse, never>>;
-  readonly describeJobTopic: Rpc<ValueCodec<DescribeJobTopicRequestInput, DescribeJobTopicRequest, never>, ValueCodec<DescribeJobTopicResponseInput, DescribeJobTopicResponse, never>>;
+  readonly prepareJobTopic: Rpc<ValueCodec<PrepareJobTopicRequestInput, PrepareJobTopicRequest, never>, ValueCodec<PrepareJobTopicResponseInput, PrepareJobTopicResponse, never>>;
   readonly resetQueue: Rpc<ValueCodec<ResetQueueRequestInput, ResetQueueRequest, never>, ValueCodec<ResetQueueResponseInput, ResetQueueResponse, never>>;
   readonly queueHeartbeat: Rpc<ValueCodec<QueueHeartbeatRequestInput, QueueHeartbeatRequest, "topicNames">, ValueCodec<QueueHeartbeatResponseInput, QueueHeartbeatResponse, "assignment" | "problems" | "partitions">>;
   readonly describeQueueConfig: Rpc<ValueCodec<DescribeQueueConfigRequestInput, DescribeQueueConfigRequest, never>, ValueCodec<DescribeQueueConfigResponseInput, DescribeQueueConfigResponse, never>>;
@@ -132,7 +132,7 @@ return {
   changeJobs: rpc(proto.queueMethods.ChangeJobs, toChangeJobsRequest, fromChangeJobsRequest, toChangeJobsResponse, fromChangeJobsResponse),
   purgeJobs: rpc(proto.queueMethods.PurgeJobs, toPurgeJobsRequest, fromPurgeJobsRequest, toPurgeJobsResponse, fromPurgeJobsResponse),
   startQueue: rpc(proto.queueMethods.StartQueue, toStartQueueRequest, fromStartQueueRequest, toStartQueueResponse, fromStartQueueResponse),
-  describeJobTopic: rpc(proto.queueMethods.DescribeJobTopic, toDescribeJobTopicRequest, fromDescribeJobTopicRequest, toDescribeJobTopicResponse, fromDescribeJobTopicResponse),
+  prepareJobTopic: rpc(proto.queueMethods.PrepareJobTopic, toPrepareJobTopicRequest, fromPrepareJobTopicRequest, toPrepareJobTopicResponse, fromPrepareJobTopicResponse),
   resetQueue: rpc(proto.queueMethods.ResetQueue, toResetQueueRequest, fromResetQueueRequest, toResetQueueResponse, fromResetQueueResponse),
   queueHeartbeat: rpc(proto.queueMethods.QueueHeartbeat, toQueueHeartbeatRequest, fromQueueHeartbeatRequest, toQueueHeartbeatResponse, fromQueueHeartbeatResponse),
   describeQueueConfig: rpc(proto.queueMethods.DescribeQueueConfig, toDescribeQueueConfigRequest, fromDescribeQueueConfigRequest, toDescribeQueueConfigResponse, fromDescribeQueueConfigResponse),
@@ -3619,53 +3619,49 @@ return {
 };
 }
 
-export type DescribeJobTopicResponse = {
+export type PrepareJobTopicResponse = {
   readonly featureLevel: number;
   readonly retentionMs: number | undefined;
   readonly delayMsMax: number | undefined;
-  readonly hasNoQueue: boolean;
 };
-export type DescribeJobTopicResponseInput = {
+export type PrepareJobTopicResponseInput = {
   readonly featureLevel?: number | undefined;
   readonly retentionMs?: number | undefined;
   readonly delayMsMax?: number | undefined;
-  readonly hasNoQueue?: boolean | undefined;
 };
-export function toDescribeJobTopicResponse(message: contract.DescribeJobTopicResponse, _bounds: Bounds): DescribeJobTopicResponse {
+export function toPrepareJobTopicResponse(message: contract.PrepareJobTopicResponse, _bounds: Bounds): PrepareJobTopicResponse {
 return {
   featureLevel: message.featureLevel,
   retentionMs: message.retentionMs != null ? toSafeInteger(message.retentionMs, "retention_ms") : undefined,
   delayMsMax: message.delayMsMax != null ? toSafeInteger(message.delayMsMax, "delay_ms_max") : undefined,
-  hasNoQueue: message.hasNoQueue,
 };
 }
-export function fromDescribeJobTopicResponse(value: DescribeJobTopicResponseInput): contract.DescribeJobTopicResponseInput {
+export function fromPrepareJobTopicResponse(value: PrepareJobTopicResponseInput): contract.PrepareJobTopicResponseInput {
 return {
   featureLevel: value.featureLevel,
   retentionMs: value.retentionMs,
   delayMsMax: value.delayMsMax,
-  hasNoQueue: value.hasNoQueue,
 };
 }
 
-export type DescribeJobTopicRequest = {
+export type PrepareJobTopicRequest = {
   readonly topicName: string;
-  readonly findsQueues: boolean;
+  readonly holdMs: number;
 };
-export type DescribeJobTopicRequestInput = {
+export type PrepareJobTopicRequestInput = {
   readonly topicName?: string | undefined;
-  readonly findsQueues?: boolean | undefined;
+  readonly holdMs?: number | undefined;
 };
-export function toDescribeJobTopicRequest(message: contract.DescribeJobTopicRequest, _bounds: Bounds): DescribeJobTopicRequest {
+export function toPrepareJobTopicRequest(message: contract.PrepareJobTopicRequest, _bounds: Bounds): PrepareJobTopicRequest {
 return {
   topicName: message.topicName,
-  findsQueues: message.findsQueues,
+  holdMs: toSafeInteger(message.holdMs, "hold_ms"),
 };
 }
-export function fromDescribeJobTopicRequest(value: DescribeJobTopicRequestInput): contract.DescribeJobTopicRequestInput {
+export function fromPrepareJobTopicRequest(value: PrepareJobTopicRequestInput): contract.PrepareJobTopicRequestInput {
 return {
   topicName: value.topicName,
-  findsQueues: value.findsQueues,
+  holdMs: value.holdMs,
 };
 }
 
