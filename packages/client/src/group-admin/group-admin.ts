@@ -5,6 +5,7 @@ import { type LogPlaceInput, resolveLogPlace } from "@varve/model";
 import type { ClientContext } from "../client-context.ts";
 import type { CallOptions } from "../options/call-options.ts";
 import type { CoordinatorCall } from "../routing/coordinator-calls.ts";
+import { type TopicRef, topicName, type WithTopicRefs, withTopicNames } from "../typed/topic.ts";
 import { type GroupLag, groupLag, type LagOptions } from "./lag.ts";
 import { describeTopics } from "./partition-ranges.ts";
 import { describeGroup, fetchOffsets, type GroupOffset, ignoreMissingGroup, listGroups } from "./queries.ts";
@@ -32,10 +33,10 @@ export class GroupAdmin {
   /** Committed offsets, sorted by topic and partition. An unknown group has none. */
   async offsets(
     groupId: string,
-    options: CallOptions & { readonly topics?: readonly string[] | undefined } = {},
+    options: CallOptions & { readonly topics?: readonly TopicRef[] | undefined } = {},
   ): Promise<readonly GroupOffset[]> {
     const offsets = await fetchOffsets(this.#context, groupId, options.signal);
-    return offsets.filter(({ topic }) => options.topics?.includes(topic) ?? true);
+    return offsets.filter(({ topic }) => options.topics?.some((named) => topicName(named) === topic) ?? true);
   }
 
   /** @throws {ClusterError} GROUP_ID_NOT_FOUND */
@@ -48,8 +49,13 @@ export class GroupAdmin {
    * @throws {ClusterError} INVALID_CONFIG, GROUP_ID_NOT_FOUND, UNKNOWN_TOPIC_OR_PARTITION;
    * OFFSET_OUT_OF_RANGE for an explicit offset past the end.
    */
-  planSeek(groupId: string, to: SeekTarget | LogPlaceInput, options: SeekOptions = {}): Promise<SeekPlan> {
-    return planSeek(this.#context, groupId, resolveLogPlace(to, this.#context.ports.clock.wallMs()), options);
+  planSeek(
+    groupId: string,
+    to: SeekTarget | LogPlaceInput,
+    options: WithTopicRefs<SeekOptions> = {},
+  ): Promise<SeekPlan> {
+    const target = resolveLogPlace(to, this.#context.ports.clock.wallMs());
+    return planSeek(this.#context, groupId, target, withTopicNames(options));
   }
 
   /**
@@ -70,7 +76,11 @@ export class GroupAdmin {
   }
 
   /** `planSeek`, then `applySeek`. @returns the applied plan. */
-  async seek(groupId: string, to: SeekTarget | LogPlaceInput, options: SeekOptions = {}): Promise<SeekPlan> {
+  async seek(
+    groupId: string,
+    to: SeekTarget | LogPlaceInput,
+    options: WithTopicRefs<SeekOptions> = {},
+  ): Promise<SeekPlan> {
     const plan = await this.planSeek(groupId, to, options);
     await this.applySeek(plan, options);
     return plan;
@@ -87,8 +97,8 @@ export class GroupAdmin {
   }
 
   /** @throws {ClusterError} GROUP_ID_NOT_FOUND, GROUP_SUBSCRIBED_TO_TOPIC, UNKNOWN_TOPIC_OR_PARTITION */
-  async deleteOffsets(groupId: string, topics: readonly string[], options: CallOptions = {}): Promise<void> {
-    const described = await describeTopics(this.#context, topics, "throw", options.signal);
+  async deleteOffsets(groupId: string, topics: readonly TopicRef[], options: CallOptions = {}): Promise<void> {
+    const described = await describeTopics(this.#context, topics.map(topicName<string>), "throw", options.signal);
     const named = described.map(({ topicId, partitions }) => ({
       topicId,
       partitions: partitions.map(({ partition }) => partition),

@@ -43,7 +43,7 @@ export class Producer extends UntypedProducer {
 
   override send(topic: string, record: ProducerRecord, options?: SendOptions): Promise<Receipt>;
   override send(topic: TopicRef, record: unknown, options?: SendOptions): Promise<Receipt> {
-    if (this.#isClosing && !this.#order.isPassing) return Promise.reject(closedError());
+    if (this.#isClosing) return Promise.reject(closedError());
     if (this.#order.isDirect(topic)) return super.send(topic, record as ProducerRecord, options);
     return this.#order.send(topic, record, {
       pass: (name, encoded) => super.send(name, encoded as ProducerRecord, options),

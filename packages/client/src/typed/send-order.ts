@@ -15,7 +15,7 @@ import { andThen, encodeValue, type MaybePromise } from "./values.ts";
 
 export type Records = ProducerRecord | readonly ProducerRecord[];
 
-export type SendContext = Pick<ClientContext, "ports" | "tracing">;
+export type SendContext = Pick<ClientContext, "ports">;
 
 export interface SendLimits {
   readonly deliveryTimeoutMs?: number | undefined;
@@ -36,6 +36,8 @@ interface Turn {
   /** Ends the send once its outcome is known. */
   finish: (() => void) | undefined;
   readonly fail: (error: unknown) => void;
+  /** Has `finish` called. */
+  readonly start: () => void;
   next: Turn | undefined;
 }
 
@@ -48,17 +50,13 @@ interface Line {
 
 export class SendOrder {
   readonly #clock: Clock;
-  readonly #tracing: SendContext["tracing"];
   readonly #timeoutMs: number;
   readonly #waitingMax: number;
   readonly #lines = new Map<string, Line>();
   #waiting = 0;
-  /** A send that is being passed on may come back, as after tracing has added its header. */
-  #isPassing = false;
 
-  constructor({ ports, tracing }: SendContext, { deliveryTimeoutMs, waitingSendsMax }: SendLimits = {}) {
+  constructor({ ports }: SendContext, { deliveryTimeoutMs, waitingSendsMax }: SendLimits = {}) {
     this.#clock = ports.clock;
-    this.#tracing = tracing;
     this.#timeoutMs = deliveryTimeoutMs ?? producerBounds.deliveryTimeoutMs.default;
     this.#waitingMax = waitingSendsMax ?? producerBounds.waitingSendsMax.default;
   }
@@ -68,13 +66,9 @@ export class SendOrder {
     return this.#waiting;
   }
 
-  get isPassing(): boolean {
-    return this.#isPassing;
-  }
-
   /** Whether a send may bypass this object. */
   isDirect(topic: TopicRef): topic is string {
-    return !isTopic(topic) && (this.#waiting === 0 || this.#isPassing || !this.#lines.has(topic));
+    return !isTopic(topic) && (this.#waiting === 0 || !this.#lines.has(topic));
   }
 
   /**
@@ -124,16 +118,14 @@ export class SendOrder {
 
   /** Fails the waiting sends. */
   abandon(error: unknown): void {
-    for (const [name, line] of this.#lines) {
+    for (const line of this.#lines.values()) {
       for (let turn: Turn | undefined = line.first; turn !== undefined; turn = turn.next) turn.fail(error);
-      this.#advance(name, line);
+      advance(line);
     }
   }
 
   #wait<Result>(name: string, encoded: MaybePromise<Records>, delivery: Delivery<Promise<Result>>): Promise<Result> {
     const { signal } = delivery;
-    // Its turn may come in the context of another caller.
-    const deliver = this.#tracing.bind(delivery.pass);
     const sent = new Promise<Result>((resolve, reject) => {
       const fail = (error: unknown) => {
         delivery.failed?.(name, error);
@@ -142,28 +134,32 @@ export class SendOrder {
       const pass = (records: Records) => () => {
         try {
           signal?.throwIfAborted();
-          this.#isPassing = true;
-          resolve(deliver(name, records));
+          resolve(delivery.pass(name, records));
         } catch (error) {
           fail(error);
-        } finally {
-          this.#isPassing = false;
         }
       };
+      const started = Promise.withResolvers<void>();
       const turn: Turn = {
         deadlineMs: this.#clock.monotonicMs() + this.#timeoutMs,
         finish: encoded instanceof Promise ? undefined : pass(encoded),
         fail: (error) => {
           turn.finish = () => fail(error);
         },
+        start: started.resolve,
         next: undefined,
       };
       const line = this.#enqueue(name, turn);
+      // A continuation, so that the send runs in its caller's async context, and so joins the right trace.
+      void started.promise.then(() => {
+        this.#dequeue(name, line);
+        turn.finish!();
+      });
       if (!(encoded instanceof Promise)) return;
       const settle = (finish: () => void) => {
         if (turn.finish !== undefined) return;
         turn.finish = finish;
-        this.#advance(name, line);
+        advance(line);
       };
       abandonable(encoded, signal).then(
         (records) => settle(pass(records)),
@@ -187,15 +183,15 @@ export class SendOrder {
     return line;
   }
 
-  #advance(name: string, line: Line): void {
-    while (line.first.finish !== undefined && this.#lines.get(name) === line) {
-      const { finish, next } = line.first;
-      this.#waiting -= 1;
-      if (next === undefined) {
-        this.#lines.delete(name);
-        line.timer?.cancel();
-      } else line.first = next;
-      finish();
+  #dequeue(name: string, line: Line): void {
+    const { next } = line.first;
+    this.#waiting -= 1;
+    if (next === undefined) {
+      this.#lines.delete(name);
+      line.timer?.cancel();
+    } else {
+      line.first = next;
+      advance(line);
     }
   }
 
@@ -205,10 +201,14 @@ export class SendOrder {
     line.timer = this.#clock.setTimer(Math.max(0, first.deadlineMs - this.#clock.monotonicMs()), () => {
       const message = `topic ${name}: the schema or codec did not finish within ${this.#timeoutMs} ms; nothing was sent`;
       if (line.first === first) first.fail(new ClusterError("REQUEST_TIMED_OUT", message));
-      this.#advance(name, line);
-      if (this.#lines.get(name) === line) this.#watch(name, line);
+      advance(line);
+      this.#watch(name, line);
     });
   }
+}
+
+function advance({ first }: Line): void {
+  if (first.finish !== undefined) first.start();
 }
 
 /** @throws {InvalidValueError} for the first invalid record. */

@@ -46,3 +46,11 @@ export function isTopic(value: unknown): value is Topic {
 export function topicName<Other>(value: Topic | Other): string | Other {
   return isTopic(value) ? value.name : value;
 }
+
+/** Options whose `topics` may be typed. */
+export type WithTopicRefs<Options> = Omit<Options, "topics"> & { readonly topics?: readonly TopicRef[] | undefined };
+
+export function withTopicNames<Options>(options: WithTopicRefs<Options>): Options {
+  const { topics } = options;
+  return (Array.isArray(topics) ? { ...options, topics: topics.map(topicName) } : options) as Options;
+}

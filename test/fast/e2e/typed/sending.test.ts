@@ -1,5 +1,6 @@
 // Sends to typed topics: nothing invalid leaves, and async validators keep the order.
 
+import { AsyncLocalStorage } from "node:async_hooks";
 import { type DeliveryError, InvalidValueError, topic } from "@varve/client";
 import { expect, test } from "vitest";
 import { z } from "zod";
@@ -40,6 +41,25 @@ test("sends keep their order when validators finish in reverse, also those by na
     reused.fill(0);
     expect((await sent).map(({ status }) => status[0]).join("")).toBe("frfff");
     expect(await texts(counts)).toEqual(["1", "2", "3", "4", "50"]);
+  }));
+
+test("a send that waits for its turn keeps its caller's async context", () =>
+  withTopics([counts], async ({ varve, cluster }) => {
+    const slow = topic(
+      "counts",
+      slowNumbers((value) => cluster.pass(100 - value)),
+    );
+    const storage = new AsyncLocalStorage<number>();
+    const contexts: unknown[] = [];
+    // The client reads the options when it passes the record on.
+    const options = {
+      get acks() {
+        contexts.push(storage.getStore());
+        return "all" as const;
+      },
+    };
+    await Promise.all([1, 2, 3].map((value) => storage.run(value, () => varve.send(slow, { value }, options))));
+    expect([...new Set(contexts)]).toEqual([1, 2, 3]);
   }));
 
 test("closing a producer or client waits for sends that are being validated", () =>
@@ -147,5 +167,8 @@ test("admin calls take a typed topic for its name", () =>
     expect(await admin.describeConfigs(counts)).toContainEqual(expect.objectContaining({ value: "5000000" }));
     expect(await admin.listOffsets(counts, "latest")).toHaveLength(7);
     expect(await admin.deleteRecords(counts, [{ partition: 0 }])).toEqual([0]);
+    expect((await admin.groups.seek("g", "earliest", { topics: [counts] })).partitions).toHaveLength(7);
+    expect(await admin.groups.offsets("g", { topics: [counts] })).toHaveLength(7);
+    await admin.groups.deleteOffsets("g", [counts]);
     expect(await admin.deleteTopic(counts)).toMatchObject({ name: "counts" });
   }));
