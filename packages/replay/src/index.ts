@@ -10,4 +10,5 @@ export { compileFilter, type FilterFailures, type RecordFilter } from "./filter.
 export { planReplay, type ReplayPlan } from "./plan.ts";
 export { type ReplayResult, type RunOptions, runReplay } from "./run.ts";
 export type { Bound, Handler, ReplaySpec, ReplayTarget, Selection } from "./spec.ts";
+export type { TypedReplaySpec, TypedSelection } from "./typed.ts";
 export { verifyReplay } from "./verify.ts";

@@ -1,12 +1,13 @@
 // Works out what a run would do, without changing anything.
 
-import type { Varve } from "@varve/client";
+import type { TopicRef, Varve } from "@varve/client";
 import type { Checkpoint } from "./checkpoint.ts";
 import { createContext, type ReplayOptions } from "./context.ts";
 import { offsetCount, type PartitionRange, resolveRange, type TopicRange, withoutExpired } from "./range.ts";
 import { findCheckpoint, identifyReplay, type Replay } from "./replay.ts";
 import type { ReplaySpec } from "./spec.ts";
 import type { Guarantee } from "./targets/target.ts";
+import { type TypedReplaySpec, untypedSpec } from "./typed.ts";
 
 export interface ReplayPlan {
   /** A run of a finished replay does nothing. */
@@ -30,7 +31,18 @@ export interface Prepared {
 }
 
 /** @throws {ReplayError | ClusterError} what would stop `runReplay` from starting. */
-export async function planReplay(varve: Varve, spec: ReplaySpec, options: ReplayOptions = {}): Promise<ReplayPlan> {
+export function planReplay<T extends TopicRef>(
+  varve: Varve,
+  spec: TypedReplaySpec<T>,
+  options?: ReplayOptions,
+): Promise<ReplayPlan>;
+export function planReplay(varve: Varve, spec: ReplaySpec, options?: ReplayOptions): Promise<ReplayPlan>;
+export async function planReplay<T extends TopicRef>(
+  varve: Varve,
+  given: ReplaySpec | TypedReplaySpec<T>,
+  options: ReplayOptions = {},
+): Promise<ReplayPlan> {
+  const spec = untypedSpec(given);
   return (await prepare(await identifyReplay(createContext(varve, options), spec, options))).plan;
 }
 

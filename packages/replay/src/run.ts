@@ -1,6 +1,6 @@
 // Starts or resumes a replay: takes its lock, opens the target and runs the copy loop.
 
-import type { Varve } from "@varve/client";
+import type { TopicRef, Varve } from "@varve/client";
 import { DiskError, type DiskLock } from "@varve/runtime";
 import type { ReplayCounts } from "./checkpoint.ts";
 import type { Directory, ReplayOptions } from "./context.ts";
@@ -10,6 +10,7 @@ import type { FilterFailures } from "./filter.ts";
 import { prepare, type ReplayPlan } from "./plan.ts";
 import { identifyReplay } from "./replay.ts";
 import type { ReplaySpec } from "./spec.ts";
+import { type TypedReplaySpec, untypedSpec } from "./typed.ts";
 
 export interface RunOptions extends ReplayOptions {
   /** Called once, before the target is touched. */
@@ -31,7 +32,18 @@ export interface ReplayResult extends Readonly<ReplayCounts> {
  * after an error, an abort or a crash, and does nothing once the replay has finished.
  * @throws {ReplayError | ClusterError} or the signal's reason.
  */
-export async function runReplay(varve: Varve, spec: ReplaySpec, options: RunOptions = {}): Promise<ReplayResult> {
+export function runReplay<T extends TopicRef>(
+  varve: Varve,
+  spec: TypedReplaySpec<T>,
+  options?: RunOptions,
+): Promise<ReplayResult>;
+export function runReplay(varve: Varve, spec: ReplaySpec, options?: RunOptions): Promise<ReplayResult>;
+export async function runReplay<T extends TopicRef>(
+  varve: Varve,
+  given: ReplaySpec | TypedReplaySpec<T>,
+  options: RunOptions = {},
+): Promise<ReplayResult> {
+  const spec = untypedSpec(given);
   const failure = new AbortController();
   const signal = options.signal === undefined ? failure.signal : AbortSignal.any([failure.signal, options.signal]);
   const replay = await identifyReplay({ varve, signal }, spec, options);

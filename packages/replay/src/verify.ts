@@ -1,6 +1,6 @@
 // Checks a replay into a topic: its frozen range against the records with its producer id.
 
-import type { Varve } from "@varve/client";
+import type { TopicRef, Varve } from "@varve/client";
 import { createContext, type ReplayOptions } from "./context.ts";
 import { compare, type DiffOptions } from "./diff/compare.ts";
 import type { DiffReport } from "./diff/report.ts";
@@ -10,6 +10,9 @@ import { findCheckpoint, identifyReplay } from "./replay.ts";
 import type { ReplaySpec } from "./spec.ts";
 import { isCompacted, readConfig } from "./targets/topic.ts";
 import type { TopicState } from "./targets/topic-sink.ts";
+import { type TypedReplaySpec, untypedSpec } from "./typed.ts";
+
+type VerifyOptions = ReplayOptions & Omit<DiffOptions, "timestamps">;
 
 /**
  * Ignores newer source records and other writers on the target. Timestamps are compared unless
@@ -17,11 +20,18 @@ import type { TopicState } from "./targets/topic-sink.ts";
  * @param spec as given to `runReplay`.
  * @throws {ReplayError} "not-found" if it has no checkpoint.
  */
-export async function verifyReplay(
+export function verifyReplay<T extends TopicRef>(
   varve: Varve,
-  spec: ReplaySpec,
-  options: ReplayOptions & Omit<DiffOptions, "timestamps"> = {},
+  spec: TypedReplaySpec<T>,
+  options?: VerifyOptions,
+): Promise<DiffReport>;
+export function verifyReplay(varve: Varve, spec: ReplaySpec, options?: VerifyOptions): Promise<DiffReport>;
+export async function verifyReplay<T extends TopicRef>(
+  varve: Varve,
+  given: ReplaySpec | TypedReplaySpec<T>,
+  options: VerifyOptions = {},
 ): Promise<DiffReport> {
+  const spec = untypedSpec(given);
   const replay = await identifyReplay(createContext(varve, options), spec, options);
   if (!("topic" in spec.to)) throw new ReplayError("invalid", "only a replay into a topic can be verified");
   const { topic } = spec.to;

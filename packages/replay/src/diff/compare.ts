@@ -6,7 +6,8 @@ import { type Context, createContext, type ReplayOptions } from "../context.ts";
 import { compileFilter } from "../filter.ts";
 import { Hash } from "../hash.ts";
 import { resolveRange, withoutExpired } from "../range.ts";
-import { checkPositive, type Selection } from "../spec.ts";
+import { checkPositive } from "../spec.ts";
+import { type TypedSelection, untypedSelection } from "../typed.ts";
 import { align, Lookahead } from "./align.ts";
 import { type Fingerprint, readFingerprints, type Side } from "./fingerprints.ts";
 import { classify, type DiffReport } from "./report.ts";
@@ -26,13 +27,14 @@ const keyBuckets = 65_536;
 /** Compares keys, values, headers and order. Offsets need not be equal. */
 export async function diffTopics(
   varve: Varve,
-  source: Selection,
-  target: Selection,
+  source: TypedSelection,
+  target: TypedSelection,
   options: DiffOptions = {},
 ): Promise<DiffReport> {
   const context = createContext(varve, options);
   const nowMs = varve.raw.ports.clock.wallMs();
-  const resolve = async (selection: Selection): Promise<Side> => {
+  const resolve = async (given: TypedSelection): Promise<Side> => {
+    const selection = untypedSelection(given);
     const filter =
       selection.where === undefined ? undefined : await (options.compileFilter ?? compileFilter)(selection.where);
     const description = await varve.admin.describeTopic(selection.topic, { signal: context.signal });

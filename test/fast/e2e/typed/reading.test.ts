@@ -2,6 +2,7 @@
 
 import { inspect } from "node:util";
 import { InvalidRecordError, RemoteError, topic, type Varve } from "@varve/client";
+import { diffTopics, planReplay, runReplay } from "@varve/replay";
 import { expect, test } from "vitest";
 import { z } from "zod";
 import { collect, withTopics } from "./fixture.ts";
@@ -196,4 +197,21 @@ test("requests and replies are typed, and an invalid one gets an error", () =>
     await expect(varve.request(outdated, { value: { sku: "abc" } })).rejects.toThrow(InvalidRecordError);
     server.close();
     await server;
+  }));
+
+test("a replay copies a typed topic as it is, and gives a handler typed records", () =>
+  withTopics([orders], async ({ varve }) => {
+    await fill(varve);
+    const copy = topic("copy", orders.schema);
+    await planReplay(varve, { topic: orders, to: { topic: copy } });
+    await runReplay(varve, { topic: orders, to: { topic: copy } });
+    expect(await diffTopics(varve, { topic: orders }, { topic: copy })).toMatchObject({ differences: [] });
+    const seen: number[] = [];
+    const stopped = runReplay(varve, { topic: copy, to: { handler: ({ value }) => seen.push(value.total) } });
+    await expect(stopped).rejects.toThrow("invalid record at copy-0 offset 1");
+    await runReplay(varve, {
+      topic: copy,
+      to: { handler: ({ value }) => seen.push(value.total), onInvalid: ({ offset }) => seen.push(-offset) },
+    });
+    expect(seen).toEqual([1, 1, -1, 3]);
   }));
