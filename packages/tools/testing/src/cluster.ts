@@ -18,6 +18,7 @@ import {
   type WorldFaults,
 } from "@varve/sim";
 import { loadGrpcNetwork } from "@varve/transport-grpc";
+import { type DrainOptions, type DrainTime, waitUntilDrained } from "./drained.ts";
 import { FastForward, shortTimerMsMax } from "./fast-forward.ts";
 import { Gateway } from "./gateway.ts";
 import { TestNode } from "./node.ts";
@@ -272,6 +273,21 @@ class ClusterInProcess implements TestCluster {
 
   pass(durationMs: number): Promise<void> {
     return this.#advanceUntil(this.#fastForward?.delay(durationMs) ?? delay(this.#world, durationMs));
+  }
+
+  async drained(groups: string | readonly string[], options: DrainOptions = {}): Promise<void> {
+    const varve = await this.connect({ onWarning: () => {} });
+    const time: DrainTime = {
+      now: () => this.now(),
+      pass: (durationMs) => this.pass(durationMs),
+      setTimer: (delayMs, callback) => this.#world.after(delayMs, callback),
+      isVirtual: this.#options.clock === "virtual",
+    };
+    try {
+      await this.run(waitUntilDrained(varve, groups, options, time));
+    } finally {
+      await varve.close();
+    }
   }
 
   now(): number {

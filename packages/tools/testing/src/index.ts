@@ -7,5 +7,14 @@
 //     await varve.send("orders", { value: "still accepted" });
 
 export { startCluster } from "./cluster.ts";
+export { type DrainOptions, drained } from "./drained.ts";
+export {
+  type FakeAck,
+  type FakeJobControls,
+  type FakeJobFields,
+  type FakeRecordFields,
+  fakeJob,
+  fakeRecord,
+} from "./fakes.ts";
 export type { NodeSettings } from "./node-config.ts";
 export type { ClusterOptions, TestCluster } from "./test-cluster.ts";

@@ -1,6 +1,7 @@
 // The public options and interface of a test cluster.
 
 import type { ConnectOptions, Varve } from "@varve/client";
+import type { DrainOptions } from "./drained.ts";
 import type { Clock, NodeSettings } from "./node-config.ts";
 
 export interface ClusterOptions {
@@ -76,6 +77,11 @@ export interface TestCluster extends AsyncDisposable {
   run<Value>(promise: Promise<Value>): Promise<Value>;
   /** Waits for `durationMs` of cluster time. */
   pass(durationMs: number): Promise<void>;
+  /**
+   * Waits in cluster time until these queues and consumer groups have nothing left to do. See `drained`.
+   * @throws an error that says what is left after `timeoutMs`.
+   */
+  drained(groups: string | readonly string[], options?: DrainOptions): Promise<void>;
   /** The cluster's time in milliseconds since the Unix epoch. With a virtual clock, use it instead of `Date.now()`. */
   now(): number;
   /** The node's last 1,000 log lines, across restarts. */
