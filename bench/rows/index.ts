@@ -23,6 +23,7 @@ import { secureAcls, secureProduce } from "./security.ts";
 import { sustained } from "./sustained.ts";
 import { throttledMove } from "./throttled-move.ts";
 import { transactionCommit, transactionProduce } from "./transactions.ts";
+import { typedConsume, typedPost, typedSend } from "./typed.ts";
 
 export const rows: readonly Row[] = [
   produce16k,
@@ -32,6 +33,9 @@ export const rows: readonly Row[] = [
   partitions100,
   fetch1m,
   oneInFlight,
+  typedSend,
+  typedPost,
+  typedConsume,
   start,
   idle,
   restart,
