@@ -261,6 +261,9 @@ importers:
       vitest:
         specifier: 'catalog:'
         version: 5.1.1(@opentelemetry/api@1.10.0)(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(yaml@2.9.1))
+      zod:
+        specifier: 'catalog:'
+        version: 4.6.7
 
   bench:
     dependencies:
@@ -318,6 +321,9 @@ importers:
       kafkajs:
         specifier: 'catalog:'
         version: 2.2.4
+      zod:
+        specifier: 'catalog:'
+        version: 4.6.7
 
   packages/base/api:
     dependencies:

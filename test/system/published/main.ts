@@ -13,7 +13,7 @@ import { checkBundles, checkExamples, checkNodeApis } from "./libraries.ts";
 import { installNode, Project, root } from "./project.ts";
 
 const nodeVersions = ["20.19.0", "22.12.0", "24.17.0"];
-const tools = ["jest@30.5.2", "kafkajs@2.2.4", "esbuild@0.28.2", "@types/node@20.19"];
+const tools = ["jest@30.5.2", "kafkajs@2.2.4", "zod@4.6.7", "esbuild@0.28.2", "@types/node@20.19"];
 const localBin = "node_modules/.bin/varve";
 
 async function lint(tarball: string): Promise<void> {

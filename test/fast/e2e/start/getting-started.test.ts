@@ -46,10 +46,10 @@ test("the service exits cleanly on a signal, and its next start repeats no mail"
     const lines: string[] = [];
     for await (const line of createInterface(service.stdout!)) {
       lines.push(line);
-      if (line === "started") await varve.send("orders", { value: JSON.stringify({ item }) });
+      if (line === "started") await varve.send("orders", { value: JSON.stringify({ item, email: "ada@example.com" }) });
       if (line.includes(item)) service.kill(signal);
     }
-    expect(lines).toEqual(["started", `Your ${item} is on its way`, "stopped"]);
+    expect(lines).toEqual(["started", `ada@example.com: Your ${item} is on its way`, "stopped"]);
     expect(await exited).toEqual([0, null]);
   }
 });
