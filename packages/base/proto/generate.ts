@@ -24,6 +24,8 @@ const protoFiles = [
   "varve/v1/coordination.proto",
   "varve/v1/data.proto",
   "varve/v1/groups.proto",
+  "varve/v1/job_coordination.proto",
+  "varve/v1/jobs.proto",
   "varve/v1/metadata.proto",
   "varve/v1/queues.proto",
   "varve/v1/security.proto",
@@ -33,7 +35,7 @@ const protoFiles = [
 /** Its codecs are in packages/gateways/grpc, which loads on first use. */
 const recordsFile = "varve/v1/records.proto";
 /** Reflection does not show the traffic between nodes. */
-const peerFiles = /\/(?:catalog|cluster|coordination|metadata)\.proto$/;
+const peerFiles = /\/(?:catalog|cluster|coordination|job_coordination|metadata)\.proto$/;
 
 /** Returns the text of each generated file, by its absolute path. */
 export async function generate(): Promise<ReadonlyMap<string, string>> {

@@ -43,6 +43,7 @@ export type OptionPlace =
   | "work retry"
   | "serve"
   | "request"
+  | "result"
   | "delayed"
   | "transaction"
   | "pipeline"

@@ -95,6 +95,7 @@ export type { GroupOffset } from "./group-admin/queries.ts";
 export { rebalanceNotes } from "./group-admin/rebalance-notes.ts";
 export type { PartitionSeek, SeekOptions, SeekPlan } from "./group-admin/seek-plan.ts";
 export type { SeekOffset, SeekTarget } from "./group-admin/seek-target.ts";
+export * from "./jobs/index.ts";
 export type { CallOptions } from "./options/call-options.ts";
 export type { AuthOptions, ConnectOptions, PasswordAuth, TlsOptions, TokenAuth } from "./options/connect-options.ts";
 export {

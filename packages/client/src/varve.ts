@@ -11,6 +11,9 @@ import type { ConsumerRecord } from "./consumer/consumer-record.ts";
 import { GroupConsumer } from "./group/group-consumer.ts";
 import type { GroupConsumerOptions, Subscription } from "./group/group-options.ts";
 import type { Member } from "./group/member.ts";
+import type { JobRef } from "./jobs/index.ts";
+import { JobHandle } from "./jobs/job-handle.ts";
+import { JobLookups } from "./jobs/job-lookups.ts";
 import type { CallOptions } from "./options/call-options.ts";
 import type { Receipt } from "./producer/pending-batch.ts";
 import type { Producer as UntypedProducer } from "./producer/producer.ts";
@@ -145,6 +148,7 @@ export class Varve implements AsyncDisposable {
   readonly #transactions: Transactions;
   readonly #queues: Queues;
   readonly #order: SendOrder;
+  #jobs: JobLookups | undefined;
   #areProducersClosed = false;
   #closing: Promise<void> | undefined;
 
@@ -311,6 +315,19 @@ export class Varve implements AsyncDisposable {
     const handler = givenHandler as JobHandler | undefined;
     const started = this.#queues.work(topicNames(topics), options, decoder?.wrapHandler(handler) ?? handler);
     return decoder === undefined || started instanceof Promise ? started : decoder.wrapStream(started as JobStream);
+  }
+
+  /**
+   * One job of a queue, by its id, the receipt of its send or its position. See docs/jobs.md.
+   *
+   * ```ts
+   * const receipt = await varve.send("reports", { value: "2026" }, { keepResult: true });
+   * const url = await varve.job<string>("reporter", receipt).result({ timeoutMs: 60_000 });
+   * ```
+   */
+  job<Result = unknown>(group: string, ref: JobRef): JobHandle<Result> {
+    this.#jobs ??= new JobLookups(this.#context);
+    return new JobHandle(this.#jobs, group, ref);
   }
 
   /**

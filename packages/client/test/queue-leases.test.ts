@@ -1,6 +1,7 @@
 // A worker's locks, with acks that the test confirms.
 
 import { expect, test } from "vitest";
+import { JobReports } from "../src/jobs/job-reports.ts";
 import { Lease } from "../src/queue/lease.ts";
 import { Leases } from "../src/queue/leases.ts";
 
@@ -15,6 +16,7 @@ test.each(["on its way", "confirmed"])(
     };
     const acks = [];
     const leases = new Leases({
+      reports: new JobReports(undefined, "g", () => {}),
       clock: { monotonicMs: () => nowMs, setTimer },
       acks: { add: (lease, action) => acks.push({ lease, action }) },
       processingTimeoutMs: 60_000,

@@ -11,6 +11,8 @@ export * from "./coordinator-api.ts";
 export * from "./data.ts";
 export * from "./groups.ts";
 export * from "./inspection-api.ts";
+export * from "./job-peers.ts";
+export * from "./jobs.ts";
 export * from "./outcome.ts";
 export * from "./peers.ts";
 export * from "./queue-peers.ts";

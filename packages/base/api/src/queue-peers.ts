@@ -2,6 +2,7 @@
 // blocks, which only the partition's leader interprets.
 
 import type { Offset, PartitionId } from "@varve/model";
+import type { JobChange, JobPeerApi } from "./job-peers.ts";
 import type { Outcome } from "./outcome.ts";
 import type { ForwardedQueueApi, QueueConfig, QueuePage, QueuePartitionStatus } from "./queues.ts";
 
@@ -39,6 +40,8 @@ export interface QueueStateWrite {
   readonly stateEpoch: number;
   /** Stored atomically. A write without blocks still proves that the state epoch is current. */
   readonly blocks: readonly QueueStateBlock[];
+  /** Stored with the blocks. At most one per job. From `featureLevels.jobs`. */
+  readonly changes?: readonly JobChange[];
 }
 
 /** A group that reads a partition. */
@@ -56,7 +59,7 @@ export interface QueuePermits {
 }
 
 /** Calls go to the group's coordinator, unless they say otherwise. */
-export interface QueuePeerApi extends ForwardedQueueApi {
+export interface QueuePeerApi extends ForwardedQueueApi, JobPeerApi {
   loadQueueState(query: QueueStateQuery, signal: AbortSignal): Promise<QueueStatePage>;
   /** One outcome per write, once it is committed: the group's settings, or FENCED_STATE_EPOCH. */
   writeQueueState(writes: readonly QueueStateWrite[], signal: AbortSignal): Promise<readonly Outcome<QueueConfig>[]>;

@@ -6,6 +6,7 @@
 import type { Codec, Offset, PartitionId, TopicId } from "@varve/model";
 import type { ClientIdentity } from "./coordinator-api.ts";
 import type { TopicPartitions } from "./groups.ts";
+import type { JobApi, JobReport } from "./jobs.ts";
 import type { Outcome } from "./outcome.ts";
 
 export type QueueStart = "earliest" | "latest";
@@ -85,7 +86,9 @@ export interface AcquiredJobs {
   readonly timeMs?: number | undefined;
 }
 
-export type JobAction =
+export type JobAction = JobVerb & JobReport;
+
+type JobVerb =
   /** The job is done. */
   | { readonly kind: "accept" }
   /**
@@ -217,6 +220,7 @@ export interface QueueProblem {
     | "jobs-removed"
     | "suspects"
     | "lock-limit"
+    | "job-ids"
     | "paused";
   readonly what: string;
   readonly next: string;
@@ -379,8 +383,8 @@ export interface QueueApi extends ForwardedQueueApi {
   listQueues(after: string, signal: AbortSignal): Promise<QueuePage>;
 }
 
-/** Adds the operations that only Kafka clients use. */
-export interface BrokerQueueApi extends QueueApi {
+/** Adds single jobs, and the operations that only Kafka clients use. */
+export interface BrokerQueueApi extends QueueApi, JobApi {
   /** Releases the member's jobs on this broker, when its share session ends. */
   releaseMember(groupId: string, memberId: string): void;
   /** The groups whose consumer group coordinator would be this broker, so that Kafka clients list each once. */

@@ -27,6 +27,7 @@ export * from "./integers.ts";
 export * from "./internal-topics.ts";
 export * from "./invariant.ts";
 export * from "./job-filter.ts";
+export * from "./jobs.ts";
 export * from "./listeners.ts";
 export * from "./offset.ts";
 export * from "./placement/input.ts";

@@ -8,6 +8,7 @@ const files = [
   "varve/v1/catalog.proto",
   "varve/v1/coordination.proto",
   "varve/v1/data.proto",
+  "varve/v1/job_coordination.proto",
   "varve/v1/records.proto",
   "grpc/health/v1/health.proto",
 ];

@@ -1,6 +1,7 @@
 // Handles Acknowledge: applies each action, and responds once its partition's state is durable.
 
 import type { Acknowledgement, AcknowledgeRequest, Outcome } from "@varve/api";
+import type { Instant } from "@varve/coordinators";
 import {
   acknowledgementsMax,
   ClusterError,
@@ -10,6 +11,7 @@ import {
   jobLockMsMax,
   partitionKey,
 } from "@varve/model";
+import { reportFailure } from "../jobs/job-changes.ts";
 import { acknowledgedOffsetsMax } from "./limits.ts";
 import type { LoadedQueue } from "./loaded-queue.ts";
 import { failed } from "./outcomes.ts";
@@ -45,7 +47,10 @@ export async function acknowledge(
       const now = queue.advance();
       const ranges = positions.map((at) => acknowledgements[at]!);
       const failures = ranges.map(
-        (range) => check(queue, range, featureLevel) ?? queue.jobs.acknowledge(memberId, range, now),
+        (range) =>
+          check(queue, range, featureLevel) ??
+          reportFailure(range, featureLevel) ??
+          applyOne(queue, memberId, range, now),
       );
       await queue.commit();
       return failures;
@@ -61,6 +66,15 @@ export async function acknowledge(
   };
   await Promise.all([...byPartition.values()].map(acknowledgeAll));
   return outcomes;
+}
+
+function applyOne({ jobs, tracker }: LoadedQueue, memberId: string, range: Acknowledgement, now: Instant) {
+  const { firstOffset, action } = range;
+  // A repeated accept succeeds too, and must not replace the result.
+  const isReport = (action.progress ?? action.result) !== undefined && jobs.has(firstOffset);
+  const failure = jobs.acknowledge(memberId, range, now);
+  if (isReport && failure === undefined) tracker.report(firstOffset, action, jobs.has(firstOffset));
+  return failure;
 }
 
 function check(

@@ -5,6 +5,8 @@ import type { QueueConfig, QueuePartitionStatus, QueuePermits } from "@varve/api
 import { type Instant, JobQueue, type ReadyView, takeBlocks, trackedJobsMax } from "@varve/coordinators";
 import { ClusterError, failureOf, featureLevels, type Offset, parseQueueConfig } from "@varve/model";
 import { type Timer, turn } from "@varve/runtime";
+import { takeJobChanges } from "../jobs/job-changes.ts";
+import { JobTracker } from "../jobs/job-tracker.ts";
 import type { TakenRun } from "./claim.ts";
 import { DeadLetters } from "./dead-letters.ts";
 import { FilterViews } from "./filter-views.ts";
@@ -37,6 +39,7 @@ export class LoadedQueue {
   readonly jobs: JobQueue;
   readonly source: QueueSource;
   readonly filters: FilterViews;
+  readonly tracker: JobTracker;
   readonly #context: QueueContext;
   readonly #options: LoadedQueueOptions;
   readonly #cache: RecordCache;
@@ -66,9 +69,13 @@ export class LoadedQueue {
     this.#cache = new RecordCache(context.cacheBudget);
     this.jobs = new JobQueue(parseQueueConfig(options.config), {
       count: (event, jobs) => context.metrics.jobs.add(jobs, { event }),
-      finished: (offset) => this.#cache.delete(offset),
+      finished: (offset, ending, isTracked, last) => {
+        this.#cache.delete(offset);
+        if (isTracked) this.tracker.finished(offset, ending, last);
+      },
     });
-    this.source = new QueueSource(context, place, this.jobs, this.#cache);
+    this.tracker = new JobTracker(context, place, { ...options, commit: () => this.commit() });
+    this.source = new QueueSource(context, place, this.jobs, this.#cache, this.tracker);
     this.filters = new FilterViews(this.jobs, this.#cache);
     this.#commits = new GroupCommit(context.broker.clock, () => this.#store());
     this.#deadLetters = new DeadLetters(context, place, this.jobs, this.source, () => this.commit());
@@ -146,7 +153,8 @@ export class LoadedQueue {
   /** Until the queue next changes without a request; Infinity if nothing is pending. */
   idleMs(now: Instant): number {
     const throttledMs = this.#throttledUntilMs - now.monotonicMs;
-    return Math.min(this.jobs.idleMs(now), throttledMs > 0 ? throttledMs : Number.POSITIVE_INFINITY);
+    const blockedMs = this.tracker.blockedUntilMs - now.monotonicMs;
+    return Math.min(this.jobs.idleMs(now), ...[throttledMs, blockedMs].filter((waitMs) => waitMs > 0));
   }
 
   /** Whether to read more records for a worker. */
@@ -157,7 +165,9 @@ export class LoadedQueue {
   /** Whether more jobs can be tracked, although no worker needs them yet. */
   get canReadAhead(): boolean {
     const { jobs, blocks } = this.jobs.counts;
-    return this.source.hasUnread && jobs < trackedJobsMax && blocks < this.#options.blocksMax();
+    return (
+      this.source.hasUnread && jobs < trackedJobsMax && blocks < this.#options.blocksMax() && !this.tracker.isBlocked
+    );
   }
 
   /**
@@ -168,6 +178,7 @@ export class LoadedQueue {
   async readAhead(end: number): Promise<boolean> {
     const isDone = () => this.jobs.head.readOffset >= end || !this.source.hasUnread;
     for (let step = 0; step < readAheadStepsMax && !isDone(); step += 1) {
+      if (this.tracker.isBlocked) throw new ClusterError("POLICY_VIOLATION", this.tracker.problems[0]!.what);
       if (!this.canReadAhead) {
         const tracked = `queue ${this.place.groupId} already tracks ${this.jobs.counts.jobs} earlier jobs in this partition`;
         throw new ClusterError("POLICY_VIOLATION", `${tracked}, and can reach later ones only when some are finished`);
@@ -213,7 +224,7 @@ export class LoadedQueue {
       sinceServedMs: now.monotonicMs - this.lastServedMs,
       now,
     });
-    return { ...status, problems: [...problems], lastError: jobs.failures?.lastCause ?? "" };
+    return { ...status, problems: [...problems, ...this.tracker.problems], lastError: jobs.failures?.lastCause ?? "" };
   }
 
   /** An offset below the log start means the log start. @throws {ClusterError} OFFSET_OUT_OF_RANGE */
@@ -230,6 +241,7 @@ export class LoadedQueue {
     if (isStarted && to === "latest") this.jobs.edits.countPurged(counts.jobs + Math.max(0, offset - head.readOffset));
     this.jobs.reset(offset, leadership.leaderEpoch);
     this.source.scout.restart();
+    this.tracker.reset();
     this.#cache.clear();
     return offset as Offset;
   }
@@ -249,16 +261,19 @@ export class LoadedQueue {
     signal.throwIfAborted();
     if (this.#context.broker.metadata.image.featureLevel >= featureLevels.jobs) this.jobs.storeAllCounters();
     const changes = this.jobs.takeChanges();
+    const jobChanges = this.tracker.takeChanges();
     try {
       do {
-        const blocks = changes.splice(0, takeBlocks(changes, writeBytesMax).length);
+        // An ending is stored no later than the block that drops its job.
+        const reported = jobChanges.length > 0 && { changes: takeJobChanges(jobChanges) };
+        const blocks = jobChanges.length > 0 ? [] : changes.splice(0, takeBlocks(changes, writeBytesMax).length);
         this.#configure(
           await this.#context.writes.write(
-            { groupId, id: partition.id, stateEpoch: this.#options.stateEpoch, blocks },
+            { groupId, id: partition.id, stateEpoch: this.#options.stateEpoch, blocks, ...reported },
             signal,
           ),
         );
-      } while (changes.length > 0);
+      } while (changes.length + jobChanges.length > 0);
     } catch (error) {
       this.#options.unload(error);
       throw signal.reason;

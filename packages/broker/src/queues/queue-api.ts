@@ -22,6 +22,7 @@ import {
   validateGroupId,
 } from "@varve/model";
 import type { ShardHost } from "../coordinators/shard-host.ts";
+import { jobApi } from "../jobs/job-api.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
 import { acknowledge, lockFailure } from "./acknowledge.ts";
 import { Acquirer } from "./acquire.ts";
@@ -81,6 +82,7 @@ export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, reg
   }
 
   return {
+    ...jobApi(context, host, ensureTopic),
     async acquire(request, signal) {
       const receivedMs = broker.clock.monotonicMs();
       validateMember(request);

@@ -26,13 +26,20 @@ const concurrentGroups = 32;
 /** The others have a finding of their own, from the partition's leader or the transaction's coordinator. */
 const healthKinds: readonly QueueProblem["kind"][] = [
   "dead-letters",
+  "job-ids",
   "retention-near",
   "jobs-removed",
   "lock-limit",
   "suspects",
   "failing-jobs",
 ];
-const workerKinds: readonly QueueProblem["kind"][] = ["dead-letters", "open-transaction", "lock-limit", "paused"];
+const workerKinds: readonly QueueProblem["kind"][] = [
+  "dead-letters",
+  "job-ids",
+  "open-transaction",
+  "lock-limit",
+  "paused",
+];
 
 export class QueueMonitor {
   readonly #context: QueueContext;

@@ -13,6 +13,7 @@ import {
 import { attempt } from "../attempt.ts";
 import type { ShardHost } from "../coordinators/shard-host.ts";
 import { produce } from "../handlers/produce.ts";
+import { jobPeerApi } from "../jobs/job-api.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
 import { outcomeOf } from "./outcomes.ts";
 import type { QueueContext } from "./queue-context.ts";
@@ -50,6 +51,7 @@ export function queuePeerApi(
   }
 
   return {
+    ...jobPeerApi(context, host, registry),
     async queueHeartbeat(request) {
       const { groupId, topicNames } = request;
       const shard = shardOf(groupId);

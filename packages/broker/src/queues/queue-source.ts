@@ -4,6 +4,7 @@
 import type { JobSummary } from "@varve/api";
 import { type JobQueue, type NewJob, summaryOf, toJob } from "@varve/coordinators";
 import { compileJobFilter, featureLevels, type JobPredicate } from "@varve/model";
+import type { JobTracker } from "../jobs/job-tracker.ts";
 import { type CommittedRecords, readCommittedRecords } from "./committed-records.ts";
 import { withoutForeignCopies } from "./foreign-copies.ts";
 import type { JobRecord } from "./job-record.ts";
@@ -20,14 +21,16 @@ export class QueueSource {
   readonly #place: QueuePlace;
   readonly #jobs: JobQueue;
   readonly #cache: RecordCache;
+  readonly #tracker: JobTracker;
   #reading: Promise<void> | undefined;
   #filter: { readonly text: string; readonly matches: JobPredicate | undefined } = { text: "", matches: undefined };
 
-  constructor(context: QueueContext, place: QueuePlace, jobs: JobQueue, cache: RecordCache) {
+  constructor(context: QueueContext, place: QueuePlace, jobs: JobQueue, cache: RecordCache, tracker: JobTracker) {
     this.#context = context;
     this.#place = place;
     this.#jobs = jobs;
     this.#cache = cache;
+    this.#tracker = tracker;
     this.scout = new Scout(context, place, () => jobs.head.readOffset);
   }
 
@@ -71,9 +74,11 @@ export class QueueSource {
    */
   scan({ isAhead = false }: { readonly isAhead?: boolean } = {}): Promise<void> {
     const from = this.#jobs.head.readOffset;
-    return this.#read(from, ({ records, nextOffset, leaderEpoch, bytes, corruption }) => {
+    return this.#read(from, async ({ records, nextOffset, leaderEpoch, bytes, corruption }) => {
       if (this.#jobs.head.readOffset !== from || nextOffset <= from) return;
-      const jobs = this.#toJobs(records);
+      const claimed = this.#tracker.claim(records, this.#toJobs(records));
+      const jobs = claimed instanceof Promise ? await claimed : claimed;
+      if (jobs === undefined || this.#jobs.head.readOffset !== from) return;
       const isSoon = ({ isDelayed, ending, priority = 0 }: NewJob) =>
         !isDelayed && !ending && (!isAhead || priority > 0);
       const soon = records.filter((_, at) => isSoon(jobs[at]!));
@@ -138,13 +143,13 @@ export class QueueSource {
     return { ...read, records: await withoutForeignCopies(this.#context, this.#place, read.records) };
   }
 
-  #read(from: number, use: (read: CommittedRecords) => void): Promise<void> {
+  #read(from: number, use: (read: CommittedRecords) => void | Promise<void>): Promise<void> {
     const { signal } = this.#place;
     this.#reading ??= this.#readJobRecords(from)
       .then((read) => {
         signal.throwIfAborted();
         this.followLogStart();
-        use(read);
+        return use(read);
       })
       .finally(() => {
         this.#reading = undefined;

@@ -8,6 +8,8 @@ import type { Logger, Metrics } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import { ShardHost } from "../coordinators/shard-host.ts";
 import type { BoundsCache } from "../group-lag/bounds-cache.ts";
+import { boundsAtLeaders } from "../jobs/ask-leaders.ts";
+import { monitorLedgers } from "../jobs/job-api.ts";
 import type { AppliedMetadata } from "../metadata/applied-metadata.ts";
 import { queueApi } from "./queue-api.ts";
 import type { QueueContext } from "./queue-context.ts";
@@ -47,7 +49,13 @@ export function createQueues(
     },
     entries: "queues",
     count: (shard) => shard.groupCount,
-    load: (log) => QueueShard.load(log, { clock, compression, image: () => broker.metadata.image }),
+    load: (log) =>
+      QueueShard.load(log, {
+        clock,
+        compression,
+        image: () => broker.metadata.image,
+        logBounds: (ids) => boundsAtLeaders(broker, ids, signal),
+      }),
   });
   const router = new QueueRouter(broker, () => peerApi);
   const writes = new StateWrites(clock, router);
@@ -78,6 +86,7 @@ export function createQueues(
         { name: "varve_queue_next_deadline_timestamp_seconds", help },
         () => (registry.nextDeadlineMs ?? 0) / 1_000,
       );
+      monitorLedgers(context, host, metrics);
       host.start(metadata);
       monitor.run(metrics).catch(failureOf);
     },

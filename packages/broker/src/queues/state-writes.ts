@@ -4,6 +4,7 @@ import type { Outcome, QueueConfig, QueueStateWrite } from "@varve/api";
 import { blockCost } from "@varve/coordinators";
 import { ClusterError, failureOf, type NodeId } from "@varve/model";
 import type { Clock } from "@varve/runtime";
+import { changeCost } from "../jobs/job-changes.ts";
 import { failed } from "./outcomes.ts";
 import { isCoordinatorMoving, type QueueRouter } from "./queue-router.ts";
 
@@ -38,6 +39,7 @@ export class StateWrites {
       const call = this.#callTo(this.#router.coordinatorOf(this.#router.shardOf(write.groupId)));
       const at = call.writes.push(write) - 1;
       for (const { bytes } of write.blocks) call.bytes += blockCost(bytes);
+      for (const change of write.changes ?? []) call.bytes += changeCost(change);
       const outcome =
         (await call.outcomes.promise)[at] ??
         failed({ code: "NETWORK_EXCEPTION", message: "the response is incomplete" });

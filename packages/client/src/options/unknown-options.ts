@@ -7,6 +7,7 @@ import type { OptionChecker, OptionPlace } from "../client-context.ts";
 import type { Assignment, ConsumerOptions } from "../consumer/consumer-options.ts";
 import { describeValue } from "../errors/describe-value.ts";
 import type { GroupConsumerOptions } from "../group/group-options.ts";
+import type { ResultOptions } from "../jobs/index.ts";
 import type { ProducerOptions, SendOptions } from "../producer/producer-options.ts";
 import type { ProducerRecord } from "../producer/producer-record.ts";
 import {
@@ -49,6 +50,7 @@ interface OptionsByPlace {
   "work retry": JobRetryOptions;
   serve: ServeOptions;
   request: RequestOptions;
+  result: ResultOptions;
   delayed: JobOptions & CallOptions;
   transaction: TransactionOptions;
   pipeline: PipelineOptions;
@@ -99,6 +101,7 @@ const known: { readonly [Place in OptionPlace]: Record<keyof OptionsByPlace[Plac
   "work retry": retryBounds,
   serve: worker,
   request: names("timeoutMs", "signal"),
+  result: names("timeoutMs", "signal", "onProgress", "parse"),
   delayed: { ...jobOptionNames, ...names("signal") },
   transaction: transactionOptionNames,
   pipeline: pipelineOptionNames,

@@ -59,8 +59,12 @@ function continues(last: PendingAck, next: PendingAck): boolean {
     next.lease.deliveryCount === last.lease.deliveryCount &&
     next.action.kind === last.action.kind &&
     isLeaving(next.action) === isLeaving(last.action) &&
-    !("cause" in next.action || next.isAlone || last.isAlone)
+    !("cause" in next.action || isSingle(next) || isSingle(last))
   );
+}
+
+function isSingle({ isAlone, action }: PendingAck): boolean {
+  return isAlone || action.progress !== undefined || action.result !== undefined;
 }
 
 function isLeaving(action: JobAction): boolean {

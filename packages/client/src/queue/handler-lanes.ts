@@ -1,6 +1,7 @@
 // `work` with a handler: `concurrency` loops that each run one job at a time and acknowledge it.
 
 import type { JobAction } from "@varve/api";
+import { acceptWith, keepsResult } from "../jobs/job-values.ts";
 import type { CallOptions } from "../options/call-options.ts";
 import { accept, failureOf, type Job } from "./job.ts";
 import type { Lease } from "./lease.ts";
@@ -37,9 +38,11 @@ async function runLane(worker: QueueWorker, handler: JobHandler): Promise<void> 
     const job = lease.handOver();
     // Only `onError` needs the job after the handler.
     const reported = worker.options.onError === undefined ? undefined : job;
+    const hasResult = keepsResult(job);
     try {
-      await worker.context.tracing.handle(handler, job, worker.options.group, job.deliveryCount);
-      finish(worker, lease, reported, actionOnReturn(worker, lease));
+      const returned = await worker.context.tracing.handle(handler, job, worker.options.group, job.deliveryCount);
+      const action = actionOnReturn(worker, lease);
+      finish(worker, lease, reported, hasResult && action === accept ? acceptWith(returned) : action);
     } catch (thrown) {
       // A handler often throws a bare AbortError, which hides why its signal aborted.
       const error = lease.hasTimedOut ? lease.signal.reason : thrown;

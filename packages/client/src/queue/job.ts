@@ -5,6 +5,7 @@ import { ClusterError, deadLetterCauseLengthMax, type ErrorCode, type Offset, to
 import { ConsumerRecord } from "../consumer/consumer-record.ts";
 import { describeFailure } from "../errors/describe-failure.ts";
 import type { DeliveryOutcome } from "../errors/errors.ts";
+import { acceptWith, encodeProgress, keepsResult } from "../jobs/job-values.ts";
 import { expiryOf, idOf, priorityOf } from "./job-fields.ts";
 import { checkDelayMs } from "./job-options.ts";
 
@@ -14,6 +15,8 @@ export interface JobLock {
   readonly deliveryCount: number;
   readonly signal: AbortSignal;
   acknowledge(action: JobAction): Promise<void>;
+  /** @param json the encoded value of `Job.progress`. */
+  reportProgress?(json: Uint8Array): void;
 }
 
 export interface ReleaseOptions {
@@ -66,9 +69,20 @@ export class Job extends ConsumerRecord {
   /**
    * Finishes the job. It may be repeated, and still counts after the lock has expired, unless
    * another worker has the job.
+   * @param result is kept as a handler's return value is, if the job was sent with `keepResult`.
    */
-  accept(): Promise<void> {
-    return this.#lock.acknowledge(accept);
+  accept(result?: unknown): Promise<void> {
+    return this.#lock.acknowledge(result !== undefined && keepsResult(this) ? acceptWith(result) : accept);
+  }
+
+  /**
+   * Shows `value` in the job's status and to a waiting sender. It returns at once, and only the latest
+   * of several quick calls may be stored. Without the lock it has no effect.
+   * @throws {ClusterError} INVALID_REQUEST unless `value` is JSON of at most 4,096 bytes.
+   */
+  progress(value: unknown): void {
+    const json = encodeProgress(value);
+    this.#lock.reportProgress?.(json);
   }
 
   /** Counts a failed attempt. The job is delivered again, or dead-lettered if it has none left. */

@@ -20,6 +20,7 @@ export type AckCallback = (error: AckError | undefined, confirmation?: Confirmat
 
 export interface LeaseOwner {
   finish(lease: Lease, action: JobAction, done: AckCallback): void;
+  reportProgress(lease: Lease, json: Uint8Array): void;
 }
 
 /** What the jobs of one partition in one acquire response have in common. */
@@ -116,6 +117,10 @@ export class Lease implements JobLock {
   abort(reason: unknown): void {
     this.#controller ??= new AbortController();
     this.#controller.abort(reason);
+  }
+
+  reportProgress(json: Uint8Array): void {
+    this.#owner.reportProgress(this, json);
   }
 
   acknowledge(action: JobAction): Promise<void> {

@@ -4,6 +4,7 @@ import type { JobAction } from "@varve/api";
 import { ClusterError, partitionKey } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 import { ProcessingTimeoutError } from "../errors/errors.ts";
+import type { JobReports } from "../jobs/job-reports.ts";
 import { Alarm } from "../retries/alarm.ts";
 import type { PendingAck } from "./ack-ranges.ts";
 import type { Acknowledger } from "./acknowledger.ts";
@@ -20,6 +21,7 @@ const lateAcceptKeptMs = 60_000;
 export interface LeasesOptions {
   readonly clock: Clock;
   readonly acks: Acknowledger;
+  readonly reports: JobReports;
   readonly processingTimeoutMs: number;
   readonly closeTimeoutMs: number;
   /** A job has ignored its processing timeout. */
@@ -110,7 +112,15 @@ export class Leases implements LeaseOwner {
       this.#finished = undefined;
     }
     lease.state = "finished";
-    this.#options.acks.add(lease, action, nowMs, done);
+    this.#options.acks.add(lease, this.#options.reports.finish(lease, action), nowMs, done);
+  }
+
+  reportProgress(lease: Lease, json: Uint8Array): void {
+    const { acks, clock, reports } = this.#options;
+    reports.progress(lease, json, (progress, done) => {
+      const action = { kind: "renew", isLeaving: this.#isLeaving && !lease.hasTimedOut, progress } as const;
+      acks.add(lease, action, clock.monotonicMs(), done);
+    });
   }
 
   /** Call when an ack is confirmed or has failed. */

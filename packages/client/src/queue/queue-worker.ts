@@ -7,6 +7,7 @@ import { Backoff, type Timer, TimeSlicer } from "@varve/runtime";
 import type { ClientContext } from "../client-context.ts";
 import { retryIndefinitely } from "../consumer/locator.ts";
 import { checkChoice } from "../group/group-options.ts";
+import { JobReports } from "../jobs/job-reports.ts";
 import type { CallOptions } from "../options/call-options.ts";
 import { type Values, withDefaults } from "../options/options.ts";
 import { abandonable, withGrace } from "../retries/deadline.ts";
@@ -105,7 +106,15 @@ export class QueueWorker {
     });
     const warnings = new WorkerWarnings(context, groupId);
     const onBlocked = (lease: Lease, blockedMs: number) => warnings.blocked(lease, blockedMs);
-    const leases = new Leases({ clock, acks, ...this.limits, onStuck: (error) => this.abandon(error), onBlocked });
+    const reports = new JobReports(context, groupId, (kind, message) => warnings.report(kind, message));
+    const leases = new Leases({
+      clock,
+      acks,
+      reports,
+      ...this.limits,
+      onStuck: (error) => this.abandon(error),
+      onBlocked,
+    });
     const { concurrency, prefetch } = this.limits;
     const buffer = new PrefetchBuffer({
       clock,

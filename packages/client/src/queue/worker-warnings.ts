@@ -65,6 +65,11 @@ export class WorkerWarnings {
     );
   }
 
+  /** About a job's progress or result. */
+  report(kind: string, message: string): void {
+    this.#once(kind, () => message);
+  }
+
   /** What the coordinator reports now. */
   problems(problems: readonly QueueProblem[]): void {
     const byKind = new Map(problems.map((problem) => [problem.kind, problem]));

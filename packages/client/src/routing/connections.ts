@@ -31,6 +31,7 @@ export type Connection = Pick<
   | "groups"
   | "transactions"
   | "queues"
+  | "jobs"
   | "security"
   | "receivedBytes"
   | "openProduce"

@@ -56,7 +56,25 @@ const acknowledge = (...actions: readonly object[]) => ({
 const commit = { groupId: "g", member: { memberId: "m", memberEpoch: 2 }, offsets: [{ id, offset: 5, metadata: "" }] };
 
 /** Service, method, arguments and result. */
-type Row = readonly ["transactions" | "queues", string, readonly unknown[], unknown];
+type Row = readonly ["transactions" | "queues" | "jobs", string, readonly unknown[], unknown];
+
+const position = { id, offset: 2 ** 40, topicName: "mail" };
+const lookup = { groupId: "g", jobId: "a", position };
+const report = { progress: Uint8Array.of(0x31), result: { format: "bytes", bytes: Uint8Array.of(0, 255) } };
+const queued = { deliveryCount: 2, dueTimeMs: 3, expiryTimeMs: 4, priority: -5 };
+const description = {
+  state: "accepted",
+  position,
+  ...queued,
+  ...report,
+  progressTimeMs: 6,
+  endTimeMs: 7,
+  cause: "boom",
+  keepsResult: true,
+  original: { ...position, offset: 1 },
+};
+const claim = { offset: 1, high: -2, middle: 3, low: 4, timestamp: -1 };
+const change = { offset: 1, ending: "dropped", deliveryCount: 2, cause: "boom", ...report };
 
 const forwardedRows: readonly Row[] = [
   ["queues", "describeQueueConfig", ["g"], config],
@@ -80,6 +98,20 @@ const forwardedRows: readonly Row[] = [
 ];
 
 const clientRows: readonly Row[] = [
+  ["jobs", "describeJob", [lookup], description],
+  [
+    "jobs",
+    "awaitJobs",
+    [
+      {
+        groupId: "g",
+        jobs: [0, undefined].map((seenProgressMs) => ({ position, jobId: "a", seenProgressMs })),
+        maxWaitMs: 9,
+      },
+    ],
+    { coordinatorId: 2, updates: [{ index: 1, job: description }], isUnstarted: true },
+  ],
+  ["queues", "acknowledge", [acknowledge({ kind: "accept", ...report })], [ok()]],
   ["transactions", "findTransactionCoordinator", ["pay"], { nodeId: 2, address: "b:1" }],
   ["transactions", "initTransactions", [{ transactionalId: "pay", timeoutMs: 900, current: undefined }], identity],
   ["transactions", "initTransactions", [{ transactionalId: "pay", timeoutMs: 900, current: identity }], identity],
@@ -155,6 +187,27 @@ const peerRows: readonly Row[] = [
     { stateEpoch: 2 ** 40, config, isAddedPartition: true, blocks, more: true },
   ],
   ["queues", "writeQueueState", [[{ groupId: "g", id, stateEpoch: 2 ** 40, blocks }]], [ok(config)]],
+  ["queues", "writeQueueState", [[{ groupId: "g", id, stateEpoch: 1, blocks, changes: [change] }]], [ok(config)]],
+  [
+    "queues",
+    "claimJobs",
+    [
+      {
+        groupId: "g",
+        id,
+        stateEpoch: 5,
+        claims: [{ ...claim, keepsResult: true, isRedriven: false, isUndeliverable: true }],
+      },
+    ],
+    [1, 2 ** 40],
+  ],
+  ["queues", "describeJob", [lookup], description],
+  [
+    "queues",
+    "inspectJobs",
+    [{ groupId: "g", partitions: [0, undefined].map((offset) => ({ id, offset })), jobId: "a" }],
+    [ok({ job: { offset: 1, state: "delayed", ...queued }, isRead: true }), failed],
+  ],
   ["queues", "takeQueuePermits", ["g", 7], { granted: 3, waitMs: 900 }],
   ["queues", "listShardQueues", [3, "a"], { queues: [{ groupId: "g", memberCount: 0 }], more: false }],
   ["queues", "queueStatus", ["g", [id, id]], [ok(status), failed]],
@@ -192,7 +245,7 @@ async function asClient(
       const caller = grpcCaller({ ...client.ports, address: listener.address });
       result = await world.run(caller[service][method](...args, signal).catch((error: unknown) => error));
     },
-    { gatekeeper: (services) => openGatekeeper({ ...services, [service]: api }) },
+    { gatekeeper: (services) => openGatekeeper({ ...services, [service === "jobs" ? "queues" : service]: api }) },
   );
   return { result, calls };
 }
@@ -242,6 +295,7 @@ test.each([
     [{ ...acknowledge(), acknowledgements: [{ id, ...range, lastOffset: 6, action: { kind: "accept" } }] }],
     /below/,
   ],
+  ["queues", "acknowledge", [acknowledge({ kind: "accept", result: { ...report.result, format: "xml" } })], /format of a result/],
   ["queues", "resetQueue", ["g", id, -1], /offset/],
 ] as const)("a bad %s.%s never reaches the broker (%#)", async (service, method, args, message) => {
   expect(await asClient(service, method, args, () => {})).toMatchObject({

@@ -79,6 +79,18 @@ export const coordinationRules: Rules<GrpcClient> = {
       return queues.acknowledge({ ...memberOf(target), acknowledgements: [accept] }, signal);
     },
   },
+  "Jobs/DescribeJob": {
+    needs: ["read group", "read topic"],
+    call: ({ jobs }, { group, id }) =>
+      jobs.describeJob({ groupId: group, jobId: "", position: { id, offset: start, topicName: "" } }, signal),
+  },
+  "Jobs/AwaitJobs": {
+    needs: ["read group", "read topic"],
+    call: ({ jobs }, { group, id }) => {
+      const job = { position: { id, offset: start, topicName: "" }, jobId: "", seenProgressMs: undefined };
+      return jobs.awaitJobs({ groupId: group, jobs: [job], maxWaitMs: 0 }, signal);
+    },
+  },
   "Queues/PeekQueue": {
     needs: ["read group", "read topic"],
     call: ({ queues }, { group, id }) => queues.peekQueue(group, id, start, 1, signal),

@@ -2,10 +2,13 @@
 
 export { QueueShard, type QueueShardOptions, type StoredQueue } from "./coordinator/queue-shard.ts";
 export { blockCost, takeBlocks } from "./coordinator/state.ts";
+export { jobIdHasher, type LedgerView, unknownJob } from "./ledger/descriptions.ts";
+export { ledgerBlockOf } from "./ledger/entries.ts";
+export * from "./ledger/limits.ts";
 export * from "./limits.ts";
 export { concurrencyMaxOf } from "./partition/attempts.ts";
 export { deadLetterHeaders } from "./partition/dead-letter.ts";
-export type { JobEvent, JobQueueObserver } from "./partition/job-endings.ts";
+export type { JobEvent, JobQueueObserver, LastDelivery } from "./partition/job-endings.ts";
 export type { Selection } from "./partition/job-index.ts";
 export { type DeadJob, JobQueue, summaryOf } from "./partition/job-queue.ts";
 export { type NewJob, toJob, traitsOf } from "./partition/new-job.ts";

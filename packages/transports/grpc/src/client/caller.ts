@@ -1,7 +1,7 @@
 // gRPC client for one broker: unary calls, and produce and fetch streams. It
 // connects on first use and after a lost connection, but never retries a request.
 
-import type { GroupApi, QueueApi, SecurityApi, TransactionApi } from "@varve/api";
+import type { GroupApi, JobApi, QueueApi, SecurityApi, TransactionApi } from "@varve/api";
 import { healthMethods, servingStatus } from "@varve/proto";
 import type { Clock, MessageNetwork } from "@varve/runtime";
 import { type FetchCall, openFetchCall } from "../fetch/fetch-call.ts";
@@ -9,6 +9,7 @@ import { HeartbeatCall } from "../groups/heartbeat-call.ts";
 import { callerCallMsDefault, fetchWindowBytesDefault, messageBytesMax } from "../limits.ts";
 import { type AdminApi, adminOperations } from "../operations/admin.ts";
 import { groupOperations } from "../operations/groups.ts";
+import { jobOperations } from "../operations/jobs.ts";
 import { queueOperations } from "../operations/queues.ts";
 import { securityOperations } from "../operations/security.ts";
 import { callerOf } from "../operations/table.ts";
@@ -45,6 +46,8 @@ export interface GrpcCaller {
   readonly transactions: TransactionApi;
   /** Rejects as `admin` does. The timeout of `acquire` starts after its `maxWaitMs`. */
   readonly queues: QueueApi;
+  /** Rejects as `admin` does. The timeout of `awaitJobs` starts after its `maxWaitMs`. */
+  readonly jobs: JobApi;
   /** Rejects as `admin` does. */
   readonly security: SecurityApi;
   /** See `MessageConnection`. */
@@ -81,6 +84,7 @@ export function grpcCaller(options: GrpcCallerOptions): GrpcCaller {
     },
     transactions: callerOf(transactionOperations, call),
     queues: callerOf(queueOperations, call),
+    jobs: callerOf(jobOperations, call),
     security: callerOf(securityOperations, call),
     receivedBytes: () => connection.receivedBytes ?? 0,
     openProduce: (events) => openProduceCall(connection, clock, topicIds, events),

@@ -1,9 +1,10 @@
 // The rows of the Coordination service: what brokers ask of each other for transactions and queues. See table.ts.
 
-import type { QueueApi, QueuePeerApi, QueueStateBlock, TransactionPeerApi } from "@varve/api";
+import type { JobPeerApi, QueueApi, QueuePeerApi, QueueStateBlock, TransactionPeerApi } from "@varve/api";
 import { mapOutcomes, onePerItem } from "../admin/values.ts";
 import { entriesMax, groupPartitionsMax } from "../limits.ts";
 import { toProducer, toProtocol, toTransactionOutcome } from "../transactions/values.ts";
+import { jobPeerOperations } from "./job-coordination.ts";
 import { queueOperations } from "./queues.ts";
 import { defineOperations, forwarded, type Operations } from "./table.ts";
 import { type CoordinationService, coordinationService } from "./values.gen.ts";
@@ -66,7 +67,8 @@ export const transactionPeerOperations: Operations<TransactionPeerApi> = defineO
 
 export const queuePeerOperations: Operations<QueuePeerApi> = {
   ...forwarded(queueOperations, service),
-  ...defineOperations<Omit<QueuePeerApi, keyof QueueApi>, CoordinationService>(service, {
+  ...jobPeerOperations,
+  ...defineOperations<Omit<QueuePeerApi, keyof QueueApi | keyof JobPeerApi>, CoordinationService>(service, {
     loadQueueState: {
       route: "coordinator",
       request: ["*"],

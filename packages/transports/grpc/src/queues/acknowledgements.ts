@@ -1,15 +1,15 @@
 // Converts acknowledgements, and splits them into requests.
 
-import type { Acknowledgement, JobAction, OffsetRange } from "@varve/api";
+import type { Acknowledgement, JobAction, JobReport, OffsetRange } from "@varve/api";
 import { acknowledgementsMax, deadLetterCauseLengthMax, deadLetterStackLengthMax } from "@varve/model";
 import { type contract, jobActions } from "@varve/proto";
 import { atLeast, invalidRequest } from "../admin/values.ts";
 import { adminRequestBytesMax } from "../limits.ts";
 import type * as values from "../operations/values.gen.ts";
 
-/** Upper bounds of the encoded sizes, without causes. */
+/** Upper bounds of the encoded sizes, without causes, progress and results. */
 const requestHeadBytes = 2_048;
-const acknowledgementBytes = 80;
+const acknowledgementBytes = 112;
 
 export function checkRange<Range extends OffsetRange>(range: Range): Range {
   const { firstOffset, lastOffset } = range;
@@ -19,7 +19,13 @@ export function checkRange<Range extends OffsetRange>(range: Range): Range {
 
 export function toAcknowledgement(message: values.Acknowledgement): Acknowledgement {
   const { id, firstOffset, lastOffset, deliveryCount } = checkRange(message);
-  return { id, firstOffset, lastOffset, action: toAction(message), deliveryCount };
+  return { id, firstOffset, lastOffset, action: { ...toAction(message), ...toReport(message) }, deliveryCount };
+}
+
+function toReport({ progress, result }: values.Acknowledgement): JobReport {
+  if (result !== undefined && !["json", "bytes", "error"].includes(result.format))
+    throw invalidRequest("the format of a result must be one of json, bytes, error");
+  return { ...(progress.length > 0 && { progress }), ...(result && { result }) };
 }
 
 function toAction({ action, delayMs, cause, stack, isLeaving, lockMs }: values.Acknowledgement): JobAction {
@@ -72,6 +78,8 @@ export function fromAcknowledgement({
     stack,
     isLeaving,
     lockMs: action.kind === "renew" ? action.lockMs : undefined,
+    progress: action.progress,
+    result: action.result,
   };
 }
 
@@ -96,7 +104,8 @@ export function* withinRequestLimits(
     const { cause = "", stack = "" } = "cause" in action ? action : noFailure;
     const characters =
       Math.min(cause.length, deadLetterCauseLengthMax) + Math.min(stack.length, deadLetterStackLengthMax);
-    const size = acknowledgementBytes + 3 * characters;
+    const reported = (action.progress?.length ?? 0) + (action.result?.bytes.length ?? 0);
+    const size = acknowledgementBytes + 3 * characters + reported;
     if (bytes + size > adminRequestBytesMax || at - start === acknowledgementsMax) {
       yield acknowledgements.slice(start, at);
       start = at;

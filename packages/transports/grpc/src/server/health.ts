@@ -19,6 +19,7 @@ const services: ReadonlySet<string> = new Set([
   "varve.v1.Groups",
   "varve.v1.Transactions",
   "varve.v1.Queues",
+  "varve.v1.Jobs",
   "varve.v1.Security",
 ]);
 

@@ -8,6 +8,7 @@ import { FetchStream } from "../fetch/fetch-stream.ts";
 import { HeartbeatStream } from "../groups/heartbeat-stream.ts";
 import { adminOperations } from "../operations/admin.ts";
 import { groupOperations } from "../operations/groups.ts";
+import { jobOperations } from "../operations/jobs.ts";
 import { queueOperations } from "../operations/queues.ts";
 import { securityOperations } from "../operations/security.ts";
 import { invoke, type Operation } from "../operations/table.ts";
@@ -48,6 +49,7 @@ function routeTable(): ReadonlyMap<string, Route> {
       (stream, context, { services: { queues }, fetchQuota }, onClosed) =>
         queues && new AcquireCall(stream, context, onClosed, queues, context.throttles.of(fetchQuota)),
     ],
+    ...unaryRoutes(jobOperations, "queues", ({ services }) => services.queues),
     ...unaryRoutes(otherQueueOperations, "queues", ({ services }) => services.queues),
     ...unaryRoutes(
       { queueHeartbeat },

@@ -1,6 +1,6 @@
 // The interface between the listener and its stream handlers.
 
-import type { ClusterApi, GroupApi, QueueApi, SecurityApi, TransactionApi } from "@varve/api";
+import type { ClusterApi, GroupApi, JobApi, QueueApi, SecurityApi, TransactionApi } from "@varve/api";
 import type { Clock, MemoryPool, StreamEvents, StreamStatus } from "@varve/runtime";
 import type { Session } from "@varve/security";
 import type { GrpcLimits } from "../limits.ts";
@@ -23,7 +23,7 @@ export interface GrpcServices {
   readonly api: ClusterApi;
   readonly groups?: GroupApi | undefined;
   readonly transactions?: TransactionApi | undefined;
-  readonly queues?: QueueApi | undefined;
+  readonly queues?: (QueueApi & JobApi) | undefined;
   readonly security?: SecurityApi | undefined;
 }
 

@@ -4,6 +4,7 @@ import type { AcquiredJobs, AcquireRequest, BrokerQueueApi, Outcome, QueueDescri
 import { type AclOperation, clusterResource, failureOf, type PartitionId, type QueueConfigKey } from "@varve/model";
 import { type Caller, throwIfFailed } from "../acl/caller.ts";
 import { auditOne, describeSettings, runAllowed } from "./batches.ts";
+import { guardJobs } from "./jobs.ts";
 import type { TopicAccess } from "./topic-access.ts";
 import { visiblePage } from "./visible-page.ts";
 
@@ -59,6 +60,7 @@ export function guardQueues(queues: BrokerQueueApi, caller: Caller, topics: Topi
   }
 
   return {
+    ...guardJobs(queues, caller, topics),
     async acquire(request, signal) {
       requireGroup("read", request.groupId);
       return runAllowed(

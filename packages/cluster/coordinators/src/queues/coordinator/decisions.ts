@@ -153,7 +153,8 @@ export function writeState(
   return { records, response: configOf(state, groupId) };
 }
 
-function requireEpoch(state: ShardState, groupId: string, id: PartitionId, stateEpoch: number): StoredPartition {
+/** @throws {ClusterError} FENCED_STATE_EPOCH */
+export function requireEpoch(state: ShardState, groupId: string, id: PartitionId, stateEpoch: number): StoredPartition {
   const partition = state.groups.get(groupId)?.topics.get(id.topicId)?.partitions.get(id.partition);
   if (partition?.epochs?.stateEpoch === stateEpoch) return partition;
   throw new ClusterError("FENCED_STATE_EPOCH", `the state of queue group ${groupId} was loaded again or deleted`);

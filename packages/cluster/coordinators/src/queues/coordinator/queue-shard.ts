@@ -17,6 +17,8 @@ import { type MetadataImage, topicByName } from "@varve/metadata";
 import { ClusterError, failureOf, type Offset, type PartitionId, type TopicId } from "@varve/model";
 import type { Timer } from "@varve/runtime";
 import { type CoordinatorLog, type CoordinatorPorts, ReplicatedState } from "../../shard/index.ts";
+import { JobLedger } from "../ledger/job-ledger.ts";
+import type { LedgerOptions } from "../ledger/ledger-keeper.ts";
 import { queuesPerPageMax } from "../limits.ts";
 import { alterConfig, configOf, groupNotFound, loadState, topicTombstones, writeState } from "./decisions.ts";
 import { Members } from "./members.ts";
@@ -25,7 +27,7 @@ import { storedStartOf } from "./progress.ts";
 import type { QueueRecord } from "./records.ts";
 import { queueMachine, type ShardState } from "./state.ts";
 
-export interface QueueShardOptions extends CoordinatorPorts {
+export interface QueueShardOptions extends CoordinatorPorts, LedgerOptions {
   /** Has every topic that an earlier coordinator knew, so a missing topic is a deleted one. */
   image(): MetadataImage;
 }
@@ -38,6 +40,8 @@ export interface StoredQueue {
 const heartbeatIntervalMs = 3_000;
 
 export class QueueShard {
+  /** Jobs with ids. */
+  readonly ledger: JobLedger;
   readonly #replicated: ReplicatedState<ShardState, QueueRecord>;
   readonly #options: QueueShardOptions;
   readonly #members = new Members();
@@ -46,6 +50,7 @@ export class QueueShard {
   private constructor(replicated: ReplicatedState<ShardState, QueueRecord>, options: QueueShardOptions) {
     this.#replicated = replicated;
     this.#options = options;
+    this.ledger = new JobLedger(replicated, options);
     replicated.signal.addEventListener("abort", () => this.#sweep?.cancel());
   }
 
@@ -68,6 +73,11 @@ export class QueueShard {
       groupId,
       topicIds: [...topics.keys()],
     }));
+  }
+
+  /** Includes uncommitted changes. */
+  topicIdsOf(groupId: string): TopicId[] {
+    return [...(this.#replicated.state.groups.get(groupId)?.topics.keys() ?? [])];
   }
 
   hasMembers(groupId: string): boolean {
@@ -165,16 +175,23 @@ export class QueueShard {
     });
   }
 
-  loadState(query: QueueStateQuery): Promise<QueueStatePage> {
-    return this.#replicated.execute((state) => {
+  async loadState(query: QueueStateQuery): Promise<QueueStatePage> {
+    const page = await this.#replicated.execute((state) => {
       const topic = this.#options.image().topics.get(query.id.topicId);
       if (topic === undefined) throw new ClusterError("UNKNOWN_TOPIC_ID", `no topic has the id ${query.id.topicId}`);
       return loadState(state, query, topic.partitions.size, this.#options.clock.wallMs());
     });
+    if (query.resume === undefined) await this.ledger.loaded({ groupId: query.groupId, ...query.id }, page.stateEpoch);
+    return page;
   }
 
   writeState(write: QueueStateWrite): Promise<QueueConfig> {
-    return this.#replicated.execute((state) => writeState(state, write));
+    return this.ledger.write(write, (ledgerRecords) =>
+      this.#replicated.execute((state) => {
+        const { records, response } = writeState(state, write);
+        return { records: [...ledgerRecords, ...records], response };
+      }),
+    );
   }
 
   takePermits(groupId: string, wanted: number): Promise<QueuePermits> {

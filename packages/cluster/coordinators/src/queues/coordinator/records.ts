@@ -1,7 +1,9 @@
 // The records of the queue topic and their encoding. Layout: docs/formats/queue-state.md.
 
+import type { JobResult } from "@varve/api";
 import { ClusterError, type TopicId } from "@varve/model";
 import { type StoredRecord, schema } from "../../shard/index.ts";
+import { checkBlock } from "../ledger/entries.ts";
 
 interface GroupKey {
   readonly groupId: string;
@@ -21,6 +23,13 @@ export interface PermitGrant {
   readonly atMs: number;
   readonly jobs: number;
 }
+export interface NoteKey extends PartitionKey {
+  readonly offset: number;
+}
+/** A job's result or progress. As an "error" it may also be the cause of a failure. */
+export interface Note extends JobResult {
+  readonly timeMs: number;
+}
 
 interface Layouts {
   /** The shard's last state epoch. It outlives groups, so no epoch repeats. */
@@ -31,6 +40,10 @@ interface Layouts {
   topic: [TopicKey, { readonly firstAddedPartition: number }];
   partition: [PartitionKey, PartitionEpochs];
   block: [PartitionKey & { readonly index: number }, { readonly bytes: Uint8Array }];
+  /** The jobs with ids in one block of the ledger. */
+  entries: [PartitionKey & { readonly index: number }, { readonly bytes: Uint8Array }];
+  outcome: [NoteKey, Note];
+  progress: [NoteKey, Note];
 }
 
 type Kind = keyof Layouts;
@@ -49,6 +62,8 @@ interface Codec<Key, Value> {
 const { array, blob, int32, keyString, keyStruct, long, string, struct, topicId } = schema;
 const partitionFields = { groupId: keyString, topicId, partition: int32 };
 const valueVersion = 0;
+const noteKey = keyStruct({ ...partitionFields, offset: long });
+const note = struct<Note>({ format: string as schema.Schema<Note["format"]>, timeMs: long, bytes: blob });
 
 /** The types start at 1000 because the layouts are not those of Kafka's topic of the same name. */
 const codecs: { readonly [K in Kind]: Codec<Layouts[K][0], Layouts[K][1]> } = {
@@ -66,6 +81,13 @@ const codecs: { readonly [K in Kind]: Codec<Layouts[K][0], Layouts[K][1]> } = {
     key: keyStruct({ groupId: keyString }),
     value: struct({ grants: array(struct({ atMs: long, jobs: int32 })) }),
   },
+  entries: {
+    type: 1010,
+    key: keyStruct({ ...partitionFields, index: long }),
+    value: struct({ bytes: { ...blob, read: (reader) => checkBlock(blob.read(reader)) } }),
+  },
+  outcome: { type: 1011, key: noteKey, value: note },
+  progress: { type: 1012, key: noteKey, value: note },
 };
 const kindsByType = new Map(Object.entries(codecs).map(([kind, { type }]) => [type, kind as Kind]));
 

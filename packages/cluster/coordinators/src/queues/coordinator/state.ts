@@ -4,6 +4,7 @@
 import type { QueueConfig, QueueStateBlock } from "@varve/api";
 import type { TopicId } from "@varve/model";
 import type { StateMachine } from "../../shard/index.ts";
+import { LedgerState } from "../ledger/ledger-state.ts";
 import { decodeRecord, encodeRecord, type PartitionEpochs, type PermitGrant, type QueueRecord } from "./records.ts";
 
 export interface StoredPartition {
@@ -25,6 +26,7 @@ export interface StoredGroup {
 
 export interface ShardState {
   readonly groups: Map<string, StoredGroup>;
+  readonly ledger: LedgerState;
   lastStateEpoch: number;
   partitionCount: number;
   /** Of all blocks, with their overhead. */
@@ -51,7 +53,7 @@ export function takeBlocks(blocks: Iterable<QueueStateBlock>, bytesMax: number):
 }
 
 export const queueMachine: StateMachine<ShardState, QueueRecord> = {
-  initial: () => ({ groups: new Map(), lastStateEpoch: 0, partitionCount: 0, bytes: 0 }),
+  initial: () => ({ groups: new Map(), ledger: new LedgerState(), lastStateEpoch: 0, partitionCount: 0, bytes: 0 }),
   replay,
   encode: encodeRecord,
   decode: decodeRecord,
@@ -62,6 +64,8 @@ function replay(state: ShardState, record: QueueRecord): void {
     state.lastStateEpoch = record.value?.stateEpoch ?? state.lastStateEpoch;
     return;
   }
+  if (record.kind === "entries" || record.kind === "outcome" || record.kind === "progress")
+    return state.ledger.replay(record);
   const group: StoredGroup = state.groups.get(record.key.groupId) ?? { config: undefined, topics: new Map() };
   if (record.kind === "group")
     group.config = record.value ? new Map(record.value.config.map(({ key, value }) => [key, value])) : undefined;

@@ -15,10 +15,17 @@ export type JobEvent =
   | "deduplicated"
   | "filtered";
 
+/** Of a tracked job that was in the queue. */
+export interface LastDelivery {
+  readonly deliveryCount: number;
+  /** Empty unless the job failed. */
+  readonly cause: string;
+}
+
 export interface JobQueueObserver {
   count(event: JobEvent, jobs: number): void;
   /** The job has left the queue, for whatever reason except a reset or a purge of unread records. */
-  finished(offset: number, ending: JobEnding, isTracked: boolean): void;
+  finished(offset: number, ending: JobEnding, isTracked: boolean, last?: LastDelivery): void;
 }
 
 type EndedJob = Pick<Job, "offset" | "isTracked">;
@@ -33,10 +40,11 @@ export class JobEndings {
   }
 
   /** Removes the job from the index. The caller counts it. */
-  finish({ offset, isTracked }: EndedJob, ending: JobEnding): void {
+  finish({ offset, isTracked, deliveryCount }: Job, ending: JobEnding): void {
+    const last = isTracked ? { deliveryCount, cause: this.#store.index.dead.get(offset)?.cause ?? "" } : undefined;
     this.#store.index.remove(offset);
     this.#store.touch(offset);
-    this.#observer.finished(offset, ending, isTracked);
+    this.#observer.finished(offset, ending, isTracked, last);
   }
 
   /** Ends and counts records that never entered the index. */

@@ -1,0 +1,73 @@
+// What partition leaders and queue coordinators ask of each other for jobs with ids.
+
+import type { Offset, PartitionId } from "@varve/model";
+import type { JobApi, JobResult } from "./jobs.ts";
+import type { Outcome } from "./outcome.ts";
+import type { JobEnding, JobSummary } from "./queues.ts";
+
+/** 96 bits that stand for a job id, as three int32. */
+export interface JobIdHash {
+  readonly high: number;
+  readonly middle: number;
+  readonly low: number;
+}
+
+/** A record with a job id, which its partition's leader has just read. */
+export interface JobClaim extends JobIdHash {
+  readonly offset: Offset;
+  /** The record's own. It may be anything. */
+  readonly timestamp: number;
+  readonly keepsResult: boolean;
+  /** A redriven dead letter. It is never a duplicate. */
+  readonly isRedriven: boolean;
+  /** No worker will get the job, so it must not make others duplicates. */
+  readonly isUndeliverable: boolean;
+}
+
+export interface JobClaims {
+  readonly groupId: string;
+  readonly id: PartitionId;
+  readonly stateEpoch: number;
+  /** Ascending. At most `jobClaimsMax`. */
+  readonly claims: readonly JobClaim[];
+}
+
+/** A job's ending or progress, or both. */
+export interface JobChange {
+  readonly offset: Offset;
+  readonly ending: JobEnding | undefined;
+  readonly deliveryCount: number;
+  readonly cause: string;
+  readonly result: JobResult | undefined;
+  /** Empty if it is unchanged. */
+  readonly progress: Uint8Array;
+}
+
+export interface JobInspection {
+  readonly groupId: string;
+  readonly partitions: readonly {
+    readonly id: PartitionId;
+    /** The job to read ahead to. Undefined reads to the end of the log. */
+    readonly offset: Offset | undefined;
+  }[];
+  /** If reading ahead stops early, the rest of the log is searched for this id. Empty for none. */
+  readonly jobId: string;
+}
+
+export interface InspectedJob {
+  /** Undefined unless the job is unfinished. */
+  readonly job: JobSummary | undefined;
+  /** Whether the queue has read as far as it was asked to. If not, `job` comes from the record alone. */
+  readonly isRead: boolean;
+}
+
+export interface JobPeerApi extends Pick<JobApi, "describeJob"> {
+  /**
+   * Stores the claims at the coordinator. Repeating a claim returns the same verdict.
+   * @returns the offsets of the duplicates.
+   * @throws {ClusterError} FENCED_STATE_EPOCH; POLICY_VIOLATION if it is full, and stored nothing.
+   */
+  claimJobs(claims: JobClaims, signal: AbortSignal): Promise<readonly Offset[]>;
+  /** Goes to the partitions' leader. One outcome per partition, once what was read is stored. */
+  inspectJobs(inspection: JobInspection, signal: AbortSignal): Promise<readonly Outcome<InspectedJob>[]>;
+}

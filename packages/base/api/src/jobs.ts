@@ -1,0 +1,104 @@
+// Single jobs: where one stands, how it ended, and what its handler reported. The group's queue
+// coordinator keeps this for the jobs that have an id.
+
+import type { NodeId, Offset, PartitionId } from "@varve/model";
+import type { JobEnding, JobState } from "./queues.ts";
+
+export interface JobPosition {
+  readonly id: PartitionId;
+  readonly offset: Offset;
+  /** Set by the broker, and ignored in requests. */
+  readonly topicName: string;
+}
+
+/** What a handler returned, in at most `jobResultBytesMax` bytes. */
+export interface JobResult {
+  /** With "error", the bytes are a text that says why there is no result. */
+  readonly format: "json" | "bytes" | "error";
+  readonly bytes: Uint8Array;
+}
+
+/** What the holder of a lock may add to the acknowledgement of a single job. */
+export interface JobReport {
+  /** JSON, in at most `jobProgressBytesMax` bytes. */
+  readonly progress?: Uint8Array | undefined;
+  /** With an accept. It is stored only if the record has the header `varve.job.result`. */
+  readonly result?: JobResult | undefined;
+}
+
+/** With both fields, the id applies once the job has been redriven or its position has been forgotten. */
+export interface JobLookup {
+  readonly groupId: string;
+  /** Empty for none. */
+  readonly jobId: string;
+  readonly position: JobPosition | undefined;
+}
+
+export interface JobDescription {
+  /**
+   * "finished": the job has left the queue, and its ending was not kept. "unknown": there is no such job.
+   * "unfinished": only from `awaitJobs`.
+   */
+  readonly state: JobState | JobEnding | "unfinished" | "finished" | "unknown";
+  /** Undefined for an unknown id. */
+  readonly position: JobPosition | undefined;
+  readonly deliveryCount: number;
+  /** This and the next two are known while the job is unfinished. */
+  readonly dueTimeMs: number | undefined;
+  readonly expiryTimeMs: number | undefined;
+  readonly priority: number | undefined;
+  /** JSON, or empty. */
+  readonly progress: Uint8Array;
+  /** Rises with each report of progress. 0 before the first. */
+  readonly progressTimeMs: number;
+  readonly endTimeMs: number | undefined;
+  /** Why the last delivery of a dead-lettered or dropped job failed. */
+  readonly cause: string;
+  readonly keepsResult: boolean;
+  /** Undefined if the handler returned nothing. */
+  readonly result: JobResult | undefined;
+  /** The job that ran in place of a deduplicated one, while it is known. */
+  readonly original: JobPosition | undefined;
+}
+
+export interface AwaitedJob {
+  readonly position: JobPosition;
+  /** Unless it is empty, a job with another id is "unknown". */
+  readonly jobId: string;
+  /** The `progressTimeMs` that the caller has seen. Undefined if it wants no progress. */
+  readonly seenProgressMs: number | undefined;
+}
+
+export interface AwaitJobsRequest {
+  readonly groupId: string;
+  /** At most `awaitedJobsMax`. */
+  readonly jobs: readonly AwaitedJob[];
+  readonly maxWaitMs: number;
+}
+
+export interface JobUpdate {
+  /** In the request's `jobs`. */
+  readonly index: number;
+  readonly job: JobDescription;
+}
+
+export interface AwaitJobsResponse {
+  /** Where to send the next request. Any other broker responds at once, without updates. */
+  readonly coordinatorId: NodeId;
+  /** Bounded in size, so more may be ready. */
+  readonly updates: readonly JobUpdate[];
+  /** The group has not started in the partition of some job. */
+  readonly isUnstarted: boolean;
+}
+
+/** Calls reject with UNSUPPORTED_VERSION below `featureLevels.jobs`, and may fail with COORDINATOR_NOT_AVAILABLE. */
+export interface JobApi {
+  /**
+   * Covers every record that was committed before the call, so the leaders first read ahead. Any
+   * broker forwards it.
+   * @throws {ClusterError} GROUP_ID_NOT_FOUND for a lookup by id alone, if the group reads no topic yet.
+   */
+  describeJob(lookup: JobLookup, signal: AbortSignal): Promise<JobDescription>;
+  /** Waits until one of the jobs has ended, has new progress, or proves "unknown" because it has no id. */
+  awaitJobs(request: AwaitJobsRequest, signal: AbortSignal): Promise<AwaitJobsResponse>;
+}

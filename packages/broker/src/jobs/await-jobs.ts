@@ -1,0 +1,100 @@
+// Serves `awaitJobs` on the group's coordinator: holds the request until the ledger has news for it.
+
+import type { AwaitedJob, AwaitJobsRequest, AwaitJobsResponse, JobPosition, JobUpdate } from "@varve/api";
+import type { LedgerView, QueueShard } from "@varve/coordinators";
+import { awaitJobsMsMax, failureOf, partitionKey } from "@varve/model";
+import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
+import type { QueueContext } from "../queues/queue-context.ts";
+import { inspectAtLeaders } from "./ask-leaders.ts";
+
+interface Check {
+  readonly updates: JobUpdate[];
+  /** The highest position without an entry, by partition. */
+  readonly unread: Map<string, JobPosition>;
+  isUnstarted: boolean;
+}
+
+const responseBytesMax = 2_097_152;
+/** Workers usually read a new record sooner. After this, its leader is asked to, since it may end without one. */
+const readAheadAfterMs = 100;
+
+export async function awaitJobs(
+  context: QueueContext,
+  shard: QueueShard,
+  { groupId, jobs, maxWaitMs }: AwaitJobsRequest,
+  signal: AbortSignal,
+): Promise<AwaitJobsResponse> {
+  const { clock, metadata, nodeId } = context.broker;
+  /** By partition, an offset that the log has not reached. */
+  const absent = new Map<string, number>();
+  let news = Promise.withResolvers<void>();
+  let hasUnread = true;
+  let isOver = maxWaitMs <= 0 || jobs.length === 0;
+  const wake = () => news.resolve();
+  const readAhead = async () => {
+    const partitions = [...(await read()).unread.values()];
+    const exists = ({ id }: JobPosition) => metadata.image.topics.get(id.topicId)?.partitions.has(id.partition);
+    // A partition that this broker does not know may be new.
+    const isCurrent = partitions.every(exists) || (await awaitCurrentMetadata(context.broker, signal)) === undefined;
+    const outcomes = await inspectAtLeaders(context, { groupId, partitions, jobId: "" }, signal);
+    for (const [at, outcome] of outcomes.entries()) {
+      const position = partitions[at]!;
+      const isAbsent =
+        outcome.kind === "ok" ? !outcome.value.isRead && !outcome.value.job : isCurrent && !exists(position);
+      if (isAbsent) absent.set(partitionKey(position.id), exists(position) ? position.offset : 0);
+    }
+    wake();
+  };
+  const read = () => shard.ledger.read(groupId, (view) => check(view, jobs, absent));
+  const timers = [
+    clock.setTimer(Math.min(maxWaitMs, awaitJobsMsMax), () => {
+      isOver = true;
+      wake();
+    }),
+    clock.setTimer(
+      readAheadAfterMs,
+      () => hasUnread && readAhead().catch((error) => signal.aborted || failureOf(error)),
+    ),
+  ];
+  const positions = jobs.map(({ position }) => position);
+  const stopWatching = shard.ledger.watch(groupId, positions, wake);
+  signal.addEventListener("abort", wake);
+  try {
+    for (;;) {
+      signal.throwIfAborted();
+      news = Promise.withResolvers();
+      const { updates, unread, isUnstarted } = await read();
+      if (updates.length > 0 || isOver) return { coordinatorId: nodeId, updates, isUnstarted };
+      hasUnread = unread.size > 0;
+      await news.promise;
+    }
+  } finally {
+    for (const timer of timers) timer.cancel();
+    stopWatching();
+    signal.removeEventListener("abort", wake);
+  }
+}
+
+function check(view: LedgerView, jobs: readonly AwaitedJob[], absent: ReadonlyMap<string, number>): Check {
+  const result: Check = { updates: [], unread: new Map(), isUnstarted: false };
+  let bytes = 0;
+  for (const [index, { position, jobId, seenProgressMs = Number.POSITIVE_INFINITY }] of jobs.entries()) {
+    const job = view.at(position, jobId);
+    if (job.state === "unfinished" && job.progressTimeMs <= seenProgressMs) continue;
+    const name = partitionKey(position.id);
+    const readState = view.readState(position);
+    const isPending =
+      job.state === "unknown" &&
+      readState !== "read" &&
+      position.offset < (absent.get(name) ?? Number.POSITIVE_INFINITY);
+    if (isPending) {
+      result.isUnstarted ||= readState === "unstarted";
+      if (position.offset >= (result.unread.get(name)?.offset ?? 0)) result.unread.set(name, position);
+      continue;
+    }
+    result.updates.push({ index, job });
+    bytes += job.progress.length + job.cause.length + (job.result?.bytes.length ?? 0);
+    if (bytes >= responseBytesMax) break;
+  }
+  return result;
+}

@@ -1,0 +1,87 @@
+// Serves `describeJob` on the group's coordinator: combines its ledger with what the leaders know.
+
+import type { InspectedJob, JobDescription, JobInspection, JobLookup, JobPosition, JobSummary } from "@varve/api";
+import { type QueueShard, unknownJob } from "@varve/coordinators";
+import { ClusterError } from "@varve/model";
+import type { QueueContext } from "../queues/queue-context.ts";
+import { unavailable } from "../queues/queue-router.ts";
+import { inspectAtLeaders } from "./ask-leaders.ts";
+
+/** A lookup without its position. */
+interface Search {
+  readonly context: QueueContext;
+  readonly shard: QueueShard;
+  readonly groupId: string;
+  readonly jobId: string;
+  readonly signal: AbortSignal;
+}
+
+export async function describeJob(
+  context: QueueContext,
+  shard: QueueShard,
+  { groupId, jobId, position }: JobLookup,
+  signal: AbortSignal,
+): Promise<JobDescription> {
+  const search = { context, shard, groupId, jobId, signal };
+  const job = position === undefined ? unknownJob : await describeAt(search, position);
+  const isForgotten = job.state === "unknown" || job.state === "finished";
+  if (jobId === "" || !(isForgotten || job.state === "deadLettered")) return job;
+  if (position !== undefined && shard.topicIdsOf(groupId).length === 0) return job;
+  const owner = await findOwner(search);
+  return owner !== undefined && (isForgotten || owner.isRedriven) ? describeAt(search, owner.position) : job;
+}
+
+async function describeAt(search: Search, position: JobPosition): Promise<JobDescription> {
+  const { context, shard, groupId, jobId } = search;
+  const read = () => shard.ledger.read(groupId, (view) => view.at(position, jobId));
+  const isOpen = ({ state }: JobDescription) => state === "unfinished" || state === "unknown";
+  const known = await read();
+  const topic = context.broker.metadata.image.topics.get(position.id.topicId);
+  if (!isOpen(known) || !topic?.partitions.has(position.id.partition)) return known;
+  const [{ job, isRead }] = (await inspect(search, [position], "")) as [InspectedJob];
+  // The leader has stored what it read, so the ledger now has any ending that it knew of.
+  const latest = await read();
+  if (!isOpen(latest)) return latest;
+  return job === undefined ? { ...latest, state: isRead ? "finished" : "unknown" } : withSummary(latest, job);
+}
+
+/** A later job with the id may be anywhere among the unread records, so all leaders read to their ends. */
+async function findOwner(search: Search): Promise<{ position: JobPosition; isRedriven: boolean } | undefined> {
+  const { context, shard, groupId, jobId } = search;
+  const { topics } = context.broker.metadata.image;
+  const partitions = shard.topicIdsOf(groupId).flatMap((topicId) =>
+    [...(topics.get(topicId)?.partitions.keys() ?? [])].map((partition) => ({
+      id: { topicId, partition },
+      offset: undefined,
+    })),
+  );
+  if (partitions.length === 0) {
+    const advice = "start a worker, or look the job up by its receipt";
+    throw new ClusterError("GROUP_ID_NOT_FOUND", `queue ${groupId} has not read any topic yet; ${advice}`);
+  }
+  const found = await inspect(search, partitions, jobId);
+  const at = found.findIndex(({ job }) => job !== undefined);
+  return shard.ledger.read(groupId, (view) => {
+    const owner = view.owner(jobId);
+    if (at < 0 || (owner !== undefined && view.at(owner.position, jobId).state === "unfinished")) return owner;
+    return { position: { id: partitions[at]!.id, offset: found[at]!.job!.offset, topicName: "" }, isRedriven: false };
+  });
+}
+
+/** @throws {ClusterError} COORDINATOR_NOT_AVAILABLE if a leader is unavailable; its other errors. */
+async function inspect(
+  { context, groupId, signal }: Search,
+  partitions: JobInspection["partitions"],
+  jobId: string,
+): Promise<InspectedJob[]> {
+  return (await inspectAtLeaders(context, { groupId, partitions, jobId }, signal)).map((outcome) => {
+    if (outcome.kind === "ok") return outcome.value;
+    const error = new ClusterError(outcome.failure.code, outcome.failure.message);
+    throw error.retriable ? unavailable(error) : error;
+  });
+}
+
+function withSummary(job: JobDescription, summary: JobSummary): JobDescription {
+  const { state, deliveryCount, dueTimeMs, expiryTimeMs, priority } = summary;
+  return { ...job, state, deliveryCount, dueTimeMs, expiryTimeMs, priority };
+}

@@ -1,0 +1,44 @@
+// Checks what workers report of their jobs, and divides the changes to jobs among state writes.
+
+import type { Acknowledgement, JobChange } from "@varve/api";
+import { jobChangesPerWriteMax, ledgerBlockOf, ledgerBlocksPerStepMax } from "@varve/coordinators";
+import { type Failure, featureLevels, jobProgressBytesMax, jobResultBytesMax } from "@varve/model";
+
+const changeBytesPerWriteMax = 1_048_576;
+const changeOverheadBytes = 32;
+
+/** Why the acknowledgement's progress or result is not allowed. */
+export function reportFailure(
+  { firstOffset, lastOffset, action: { kind, progress, result } }: Acknowledgement,
+  featureLevel: number,
+): Failure | undefined {
+  if (progress === undefined && result === undefined) return undefined;
+  const invalid = (message: string): Failure => ({ code: "INVALID_REQUEST", message });
+  if (firstOffset !== lastOffset) return invalid("progress and results belong to one job, not to a range");
+  if (result !== undefined && kind !== "accept") return invalid("only an accept can have a result");
+  if (result !== undefined && result.bytes.length > jobResultBytesMax)
+    return invalid(`the result has ${result.bytes.length} bytes, and the limit is ${jobResultBytesMax}`);
+  if (progress !== undefined && progress.length > jobProgressBytesMax)
+    return invalid(`the progress has ${progress.length} bytes, and the limit is ${jobProgressBytesMax}`);
+  // An acknowledgement that ends a delivery counts at any level, so that its job does not run again.
+  if (kind !== "renew" || featureLevel >= featureLevels.jobs) return undefined;
+  return { code: "UNSUPPORTED_VERSION", message: `a job's progress needs feature level ${featureLevels.jobs}` };
+}
+
+export function changeCost({ cause, result, progress }: JobChange): number {
+  return changeOverheadBytes + 3 * cause.length + (result?.bytes.length ?? 0) + progress.length;
+}
+
+/** Removes and returns as many changes as fit into one write, but at least one if there are any. */
+export function takeJobChanges(changes: JobChange[]): JobChange[] {
+  const blocks = new Set<number>();
+  let bytes = 0;
+  let count = 0;
+  for (; count < Math.min(changes.length, jobChangesPerWriteMax); count += 1) {
+    const change = changes[changes.length - 1 - count]!;
+    bytes += changeCost(change);
+    blocks.add(ledgerBlockOf(change.offset));
+    if (count > 0 && (bytes > changeBytesPerWriteMax || blocks.size > ledgerBlocksPerStepMax)) break;
+  }
+  return changes.splice(changes.length - count);
+}

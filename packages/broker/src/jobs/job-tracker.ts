@@ -1,0 +1,189 @@
+// A partition leader's part in jobs with ids: claims the ids of new records at the coordinator, and
+// collects endings, results and progress for the next state write.
+
+import type { JobChange, JobClaim, JobEnding, JobIdHash, JobReport, JobResult, QueueProblem } from "@varve/api";
+import { jobIdHasher, type LastDelivery, type NewJob } from "@varve/coordinators";
+import { failureOf, featureLevels, jobClaimsMax, jobIdBytesMax, type Offset, queueHeaders } from "@varve/model";
+import { redriveMarkOf } from "@varve/record";
+import type { JobRecord } from "../queues/job-record.ts";
+import type { QueueContext, QueuePlace } from "../queues/queue-context.ts";
+
+export interface JobTrackerOptions {
+  readonly stateEpoch: number;
+  /** Resolves when all changes to the queue so far are stored. */
+  commit(): Promise<void>;
+  unload(reason: unknown): void;
+}
+
+/** After a full coordinator rejected claims, the leader reads no records for this long. */
+const blockedMs = 1_000;
+/** A problem outlasts the wait for the next attempt. */
+const problemMs = 30_000;
+const encoder = new TextEncoder();
+const noBytes = new Uint8Array(0);
+const digitOne = 0x31;
+
+export class JobTracker {
+  readonly #context: QueueContext;
+  readonly #place: QueuePlace;
+  readonly #options: JobTrackerOptions;
+  readonly #hash: (jobId: Uint8Array) => JobIdHash;
+  readonly #changes = new Map<number, JobChange>();
+  #rejection: { readonly reason: string; readonly atMs: number } | undefined;
+  #resets = 0;
+  #storedResets = 0;
+
+  constructor(context: QueueContext, place: QueuePlace, options: JobTrackerOptions) {
+    this.#context = context;
+    this.#place = place;
+    this.#options = options;
+    this.#hash = jobIdHasher(place.groupId);
+  }
+
+  /** Until when no records are to be read (monotonic). */
+  get blockedUntilMs(): number {
+    return this.#rejection === undefined ? 0 : this.#rejection.atMs + blockedMs;
+  }
+
+  get isBlocked(): boolean {
+    return this.#rejection !== undefined && this.#context.broker.clock.monotonicMs() < this.blockedUntilMs;
+  }
+
+  get problems(): QueueProblem[] {
+    const { groupId, partition } = this.#place;
+    if (this.#rejection === undefined || this.#context.broker.clock.monotonicMs() > this.#rejection.atMs + problemMs)
+      return [];
+    const where = `${partition.topicName}-${partition.id.partition}`;
+    return [
+      {
+        kind: "job-ids",
+        what: `queue ${groupId} reads no more jobs from ${where}, because ${this.#rejection.reason}`,
+        next: "let workers finish the jobs that have ids, purge them, or lower share.deduplication.window.ms",
+      },
+    ];
+  }
+
+  /** Call when the queue is reset. */
+  reset(): void {
+    this.#resets += 1;
+  }
+
+  /**
+   * Marks the jobs that have ids as tracked, or as duplicates. Without ids it returns `jobs` at once.
+   * @param jobs one for each record.
+   * @returns undefined if the records must be read again later.
+   * @throws {ClusterError} COORDINATOR_NOT_AVAILABLE
+   */
+  claim(records: readonly JobRecord[], jobs: NewJob[]): NewJob[] | Promise<NewJob[] | undefined> {
+    if (this.#context.broker.metadata.image.featureLevel < featureLevels.jobs) return jobs;
+    const claims: JobClaim[] = [];
+    for (let at = 0; at < records.length; at += 1) {
+      if (records[at]!.headers.length === 0) continue;
+      const claim = this.#claimOf(records[at]!, jobs[at]!);
+      if (typeof claim === "string") jobs[at] = { ...jobs[at]!, cause: claim };
+      else if (claim !== undefined) claims.push(claim);
+    }
+    return claims.length === 0 ? jobs : this.#judge(claims, jobs);
+  }
+
+  /** As `JobQueueObserver.finished`, for a tracked job. */
+  finished(offset: number, ending: JobEnding, last: LastDelivery | undefined): void {
+    const { deliveryCount = 0, cause = "" } = last ?? {};
+    const progress = this.#changes.get(offset)?.progress ?? noBytes;
+    this.#changes.set(offset, { offset: offset as Offset, ending, deliveryCount, cause, result: undefined, progress });
+  }
+
+  /** Call after an acknowledgement has changed a job. @param isUnfinished whether it still is. */
+  report(offset: Offset, { progress, result }: JobReport, isUnfinished: boolean): void {
+    if (this.#context.broker.metadata.image.featureLevel < featureLevels.jobs) return;
+    if (!isUnfinished && this.#changes.get(offset)?.ending === undefined) return;
+    const change = this.#changes.get(offset) ?? {
+      offset,
+      ending: undefined,
+      deliveryCount: 0,
+      cause: "",
+      result: undefined,
+      progress: noBytes,
+    };
+    // The copies keep a change from pinning the buffer of a whole request.
+    const kept: JobResult | undefined =
+      change.ending === "accepted" && result ? { ...result, bytes: new Uint8Array(result.bytes) } : undefined;
+    this.#changes.set(offset, {
+      ...change,
+      result: kept,
+      progress: progress ? new Uint8Array(progress) : change.progress,
+    });
+  }
+
+  takeChanges(): JobChange[] {
+    const changes = [...this.#changes.values()];
+    this.#changes.clear();
+    return changes;
+  }
+
+  /** @returns the cause for its dead letter if the record's id is malformed. */
+  #claimOf(record: JobRecord, job: NewJob): JobClaim | string | undefined {
+    const { groupId, partition } = this.#place;
+    const { offset, timestamp } = record;
+    let jobId: Uint8Array | undefined;
+    let keepsResult = false;
+    let isMarked = false;
+    for (const { key, value } of record.headers) {
+      if (key === queueHeaders.jobId) jobId = value ?? noBytes;
+      else if (key === queueHeaders.keepResult) keepsResult = value?.length === 1 && value[0] === digitOne;
+      else isMarked ||= key === queueHeaders.onlyGroup;
+    }
+    if (jobId === undefined && !keepsResult) return undefined;
+    if (jobId !== undefined && (jobId.length === 0 || jobId.length > jobIdBytesMax))
+      return `${queueHeaders.jobId} has ${jobId.length} bytes, not 1 to ${jobIdBytesMax}`;
+    // A job that only keeps its result gets an id that no producer can choose, since it is too long.
+    jobId ??= encoder.encode(`${partition.id.topicId} ${partition.id.partition} ${offset}`.padEnd(jobIdBytesMax + 1));
+    const { high, middle, low } = this.#hash(jobId);
+    const { cause, ending, expiresMs = 0 } = job;
+    const hasExpired = expiresMs > 0 && expiresMs <= this.#context.broker.clock.wallMs();
+    return {
+      offset: offset as Offset,
+      high,
+      middle,
+      low,
+      timestamp: Number.isSafeInteger(timestamp) ? timestamp : -1,
+      keepsResult,
+      isRedriven: isMarked && redriveMarkOf(record, partition.id.topicId)?.groupId === groupId,
+      isUndeliverable: cause !== undefined || ending !== undefined || hasExpired,
+    };
+  }
+
+  async #judge(claims: readonly JobClaim[], jobs: readonly NewJob[]): Promise<NewJob[] | undefined> {
+    const { broker, router } = this.#context;
+    const { groupId, partition, signal } = this.#place;
+    const { stateEpoch } = this.#options;
+    const resets = this.#resets;
+    // The coordinator forgets the claims above a reset when it stores that.
+    if (this.#storedResets < resets) await this.#options.commit();
+    this.#storedResets = resets;
+    const duplicates = new Set<number>();
+    try {
+      for (let at = 0; at < claims.length; at += jobClaimsMax) {
+        const request = { groupId, id: partition.id, stateEpoch, claims: claims.slice(at, at + jobClaimsMax) };
+        const send = router.toShard(router.shardOf(groupId), signal, (peer, within) => peer.claimJobs(request, within));
+        for (const offset of await send) duplicates.add(offset);
+      }
+    } catch (error) {
+      const { code, message } = failureOf(error);
+      if (code === "FENCED_STATE_EPOCH") this.#options.unload(error);
+      signal.throwIfAborted();
+      if (code !== "POLICY_VIOLATION") throw error;
+      this.#rejection = { reason: message, atMs: broker.clock.monotonicMs() };
+      return undefined;
+    }
+    signal.throwIfAborted();
+    this.#rejection = undefined;
+    if (this.#resets !== resets) return undefined;
+    let next = 0;
+    return jobs.map((job) => {
+      if (claims[next]?.offset !== job.offset) return job;
+      next += 1;
+      return duplicates.has(job.offset) ? { ...job, ending: "deduplicated" } : { ...job, isTracked: true };
+    });
+  }
+}

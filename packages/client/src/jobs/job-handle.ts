@@ -1,0 +1,204 @@
+// One job of a queue, as `varve.job` returns it.
+
+import type { AwaitedJob, JobDescription, JobLookup } from "@varve/api";
+import { ClusterError, jobIdBytesMax, type Offset, validateGroupId, validateTopicName } from "@varve/model";
+import { sleep } from "@varve/runtime";
+import { ignoreMissingGroup } from "../group-admin/queries.ts";
+import type { CallOptions } from "../options/call-options.ts";
+import type { DeadLetterOptions } from "../queue-admin/dead-letter-owner.ts";
+import {
+  type CancelOptions,
+  cancelJob,
+  discardJob,
+  type JobChange,
+  type JobTarget,
+  retryJob,
+} from "../queue-admin/job-actions.ts";
+import { isTransient } from "../routing/brokers.ts";
+import { knownTopic } from "../routing/leader-calls.ts";
+import type { JobLookups } from "./job-lookups.ts";
+import { isUnfinished, JobError, type JobPosition, type JobRef, type JobStatus, toStatus } from "./job-status.ts";
+import { decodeProgress } from "./job-values.ts";
+
+export interface ResultOptions<Result = unknown> extends CallOptions {
+  /** Then throws REQUEST_TIMED_OUT, and the job stays in the queue. Default: no limit. */
+  readonly timeoutMs?: number | undefined;
+  /** Gets the job's latest progress. It may skip values. If it throws, so does `result`. */
+  readonly onProgress?: ((progress: unknown) => void) | undefined;
+  /** Checks or converts the result, for example with a schema's `parse`. */
+  readonly parse?: ((result: unknown) => Result | Promise<Result>) | undefined;
+}
+
+/** The longest delay of a timer. */
+const timeoutMsMax = 2_147_483_647;
+const lookupBackoffMs = 500;
+
+/** Holds no resources, and sends nothing until a method is called. */
+export class JobHandle<Result = unknown> {
+  readonly group: string;
+  /** Undefined if the handle was made from a position alone. */
+  readonly jobId: string | undefined;
+  readonly #lookups: JobLookups;
+  readonly #position: JobPosition | undefined;
+
+  /** @throws {ClusterError} INVALID_GROUP_ID or INVALID_REQUEST */
+  constructor(lookups: JobLookups, group: string, ref: JobRef) {
+    if (typeof group !== "string") throw invalidRef("the first argument is not the name of a queue");
+    validateGroupId(group);
+    this.group = group;
+    this.#lookups = lookups;
+    [this.jobId, this.#position] = parseRef(ref);
+  }
+
+  /**
+   * Covers every send that was acknowledged before the call, with or without workers.
+   * @throws {ClusterError} GROUP_ID_NOT_FOUND for an id, if the queue reads no topic yet.
+   */
+  async status({ signal }: CallOptions = {}): Promise<JobStatus<Result>> {
+    return toStatus(await this.#lookups.describe(await this.#lookup(signal), signal)) as JobStatus<Result>;
+  }
+
+  /**
+   * Waits through retries and outages for what the handler returns. The job must have been sent with
+   * `keepResult`. A duplicate has the result of the job that ran in its place.
+   * @throws {JobError} for any other ending; {ClusterError} REQUEST_TIMED_OUT; the signal's reason.
+   */
+  async result(options: ResultOptions<Result> = {}): Promise<Result> {
+    const { context } = this.#lookups;
+    context.unknownOptions.check("result", options);
+    const { timeoutMs, onProgress, parse } = options;
+    if (timeoutMs !== undefined && !(typeof timeoutMs === "number" && timeoutMs >= 1 && timeoutMs <= timeoutMsMax))
+      throw new ClusterError("INVALID_CONFIG", `timeoutMs must be from 1 to ${timeoutMsMax}, not ${timeoutMs}`);
+    const timeout = new AbortController();
+    const expire = () =>
+      timeout.abort(new ClusterError("REQUEST_TIMED_OUT", `${this.#name} has not ended within ${timeoutMs} ms`));
+    const timer = timeoutMs === undefined ? undefined : context.ports.clock.setTimer(timeoutMs, expire);
+    try {
+      const signal = options.signal === undefined ? timeout.signal : AbortSignal.any([timeout.signal, options.signal]);
+      const job = await this.#ending(onProgress, signal);
+      const status = toStatus(job);
+      if (job.state !== "accepted" || !job.keepsResult || status.resultError !== undefined)
+        throw new JobError(this.#name, status);
+      return parse === undefined ? (status.result as Result) : await parse(status.result);
+    } finally {
+      timer?.cancel();
+    }
+  }
+
+  /** Ends an unfinished job without a dead letter, which frees its id. A running one needs `force`. */
+  async cancel(options: CancelOptions = {}): Promise<JobChange> {
+    return cancelJob(this.#lookups.context, this.group, await this.#target(options), options);
+  }
+
+  /** Makes a delayed job or one in backoff due now, or redrives a dead letter. */
+  async retry(options: DeadLetterOptions = {}): Promise<JobChange> {
+    return retryJob(this.#lookups.context, this.group, await this.#target(options), options);
+  }
+
+  /** Settles the job's dead letter without running it again. */
+  async discard(options: DeadLetterOptions = {}): Promise<JobChange> {
+    return discardJob(this.#lookups.context, this.group, await this.#target(options), options);
+  }
+
+  /** Where the job with this id is now. A dead letter outlasts that knowledge, and is then found by its id. */
+  async #target({ signal }: CallOptions): Promise<JobTarget> {
+    const { jobId } = this;
+    if (jobId === undefined) return this.#position!;
+    const status = await this.status({ signal }).catch(ignoreMissingGroup);
+    const isKnown = status !== undefined && status.state !== "unknown" && status.state !== "finished";
+    return (isKnown ? (status.duplicateOf ?? status.position) : undefined) ?? { jobId };
+  }
+
+  get #name(): string {
+    const position = this.#position;
+    const job =
+      this.jobId === undefined
+        ? `the job at ${position?.topic}-${position?.partition} offset ${position?.offset}`
+        : `job ${JSON.stringify(this.jobId)}`;
+    return `${job} of queue ${this.group}`;
+  }
+
+  async #ending(onProgress: ResultOptions["onProgress"], signal: AbortSignal): Promise<JobDescription> {
+    const lookup = await this.#patiently(() => this.#lookup(signal), signal);
+    const describe = (position: JobLookup["position"]) =>
+      this.#patiently(() => this.#lookups.describe({ ...lookup, position }, signal), signal);
+    let job = lookup.position === undefined ? await describe(undefined) : undefined;
+    let position = lookup.position ?? job?.position;
+    let seenMs = 0;
+    for (;;) {
+      if (job !== undefined && job.progressTimeMs > seenMs) {
+        seenMs = job.progressTimeMs;
+        onProgress?.(decodeProgress(job.progress));
+      }
+      if (job !== undefined && !isUnfinished(job) && job.original === undefined) return job;
+      position = job?.original ?? job?.position ?? position!;
+      const awaited: AwaitedJob = { position, jobId: lookup.jobId, seenProgressMs: onProgress && seenMs };
+      job = await this.#lookups.watcherOf(this.group).next(awaited, signal);
+      // Only the id leads to a redriven job, or from a forgotten duplicate to its original.
+      if (lookup.jobId !== "" && (job.state === "deadLettered" || job.state === "unknown")) {
+        const latest = await describe(position);
+        if (job.state === "deadLettered" || !isSame(latest.position, position)) job = latest;
+      }
+    }
+  }
+
+  /** Retries through outages, and until the queue exists. */
+  async #patiently<T>(attempt: () => Promise<T>, signal: AbortSignal): Promise<T> {
+    const { brokers, ports, waits } = this.#lookups.context;
+    const wait = waits.track(`the client is waiting for the result of a job of queue ${this.group}`);
+    for (;;) {
+      try {
+        return await attempt();
+      } catch (error) {
+        signal.throwIfAborted();
+        if (!(error instanceof ClusterError) || error.code === "UNKNOWN_TOPIC_OR_PARTITION") throw error;
+        const { code, message } = error;
+        if (code !== "GROUP_ID_NOT_FOUND" && !isTransient(error)) throw error;
+        wait.retrying({ code, message });
+      }
+      await sleep(ports.clock, lookupBackoffMs, AbortSignal.any([signal, brokers.signal]));
+    }
+  }
+
+  async #lookup(signal: AbortSignal | undefined): Promise<JobLookup> {
+    const { context } = this.#lookups;
+    const lookup = { groupId: this.group, jobId: this.jobId ?? "", position: undefined };
+    if (this.#position === undefined) return lookup;
+    const { topic, partition, offset } = this.#position;
+    const cached = context.metadata.get(topic);
+    const find = (within: AbortSignal) => knownTopic(context, { topic, partition }, within);
+    const { topicId } =
+      cached?.kind === "known" && partition in cached.partitions
+        ? cached
+        : await context.brokers.retry(`looking up topic ${topic}`, find, signal);
+    return { ...lookup, position: { id: { topicId, partition }, offset, topicName: topic } };
+  }
+}
+
+function isSame(one: JobLookup["position"], other: JobLookup["position"]): boolean {
+  return (
+    one?.offset === other?.offset && one?.id.partition === other?.id.partition && one?.id.topicId === other?.id.topicId
+  );
+}
+
+function parseRef(ref: JobRef): [jobId: string | undefined, position: JobPosition | undefined] {
+  const given: Partial<Extract<JobRef, { topic: string }>> = typeof ref === "string" ? { jobId: ref } : (ref ?? {});
+  const { jobId, topic, partition, offset } = given;
+  if (jobId !== undefined) {
+    const bytes = typeof jobId === "string" ? new TextEncoder().encode(jobId).length : 0;
+    if (bytes < 1 || bytes > jobIdBytesMax) throw invalidRef(`a job id is a string of 1 to ${jobIdBytesMax} bytes`);
+  }
+  if (offset === undefined) {
+    if (jobId === undefined) throw invalidRef("this has neither a jobId nor an offset");
+    return [jobId, undefined];
+  }
+  const isIndex = (value: unknown): value is number => Number.isSafeInteger(value) && (value as number) >= 0;
+  if (typeof topic !== "string" || !isIndex(partition) || !isIndex(offset))
+    throw invalidRef("a position is a topic name, and a partition and an offset of 0 or more");
+  validateTopicName(topic);
+  return [jobId, { topic, partition, offset: offset as Offset }];
+}
+
+function invalidRef(problem: string): ClusterError {
+  return new ClusterError("INVALID_REQUEST", `job takes a queue, and a job id, a receipt or a position; ${problem}`);
+}

@@ -1,0 +1,63 @@
+// A client's lookups of single jobs. It runs a few at a time, and shares one watcher per queue.
+
+import type { JobDescription, JobLookup } from "@varve/api";
+import type { ClientContext } from "../client-context.ts";
+import { explainUnsupported } from "./job-status.ts";
+import { JobWatcher } from "./job-watcher.ts";
+
+/** Leaves most of a connection's streams to other calls. */
+const lookupsMax = 32;
+
+export class JobLookups {
+  readonly context: ClientContext;
+  readonly #watchers = new Map<string, JobWatcher>();
+  readonly #waiting = new Set<() => void>();
+  #running = 0;
+
+  constructor(context: ClientContext) {
+    this.context = context;
+  }
+
+  watcherOf(groupId: string): JobWatcher {
+    const watcher =
+      this.#watchers.get(groupId) ?? new JobWatcher(this.context, groupId, () => this.#watchers.delete(groupId));
+    this.#watchers.set(groupId, watcher);
+    return watcher;
+  }
+
+  /** @throws as `Brokers.lookUp`. */
+  async describe(lookup: JobLookup, signal: AbortSignal | undefined): Promise<JobDescription> {
+    await this.#takeTurn(signal);
+    try {
+      const what = `looking up a job of queue ${lookup.groupId}`;
+      return await this.context.brokers.lookUp(what, ({ jobs }, within) => jobs.describeJob(lookup, within), signal);
+    } catch (error) {
+      throw explainUnsupported(error);
+    } finally {
+      const [next] = this.#waiting;
+      if (next === undefined) this.#running -= 1;
+      else next();
+    }
+  }
+
+  async #takeTurn(signal: AbortSignal | undefined): Promise<void> {
+    signal?.throwIfAborted();
+    if (this.#running < lookupsMax) {
+      this.#running += 1;
+      return;
+    }
+    await new Promise<void>((resolve, reject) => {
+      const abort = () => {
+        this.#waiting.delete(start);
+        reject(signal?.reason);
+      };
+      const start = () => {
+        this.#waiting.delete(start);
+        signal?.removeEventListener("abort", abort);
+        resolve();
+      };
+      signal?.addEventListener("abort", abort, { once: true });
+      this.#waiting.add(start);
+    });
+  }
+}

@@ -1,0 +1,128 @@
+// What the SDK tells of one job, and the error of a job that has no result.
+
+import type { JobDescription, JobEnding, JobState } from "@varve/api";
+import { ClusterError, featureLevels, type Offset } from "@varve/model";
+import { decodeProgress, decodeResult, type StoredResult } from "./job-values.ts";
+
+export interface JobPosition {
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: Offset;
+}
+
+/** A job id, the receipt of a send, a position or a job. */
+export type JobRef =
+  | string
+  | { readonly jobId: string }
+  | {
+      readonly topic: string;
+      readonly partition: number;
+      readonly offset: number | undefined;
+      readonly jobId?: string | undefined;
+    };
+
+export interface JobStatus<Result = unknown> {
+  /**
+   * "finished": the job has left the queue, but had no id or ended too long ago to tell how.
+   * "unknown": the queue has no such job.
+   */
+  readonly state: JobState | JobEnding | "finished" | "unknown";
+  /** Whether the job has left the queue. */
+  readonly isFinished: boolean;
+  /** Undefined for an unknown id. */
+  readonly position: JobPosition | undefined;
+  readonly deliveryCount: number;
+  /** When a delayed job is due. */
+  readonly dueTimeMs: number | undefined;
+  /** This and `priority` are known while the job is unfinished. */
+  readonly expiryTimeMs: number | undefined;
+  readonly priority: number | undefined;
+  /** The last value that a handler passed to `job.progress`. */
+  readonly progress: unknown;
+  readonly endTimeMs: number | undefined;
+  /** Why the last delivery of a dead-lettered or dropped job failed. */
+  readonly error: string | undefined;
+  /** What the handler returned, if the job was sent with `keepResult`. */
+  readonly result: Result | undefined;
+  /** Why such a job has no result although it was accepted. */
+  readonly resultError: string | undefined;
+  /** The job that ran in place of a deduplicated one, while it is known. */
+  readonly duplicateOf: JobPosition | undefined;
+}
+
+const unfinishedStates: readonly string[] = ["ready", "locked", "delayed", "blocked", "dead", "unfinished"];
+
+export function isUnfinished({ state }: JobDescription): boolean {
+  return unfinishedStates.includes(state);
+}
+
+export function toStatus(job: JobDescription): JobStatus {
+  const { deliveryCount, dueTimeMs, expiryTimeMs, priority, endTimeMs } = job;
+  const stored: StoredResult = decodeResult(job.result);
+  return {
+    state: job.state === "unfinished" ? "ready" : job.state,
+    isFinished: !isUnfinished(job) && job.state !== "unknown",
+    position: toPosition(job.position),
+    deliveryCount,
+    dueTimeMs,
+    expiryTimeMs,
+    priority,
+    progress: decodeProgress(job.progress),
+    endTimeMs,
+    error: job.cause || undefined,
+    result: stored.value,
+    resultError: stored.problem,
+    duplicateOf: toPosition(job.original),
+  };
+}
+
+function toPosition(position: JobDescription["position"]): JobPosition | undefined {
+  return position && { topic: position.topicName, partition: position.id.partition, offset: position.offset };
+}
+
+/** A job has ended without a result, or is unknown. Waiting longer does not help. */
+export class JobError extends Error {
+  override readonly name = "JobError";
+  /** With "accepted", the job succeeded and only its result is missing. */
+  readonly state: JobStatus["state"];
+  readonly status: JobStatus;
+
+  /** @param subject as in `job "a" of queue mailer`. */
+  constructor(subject: string, status: JobStatus) {
+    super(`${subject} ${explain(status)}`);
+    this.state = status.state;
+    this.status = status;
+  }
+}
+
+function explain({ state, deliveryCount, error = "the cause is no longer kept", resultError }: JobStatus): string {
+  const attempts = `${deliveryCount} ${deliveryCount === 1 ? "delivery" : "deliveries"}`;
+  switch (state) {
+    case "accepted":
+      return `succeeded, but has no result: ${resultError ?? "it was sent without keepResult"}`;
+    case "deadLettered":
+      return `was dead-lettered after ${attempts}: ${error}`;
+    case "dropped":
+      return `failed and was dropped after ${attempts}: ${error}`;
+    case "expired":
+      return "has expired";
+    case "filtered":
+      return "was skipped by the queue's share.filter";
+    case "removed":
+      return "was removed by a purge or a reset, or with its record";
+    case "deduplicated":
+      return "was a duplicate, and the job that ran in its place ended too long ago";
+    case "finished":
+    case "unknown":
+      return "is not known: it was not sent to this queue, has neither jobId nor keepResult, or ended too long ago";
+    default:
+      return `was ${state}`;
+  }
+}
+
+/** An older broker only says that it lacks the method. */
+export function explainUnsupported(error: unknown): unknown {
+  if (!(error instanceof ClusterError) || error.code !== "UNSUPPORTED_VERSION") return error;
+  const message = `looking up a job needs brokers at feature level ${featureLevels.jobs}: ${error.message}`;
+  return new ClusterError(error.code, message, { cause: error });
+}

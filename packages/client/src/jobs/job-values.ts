@@ -1,0 +1,85 @@
+// Encodes and decodes the results and the progress of jobs.
+
+import type { JobAction, JobResult } from "@varve/api";
+import { ClusterError, jobProgressBytesMax, jobResultBytesMax, queueHeaders, toFailure } from "@varve/model";
+import type { ConsumerRecord } from "../consumer/consumer-record.ts";
+
+export interface StoredResult {
+  readonly value: unknown;
+  /** Why there is no value. */
+  readonly problem: string | undefined;
+}
+
+const encoder = new TextEncoder();
+const decoder = new TextDecoder();
+const problemLengthMax = 500;
+
+/** As for the broker, the last header counts. */
+export function keepsResult({ headers }: Pick<ConsumerRecord, "headers">): boolean {
+  const value =
+    headers.length === 0 ? undefined : headers.findLast(({ key }) => key === queueHeaders.keepResult)?.value;
+  return value?.length === 1 && decoder.decode(value) === "1";
+}
+
+export function acceptWith(value: unknown): JobAction {
+  return { kind: "accept", result: encodeResult(value) };
+}
+
+/** Never throws, because the job has succeeded: a value that cannot be stored becomes an "error" result. */
+function encodeResult(value: unknown): JobResult | undefined {
+  if (value === undefined) return undefined;
+  try {
+    const isBytes = value instanceof Uint8Array;
+    const bytes = isBytes ? value : toJson(value);
+    // The copy lets the handler reuse its buffer while the ack is on its way.
+    if (bytes.length <= jobResultBytesMax)
+      return isBytes ? { format: "bytes", bytes: new Uint8Array(bytes) } : { format: "json", bytes };
+    return noResult(`the handler returned ${bytes.length} bytes, and the limit is ${jobResultBytesMax}`);
+  } catch (error) {
+    return noResult(`the handler's return value cannot be written as JSON: ${toFailure(error).message}`);
+  }
+}
+
+export function decodeResult(result: JobResult | undefined): StoredResult {
+  if (result === undefined) return { value: undefined, problem: undefined };
+  if (result.format === "error") return { value: undefined, problem: decoder.decode(result.bytes) };
+  if (result.format === "bytes") return { value: new Uint8Array(result.bytes), problem: undefined };
+  try {
+    return { value: JSON.parse(decoder.decode(result.bytes)), problem: undefined };
+  } catch (error) {
+    return { value: undefined, problem: `the worker sent invalid JSON: ${toFailure(error).message}` };
+  }
+}
+
+/** @throws {ClusterError} INVALID_REQUEST */
+export function encodeProgress(value: unknown): Uint8Array {
+  try {
+    const bytes = toJson(value);
+    if (bytes.length <= jobProgressBytesMax) return bytes;
+    throw new RangeError(`it has ${bytes.length}`);
+  } catch (cause) {
+    const rule = `a job's progress must be a JSON value of at most ${jobProgressBytesMax} bytes`;
+    throw new ClusterError("INVALID_REQUEST", `${rule}: ${toFailure(cause).message}`, { cause });
+  }
+}
+
+/** What a worker of another client sent may not be JSON. It then stays text. */
+export function decodeProgress(bytes: Uint8Array): unknown {
+  if (bytes.length === 0) return undefined;
+  const text = decoder.decode(bytes);
+  try {
+    return JSON.parse(text);
+  } catch {
+    return text;
+  }
+}
+
+function toJson(value: unknown): Uint8Array {
+  const text: string | undefined = JSON.stringify(value);
+  if (text === undefined) throw new TypeError(`its type is ${typeof value}`);
+  return encoder.encode(text);
+}
+
+function noResult(problem: string): JobResult {
+  return { format: "error", bytes: encoder.encode(problem.slice(0, problemLengthMax)) };
+}

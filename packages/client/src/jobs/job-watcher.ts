@@ -1,0 +1,168 @@
+// Waits for the endings and the progress of one queue's jobs. All waits of a client share a few long
+// polls to the queue's coordinator.
+
+import type { AwaitedJob, AwaitJobsResponse, JobDescription } from "@varve/api";
+import { awaitedJobsMax, awaitJobsMsMax, ClusterError, type NodeId } from "@varve/model";
+import { Backoff, sleep } from "@varve/runtime";
+import type { ClientContext } from "../client-context.ts";
+import { withDeadline } from "../retries/deadline.ts";
+import type { Wait } from "../retries/wait-warnings.ts";
+import { isTransient } from "../routing/brokers.ts";
+import { explainUnsupported } from "./job-status.ts";
+
+interface Watch {
+  readonly job: AwaitedJob;
+  readonly resolve: (job: JobDescription) => void;
+  readonly reject: (error: unknown) => void;
+  poll: Poll | undefined;
+}
+
+interface Poll {
+  readonly watches: Set<Watch>;
+  readonly controller: AbortController;
+}
+
+/** With this many polls that have capacity left, new waits replace the smallest and take over its jobs. */
+const partialPollsMax = 4;
+/** After this much more than its wait, a poll is given up, since its broker may hang. */
+const overdueMs = 5_000;
+
+export class JobWatcher {
+  readonly #context: ClientContext;
+  readonly #groupId: string;
+  readonly #onIdle: () => void;
+  readonly #backoff: Backoff;
+  readonly #wait: Wait;
+  /** Those that no poll covers. */
+  readonly #pending = new Set<Watch>();
+  readonly #polls = new Set<Poll>();
+  #coordinatorId: NodeId | undefined;
+  #failures = 0;
+  #isScheduled = false;
+
+  constructor(context: ClientContext, groupId: string, onIdle: () => void) {
+    this.#context = context;
+    this.#groupId = groupId;
+    this.#onIdle = onIdle;
+    this.#backoff = new Backoff(context.ports.entropy, context.retryBackoffMs, context.retryBackoffMsMax);
+    this.#wait = context.waits.track(`the client is waiting for the result of a job of queue ${groupId}`);
+  }
+
+  /**
+   * Resolves when the job has ended or is unknown, or has new progress. Retries through outages.
+   * @throws {ClusterError} that a retry cannot fix; the signal's reason.
+   */
+  next(job: AwaitedJob, signal: AbortSignal): Promise<JobDescription> {
+    const { promise, resolve, reject } = Promise.withResolvers<JobDescription>();
+    const watch: Watch = { job, resolve, reject, poll: undefined };
+    const abort = () => {
+      reject(signal.reason);
+      this.#pending.delete(watch);
+      watch.poll?.watches.delete(watch);
+      if (watch.poll?.watches.size === 0) this.#end(watch.poll);
+    };
+    this.#pending.add(watch);
+    this.#schedule();
+    if (signal.aborted) abort();
+    signal.addEventListener("abort", abort);
+    return promise.finally(() => signal.removeEventListener("abort", abort));
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.#context.ports.clock.defer(() => this.#flush());
+  }
+
+  #flush(): void {
+    const partial = [...this.#polls].filter(({ watches }) => watches.size < awaitedJobsMax / 2);
+    if (this.#pending.size > 0 && partial.length >= partialPollsMax)
+      this.#end(partial.reduce((one, other) => (other.watches.size < one.watches.size ? other : one)));
+    // A denial fails a whole request, so each covers one topic.
+    for (const watches of Map.groupBy(this.#pending, ({ job }) => job.position.id.topicId).values()) {
+      while (watches.length > 0) void this.#run(watches.splice(0, awaitedJobsMax));
+    }
+    this.#pending.clear();
+    this.#isScheduled = false;
+    if (this.#polls.size === 0) this.#onIdle();
+  }
+
+  /** Makes the poll's remaining watches pending again. */
+  #end(poll: Poll): void {
+    if (!this.#polls.delete(poll)) return;
+    poll.controller.abort(new DOMException("the poll was replaced", "AbortError"));
+    for (const watch of poll.watches) {
+      watch.poll = undefined;
+      this.#pending.add(watch);
+    }
+    this.#schedule();
+  }
+
+  async #run(watches: readonly Watch[]): Promise<void> {
+    const poll: Poll = { watches: new Set(watches), controller: new AbortController() };
+    for (const watch of watches) watch.poll = poll;
+    this.#polls.add(poll);
+    const signal = AbortSignal.any([poll.controller.signal, this.#context.brokers.signal]);
+    try {
+      const { updates } = await this.#send(watches, signal);
+      signal.throwIfAborted();
+      for (const { index, job } of updates) {
+        const watch = watches[index];
+        if (watch !== undefined && poll.watches.delete(watch)) watch.resolve(job);
+      }
+    } catch (error) {
+      if (poll.controller.signal.aborted) return;
+      for (const { reject } of poll.watches) reject(explainUnsupported(error));
+      poll.watches.clear();
+    }
+    this.#end(poll);
+  }
+
+  /** Repeats the request until the coordinator has responded. */
+  async #send(watches: readonly Watch[], signal: AbortSignal): Promise<AwaitJobsResponse> {
+    const { brokers, ports } = this.#context;
+    const jobs = watches.map(({ job }) => job);
+    const request = { groupId: this.#groupId, jobs, maxWaitMs: awaitJobsMsMax };
+    const what = `waiting for jobs of queue ${this.#groupId}`;
+    for (;;) {
+      try {
+        const [nodeId, address] = await this.#findCoordinator(what, signal);
+        const response = await withDeadline(ports.clock, awaitJobsMsMax + overdueMs, what, signal, (within) =>
+          brokers.poll(address, awaitJobsMsMax, (connection) => connection.jobs.awaitJobs(request, within)),
+        );
+        if (response.coordinatorId !== nodeId)
+          throw new ClusterError("NOT_COORDINATOR", `broker ${nodeId} no longer coordinates the queue`);
+        this.#failures = 0;
+        if (response.isUnstarted) this.#wait.retrying(unstarted);
+        else this.#wait.end();
+        return response;
+      } catch (error) {
+        signal.throwIfAborted();
+        if (!isTransient(error)) throw error;
+        this.#coordinatorId = undefined;
+        this.#wait.retrying(error);
+      }
+      this.#failures += 1;
+      await sleep(ports.clock, this.#backoff.delayMs(this.#failures), signal);
+    }
+  }
+
+  async #findCoordinator(what: string, signal: AbortSignal): Promise<[NodeId, address: string]> {
+    const { brokers } = this.#context;
+    const request = { groupId: this.#groupId, jobs: [], maxWaitMs: 0 };
+    const nodeId =
+      this.#coordinatorId ??
+      (await brokers.lookUp(what, ({ jobs }, within) => jobs.awaitJobs(request, within), signal)).coordinatorId;
+    if (brokers.addressOf(nodeId) === undefined) await brokers.describeCluster(what, signal);
+    const address = brokers.addressOf(nodeId);
+    if (address === undefined)
+      throw new ClusterError("COORDINATOR_NOT_AVAILABLE", `the address of broker ${nodeId} is unknown`);
+    this.#coordinatorId = nodeId;
+    return [nodeId, address];
+  }
+}
+
+const unstarted = {
+  code: "GROUP_ID_NOT_FOUND",
+  message: "the queue has never read the job's topic; start a worker, or check the queue's name",
+};

@@ -1,0 +1,148 @@
+// Deletes and ends entries that no write mentions: those that have expired, and those that a reset, a
+// truncation or a purge has left behind. Each generator yields the records of one small step, which
+// its caller must apply before it continues.
+
+import type { PartitionKey } from "../coordinator/records.ts";
+import type { ShardState } from "../coordinator/state.ts";
+import { type Entry, entryBytes, ledgerBlockOf, ledgerBlockOffsets, readEntries } from "./entries.ts";
+import { LedgerEdit, type NoteKind } from "./ledger-edit.ts";
+import {
+  entryAt,
+  type LedgerBlock,
+  type LedgerGroup,
+  type LedgerPartition,
+  type LedgerRecord,
+} from "./ledger-state.ts";
+import { endingKeptMsMin, endingKeptMsWhenFull, sendTimeSlackMs } from "./limits.ts";
+import { type LedgerSettings, listedJobs, storedHead } from "./stored-queue.ts";
+
+export type Cleanup = Iterable<readonly LedgerRecord[]>;
+
+export interface Expiry extends LedgerSettings {
+  /** Every record that the group has not read was sent after about this time. */
+  readonly horizonMs: number;
+  readonly nowMs: number;
+  /** Keeps only what de-duplication needs. */
+  readonly isFull: boolean;
+}
+
+const nothing: readonly LedgerRecord[] = [];
+
+/** Deletes everything from `start` on. The leader claims those records again if it reads them. */
+export function* forgetFrom(state: ShardState, key: PartitionKey, start: number): Cleanup {
+  const partition = state.ledger.partition(key);
+  if (partition === undefined) return;
+  for (const block of blocksIn(partition, start, Number.POSITIVE_INFINITY))
+    yield editBlock(state, block, (edit, { offset }) => offset >= start && edit.delete(offset));
+  for (const offset of partition.progress.keys())
+    yield offset >= start ? [noteTombstone(partition, "progress", offset)] : nothing;
+}
+
+/** Ends the unfinished entries in [start, end) whose jobs the stored queue has dropped. */
+export function* endDropped(state: ShardState, key: PartitionKey, start: number, end: number, nowMs: number): Cleanup {
+  const partition = state.ledger.partition(key);
+  const head = storedHead(state, key);
+  if (partition === undefined || head === undefined || start >= end) return;
+  const isListed = listedJobs(state, key);
+  const isDropped = ({ offset, ending }: Entry) =>
+    ending === undefined && offset < head.readOffset && (offset < head.floor || !isListed(offset));
+  for (const block of blocksIn(partition, start, end)) {
+    if (block.unfinished === 0) continue;
+    yield editBlock(
+      state,
+      block,
+      (edit, entry) => isDropped(entry) && edit.put({ ...entry, ending: "removed", endedMs: nowMs }),
+    );
+  }
+}
+
+/** A block's finished entries go together, once no unread record can be a duplicate of any. */
+export function* expireEntries(state: ShardState, partition: LedgerPartition, expiry: Expiry): Cleanup {
+  const { windowMs, resultRetentionMs, horizonMs, nowMs, isFull } = expiry;
+  for (const block of partition.blocks.values()) {
+    const keptMs = isFull
+      ? endingKeptMsWhenFull
+      : Math.max(endingKeptMsMin, windowMs, block.keepsResults ? resultRetentionMs : 0);
+    const isExpired =
+      block.unfinished * entryBytes < block.bytes.length &&
+      block.lastEndedMs + keptMs <= nowMs &&
+      (windowMs === 0 || block.lastSentMs + windowMs + sendTimeSlackMs <= horizonMs);
+    yield isExpired ? editBlock(state, block, (edit, { offset, ending }) => ending && edit.delete(offset)) : nothing;
+  }
+}
+
+/** Deletes old results and causes, and the progress of finished jobs without an entry. */
+export function* expireNotes(state: ShardState, partition: LedgerPartition, expiry: Expiry): Cleanup {
+  const { resultRetentionMs, nowMs } = expiry;
+  for (const [offset, { timeMs }] of partition.outcome) {
+    if (timeMs + resultRetentionMs > nowMs) break;
+    yield [noteTombstone(partition, "outcome", offset)];
+  }
+  for (const [offset, { timeMs }] of partition.progress) {
+    if (timeMs + endingKeptMsWhenFull > nowMs) break;
+    const isKept = entryAt(partition, offset) !== undefined || listedJobs(state, partition.key)(offset);
+    yield isKept ? nothing : [noteTombstone(partition, "progress", offset)];
+  }
+}
+
+/** Deletes the oldest notes of the groups that have the most, until all notes fit into `bytesMax`. */
+export function* evictNotes({ ledger }: ShardState, bytesMax: number, onEvict: (groupId: string) => void): Cleanup {
+  while (ledger.noteBytes > bytesMax) {
+    const group = [...ledger.groups.values()].reduce((one, other) => (other.noteBytes > one.noteBytes ? other : one));
+    onEvict(group.groupId);
+    const groupBytesMax = Math.max(0.9 * group.noteBytes, group.noteBytes - (ledger.noteBytes - bytesMax));
+    const queues = noteQueues(group);
+    while (group.noteBytes > groupBytesMax && queues.length > 0) {
+      queues.sort((one, other) => other.timeMs - one.timeMs);
+      const oldest = queues.at(-1)!;
+      yield [noteTombstone(oldest.partition, oldest.kind, oldest.offset)];
+      if (!oldest.advance()) queues.pop();
+    }
+  }
+}
+
+/** A cursor at the oldest note of each kind and partition. */
+function noteQueues({ partitions }: LedgerGroup) {
+  const queues = [...partitions.values()].flatMap((partition) =>
+    (["outcome", "progress"] as const).map((kind) => {
+      const notes = partition[kind].entries();
+      const queue = {
+        partition,
+        kind,
+        offset: 0,
+        timeMs: 0,
+        advance(): boolean {
+          const { value } = notes.next();
+          if (value !== undefined) [queue.offset, { timeMs: queue.timeMs }] = value;
+          return value !== undefined;
+        },
+      };
+      return queue;
+    }),
+  );
+  return queues.filter((queue) => queue.advance());
+}
+
+function noteTombstone({ key }: LedgerPartition, kind: NoteKind, offset: number): LedgerRecord {
+  return { kind, key: { ...key, offset }, value: null };
+}
+
+function* blocksIn({ blocks }: LedgerPartition, start: number, end: number): Iterable<LedgerBlock> {
+  if ((end - start) / ledgerBlockOffsets < blocks.size) {
+    for (let index = ledgerBlockOf(start); index * ledgerBlockOffsets < end; index += 1)
+      if (blocks.has(index)) yield blocks.get(index)!;
+    return;
+  }
+  for (const block of blocks.values())
+    if (block.index >= ledgerBlockOf(start) && block.index * ledgerBlockOffsets < end) yield block;
+}
+
+function editBlock(
+  { ledger }: ShardState,
+  { partition, bytes, index }: LedgerBlock,
+  change: (edit: LedgerEdit, entry: Entry) => unknown,
+): LedgerRecord[] {
+  const edit = new LedgerEdit(ledger, partition.key);
+  for (const entry of readEntries(bytes, index)) change(edit, entry);
+  return edit.records();
+}

@@ -1,0 +1,129 @@
+// The ledger's decisions: which records are duplicates, and what a leader's write says of its jobs.
+
+import type { JobChange, JobClaim, JobClaims } from "@varve/api";
+import type { Offset } from "@varve/model";
+import type { Decision } from "../../shard/index.ts";
+import type { Note, PartitionKey, QueueRecord } from "../coordinator/records.ts";
+import type { ShardState } from "../coordinator/state.ts";
+import { type Entry, holdsId } from "./entries.ts";
+import { isSameId } from "./id-hash.ts";
+import { LedgerEdit } from "./ledger-edit.ts";
+import type { LedgerRecord } from "./ledger-state.ts";
+import { sendTimeSlackMs } from "./limits.ts";
+import type { SendTimes } from "./send-times.ts";
+import { liveRuns, settingsOf, storedHead } from "./stored-queue.ts";
+
+const encoder = new TextEncoder();
+
+/** @returns the offsets of the duplicates. */
+export function claimJobs(
+  state: ShardState,
+  { groupId, id, claims }: JobClaims,
+  times: SendTimes,
+  nowMs: number,
+): Decision<QueueRecord, Offset[]> {
+  const key = { groupId, ...id };
+  const { windowMs } = settingsOf(state, groupId);
+  const readOffset = storedHead(state, key)?.readOffset ?? 0;
+  const edit = new LedgerEdit(state.ledger, key);
+  /** This request's own jobs, by part of their hash. They are all unfinished. */
+  const claimed = new Map<number, Entry>();
+  const judge = (claim: JobClaim): Entry => {
+    const sentMs = times.sentMs(claim.offset, claim.timestamp, nowMs);
+    times.note(sentMs);
+    const runs = liveRuns(state, groupId, claim).map(({ entry }) => entry);
+    for (let slot = claim.low; claimed.has(slot); slot += 1)
+      if (isSameId(claimed.get(slot)!, claim)) runs.push(claimed.get(slot)!);
+    const original = claim.isRedriven ? undefined : findOriginal(runs, claim.timestamp, sentMs, windowMs, nowMs);
+    const entry = newEntry(claim, original?.sentMs ?? sentMs, original === undefined ? 0 : nowMs);
+    if (holdsId(entry) && !runs.some((run) => run.ending === undefined && holdsId(run))) {
+      let slot = claim.low;
+      while (claimed.has(slot)) slot += 1;
+      claimed.set(slot, entry);
+    }
+    return entry;
+  };
+  const duplicates: Offset[] = [];
+  for (const claim of claims) {
+    // The request was delayed, and the leader has moved on without its response.
+    if (claim.offset < readOffset) continue;
+    let entry = edit.stored(claim.offset);
+    const isRepeat =
+      entry !== undefined && isSameId(entry, claim) && (entry.ending ?? "deduplicated") === "deduplicated";
+    if (!isRepeat) {
+      if (entry !== undefined) edit.delete(claim.offset);
+      entry = judge(claim);
+      edit.put(entry);
+    }
+    if (entry?.ending === "deduplicated") duplicates.push(claim.offset);
+  }
+  return { records: edit.records(), response: duplicates };
+}
+
+/** A job that is unfinished, or else one that was sent within the window. */
+function findOriginal(
+  runs: readonly Entry[],
+  timestamp: number,
+  sentMs: number,
+  windowMs: number,
+  nowMs: number,
+): Entry | undefined {
+  const holders = runs.filter(holdsId);
+  // A timestamp that looks wrong may come from the same clock as that of a recent job, or from a long retry.
+  const isNear = (run: Entry) =>
+    Math.abs(run.sentMs - sentMs) < windowMs ||
+    (Math.abs(run.sentMs - timestamp) < windowMs && nowMs < run.endedMs + windowMs + sendTimeSlackMs);
+  return holders.find(({ ending }) => ending === undefined) ?? holders.find(isNear);
+}
+
+/** @param endedMs 0 unless the record is a duplicate. */
+function newEntry(claim: JobClaim, sentMs: number, endedMs: number): Entry {
+  const { offset, high, middle, low, keepsResult, isRedriven, isUndeliverable } = claim;
+  return {
+    offset,
+    high,
+    middle,
+    low,
+    sentMs,
+    ending: endedMs === 0 ? undefined : "deduplicated",
+    endedMs,
+    deliveryCount: 0,
+    keepsResult,
+    hasResult: false,
+    isRedriven,
+    isUndeliverable,
+  };
+}
+
+/**
+ * Never rejects a change, since its job must not run again.
+ * @param hasCapacity whether notes can be stored.
+ */
+export function changeJobs(
+  { ledger }: ShardState,
+  key: PartitionKey,
+  changes: readonly JobChange[],
+  hasCapacity: boolean,
+  nowMs: number,
+): LedgerRecord[] {
+  const edit = new LedgerEdit(ledger, key);
+  for (const { offset, ending, deliveryCount, cause, result, progress } of changes) {
+    // The copies keep a note from pinning the buffer of a whole request.
+    if (progress.length > 0 && hasCapacity) {
+      const timeMs = Math.max(nowMs, (edit.storedNote("progress", offset)?.timeMs ?? 0) + 1);
+      edit.putNote("progress", offset, { format: "json", timeMs, bytes: new Uint8Array(progress) });
+    }
+    const entry = edit.stored(offset);
+    if (ending === undefined || entry === undefined) continue;
+    const kept = ending === "accepted" && entry.keepsResult ? result : undefined;
+    edit.put({ ...entry, ending, endedMs: nowMs, deliveryCount, hasResult: kept !== undefined });
+    const note: Note | undefined = kept
+      ? { format: kept.format, timeMs: nowMs, bytes: new Uint8Array(kept.bytes) }
+      : cause === ""
+        ? undefined
+        : { format: "error", timeMs: nowMs, bytes: encoder.encode(cause) };
+    if (note !== undefined && hasCapacity) edit.putNote("outcome", offset, note);
+    else edit.deleteNote("outcome", offset);
+  }
+  return edit.records();
+}

@@ -1,0 +1,130 @@
+// Describes jobs from the ledger alone. The state of an unfinished job is known only to its leader.
+
+import type { JobDescription, JobIdHash, JobPosition, JobResult } from "@varve/api";
+import type { MetadataImage } from "@varve/metadata";
+import type { Offset } from "@varve/model";
+import type { PartitionKey } from "../coordinator/records.ts";
+import type { ShardState } from "../coordinator/state.ts";
+import { hashText } from "../partition/hash.ts";
+import { type Entry, holdsId } from "./entries.ts";
+import { hashJobId, isSameId } from "./id-hash.ts";
+import { entryAt, type Located } from "./ledger-state.ts";
+import { liveRuns, settingsOf, storedHead } from "./stored-queue.ts";
+
+const encoder = new TextEncoder();
+const decoder = new TextDecoder();
+const noBytes = new Uint8Array(0);
+
+export const unknownJob: JobDescription = {
+  state: "unknown",
+  position: undefined,
+  deliveryCount: 0,
+  dueTimeMs: undefined,
+  expiryTimeMs: undefined,
+  priority: undefined,
+  progress: noBytes,
+  progressTimeMs: 0,
+  endTimeMs: undefined,
+  cause: "",
+  keepsResult: false,
+  result: undefined,
+  original: undefined,
+};
+
+const deletedResult: JobResult = {
+  format: "error",
+  bytes: encoder.encode("it was deleted, after share.result.retention.ms or because the coordinator was full"),
+};
+
+/** Whether the queue has come to a position: "read" also if the job has no entry. */
+export type ReadState = "unstarted" | "unread" | "read";
+
+/** The hash under which a group keeps a job id. */
+export function jobIdHasher(groupId: string): (jobId: Uint8Array) => JobIdHash {
+  const seed = hashText(groupId);
+  return (jobId) => hashJobId(jobId, seed);
+}
+
+/** One group's ledger, for use within one turn of the event loop. */
+export class LedgerView {
+  readonly #state: ShardState;
+  readonly #groupId: string;
+  readonly #image: MetadataImage;
+  readonly #hash: (jobId: Uint8Array) => JobIdHash;
+  readonly #resultsSinceMs: number;
+  readonly #readOffsets = new Map<string, number | undefined>();
+
+  constructor(state: ShardState, groupId: string, image: MetadataImage, nowMs: number) {
+    this.#state = state;
+    this.#groupId = groupId;
+    this.#image = image;
+    this.#hash = jobIdHasher(groupId);
+    this.#resultsSinceMs = nowMs - settingsOf(state, groupId).resultRetentionMs;
+  }
+
+  readState({ id, offset }: JobPosition): ReadState {
+    const name = `${id.topicId} ${id.partition}`;
+    if (!this.#readOffsets.has(name))
+      this.#readOffsets.set(name, storedHead(this.#state, { groupId: this.#groupId, ...id })?.readOffset);
+    const readOffset = this.#readOffsets.get(name);
+    return readOffset === undefined ? "unstarted" : offset < readOffset ? "read" : "unread";
+  }
+
+  /**
+   * "unknown" without an entry, though perhaps with progress.
+   * @param jobId unless empty, an entry with another id does not count. The log was then truncated.
+   */
+  at(position: JobPosition, jobId: string): JobDescription {
+    const key = { groupId: this.#groupId, ...position.id };
+    const partition = this.readState(position) === "unstarted" ? undefined : this.#state.ledger.partition(key);
+    const entry = entryAt(partition, position.offset);
+    const progress = partition?.progress.get(position.offset);
+    const known = {
+      ...unknownJob,
+      position: this.#positionOf(key, position.offset),
+      progress: progress?.bytes ?? noBytes,
+      progressTimeMs: progress?.timeMs ?? 0,
+    };
+    if (entry === undefined || (jobId !== "" && !isSameId(entry, this.#hash(encoder.encode(jobId))))) return known;
+    const { ending, keepsResult } = entry;
+    if (ending === undefined) return { ...known, state: "unfinished", keepsResult };
+    const stored = partition?.outcome.get(position.offset);
+    const outcome = stored !== undefined && stored.timeMs > this.#resultsSinceMs ? stored : undefined;
+    const original = ending === "deduplicated" ? this.#originalOf(entry) : undefined;
+    return {
+      ...known,
+      state: ending,
+      deliveryCount: entry.deliveryCount,
+      endTimeMs: entry.endedMs,
+      cause: ending === "accepted" || outcome === undefined ? "" : decoder.decode(outcome.bytes),
+      keepsResult,
+      result: !entry.hasResult ? undefined : outcome ? { format: outcome.format, bytes: outcome.bytes } : deletedResult,
+      original: original && this.#positionOf(original.partition.key, original.entry.offset),
+    };
+  }
+
+  /** The latest job with this id that is no duplicate. */
+  owner(jobId: string): { readonly position: JobPosition; readonly isRedriven: boolean } | undefined {
+    const run = latest(liveRuns(this.#state, this.#groupId, this.#hash(encoder.encode(jobId))));
+    return run && { position: this.#positionOf(run.partition.key, run.entry.offset), isRedriven: run.entry.isRedriven };
+  }
+
+  #originalOf(duplicate: Entry): Located | undefined {
+    const runs = liveRuns(this.#state, this.#groupId, duplicate);
+    return latest(runs.filter(({ entry }) => entry.sentMs === duplicate.sentMs));
+  }
+
+  #positionOf({ topicId, partition }: PartitionKey, offset: number): JobPosition {
+    const topicName = this.#image.topics.get(topicId)?.name ?? "";
+    return { id: { topicId, partition }, offset: offset as Offset, topicName };
+  }
+}
+
+/** An id passes on when its job has ended, or to a redriven job. */
+function latest(runs: readonly Located[]): Located | undefined {
+  const rank = ({ entry }: Located) =>
+    entry.ending !== undefined ? 0 : !holdsId(entry) ? 1 : entry.isRedriven ? 3 : 2;
+  const compare = (one: Located, other: Located) =>
+    rank(one) - rank(other) || one.entry.endedMs - other.entry.endedMs || one.entry.sentMs - other.entry.sentMs;
+  return runs.toSorted(compare).at(-1);
+}

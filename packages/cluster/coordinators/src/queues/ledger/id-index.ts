@@ -1,0 +1,77 @@
+// Finds entries by the hash of their id: a multimap in typed arrays, with linear probing. It consists
+// of 256 tables, so that resizing one is a short step.
+
+import type { JobIdHash } from "@varve/api";
+
+interface Table {
+  /** Pairs of a tag and a reference. The reference 0 marks a free pair. */
+  pairs: Int32Array;
+  size: number;
+}
+
+const capacityMin = 4;
+
+/** It keeps 40 bits of a hash, so the caller must compare the rest. References are positive int32. */
+export class IdIndex {
+  readonly #tables: Table[] = [];
+
+  find({ high, middle: tag }: JobIdHash): number[] {
+    const found: number[] = [];
+    const pairs = this.#tables[high >>> 24]?.pairs;
+    if (pairs === undefined) return found;
+    for (let at = home(pairs, tag); pairs[at + 1] !== 0; at = next(pairs, at))
+      if (pairs[at] === tag) found.push(pairs[at + 1]!);
+    return found;
+  }
+
+  /** @returns how many references had the same tag. */
+  add({ high, middle: tag }: JobIdHash, reference: number): number {
+    this.#tables[high >>> 24] ??= { pairs: new Int32Array(2 * capacityMin), size: 0 };
+    const table = this.#tables[high >>> 24]!;
+    table.size += 1;
+    if (table.size > 0.375 * table.pairs.length) resize(table, 2 * table.pairs.length);
+    return insert(table.pairs, tag, reference);
+  }
+
+  /** Does nothing if the reference is absent. */
+  delete({ high, middle: tag }: JobIdHash, reference: number): void {
+    const table = this.#tables[high >>> 24];
+    if (table === undefined) return;
+    const { pairs } = table;
+    let hole = home(pairs, tag);
+    for (; pairs[hole + 1] !== reference; hole = next(pairs, hole)) if (pairs[hole + 1] === 0) return;
+    // Moves back each later pair whose search passes the hole.
+    const mask = pairs.length - 1;
+    for (let at = next(pairs, hole); pairs[at + 1] !== 0; at = next(pairs, at)) {
+      if (((at - home(pairs, pairs[at]!)) & mask) < ((at - hole) & mask)) continue;
+      pairs.copyWithin(hole, at, at + 2);
+      hole = at;
+    }
+    pairs[hole + 1] = 0;
+    table.size -= 1;
+    if (pairs.length > 2 * capacityMin && table.size < pairs.length / 16) resize(table, pairs.length / 2);
+  }
+}
+
+function home(pairs: Int32Array, tag: number): number {
+  return (tag << 1) & (pairs.length - 1);
+}
+
+function next(pairs: Int32Array, at: number): number {
+  return (at + 2) & (pairs.length - 1);
+}
+
+function insert(pairs: Int32Array, tag: number, reference: number): number {
+  let others = 0;
+  let at = home(pairs, tag);
+  for (; pairs[at + 1] !== 0; at = next(pairs, at)) if (pairs[at] === tag) others += 1;
+  pairs[at] = tag;
+  pairs[at + 1] = reference;
+  return others;
+}
+
+function resize(table: Table, length: number): void {
+  const { pairs } = table;
+  table.pairs = new Int32Array(length);
+  for (let at = 0; at < pairs.length; at += 2) if (pairs[at + 1] !== 0) insert(table.pairs, pairs[at]!, pairs[at + 1]!);
+}

@@ -1,0 +1,145 @@
+// The queue coordinator's part in jobs with ids, for one shard: it judges claims, stores endings with
+// the writes that cause them, and tells waiting requests of changes.
+
+import type { JobClaims, JobPosition, QueueStateWrite } from "@varve/api";
+import { type Offset, partitionKey } from "@varve/model";
+import type { ReplicatedState } from "../../shard/index.ts";
+import { requireEpoch } from "../coordinator/decisions.ts";
+import type { PartitionKey, QueueRecord } from "../coordinator/records.ts";
+import type { ShardState } from "../coordinator/state.ts";
+import { type Head, headIndex } from "../partition/block-codec.ts";
+import { type Cleanup, endDropped, forgetFrom } from "./cleanup.ts";
+import { changeJobs, claimJobs } from "./decisions.ts";
+import { LedgerView } from "./descriptions.ts";
+import { ledgerBlockOf } from "./entries.ts";
+import { LedgerKeeper, type LedgerOptions } from "./ledger-keeper.ts";
+import { headOf, storedHead, storedPartition } from "./stored-queue.ts";
+
+export class JobLedger {
+  readonly #replicated: ReplicatedState<ShardState, QueueRecord>;
+  readonly #options: LedgerOptions;
+  readonly #keeper: LedgerKeeper;
+  /** By group, and then by partition and block. */
+  readonly #watchers = new Map<string, Map<string, Set<() => void>>>();
+
+  constructor(replicated: ReplicatedState<ShardState, QueueRecord>, options: LedgerOptions) {
+    this.#replicated = replicated;
+    this.#options = options;
+    this.#keeper = new LedgerKeeper(replicated, options);
+    replicated.signal.addEventListener("abort", () => {
+      for (const ofGroup of this.#watchers.values())
+        for (const watchers of ofGroup.values()) for (const wake of watchers) wake();
+    });
+  }
+
+  /** Approximate memory, including uncommitted changes; for monitoring. */
+  get usage(): { readonly entryBytes: number; readonly noteBytes: number } {
+    return this.#replicated.state.ledger;
+  }
+
+  /** By group, when results or endings were last deleted before their time. */
+  get evictedAtMs(): ReadonlyMap<string, number> {
+    return this.#keeper.evictedAtMs;
+  }
+
+  /** As `JobPeerApi.claimJobs`. */
+  claim(request: JobClaims): Promise<readonly Offset[]> {
+    const { groupId, id, stateEpoch } = request;
+    const nowMs = this.#nowMs;
+    let records: readonly QueueRecord[] = [];
+    const response = this.#replicated.execute((state) => {
+      requireEpoch(state, groupId, id, stateEpoch);
+      this.#keeper.requireCapacity(request, nowMs);
+      const decision = claimJobs(state, request, this.#keeper.timesOf({ groupId, ...id }), nowMs);
+      if (decision.response.length > 0) ({ records } = decision);
+      return decision;
+    });
+    this.#wake(records);
+    this.#keeper.changed();
+    return response;
+  }
+
+  /**
+   * Stores a leader's write together with its changes to jobs. Before it responds, the entries follow
+   * the new head. If that is interrupted, the leader loads the partition again, which completes it.
+   * @param store executes the write, with these records added.
+   */
+  write<T>(write: QueueStateWrite, store: (records: readonly QueueRecord[]) => Promise<T>): Promise<T> {
+    const isUsed = Boolean(write.changes?.length) || this.#replicated.state.ledger.groups.has(write.groupId);
+    return isUsed ? this.#write(write, store) : store([]);
+  }
+
+  async #write<T>(write: QueueStateWrite, store: (records: readonly QueueRecord[]) => Promise<T>): Promise<T> {
+    const { state } = this.#replicated;
+    const { groupId, id, stateEpoch, blocks, changes = [] } = write;
+    const key = { groupId, ...id };
+    const before = storedHead(state, key);
+    const records = changeJobs(state, key, changes, this.#keeper.hasNoteCapacity, this.#nowMs);
+    const stored = store(records);
+    this.#wake(records);
+    this.#keeper.changed();
+    const response = await stored;
+    const heads = blocks.flatMap(({ index, bytes }) => (index === headIndex ? (headOf(bytes) ?? []) : []));
+    if (before !== undefined && heads.length > 0) await this.#clean(key, stateEpoch, this.#follow(key, before, heads));
+    return response;
+  }
+
+  /** Call when a leader has begun a state epoch, and respond to it afterwards. */
+  async loaded(key: PartitionKey, stateEpoch: number): Promise<void> {
+    const { state } = this.#replicated;
+    if (state.ledger.partition(key) === undefined) return;
+    const readOffset = storedHead(state, key)?.readOffset ?? 0;
+    // The records of claims beyond the read position may have been truncated.
+    await this.#clean(key, stateEpoch, forgetFrom(state, key, readOffset));
+    await this.#clean(key, stateEpoch, endDropped(state, key, 0, readOffset, this.#nowMs));
+  }
+
+  /** Responds once everything that `query` saw is committed. */
+  read<T>(groupId: string, query: (view: LedgerView) => T): Promise<T> {
+    return this.#replicated.read((state) => query(new LedgerView(state, groupId, this.#options.image(), this.#nowMs)));
+  }
+
+  /**
+   * Calls `wake` when one of the jobs, or a neighbour, may have ended or made progress, and when the shard closes.
+   * @returns a function that stops that.
+   */
+  watch(groupId: string, positions: readonly JobPosition[], wake: () => void): () => void {
+    const ofGroup = this.#watchers.get(groupId) ?? new Map<string, Set<() => void>>();
+    const names = new Set(positions.map(({ id, offset }) => `${partitionKey(id)} ${ledgerBlockOf(offset)}`));
+    for (const name of names) ofGroup.set(name, (ofGroup.get(name) ?? new Set()).add(wake));
+    if (names.size > 0) this.#watchers.set(groupId, ofGroup);
+    return () => {
+      for (const name of names)
+        if (ofGroup.get(name)?.delete(wake) && ofGroup.get(name)?.size === 0) ofGroup.delete(name);
+      if (ofGroup.size === 0 && this.#watchers.get(groupId) === ofGroup) this.#watchers.delete(groupId);
+    };
+  }
+
+  get #nowMs(): number {
+    return Math.floor(this.#options.clock.wallMs());
+  }
+
+  /** @param heads those of one write, in order. A reset writes two. */
+  *#follow(key: PartitionKey, before: Head, heads: readonly Head[]): Cleanup {
+    const { state } = this.#replicated;
+    const lowest = Math.min(...heads.map(({ readOffset }) => readOffset));
+    const { floor, readOffset } = heads.at(-1)!;
+    if (lowest < before.readOffset) yield* forgetFrom(state, key, lowest);
+    yield* endDropped(state, key, before.floor, floor, this.#nowMs);
+    yield* endDropped(state, key, before.readOffset, readOffset, this.#nowMs);
+  }
+
+  #clean(key: PartitionKey, stateEpoch: number, cleanup: Cleanup): Promise<void> {
+    const isCurrent = () => storedPartition(this.#replicated.state, key)?.epochs?.stateEpoch === stateEpoch;
+    return this.#keeper.run(cleanup, isCurrent, (records) => this.#wake(records));
+  }
+
+  #wake(records: readonly QueueRecord[]): void {
+    if (this.#watchers.size === 0) return;
+    for (const { kind, key } of records) {
+      if (kind !== "entries" && kind !== "progress") continue;
+      const name = `${partitionKey(key)} ${kind === "entries" ? key.index : ledgerBlockOf(key.offset)}`;
+      for (const wake of this.#watchers.get(key.groupId)?.get(name) ?? []) wake();
+    }
+  }
+}

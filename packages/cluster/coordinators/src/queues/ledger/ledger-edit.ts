@@ -1,0 +1,62 @@
+// Collects changes to one partition's entries and notes, and turns them into records.
+
+import type { Note, PartitionKey } from "../coordinator/records.ts";
+import { type Entry, ledgerBlockOf, ledgerBlockOffsets, withChanges } from "./entries.ts";
+import { entryAt, type LedgerPartition, type LedgerRecord, type LedgerState, noEntries } from "./ledger-state.ts";
+
+export type NoteKind = "outcome" | "progress";
+
+export class LedgerEdit {
+  readonly #key: PartitionKey;
+  readonly #stored: LedgerPartition | undefined;
+  /** By block and slot. */
+  readonly #entries = new Map<number, Map<number, Entry | undefined>>();
+  readonly #notes: LedgerRecord[] = [];
+
+  constructor(ledger: LedgerState, key: PartitionKey) {
+    this.#key = key;
+    this.#stored = ledger.partition(key);
+  }
+
+  /** Without the changes. */
+  stored(offset: number): Entry | undefined {
+    return entryAt(this.#stored, offset);
+  }
+
+  storedNote(kind: NoteKind, offset: number): Note | undefined {
+    return this.#stored?.[kind].get(offset);
+  }
+
+  put(entry: Entry): void {
+    this.#set(entry.offset, entry);
+  }
+
+  /** Deletes the job's notes too. */
+  delete(offset: number): void {
+    this.#set(offset, undefined);
+    this.deleteNote("outcome", offset);
+    this.deleteNote("progress", offset);
+  }
+
+  putNote(kind: NoteKind, offset: number, note: Note): void {
+    this.#notes.push({ kind, key: { ...this.#key, offset }, value: note });
+  }
+
+  deleteNote(kind: NoteKind, offset: number): void {
+    if (this.#stored?.[kind].has(offset)) this.#notes.push({ kind, key: { ...this.#key, offset }, value: null });
+  }
+
+  records(): LedgerRecord[] {
+    const blocks = [...this.#entries].map(([index, changes]): LedgerRecord => {
+      const bytes = withChanges(this.#stored?.blocks.get(index)?.bytes ?? noEntries, changes);
+      return { kind: "entries", key: { ...this.#key, index }, value: bytes.length === 0 ? null : { bytes } };
+    });
+    return [...this.#notes, ...blocks];
+  }
+
+  #set(offset: number, entry: Entry | undefined): void {
+    const index = ledgerBlockOf(offset);
+    const changes = this.#entries.get(index) ?? new Map<number, Entry | undefined>();
+    this.#entries.set(index, changes.set(offset % ledgerBlockOffsets, entry));
+  }
+}

@@ -1,0 +1,230 @@
+// Keeps a shard's ledger within its limits: samples the ends of the logs that its queues read, deletes
+// what has expired, and decides when a leader must wait. Without entries it has no timer.
+
+import type { JobClaims, LogBounds } from "@varve/api";
+import type { MetadataImage } from "@varve/metadata";
+import { ClusterError, failureOf, type PartitionId, partitionKey } from "@varve/model";
+import { type Clock, type Timer, TimeSlicer } from "@varve/runtime";
+import type { ReplicatedState } from "../../shard/index.ts";
+import type { PartitionKey, QueueRecord } from "../coordinator/records.ts";
+import type { ShardState } from "../coordinator/state.ts";
+import { type Cleanup, type Expiry, evictNotes, expireEntries, expireNotes, forgetFrom } from "./cleanup.ts";
+import type { LedgerGroup } from "./ledger-state.ts";
+import { type LedgerLimits, ledgerBlocksPerStepMax, ledgerLimits } from "./limits.ts";
+import { SendTimes } from "./send-times.ts";
+import { isStarted, settingsOf, storedHead, storedPartition } from "./stored-queue.ts";
+
+export interface LedgerOptions {
+  readonly clock: Clock;
+  image(): MetadataImage;
+  /** Omits the partitions whose leaders do not respond. */
+  logBounds(ids: readonly PartitionId[]): Promise<readonly LogBounds[]>;
+  readonly ledgerLimits?: LedgerLimits | undefined;
+}
+
+const sweepIntervalMs = 5_000;
+/** The shares of a limit at which early deletion begins and ends. */
+const fullShare = 0.9;
+const relievedShare = 0.8;
+/** The partition that is furthest behind may exceed the limit, since entries expire only as it advances. */
+const laggardShare = 1.125;
+/** Between sweeps, notes may exceed their limit by this much. Further ones are dropped. */
+const noteBurstShare = 1.5;
+/** Of a rejected request, only the first records tell where its partition stands. */
+const rejectedRecordsNoted = 3;
+
+export class LedgerKeeper {
+  /** When results or endings of a group were last deleted early. */
+  readonly evictedAtMs: Map<string, number> = new Map();
+  readonly #replicated: ReplicatedState<ShardState, QueueRecord>;
+  readonly #options: LedgerOptions;
+  readonly #limits: LedgerLimits;
+  /** By group and `partitionKey`. */
+  readonly #times = new Map<string, Map<string, SendTimes>>();
+  #timer: Timer | undefined;
+  #isEvicting = false;
+
+  constructor(replicated: ReplicatedState<ShardState, QueueRecord>, options: LedgerOptions) {
+    this.#replicated = replicated;
+    this.#options = options;
+    this.#limits = options.ledgerLimits ?? ledgerLimits;
+    replicated.signal.addEventListener("abort", () => this.#timer?.cancel());
+    this.changed();
+  }
+
+  get hasNoteCapacity(): boolean {
+    return this.#replicated.state.ledger.noteBytes < noteBurstShare * this.#limits.noteBytesMax;
+  }
+
+  /** Call after the ledger has grown. */
+  changed(): void {
+    const { state, signal } = this.#replicated;
+    if (state.ledger.groups.size === 0 || signal.aborted) return;
+    if (state.ledger.noteBytes > this.#limits.noteBytesMax) this.#evictNotes().catch(failureOf);
+    this.#timer ??= this.#options.clock.setTimer(sweepIntervalMs, () => {
+      void this.#sweep()
+        .catch(failureOf)
+        .then(() => {
+          this.#timer = undefined;
+          this.changed();
+        });
+    });
+  }
+
+  timesOf(key: PartitionKey): SendTimes {
+    const ofGroup = this.#times.get(key.groupId) ?? new Map<string, SendTimes>();
+    const times = ofGroup.get(partitionKey(key)) ?? new SendTimes();
+    this.#times.set(key.groupId, ofGroup.set(partitionKey(key), times));
+    return times;
+  }
+
+  /** @throws {ClusterError} POLICY_VIOLATION */
+  requireCapacity({ groupId, id, claims }: JobClaims, nowMs: number): void {
+    const { ledger } = this.#replicated.state;
+    const { entryBytesMax, guaranteedBytes } = this.#limits;
+    if (ledger.entryBytes < entryBytesMax || (ledger.groups.get(groupId)?.entryBytes ?? 0) < guaranteedBytes) return;
+    const times = this.timesOf({ groupId, ...id });
+    for (const { offset, timestamp } of claims.slice(0, rejectedRecordsNoted))
+      times.note(times.sentMs(offset, timestamp, nowMs));
+    const { key } = this.#laggard(groupId, true);
+    const isLaggard = key === undefined || partitionKey(key) === partitionKey(id);
+    if (isLaggard && ledger.entryBytes < laggardShare * entryBytesMax) return;
+    const topicName = key && this.#options.image().topics.get(key.topicId)?.name;
+    const behind = isLaggard ? "" : `, and keeps them for the unread records of ${topicName}-${key.partition}`;
+    const largest = this.#largestFirst()[0]?.groupId === groupId ? "this queue" : "another queue";
+    const used = `${Math.round(ledger.entryBytes / 1_048_576)} MiB, mostly for ${largest}`;
+    throw new ClusterError("POLICY_VIOLATION", `its coordinator is full of job ids (${used})${behind}`);
+  }
+
+  /**
+   * Stores the records of each step, and resolves once they are committed.
+   * @param isWanted stops the cleanup when it turns false.
+   * @throws {ClusterError} as `ReplicatedState.accept`
+   */
+  async run(
+    cleanup: Cleanup,
+    isWanted: () => boolean,
+    onStored?: (records: readonly QueueRecord[]) => void,
+  ): Promise<void> {
+    const replicated = this.#replicated;
+    const slicer = new TimeSlicer(this.#options.clock);
+    let steps = 0;
+    if (!isWanted()) return;
+    for (const records of cleanup) {
+      if (records.length > 0) {
+        replicated.accept(records);
+        onStored?.(records);
+        steps += 1;
+        if (steps % ledgerBlocksPerStepMax === 0) await replicated.committed();
+      }
+      if (slicer.shouldYield) await slicer.yieldNow();
+      if (!isWanted()) break;
+    }
+    if (steps > 0) await replicated.committed();
+  }
+
+  async #sweep(): Promise<void> {
+    const { state } = this.#replicated;
+    const { ledger } = state;
+    await this.#sample();
+    for (const group of [...ledger.groups.values()]) {
+      const expiry = this.#expiryOf(group, false);
+      for (const partition of [...group.partitions.values()]) {
+        const { key } = partition;
+        // A leader that loads the partition cleans up by itself.
+        const isDeleted = () => storedPartition(state, key) === undefined;
+        await this.run(forgetFrom(state, key, 0), isDeleted);
+        await this.run(expireEntries(state, partition, expiry), () => isStarted(state, key));
+        await this.run(expireNotes(state, partition, expiry), () => isStarted(state, key));
+      }
+    }
+    if (ledger.entryBytes > fullShare * this.#limits.entryBytesMax) await this.#relieve();
+    for (const groupId of this.#times.keys()) if (!state.groups.has(groupId)) this.#times.delete(groupId);
+    for (const groupId of this.evictedAtMs.keys()) if (!state.groups.has(groupId)) this.evictedAtMs.delete(groupId);
+  }
+
+  /** Deletes what de-duplication no longer needs. The partitions take turns, so the oldest entries go first. */
+  async #relieve(): Promise<void> {
+    const { state } = this.#replicated;
+    const isFull = () => state.ledger.entryBytes > relievedShare * this.#limits.entryBytesMax;
+    for (const group of this.#largestFirst()) {
+      const expiry = this.#expiryOf(group, true);
+      const cleanups = [...group.partitions.values()].map((partition) => expireEntries(state, partition, expiry));
+      await this.run(inTurns(cleanups), isFull, () => this.evictedAtMs.set(group.groupId, expiry.nowMs));
+    }
+  }
+
+  async #evictNotes(): Promise<void> {
+    if (this.#isEvicting) return;
+    this.#isEvicting = true;
+    const onEvict = (groupId: string) => this.evictedAtMs.set(groupId, this.#options.clock.wallMs());
+    try {
+      await this.run(evictNotes(this.#replicated.state, fullShare * this.#limits.noteBytesMax, onEvict), () => true);
+    } finally {
+      this.#isEvicting = false;
+    }
+  }
+
+  async #sample(): Promise<void> {
+    const { clock } = this.#options;
+    const { state } = this.#replicated;
+    const keys = [...state.ledger.groups.keys()].flatMap((groupId) => this.#partitionsOf(groupId));
+    const ids = new Map(
+      keys.map(({ topicId, partition }) => [partitionKey({ topicId, partition }), { topicId, partition }]),
+    );
+    const askedMs = Math.floor(clock.wallMs());
+    const found = await this.#options.logBounds([...ids.values()]);
+    const nowMs = Math.floor(clock.wallMs());
+    const bounds = new Map(found.map((each) => [partitionKey(each.id), each]));
+    for (const key of keys) {
+      const { highWatermark, logStart = 0 } = bounds.get(partitionKey(key)) ?? {};
+      if (highWatermark === undefined) continue;
+      // An empty log has nothing to read, wherever the group stands.
+      const endOffset = highWatermark <= logStart ? Math.min(highWatermark, this.#readOffset(key)) : highWatermark;
+      this.timesOf(key).sample(endOffset, askedMs, nowMs, this.#readOffset(key));
+    }
+  }
+
+  #expiryOf({ groupId }: LedgerGroup, isFull: boolean): Expiry {
+    const nowMs = this.#options.clock.wallMs();
+    const horizonMs = Math.min(nowMs, this.#laggard(groupId, isFull).horizonMs);
+    return { ...settingsOf(this.#replicated.state, groupId), horizonMs, nowMs, isFull };
+  }
+
+  /** The partition with the oldest unread records. */
+  #laggard(groupId: string, trustsTimestamps: boolean): { key: PartitionKey | undefined; horizonMs: number } {
+    const laggard = { key: undefined as PartitionKey | undefined, horizonMs: Number.POSITIVE_INFINITY };
+    for (const key of this.#partitionsOf(groupId)) {
+      const [times, readOffset] = [this.timesOf(key), this.#readOffset(key)];
+      const horizonMs = trustsTimestamps ? times.estimatedMs(readOffset) : times.appendedAfterMs(readOffset);
+      if (horizonMs < laggard.horizonMs) Object.assign(laggard, { key, horizonMs });
+    }
+    return laggard;
+  }
+
+  #readOffset(key: PartitionKey): number {
+    return storedHead(this.#replicated.state, key)?.readOffset ?? 0;
+  }
+
+  #partitionsOf(groupId: string): PartitionKey[] {
+    const { topics } = this.#options.image();
+    return [...(this.#replicated.state.groups.get(groupId)?.topics.keys() ?? [])].flatMap((topicId) =>
+      [...(topics.get(topicId)?.partitions.keys() ?? [])].map((partition) => ({ groupId, topicId, partition })),
+    );
+  }
+
+  #largestFirst(): LedgerGroup[] {
+    return [...this.#replicated.state.ledger.groups.values()].sort((one, other) => other.entryBytes - one.entryBytes);
+  }
+}
+
+function* inTurns(cleanups: readonly Cleanup[]): Cleanup {
+  const open = new Set(cleanups.map((cleanup) => cleanup[Symbol.iterator]()));
+  while (open.size > 0) {
+    for (const cleanup of open) {
+      const step = cleanup.next();
+      if (step.done) open.delete(cleanup);
+      else yield step.value;
+    }
+  }
+}

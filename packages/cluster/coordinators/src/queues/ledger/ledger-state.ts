@@ -1,0 +1,195 @@
+// The ledger of one shard, and how records change it: an entry for each job with an id, and notes with
+// the results, causes and progress of jobs.
+
+import type { JobIdHash } from "@varve/api";
+import { partitionKey } from "@varve/model";
+import type { Note, NoteKey, PartitionKey, QueueRecord } from "../coordinator/records.ts";
+import {
+  type Entry,
+  entryBytes,
+  findSlot,
+  holdsId,
+  isSameEntry,
+  ledgerBlockOf,
+  ledgerBlockOffsets,
+  readEntry,
+} from "./entries.ts";
+import { isSameId } from "./id-hash.ts";
+import { IdIndex } from "./id-index.ts";
+import { runsPerIdMax } from "./limits.ts";
+
+export type LedgerRecord = QueueRecord & { kind: "entries" | "outcome" | "progress" };
+
+export interface LedgerBlock {
+  readonly partition: LedgerPartition;
+  readonly index: number;
+  /** Its place in the list that the id index refers to. */
+  readonly number: number;
+  bytes: Uint8Array;
+  unfinished: number;
+  /** This and the next two cover the finished entries, and may still cover deleted ones. */
+  lastEndedMs: number;
+  /** Of those that hold their id. */
+  lastSentMs: number;
+  keepsResults: boolean;
+}
+
+export interface LedgerPartition {
+  readonly key: PartitionKey;
+  readonly group: LedgerGroup;
+  readonly blocks: Map<number, LedgerBlock>;
+  /** The result or the cause of a job, by offset. As with `progress`, the oldest comes first. */
+  readonly outcome: Map<number, Note>;
+  readonly progress: Map<number, Note>;
+}
+
+export interface LedgerGroup {
+  readonly groupId: string;
+  /** By `partitionKey`. */
+  readonly partitions: Map<string, LedgerPartition>;
+  entryBytes: number;
+  noteBytes: number;
+}
+
+export interface Located {
+  readonly partition: LedgerPartition;
+  readonly entry: Entry;
+}
+
+/** Approximate memory beside the stored bytes. */
+const overheadBytes = { entry: 16, block: 400, note: 300 };
+export const noEntries: Uint8Array = new Uint8Array(0);
+
+export class LedgerState {
+  readonly groups: Map<string, LedgerGroup> = new Map();
+  entryBytes = 0;
+  noteBytes = 0;
+  /** Omits duplicates. */
+  readonly #index = new IdIndex();
+  readonly #blocks: (LedgerBlock | undefined)[] = [undefined];
+  readonly #freeNumbers: number[] = [];
+
+  partition(key: PartitionKey): LedgerPartition | undefined {
+    return this.groups.get(key.groupId)?.partitions.get(partitionKey(key));
+  }
+
+  /** The jobs with this id, except duplicates. */
+  runsOf(groupId: string, id: JobIdHash): Located[] {
+    const runs: Located[] = [];
+    for (const reference of this.#index.find(id)) {
+      const run = this.#resolve(reference);
+      if (run.partition.key.groupId === groupId && isSameId(run.entry, id)) runs.push(run);
+    }
+    return runs;
+  }
+
+  replay(record: LedgerRecord): void {
+    const { groupId, topicId, partition: number } = record.key;
+    const name = partitionKey(record.key);
+    const group = this.groups.get(groupId) ?? { groupId, partitions: new Map(), entryBytes: 0, noteBytes: 0 };
+    const partition: LedgerPartition = group.partitions.get(name) ?? {
+      key: { groupId, topicId, partition: number },
+      group,
+      blocks: new Map(),
+      outcome: new Map(),
+      progress: new Map(),
+    };
+    if (record.kind === "entries") this.#setBlock(partition, record.key.index, record.value?.bytes ?? noEntries);
+    else this.#setNote(group, partition[record.kind], record.key, record.value);
+    if (partition.blocks.size + partition.outcome.size + partition.progress.size > 0)
+      group.partitions.set(name, partition);
+    else group.partitions.delete(name);
+    if (group.partitions.size > 0) this.groups.set(groupId, group);
+    else this.groups.delete(groupId);
+  }
+
+  #setNote(group: LedgerGroup, notes: Map<number, Note>, { offset }: NoteKey, note: Note | null): void {
+    const growth = noteCost(note) - noteCost(notes.get(offset));
+    group.noteBytes += growth;
+    this.noteBytes += growth;
+    notes.delete(offset);
+    if (note !== null) notes.set(offset, note);
+  }
+
+  #setBlock(partition: LedgerPartition, index: number, bytes: Uint8Array): void {
+    const block = partition.blocks.get(index) ?? this.#addBlock(partition, index);
+    const old = block.bytes;
+    const added: Entry[] = [];
+    for (let from = 0, to = 0; from < old.length || to < bytes.length; ) {
+      const slot = Math.min(old[from] ?? ledgerBlockOffsets, bytes[to] ?? ledgerBlockOffsets);
+      const [wasThere, isThere] = [old[from] === slot, bytes[to] === slot];
+      if (!(wasThere && isThere && isSameEntry(old, from, bytes, to))) {
+        if (wasThere) this.#forget(block, readEntry(old, from, index));
+        if (isThere) added.push(readEntry(bytes, to, index));
+      }
+      if (wasThere) from += entryBytes;
+      if (isThere) to += entryBytes;
+    }
+    block.bytes = bytes;
+    for (const entry of added) this.#learn(block, entry);
+    const growth = blockCost(bytes) - blockCost(old);
+    partition.group.entryBytes += growth;
+    this.entryBytes += growth;
+    if (bytes.length > 0) return;
+    partition.blocks.delete(index);
+    this.#blocks[block.number] = undefined;
+    this.#freeNumbers.push(block.number);
+  }
+
+  #addBlock(partition: LedgerPartition, index: number): LedgerBlock {
+    const number = this.#freeNumbers.pop() ?? this.#blocks.length;
+    const summary = { unfinished: 0, lastEndedMs: 0, lastSentMs: Number.NEGATIVE_INFINITY, keepsResults: false };
+    const block: LedgerBlock = { partition, index, number, bytes: noEntries, ...summary };
+    this.#blocks[number] = block;
+    partition.blocks.set(index, block);
+    return block;
+  }
+
+  #forget(block: LedgerBlock, entry: Entry): void {
+    if (entry.ending === undefined) block.unfinished -= 1;
+    this.#index.delete(entry, referenceTo(block, entry));
+  }
+
+  #learn(block: LedgerBlock, entry: Entry): void {
+    if (entry.ending === undefined) block.unfinished += 1;
+    else {
+      block.lastEndedMs = Math.max(block.lastEndedMs, entry.endedMs);
+      block.keepsResults ||= entry.keepsResult;
+      if (holdsId(entry)) block.lastSentMs = Math.max(block.lastSentMs, entry.sentMs);
+    }
+    if (entry.ending === "deduplicated" || this.#index.add(entry, referenceTo(block, entry)) < runsPerIdMax) return;
+    // An id that is used over and over must not slow down each search for it.
+    const runs = this.#index.find(entry).map((reference) => ({ reference, entry: this.#resolve(reference).entry }));
+    const least = runs.reduce((one, other) => (worthOf(other.entry) < worthOf(one.entry) ? other : one));
+    this.#index.delete(entry, least.reference);
+  }
+
+  #resolve(reference: number): Located {
+    const { partition, bytes, index } = this.#blocks[Math.floor(reference / ledgerBlockOffsets)]!;
+    return { partition, entry: readEntry(bytes, findSlot(bytes, reference % ledgerBlockOffsets), index) };
+  }
+}
+
+export function entryAt(partition: LedgerPartition | undefined, offset: number): Entry | undefined {
+  const block = partition?.blocks.get(ledgerBlockOf(offset));
+  const at = block === undefined ? -1 : findSlot(block.bytes, offset % ledgerBlockOffsets);
+  return at < 0 ? undefined : readEntry(block!.bytes, at, block!.index);
+}
+
+export function noteCost(note: Note | null | undefined): number {
+  return note ? overheadBytes.note + note.bytes.length : 0;
+}
+
+function blockCost({ length }: Uint8Array): number {
+  return length === 0 ? 0 : overheadBytes.block + length + (overheadBytes.entry * length) / entryBytes;
+}
+
+function referenceTo({ number }: LedgerBlock, { offset }: Entry): number {
+  return number * ledgerBlockOffsets + (offset % ledgerBlockOffsets);
+}
+
+/** Unfinished jobs count most, then those that hold their id, and among equals the latest. */
+function worthOf(entry: Entry): number {
+  const rank = !holdsId(entry) ? 0 : entry.ending === undefined ? 2 : 1;
+  return rank * 2 ** 48 + entry.sentMs;
+}

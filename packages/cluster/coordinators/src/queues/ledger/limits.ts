@@ -1,0 +1,28 @@
+// Bounds on what a shard keeps for jobs with ids.
+
+export interface LedgerLimits {
+  /** Memory for entries. Above it, leaders read no more records with ids. */
+  readonly entryBytesMax: number;
+  /** Memory that a queue may use even in a full shard. */
+  readonly guaranteedBytes: number;
+  /** Memory for results, causes and progress. Above it, the oldest are deleted early. */
+  readonly noteBytesMax: number;
+}
+
+export const ledgerLimits: LedgerLimits = {
+  entryBytesMax: 268_435_456,
+  guaranteedBytes: 65_536,
+  noteBytesMax: 134_217_728,
+};
+
+/** How far a record's timestamp may be from the time of its append, and still count as the time of its send. */
+export const sendTimeSlackMs = 120_000;
+/** An ending can be looked up for at least this long, or for the window or the result retention if that is longer. */
+export const endingKeptMsMin = 120_000;
+/** The same in a shard that is nearly full, whatever the settings. */
+export const endingKeptMsWhenFull = 10_000;
+/** Runs of one id that new records are compared with. */
+export const runsPerIdMax = 64;
+/** Changes in one state write, and the ledger blocks that they may touch. */
+export const jobChangesPerWriteMax = 5_000;
+export const ledgerBlocksPerStepMax = 256;

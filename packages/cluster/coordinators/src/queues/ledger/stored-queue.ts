@@ -1,0 +1,73 @@
+// What the ledger reads from the stored state of a group's queue partitions.
+
+import type { JobIdHash } from "@varve/api";
+import { failureOf, parseQueueConfig } from "@varve/model";
+import { configOf } from "../coordinator/decisions.ts";
+import type { PartitionKey } from "../coordinator/records.ts";
+import type { ShardState, StoredPartition } from "../coordinator/state.ts";
+import { decodeHead, decodeJobs, type Head, headIndex } from "../partition/block-codec.ts";
+import { blockOf } from "../partition/job-table.ts";
+import type { Located } from "./ledger-state.ts";
+
+export interface LedgerSettings {
+  readonly windowMs: number;
+  readonly resultRetentionMs: number;
+}
+
+/** Lets a waiting sender get a result even if the retention is 0. */
+const resultRetentionMsMin = 1_000;
+
+export function settingsOf(state: ShardState, groupId: string): LedgerSettings {
+  const settings = parseQueueConfig(configOf(state, groupId));
+  return {
+    windowMs: settings["share.deduplication.window.ms"],
+    resultRetentionMs: Math.max(resultRetentionMsMin, settings["share.result.retention.ms"]),
+  };
+}
+
+export function storedPartition({ groups }: ShardState, key: PartitionKey): StoredPartition | undefined {
+  return groups.get(key.groupId)?.topics.get(key.topicId)?.partitions.get(key.partition);
+}
+
+/** If not, the queue may have been deleted. Its entries are then void, and wait to be swept. */
+export function isStarted(state: ShardState, key: PartitionKey): boolean {
+  return storedPartition(state, key)?.blocks.has(headIndex) ?? false;
+}
+
+/** Undefined if the group has not started in the partition, or its head is unreadable. */
+export function storedHead(state: ShardState, key: PartitionKey): Head | undefined {
+  return headOf(storedPartition(state, key)?.blocks.get(headIndex));
+}
+
+export function headOf(bytes: Uint8Array | undefined): Head | undefined {
+  return bytes && readable(() => decodeHead({ index: headIndex, bytes }).head);
+}
+
+/** Returns a test of whether the stored state lists a job as unfinished. It keeps the last block that it decoded. */
+export function listedJobs(state: ShardState, key: PartitionKey): (offset: number) => boolean {
+  let last: { readonly index: number; readonly offsets: ReadonlySet<number> | undefined } | undefined;
+  return (offset) => {
+    const index = blockOf(offset) + 1;
+    if (last?.index !== index) {
+      const bytes = storedPartition(state, key)?.blocks.get(index);
+      const jobs = bytes === undefined ? [] : readable(() => decodeJobs({ index, bytes }));
+      last = { index, offsets: jobs && new Set(jobs.map(({ job }) => job.offset)) };
+    }
+    return last.offsets?.has(offset) ?? true;
+  };
+}
+
+/** As `LedgerState.runsOf`, without void entries. */
+export function liveRuns(state: ShardState, groupId: string, id: JobIdHash): Located[] {
+  return state.ledger.runsOf(groupId, id).filter(({ partition }) => isStarted(state, partition.key));
+}
+
+/** The partition's leader reports unreadable state. */
+function readable<T>(decode: () => T): T | undefined {
+  try {
+    return decode();
+  } catch (error) {
+    failureOf(error);
+    return undefined;
+  }
+}
