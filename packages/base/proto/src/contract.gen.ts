@@ -3001,6 +3001,32 @@ export interface CheckedTransaction {
   isOrphaned: boolean;
 }
 
+export interface JobChangeInput {
+  offset?: number | undefined;
+  /**
+   * Absent if only the progress changed.
+   */
+  ending?: string | undefined;
+  deliveryCount?: number | undefined;
+  cause?: string | undefined;
+  result?: JobResultInput | null | undefined;
+  progress?: Uint8Array | undefined;
+  _ending?: "ending" | undefined;
+}
+
+export interface JobChange {
+  offset: number;
+  /**
+   * Absent if only the progress changed.
+   */
+  ending?: string | undefined;
+  deliveryCount: number;
+  cause: string;
+  result: JobResult | null;
+  progress: Uint8Array;
+  _ending?: "ending" | undefined;
+}
+
 export interface ListShardQueuesRequestInput {
   /**
    * Of `__share_group_state`.
@@ -3180,6 +3206,10 @@ export interface QueueStateWriteInput {
    * Stored atomically. Limited only by the size of the message.
    */
   blocks?: readonly QueueStateBlockInput[] | undefined;
+  /**
+   * Stored with the blocks, from feature level 5.
+   */
+  changes?: readonly JobChangeInput[] | undefined;
 }
 
 export interface QueueStateWrite {
@@ -3191,6 +3221,10 @@ export interface QueueStateWrite {
    * Stored atomically. Limited only by the size of the message.
    */
   blocks: readonly QueueStateBlock[];
+  /**
+   * Stored with the blocks, from feature level 5.
+   */
+  changes: readonly JobChange[];
 }
 
 export interface QueueStatusRequestInput {
@@ -4500,6 +4534,382 @@ export interface TopicPartitions {
   partitions: readonly number[];
 }
 
+export interface ClaimJobsRequestInput {
+  groupId?: string | undefined;
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+  stateEpoch?: number | undefined;
+  /**
+   * Ascending. At most 2,000.
+   */
+  claims?: readonly JobClaimInput[] | undefined;
+}
+
+export interface ClaimJobsRequest {
+  groupId: string;
+  topicId: Uint8Array;
+  partition: number;
+  stateEpoch: number;
+  /**
+   * Ascending. At most 2,000.
+   */
+  claims: readonly JobClaim[];
+}
+
+export interface ClaimJobsResponseInput {
+  duplicates?: readonly number[] | undefined;
+}
+
+export interface ClaimJobsResponse {
+  duplicates: readonly number[];
+}
+
+export interface InspectJobsRequestInput {
+  groupId?: string | undefined;
+  /**
+   * At most 1,000.
+   */
+  partitions?: readonly InspectedPartitionInput[] | undefined;
+  /**
+   * If reading ahead stops early, the rest of the log is searched for this id.
+   */
+  jobId?: string | undefined;
+}
+
+export interface InspectJobsRequest {
+  groupId: string;
+  /**
+   * At most 1,000.
+   */
+  partitions: readonly InspectedPartition[];
+  /**
+   * If reading ahead stops early, the rest of the log is searched for this id.
+   */
+  jobId: string;
+}
+
+export interface InspectJobsResponseInput {
+  results?: readonly InspectedJobInput[] | undefined;
+}
+
+export interface InspectJobsResponse {
+  results: readonly InspectedJob[];
+}
+
+export interface InspectedJobInput {
+  error?: ErrorInput | null | undefined;
+  /**
+   * Absent unless the job is unfinished.
+   */
+  job?: JobSummaryInput | null | undefined;
+  /**
+   * Whether the queue has read as far as it was asked to.
+   */
+  isRead?: boolean | undefined;
+}
+
+export interface InspectedJob {
+  error: Error | null;
+  /**
+   * Absent unless the job is unfinished.
+   */
+  job: JobSummary | null;
+  /**
+   * Whether the queue has read as far as it was asked to.
+   */
+  isRead: boolean;
+}
+
+export interface InspectedPartitionInput {
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+  /**
+   * The job to read ahead to. Absent reads to the end of the log.
+   */
+  offset?: number | undefined;
+  _offset?: "offset" | undefined;
+}
+
+export interface InspectedPartition {
+  topicId: Uint8Array;
+  partition: number;
+  /**
+   * The job to read ahead to. Absent reads to the end of the log.
+   */
+  offset?: number | undefined;
+  _offset?: "offset" | undefined;
+}
+
+export interface JobClaimInput {
+  offset?: number | undefined;
+  /**
+   * The hash of the job id.
+   */
+  high?: number | undefined;
+  middle?: number | undefined;
+  low?: number | undefined;
+  timestamp?: number | undefined;
+  keepsResult?: boolean | undefined;
+  isRedriven?: boolean | undefined;
+  isUndeliverable?: boolean | undefined;
+}
+
+export interface JobClaim {
+  offset: number;
+  /**
+   * The hash of the job id.
+   */
+  high: number;
+  middle: number;
+  low: number;
+  timestamp: number;
+  keepsResult: boolean;
+  isRedriven: boolean;
+  isUndeliverable: boolean;
+}
+
+export interface AwaitJobsRequestInput {
+  groupId?: string | undefined;
+  /**
+   * At most 1,000. A job without an id is "unknown".
+   */
+  jobs?: readonly AwaitedJobInput[] | undefined;
+  /**
+   * The server waits at most 10 s.
+   */
+  maxWaitMs?: number | undefined;
+}
+
+export interface AwaitJobsRequest {
+  groupId: string;
+  /**
+   * At most 1,000. A job without an id is "unknown".
+   */
+  jobs: readonly AwaitedJob[];
+  /**
+   * The server waits at most 10 s.
+   */
+  maxWaitMs: number;
+}
+
+export interface AwaitJobsResponseInput {
+  /**
+   * The broker for the next request. Any other responds at once, without updates.
+   */
+  coordinatorId?: number | undefined;
+  /**
+   * Bounded in size, so more may be ready.
+   */
+  updates?: readonly JobUpdateInput[] | undefined;
+  /**
+   * The group has not started in the partition of some job.
+   */
+  isUnstarted?: boolean | undefined;
+}
+
+export interface AwaitJobsResponse {
+  /**
+   * The broker for the next request. Any other responds at once, without updates.
+   */
+  coordinatorId: number;
+  /**
+   * Bounded in size, so more may be ready.
+   */
+  updates: readonly JobUpdate[];
+  /**
+   * The group has not started in the partition of some job.
+   */
+  isUnstarted: boolean;
+}
+
+export interface AwaitedJobInput {
+  position?: JobPositionInput | null | undefined;
+  /**
+   * The `progress_time_ms` that the caller has seen. Absent if it wants no progress.
+   */
+  seenProgressMs?: number | undefined;
+  /**
+   * Unless it is empty, a job with another id is "unknown".
+   */
+  jobId?: string | undefined;
+  _seenProgressMs?: "seenProgressMs" | undefined;
+}
+
+export interface AwaitedJob {
+  position: JobPosition | null;
+  /**
+   * The `progress_time_ms` that the caller has seen. Absent if it wants no progress.
+   */
+  seenProgressMs?: number | undefined;
+  /**
+   * Unless it is empty, a job with another id is "unknown".
+   */
+  jobId: string;
+  _seenProgressMs?: "seenProgressMs" | undefined;
+}
+
+export interface DescribeJobRequestInput {
+  groupId?: string | undefined;
+  /**
+   * At least one of these two. With both, the id applies once the job has been redriven or its
+   * position has been forgotten.
+   */
+  jobId?: string | undefined;
+  position?: JobPositionInput | null | undefined;
+}
+
+export interface DescribeJobRequest {
+  groupId: string;
+  /**
+   * At least one of these two. With both, the id applies once the job has been redriven or its
+   * position has been forgotten.
+   */
+  jobId: string;
+  position: JobPosition | null;
+}
+
+export interface DescribeJobResponseInput {
+  job?: JobDescriptionInput | null | undefined;
+}
+
+export interface DescribeJobResponse {
+  job: JobDescription | null;
+}
+
+export interface JobDescriptionInput {
+  /**
+   * A state of `JobSummary`; an ending: "accepted", "deadLettered", "dropped", "cancelled", "purged",
+   * "expired", "deduplicated", "filtered" or "removed"; "finished" if the ending was not kept; or
+   * "unknown". AwaitJobs has "unfinished" in place of the states.
+   */
+  state?: string | undefined;
+  /**
+   * Absent for an unknown id.
+   */
+  position?: JobPositionInput | null | undefined;
+  deliveryCount?: number | undefined;
+  /**
+   * This and the next two are known while the job is unfinished.
+   */
+  dueTimeMs?: number | undefined;
+  expiryTimeMs?: number | undefined;
+  priority?: number | undefined;
+  /**
+   * JSON, or empty.
+   */
+  progress?: Uint8Array | undefined;
+  /**
+   * Rises with each report of progress.
+   */
+  progressTimeMs?: number | undefined;
+  endTimeMs?: number | undefined;
+  /**
+   * Why the last delivery of a dead-lettered or dropped job failed.
+   */
+  cause?: string | undefined;
+  /**
+   * The record has the header `varve.job.result`.
+   */
+  keepsResult?: boolean | undefined;
+  /**
+   * Absent if the handler returned nothing.
+   */
+  result?: JobResultInput | null | undefined;
+  /**
+   * The job that ran in place of a deduplicated one, while it is known.
+   */
+  original?: JobPositionInput | null | undefined;
+  _dueTimeMs?: "dueTimeMs" | undefined;
+  _expiryTimeMs?: "expiryTimeMs" | undefined;
+  _priority?: "priority" | undefined;
+  _endTimeMs?: "endTimeMs" | undefined;
+}
+
+export interface JobDescription {
+  /**
+   * A state of `JobSummary`; an ending: "accepted", "deadLettered", "dropped", "cancelled", "purged",
+   * "expired", "deduplicated", "filtered" or "removed"; "finished" if the ending was not kept; or
+   * "unknown". AwaitJobs has "unfinished" in place of the states.
+   */
+  state: string;
+  /**
+   * Absent for an unknown id.
+   */
+  position: JobPosition | null;
+  deliveryCount: number;
+  /**
+   * This and the next two are known while the job is unfinished.
+   */
+  dueTimeMs?: number | undefined;
+  expiryTimeMs?: number | undefined;
+  priority?: number | undefined;
+  /**
+   * JSON, or empty.
+   */
+  progress: Uint8Array;
+  /**
+   * Rises with each report of progress.
+   */
+  progressTimeMs: number;
+  endTimeMs?: number | undefined;
+  /**
+   * Why the last delivery of a dead-lettered or dropped job failed.
+   */
+  cause: string;
+  /**
+   * The record has the header `varve.job.result`.
+   */
+  keepsResult: boolean;
+  /**
+   * Absent if the handler returned nothing.
+   */
+  result: JobResult | null;
+  /**
+   * The job that ran in place of a deduplicated one, while it is known.
+   */
+  original: JobPosition | null;
+  _dueTimeMs?: "dueTimeMs" | undefined;
+  _expiryTimeMs?: "expiryTimeMs" | undefined;
+  _priority?: "priority" | undefined;
+  _endTimeMs?: "endTimeMs" | undefined;
+}
+
+export interface JobPositionInput {
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+  offset?: number | undefined;
+  /**
+   * Set by the broker, and ignored in requests.
+   */
+  topicName?: string | undefined;
+}
+
+export interface JobPosition {
+  topicId: Uint8Array;
+  partition: number;
+  offset: number;
+  /**
+   * Set by the broker, and ignored in requests.
+   */
+  topicName: string;
+}
+
+export interface JobUpdateInput {
+  /**
+   * In the request's `jobs`.
+   */
+  index?: number | undefined;
+  job?: JobDescriptionInput | null | undefined;
+}
+
+export interface JobUpdate {
+  /**
+   * In the request's `jobs`.
+   */
+  index: number;
+  job: JobDescription | null;
+}
+
 /**
  * The fields are those of `Acl` in security.proto. Together they identify the ACL.
  */
@@ -5357,6 +5767,14 @@ export interface AcknowledgementInput {
    * With RENEW, from feature level 5: the lock's new duration, up to 12 hours.
    */
   lockMs?: number | undefined;
+  /**
+   * From feature level 5, for a single job: its progress, as JSON of up to 4,096 bytes.
+   */
+  progress?: Uint8Array | undefined;
+  /**
+   * With ACCEPT of a single job. It is kept if the record has the header `varve.job.result`.
+   */
+  result?: JobResultInput | null | undefined;
   _deliveryCount?: "deliveryCount" | undefined;
   _delayMs?: "delayMs" | undefined;
   _lockMs?: "lockMs" | undefined;
@@ -5395,6 +5813,14 @@ export interface Acknowledgement {
    * With RENEW, from feature level 5: the lock's new duration, up to 12 hours.
    */
   lockMs?: number | undefined;
+  /**
+   * From feature level 5, for a single job: its progress, as JSON of up to 4,096 bytes.
+   */
+  progress: Uint8Array;
+  /**
+   * With ACCEPT of a single job. It is kept if the record has the header `varve.job.result`.
+   */
+  result: JobResult | null;
   _deliveryCount?: "deliveryCount" | undefined;
   _delayMs?: "delayMs" | undefined;
   _lockMs?: "lockMs" | undefined;
@@ -5794,6 +6220,28 @@ export type JobActionInput =
   | 5
 
 export type JobAction = typeof JobAction[keyof typeof JobAction]
+
+export interface JobResultInput {
+  /**
+   * "json", "bytes", or "error" for a text that says why there is no result.
+   */
+  format?: string | undefined;
+  /**
+   * At most 262,144 bytes.
+   */
+  content?: Uint8Array | undefined;
+}
+
+export interface JobResult {
+  /**
+   * "json", "bytes", or "error" for a text that says why there is no result.
+   */
+  format: string;
+  /**
+   * At most 262,144 bytes.
+   */
+  content: Uint8Array;
+}
 
 export interface JobSummaryInput {
   offset?: number | undefined;

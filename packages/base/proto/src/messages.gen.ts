@@ -22092,6 +22092,7 @@ return WriteQueueStateRequest;
 v1.QueueStateWrite = (function() {
 function QueueStateWrite(p) {
 this.blocks = [];
+this.changes = [];
 if (p)
 for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
 if (p[ks[i]] != null && ks[i] !== "__proto__")
@@ -22102,6 +22103,7 @@ QueueStateWrite.prototype.topicId = $util.newBuffer([]);
 QueueStateWrite.prototype.partition = 0;
 QueueStateWrite.prototype.stateEpoch = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
 QueueStateWrite.prototype.blocks = $util.emptyArray;
+QueueStateWrite.prototype.changes = $util.emptyArray;
 QueueStateWrite.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -22120,6 +22122,10 @@ w.uint32(32).int64(m.stateEpoch);
 if (m.blocks != null && m.blocks.length) {
 for (var i = 0; i < m.blocks.length; ++i)
 $root.varve.v1.QueueStateBlock.encode(m.blocks[i], w.uint32(42).fork(), q + 1).ldelim();
+}
+if (m.changes != null && m.changes.length) {
+for (var i = 0; i < m.changes.length; ++i)
+$root.varve.v1.JobChange.encode(m.changes[i], w.uint32(50).fork(), q + 1).ldelim();
 }
 return w;
 };
@@ -22158,6 +22164,12 @@ m.blocks = [];
 m.blocks.push($root.varve.v1.QueueStateBlock.decode(r, r.uint32(), undefined, n + 1));
 break;
 }
+case 6: {
+if (!(m.changes && m.changes.length))
+m.changes = [];
+m.changes.push($root.varve.v1.JobChange.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -22175,6 +22187,7 @@ throw Error("max depth exceeded");
 var d = {};
 if (o.arrays || o.defaults) {
 d.blocks = [];
+d.changes = [];
 }
 if (o.defaults) {
 d.groupId = "";
@@ -22215,9 +22228,153 @@ for (var j = 0; j < m.blocks.length; ++j) {
 d.blocks[j] = $root.varve.v1.QueueStateBlock.toObject(m.blocks[j], o, q + 1);
 }
 }
+if (m.changes && m.changes.length) {
+d.changes = [];
+for (var j = 0; j < m.changes.length; ++j) {
+d.changes[j] = $root.varve.v1.JobChange.toObject(m.changes[j], o, q + 1);
+}
+}
 return d;
 };
 return QueueStateWrite;
+})();
+v1.JobChange = (function() {
+function JobChange(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+JobChange.prototype.offset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+JobChange.prototype.ending = null;
+JobChange.prototype.deliveryCount = 0;
+JobChange.prototype.cause = "";
+JobChange.prototype.result = null;
+JobChange.prototype.progress = $util.newBuffer([]);
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(JobChange.prototype, "_ending", {
+get: $util.oneOfGetter($oneOfFields = ["ending"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+JobChange.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.offset != null && Object.hasOwnProperty.call(m, "offset"))
+w.uint32(8).int64(m.offset);
+if (m.ending != null && Object.hasOwnProperty.call(m, "ending"))
+w.uint32(18).string(m.ending);
+if (m.deliveryCount != null && Object.hasOwnProperty.call(m, "deliveryCount"))
+w.uint32(24).int32(m.deliveryCount);
+if (m.cause != null && Object.hasOwnProperty.call(m, "cause"))
+w.uint32(34).string(m.cause);
+if (m.result != null && Object.hasOwnProperty.call(m, "result"))
+$root.varve.v1.JobResult.encode(m.result, w.uint32(42).fork(), q + 1).ldelim();
+if (m.progress != null && Object.hasOwnProperty.call(m, "progress"))
+w.uint32(50).bytes(m.progress);
+return w;
+};
+JobChange.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.JobChange();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.offset = r.int64();
+break;
+}
+case 2: {
+m.ending = r.string();
+break;
+}
+case 3: {
+m.deliveryCount = r.int32();
+break;
+}
+case 4: {
+m.cause = r.string();
+break;
+}
+case 5: {
+m.result = $root.varve.v1.JobResult.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 6: {
+m.progress = r.bytes();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+JobChange.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.offset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.offset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.deliveryCount = 0;
+d.cause = "";
+d.result = null;
+if (o.bytes === String)
+d.progress = "";
+else {
+d.progress = [];
+if (o.bytes !== Array)
+d.progress = $util.newBuffer(d.progress);
+}
+}
+if (m.offset != null && Object.hasOwnProperty.call(m, "offset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.offset = typeof m.offset === "number" ? BigInt(m.offset) : $util.Long.fromBits(m.offset.low >>> 0, m.offset.high >>> 0, false).toBigInt();
+else if (typeof m.offset === "number")
+d.offset = o.longs === String ? String(m.offset) : m.offset;
+else
+d.offset = o.longs === String ? $util.Long.prototype.toString.call(m.offset) : o.longs === Number ? new $util.LongBits(m.offset.low >>> 0, m.offset.high >>> 0).toNumber() : m.offset;
+}
+if (m.ending != null && Object.hasOwnProperty.call(m, "ending")) {
+d.ending = m.ending;
+if (o.oneofs)
+d._ending = "ending";
+}
+if (m.deliveryCount != null && Object.hasOwnProperty.call(m, "deliveryCount")) {
+d.deliveryCount = m.deliveryCount;
+}
+if (m.cause != null && Object.hasOwnProperty.call(m, "cause")) {
+d.cause = m.cause;
+}
+if (m.result != null && Object.hasOwnProperty.call(m, "result")) {
+d.result = $root.varve.v1.JobResult.toObject(m.result, o, q + 1);
+}
+if (m.progress != null && Object.hasOwnProperty.call(m, "progress")) {
+d.progress = o.bytes === String ? $util.base64.encode(m.progress, 0, m.progress.length) : o.bytes === Array ? Array.prototype.slice.call(m.progress) : m.progress;
+}
+return d;
+};
+return JobChange;
 })();
 v1.WriteQueueStateResponse = (function() {
 function WriteQueueStateResponse(p) {
@@ -23943,6 +24100,8 @@ Acknowledgement.prototype.cause = "";
 Acknowledgement.prototype.stack = "";
 Acknowledgement.prototype.isLeaving = false;
 Acknowledgement.prototype.lockMs = null;
+Acknowledgement.prototype.progress = $util.newBuffer([]);
+Acknowledgement.prototype.result = null;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(Acknowledgement.prototype, "_deliveryCount", {
@@ -23988,6 +24147,10 @@ if (m.isLeaving != null && Object.hasOwnProperty.call(m, "isLeaving"))
 w.uint32(80).bool(m.isLeaving);
 if (m.lockMs != null && Object.hasOwnProperty.call(m, "lockMs"))
 w.uint32(88).int64(m.lockMs);
+if (m.progress != null && Object.hasOwnProperty.call(m, "progress"))
+w.uint32(98).bytes(m.progress);
+if (m.result != null && Object.hasOwnProperty.call(m, "result"))
+$root.varve.v1.JobResult.encode(m.result, w.uint32(106).fork(), q + 1).ldelim();
 return w;
 };
 Acknowledgement.decode = function decode(r, l, e, n) {
@@ -24047,6 +24210,14 @@ case 11: {
 m.lockMs = r.int64();
 break;
 }
+case 12: {
+m.progress = r.bytes();
+break;
+}
+case 13: {
+m.result = $root.varve.v1.JobResult.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -24085,6 +24256,14 @@ d.action = o.enums === String ? "JOB_ACTION_UNSPECIFIED" : 0;
 d.cause = "";
 d.stack = "";
 d.isLeaving = false;
+if (o.bytes === String)
+d.progress = "";
+else {
+d.progress = [];
+if (o.bytes !== Array)
+d.progress = $util.newBuffer(d.progress);
+}
+d.result = null;
 }
 if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
 d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
@@ -24145,9 +24324,93 @@ d.lockMs = o.longs === String ? $util.Long.prototype.toString.call(m.lockMs) : o
 if (o.oneofs)
 d._lockMs = "lockMs";
 }
+if (m.progress != null && Object.hasOwnProperty.call(m, "progress")) {
+d.progress = o.bytes === String ? $util.base64.encode(m.progress, 0, m.progress.length) : o.bytes === Array ? Array.prototype.slice.call(m.progress) : m.progress;
+}
+if (m.result != null && Object.hasOwnProperty.call(m, "result")) {
+d.result = $root.varve.v1.JobResult.toObject(m.result, o, q + 1);
+}
 return d;
 };
 return Acknowledgement;
+})();
+v1.JobResult = (function() {
+function JobResult(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+JobResult.prototype.format = "";
+JobResult.prototype.content = $util.newBuffer([]);
+JobResult.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.format != null && Object.hasOwnProperty.call(m, "format"))
+w.uint32(10).string(m.format);
+if (m.content != null && Object.hasOwnProperty.call(m, "content"))
+w.uint32(18).bytes(m.content);
+return w;
+};
+JobResult.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.JobResult();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.format = r.string();
+break;
+}
+case 2: {
+m.content = r.bytes();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+JobResult.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.format = "";
+if (o.bytes === String)
+d.content = "";
+else {
+d.content = [];
+if (o.bytes !== Array)
+d.content = $util.newBuffer(d.content);
+}
+}
+if (m.format != null && Object.hasOwnProperty.call(m, "format")) {
+d.format = m.format;
+}
+if (m.content != null && Object.hasOwnProperty.call(m, "content")) {
+d.content = o.bytes === String ? $util.base64.encode(m.content, 0, m.content.length) : o.bytes === Array ? Array.prototype.slice.call(m.content) : m.content;
+}
+return d;
+};
+return JobResult;
 })();
 v1.JobAction = (function() {
 var valuesById = {}, values = Object.create(valuesById);
@@ -31761,6 +32024,1573 @@ d.aborted = m.aborted;
 return d;
 };
 return AbortTransactionResponse;
+})();
+v1.ClaimJobsRequest = (function() {
+function ClaimJobsRequest(p) {
+this.claims = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ClaimJobsRequest.prototype.groupId = "";
+ClaimJobsRequest.prototype.topicId = $util.newBuffer([]);
+ClaimJobsRequest.prototype.partition = 0;
+ClaimJobsRequest.prototype.stateEpoch = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+ClaimJobsRequest.prototype.claims = $util.emptyArray;
+ClaimJobsRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
+w.uint32(10).string(m.groupId);
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(18).bytes(m.topicId);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(24).int32(m.partition);
+if (m.stateEpoch != null && Object.hasOwnProperty.call(m, "stateEpoch"))
+w.uint32(32).int64(m.stateEpoch);
+if (m.claims != null && m.claims.length) {
+for (var i = 0; i < m.claims.length; ++i)
+$root.varve.v1.JobClaim.encode(m.claims[i], w.uint32(42).fork(), q + 1).ldelim();
+}
+return w;
+};
+ClaimJobsRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ClaimJobsRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.groupId = r.string();
+break;
+}
+case 2: {
+m.topicId = r.bytes();
+break;
+}
+case 3: {
+m.partition = r.int32();
+break;
+}
+case 4: {
+m.stateEpoch = r.int64();
+break;
+}
+case 5: {
+if (!(m.claims && m.claims.length))
+m.claims = [];
+m.claims.push($root.varve.v1.JobClaim.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ClaimJobsRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.claims = [];
+}
+if (o.defaults) {
+d.groupId = "";
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.partition = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.stateEpoch = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.stateEpoch = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
+d.groupId = m.groupId;
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.stateEpoch != null && Object.hasOwnProperty.call(m, "stateEpoch")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.stateEpoch = typeof m.stateEpoch === "number" ? BigInt(m.stateEpoch) : $util.Long.fromBits(m.stateEpoch.low >>> 0, m.stateEpoch.high >>> 0, false).toBigInt();
+else if (typeof m.stateEpoch === "number")
+d.stateEpoch = o.longs === String ? String(m.stateEpoch) : m.stateEpoch;
+else
+d.stateEpoch = o.longs === String ? $util.Long.prototype.toString.call(m.stateEpoch) : o.longs === Number ? new $util.LongBits(m.stateEpoch.low >>> 0, m.stateEpoch.high >>> 0).toNumber() : m.stateEpoch;
+}
+if (m.claims && m.claims.length) {
+d.claims = [];
+for (var j = 0; j < m.claims.length; ++j) {
+d.claims[j] = $root.varve.v1.JobClaim.toObject(m.claims[j], o, q + 1);
+}
+}
+return d;
+};
+return ClaimJobsRequest;
+})();
+v1.JobClaim = (function() {
+function JobClaim(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+JobClaim.prototype.offset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+JobClaim.prototype.high = 0;
+JobClaim.prototype.middle = 0;
+JobClaim.prototype.low = 0;
+JobClaim.prototype.timestamp = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+JobClaim.prototype.keepsResult = false;
+JobClaim.prototype.isRedriven = false;
+JobClaim.prototype.isUndeliverable = false;
+JobClaim.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.offset != null && Object.hasOwnProperty.call(m, "offset"))
+w.uint32(8).int64(m.offset);
+if (m.high != null && Object.hasOwnProperty.call(m, "high"))
+w.uint32(21).sfixed32(m.high);
+if (m.middle != null && Object.hasOwnProperty.call(m, "middle"))
+w.uint32(29).sfixed32(m.middle);
+if (m.low != null && Object.hasOwnProperty.call(m, "low"))
+w.uint32(37).sfixed32(m.low);
+if (m.timestamp != null && Object.hasOwnProperty.call(m, "timestamp"))
+w.uint32(40).int64(m.timestamp);
+if (m.keepsResult != null && Object.hasOwnProperty.call(m, "keepsResult"))
+w.uint32(48).bool(m.keepsResult);
+if (m.isRedriven != null && Object.hasOwnProperty.call(m, "isRedriven"))
+w.uint32(56).bool(m.isRedriven);
+if (m.isUndeliverable != null && Object.hasOwnProperty.call(m, "isUndeliverable"))
+w.uint32(64).bool(m.isUndeliverable);
+return w;
+};
+JobClaim.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.JobClaim();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.offset = r.int64();
+break;
+}
+case 2: {
+m.high = r.sfixed32();
+break;
+}
+case 3: {
+m.middle = r.sfixed32();
+break;
+}
+case 4: {
+m.low = r.sfixed32();
+break;
+}
+case 5: {
+m.timestamp = r.int64();
+break;
+}
+case 6: {
+m.keepsResult = r.bool();
+break;
+}
+case 7: {
+m.isRedriven = r.bool();
+break;
+}
+case 8: {
+m.isUndeliverable = r.bool();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+JobClaim.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.offset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.offset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.high = 0;
+d.middle = 0;
+d.low = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.timestamp = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.timestamp = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.keepsResult = false;
+d.isRedriven = false;
+d.isUndeliverable = false;
+}
+if (m.offset != null && Object.hasOwnProperty.call(m, "offset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.offset = typeof m.offset === "number" ? BigInt(m.offset) : $util.Long.fromBits(m.offset.low >>> 0, m.offset.high >>> 0, false).toBigInt();
+else if (typeof m.offset === "number")
+d.offset = o.longs === String ? String(m.offset) : m.offset;
+else
+d.offset = o.longs === String ? $util.Long.prototype.toString.call(m.offset) : o.longs === Number ? new $util.LongBits(m.offset.low >>> 0, m.offset.high >>> 0).toNumber() : m.offset;
+}
+if (m.high != null && Object.hasOwnProperty.call(m, "high")) {
+d.high = m.high;
+}
+if (m.middle != null && Object.hasOwnProperty.call(m, "middle")) {
+d.middle = m.middle;
+}
+if (m.low != null && Object.hasOwnProperty.call(m, "low")) {
+d.low = m.low;
+}
+if (m.timestamp != null && Object.hasOwnProperty.call(m, "timestamp")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.timestamp = typeof m.timestamp === "number" ? BigInt(m.timestamp) : $util.Long.fromBits(m.timestamp.low >>> 0, m.timestamp.high >>> 0, false).toBigInt();
+else if (typeof m.timestamp === "number")
+d.timestamp = o.longs === String ? String(m.timestamp) : m.timestamp;
+else
+d.timestamp = o.longs === String ? $util.Long.prototype.toString.call(m.timestamp) : o.longs === Number ? new $util.LongBits(m.timestamp.low >>> 0, m.timestamp.high >>> 0).toNumber() : m.timestamp;
+}
+if (m.keepsResult != null && Object.hasOwnProperty.call(m, "keepsResult")) {
+d.keepsResult = m.keepsResult;
+}
+if (m.isRedriven != null && Object.hasOwnProperty.call(m, "isRedriven")) {
+d.isRedriven = m.isRedriven;
+}
+if (m.isUndeliverable != null && Object.hasOwnProperty.call(m, "isUndeliverable")) {
+d.isUndeliverable = m.isUndeliverable;
+}
+return d;
+};
+return JobClaim;
+})();
+v1.ClaimJobsResponse = (function() {
+function ClaimJobsResponse(p) {
+this.duplicates = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ClaimJobsResponse.prototype.duplicates = $util.emptyArray;
+ClaimJobsResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.duplicates != null && m.duplicates.length) {
+w.uint32(10).fork();
+for (var i = 0; i < m.duplicates.length; ++i)
+w.int64(m.duplicates[i]);
+w.ldelim();
+}
+return w;
+};
+ClaimJobsResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ClaimJobsResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.duplicates && m.duplicates.length))
+m.duplicates = [];
+if ((t & 7) === 2) {
+var c2 = r.uint32() + r.pos;
+while (r.pos < c2)
+m.duplicates.push(r.int64());
+} else
+m.duplicates.push(r.int64());
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ClaimJobsResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.duplicates = [];
+}
+if (m.duplicates && m.duplicates.length) {
+d.duplicates = [];
+for (var j = 0; j < m.duplicates.length; ++j) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.duplicates[j] = typeof m.duplicates[j] === "number" ? BigInt(m.duplicates[j]) : $util.Long.fromBits(m.duplicates[j].low >>> 0, m.duplicates[j].high >>> 0, false).toBigInt();
+else if (typeof m.duplicates[j] === "number")
+d.duplicates[j] = o.longs === String ? String(m.duplicates[j]) : m.duplicates[j];
+else
+d.duplicates[j] = o.longs === String ? $util.Long.prototype.toString.call(m.duplicates[j]) : o.longs === Number ? new $util.LongBits(m.duplicates[j].low >>> 0, m.duplicates[j].high >>> 0).toNumber() : m.duplicates[j];
+}
+}
+return d;
+};
+return ClaimJobsResponse;
+})();
+v1.InspectJobsRequest = (function() {
+function InspectJobsRequest(p) {
+this.partitions = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+InspectJobsRequest.prototype.groupId = "";
+InspectJobsRequest.prototype.partitions = $util.emptyArray;
+InspectJobsRequest.prototype.jobId = "";
+InspectJobsRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
+w.uint32(10).string(m.groupId);
+if (m.partitions != null && m.partitions.length) {
+for (var i = 0; i < m.partitions.length; ++i)
+$root.varve.v1.InspectedPartition.encode(m.partitions[i], w.uint32(18).fork(), q + 1).ldelim();
+}
+if (m.jobId != null && Object.hasOwnProperty.call(m, "jobId"))
+w.uint32(26).string(m.jobId);
+return w;
+};
+InspectJobsRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.InspectJobsRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.groupId = r.string();
+break;
+}
+case 2: {
+if (!(m.partitions && m.partitions.length))
+m.partitions = [];
+m.partitions.push($root.varve.v1.InspectedPartition.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 3: {
+m.jobId = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+InspectJobsRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.partitions = [];
+}
+if (o.defaults) {
+d.groupId = "";
+d.jobId = "";
+}
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
+d.groupId = m.groupId;
+}
+if (m.partitions && m.partitions.length) {
+d.partitions = [];
+for (var j = 0; j < m.partitions.length; ++j) {
+d.partitions[j] = $root.varve.v1.InspectedPartition.toObject(m.partitions[j], o, q + 1);
+}
+}
+if (m.jobId != null && Object.hasOwnProperty.call(m, "jobId")) {
+d.jobId = m.jobId;
+}
+return d;
+};
+return InspectJobsRequest;
+})();
+v1.InspectedPartition = (function() {
+function InspectedPartition(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+InspectedPartition.prototype.topicId = $util.newBuffer([]);
+InspectedPartition.prototype.partition = 0;
+InspectedPartition.prototype.offset = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(InspectedPartition.prototype, "_offset", {
+get: $util.oneOfGetter($oneOfFields = ["offset"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+InspectedPartition.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(10).bytes(m.topicId);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(16).int32(m.partition);
+if (m.offset != null && Object.hasOwnProperty.call(m, "offset"))
+w.uint32(24).int64(m.offset);
+return w;
+};
+InspectedPartition.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.InspectedPartition();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topicId = r.bytes();
+break;
+}
+case 2: {
+m.partition = r.int32();
+break;
+}
+case 3: {
+m.offset = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+InspectedPartition.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.partition = 0;
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.offset != null && Object.hasOwnProperty.call(m, "offset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.offset = typeof m.offset === "number" ? BigInt(m.offset) : $util.Long.fromBits(m.offset.low >>> 0, m.offset.high >>> 0, false).toBigInt();
+else if (typeof m.offset === "number")
+d.offset = o.longs === String ? String(m.offset) : m.offset;
+else
+d.offset = o.longs === String ? $util.Long.prototype.toString.call(m.offset) : o.longs === Number ? new $util.LongBits(m.offset.low >>> 0, m.offset.high >>> 0).toNumber() : m.offset;
+if (o.oneofs)
+d._offset = "offset";
+}
+return d;
+};
+return InspectedPartition;
+})();
+v1.InspectJobsResponse = (function() {
+function InspectJobsResponse(p) {
+this.results = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+InspectJobsResponse.prototype.results = $util.emptyArray;
+InspectJobsResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.results != null && m.results.length) {
+for (var i = 0; i < m.results.length; ++i)
+$root.varve.v1.InspectedJob.encode(m.results[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+InspectJobsResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.InspectJobsResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.results && m.results.length))
+m.results = [];
+m.results.push($root.varve.v1.InspectedJob.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+InspectJobsResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.results = [];
+}
+if (m.results && m.results.length) {
+d.results = [];
+for (var j = 0; j < m.results.length; ++j) {
+d.results[j] = $root.varve.v1.InspectedJob.toObject(m.results[j], o, q + 1);
+}
+}
+return d;
+};
+return InspectJobsResponse;
+})();
+v1.InspectedJob = (function() {
+function InspectedJob(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+InspectedJob.prototype.error = null;
+InspectedJob.prototype.job = null;
+InspectedJob.prototype.isRead = false;
+InspectedJob.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.error != null && Object.hasOwnProperty.call(m, "error"))
+$root.varve.v1.Error.encode(m.error, w.uint32(10).fork(), q + 1).ldelim();
+if (m.job != null && Object.hasOwnProperty.call(m, "job"))
+$root.varve.v1.JobSummary.encode(m.job, w.uint32(18).fork(), q + 1).ldelim();
+if (m.isRead != null && Object.hasOwnProperty.call(m, "isRead"))
+w.uint32(24).bool(m.isRead);
+return w;
+};
+InspectedJob.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.InspectedJob();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.error = $root.varve.v1.Error.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 2: {
+m.job = $root.varve.v1.JobSummary.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 3: {
+m.isRead = r.bool();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+InspectedJob.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.error = null;
+d.job = null;
+d.isRead = false;
+}
+if (m.error != null && Object.hasOwnProperty.call(m, "error")) {
+d.error = $root.varve.v1.Error.toObject(m.error, o, q + 1);
+}
+if (m.job != null && Object.hasOwnProperty.call(m, "job")) {
+d.job = $root.varve.v1.JobSummary.toObject(m.job, o, q + 1);
+}
+if (m.isRead != null && Object.hasOwnProperty.call(m, "isRead")) {
+d.isRead = m.isRead;
+}
+return d;
+};
+return InspectedJob;
+})();
+v1.JobPosition = (function() {
+function JobPosition(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+JobPosition.prototype.topicId = $util.newBuffer([]);
+JobPosition.prototype.partition = 0;
+JobPosition.prototype.offset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+JobPosition.prototype.topicName = "";
+JobPosition.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(10).bytes(m.topicId);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(16).int32(m.partition);
+if (m.offset != null && Object.hasOwnProperty.call(m, "offset"))
+w.uint32(24).int64(m.offset);
+if (m.topicName != null && Object.hasOwnProperty.call(m, "topicName"))
+w.uint32(34).string(m.topicName);
+return w;
+};
+JobPosition.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.JobPosition();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topicId = r.bytes();
+break;
+}
+case 2: {
+m.partition = r.int32();
+break;
+}
+case 3: {
+m.offset = r.int64();
+break;
+}
+case 4: {
+m.topicName = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+JobPosition.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.partition = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.offset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.offset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.topicName = "";
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.offset != null && Object.hasOwnProperty.call(m, "offset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.offset = typeof m.offset === "number" ? BigInt(m.offset) : $util.Long.fromBits(m.offset.low >>> 0, m.offset.high >>> 0, false).toBigInt();
+else if (typeof m.offset === "number")
+d.offset = o.longs === String ? String(m.offset) : m.offset;
+else
+d.offset = o.longs === String ? $util.Long.prototype.toString.call(m.offset) : o.longs === Number ? new $util.LongBits(m.offset.low >>> 0, m.offset.high >>> 0).toNumber() : m.offset;
+}
+if (m.topicName != null && Object.hasOwnProperty.call(m, "topicName")) {
+d.topicName = m.topicName;
+}
+return d;
+};
+return JobPosition;
+})();
+v1.DescribeJobRequest = (function() {
+function DescribeJobRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+DescribeJobRequest.prototype.groupId = "";
+DescribeJobRequest.prototype.jobId = "";
+DescribeJobRequest.prototype.position = null;
+DescribeJobRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
+w.uint32(10).string(m.groupId);
+if (m.jobId != null && Object.hasOwnProperty.call(m, "jobId"))
+w.uint32(18).string(m.jobId);
+if (m.position != null && Object.hasOwnProperty.call(m, "position"))
+$root.varve.v1.JobPosition.encode(m.position, w.uint32(26).fork(), q + 1).ldelim();
+return w;
+};
+DescribeJobRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeJobRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.groupId = r.string();
+break;
+}
+case 2: {
+m.jobId = r.string();
+break;
+}
+case 3: {
+m.position = $root.varve.v1.JobPosition.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+DescribeJobRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.groupId = "";
+d.jobId = "";
+d.position = null;
+}
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
+d.groupId = m.groupId;
+}
+if (m.jobId != null && Object.hasOwnProperty.call(m, "jobId")) {
+d.jobId = m.jobId;
+}
+if (m.position != null && Object.hasOwnProperty.call(m, "position")) {
+d.position = $root.varve.v1.JobPosition.toObject(m.position, o, q + 1);
+}
+return d;
+};
+return DescribeJobRequest;
+})();
+v1.DescribeJobResponse = (function() {
+function DescribeJobResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+DescribeJobResponse.prototype.job = null;
+DescribeJobResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.job != null && Object.hasOwnProperty.call(m, "job"))
+$root.varve.v1.JobDescription.encode(m.job, w.uint32(10).fork(), q + 1).ldelim();
+return w;
+};
+DescribeJobResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeJobResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.job = $root.varve.v1.JobDescription.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+DescribeJobResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.job = null;
+}
+if (m.job != null && Object.hasOwnProperty.call(m, "job")) {
+d.job = $root.varve.v1.JobDescription.toObject(m.job, o, q + 1);
+}
+return d;
+};
+return DescribeJobResponse;
+})();
+v1.JobDescription = (function() {
+function JobDescription(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+JobDescription.prototype.state = "";
+JobDescription.prototype.position = null;
+JobDescription.prototype.deliveryCount = 0;
+JobDescription.prototype.dueTimeMs = null;
+JobDescription.prototype.expiryTimeMs = null;
+JobDescription.prototype.priority = null;
+JobDescription.prototype.progress = $util.newBuffer([]);
+JobDescription.prototype.progressTimeMs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+JobDescription.prototype.endTimeMs = null;
+JobDescription.prototype.cause = "";
+JobDescription.prototype.keepsResult = false;
+JobDescription.prototype.result = null;
+JobDescription.prototype.original = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(JobDescription.prototype, "_dueTimeMs", {
+get: $util.oneOfGetter($oneOfFields = ["dueTimeMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(JobDescription.prototype, "_expiryTimeMs", {
+get: $util.oneOfGetter($oneOfFields = ["expiryTimeMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(JobDescription.prototype, "_priority", {
+get: $util.oneOfGetter($oneOfFields = ["priority"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(JobDescription.prototype, "_endTimeMs", {
+get: $util.oneOfGetter($oneOfFields = ["endTimeMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+JobDescription.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.state != null && Object.hasOwnProperty.call(m, "state"))
+w.uint32(10).string(m.state);
+if (m.position != null && Object.hasOwnProperty.call(m, "position"))
+$root.varve.v1.JobPosition.encode(m.position, w.uint32(18).fork(), q + 1).ldelim();
+if (m.deliveryCount != null && Object.hasOwnProperty.call(m, "deliveryCount"))
+w.uint32(24).int32(m.deliveryCount);
+if (m.dueTimeMs != null && Object.hasOwnProperty.call(m, "dueTimeMs"))
+w.uint32(32).int64(m.dueTimeMs);
+if (m.expiryTimeMs != null && Object.hasOwnProperty.call(m, "expiryTimeMs"))
+w.uint32(40).int64(m.expiryTimeMs);
+if (m.priority != null && Object.hasOwnProperty.call(m, "priority"))
+w.uint32(48).sint32(m.priority);
+if (m.progress != null && Object.hasOwnProperty.call(m, "progress"))
+w.uint32(58).bytes(m.progress);
+if (m.progressTimeMs != null && Object.hasOwnProperty.call(m, "progressTimeMs"))
+w.uint32(64).int64(m.progressTimeMs);
+if (m.endTimeMs != null && Object.hasOwnProperty.call(m, "endTimeMs"))
+w.uint32(72).int64(m.endTimeMs);
+if (m.cause != null && Object.hasOwnProperty.call(m, "cause"))
+w.uint32(82).string(m.cause);
+if (m.keepsResult != null && Object.hasOwnProperty.call(m, "keepsResult"))
+w.uint32(88).bool(m.keepsResult);
+if (m.result != null && Object.hasOwnProperty.call(m, "result"))
+$root.varve.v1.JobResult.encode(m.result, w.uint32(98).fork(), q + 1).ldelim();
+if (m.original != null && Object.hasOwnProperty.call(m, "original"))
+$root.varve.v1.JobPosition.encode(m.original, w.uint32(106).fork(), q + 1).ldelim();
+return w;
+};
+JobDescription.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.JobDescription();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.state = r.string();
+break;
+}
+case 2: {
+m.position = $root.varve.v1.JobPosition.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 3: {
+m.deliveryCount = r.int32();
+break;
+}
+case 4: {
+m.dueTimeMs = r.int64();
+break;
+}
+case 5: {
+m.expiryTimeMs = r.int64();
+break;
+}
+case 6: {
+m.priority = r.sint32();
+break;
+}
+case 7: {
+m.progress = r.bytes();
+break;
+}
+case 8: {
+m.progressTimeMs = r.int64();
+break;
+}
+case 9: {
+m.endTimeMs = r.int64();
+break;
+}
+case 10: {
+m.cause = r.string();
+break;
+}
+case 11: {
+m.keepsResult = r.bool();
+break;
+}
+case 12: {
+m.result = $root.varve.v1.JobResult.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 13: {
+m.original = $root.varve.v1.JobPosition.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+JobDescription.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.state = "";
+d.position = null;
+d.deliveryCount = 0;
+if (o.bytes === String)
+d.progress = "";
+else {
+d.progress = [];
+if (o.bytes !== Array)
+d.progress = $util.newBuffer(d.progress);
+}
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.progressTimeMs = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.progressTimeMs = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.cause = "";
+d.keepsResult = false;
+d.result = null;
+d.original = null;
+}
+if (m.state != null && Object.hasOwnProperty.call(m, "state")) {
+d.state = m.state;
+}
+if (m.position != null && Object.hasOwnProperty.call(m, "position")) {
+d.position = $root.varve.v1.JobPosition.toObject(m.position, o, q + 1);
+}
+if (m.deliveryCount != null && Object.hasOwnProperty.call(m, "deliveryCount")) {
+d.deliveryCount = m.deliveryCount;
+}
+if (m.dueTimeMs != null && Object.hasOwnProperty.call(m, "dueTimeMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.dueTimeMs = typeof m.dueTimeMs === "number" ? BigInt(m.dueTimeMs) : $util.Long.fromBits(m.dueTimeMs.low >>> 0, m.dueTimeMs.high >>> 0, false).toBigInt();
+else if (typeof m.dueTimeMs === "number")
+d.dueTimeMs = o.longs === String ? String(m.dueTimeMs) : m.dueTimeMs;
+else
+d.dueTimeMs = o.longs === String ? $util.Long.prototype.toString.call(m.dueTimeMs) : o.longs === Number ? new $util.LongBits(m.dueTimeMs.low >>> 0, m.dueTimeMs.high >>> 0).toNumber() : m.dueTimeMs;
+if (o.oneofs)
+d._dueTimeMs = "dueTimeMs";
+}
+if (m.expiryTimeMs != null && Object.hasOwnProperty.call(m, "expiryTimeMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.expiryTimeMs = typeof m.expiryTimeMs === "number" ? BigInt(m.expiryTimeMs) : $util.Long.fromBits(m.expiryTimeMs.low >>> 0, m.expiryTimeMs.high >>> 0, false).toBigInt();
+else if (typeof m.expiryTimeMs === "number")
+d.expiryTimeMs = o.longs === String ? String(m.expiryTimeMs) : m.expiryTimeMs;
+else
+d.expiryTimeMs = o.longs === String ? $util.Long.prototype.toString.call(m.expiryTimeMs) : o.longs === Number ? new $util.LongBits(m.expiryTimeMs.low >>> 0, m.expiryTimeMs.high >>> 0).toNumber() : m.expiryTimeMs;
+if (o.oneofs)
+d._expiryTimeMs = "expiryTimeMs";
+}
+if (m.priority != null && Object.hasOwnProperty.call(m, "priority")) {
+d.priority = m.priority;
+if (o.oneofs)
+d._priority = "priority";
+}
+if (m.progress != null && Object.hasOwnProperty.call(m, "progress")) {
+d.progress = o.bytes === String ? $util.base64.encode(m.progress, 0, m.progress.length) : o.bytes === Array ? Array.prototype.slice.call(m.progress) : m.progress;
+}
+if (m.progressTimeMs != null && Object.hasOwnProperty.call(m, "progressTimeMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.progressTimeMs = typeof m.progressTimeMs === "number" ? BigInt(m.progressTimeMs) : $util.Long.fromBits(m.progressTimeMs.low >>> 0, m.progressTimeMs.high >>> 0, false).toBigInt();
+else if (typeof m.progressTimeMs === "number")
+d.progressTimeMs = o.longs === String ? String(m.progressTimeMs) : m.progressTimeMs;
+else
+d.progressTimeMs = o.longs === String ? $util.Long.prototype.toString.call(m.progressTimeMs) : o.longs === Number ? new $util.LongBits(m.progressTimeMs.low >>> 0, m.progressTimeMs.high >>> 0).toNumber() : m.progressTimeMs;
+}
+if (m.endTimeMs != null && Object.hasOwnProperty.call(m, "endTimeMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.endTimeMs = typeof m.endTimeMs === "number" ? BigInt(m.endTimeMs) : $util.Long.fromBits(m.endTimeMs.low >>> 0, m.endTimeMs.high >>> 0, false).toBigInt();
+else if (typeof m.endTimeMs === "number")
+d.endTimeMs = o.longs === String ? String(m.endTimeMs) : m.endTimeMs;
+else
+d.endTimeMs = o.longs === String ? $util.Long.prototype.toString.call(m.endTimeMs) : o.longs === Number ? new $util.LongBits(m.endTimeMs.low >>> 0, m.endTimeMs.high >>> 0).toNumber() : m.endTimeMs;
+if (o.oneofs)
+d._endTimeMs = "endTimeMs";
+}
+if (m.cause != null && Object.hasOwnProperty.call(m, "cause")) {
+d.cause = m.cause;
+}
+if (m.keepsResult != null && Object.hasOwnProperty.call(m, "keepsResult")) {
+d.keepsResult = m.keepsResult;
+}
+if (m.result != null && Object.hasOwnProperty.call(m, "result")) {
+d.result = $root.varve.v1.JobResult.toObject(m.result, o, q + 1);
+}
+if (m.original != null && Object.hasOwnProperty.call(m, "original")) {
+d.original = $root.varve.v1.JobPosition.toObject(m.original, o, q + 1);
+}
+return d;
+};
+return JobDescription;
+})();
+v1.AwaitJobsRequest = (function() {
+function AwaitJobsRequest(p) {
+this.jobs = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+AwaitJobsRequest.prototype.groupId = "";
+AwaitJobsRequest.prototype.jobs = $util.emptyArray;
+AwaitJobsRequest.prototype.maxWaitMs = 0;
+AwaitJobsRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
+w.uint32(10).string(m.groupId);
+if (m.jobs != null && m.jobs.length) {
+for (var i = 0; i < m.jobs.length; ++i)
+$root.varve.v1.AwaitedJob.encode(m.jobs[i], w.uint32(18).fork(), q + 1).ldelim();
+}
+if (m.maxWaitMs != null && Object.hasOwnProperty.call(m, "maxWaitMs"))
+w.uint32(24).uint32(m.maxWaitMs);
+return w;
+};
+AwaitJobsRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AwaitJobsRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.groupId = r.string();
+break;
+}
+case 2: {
+if (!(m.jobs && m.jobs.length))
+m.jobs = [];
+m.jobs.push($root.varve.v1.AwaitedJob.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 3: {
+m.maxWaitMs = r.uint32();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+AwaitJobsRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.jobs = [];
+}
+if (o.defaults) {
+d.groupId = "";
+d.maxWaitMs = 0;
+}
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
+d.groupId = m.groupId;
+}
+if (m.jobs && m.jobs.length) {
+d.jobs = [];
+for (var j = 0; j < m.jobs.length; ++j) {
+d.jobs[j] = $root.varve.v1.AwaitedJob.toObject(m.jobs[j], o, q + 1);
+}
+}
+if (m.maxWaitMs != null && Object.hasOwnProperty.call(m, "maxWaitMs")) {
+d.maxWaitMs = m.maxWaitMs;
+}
+return d;
+};
+return AwaitJobsRequest;
+})();
+v1.AwaitedJob = (function() {
+function AwaitedJob(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+AwaitedJob.prototype.position = null;
+AwaitedJob.prototype.seenProgressMs = null;
+AwaitedJob.prototype.jobId = "";
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(AwaitedJob.prototype, "_seenProgressMs", {
+get: $util.oneOfGetter($oneOfFields = ["seenProgressMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+AwaitedJob.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.position != null && Object.hasOwnProperty.call(m, "position"))
+$root.varve.v1.JobPosition.encode(m.position, w.uint32(10).fork(), q + 1).ldelim();
+if (m.seenProgressMs != null && Object.hasOwnProperty.call(m, "seenProgressMs"))
+w.uint32(16).int64(m.seenProgressMs);
+if (m.jobId != null && Object.hasOwnProperty.call(m, "jobId"))
+w.uint32(26).string(m.jobId);
+return w;
+};
+AwaitedJob.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AwaitedJob();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.position = $root.varve.v1.JobPosition.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 2: {
+m.seenProgressMs = r.int64();
+break;
+}
+case 3: {
+m.jobId = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+AwaitedJob.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.position = null;
+d.jobId = "";
+}
+if (m.position != null && Object.hasOwnProperty.call(m, "position")) {
+d.position = $root.varve.v1.JobPosition.toObject(m.position, o, q + 1);
+}
+if (m.seenProgressMs != null && Object.hasOwnProperty.call(m, "seenProgressMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.seenProgressMs = typeof m.seenProgressMs === "number" ? BigInt(m.seenProgressMs) : $util.Long.fromBits(m.seenProgressMs.low >>> 0, m.seenProgressMs.high >>> 0, false).toBigInt();
+else if (typeof m.seenProgressMs === "number")
+d.seenProgressMs = o.longs === String ? String(m.seenProgressMs) : m.seenProgressMs;
+else
+d.seenProgressMs = o.longs === String ? $util.Long.prototype.toString.call(m.seenProgressMs) : o.longs === Number ? new $util.LongBits(m.seenProgressMs.low >>> 0, m.seenProgressMs.high >>> 0).toNumber() : m.seenProgressMs;
+if (o.oneofs)
+d._seenProgressMs = "seenProgressMs";
+}
+if (m.jobId != null && Object.hasOwnProperty.call(m, "jobId")) {
+d.jobId = m.jobId;
+}
+return d;
+};
+return AwaitedJob;
+})();
+v1.AwaitJobsResponse = (function() {
+function AwaitJobsResponse(p) {
+this.updates = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+AwaitJobsResponse.prototype.coordinatorId = 0;
+AwaitJobsResponse.prototype.updates = $util.emptyArray;
+AwaitJobsResponse.prototype.isUnstarted = false;
+AwaitJobsResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.coordinatorId != null && Object.hasOwnProperty.call(m, "coordinatorId"))
+w.uint32(8).int32(m.coordinatorId);
+if (m.updates != null && m.updates.length) {
+for (var i = 0; i < m.updates.length; ++i)
+$root.varve.v1.JobUpdate.encode(m.updates[i], w.uint32(18).fork(), q + 1).ldelim();
+}
+if (m.isUnstarted != null && Object.hasOwnProperty.call(m, "isUnstarted"))
+w.uint32(24).bool(m.isUnstarted);
+return w;
+};
+AwaitJobsResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AwaitJobsResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.coordinatorId = r.int32();
+break;
+}
+case 2: {
+if (!(m.updates && m.updates.length))
+m.updates = [];
+m.updates.push($root.varve.v1.JobUpdate.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 3: {
+m.isUnstarted = r.bool();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+AwaitJobsResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.updates = [];
+}
+if (o.defaults) {
+d.coordinatorId = 0;
+d.isUnstarted = false;
+}
+if (m.coordinatorId != null && Object.hasOwnProperty.call(m, "coordinatorId")) {
+d.coordinatorId = m.coordinatorId;
+}
+if (m.updates && m.updates.length) {
+d.updates = [];
+for (var j = 0; j < m.updates.length; ++j) {
+d.updates[j] = $root.varve.v1.JobUpdate.toObject(m.updates[j], o, q + 1);
+}
+}
+if (m.isUnstarted != null && Object.hasOwnProperty.call(m, "isUnstarted")) {
+d.isUnstarted = m.isUnstarted;
+}
+return d;
+};
+return AwaitJobsResponse;
+})();
+v1.JobUpdate = (function() {
+function JobUpdate(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+JobUpdate.prototype.index = 0;
+JobUpdate.prototype.job = null;
+JobUpdate.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.index != null && Object.hasOwnProperty.call(m, "index"))
+w.uint32(8).uint32(m.index);
+if (m.job != null && Object.hasOwnProperty.call(m, "job"))
+$root.varve.v1.JobDescription.encode(m.job, w.uint32(18).fork(), q + 1).ldelim();
+return w;
+};
+JobUpdate.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.JobUpdate();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.index = r.uint32();
+break;
+}
+case 2: {
+m.job = $root.varve.v1.JobDescription.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+JobUpdate.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.index = 0;
+d.job = null;
+}
+if (m.index != null && Object.hasOwnProperty.call(m, "index")) {
+d.index = m.index;
+}
+if (m.job != null && Object.hasOwnProperty.call(m, "job")) {
+d.job = $root.varve.v1.JobDescription.toObject(m.job, o, q + 1);
+}
+return d;
+};
+return JobUpdate;
 })();
 return v1;
 })();

@@ -130,6 +130,24 @@ export const queueMethods: {
   DeleteQueue: ["DeleteQueueRequest", "DeleteQueueResponse"],
 });
 
+export const jobMethods: {
+  readonly DescribeJob: MethodCodec<contract.DescribeJobRequestInput, contract.DescribeJobRequest, contract.DescribeJobResponseInput, contract.DescribeJobResponse>;
+  readonly AwaitJobs: MethodCodec<contract.AwaitJobsRequestInput, contract.AwaitJobsRequest, contract.AwaitJobsResponseInput, contract.AwaitJobsResponse>;
+} = /* @__PURE__ */ methodCodecs("varve.v1.Jobs", varveMessages, {
+  DescribeJob: ["DescribeJobRequest", "DescribeJobResponse"],
+  AwaitJobs: ["AwaitJobsRequest", "AwaitJobsResponse"],
+});
+
+export const jobCoordinationMethods: {
+  readonly ClaimJobs: MethodCodec<contract.ClaimJobsRequestInput, contract.ClaimJobsRequest, contract.ClaimJobsResponseInput, contract.ClaimJobsResponse>;
+  readonly DescribeJob: MethodCodec<contract.DescribeJobRequestInput, contract.DescribeJobRequest, contract.DescribeJobResponseInput, contract.DescribeJobResponse>;
+  readonly InspectJobs: MethodCodec<contract.InspectJobsRequestInput, contract.InspectJobsRequest, contract.InspectJobsResponseInput, contract.InspectJobsResponse>;
+} = /* @__PURE__ */ methodCodecs("varve.v1.JobCoordination", varveMessages, {
+  ClaimJobs: ["ClaimJobsRequest", "ClaimJobsResponse"],
+  DescribeJob: ["DescribeJobRequest", "DescribeJobResponse"],
+  InspectJobs: ["InspectJobsRequest", "InspectJobsResponse"],
+});
+
 export const securityMethods: {
   readonly Login: MethodCodec<contract.LoginRequestInput, contract.LoginRequest, contract.LoginResponseInput, contract.LoginResponse>;
   readonly DescribeCaller: MethodCodec<contract.DescribeCallerRequestInput, contract.DescribeCallerRequest, contract.DescribeCallerResponseInput, contract.DescribeCallerResponse>;

@@ -143,6 +143,30 @@ return {
 };
 }
 
+export interface JobService {
+  readonly describeJob: Rpc<ValueCodec<DescribeJobRequestInput, DescribeJobRequest, never>, ValueCodec<DescribeJobResponseInput, DescribeJobResponse, never>>;
+  readonly awaitJobs: Rpc<ValueCodec<AwaitJobsRequestInput, AwaitJobsRequest, "jobs">, ValueCodec<AwaitJobsResponseInput, AwaitJobsResponse, "updates">>;
+}
+export function jobService(): JobService {
+return {
+  describeJob: rpc(proto.jobMethods.DescribeJob, toDescribeJobRequest, fromDescribeJobRequest, toDescribeJobResponse, fromDescribeJobResponse),
+  awaitJobs: rpc(proto.jobMethods.AwaitJobs, toAwaitJobsRequest, fromAwaitJobsRequest, toAwaitJobsResponse, fromAwaitJobsResponse),
+};
+}
+
+export interface JobCoordinationService {
+  readonly claimJobs: Rpc<ValueCodec<ClaimJobsRequestInput, ClaimJobsRequest, "claims">, ValueCodec<ClaimJobsResponseInput, ClaimJobsResponse, "duplicates">>;
+  readonly describeJob: Rpc<ValueCodec<DescribeJobRequestInput, DescribeJobRequest, never>, ValueCodec<DescribeJobResponseInput, DescribeJobResponse, never>>;
+  readonly inspectJobs: Rpc<ValueCodec<InspectJobsRequestInput, InspectJobsRequest, "partitions">, ValueCodec<InspectJobsResponseInput, InspectJobsResponse, "results">>;
+}
+export function jobCoordinationService(): JobCoordinationService {
+return {
+  claimJobs: rpc(proto.jobCoordinationMethods.ClaimJobs, toClaimJobsRequest, fromClaimJobsRequest, toClaimJobsResponse, fromClaimJobsResponse),
+  describeJob: rpc(proto.jobCoordinationMethods.DescribeJob, toDescribeJobRequest, fromDescribeJobRequest, toDescribeJobResponse, fromDescribeJobResponse),
+  inspectJobs: rpc(proto.jobCoordinationMethods.InspectJobs, toInspectJobsRequest, fromInspectJobsRequest, toInspectJobsResponse, fromInspectJobsResponse),
+};
+}
+
 export interface SecurityService {
   readonly describeCaller: Rpc<ValueCodec<DescribeCallerRequestInput, DescribeCallerRequest, never>, ValueCodec<DescribeCallerResponseInput, DescribeCallerResponse, never>>;
   readonly listUsers: Rpc<ValueCodec<ListUsersRequestInput, ListUsersRequest, never>, ValueCodec<ListUsersResponseInput, ListUsersResponse, "users" | "credentials">>;
@@ -247,7 +271,7 @@ export interface CoordinationService {
   readonly verifyTransactions: Rpc<ValueCodec<VerifyTransactionsRequestInput, VerifyTransactionsRequest, "transactions" | "partitions">, ValueCodec<VerifyTransactionsResponseInput, VerifyTransactionsResponse, "results">>;
   readonly checkTransactions: Rpc<ValueCodec<CheckTransactionsRequestInput, CheckTransactionsRequest, "transactions">, ValueCodec<CheckTransactionsResponseInput, CheckTransactionsResponse, "results">>;
   readonly loadQueueState: Rpc<ValueCodec<LoadQueueStateRequestInput, LoadQueueStateRequest, never>, ValueCodec<LoadQueueStateResponseInput, LoadQueueStateResponse, "blocks">>;
-  readonly writeQueueState: Rpc<ValueCodec<WriteQueueStateRequestInput, WriteQueueStateRequest, "writes" | "blocks">, ValueCodec<WriteQueueStateResponseInput, WriteQueueStateResponse, "results">>;
+  readonly writeQueueState: Rpc<ValueCodec<WriteQueueStateRequestInput, WriteQueueStateRequest, "writes" | "blocks" | "changes">, ValueCodec<WriteQueueStateResponseInput, WriteQueueStateResponse, "results">>;
   readonly takeQueuePermits: Rpc<ValueCodec<TakeQueuePermitsRequestInput, TakeQueuePermitsRequest, never>, ValueCodec<TakeQueuePermitsResponseInput, TakeQueuePermitsResponse, never>>;
   readonly listShardQueues: Rpc<ValueCodec<ListShardQueuesRequestInput, ListShardQueuesRequest, never>, ValueCodec<ListShardQueuesResponseInput, ListShardQueuesResponse, "queues">>;
   readonly queueReaders: Rpc<ValueCodec<QueueReadersRequestInput, QueueReadersRequest, never>, ValueCodec<QueueReadersResponseInput, QueueReadersResponse, "readers">>;
@@ -3302,6 +3326,8 @@ export type Acknowledgement = {
   readonly stack: string;
   readonly isLeaving: boolean;
   readonly lockMs: number | undefined;
+  readonly progress: Uint8Array;
+  readonly result: JobResult | undefined;
 };
 export type AcknowledgementInput = {
   readonly id: PartitionId;
@@ -3314,8 +3340,10 @@ export type AcknowledgementInput = {
   readonly stack?: string | undefined;
   readonly isLeaving?: boolean | undefined;
   readonly lockMs?: number | undefined;
+  readonly progress?: Uint8Array | undefined;
+  readonly result?: JobResultInput | undefined;
 };
-export function toAcknowledgement(message: contract.Acknowledgement, _bounds: Bounds): Acknowledgement {
+export function toAcknowledgement(message: contract.Acknowledgement, bounds: Bounds): Acknowledgement {
 return {
   id: { topicId: toTopicId(message.topicId, "topic_id"), partition: message.partition },
   firstOffset: toOffset(message.firstOffset, "first_offset"),
@@ -3327,6 +3355,8 @@ return {
   stack: message.stack,
   isLeaving: message.isLeaving,
   lockMs: message.lockMs != null ? toSafeInteger(message.lockMs, "lock_ms") : undefined,
+  progress: toBytes(message.progress),
+  result: message.result != null ? toJobResult(message.result, bounds) : undefined,
 };
 }
 export function fromAcknowledgement(value: AcknowledgementInput): contract.AcknowledgementInput {
@@ -3341,6 +3371,29 @@ return {
   stack: value.stack,
   isLeaving: value.isLeaving,
   lockMs: value.lockMs,
+  progress: value.progress,
+  result: value.result === undefined ? undefined : fromJobResult(value.result),
+};
+}
+
+export type JobResult = {
+  readonly format: api.JobResult["format"];
+  readonly bytes: Uint8Array;
+};
+export type JobResultInput = {
+  readonly format?: api.JobResult["format"] | undefined;
+  readonly bytes?: Uint8Array | undefined;
+};
+export function toJobResult(message: contract.JobResult, _bounds: Bounds): JobResult {
+return {
+  format: message.format as api.JobResult["format"],
+  bytes: toBytes(message.content),
+};
+}
+export function fromJobResult(value: JobResultInput): contract.JobResultInput {
+return {
+  format: value.format,
+  content: value.bytes,
 };
 }
 
@@ -4157,6 +4210,409 @@ return withinBound(message.topicIds, "topic_ids", bounds.topicIds).map((item) =>
 }
 export function fromTopicIdSet(value: TopicIdSetInput): contract.TopicIdSetInput {
 return { topicIds: value.map((item) => uuidFromText(item)) };
+}
+
+export type DescribeJobResponse = {
+  readonly job: JobDescription | undefined;
+};
+export type DescribeJobResponseInput = {
+  readonly job?: JobDescriptionInput | undefined;
+};
+export function toDescribeJobResponse(message: contract.DescribeJobResponse, bounds: Bounds): DescribeJobResponse {
+return {
+  job: message.job != null ? toJobDescription(message.job, bounds) : undefined,
+};
+}
+export function fromDescribeJobResponse(value: DescribeJobResponseInput): contract.DescribeJobResponseInput {
+return {
+  job: value.job === undefined ? undefined : fromJobDescription(value.job),
+};
+}
+
+export type JobDescription = {
+  readonly state: api.JobDescription["state"];
+  readonly position: JobPosition | undefined;
+  readonly deliveryCount: number;
+  readonly dueTimeMs: number | undefined;
+  readonly expiryTimeMs: number | undefined;
+  readonly priority: number | undefined;
+  readonly progress: Uint8Array;
+  readonly progressTimeMs: number;
+  readonly endTimeMs: number | undefined;
+  readonly cause: string;
+  readonly keepsResult: boolean;
+  readonly result: JobResult | undefined;
+  readonly original: JobPosition | undefined;
+};
+export type JobDescriptionInput = {
+  readonly state?: api.JobDescription["state"] | undefined;
+  readonly position?: JobPositionInput | undefined;
+  readonly deliveryCount?: number | undefined;
+  readonly dueTimeMs?: number | undefined;
+  readonly expiryTimeMs?: number | undefined;
+  readonly priority?: number | undefined;
+  readonly progress?: Uint8Array | undefined;
+  readonly progressTimeMs?: number | undefined;
+  readonly endTimeMs?: number | undefined;
+  readonly cause?: string | undefined;
+  readonly keepsResult?: boolean | undefined;
+  readonly result?: JobResultInput | undefined;
+  readonly original?: JobPositionInput | undefined;
+};
+export function toJobDescription(message: contract.JobDescription, bounds: Bounds): JobDescription {
+return {
+  state: message.state as api.JobDescription["state"],
+  position: message.position != null ? toJobPosition(message.position, bounds) : undefined,
+  deliveryCount: message.deliveryCount,
+  dueTimeMs: message.dueTimeMs != null ? toSafeInteger(message.dueTimeMs, "due_time_ms") : undefined,
+  expiryTimeMs: message.expiryTimeMs != null ? toSafeInteger(message.expiryTimeMs, "expiry_time_ms") : undefined,
+  priority: message.priority != null ? message.priority : undefined,
+  progress: toBytes(message.progress),
+  progressTimeMs: toSafeInteger(message.progressTimeMs, "progress_time_ms"),
+  endTimeMs: message.endTimeMs != null ? toSafeInteger(message.endTimeMs, "end_time_ms") : undefined,
+  cause: message.cause,
+  keepsResult: message.keepsResult,
+  result: message.result != null ? toJobResult(message.result, bounds) : undefined,
+  original: message.original != null ? toJobPosition(message.original, bounds) : undefined,
+};
+}
+export function fromJobDescription(value: JobDescriptionInput): contract.JobDescriptionInput {
+return {
+  state: value.state,
+  position: value.position === undefined ? undefined : fromJobPosition(value.position),
+  deliveryCount: value.deliveryCount,
+  dueTimeMs: value.dueTimeMs,
+  expiryTimeMs: value.expiryTimeMs,
+  priority: value.priority,
+  progress: value.progress,
+  progressTimeMs: value.progressTimeMs,
+  endTimeMs: value.endTimeMs,
+  cause: value.cause,
+  keepsResult: value.keepsResult,
+  result: value.result === undefined ? undefined : fromJobResult(value.result),
+  original: value.original === undefined ? undefined : fromJobPosition(value.original),
+};
+}
+
+export type JobPosition = {
+  readonly id: PartitionId;
+  readonly offset: Offset;
+  readonly topicName: string;
+};
+export type JobPositionInput = {
+  readonly id: PartitionId;
+  readonly offset?: number | undefined;
+  readonly topicName?: string | undefined;
+};
+export function toJobPosition(message: contract.JobPosition, _bounds: Bounds): JobPosition {
+return {
+  id: { topicId: toTopicId(message.topicId, "topic_id"), partition: message.partition },
+  offset: toOffset(message.offset, "offset"),
+  topicName: message.topicName,
+};
+}
+export function fromJobPosition(value: JobPositionInput): contract.JobPositionInput {
+return {
+  topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
+  offset: value.offset,
+  topicName: value.topicName,
+};
+}
+
+export type DescribeJobRequest = {
+  readonly groupId: string;
+  readonly jobId: string;
+  readonly position: JobPosition | undefined;
+};
+export type DescribeJobRequestInput = {
+  readonly groupId?: string | undefined;
+  readonly jobId?: string | undefined;
+  readonly position?: JobPositionInput | undefined;
+};
+export function toDescribeJobRequest(message: contract.DescribeJobRequest, bounds: Bounds): DescribeJobRequest {
+return {
+  groupId: message.groupId,
+  jobId: message.jobId,
+  position: message.position != null ? toJobPosition(message.position, bounds) : undefined,
+};
+}
+export function fromDescribeJobRequest(value: DescribeJobRequestInput): contract.DescribeJobRequestInput {
+return {
+  groupId: value.groupId,
+  jobId: value.jobId,
+  position: value.position === undefined ? undefined : fromJobPosition(value.position),
+};
+}
+
+export type AwaitJobsResponse = {
+  readonly coordinatorId: number;
+  readonly updates: readonly JobUpdate[];
+  readonly isUnstarted: boolean;
+};
+export type AwaitJobsResponseInput = {
+  readonly coordinatorId?: number | undefined;
+  readonly updates?: readonly JobUpdateInput[] | undefined;
+  readonly isUnstarted?: boolean | undefined;
+};
+export function toAwaitJobsResponse(message: contract.AwaitJobsResponse, bounds: Bounds): AwaitJobsResponse {
+return {
+  coordinatorId: message.coordinatorId,
+  updates: withinBound(message.updates, "updates", bounds.updates).map((item) => toJobUpdate(item, bounds)),
+  isUnstarted: message.isUnstarted,
+};
+}
+export function fromAwaitJobsResponse(value: AwaitJobsResponseInput): contract.AwaitJobsResponseInput {
+return {
+  coordinatorId: value.coordinatorId,
+  updates: value.updates === undefined ? undefined : value.updates.map((item) => fromJobUpdate(item)),
+  isUnstarted: value.isUnstarted,
+};
+}
+
+export type JobUpdate = {
+  readonly index: number;
+  readonly job: JobDescription | undefined;
+};
+export type JobUpdateInput = {
+  readonly index?: number | undefined;
+  readonly job?: JobDescriptionInput | undefined;
+};
+export function toJobUpdate(message: contract.JobUpdate, bounds: Bounds): JobUpdate {
+return {
+  index: message.index,
+  job: message.job != null ? toJobDescription(message.job, bounds) : undefined,
+};
+}
+export function fromJobUpdate(value: JobUpdateInput): contract.JobUpdateInput {
+return {
+  index: value.index,
+  job: value.job === undefined ? undefined : fromJobDescription(value.job),
+};
+}
+
+export type AwaitJobsRequest = {
+  readonly groupId: string;
+  readonly jobs: readonly AwaitedJob[];
+  readonly maxWaitMs: number;
+};
+export type AwaitJobsRequestInput = {
+  readonly groupId?: string | undefined;
+  readonly jobs?: readonly AwaitedJobInput[] | undefined;
+  readonly maxWaitMs?: number | undefined;
+};
+export function toAwaitJobsRequest(message: contract.AwaitJobsRequest, bounds: Bounds): AwaitJobsRequest {
+return {
+  groupId: message.groupId,
+  jobs: withinBound(message.jobs, "jobs", bounds.jobs).map((item) => toAwaitedJob(item, bounds)),
+  maxWaitMs: message.maxWaitMs,
+};
+}
+export function fromAwaitJobsRequest(value: AwaitJobsRequestInput): contract.AwaitJobsRequestInput {
+return {
+  groupId: value.groupId,
+  jobs: value.jobs === undefined ? undefined : value.jobs.map((item) => fromAwaitedJob(item)),
+  maxWaitMs: value.maxWaitMs,
+};
+}
+
+export type AwaitedJob = {
+  readonly position: JobPosition | undefined;
+  readonly seenProgressMs: number | undefined;
+  readonly jobId: string;
+};
+export type AwaitedJobInput = {
+  readonly position?: JobPositionInput | undefined;
+  readonly seenProgressMs?: number | undefined;
+  readonly jobId?: string | undefined;
+};
+export function toAwaitedJob(message: contract.AwaitedJob, bounds: Bounds): AwaitedJob {
+return {
+  position: message.position != null ? toJobPosition(message.position, bounds) : undefined,
+  seenProgressMs: message.seenProgressMs != null ? toSafeInteger(message.seenProgressMs, "seen_progress_ms") : undefined,
+  jobId: message.jobId,
+};
+}
+export function fromAwaitedJob(value: AwaitedJobInput): contract.AwaitedJobInput {
+return {
+  position: value.position === undefined ? undefined : fromJobPosition(value.position),
+  seenProgressMs: value.seenProgressMs,
+  jobId: value.jobId,
+};
+}
+
+export type ClaimJobsResponse = {
+  readonly duplicates: readonly Offset[];
+};
+export type ClaimJobsResponseInput = {
+  readonly duplicates?: readonly number[] | undefined;
+};
+export function toClaimJobsResponse(message: contract.ClaimJobsResponse, bounds: Bounds): ClaimJobsResponse {
+return {
+  duplicates: withinBound(message.duplicates, "duplicates", bounds.duplicates).map((item) => toOffset(item, "duplicates")),
+};
+}
+export function fromClaimJobsResponse(value: ClaimJobsResponseInput): contract.ClaimJobsResponseInput {
+return {
+  duplicates: value.duplicates,
+};
+}
+
+export type ClaimJobsRequest = {
+  readonly groupId: string;
+  readonly id: PartitionId;
+  readonly stateEpoch: number;
+  readonly claims: readonly JobClaim[];
+};
+export type ClaimJobsRequestInput = {
+  readonly groupId?: string | undefined;
+  readonly id: PartitionId;
+  readonly stateEpoch?: number | undefined;
+  readonly claims?: readonly JobClaimInput[] | undefined;
+};
+export function toClaimJobsRequest(message: contract.ClaimJobsRequest, bounds: Bounds): ClaimJobsRequest {
+return {
+  groupId: message.groupId,
+  id: { topicId: toTopicId(message.topicId, "topic_id"), partition: message.partition },
+  stateEpoch: toSafeInteger(message.stateEpoch, "state_epoch"),
+  claims: withinBound(message.claims, "claims", bounds.claims).map((item) => toJobClaim(item, bounds)),
+};
+}
+export function fromClaimJobsRequest(value: ClaimJobsRequestInput): contract.ClaimJobsRequestInput {
+return {
+  groupId: value.groupId,
+  topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
+  stateEpoch: value.stateEpoch,
+  claims: value.claims === undefined ? undefined : value.claims.map((item) => fromJobClaim(item)),
+};
+}
+
+export type JobClaim = {
+  readonly offset: Offset;
+  readonly high: number;
+  readonly middle: number;
+  readonly low: number;
+  readonly timestamp: number;
+  readonly keepsResult: boolean;
+  readonly isRedriven: boolean;
+  readonly isUndeliverable: boolean;
+};
+export type JobClaimInput = {
+  readonly offset?: number | undefined;
+  readonly high?: number | undefined;
+  readonly middle?: number | undefined;
+  readonly low?: number | undefined;
+  readonly timestamp?: number | undefined;
+  readonly keepsResult?: boolean | undefined;
+  readonly isRedriven?: boolean | undefined;
+  readonly isUndeliverable?: boolean | undefined;
+};
+export function toJobClaim(message: contract.JobClaim, _bounds: Bounds): JobClaim {
+return {
+  offset: toOffset(message.offset, "offset"),
+  high: message.high,
+  middle: message.middle,
+  low: message.low,
+  timestamp: toSafeInteger(message.timestamp, "timestamp"),
+  keepsResult: message.keepsResult,
+  isRedriven: message.isRedriven,
+  isUndeliverable: message.isUndeliverable,
+};
+}
+export function fromJobClaim(value: JobClaimInput): contract.JobClaimInput {
+return {
+  offset: value.offset,
+  high: value.high,
+  middle: value.middle,
+  low: value.low,
+  timestamp: value.timestamp,
+  keepsResult: value.keepsResult,
+  isRedriven: value.isRedriven,
+  isUndeliverable: value.isUndeliverable,
+};
+}
+
+export type InspectJobsResponse = {
+  readonly results: readonly InspectedJob[];
+};
+export type InspectJobsResponseInput = {
+  readonly results?: readonly InspectedJobInput[] | undefined;
+};
+export function toInspectJobsResponse(message: contract.InspectJobsResponse, bounds: Bounds): InspectJobsResponse {
+return {
+  results: withinBound(message.results, "results", bounds.results).map((item) => toInspectedJob(item, bounds)),
+};
+}
+export function fromInspectJobsResponse(value: InspectJobsResponseInput): contract.InspectJobsResponseInput {
+return {
+  results: value.results === undefined ? undefined : value.results.map((item) => fromInspectedJob(item)),
+};
+}
+
+export type InspectedJob = api.Outcome<{
+  readonly job: JobSummary | undefined;
+  readonly isRead: boolean;
+}>;
+export type InspectedJobInput = api.Outcome<{
+  readonly job?: JobSummaryInput | undefined;
+  readonly isRead?: boolean | undefined;
+}>;
+export function toInspectedJob(message: contract.InspectedJob, bounds: Bounds): InspectedJob {
+return toOutcome(message, () => ({
+  job: message.job != null ? toJobSummary(message.job, bounds) : undefined,
+  isRead: message.isRead,
+}));
+}
+export function fromInspectedJob(value: InspectedJobInput): contract.InspectedJobInput {
+return fromOutcome(value, (value) => ({
+  job: value.job === undefined ? undefined : fromJobSummary(value.job),
+  isRead: value.isRead,
+}));
+}
+
+export type InspectJobsRequest = {
+  readonly groupId: string;
+  readonly partitions: readonly InspectedPartition[];
+  readonly jobId: string;
+};
+export type InspectJobsRequestInput = {
+  readonly groupId?: string | undefined;
+  readonly partitions?: readonly InspectedPartitionInput[] | undefined;
+  readonly jobId?: string | undefined;
+};
+export function toInspectJobsRequest(message: contract.InspectJobsRequest, bounds: Bounds): InspectJobsRequest {
+return {
+  groupId: message.groupId,
+  partitions: withinBound(message.partitions, "partitions", bounds.partitions).map((item) => toInspectedPartition(item, bounds)),
+  jobId: message.jobId,
+};
+}
+export function fromInspectJobsRequest(value: InspectJobsRequestInput): contract.InspectJobsRequestInput {
+return {
+  groupId: value.groupId,
+  partitions: value.partitions === undefined ? undefined : value.partitions.map((item) => fromInspectedPartition(item)),
+  jobId: value.jobId,
+};
+}
+
+export type InspectedPartition = {
+  readonly id: PartitionId;
+  readonly offset: Offset | undefined;
+};
+export type InspectedPartitionInput = {
+  readonly id: PartitionId;
+  readonly offset?: number | undefined;
+};
+export function toInspectedPartition(message: contract.InspectedPartition, _bounds: Bounds): InspectedPartition {
+return {
+  id: { topicId: toTopicId(message.topicId, "topic_id"), partition: message.partition },
+  offset: message.offset != null ? toOffset(message.offset, "offset") : undefined,
+};
+}
+export function fromInspectedPartition(value: InspectedPartitionInput): contract.InspectedPartitionInput {
+return {
+  topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
+  offset: value.offset,
+};
 }
 
 export type DescribeCallerResponse = {
@@ -6214,12 +6670,14 @@ export type QueueStateWrite = {
   readonly id: PartitionId;
   readonly stateEpoch: number;
   readonly blocks: readonly QueueStateBlock[];
+  readonly changes?: readonly JobChange[];
 };
 export type QueueStateWriteInput = {
   readonly groupId?: string | undefined;
   readonly id: PartitionId;
   readonly stateEpoch?: number | undefined;
   readonly blocks?: readonly QueueStateBlockInput[] | undefined;
+  readonly changes?: readonly JobChangeInput[] | undefined;
 };
 export function toQueueStateWrite(message: contract.QueueStateWrite, bounds: Bounds): QueueStateWrite {
 return {
@@ -6227,6 +6685,7 @@ return {
   id: { topicId: toTopicId(message.topicId, "topic_id"), partition: message.partition },
   stateEpoch: toSafeInteger(message.stateEpoch, "state_epoch"),
   blocks: withinBound(message.blocks, "blocks", bounds.blocks).map((item) => toQueueStateBlock(item, bounds)),
+  ...(message.changes.length > 0 && { changes: withinBound(message.changes, "changes", bounds.changes).map((item) => toJobChange(item, bounds)) }),
 };
 }
 export function fromQueueStateWrite(value: QueueStateWriteInput): contract.QueueStateWriteInput {
@@ -6235,6 +6694,44 @@ return {
   topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
   stateEpoch: value.stateEpoch,
   blocks: value.blocks === undefined ? undefined : value.blocks.map((item) => fromQueueStateBlock(item)),
+  changes: value.changes === undefined ? undefined : value.changes.map((item) => fromJobChange(item)),
+};
+}
+
+export type JobChange = {
+  readonly offset: Offset;
+  readonly ending: api.JobEnding | undefined;
+  readonly deliveryCount: number;
+  readonly cause: string;
+  readonly result: JobResult | undefined;
+  readonly progress: Uint8Array;
+};
+export type JobChangeInput = {
+  readonly offset?: number | undefined;
+  readonly ending?: api.JobEnding | undefined;
+  readonly deliveryCount?: number | undefined;
+  readonly cause?: string | undefined;
+  readonly result?: JobResultInput | undefined;
+  readonly progress?: Uint8Array | undefined;
+};
+export function toJobChange(message: contract.JobChange, bounds: Bounds): JobChange {
+return {
+  offset: toOffset(message.offset, "offset"),
+  ending: message.ending != null ? message.ending as api.JobEnding : undefined,
+  deliveryCount: message.deliveryCount,
+  cause: message.cause,
+  result: message.result != null ? toJobResult(message.result, bounds) : undefined,
+  progress: toBytes(message.progress),
+};
+}
+export function fromJobChange(value: JobChangeInput): contract.JobChangeInput {
+return {
+  offset: value.offset,
+  ending: value.ending,
+  deliveryCount: value.deliveryCount,
+  cause: value.cause,
+  result: value.result === undefined ? undefined : fromJobResult(value.result),
+  progress: value.progress,
 };
 }
 
