@@ -6,22 +6,10 @@
 // failed write, call `fail`.
 
 import { invariant, type NodeId } from "@varve/model";
-import {
-  forgetLeader,
-  hasLease,
-  isUpToDate,
-  mayCampaign,
-  onPreVoteRequest,
-  onPreVoteResponse,
-  onTimeoutNow,
-  onVoteRequest,
-  onVoteResponse,
-  preCampaign,
-  tickElection,
-} from "./candidate.ts";
+import { forgetLeader, isUpToDate, mayCampaign, preCampaign, tickElection } from "./candidate.ts";
 import type { Configuration, ConfigurationChange } from "./configuration.ts";
+import { stepMember } from "./dispatch.ts";
 import type { Snapshot } from "./entry.ts";
-import { followLeader, onAppend, onHeartbeat, onReadResponse, onSnapshot } from "./follower.ts";
 import {
   knowsOfLoss,
   newInquiry,
@@ -31,7 +19,7 @@ import {
   restartInquiry,
   tickInquiry,
 } from "./inquiry.ts";
-import { appendAsLeader, maybeCommit, onHeartbeatResponse, stepDownIfRemoved, tickLeader } from "./leader.ts";
+import { appendAsLeader, maybeCommit, tickLeader } from "./leader.ts";
 import { proposeChange } from "./membership.ts";
 import type { Message } from "./message.ts";
 import { messageProblem } from "./message-checks.ts";
@@ -39,7 +27,6 @@ import { Progress } from "./progress.ts";
 import { RaftLog } from "./raft-log.ts";
 import { leaderReadyIndex, read } from "./reads.ts";
 import { type HardState, isSameVote, type Persisted, type Ready } from "./ready.ts";
-import { onAppendAccepted, onAppendRejected } from "./replication.ts";
 import { type LeaderRole, type RaftOptions, RaftState } from "./state.ts";
 import { startTransfer, successorOf } from "./transfer.ts";
 import { takeUrgent } from "./urgent.ts";
@@ -154,16 +141,10 @@ export class Raft {
     const problem = message.to === this.id ? messageProblem(message, this.term) : `it is for node ${message.to}`;
     if (problem !== undefined) return problem;
     if (message.kind === "state-request") onStateRequest(this.#state, message);
-    else if (this.#state.inquiry === undefined) this.#stepMember(message);
+    else if (this.#state.inquiry === undefined) stepMember(this.#state, message);
     else if (message.kind === "state-response") onStateResponse(this.#state, this.#state.inquiry, message);
     else recordActiveSender(this.#state.inquiry, message);
     return undefined;
-  }
-
-  #stepMember(message: Message): void {
-    if (message.term > this.#state.term && !this.#newerTerm(message)) return;
-    if (message.term < this.#state.term && !this.#olderTerm(message)) return;
-    this.#dispatch(message);
   }
 
   /** Starts a pre-vote without waiting for the election timeout. No-op on a leader or candidate. */
@@ -350,85 +331,6 @@ export class Raft {
     this.#hasFailed = true;
     this.#state.outbox = [];
     this.#state.readStates = [];
-  }
-
-  /** @returns whether the message goes on to its handler. */
-  #newerTerm(message: Message): boolean {
-    const { kind, term, from } = message;
-    const state = this.#state;
-    const isTransfer = kind === "vote-request" && message.isTransfer;
-    if ((kind === "vote-request" || kind === "pre-vote-request") && !isTransfer && hasLease(state)) return false;
-    if (kind === "pre-vote-request" || (kind === "pre-vote-response" && message.granted)) return true;
-    const isLeader = kind === "append" || kind === "heartbeat" || kind === "snapshot";
-    state.becomeFollower(term, isLeader ? from : undefined);
-    return true;
-  }
-
-  /** @returns whether the message goes on to its handler. */
-  #olderTerm({ kind, from }: Message): boolean {
-    switch (kind) {
-      case "append":
-      case "heartbeat":
-      case "snapshot":
-        // Make the stale leader step down. This node cannot lower its term, so it could not rejoin otherwise.
-        this.#state.send(from, { kind: "term-is-over" });
-        return false;
-      case "pre-vote-request":
-        return true;
-      default:
-        return false;
-    }
-  }
-
-  #dispatch(message: Message): void {
-    const state = this.#state;
-    switch (message.kind) {
-      case "pre-vote-request":
-        return onPreVoteRequest(state, message);
-      case "vote-request":
-        return onVoteRequest(state, message);
-      case "pre-vote-response":
-        return onPreVoteResponse(state, message);
-      case "vote-response":
-        return onVoteResponse(state, message);
-      case "append":
-        followLeader(state, message);
-        return onAppend(state, message);
-      case "heartbeat":
-        followLeader(state, message);
-        return onHeartbeat(state, message);
-      case "snapshot":
-        followLeader(state, message);
-        return onSnapshot(state, message);
-      case "timeout-now":
-        return onTimeoutNow(state, message);
-      case "read-response":
-        return onReadResponse(state, message);
-      case "term-is-over":
-      case "state-request":
-      case "state-response":
-        return;
-      case "append-accepted":
-      case "append-rejected":
-      case "heartbeat-response":
-      case "read-request":
-        if (state.role.kind === "leader") this.#toLeader(state.role, message);
-    }
-  }
-
-  #toLeader(role: LeaderRole, message: Message): void {
-    const state = this.#state;
-    switch (message.kind) {
-      case "append-accepted":
-        onAppendAccepted(state, role, message);
-        return stepDownIfRemoved(state, role);
-      case "append-rejected":
-        return onAppendRejected(state, role, message);
-      case "heartbeat-response":
-        return onHeartbeatResponse(state, role, message);
-      case "read-request":
-        if (role.progress.has(message.from)) read(state, role, message.context, message.from);
-    }
   }
 
   #leader(): LeaderRole | undefined {
