@@ -4,8 +4,9 @@
 import { withCluster } from "../cluster/connection.ts";
 import { listPartitions } from "../cluster/list-partitions.ts";
 import { pollUntil } from "../cluster/polling.ts";
+import type { drainFlags } from "../definition/cluster-flags.ts";
 import type { Invocation } from "../definition/command.ts";
-import type { connectionFlags, drainFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
+import type { connectionFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
 import { parseNodeId } from "../parsing/ids.ts";
 import { exitCodes } from "../process/exit-codes.ts";
 

@@ -3,8 +3,9 @@
 import { healthProblems, healthWarnings } from "@varve/client";
 import { withCluster } from "../cluster/connection.ts";
 import { pollUntil } from "../cluster/polling.ts";
+import type { healthFlags } from "../definition/cluster-flags.ts";
 import type { Invocation } from "../definition/command.ts";
-import type { connectionFlags, formatFlags, healthFlags, timeoutFlags } from "../definition/flag-tables.ts";
+import type { connectionFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
 import { exitCodes } from "../process/exit-codes.ts";
 
 type Flags = typeof formatFlags & typeof connectionFlags & typeof timeoutFlags & typeof healthFlags;

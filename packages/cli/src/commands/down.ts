@@ -2,7 +2,8 @@
 
 import { takeDown } from "@varve/local-cluster";
 import type { Invocation } from "../definition/command.ts";
-import type { dataDirFlags, formatFlags } from "../definition/flag-tables.ts";
+import type { formatFlags } from "../definition/flag-tables.ts";
+import type { dataDirFlags } from "../definition/local-cluster-flags.ts";
 
 export async function run({
   flags,

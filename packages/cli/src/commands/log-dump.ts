@@ -18,7 +18,8 @@ import {
 } from "@varve/record";
 import { nodeCompression } from "@varve/runtime/node";
 import type { Invocation } from "../definition/command.ts";
-import type { dumpFlags, formatFlags } from "../definition/flag-tables.ts";
+import type { dumpFlags } from "../definition/consume-flags.ts";
+import type { formatFlags } from "../definition/flag-tables.ts";
 import { atByte, type FoundBatch, findSegments, readSegment, type SegmentFile } from "../log/segment-files.ts";
 import { jsonField } from "../parsing/line-formats.ts";
 import { exitCodes } from "../process/exit-codes.ts";

@@ -2,8 +2,9 @@
 
 import { withCluster } from "../cluster/connection.ts";
 import { listPartitions } from "../cluster/list-partitions.ts";
+import type { partitionListFlags } from "../definition/cluster-flags.ts";
 import type { Invocation } from "../definition/command.ts";
-import type { connectionFlags, formatFlags, partitionListFlags, timeoutFlags } from "../definition/flag-tables.ts";
+import type { connectionFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
 import { table } from "../terminal/table.ts";
 
 type Flags = typeof formatFlags & typeof connectionFlags & typeof timeoutFlags & typeof partitionListFlags;

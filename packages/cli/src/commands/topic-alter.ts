@@ -3,7 +3,8 @@
 import { topicConfigTable } from "@varve/model";
 import { withCluster } from "../cluster/connection.ts";
 import { type Invocation, UsageError } from "../definition/command.ts";
-import type { connectionFlags, formatFlags, timeoutFlags, topicAlterFlags } from "../definition/flag-tables.ts";
+import type { connectionFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
+import type { topicAlterFlags } from "../definition/topic-flags.ts";
 import { missingUnitWarnings } from "../parsing/missing-units.ts";
 import { parseTopicSettings } from "../parsing/topic-settings.ts";
 

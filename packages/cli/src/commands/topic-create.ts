@@ -3,7 +3,8 @@
 import { ClusterError } from "@varve/client";
 import { withCluster } from "../cluster/connection.ts";
 import type { Invocation } from "../definition/command.ts";
-import type { connectionFlags, formatFlags, timeoutFlags, topicCreateFlags } from "../definition/flag-tables.ts";
+import type { connectionFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
+import type { topicCreateFlags } from "../definition/topic-flags.ts";
 import { parseTopicSettings } from "../parsing/topic-settings.ts";
 
 type Flags = typeof formatFlags & typeof connectionFlags & typeof timeoutFlags & typeof topicCreateFlags;

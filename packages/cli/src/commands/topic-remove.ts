@@ -3,7 +3,8 @@
 import type { Outcome, TopicDescription } from "@varve/client";
 import { withCluster } from "../cluster/connection.ts";
 import type { Invocation } from "../definition/command.ts";
-import type { connectionFlags, formatFlags, timeoutFlags, topicRemoveFlags } from "../definition/flag-tables.ts";
+import type { connectionFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
+import type { topicRemoveFlags } from "../definition/topic-flags.ts";
 import { exitCodes } from "../process/exit-codes.ts";
 import { exitOfItems } from "../process/failure.ts";
 

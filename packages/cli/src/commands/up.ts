@@ -3,7 +3,8 @@
 import process from "node:process";
 import { LocalCluster, Startup } from "@varve/local-cluster";
 import type { Invocation } from "../definition/command.ts";
-import { dataDirFlags, type formatFlags, type upFlags } from "../definition/flag-tables.ts";
+import type { formatFlags } from "../definition/flag-tables.ts";
+import { dataDirFlags, type upFlags } from "../definition/local-cluster-flags.ts";
 import { CommandError } from "../process/failure.ts";
 import { shellWord } from "../terminal/shell-word.ts";
 import { startInBackground, withLogSizeLimit } from "../up/background.ts";

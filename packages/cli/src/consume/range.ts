@@ -2,7 +2,8 @@
 
 import { ClusterError, type Isolation, type Place, type Until, type Varve } from "@varve/client";
 import { UsageError } from "../definition/command.ts";
-import type { connectionFlags, consumeFlags, isolationFlags } from "../definition/flag-tables.ts";
+import type { consumeFlags } from "../definition/consume-flags.ts";
+import type { connectionFlags, isolationFlags } from "../definition/flag-tables.ts";
 import type { FlagValues } from "../definition/flags.ts";
 import { parsePartitions } from "../parsing/ids.ts";
 import { parsePosition } from "../parsing/positions.ts";

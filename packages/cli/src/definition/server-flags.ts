@@ -1,7 +1,29 @@
-// Derives a flag from each server setting. The server's config loader validates the values.
+// The flags of `varve server`: its own, and one for each setting. The server's config loader validates those.
 
 import { type Property, printValue, serverConfigTable } from "@varve/model";
-import type { Flag } from "./flags.ts";
+import type { Flag, FlagTable } from "./flags.ts";
+
+export const serverFlags = {
+  config: {
+    kind: "text",
+    short: "c",
+    value: "file",
+    isPath: true,
+    about: "A YAML or JSON file of settings, with keys such as node.id",
+  },
+  pretty: {
+    kind: "switch",
+    about: "Write readable log lines instead of JSON, even if standard error is not a terminal",
+  },
+  "ready-url-file": {
+    kind: "text",
+    value: "file",
+    isPath: true,
+    about:
+      "Write the URL of /readyz to this file once the node has started, for a health check that cannot see its settings",
+  },
+} as const;
+serverFlags satisfies FlagTable;
 
 const placeholders = {
   boolean: "true|false",

@@ -9,12 +9,22 @@ import { profileCommands } from "../profiles/commands.ts";
 import { queueCommands } from "../queue/commands.ts";
 import { replayCommands } from "../replay/commands.ts";
 import { transactionCommands } from "../transaction/commands.ts";
+import {
+  drainFlags,
+  healthFlags,
+  partitionElectFlags,
+  partitionListFlags,
+  partitionMoveFlags,
+} from "./cluster-flags.ts";
 import { type Command, command } from "./command.ts";
 import { clusterConfigFlags } from "./config-flags.ts";
-import * as tables from "./flag-tables.ts";
-import { serverSettingFlags } from "./server-flags.ts";
+import { consumeFlags, dumpFlags } from "./consume-flags.ts";
+import { connectionFlags, formatFlags, isolationFlags, timeoutFlags } from "./flag-tables.ts";
+import { dataDirFlags, resetFlags, upFlags } from "./local-cluster-flags.ts";
+import { produceFlags } from "./produce-flags.ts";
+import { serverFlags, serverSettingFlags } from "./server-flags.ts";
+import { topicAlterFlags, topicCreateFlags, topicRemoveFlags } from "./topic-flags.ts";
 
-const { formatFlags, connectionFlags, timeoutFlags } = tables;
 /** Flags that mean the same in every command. */
 const shared = ["format", "bootstrap", "timeout"];
 const topic = { usage: "<topic>", about: "The topic name" };
@@ -24,7 +34,7 @@ export const tree: readonly Command[] = [
   command({
     path: "server",
     about: "Run a broker in the foreground until SIGTERM or Ctrl-C",
-    flags: { ...formatFlags, ...tables.serverFlags, ...serverSettingFlags },
+    flags: { ...formatFlags, ...serverFlags, ...serverSettingFlags },
     shared: ["format", "config", ...Object.keys(serverSettingFlags)],
     example: "server --data-dir /var/lib/varve --listener 127.0.0.1:7070",
     load: () => import("../commands/server.ts"),
@@ -32,7 +42,7 @@ export const tree: readonly Command[] = [
   command({
     path: "up",
     about: "Run a local cluster, one process per node, until Ctrl-C",
-    flags: { ...formatFlags, ...tables.dataDirFlags, ...tables.upFlags },
+    flags: { ...formatFlags, ...dataDirFlags, ...upFlags },
     shared: ["format"],
     example: "up --nodes 3 --detach",
     load: () => import("../commands/up.ts"),
@@ -40,7 +50,7 @@ export const tree: readonly Command[] = [
   command({
     path: "down",
     about: "Stop the cluster that varve up started, and keep its data",
-    flags: { ...formatFlags, ...tables.dataDirFlags },
+    flags: { ...formatFlags, ...dataDirFlags },
     shared: ["format"],
     example: "down",
     load: () => import("../commands/down.ts"),
@@ -48,7 +58,7 @@ export const tree: readonly Command[] = [
   command({
     path: "reset",
     about: "Stop the cluster that varve up started, and delete its data",
-    flags: { ...formatFlags, ...tables.dataDirFlags, ...tables.resetFlags },
+    flags: { ...formatFlags, ...dataDirFlags, ...resetFlags },
     shared: ["format"],
     example: "reset --yes",
     load: () => import("../commands/reset.ts"),
@@ -64,7 +74,7 @@ export const tree: readonly Command[] = [
   command({
     path: "cluster health",
     about: "Check the cluster's health and suggest fixes",
-    flags: { ...formatFlags, ...connectionFlags, ...timeoutFlags, ...tables.healthFlags },
+    flags: { ...formatFlags, ...connectionFlags, ...timeoutFlags, ...healthFlags },
     shared,
     example: "cluster health --wait --timeout 1m",
     load: () => import("../commands/cluster-health.ts"),
@@ -90,7 +100,7 @@ export const tree: readonly Command[] = [
     path: "cluster drain",
     about: "Move leadership off a broker before stopping it",
     arguments: [{ usage: "<node>", about: "The node id" }],
-    flags: { ...formatFlags, ...connectionFlags, ...timeoutFlags, ...tables.drainFlags },
+    flags: { ...formatFlags, ...connectionFlags, ...timeoutFlags, ...drainFlags },
     shared,
     example: "cluster drain 2 --timeout 1m",
     load: () => import("../commands/cluster-drain.ts"),
@@ -125,7 +135,7 @@ export const tree: readonly Command[] = [
     path: "topic create",
     about: "Create a topic",
     arguments: [topic],
-    flags: { ...formatFlags, ...connectionFlags, ...timeoutFlags, ...tables.topicCreateFlags },
+    flags: { ...formatFlags, ...connectionFlags, ...timeoutFlags, ...topicCreateFlags },
     shared,
     example: "topic create orders --partitions 3 -c retention.ms=7d",
     load: () => import("../commands/topic-create.ts"),
@@ -153,7 +163,7 @@ export const tree: readonly Command[] = [
     path: "topic alter",
     about: "Set or unset individual topic settings",
     arguments: [topic],
-    flags: { ...formatFlags, ...connectionFlags, ...timeoutFlags, ...tables.topicAlterFlags },
+    flags: { ...formatFlags, ...connectionFlags, ...timeoutFlags, ...topicAlterFlags },
     shared,
     example: "topic alter orders --set retention.ms=1d --unset segment.ms",
     load: () => import("../commands/topic-alter.ts"),
@@ -163,7 +173,7 @@ export const tree: readonly Command[] = [
     alias: "rm",
     about: "Delete topics and all their records",
     arguments: [{ usage: "<topic...>", about: "The topic names" }],
-    flags: { ...formatFlags, ...connectionFlags, ...timeoutFlags, ...tables.topicRemoveFlags },
+    flags: { ...formatFlags, ...connectionFlags, ...timeoutFlags, ...topicRemoveFlags },
     shared,
     example: "topic rm orders --yes",
     load: () => import("../commands/topic-remove.ts"),
@@ -173,7 +183,7 @@ export const tree: readonly Command[] = [
     alias: "ls",
     about: "List partitions with their leaders and in-sync replicas",
     arguments: [{ usage: "[topic]", about: "The topic name; all topics if omitted" }],
-    flags: { ...formatFlags, ...connectionFlags, ...timeoutFlags, ...tables.partitionListFlags },
+    flags: { ...formatFlags, ...connectionFlags, ...timeoutFlags, ...partitionListFlags },
     shared,
     example: "partition ls --unhealthy",
     load: () => import("../commands/partition-list.ts"),
@@ -185,7 +195,7 @@ export const tree: readonly Command[] = [
       { usage: "[topic]", about: "The topic name; not with --from" },
       { usage: "[partition]", about: "The partition number; not with --from" },
     ],
-    flags: { ...formatFlags, ...connectionFlags, ...timeoutFlags, ...tables.partitionMoveFlags },
+    flags: { ...formatFlags, ...connectionFlags, ...timeoutFlags, ...partitionMoveFlags },
     shared,
     example: "partition move orders 0 --to 2,3,4 --wait --timeout 10m",
     load: () => import("../commands/partition-move.ts"),
@@ -197,7 +207,7 @@ export const tree: readonly Command[] = [
       { usage: "[topic]", about: "The topic name; all topics if omitted" },
       { usage: "[partition]", about: "The partition number; all partitions if omitted" },
     ],
-    flags: { ...formatFlags, ...connectionFlags, ...timeoutFlags, ...tables.partitionElectFlags },
+    flags: { ...formatFlags, ...connectionFlags, ...timeoutFlags, ...partitionElectFlags },
     shared,
     example: "partition elect orders",
     load: () => import("../commands/partition-elect.ts"),
@@ -218,7 +228,7 @@ export const tree: readonly Command[] = [
       topic,
       { usage: "[file]", isPath: true, about: "The input, plain or gzip; standard input if omitted or -" },
     ],
-    flags: { ...formatFlags, ...connectionFlags, ...tables.produceFlags },
+    flags: { ...formatFlags, ...connectionFlags, ...produceFlags },
     shared,
     example: "produce orders orders.csv --input csv --key-column customer",
     load: () => import("../commands/produce.ts"),
@@ -227,7 +237,7 @@ export const tree: readonly Command[] = [
     path: "consume",
     about: "Write records to standard output",
     arguments: [topic],
-    flags: { ...connectionFlags, ...tables.consumeFlags, ...tables.isolationFlags },
+    flags: { ...connectionFlags, ...consumeFlags, ...isolationFlags },
     shared,
     example: "consume orders --from -2h --follow --format json",
     load: () => import("../commands/consume.ts"),
@@ -244,7 +254,7 @@ export const tree: readonly Command[] = [
     path: "log dump",
     about: "Show the record batches in Varve or Kafka segment files, without a server",
     arguments: [segments],
-    flags: { ...formatFlags, ...tables.dumpFlags },
+    flags: { ...formatFlags, ...dumpFlags },
     shared: ["format"],
     example: "log dump .data/uA5065aQSy6PxPZ2NqQUlw-0 --records --count 10",
     load: () => import("../commands/log-dump.ts"),

@@ -2,8 +2,8 @@
 
 import type { Buffer } from "node:buffer";
 import { UsageError } from "../definition/command.ts";
-import type { produceFlags } from "../definition/flag-tables.ts";
 import type { FlagValues } from "../definition/flags.ts";
+import type { produceFlags } from "../definition/produce-flags.ts";
 import { separatorBytes } from "../parsing/line-formats.ts";
 import { decode, skipLines } from "./decode.ts";
 import type { InputRecords } from "./input-record.ts";

@@ -1,0 +1,142 @@
+// The flags of `varve produce`.
+
+import type { FlagTable } from "./flags.ts";
+
+export const produceFlags = {
+  input: {
+    kind: "choice",
+    short: "i",
+    choices: ["text", "exact", "json", "json-value", "csv"],
+    default: "text",
+    about:
+      "Lines, lines with every byte kept, JSON values or envelopes as consume writes them, JSON values only, or CSV rows",
+  },
+  encoding: {
+    kind: "text",
+    value: "name",
+    about: "Convert input without a byte order mark from this encoding, such as windows-1252",
+  },
+  "skip-lines": {
+    kind: "count",
+    value: "n",
+    min: 0,
+    max: 9_007_199_254_740_991,
+    default: 0,
+    about: "Ignore the first lines, such as a title",
+  },
+  "key-column": { kind: "text", value: "name", about: "The CSV column or top-level JSON field that holds the key" },
+  "value-column": {
+    kind: "text",
+    value: "name",
+    about: "The CSV column that holds the value; by default, the row as a JSON object",
+  },
+  columns: { kind: "text", value: "name,…", about: "The column names of CSV that has no header" },
+  delimiter: { kind: "text", value: "text", about: "The CSV delimiter; comma, semicolon, tab and pipe are detected" },
+  "literal-quotes": { kind: "switch", about: "Read quotes in CSV as ordinary text, as tab-separated files often need" },
+  key: { kind: "text", short: "k", value: "key", about: "The key of every record" },
+  "key-separator": {
+    kind: "text",
+    short: "K",
+    value: "text",
+    about: "Split each line into key and value at this text; a line without it has no key. \\t is a tab",
+  },
+  header: {
+    kind: "text",
+    short: "H",
+    value: "name=value",
+    many: true,
+    about: "A header of every record; may be repeated",
+  },
+  partition: {
+    kind: "count",
+    short: "p",
+    value: "n",
+    min: 0,
+    max: 2_147_483_647,
+    about: "Send every record to this partition instead of partitioning by key",
+  },
+  delay: {
+    kind: "ms",
+    value: "duration",
+    min: 0,
+    max: 3_153_600_000_000,
+    about: "Queues deliver each record this much later, as in 10m; other consumers see it at once",
+  },
+  "job-id": {
+    kind: "text",
+    value: "id",
+    about: "Queues skip the job if they know this id; the input must be one record",
+  },
+  priority: {
+    kind: "count",
+    value: "n",
+    min: -255,
+    max: 255,
+    about: "Queues deliver higher ones first; the default is 0",
+  },
+  "expires-in": {
+    kind: "ms",
+    value: "duration",
+    min: 1,
+    max: 3_153_600_000_000,
+    about: "No queue delivers a record once this long has passed",
+  },
+  "expires-at": {
+    kind: "text",
+    value: "time",
+    about: "No queue delivers the records from then on, as in 2030-05-01T12:00Z",
+  },
+  "keep-result": { kind: "switch", about: "Keep each job's result, for `varve job desc`" },
+  repartition: { kind: "switch", about: "Ignore the partitions in JSON envelopes and place records by key" },
+  resume: {
+    kind: "text",
+    value: "token",
+    about: "Skip what a failed or interrupted run has stored; that run prints the token",
+  },
+  acks: {
+    kind: "choice",
+    choices: ["all", "leader", "none"],
+    default: "all",
+    about: "Which replicas must acknowledge a record",
+  },
+  compression: {
+    kind: "choice",
+    choices: ["none", "gzip", "snappy", "lz4", "zstd"],
+    default: "none",
+    about: "Compression codec",
+  },
+  linger: {
+    kind: "ms",
+    value: "duration",
+    min: 0,
+    max: 60_000,
+    default: 5,
+    about: "How long a batch waits for more records",
+  },
+  "batch-bytes": {
+    kind: "bytes",
+    value: "size",
+    min: 1_024,
+    max: 4_194_304,
+    default: 131_072,
+    about: "Target batch size",
+  },
+  "line-bytes-max": {
+    kind: "bytes",
+    value: "size",
+    min: 1,
+    max: 134_217_728,
+    default: 1_048_576,
+    about: "The size limit of a line, JSON record or CSV row",
+  },
+  timeout: {
+    kind: "ms",
+    value: "duration",
+    min: 1,
+    max: 86_400_000,
+    default: 120_000,
+    about: "Delivery timeout of a record, including retries",
+  },
+  quiet: { kind: "switch", short: "q", about: "Print no progress or summary" },
+} as const;
+produceFlags satisfies FlagTable;
