@@ -1,8 +1,8 @@
 // The records of the queue topic and their encoding. Layout: docs/formats/queue-state.md.
 
 import type { JobResult } from "@varve/api";
-import { ClusterError, type TopicId } from "@varve/model";
-import { type StoredRecord, schema } from "../../shard/index.ts";
+import type { TopicId } from "@varve/model";
+import { type RecordCodec, type RecordOf, recordCodec, schema } from "../../shard/index.ts";
 import { checkBlock } from "../ledger/entries.ts";
 
 interface GroupKey {
@@ -46,27 +46,15 @@ interface Layouts {
   progress: [NoteKey, Note];
 }
 
-type Kind = keyof Layouts;
-
-/** A null value is a tombstone. */
-export type QueueRecord = {
-  [K in Kind]: { readonly kind: K; readonly key: Layouts[K][0]; readonly value: Layouts[K][1] | null };
-}[Kind];
-
-interface Codec<Key, Value> {
-  readonly type: number;
-  readonly key: schema.Schema<Key>;
-  readonly value: schema.Schema<Value>;
-}
+export type QueueRecord = RecordOf<Layouts>;
 
 const { array, blob, int32, keyString, keyStruct, long, string, struct, topicId } = schema;
 const partitionFields = { groupId: keyString, topicId, partition: int32 };
-const valueVersion = 0;
 const noteKey = keyStruct({ ...partitionFields, offset: long });
 const note = struct<Note>({ format: string as schema.Schema<Note["format"]>, timeMs: long, bytes: blob });
 
 /** The types start at 1000 because the layouts are not those of Kafka's topic of the same name. */
-const codecs: { readonly [K in Kind]: Codec<Layouts[K][0], Layouts[K][1]> } = {
+export const queueCodec: RecordCodec<QueueRecord> = recordCodec<Layouts>("queue", {
   epoch: { type: 1000, key: keyStruct({}), value: struct({ stateEpoch: long }) },
   group: {
     type: 1001,
@@ -88,28 +76,4 @@ const codecs: { readonly [K in Kind]: Codec<Layouts[K][0], Layouts[K][1]> } = {
   },
   outcome: { type: 1011, key: noteKey, value: note },
   progress: { type: 1012, key: noteKey, value: note },
-};
-const kindsByType = new Map(Object.entries(codecs).map(([kind, { type }]) => [type, kind as Kind]));
-
-export function encodeRecord({ kind, key, value }: QueueRecord): StoredRecord {
-  const codec = codecs[kind] as Codec<unknown, unknown>;
-  return {
-    key: schema.encode(codec.type, codec.key, key),
-    value: value && schema.encode(valueVersion, codec.value, value),
-  };
-}
-
-/** @throws {ClusterError} INVALID_RECORD */
-export function decodeRecord({ key, value }: StoredRecord): QueueRecord {
-  const type = schema.prefixOf(key);
-  const kind = kindsByType.get(type);
-  const version = value === null ? valueVersion : schema.prefixOf(value);
-  if (kind === undefined || version !== valueVersion) {
-    throw new ClusterError(
-      "INVALID_RECORD",
-      `unknown queue record type ${type}, version ${version}; was it written by a newer release?`,
-    );
-  }
-  const codec = codecs[kind] as Codec<unknown, unknown>;
-  return { kind, key: schema.decode(codec.key, key), value: value && schema.decode(codec.value, value) } as QueueRecord;
-}
+});

@@ -5,7 +5,7 @@ import type { QueueConfig, QueueStateBlock } from "@varve/api";
 import type { TopicId } from "@varve/model";
 import type { StateMachine } from "../../shard/index.ts";
 import { LedgerState } from "../ledger/ledger-state.ts";
-import { decodeRecord, encodeRecord, type PartitionEpochs, type PermitGrant, type QueueRecord } from "./records.ts";
+import { type PartitionEpochs, type PermitGrant, type QueueRecord, queueCodec } from "./records.ts";
 
 export interface StoredPartition {
   epochs: PartitionEpochs | undefined;
@@ -55,8 +55,7 @@ export function takeBlocks(blocks: Iterable<QueueStateBlock>, bytesMax: number):
 export const queueMachine: StateMachine<ShardState, QueueRecord> = {
   initial: () => ({ groups: new Map(), ledger: new LedgerState(), lastStateEpoch: 0, partitionCount: 0, bytes: 0 }),
   replay,
-  encode: encodeRecord,
-  decode: decodeRecord,
+  ...queueCodec,
 };
 
 function replay(state: ShardState, record: QueueRecord): void {
