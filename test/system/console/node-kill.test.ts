@@ -23,6 +23,10 @@ test("the overview charts traffic, and explains why the cluster is degraded unti
   await screen.sees("Broker 3 is down. Start it", screen.page.locator(".notice"));
   expect(await screen.figure("Nodes up")).toBe("2 of 3");
   await screen.screenshot("overview-degraded");
+  await screen.click("Nodes");
+  await screen.sees("Tolerates no failure");
+  await screen.click("Security");
+  await screen.sees("Access control is off");
   await screen.page.goto(`${url}/#/topics/orders/partitions`);
   await screen.sees("Under-replicated", screen.page.getByRole("table"));
 
