@@ -28,6 +28,7 @@ export function NodesScreen() {
   // Progress that could not be refreshed says nothing about the present.
   const status = balance.problem === undefined ? balance.data?.status : undefined;
   const progress = status && <BalanceProgress status={status} show={show} />;
+  const hasDomains = list.data?.nodes.some(({ rack, host }) => rack || host);
   const actions = actionColumn<NodeRow>(
     ({ nodeId, isBroker }) =>
       isBroker && (
@@ -35,7 +36,9 @@ export function NodesScreen() {
           label="Decommission"
           subject={`node ${nodeId}`}
           need={alterCluster}
-          onClick={() => show((close) => <PlanDialog leaving={nodeId} running={status} onClose={close} />)}
+          onClick={() =>
+            show((close) => <PlanDialog leaving={nodeId} hasDomains={hasDomains} running={status} onClose={close} />)
+          }
         />
       ),
   );

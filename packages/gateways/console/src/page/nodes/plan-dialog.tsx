@@ -14,11 +14,13 @@ import { parseThrottle, ThrottleField } from "./balance-progress.tsx";
 interface PlanProps {
   /** The broker to decommission. */
   readonly leaving?: number;
+  /** Whether the nodes have racks or hosts. */
+  readonly hasDomains?: boolean | undefined;
   readonly running: BalanceStatus | null | undefined;
   onClose(): void;
 }
 
-export function PlanDialog({ leaving, running, onClose }: PlanProps) {
+export function PlanDialog({ leaving, hasDomains, running, onClose }: PlanProps) {
   const current = running?.state === "running" ? running : undefined;
   const [{ throttle, typed }, bind] = useFields({
     throttle: byteRateText(current?.throttleBytesPerSecond ?? null),
@@ -58,7 +60,7 @@ export function PlanDialog({ leaving, running, onClose }: PlanProps) {
       {plan === undefined && problem === undefined && <Loading />}
       <ProblemNotice problem={problem} />
       {plan && (hasWork ? <Preview plan={plan} /> : <Notice tone="good">The cluster is balanced.</Notice>)}
-      {!isBalance && (allowSharedRacks || problem?.code === "INVALID_REPLICA_ASSIGNMENT") && (
+      {hasDomains && (allowSharedRacks || problem?.code === "INVALID_REPLICA_ASSIGNMENT") && (
         <label class="check">
           <input type="checkbox" checked={allowSharedRacks} onChange={() => setAllowSharedRacks(!allowSharedRacks)} />
           Allow a partition to end up in fewer racks or hosts
@@ -131,7 +133,7 @@ function Preview({ plan }: { plan: BalancePreview }) {
         <Table columns={brokerColumns} rows={plan.brokers} />
       </div>
       {plan.changes.length > 0 && (
-        <details class="changes">
+        <details class="folded">
           <summary>Partitions that change</summary>
           <div class="card">
             <Table columns={changeColumns} rows={plan.changes} />

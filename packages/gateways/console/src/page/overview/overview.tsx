@@ -4,7 +4,7 @@ import type { Cluster, ClusterNode, GroupRow, RateHistory } from "@varve/rest-ap
 import { pollMs, slowPollMs, useResource } from "../api/use-resource.ts";
 import { groupColumns } from "../groups/group-list.tsx";
 import { NodeState, rolesOf } from "../nodes/node-columns.tsx";
-import { count } from "../text/format.ts";
+import { count, plural } from "../text/format.ts";
 import { CopyCli } from "../ui/copy-cli.tsx";
 import { Badge, Card, Figures, PageHeader } from "../ui/page.tsx";
 import { Prose } from "../ui/prose.tsx";
@@ -16,6 +16,8 @@ import { Throughput } from "./throughput.tsx";
 const statusTones = { healthy: "good", degraded: "warn", unavailable: "bad" } as const;
 /** As often as the node takes a sample. */
 const historyPollMs = 10_000;
+/** The most severe come first. */
+const noticesShown = 3;
 
 export function Overview() {
   const cluster = useResource<Cluster>("/cluster", pollMs);
@@ -64,16 +66,24 @@ function Health({
     })),
     ...warnings.map((warning) => ({ ...warning, tone: "warn" as const })),
   ];
+  const shown = notices.map(({ what, next, tone }) => (
+    <Notice key={what} tone={tone}>
+      <strong>
+        <Prose text={what} />
+      </strong>{" "}
+      <Prose text={next} />
+    </Notice>
+  ));
+  const more = shown.splice(noticesShown);
   return (
     <>
-      {notices.map(({ what, next, tone }) => (
-        <Notice key={what} tone={tone}>
-          <strong>
-            <Prose text={what} />
-          </strong>{" "}
-          <Prose text={next} />
-        </Notice>
-      ))}
+      {shown}
+      {more.length > 0 && (
+        <details class="folded">
+          <summary>{plural(more.length, "more finding")}</summary>
+          <div class="stack">{more}</div>
+        </details>
+      )}
       <Figures
         figures={{
           "Nodes up": `${nodes.filter(({ isUp }) => isUp).length} of ${nodes.length}`,

@@ -25,7 +25,8 @@ function Charts({ traffic, history }: { traffic: Traffic; history: RateHistory |
     const before = previous.current;
     previous.current = traffic;
     return (["producedRecords", "producedBytes", "fetchedBytes"] as const).map((counter) =>
-      rateOf(counter, before, traffic),
+      // The first reading has no rate of its own, and must not break the line.
+      before === traffic ? (history?.samples.at(-1)?.[counter] ?? null) : rateOf(counter, before, traffic),
     );
   }, [traffic]);
   return (

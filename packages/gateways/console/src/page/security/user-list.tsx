@@ -28,13 +28,17 @@ const columns = [
   )),
   column<UserRow>("Access", ({ name, isSuperUser }) =>
     isSuperUser ? (
-      <Badge tone="info">Super user</Badge>
+      <span class="nowrap">
+        <Badge tone="info">Super user</Badge>
+      </span>
     ) : (
       // The quotes make the search match the whole principal.
       <a href={withQuery("#/security/acls", { search: JSON.stringify(`User:${name}`) })}>ACLs</a>
     ),
   ),
-  column<UserRow>("Credentials", ({ mechanisms }) => <span class="muted">{mechanisms.join(", ")}</span>),
+  column<UserRow>("Credentials", ({ mechanisms }) => (
+    <span class="muted nowrap">{mechanisms.join(", ").replace(", SCRAM-", ", ")}</span>
+  )),
 ];
 
 export function UserList() {

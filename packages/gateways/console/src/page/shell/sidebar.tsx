@@ -16,8 +16,21 @@ import { chooseTheme, theme, themes } from "./theme.ts";
 export function Sidebar({ session, isOnline }: { session: Session; isOnline: boolean }) {
   const [current = ""] = useRoute().segments;
   const logout = useAction();
-  // On a narrow screen, the footer opens below the navigation.
+  // On a narrow screen, the menu shows all sections and the footer.
   const [isMenuOpen, setMenuOpen] = useState(false);
+  const nav = useRef<HTMLElement>(null);
+  useLayoutEffect(() => setMenuOpen(false), [current]);
+  useLayoutEffect(() => {
+    const row = nav.current!;
+    const centerCurrent = () => {
+      const link = row.querySelector<HTMLElement>("[aria-current]");
+      if (link !== null) row.scrollLeft = link.offsetLeft - (row.clientWidth - link.clientWidth) / 2;
+    };
+    // An observer also reports the initial size.
+    const observer = new ResizeObserver(centerCurrent);
+    observer.observe(row);
+    return () => observer.disconnect();
+  }, [current]);
   const logOut = async () => {
     await request("DELETE", "/session");
     needsLogin.set(true);
@@ -29,7 +42,7 @@ export function Sidebar({ session, isOnline }: { session: Session; isOnline: boo
         <img src="icon.svg" alt="" />
         <span>Varve</span>
       </a>
-      <nav aria-label="Sections">
+      <nav ref={nav} aria-label="Sections">
         {sections.map((section) => (
           <SectionLink key={section.name} section={section} isCurrent={section.path === current} />
         ))}
@@ -37,12 +50,12 @@ export function Sidebar({ session, isOnline }: { session: Session; isOnline: boo
       <button
         type="button"
         class="menu"
-        aria-label="Session and theme"
+        aria-label="Menu"
         aria-expanded={isMenuOpen}
         onClick={() => setMenuOpen(!isMenuOpen)}
       >
         <svg viewBox="0 0 24 24" aria-hidden="true">
-          <path d="M12 4a4 4 0 1 0 0 8 4 4 0 0 0 0-8zM4 21c0-8 16-8 16 0" />
+          <path d="M4 6h16M4 12h16M4 18h16" />
         </svg>
       </button>
       <footer>
@@ -78,13 +91,8 @@ function SectionLink({
   isCurrent: boolean;
 }) {
   const denial = useDenial(...needs);
-  const link = useRef<HTMLAnchorElement>(null);
-  useLayoutEffect(() => {
-    if (isCurrent) link.current!.scrollIntoView({ block: "nearest", inline: "center" });
-  }, [isCurrent]);
   return (
     <a
-      ref={link}
       href={`#/${path}`}
       class={denial && "denied"}
       title={denial?.reason}

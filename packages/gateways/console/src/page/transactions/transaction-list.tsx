@@ -103,7 +103,7 @@ function Partitions({ partitions }: { partitions: NonNullable<TransactionRow["pa
     <div class="lines">
       {topics.slice(0, topicsShown).map((topic) => (
         <div key={topic}>
-          <a href={url`#/topics/${topic}/partitions`}>{topic}</a> <span class="muted">{numbersOf(topic)}</span>
+          <a href={url`#/topics/${topic}/partitions`}>{topic}</a> <span class="muted nowrap">[{numbersOf(topic)}]</span>
         </div>
       ))}
       {topics.length > topicsShown && <small>and {plural(topics.length - topicsShown, "more topic")}</small>}
