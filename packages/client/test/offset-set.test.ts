@@ -26,7 +26,11 @@ test("the stored form is stable, holds large offsets, and ignores other metadata
   set.add(6, 8);
   expect(set.encode()).toBe("settled:o");
   set.add(2 ** 50, 2 ** 50 + 1);
-  expect(OffsetSet.decode(5, set.encode()).ranges).toEqual([[0, 5], [6, 8], [2 ** 50, 2 ** 50 + 1]]);
+  expect(OffsetSet.decode(5, set.encode()).ranges).toEqual([
+    [0, 5],
+    [6, 8],
+    [2 ** 50, 2 ** 50 + 1],
+  ]);
   expect(OffsetSet.decode(5, "set by a tool").ranges).toEqual([[0, 5]]);
 });
 

@@ -5,6 +5,7 @@ import { kafkaSend } from "../../support/clients/kafka-client.ts";
 import { checkConsoleIsServed } from "../console/served.ts";
 import { injectFaults } from "../leader-faults.ts";
 import { Load } from "../load.ts";
+import { checkContainerRecipe } from "../recipes/recipes.ts";
 import { ComposeCluster } from "./compose-cluster.ts";
 import { buildImage, checkProtoFiles } from "./compose-image.ts";
 import { checkSecureCluster } from "./compose-secure.ts";
@@ -23,6 +24,9 @@ async function main(): Promise<number> {
   await checkProtoFiles(image);
   await checkSecureCluster(image);
   print(`secure cluster checked in ${secondsSince(builtMs)} s`);
+  const recipeMs = performance.now();
+  await checkContainerRecipe(image);
+  print(`Testcontainers recipe in ${secondsSince(recipeMs)} s`);
   const upMs = performance.now();
   const cluster = await ComposeCluster.up(image);
   print(`three healthy nodes in ${secondsSince(upMs)} s`);

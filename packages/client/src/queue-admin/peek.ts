@@ -69,7 +69,11 @@ export const peekedJobsMax = 1_000;
 export const jobStates: readonly JobState[] = ["ready", "locked", "delayed", "blocked", "dead"];
 
 /** Partition by partition, lowest offset first. */
-export function listJobs(context: ClientContext, queue: QueueState, options: ListJobsOptions & Limits): Promise<JobList> {
+export function listJobs(
+  context: ClientContext,
+  queue: QueueState,
+  options: ListJobsOptions & Limits,
+): Promise<JobList> {
   const { states = [], limit, signal } = options;
   const after = parseCursor(options.after);
   const orderOf = ({ topic, partition }: TopicPartition) =>
@@ -147,17 +151,23 @@ function summariesOf(
   signal: AbortSignal | undefined,
 ): Promise<JobPage | undefined> {
   const { groupId, fromOffset, limit, states } = query;
-  return callQueueLeader(context, partition, `listing the jobs of queue ${groupId}`, signal, async (queues, id, within) => {
-    try {
-      return await queues.listJobs({ ...query, id }, within);
-    } catch (error) {
-      if (!(error instanceof ClusterError && error.code === "UNSUPPORTED_VERSION")) throw error;
-      // A released broker lists all states.
-      const all = await queues.peekQueue(groupId, id, fromOffset, limit, within);
-      const jobs = all.filter(({ state }) => states.length === 0 || states.includes(state));
-      return { jobs, nextOffset: all.length === 0 ? undefined : ((all.at(-1)!.offset + 1) as Offset) };
-    }
-  }).catch(ignoreMissingGroup);
+  return callQueueLeader(
+    context,
+    partition,
+    `listing the jobs of queue ${groupId}`,
+    signal,
+    async (queues, id, within) => {
+      try {
+        return await queues.listJobs({ ...query, id }, within);
+      } catch (error) {
+        if (!(error instanceof ClusterError && error.code === "UNSUPPORTED_VERSION")) throw error;
+        // A released broker lists all states.
+        const all = await queues.peekQueue(groupId, id, fromOffset, limit, within);
+        const jobs = all.filter(({ state }) => states.length === 0 || states.includes(state));
+        return { jobs, nextOffset: all.length === 0 ? undefined : ((all.at(-1)!.offset + 1) as Offset) };
+      }
+    },
+  ).catch(ignoreMissingGroup);
 }
 
 /** Leaves out jobs whose record has just been deleted. */

@@ -23,7 +23,11 @@ export interface PurgedPartition extends TopicPartition {
 
 const parallelResetsMax = 16;
 
-export async function purge(context: ClientContext, groupId: string, options: PurgeOptions): Promise<PurgedPartition[]> {
+export async function purge(
+  context: ClientContext,
+  groupId: string,
+  options: PurgeOptions,
+): Promise<PurgedPartition[]> {
   const { states, signal } = options;
   const describe = async () => partitionsIn(await describeQueue(context, groupId, signal), options);
   const partitions = await describe();

@@ -177,11 +177,13 @@ export class QueueAdmin {
     const set = new Map(Object.entries(changes.set ?? {}).map(([key, value]) => [key, String(value)]));
     const alter = (isCheck: boolean) => {
       const change = { groupId, set, unset: changes.unset ?? [], validateOnly: isCheck };
-      return brokers.change(
-        `configuring queue ${groupId}`,
-        ({ queues }, within) => queues.alterQueueConfig(change, within),
-        options.signal,
-      ).catch((error: unknown) => Promise.reject(explainOlderBroker(error)));
+      return brokers
+        .change(
+          `configuring queue ${groupId}`,
+          ({ queues }, within) => queues.alterQueueConfig(change, within),
+          options.signal,
+        )
+        .catch((error: unknown) => Promise.reject(explainOlderBroker(error)));
     };
     const deadLetterTopic = set.get(deadLetterTopicKey);
     if (deadLetterTopic && !validateOnly) {
@@ -237,7 +239,11 @@ export class QueueAdmin {
     rejectUnknown("discard", options, ["limit", "dryRun", "deadLetterTopic"]);
     if (letters !== "all" && !Array.isArray(letters))
       throw new ClusterError("INVALID_CONFIG", 'queues.discard takes a list of dead letters\' positions, or "all"');
-    const chosen = { ...options, ...withDefaults(redriveBounds, options), letters: letters === "all" ? undefined : letters };
+    const chosen = {
+      ...options,
+      ...withDefaults(redriveBounds, options),
+      letters: letters === "all" ? undefined : letters,
+    };
     return discard(this.#context, await findOwner(this.#context, groupId, options), chosen);
   }
 
@@ -317,6 +323,8 @@ function checkStates(states: readonly JobState[] | undefined): void {
   const isList = Array.isArray(states) && states.length > 0;
   const at = isList ? states.findIndex((state) => !jobStates.includes(state)) : 0;
   if (at < 0) return;
-  const problem = isList ? `${describeValue(states[at])} is no state of an unfinished job` : "states is empty or no list";
+  const problem = isList
+    ? `${describeValue(states[at])} is no state of an unfinished job`
+    : "states is empty or no list";
   throw new ClusterError("INVALID_CONFIG", `${problem}; the states are ${jobStates.join(", ")}`);
 }

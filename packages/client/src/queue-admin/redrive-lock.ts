@@ -40,7 +40,9 @@ export async function withRedriveLock<T>(
   turns.set(context, own);
   const earlier = own.get(groupId) ?? Promise.resolve();
   const result = abandonable(earlier, signal).then(() => hold(context, owner, signal, work));
-  const ended: Promise<unknown> = Promise.allSettled([earlier, result]).then(() => own.get(groupId) === ended && own.delete(groupId));
+  const ended: Promise<unknown> = Promise.allSettled([earlier, result]).then(
+    () => own.get(groupId) === ended && own.delete(groupId),
+  );
   own.set(groupId, ended);
   return result;
 }

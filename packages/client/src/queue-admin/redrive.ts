@@ -115,7 +115,8 @@ class Settlement {
     const parts = await read();
     try {
       if (dryRun || parts.length === 0) await this.#settleAll(parts, undefined);
-      else await withRedriveLock(this.#context, this.#owner, signal, async (lock) => this.#settleAll(await read(), lock));
+      else
+        await withRedriveLock(this.#context, this.#owner, signal, async (lock) => this.#settleAll(await read(), lock));
       return this.#tally;
     } finally {
       await this.#producer?.close({ signal: AbortSignal.abort() }).catch(() => {});
@@ -200,7 +201,6 @@ class Settlement {
     };
   }
 }
-
 
 /** @throws {ClusterError} INVALID_CONFIG */
 function byPartition(letters: readonly LetterPosition[], deadLetterTopic: string): ReadonlyMap<number, OffsetSet> {

@@ -58,8 +58,7 @@ export class GroupSettings {
     const attemptsKey = "share.delivery.count.limit";
     if (attempts !== undefined)
       this.#given.set(attemptsKey, attempts === Infinity ? "-1" : textOf("attempts", attemptsKey, attempts));
-    if (rateLimit !== undefined)
-      for (const [key, text] of rateLimitSettings(rateLimit)) this.#given.set(key, text);
+    if (rateLimit !== undefined) for (const [key, text] of rateLimitSettings(rateLimit)) this.#given.set(key, text);
     if (filter !== undefined) this.#given.set("share.filter", filterText(filter));
     if (deadLetterExpired !== undefined && typeof deadLetterExpired !== "boolean")
       throw new ClusterError("INVALID_CONFIG", "deadLetterExpired must be true or false");

@@ -167,7 +167,9 @@ function checkPriority(priority: number): void {
 function checkExpiry({ expiresInMs }: JobOptions, expiryMs: number, dueMs: number | undefined, nowMs: number): void {
   if (expiresInMs === 0) throw invalid("expiresInMs is 0, so the job could never run; leave it out for no expiry");
   if (isImplausible(expiryMs, nowMs))
-    throw invalid(`expiresAt is ${expiryMs}, a time before 1974; pass a Date or Unix time in milliseconds, not seconds`);
+    throw invalid(
+      `expiresAt is ${expiryMs}, a time before 1974; pass a Date or Unix time in milliseconds, not seconds`,
+    );
   if (dueMs !== undefined && dueMs > nowMs && expiryMs <= dueMs)
     throw invalid(`the job is due in ${dueMs - nowMs} ms but expires in ${expiryMs - nowMs} ms, so it could never run`);
 }

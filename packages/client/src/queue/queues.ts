@@ -2,13 +2,13 @@
 
 import { ClusterError, validateTopicName } from "@varve/model";
 import type { ClientContext } from "../client-context.ts";
-import type { ProducerRecord } from "../producer/producer-record.ts";
-import { JobChecks } from "./job-checks.ts";
-import { hasJobFields, hasJobOptions, type JobOptions, prepareJobs } from "./job-options.ts";
 import type { CallOptions } from "../options/call-options.ts";
+import type { ProducerRecord } from "../producer/producer-record.ts";
 import { newWorkGroup, type Settings } from "./group-settings.ts";
 import { runHandlers } from "./handler-lanes.ts";
+import { JobChecks } from "./job-checks.ts";
 import { JobLoop, loopConcurrency } from "./job-loop.ts";
+import { hasJobFields, hasJobOptions, type JobOptions, prepareJobs } from "./job-options.ts";
 import { QueueWorker } from "./queue-worker.ts";
 import { createReplyTopic, replyTopicOf, type Send, serveGroupOf } from "./request-protocol.ts";
 import { type RequestHandler, RequestServer, type ServeOptions } from "./request-server.ts";

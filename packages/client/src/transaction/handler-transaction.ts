@@ -71,11 +71,7 @@ export class StagedOutput {
   }
 
   /** @returns false if the records do not fit, or are invalid, which the transaction then reports. */
-  #stage(
-    topic: string,
-    records: ProducerRecord | readonly ProducerRecord[],
-    options: JobOptions | undefined,
-  ): boolean {
+  #stage(topic: string, records: ProducerRecord | readonly ProducerRecord[], options: JobOptions | undefined): boolean {
     const copies: ProducerRecord[] = [];
     try {
       for (const record of [records].flat()) {

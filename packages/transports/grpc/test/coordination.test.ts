@@ -295,7 +295,12 @@ test.each([
     [{ ...acknowledge(), acknowledgements: [{ id, ...range, lastOffset: 6, action: { kind: "accept" } }] }],
     /below/,
   ],
-  ["queues", "acknowledge", [acknowledge({ kind: "accept", result: { ...report.result, format: "xml" } })], /format of a result/],
+  [
+    "queues",
+    "acknowledge",
+    [acknowledge({ kind: "accept", result: { ...report.result, format: "xml" } })],
+    /format of a result/,
+  ],
   ["queues", "resetQueue", ["g", id, -1], /offset/],
 ] as const)("a bad %s.%s never reaches the broker (%#)", async (service, method, args, message) => {
   expect(await asClient(service, method, args, () => {})).toMatchObject({

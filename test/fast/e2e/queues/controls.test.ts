@@ -72,7 +72,10 @@ test("jobs are listed by state in pages, and purged by state", () =>
   scenario({ partitions: 2 }, async ({ varve }) => {
     const { queues } = varve.admin;
     await queues.create("g", { topics: "jobs" });
-    await varve.send("jobs", numbered(12, 2).map((record, at) => (at % 3 ? record : { ...record, delayMs: 60_000 })));
+    await varve.send(
+      "jobs",
+      numbered(12, 2).map((record, at) => (at % 3 ? record : { ...record, delayMs: 60_000 })),
+    );
     const pages = async (states: JobState[] | undefined, limit: number) => {
       const found: string[] = [];
       for (let after: string | undefined; found.length === 0 || after !== undefined; ) {
