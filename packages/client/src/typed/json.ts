@@ -28,6 +28,7 @@ export function toJson(value: unknown): JsonText | Rejection {
   let text: string | undefined;
   try {
     text = JSON.stringify(value);
+    if (isPlain(value)) return { text, changes: unchanged };
     const changes = changesOf(value);
     const losses = changes.filter(({ isLoss }) => isLoss);
     if (losses.length > 0) return new Rejection(losses);
@@ -60,7 +61,27 @@ export function fromJson(stored: Uint8Array | string): unknown {
   }
 }
 
-/** Allocates nothing for plain data. */
+/** A quick test for the common case, in which `changesOf` would find nothing. */
+function isPlain(value: unknown): boolean {
+  if (typeof value !== "object")
+    return typeof value === "string" || typeof value === "boolean" || Number.isFinite(value);
+  if (value === null) return true;
+  if ((value as { toJSON?: unknown }).toJSON !== undefined) return false;
+  if (Array.isArray(value)) {
+    for (let at = 0; at < value.length; at += 1) if (!isPlain(value[at])) return false;
+    return true;
+  }
+  if (value.constructor !== Object) return false;
+  for (const key in value) {
+    const field = (value as Record<string, unknown>)[key];
+    if (key === "__proto__") return false;
+    // Most fields are strings or numbers, which need no call.
+    if (typeof field === "number" ? !Number.isFinite(field) : typeof field !== "string" && !isPlain(field))
+      return false;
+  }
+  return true;
+}
+
 function changesOf(value: unknown): readonly JsonChange[] {
   if (typeof value === "string" || typeof value === "boolean" || value === null) return unchanged;
   if (typeof value === "number") return Number.isFinite(value) ? unchanged : loss(`JSON turns ${value} into null`);
@@ -86,7 +107,6 @@ function changesOf(value: unknown): readonly JsonChange[] {
   }
   for (const key in value) {
     const field = (value as Record<string, unknown>)[key];
-    if (typeof field === "string" && key !== "__proto__") continue;
     const found = key === "__proto__" ? loss("this key is not allowed") : changesOf(field);
     if (found !== unchanged && Object.hasOwn(value, key)) changes = merged(changes, key, found);
   }
