@@ -61,9 +61,10 @@ import type {
   TypedPipelineOptions,
   WorkReturn,
 } from "./typed/inference.ts";
+import { TypedJobHandle } from "./typed/job-handle.ts";
 import { Producer } from "./typed/producer.ts";
 import { SendOrder } from "./typed/send-order.ts";
-import { isTopic, type TopicRef } from "./typed/topic.ts";
+import { isTopic, type Topic, type TopicRef } from "./typed/topic.ts";
 import { TopicReader, topicNames, untypedOptions } from "./typed/topic-reader.ts";
 import { type TypedPipelineTransaction, type TypedTransaction, typedBody } from "./typed/transactions.ts";
 
@@ -118,6 +119,12 @@ export interface Varve {
     handler: (job: JobOf<T>) => WorkReturn<T>,
   ): QueueRun;
   work<const T extends TopicRefs>(topics: T, options: TypedOptions<WorkOptions>): TypedJobStream<JobOf<T>>;
+  /** A handle whose result is validated and typed by the topic's `result` schema. */
+  job<Result>(
+    group: string,
+    ref: JobRef,
+    topic: Topic & { readonly result: Topic<Result, unknown> },
+  ): JobHandle<Result>;
   /** @throws {InvalidValueError} for an invalid request; {InvalidRecordError} for an invalid reply. */
   request<T extends TopicRef>(topic: T, record: ProducerRecordOf<T>, options?: RequestOptions): Promise<ReplyOf<T>>;
   /** With a `reply` schema, the handler returns the reply's value. An invalid request gets an error reply. */
@@ -325,9 +332,12 @@ export class Varve implements AsyncDisposable {
    * const url = await varve.job<string>("reporter", receipt).result({ timeoutMs: 60_000 });
    * ```
    */
-  job<Result = unknown>(group: string, ref: JobRef): JobHandle<Result> {
+  job<Result = unknown>(group: string, ref: JobRef): JobHandle<Result>;
+  job(group: string, ref: JobRef, topic?: Topic): JobHandle {
     this.#jobs ??= new JobLookups(this.#context);
-    return new JobHandle(this.#jobs, group, ref);
+    return topic === undefined
+      ? new JobHandle(this.#jobs, group, ref)
+      : new TypedJobHandle(this.#jobs, group, ref, topic);
   }
 
   /**

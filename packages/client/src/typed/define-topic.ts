@@ -98,7 +98,7 @@ function define(
     async decode(record: ConsumerRecord) {
       const decoded = await decodeValue(format, record.value);
       if (decoded instanceof Rejection) throw new InvalidRecordError(record, decoded);
-      return withValue(record, decoded.value) as TypedJob;
+      return withValue(record, decoded.value, related?.result) as TypedJob;
     },
     toString: () => name,
   });

@@ -9,6 +9,7 @@ import type { FailureOptions } from "../run/run-options.ts";
 import type { PipelineHandler, PipelineOptions } from "../transaction/options.ts";
 import { DecodingLoop } from "./consumers.ts";
 import { InvalidRecordError } from "./errors.ts";
+import { hasTypedResult, storableResult } from "./job-results.ts";
 import { TopicReader, topicNames, untypedOptions } from "./topic-reader.ts";
 import { typedPipelineHandler } from "./transactions.ts";
 import { andThen } from "./values.ts";
@@ -80,7 +81,7 @@ export class JobDecoder {
     if (typeof handler !== "function") return handler;
     return (job) =>
       andThen(this.#reader.read(job), (read) =>
-        read instanceof InvalidRecordError ? this.#reject(read) : handler(read as Job),
+        read instanceof InvalidRecordError ? this.#reject(read) : this.#call(handler, read as Job),
       );
   }
 
@@ -99,6 +100,13 @@ export class JobDecoder {
     return Object.assign(stream, {
       [Symbol.asyncIterator]: () => new DecodingLoop(jobs(), read, (error) => this.#reject(error)),
     });
+  }
+
+  #call(handler: JobHandler, job: Job): unknown {
+    const format = this.#reader.topicOf(job)?.result;
+    const returned = handler(job);
+    if (!hasTypedResult(format, job)) return returned;
+    return Promise.resolve(returned).then((result) => storableResult(format, result));
   }
 
   async #reject(error: InvalidRecordError): Promise<void> {

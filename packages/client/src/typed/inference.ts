@@ -52,11 +52,14 @@ export type JobOf<T> = T extends Topic
 type BatchOf<Item> = Item extends { readonly topic: infer Name } ? TypedBatch<Item> & { readonly topic: Name } : never;
 
 // biome-ignore lint/suspicious/noConfusingVoidType: a handler without a return statement returns null
-type Returned<Value> = null extends Value ? Value | void | Promise<Value | void> : Value | Promise<Value>;
+type OrVoid<Value, IsAllowed> = IsAllowed extends true ? Value | void : Value;
+type Returned<Value, MayBeVoid = null extends Value ? true : false> =
+  | OrVoid<Value, MayBeVoid>
+  | Promise<OrVoid<Value, MayBeVoid>>;
 
-/** What a `work` handler returns: the input of the topic's `result` schema, or anything. */
+/** What a `work` handler returns: anything, or with a `result` schema its input, or nothing after an ack. */
 export type WorkReturn<T> = T extends { readonly result: infer Result extends Topic }
-  ? Returned<InputOf<Result>>
+  ? Returned<InputOf<Result>, true>
   : T extends readonly (infer Item)[]
     ? WorkReturn<Item>
     : unknown;

@@ -54,14 +54,14 @@ export class TopicReader {
     if (typed === undefined) return record;
     const decoded = decodeValue(typed, record.value);
     return decoded instanceof Promise
-      ? decoded.then((late) => this.#finish(record, late))
-      : this.#finish(record, decoded);
+      ? decoded.then((late) => this.#finish(typed, record, late))
+      : this.#finish(typed, record, decoded);
   }
 
-  #finish(record: ConsumerRecord, decoded: Decoded): ConsumerRecord | InvalidRecordError {
+  #finish(typed: Topic, record: ConsumerRecord, decoded: Decoded): ConsumerRecord | InvalidRecordError {
     if (decoded instanceof Rejection) return new InvalidRecordError(record, decoded, this.advice);
     // Only the application sees it, under the type that its topic gives it.
-    return withValue(record, decoded.value) as unknown as ConsumerRecord;
+    return withValue(record, decoded.value, typed.result) as unknown as ConsumerRecord;
   }
 }
 

@@ -3,6 +3,8 @@
 import type { ConsumedBatch } from "../consumer/consumed-batch.ts";
 import { ConsumerRecord, type RecordJson } from "../consumer/consumer-record.ts";
 import { Job } from "../queue/job.ts";
+import { hasTypedResult, storableResult } from "./job-results.ts";
+import type { ValueFormat } from "./values.ts";
 
 export interface TypedRecord<Value = unknown, Name extends string = string> extends Omit<ConsumerRecord, "value"> {
   readonly topic: Name;
@@ -64,14 +66,23 @@ class DecodedRecord extends ConsumerRecord {
 
 /** Has every member of `Job`, and forwards it to the original, which holds the lock. */
 class DecodedJob extends DecodedRecord {
-  constructor(raw: Job, value: unknown) {
+  readonly #resultFormat: ValueFormat | undefined;
+
+  constructor(raw: Job, value: unknown, resultFormat: ValueFormat | undefined) {
     super(raw, value);
     Object.assign(this, raw, { value });
+    this.#resultFormat = resultFormat;
+  }
+
+  accept(result?: unknown): Promise<void> {
+    const job = this.raw as Job;
+    if (!hasTypedResult(this.#resultFormat, job)) return job.accept(result);
+    return storableResult(this.#resultFormat, result).then((storable) => job.accept(storable));
   }
 
   static {
     for (const [name, { get, value: method }] of Object.entries(Object.getOwnPropertyDescriptors(Job.prototype))) {
-      if (name in DecodedRecord.prototype) continue;
+      if (name in DecodedJob.prototype) continue;
       const getter = {
         get(this: DecodedJob): unknown {
           return get?.call(this.raw);
@@ -89,8 +100,8 @@ class DecodedJob extends DecodedRecord {
 }
 
 /** @returns a `TypedJob` for a job. */
-export function withValue(raw: ConsumerRecord, value: unknown): TypedRecord {
-  return raw instanceof Job ? new DecodedJob(raw, value) : new DecodedRecord(raw, value);
+export function withValue(raw: ConsumerRecord, value: unknown, resultFormat: ValueFormat | undefined): TypedRecord {
+  return raw instanceof Job ? new DecodedJob(raw, value, resultFormat) : new DecodedRecord(raw, value);
 }
 
 export function withRecords<Item>(raw: ConsumedBatch, records: readonly Item[]): TypedBatch<Item> {

@@ -106,7 +106,7 @@ function validate(schema: StandardSchema, value: unknown): MaybePromise<Decoded>
 function validateTombstone(schema: StandardSchema): MaybePromise<Decoded> {
   return andThen(validate(schema, null), (checked) =>
     checked instanceof Rejection
-      ? new Rejection([{ message: "null is a tombstone, which needs a nullable schema" }], checked.cause)
+      ? new Rejection([{ message: "missing (null, a tombstone), but the schema is not nullable" }], checked.cause)
       : checked,
   );
 }

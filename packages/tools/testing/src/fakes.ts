@@ -25,22 +25,27 @@ export type FakeJobFields<T> = FakeRecordFields<T> & {
   readonly deliveryCount?: number | undefined;
   readonly jobId?: string | undefined;
   readonly priority?: number | undefined;
+  /** Has `accept(result)` keep its result: as stored, or as an `Error` if it cannot be. */
+  readonly keepResult?: boolean | undefined;
 };
 
 /** A call of `accept`, `release` or `reject`. `cause` is the text that a dead letter would get. */
 export type FakeAck =
-  | { readonly kind: "accept" }
+  | { readonly kind: "accept"; readonly result?: unknown }
   | { readonly kind: "release"; readonly delayMs: number | undefined; readonly cause: string }
   | { readonly kind: "reject"; readonly cause: string };
 
 export interface FakeJobControls {
   /** The handler's own acks. Returning or throwing adds none, since no worker runs. */
   readonly acks: readonly FakeAck[];
+  /** The values passed to `progress`. */
+  readonly progressUpdates: readonly unknown[];
   /** Aborts `signal`, as a lost lock or a shutdown does. */
   abort(reason?: unknown): void;
 }
 
 const encoder = new TextEncoder();
+const decoder = new TextDecoder();
 
 /**
  * The record that a consumer would get. A typed value is validated, encoded and decoded as in production.
@@ -62,24 +67,28 @@ export async function fakeJob<const T extends TopicRef>(
   topic: T,
   fields: FakeJobFields<T>,
 ): Promise<JobOf<T> & FakeJobControls> {
-  const { deliveryCount = 1, jobId, priority } = fields;
+  const { deliveryCount = 1, jobId, priority, keepResult } = fields;
   const record = await storedRecord(topic, fields as FakeRecordFields<TopicRef>, {
     ...(jobId !== undefined && { [queueHeaders.jobId]: jobId }),
     ...(priority !== undefined && { [queueHeaders.priority]: String(priority) }),
+    ...(keepResult === true && { [queueHeaders.keepResult]: "1" }),
   });
   const controller = new AbortController();
   const acks: FakeAck[] = [];
+  const progressUpdates: unknown[] = [];
   const job = new Job(record, {
     deliveryCount,
     signal: controller.signal,
+    reportProgress: (json) => void progressUpdates.push(JSON.parse(decoder.decode(json))),
     async acknowledge(action) {
       if (acks.some(({ kind }) => kind !== "accept" || action.kind !== "accept"))
         throw new AckError("INVALID_RECORD_STATE", "already acknowledged", "refused", record);
       if (action.kind === "release") acks.push({ kind: "release", delayMs: action.delayMs, cause: action.cause });
-      else acks.push(action.kind === "reject" ? { kind: "reject", cause: action.cause } : { kind: "accept" });
+      else if (action.kind === "reject") acks.push({ kind: "reject", cause: action.cause });
+      else acks.push({ kind: "accept", ...(action.result && { result: resultOf(action.result) }) });
     },
   });
-  const controls: FakeJobControls = { acks, abort: (reason) => controller.abort(reason) };
+  const controls: FakeJobControls = { acks, progressUpdates, abort: (reason) => controller.abort(reason) };
   const delivered: object = typeof topic === "string" ? job : await topic.decode(job);
   return Object.assign(delivered, controls) as JobOf<T> & FakeJobControls;
 }
@@ -104,6 +113,11 @@ async function storedRecord(
     stored,
     all,
   );
+}
+
+function resultOf({ format, bytes }: { readonly format: string; readonly bytes: Uint8Array }): unknown {
+  if (format === "bytes") return bytes;
+  return format === "json" ? JSON.parse(decoder.decode(bytes)) : new Error(decoder.decode(bytes));
 }
 
 function pairsOf(headers: HeadersInput): readonly (readonly [string, RecordField])[] {

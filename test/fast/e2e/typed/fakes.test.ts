@@ -41,3 +41,14 @@ test("a test can abort a fake job", async () => {
   job.abort("lock lost");
   expect(job.signal.reason).toBe("lock lost");
 });
+
+test("a fake job records its progress and result", async () => {
+  const reports = topic("reports", z.string(), { result: z.url() });
+  const job = await fakeJob(reports, { value: "2026", keepResult: true });
+  job.progress({ percent: 50 });
+  await job.accept("https://example.com/2026");
+  expect(job.progressUpdates).toEqual([{ percent: 50 }]);
+  expect(job.acks).toEqual([{ kind: "accept", result: "https://example.com/2026" }]);
+  await job.accept("no URL");
+  expect(job.acks[1]).toMatchObject({ result: { message: expect.stringContaining("Invalid URL") } });
+});

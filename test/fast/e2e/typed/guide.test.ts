@@ -14,7 +14,7 @@ test("the guide's examples compile, run and exit", async ({ signal }) => {
   const cwd = writeProject({ "guide.ts": program });
   expect(typeCheck(cwd)).toEqual({ output: "", status: 0 });
   expect(await promisify(execFile)(process.execPath, ["guide.ts"], { cwd, env: {}, signal })).toEqual({
-    stdout: "9 EUR\nInvalidRecordError\n300\nplain text\n",
+    stdout: "9 EUR\nInvalidRecordError\n300\n26\nplain text\n",
     stderr: "",
   });
 });

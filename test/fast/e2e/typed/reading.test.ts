@@ -215,3 +215,36 @@ test("a replay copies a typed topic as it is, and gives a handler typed records"
     });
     expect(seen).toEqual([1, 1, -1, 3]);
   }));
+
+const textCodec = { encode: String, decode: (bytes: Uint8Array) => Number(new TextDecoder().decode(bytes)) };
+
+test.each([undefined, textCodec])("a job's result is typed, and an invalid one does not repeat the job: %#", (codec) =>
+  withTopics(["prices"], async ({ varve, warnings }) => {
+    const cents = z
+      .number()
+      .min(0)
+      .transform((euros) => euros * 100);
+    const prices = topic("prices", z.number(), { result: cents, codec });
+    let calls = 0;
+    const worker = varve.work(prices, { group: "g" }, (job) => (++calls === 3 ? job.accept(job.value) : job.value));
+    await worker.ready();
+    const send = (value: number) => varve.send(prices, { value }, { keepResult: true });
+    const receipt = await send(3);
+    expect(await varve.job("g", receipt, prices).result()).toBe(300);
+    expect(await varve.job("g", receipt, prices).status()).toMatchObject({ state: "accepted", result: 300 });
+    for (const value of [-1, -2])
+      await expect(varve.job("g", await send(value), prices).result()).rejects.toThrow(/succeeded, but .*Too small/);
+    expect({ calls, warnings }).toEqual({
+      calls: 3,
+      warnings: [expect.stringContaining("accepted without its result")],
+    });
+    const outdated = varve.job("g", receipt, topic("prices", z.number(), { result: z.number().max(1), codec }));
+    await expect(outdated.result()).rejects.toThrow("topic prices.results: the value is invalid");
+    expect(await outdated.status()).toMatchObject({
+      result: undefined,
+      resultError: expect.stringContaining("Too big"),
+    });
+    expect(() => varve.job("g", receipt, orders as never)).toThrow("{ result: schema }");
+    worker.close();
+  }),
+);

@@ -112,6 +112,8 @@ compiles("replies and results have their own schemas", async (varve) => {
   // @ts-expect-error
   void varve.serve(prices, ({ value }) => ({ cents: value.sku }));
   void varve.work(refunds, { group: "g" }, async ({ value }) => value.cents > 0);
+  void varve.work(refunds, { group: "g" }, (job) => (job.value.cents > 0 ? true : job.reject("no refund")));
+  expectTypeOf(await varve.job("g", "id", refunds).result()).toEqualTypeOf<boolean>();
   // @ts-expect-error
   void varve.work(refunds, { group: "g" }, ({ value }) => value.cents);
 });

@@ -141,7 +141,9 @@ test("null is a tombstone, if the schema accepts it", async () => {
   expect(await nullable.encode(null)).toBeNull();
   expect(await roundTrip(nullable, null)).toBeNull();
   const strict: Topic = topic("users", z.string());
-  await expect(strict.encode(null)).rejects.toThrow("null is a tombstone, which needs a nullable schema");
+  await expect(strict.encode(null)).rejects.toThrow(
+    "value: missing (null, a tombstone), but the schema is not nullable",
+  );
   await expect(strict.decode(recordOf(null))).rejects.toThrow(/orders-2 offset 7: .*tombstone/);
 });
 
