@@ -63,6 +63,9 @@ catalogs:
     commander:
       specifier: 15.1.0
       version: 15.1.0
+    croner:
+      specifier: 11.2.0
+      version: 11.2.0
     csv-parse:
       specifier: 7.0.3
       version: 7.0.3
@@ -188,6 +191,9 @@ importers:
       commander:
         specifier: 15.1.0
         version: 15.1.0
+      croner:
+        specifier: 11.2.0
+        version: 11.2.0
       csv-parse:
         specifier: 7.0.3
         version: 7.0.3
@@ -779,6 +785,9 @@ importers:
       '@varve/transport-kafka':
         specifier: workspace:*
         version: link:../transports/kafka
+      croner:
+        specifier: 'catalog:'
+        version: 11.2.0
 
   packages/storage/log:
     dependencies:
@@ -2266,6 +2275,10 @@ packages:
   cron-parser@5.10.7:
     resolution: {integrity: sha512-ST6Y7vq40qyah/5sGTKpj2DpABiRL9khy8xC+amICUXbwAWXzzzWs11wxyV/hG+SVQHMLyUKRxBZpqElsJo8+Q==}
     engines: {node: '>=18'}
+
+  croner@11.2.0:
+    resolution: {integrity: sha512-+Aq6/3KuXdJLKVS7sjykUMyqgfIOogCJwcaqhB/6QU/toTrOnEWNhr5EPblhms5Wx+rlOr63N9m7al6lQR0NrQ==}
+    engines: {node: '>=18.0'}
 
   cross-spawn@7.1.2:
     resolution: {integrity: sha512-8BPK2r+sKWC8sDinRwLwrFMq2lXTBBwzYYEB9LiCznfMurOi4FOvQflq3XOLGG+HPdMSVpe+k/s96+AtDEOgPg==}
@@ -4397,6 +4410,8 @@ snapshots:
   cron-parser@5.10.7:
     dependencies:
       luxon: 3.7.2
+
+  croner@11.2.0: {}
 
   cross-spawn@7.1.2:
     dependencies:

@@ -26,6 +26,7 @@ catalog:
   bullmq: 6.9.0
   arktype: 3.0.7
   commander: 15.1.0
+  croner: 11.2.0
   csv-parse: 7.0.3
   diff: 10.0.1
   eventsource: 5.1.7

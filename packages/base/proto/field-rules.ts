@@ -80,10 +80,13 @@ export const fieldRules: Readonly<Record<string, FieldRule>> = {
   "RegisterBrokerRequest.feature_levels": { isOptional: true },
   "RegisterBrokerRequest.generations": { isOptional: true },
   "RegisterBrokerRequest.listeners": { isOptional: true },
+  "ScheduleDefinition.missed": { displayedAs: "api.MissedTickRule" },
+  "ScheduleDescription.state": { displayedAs: "api.ScheduleState" },
   "SettingDescription.source": { displayedAs: "api.SettingSource" },
   "SettingLayer.source": { displayedAs: "api.SettingSource" },
   "SettingResource.type": { displayedAs: 'api.SettingsChange["resource"]["type"]' },
   "TransactionSummary.state": { displayedAs: "api.TransactionState" },
+  "UpsertScheduleResponse.change": { displayedAs: "api.ScheduleChange" },
 };
 
 /** Messages that only exist because protobuf has no nested or optional lists. Their value is the list. */

@@ -18,6 +18,7 @@ export const services: Readonly<Record<string, string>> = {
   "varve.v1.Queues": "queue",
   "varve.v1.Jobs": "job",
   "varve.v1.JobCoordination": "jobCoordination",
+  "varve.v1.Schedules": "schedule",
   "varve.v1.Security": "security",
   "varve.v1.Cluster": "cluster",
   "varve.v1.Coordination": "coordination",

@@ -19,6 +19,7 @@ import type {
   PeerStream,
   PeerStreamEvents,
   QueuePeerApi,
+  ScheduleStore,
   SecurityStore,
   TransactionPeerApi,
 } from "@varve/api";
@@ -74,6 +75,8 @@ import { ProducerIds } from "./producer-ids.ts";
 import { createQueues } from "./queues/queues.ts";
 import { Replication } from "./replication/replication.ts";
 import { RequestDeadlines } from "./request-deadlines.ts";
+import type { ScheduleOptions } from "./schedules/context.ts";
+import { createSchedules } from "./schedules/schedules.ts";
 import { securityStore } from "./security-store.ts";
 import { FilePublisher } from "./settings/file-publisher.ts";
 import { createTransactions } from "./transactions/transactions.ts";
@@ -89,6 +92,7 @@ export interface BrokerOptions {
   /** `replica.lag.time.max.ms` */
   readonly lagTimeMaxMs: number;
   readonly groups: GroupOptions;
+  readonly schedules: ScheduleOptions;
   readonly settings: ServerConfig;
   /** Absent on a single node, where the whole log is committed. */
   readonly checkpoint?: Pick<HighWatermarkCheckpoint, "restore"> | undefined;
@@ -104,6 +108,7 @@ export interface Broker {
   groupApi(listener: ListenerId): CoordinatorApi;
   transactionApi(listener: ListenerId): BrokerTransactionApi;
   readonly queueApi: BrokerQueueApi;
+  readonly schedules: ScheduleStore;
   /** For code inside the node. It checks no permissions. */
   readonly catalog: Catalog;
   /** What other brokers call. */
@@ -325,6 +330,7 @@ export function createBroker(
     groupApi: (listener) => groupApi(context, groups, listener),
     transactionApi: transactions.api,
     queueApi: queues.api,
+    schedules: createSchedules(context, catalog.api, logger, metrics, options.schedules),
     catalog: catalog.api,
     catalogPeerApi: catalog.peerApi,
     transactionPeerApi: transactions.peerApi,

@@ -3,3 +3,4 @@
 export { attempt } from "./attempt.ts";
 export { type AdvertisedAddresses, type Broker, type BrokerOptions, createBroker } from "./broker.ts";
 export type { BrokerCluster, KnownController, MetadataListener } from "./cluster.ts";
+export type { NextTick } from "./schedules/ticks.ts";

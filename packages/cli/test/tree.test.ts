@@ -81,6 +81,7 @@ describe.each(each)("varve %s", (words, command) => {
         "queue purge",
         "queue remove",
         "queue prune",
+        "schedule remove",
         "txn abort",
         "topic remove",
         "group seek",

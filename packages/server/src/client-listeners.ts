@@ -120,6 +120,7 @@ function servicesOf(broker: Broker, listener: ListenerId) {
     groups: broker.groupApi(listener),
     transactions: broker.transactionApi(listener),
     queues: broker.queueApi,
+    schedules: broker.schedules,
     security: broker.security,
   };
 }

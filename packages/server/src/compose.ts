@@ -13,6 +13,7 @@ import { createAccessControl, followAccess } from "./access.ts";
 import { advertisedAddresses } from "./advertised.ts";
 import { listenForClients } from "./client-listeners.ts";
 import { votersOf } from "./config/voters.ts";
+import { parseCron } from "./cron/cron.ts";
 import type { ExitReason } from "./exit-codes.ts";
 import { reportedFeatureLevels, watchFeatureLevel } from "./feature-level.ts";
 import { Gateways, type ServeGateway } from "./gateways.ts";
@@ -199,6 +200,7 @@ async function start(
           ...brokerOptions(config, identity),
           checkpoint,
           onImage,
+          schedules: { parseCron, mayWrite: (owner, topicName) => access.mayWrite(owner, topicName) },
         }),
         closeComponent,
       )

@@ -62,7 +62,10 @@ export function controllerOptions(
   };
 }
 
-export function brokerOptions(config: ServerConfig, { nodeId, incarnation }: PeerIdentity): BrokerOptions {
+export function brokerOptions(
+  config: ServerConfig,
+  { nodeId, incarnation }: PeerIdentity,
+): Omit<BrokerOptions, "schedules"> {
   return {
     settings: config,
     nodeId,

@@ -18,6 +18,7 @@ export * from "./peers.ts";
 export * from "./queue-peers.ts";
 export * from "./queues.ts";
 export * from "./replication.ts";
+export * from "./schedules.ts";
 export * from "./security.ts";
 export * from "./settings.ts";
 export * from "./transactions.ts";

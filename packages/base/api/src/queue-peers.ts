@@ -5,6 +5,7 @@ import type { Offset, PartitionId } from "@varve/model";
 import type { JobChange, JobPeerApi } from "./job-peers.ts";
 import type { Outcome } from "./outcome.ts";
 import type { ForwardedQueueApi, QueueConfig, QueuePage, QueuePartitionStatus } from "./queues.ts";
+import type { TickBatch } from "./schedules.ts";
 
 export interface QueueStateBlock {
   /** A non-negative safe integer. */
@@ -83,4 +84,10 @@ export interface QueuePeerApi extends ForwardedQueueApi, JobPeerApi {
    * @throws {ClusterError} the errors of a produce request
    */
   appendDeadLetters(id: PartitionId, batch: Uint8Array, signal: AbortSignal): Promise<void>;
+  /**
+   * Appends the records of schedules with acks=all, unless the partition has them, and returns their
+   * offset. A failed outcome means that it lacks and rejects them. Goes to the partition's leader.
+   * @throws {ClusterError} if the outcome is unknown.
+   */
+  appendTicks(ticks: TickBatch, signal: AbortSignal): Promise<Outcome<Offset>>;
 }

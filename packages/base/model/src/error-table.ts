@@ -411,7 +411,7 @@ export const errorTable = {
   RESOURCE_NOT_FOUND: {
     code: 91,
     retriable: false,
-    about: "The user or credential does not exist. `varve user ls` lists the users.",
+    about: "The user, credential or schedule does not exist. `varve user ls` and `varve schedule ls` list them.",
   },
   UNACCEPTABLE_CREDENTIAL: {
     code: 93,

@@ -35,6 +35,7 @@ export * from "./placement/plan-placement.ts";
 export * from "./position.ts";
 export * from "./queues.ts";
 export * from "./read-memory.ts";
+export * from "./schedules.ts";
 export * from "./security/acl.ts";
 export * from "./security/ip-address.ts";
 export * from "./security/node-uri.ts";

@@ -15,6 +15,7 @@ import type { ShardHost } from "../coordinators/shard-host.ts";
 import { produce } from "../handlers/produce.ts";
 import { jobPeerApi } from "../jobs/job-api.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
+import { appendTicks } from "../schedules/append-ticks.ts";
 import { outcomeOf } from "./outcomes.ts";
 import type { QueueContext } from "./queue-context.ts";
 import type { QueueMonitor } from "./queue-monitor.ts";
@@ -101,6 +102,7 @@ export function queuePeerApi(
     queueStatus: (groupId, partitions) =>
       Promise.all(partitions.map((id) => outcomeOf(registry.use(groupId, id, undefined, (queue) => queue.status())))),
     resetQueue: (groupId, id, to) => registry.use(groupId, id, "latest", (queue) => queue.reset(to)),
+    appendTicks: (ticks, signal) => appendTicks(broker, ticks, signal),
     async appendDeadLetters(id, batch) {
       const [result] = await produce(broker, {
         acks: "all",

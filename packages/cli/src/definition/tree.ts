@@ -8,6 +8,7 @@ import { groupCommands } from "../group/commands.ts";
 import { profileCommands } from "../profiles/commands.ts";
 import { queueCommands } from "../queue/commands.ts";
 import { replayCommands } from "../replay/commands.ts";
+import { scheduleCommands } from "../schedule/commands.ts";
 import { transactionCommands } from "../transaction/commands.ts";
 import {
   drainFlags,
@@ -244,6 +245,7 @@ export const tree: readonly Command[] = [
   }),
   ...groupCommands,
   ...queueCommands,
+  ...scheduleCommands,
   ...transactionCommands,
   ...replayCommands,
   ...benchCommands,
@@ -293,6 +295,7 @@ export const groups: Readonly<Record<string, string>> = {
   topic: "Create, list, describe, change and delete topics",
   group: "Inspect consumer groups, and move or delete their offsets",
   queue: "Inspect, configure and pause queues, and redrive or purge their jobs",
+  schedule: "Write a record on a cron expression or at an interval",
   txn: "Inspect and abort transactions",
   controller: "Manage the controller quorum",
   partition: "List partitions, move and compare their replicas, and elect their leaders",

@@ -34,6 +34,7 @@ import { withDeadline } from "../retries/deadline.ts";
 import type { Connection } from "../routing/connections.ts";
 import { callLeaders, type LeaderCall, type TopicPartition } from "../routing/leader-calls.ts";
 import { listPositions, type PartitionOffset } from "../routing/list-positions.ts";
+import { ScheduleAdmin } from "../schedules/schedule-admin.ts";
 import { SecurityAdmin } from "../security-admin/security-admin.ts";
 import { type TopicRef, topicName } from "../typed/topic.ts";
 import {
@@ -84,6 +85,7 @@ export class Admin {
   readonly balancing: BalancingAdmin;
   readonly groups: GroupAdmin;
   readonly queues: QueueAdmin;
+  readonly schedules: ScheduleAdmin;
   readonly transactions: TransactionAdmin;
   readonly security: SecurityAdmin;
   readonly settings: SettingsAdmin;
@@ -94,6 +96,7 @@ export class Admin {
     this.balancing = new BalancingAdmin(context);
     this.groups = new GroupAdmin(context);
     this.queues = new QueueAdmin(context, this);
+    this.schedules = new ScheduleAdmin(context);
     this.transactions = new TransactionAdmin(context);
     this.security = new SecurityAdmin(context);
     this.settings = new SettingsAdmin(context);

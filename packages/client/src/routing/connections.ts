@@ -32,6 +32,7 @@ export type Connection = Pick<
   | "transactions"
   | "queues"
   | "jobs"
+  | "schedules"
   | "security"
   | "receivedBytes"
   | "openProduce"

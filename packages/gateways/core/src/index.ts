@@ -1,6 +1,6 @@
 // Serves callers that send single messages to any node, in any protocol. Design: docs/decisions/0025-gateway.md.
 
-export { excerpt, membersOf } from "@varve/record";
+export { excerpt, membersOf, toField, toHeaders, toKey } from "@varve/record";
 export type { ClientLease } from "./client-pool.ts";
 export { anonymousHolder, FairPool, holderOf, PoolError } from "./fairness/fair-pool.ts";
 export { Gateway } from "./gateway.ts";

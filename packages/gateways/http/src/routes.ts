@@ -16,6 +16,7 @@ import { queueRoutes } from "./routes/queues.ts";
 import { quotaRoutes } from "./routes/quotas.ts";
 import { readRoute } from "./routes/read.ts";
 import { replayRoutes } from "./routes/replays.ts";
+import { scheduleRoutes } from "./routes/schedules.ts";
 import { seekRoute } from "./routes/seek.ts";
 import { sessionRoutes } from "./routes/session.ts";
 import { topicRoutes } from "./routes/topics.ts";
@@ -46,6 +47,7 @@ export const routeModules: readonly RouteModule[] = [
   queueJobRoutes,
   deadLetterRoutes,
   workerRoutes,
+  scheduleRoutes,
   transactionRoutes,
   replayRoutes,
   diffRoute,

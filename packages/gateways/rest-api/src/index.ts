@@ -12,6 +12,7 @@ export * from "./queues.ts";
 export * from "./records.ts";
 export * from "./replays.ts";
 export * from "./responses.ts";
+export * from "./schedules.ts";
 export * from "./schema.ts";
 export * from "./security.ts";
 export * from "./session.ts";

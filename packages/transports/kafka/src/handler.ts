@@ -33,7 +33,7 @@ export interface ListenerServices {
 /** The client services check the session's permissions, and report this listener's broker addresses. */
 export interface RequestContext
   extends ListenerServices,
-    ClientServices,
+    Omit<ClientServices, "schedules">,
     Pick<Session<unknown>, "user" | "permissions" | "produceQuota" | "fetchQuota"> {
   readonly version: number;
   readonly clientId: string;

@@ -2,7 +2,7 @@
 
 import { type Acl, type QuotaValues, type ServerConfig, superUsersOf, type User } from "@varve/model";
 import type { Clock, Entropy, Hashing, Logger, Metrics, Timer } from "@varve/runtime";
-import { Authorizer } from "./acl/authorizer.ts";
+import { Authorizer, type Requester } from "./acl/authorizer.ts";
 import type { Caller } from "./acl/caller.ts";
 import { AuditLog } from "./audit-log.ts";
 import { ConnectionGate, type GateHost, type ManagedGate } from "./connection-gate.ts";
@@ -85,6 +85,12 @@ export class AccessControl {
   /** For a listener that serves no API and checks `Session.permissions` itself. */
   bareGatekeeper(): Gatekeeper<undefined> {
     return this.#gatekeeper(() => undefined);
+  }
+
+  /** Whether a user who is not connected may write to a topic. */
+  mayWrite(requester: Requester, name: string): boolean {
+    const { mode, authorizer } = this.#host.policy;
+    return mode !== "enforce" || authorizer.decide(requester, "write", { type: "topic", name }).allowed;
   }
 
   /** Takes effect at once, also on open connections. */

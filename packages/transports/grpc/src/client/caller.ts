@@ -1,7 +1,7 @@
 // gRPC client for one broker: unary calls, and produce and fetch streams. It
 // connects on first use and after a lost connection, but never retries a request.
 
-import type { GroupApi, JobApi, QueueApi, SecurityApi, TransactionApi } from "@varve/api";
+import type { GroupApi, JobApi, QueueApi, ScheduleApi, SecurityApi, TransactionApi } from "@varve/api";
 import { healthMethods, servingStatus } from "@varve/proto";
 import type { Clock, MessageNetwork } from "@varve/runtime";
 import { type FetchCall, openFetchCall } from "../fetch/fetch-call.ts";
@@ -11,6 +11,7 @@ import { type AdminApi, adminOperations } from "../operations/admin.ts";
 import { groupOperations } from "../operations/groups.ts";
 import { jobOperations } from "../operations/jobs.ts";
 import { queueOperations } from "../operations/queues.ts";
+import { scheduleOperations } from "../operations/schedules.ts";
 import { securityOperations } from "../operations/security.ts";
 import { callerOf } from "../operations/table.ts";
 import { transactionOperations } from "../operations/transactions.ts";
@@ -49,6 +50,8 @@ export interface GrpcCaller {
   /** Rejects as `admin` does. The timeout of `awaitJobs` starts after its `maxWaitMs`. */
   readonly jobs: JobApi;
   /** Rejects as `admin` does. */
+  readonly schedules: ScheduleApi;
+  /** Rejects as `admin` does. */
   readonly security: SecurityApi;
   /** See `MessageConnection`. */
   receivedBytes(): number;
@@ -85,6 +88,7 @@ export function grpcCaller(options: GrpcCallerOptions): GrpcCaller {
     transactions: callerOf(transactionOperations, call),
     queues: callerOf(queueOperations, call),
     jobs: callerOf(jobOperations, call),
+    schedules: callerOf(scheduleOperations, call),
     security: callerOf(securityOperations, call),
     receivedBytes: () => connection.receivedBytes ?? 0,
     openProduce: (events) => openProduceCall(connection, clock, topicIds, events),

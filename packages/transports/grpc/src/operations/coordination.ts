@@ -97,6 +97,15 @@ export const queuePeerOperations: Operations<QueuePeerApi> = {
       send: (call, groupId, partitions) => inBatches((batch) => call(groupId, batch), partitions),
     },
     appendDeadLetters: { route: "leader", request: ["id", "batch"], result: "nothing", large: "request" },
+    appendTicks: {
+      route: "leader",
+      request: ["*"],
+      result: {
+        decode: (outcome) => mapOutcomes([outcome], ({ offset }) => offset)[0]!,
+        encode: (outcome) => mapOutcomes([outcome], (offset) => ({ offset }))[0]!,
+      },
+      large: "request",
+    },
   }),
 };
 

@@ -10,6 +10,7 @@ import { adminOperations } from "../operations/admin.ts";
 import { groupOperations } from "../operations/groups.ts";
 import { jobOperations } from "../operations/jobs.ts";
 import { queueOperations } from "../operations/queues.ts";
+import { scheduleOperations } from "../operations/schedules.ts";
 import { securityOperations } from "../operations/security.ts";
 import { invoke, type Operation } from "../operations/table.ts";
 import { transactionOperations } from "../operations/transactions.ts";
@@ -56,6 +57,7 @@ function routeTable(): ReadonlyMap<string, Route> {
       "queues",
       ({ services: { queues } }, stream) => queues && withClientHost(queues, stream),
     ),
+    ...unaryRoutes(scheduleOperations, "admin", ({ services }) => services.schedules),
     ...unaryRoutes(securityOperations, "security", ({ services }) => services.security),
   ]);
   return routes;

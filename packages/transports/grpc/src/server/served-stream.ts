@@ -1,6 +1,6 @@
 // The interface between the listener and its stream handlers.
 
-import type { ClusterApi, GroupApi, JobApi, QueueApi, SecurityApi, TransactionApi } from "@varve/api";
+import type { ClusterApi, GroupApi, JobApi, QueueApi, ScheduleApi, SecurityApi, TransactionApi } from "@varve/api";
 import type { Clock, MemoryPool, StreamEvents, StreamStatus } from "@varve/runtime";
 import type { Session } from "@varve/security";
 import type { GrpcLimits } from "../limits.ts";
@@ -24,6 +24,7 @@ export interface GrpcServices {
   readonly groups?: GroupApi | undefined;
   readonly transactions?: TransactionApi | undefined;
   readonly queues?: (QueueApi & JobApi) | undefined;
+  readonly schedules?: ScheduleApi | undefined;
   readonly security?: SecurityApi | undefined;
 }
 

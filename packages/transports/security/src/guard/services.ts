@@ -6,6 +6,8 @@ import type {
   BrokerQueueApi,
   BrokerTransactionApi,
   CoordinatorApi,
+  ScheduleApi,
+  ScheduleStore,
   SecurityApi,
   SecurityStore,
 } from "@varve/api";
@@ -13,6 +15,7 @@ import type { Caller } from "../acl/caller.ts";
 import { guardBroker } from "./broker.ts";
 import { guardGroups } from "./groups.ts";
 import { guardQueues } from "./queues.ts";
+import { guardSchedules } from "./schedules.ts";
 import { guardSecurity } from "./security.ts";
 import { TopicAccess } from "./topic-access.ts";
 import { guardTransactions } from "./transactions.ts";
@@ -23,25 +26,29 @@ export interface BrokerServices {
   readonly groups: CoordinatorApi;
   readonly transactions: BrokerTransactionApi;
   readonly queues: BrokerQueueApi;
+  readonly schedules: ScheduleStore;
   readonly security: SecurityStore;
 }
 
-export interface ClientServices extends BrokerServices {
+export interface ClientServices extends Omit<BrokerServices, "schedules"> {
+  readonly schedules: ScheduleApi;
   readonly security: SecurityApi;
 }
 
 export function guardServices(
-  { api, groups, transactions, queues, security }: BrokerServices,
+  { api, groups, transactions, queues, security, ...stores }: BrokerServices,
   caller: Caller,
 ): ClientServices {
+  const schedules = guardSchedules(stores.schedules, caller);
   if (caller.policy.mode === "off")
-    return { api, groups, transactions, queues, security: guardSecurity(security, caller) };
+    return { api, groups, transactions, queues, schedules, security: guardSecurity(security, caller) };
   const topics = new TopicAccess(api, caller);
   return {
     api: guardBroker(api, caller, topics),
     groups: guardGroups(groups, caller, topics),
     transactions: guardTransactions(transactions, caller, topics),
     queues: guardQueues(queues, caller, topics),
+    schedules,
     security: guardSecurity(security, caller),
   };
 }

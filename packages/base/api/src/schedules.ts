@@ -1,0 +1,124 @@
+// Schedules: the cluster writes a record to a topic at each tick of a cron expression or an interval.
+// All times are Unix milliseconds.
+
+import type { Offset, PartitionId } from "@varve/model";
+
+/** When a schedule ticks. It has either `cron` or `everyMs`. */
+export interface ScheduleTiming {
+  /** Five fields, six with seconds first, or a name such as `@daily`. */
+  readonly cron?: string | undefined;
+  /** The IANA zone of `cron`. Default "UTC". */
+  readonly timeZone?: string | undefined;
+  /** Ticks are `startAtMs`, or else the Unix epoch, plus a multiple of this. */
+  readonly everyMs?: number | undefined;
+  /** Both are inclusive. */
+  readonly startAtMs?: number | undefined;
+  readonly endAtMs?: number | undefined;
+}
+
+/** Which of the ticks that are late by more than `graceMs` are still written: none, the latest, or `catchUpMax`. */
+export type MissedTickRule = "skip" | "once" | "all";
+
+export interface ScheduleHeader {
+  readonly key: string;
+  readonly value?: Uint8Array | undefined;
+}
+
+/** A description has the defaults filled in. */
+export interface ScheduleDefinition {
+  readonly timing: ScheduleTiming;
+  readonly topic: string;
+  /** Undefined stands for null here and in `headers`. */
+  readonly key?: Uint8Array | undefined;
+  readonly value?: Uint8Array | undefined;
+  readonly headers: readonly ScheduleHeader[];
+  readonly priority?: number | undefined;
+  /** Counts from the tick. */
+  readonly expiresInMs?: number | undefined;
+  /** The schedule finishes once it has written this many ticks. */
+  readonly limit?: number | undefined;
+  readonly missed?: MissedTickRule | undefined;
+  readonly graceMs?: number | undefined;
+  readonly catchUpMax?: number | undefined;
+}
+
+/** "blocked" has a `problem`. "finished" has reached its end or its limit. */
+export type ScheduleState = "active" | "paused" | "blocked" | "finished";
+
+export interface ScheduleDescription {
+  readonly name: string;
+  readonly definition: ScheduleDefinition;
+  /** The user with whose permissions it writes. */
+  readonly owner: string;
+  readonly state: ScheduleState;
+  /** Why it cannot write, and what to do; else empty. */
+  readonly problem: string;
+  /** The ticks that are to be written next. The first is in the past while the schedule is behind. */
+  readonly nextTicksMs: readonly number[];
+  /** Ticks written, without manual runs. */
+  readonly runs: number;
+  readonly lastTickMs: number | undefined;
+  /** Ticks that will never be written. Those during a pause do not count. */
+  readonly missedTicks: number;
+  readonly lastMissedTickMs: number | undefined;
+}
+
+export interface SchedulePage {
+  /** Ascending by name, each with its next tick. */
+  readonly schedules: readonly ScheduleDescription[];
+  readonly more: boolean;
+}
+
+export type ScheduleChange = "created" | "updated" | "unchanged";
+
+export interface ScheduledRecord {
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: Offset;
+}
+
+/**
+ * Any broker serves these calls. Those that name a schedule throw RESOURCE_NOT_FOUND if it must
+ * exist, and CLUSTER_AUTHORIZATION_FAILED if it is another user's.
+ */
+export interface ScheduleApi {
+  /**
+   * Safe to repeat. Keeps the counters and a pause, and the ticks too unless the timing changes.
+   * @throws {ClusterError} INVALID_CONFIG, MESSAGE_TOO_LARGE, or why the topic cannot take the record.
+   */
+  upsertSchedule(name: string, definition: ScheduleDefinition, signal: AbortSignal): Promise<ScheduleChange>;
+  describeSchedule(name: string, tickCount: number, signal: AbortSignal): Promise<ScheduleDescription>;
+  /** The caller's schedules with names after `after`. Large records make a page shorter than `limit`. */
+  listSchedules(after: string, limit: number, signal: AbortSignal): Promise<SchedulePage>;
+  /** A resumed schedule continues with its next tick from now. */
+  pauseSchedule(name: string, isPaused: boolean, signal: AbortSignal): Promise<void>;
+  deleteSchedule(name: string, signal: AbortSignal): Promise<void>;
+  /** Writes the record now, in any state, and changes no tick or counter. Not safe to repeat. */
+  runSchedule(name: string, signal: AbortSignal): Promise<ScheduledRecord>;
+  /** The next ticks of a timing. Stores nothing. @throws {ClusterError} INVALID_CONFIG */
+  previewSchedule(timing: ScheduleTiming, tickCount: number, signal: AbortSignal): Promise<readonly number[]>;
+}
+
+/** As ACLs match a caller. */
+export interface ScheduleOwner {
+  readonly user: string;
+  readonly host: string;
+}
+
+export interface ScheduleCaller extends ScheduleOwner {
+  /** Whether the caller may now see and change the schedules of other users. */
+  managesAll(): boolean;
+}
+
+/** Checks who owns a schedule, and no other permission of the caller. */
+export interface ScheduleStore {
+  apiFor(caller: ScheduleCaller): ScheduleApi;
+}
+
+export interface TickBatch {
+  readonly id: PartitionId;
+  /** One record batch. If it has a producer id, no other batch has that id and sequence in the partition. */
+  readonly batch: Uint8Array;
+  /** Whether it may have been sent before. */
+  readonly isRetry: boolean;
+}

@@ -1,0 +1,117 @@
+// Appends a batch of ticks at most once, however often and however late it is sent. The producer's
+// sequence catches most repeats. A partition forgets producers, so a retry also searches the log.
+
+import type { Outcome, TickBatch } from "@varve/api";
+import { ClusterError, type ErrorCode, type Offset, type PartitionId } from "@varve/model";
+import type { Partition } from "@varve/partition";
+import { baseOffsetOf, baseSequenceOf, batchSize, maxTimestampOf, producerIdOf } from "@varve/record";
+import { turn } from "@varve/runtime";
+import type { BrokerContext } from "../context.ts";
+import { callLeader } from "../coordinators/call-leader.ts";
+import { produce } from "../handlers/produce.ts";
+import { readBarrier } from "../metadata/read-barrier.ts";
+import { clockSkewMsMax } from "./schedule.ts";
+
+const produceTimeoutMs = 15_000;
+const callTimeoutMs = 20_000;
+const searchStepBytes = 262_144;
+
+/** The partition would take these records under a new producer id and timestamp. */
+export const staleBatchCodes: readonly ErrorCode[] = [
+  "UNKNOWN_PRODUCER_ID",
+  "OUT_OF_ORDER_SEQUENCE_NUMBER",
+  "INVALID_TIMESTAMP",
+];
+const rejectionCodes: readonly ErrorCode[] = [
+  ...staleBatchCodes,
+  "MESSAGE_TOO_LARGE",
+  "RECORD_LIST_TOO_LARGE",
+  "INVALID_RECORD",
+];
+
+/** One attempt at the partition's leader. @throws as `QueuePeerApi.appendTicks` */
+export function sendTicks(broker: BrokerContext, ticks: TickBatch, signal: AbortSignal): Promise<Outcome<Offset>> {
+  const { topicId, partition } = ticks.id;
+  // Without a known leader, the local call reports why.
+  const leader = broker.metadata.image.topics.get(topicId)?.partitions.get(partition)?.leader ?? broker.nodeId;
+  return callLeader(broker, leader, callTimeoutMs, signal, (within) =>
+    leader === broker.nodeId
+      ? appendTicks(broker, ticks, within)
+      : broker.peers.node(leader).queues.appendTicks(ticks, within),
+  );
+}
+
+/** Serves `QueuePeerApi.appendTicks`. */
+export async function appendTicks(
+  broker: BrokerContext,
+  { id, batch: borrowed, isRetry }: TickBatch,
+  signal: AbortSignal,
+): Promise<Outcome<Offset>> {
+  // An append stamps its batch, and the log keeps it.
+  const batch = new Uint8Array(borrowed);
+  const producerId = producerIdOf(batch, 0);
+  const ageMs = broker.clock.wallMs() - maxTimestampOf(batch, 0);
+  const mayHaveExpired = ageMs > broker.settings["producer.id.expiration.ms"] / 2;
+  const isUnknown = ledPartition(broker, id).log.producer(producerId) === undefined;
+  if (producerId >= 0 && (mayHaveExpired || (isRetry && isUnknown))) {
+    const offset = await search(broker, id, batch, signal);
+    if (offset !== undefined) return { kind: "ok", value: offset };
+  }
+  const entries = [{ id, leaderEpoch: undefined, batch }];
+  const result = (await produce(broker, { acks: "all", timeoutMs: produceTimeoutMs, entries }))[0]!;
+  if (result.kind === "stored") return { kind: "ok", value: result.baseOffset };
+  const { code, message } = result.failure;
+  if (producerId < 0 || !rejectionCodes.includes(code)) throw new ClusterError(code, message);
+  // Validation precedes the check for duplicates, and a deposed leader does not know what its successor stored.
+  await readBarrier(broker, signal);
+  const offset = await search(broker, id, batch, signal);
+  return offset === undefined ? result : { kind: "ok", value: offset };
+}
+
+function ledPartition({ partitions }: BrokerContext, id: PartitionId): Partition {
+  const led = partitions.led(id, undefined);
+  if (led.kind === "failed") throw new ClusterError(led.failure.code, led.failure.message);
+  return led.partition;
+}
+
+/** @returns the offset of the batch, if the log has it. @throws {ClusterError} while it is not committed. */
+async function search(
+  broker: BrokerContext,
+  id: PartitionId,
+  batch: Uint8Array,
+  signal: AbortSignal,
+): Promise<Offset | undefined> {
+  const partition = ledPartition(broker, id);
+  const { log, config } = partition;
+  const epoch = log.latestEpoch?.epoch;
+  const isStamped = config["message.timestamp.type"] === "LogAppendTime";
+  const timeMs = maxTimestampOf(batch, 0) - (isStamped ? clockSkewMsMax : 0);
+  const end = log.logEnd;
+  let found: Offset | undefined;
+  for (let from = log.logStart; from < end && found === undefined; await turn(broker.clock)) {
+    signal.throwIfAborted();
+    let read = await log.findByTime(timeMs, end, from);
+    if (read === undefined) break;
+    if (read.kind === "batches")
+      read = await log.read(baseOffsetOf(read.chunks[0]!, 0) as Offset, searchStepBytes, end);
+    if (read.kind !== "batches" || read.nextOffset <= from) throw undecided(partition, "its log cannot be read");
+    for (const chunk of read.chunks) {
+      for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) {
+        if (
+          producerIdOf(chunk, at) === producerIdOf(batch, 0) &&
+          baseSequenceOf(chunk, at) === baseSequenceOf(batch, 0)
+        )
+          found = baseOffsetOf(chunk, at) as Offset;
+      }
+    }
+    from = read.nextOffset;
+  }
+  const { highWatermark } = ledPartition(broker, id);
+  if (log.latestEpoch?.epoch !== epoch) throw undecided(partition, "its leader has changed");
+  if (found !== undefined && found >= highWatermark) throw undecided(partition, "they are not yet replicated");
+  return found;
+}
+
+function undecided({ topicName, id }: Partition, cause: string): ClusterError {
+  return new ClusterError("OFFSET_NOT_AVAILABLE", `${topicName}-${id.partition} may have the records, but ${cause}`);
+}

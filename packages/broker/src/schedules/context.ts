@@ -1,0 +1,20 @@
+// What the parts of the schedule service share.
+
+import type { CatalogApi, ScheduleOwner } from "@varve/api";
+import type { Counter, Logger } from "@varve/runtime";
+import type { BrokerContext } from "../context.ts";
+import type { ParseCron } from "./ticks.ts";
+
+/** What a broker needs from its server to run schedules. */
+export interface ScheduleOptions {
+  readonly parseCron: ParseCron;
+  /** Whether the ACLs now let a user write to a topic. */
+  readonly mayWrite: (owner: ScheduleOwner, topicName: string) => boolean;
+}
+
+export interface ScheduleContext extends ScheduleOptions {
+  readonly broker: BrokerContext;
+  readonly catalog: CatalogApi;
+  readonly logger: Logger;
+  readonly ticks: Counter<"result">;
+}

@@ -1,0 +1,44 @@
+// Reports the schedules that cannot write or have missed ticks. A finding names their topic and
+// not the schedules, since its readers may not be their owners.
+
+import { forEachInSlices } from "@varve/runtime";
+import type { LocalFinding } from "../health/health-sources.ts";
+import type { ScheduleContext } from "./context.ts";
+import type { Scheduler } from "./scheduler.ts";
+
+/** How long a missed tick is reported. */
+const missedReportMs = 86_400_000;
+
+export async function scheduleFindings(
+  { broker: { clock } }: ScheduleContext,
+  scheduler: Scheduler,
+  signal: AbortSignal,
+): Promise<readonly LocalFinding[]> {
+  const nowMs = clock.wallMs();
+  const groups = new Map<string, { readonly topic: string; readonly problem: string; count: number }>();
+  await forEachInSlices(
+    clock,
+    scheduler.schedules(),
+    ([schedule, progress]) => {
+      if (schedule.spec.isPaused) return;
+      const problem = schedule.problem(progress, nowMs, (id) => scheduler.outbox.failureOf(id));
+      if (problem === "" && progress.lastMissedTickMs < nowMs - missedReportMs) return;
+      const { topic } = schedule.spec.definition;
+      const group = groups.get(`${topic} ${problem}`) ?? { topic, problem, count: 0 };
+      group.count += 1;
+      groups.set(`${topic} ${problem}`, group);
+    },
+    () => signal.aborted,
+  );
+  const blockedFirst = [...groups.values()].sort((a, b) => Number(a.problem === "") - Number(b.problem === ""));
+  return blockedFirst.map(({ topic, problem, count }) => {
+    const subject = `${count} ${count === 1 ? "schedule" : "schedules"} of topic ${topic}`;
+    return {
+      kind: problem === "" ? "schedule-missed-ticks" : "schedule-blocked",
+      severity: "warning",
+      what: problem === "" ? `${subject} missed ticks in the last day` : `${subject} cannot write: ${problem}`,
+      next: "`varve schedule ls` shows which",
+      resources: [{ type: "topic", name: topic }],
+    };
+  });
+}

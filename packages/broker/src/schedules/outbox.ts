@@ -1,0 +1,183 @@
+// Delivers intents. An intent is a finished batch, stored in the catalog together with the progress
+// of its schedules, so every leader of the shard sends the same producer id and sequence.
+// A partition has at most one intent at a time.
+
+import type { CatalogChange, HostedTable } from "@varve/api";
+import { failureOf, type PartitionId, scheduleHeaders } from "@varve/model";
+import { BatchBuilder, type BatchProducer, type LogRecord, readRecords, sequencePlus } from "@varve/record";
+import { sleep } from "@varve/runtime";
+import { readBarrier } from "../metadata/read-barrier.ts";
+import { sendTicks, staleBatchCodes } from "./append-ticks.ts";
+import type { ScheduleContext } from "./context.ts";
+import {
+  failureCodec,
+  failurePrefix,
+  type Intent,
+  intentCodec,
+  intentPrefix,
+  type Progress,
+  partitionKey,
+  progressCodec,
+  progressKey,
+  progressOf,
+  specKey,
+} from "./stored.ts";
+
+const firstBackoffMs = 50;
+const backoffMsMax = 2_000;
+/** A change of leader fails an attempt or two, which is no news. */
+const quietFailures = 3;
+const sequencesMax = 10_000;
+const decoder = new TextDecoder();
+
+export class Outbox {
+  readonly #context: ScheduleContext;
+  readonly #table: HostedTable;
+  readonly #onFree: () => void;
+  /** Not shared with any other leader of the shard. */
+  #producerId: number | undefined;
+  /** The next sequence of `#producerId`, by `partitionKey`. */
+  readonly #sequences = new Map<string, number>();
+
+  /** @param onFree is called when a partition can take another intent. */
+  constructor(context: ScheduleContext, table: HostedTable, onFree: () => void) {
+    this.#context = context;
+    this.#table = table;
+    this.#onFree = onFree;
+  }
+
+  isBusy(partition: string): boolean {
+    return this.#table.get(intentPrefix + partition) !== undefined;
+  }
+
+  failureOf(id: PartitionId): string | undefined {
+    const entry = this.#table.get(failurePrefix + partitionKey(id));
+    return entry && failureCodec.decode(entry.value);
+  }
+
+  /** Whether `intentOf` may be called. */
+  get isReady(): boolean {
+    return this.#producerId !== undefined;
+  }
+
+  /** @throws {ClusterError} if no controller responds. */
+  async prepare(): Promise<void> {
+    const producerId = await this.#context.broker.producerIds.next();
+    this.#sequences.clear();
+    this.#producerId = producerId;
+  }
+
+  /** Ends the producer's sequences, because one has a gap. */
+  retireProducer(): void {
+    this.#producerId = undefined;
+  }
+
+  /** Takes the partition's next sequences. If the intent is not stored, call `retireProducer`. */
+  intentOf(id: PartitionId, records: BatchBuilder): Intent {
+    const key = partitionKey(id);
+    const producer: BatchProducer = { id: this.#producerId!, epoch: 0, baseSequence: this.#sequences.get(key) ?? 0 };
+    this.#sequences.set(key, sequencePlus(producer.baseSequence, records.recordCount));
+    return { ...id, batch: records.finish({ producer }) };
+  }
+
+  /** Sends a committed intent until it is resolved, or the shard unloads. */
+  deliver(intent: Intent, isRetry: boolean): void {
+    if (this.#sequences.size > sequencesMax) this.retireProducer();
+    this.#deliver(intent, isRetry).catch(failureOf);
+  }
+
+  async #deliver(first: Intent, isRetry: boolean): Promise<void> {
+    const { broker } = this.#context;
+    // Many deliveries share the shard's signal, and Node 20 warns of more than 10 listeners.
+    const signal = AbortSignal.any([this.#table.signal]);
+    const id = { topicId: first.topicId, partition: first.partition };
+    let intent = first;
+    for (let failures = 0; ; failures += 1) {
+      try {
+        if (!broker.metadata.image.topics.has(id.topicId)) await readBarrier(broker, signal);
+        if (!broker.metadata.image.topics.has(id.topicId)) return await this.#abandon(intent, "the topic was deleted");
+        const outcome = await sendTicks(broker, { id, batch: intent.batch, isRetry: isRetry || failures > 0 }, signal);
+        if (outcome.kind === "ok") return await this.#remove(intent, []);
+        const { code, message } = outcome.failure;
+        if (!staleBatchCodes.includes(code)) return await this.#abandon(intent, message);
+        intent = await this.#reissue(intent);
+        if (failures >= quietFailures) await this.#report(id, message);
+      } catch (error) {
+        signal.throwIfAborted();
+        const { message } = failureOf(error);
+        if (failures >= quietFailures) await this.#report(id, message).catch(failureOf);
+      }
+      await sleep(broker.clock, Math.min(backoffMsMax, firstBackoffMs * 2 ** failures), signal);
+    }
+  }
+
+  async #remove(intent: Intent, changes: readonly CatalogChange[]): Promise<void> {
+    const partition = partitionKey(intent);
+    const keys = [intentPrefix + partition, failurePrefix + partition].filter((key) => this.#table.get(key));
+    await this.#table.write([...keys.map((key) => ({ kind: "delete", key }) as const), ...changes]);
+    this.#onFree();
+  }
+
+  /** Replaces an intent that the partition lacks and will not take. */
+  async #reissue(stale: Intent): Promise<Intent> {
+    const { clock, compression, producerIds } = this.#context.broker;
+    this.retireProducer();
+    const producer = { id: await producerIds.next(), epoch: 0, baseSequence: 0 };
+    const bytes = stale.batch.length;
+    const builder = new BatchBuilder({ bytesTarget: bytes, bytesMax: bytes }, compression);
+    const nowMs = clock.wallMs();
+    for (const { key, value, headers } of this.#recordsOf(stale)) builder.append(nowMs, key, value, headers);
+    const intent = { ...stale, batch: builder.finish({ producer }) };
+    await this.#table.write([putIntent(intent)]);
+    return intent;
+  }
+
+  /** Counts the ticks of an intent that can never be written as missed. */
+  async #abandon(intent: Intent, reason: string): Promise<void> {
+    this.retireProducer();
+    const records = this.#recordsOf(intent);
+    const changed = new Map<string, Progress>();
+    for (const { headers } of records) {
+      const header = (name: string) => decoder.decode(headers.find(({ key }) => key === name)!.value!);
+      const name = header(scheduleHeaders.name);
+      const progress = changed.get(name) ?? progressOf(this.#table.get(progressKey(name)));
+      // The schedule may have been deleted, and created again.
+      if (this.#table.get(specKey(name)) === undefined || progress.runs === 0) continue;
+      changed.set(name, {
+        ...progress,
+        runs: progress.runs - 1,
+        missedTicks: progress.missedTicks + 1,
+        lastMissedTickMs: Math.max(progress.lastMissedTickMs, Number(header(scheduleHeaders.tick))),
+      });
+    }
+    await this.#remove(
+      intent,
+      Array.from(changed, ([name, progress]) => putProgress(name, progress)),
+    );
+    this.#context.ticks.add(records.length, { result: "missed" });
+    this.#context.logger.warn("dropped the ticks of schedules", { ticks: records.length, reason });
+  }
+
+  async #report(id: PartitionId, cause: string): Promise<void> {
+    const name = this.#context.broker.metadata.image.topics.get(id.topicId)?.name ?? id.topicId;
+    const message = `writing to ${name}-${id.partition} fails, and is retried: ${cause}`;
+    const known = this.failureOf(id);
+    if (known === message) return;
+    if (known === undefined) this.#context.logger.warn("cannot write the ticks of schedules", { reason: message });
+    await this.#table.write([
+      { kind: "put", key: failurePrefix + partitionKey(id), value: failureCodec.encode(message) },
+    ]);
+  }
+
+  #recordsOf({ batch }: Intent): readonly LogRecord[] {
+    return [...readRecords(batch, 0, this.#context.broker.compression)];
+  }
+}
+
+export function putIntent(intent: Intent): CatalogChange {
+  return { kind: "put", key: intentPrefix + partitionKey(intent), value: intentCodec.encode(intent) };
+}
+
+export function putProgress(name: string, progress: Progress): CatalogChange {
+  return { kind: "put", key: progressKey(name), value: progressCodec.encode(progress) };
+}

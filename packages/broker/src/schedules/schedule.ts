@@ -1,0 +1,144 @@
+// One schedule: its ticks, its records, and whether it can write them.
+
+import type { ScheduleDefinition } from "@varve/api";
+import { effectiveMinInSync, type TopicImage } from "@varve/metadata";
+import { ClusterError, type Failure, type PartitionId, queueHeaders, scheduleHeaders } from "@varve/model";
+import { batchHeaderBytes, type HeaderField, partitionForKey, recordBytesBound } from "@varve/record";
+import { internalTopicFailure, isInternal } from "../coordinators/internal-topic.ts";
+import type { ScheduleContext } from "./context.ts";
+import { cursorOf, type Progress, type Spec } from "./stored.ts";
+import { listTicks, missedTicks, type NextTick, ticksOf } from "./ticks.ts";
+
+/** Clocks that differ by more than this are wrong. */
+export const clockSkewMsMax = 300_000;
+/** Has as many digits as any real tick. */
+const widestTickMs = 9_999_999_999_999;
+const encoder = new TextEncoder();
+
+export interface Target {
+  readonly id: PartitionId;
+  readonly batchBytesMax: number;
+}
+
+export class Schedule {
+  readonly name: string;
+  readonly spec: Spec;
+  readonly #context: ScheduleContext;
+  readonly #next: NextTick;
+  /** Set if this broker cannot read the timing, as when its Node lacks a new zone. */
+  readonly #unreadable: Failure | undefined;
+  #recordBytes: number | undefined;
+
+  constructor(context: ScheduleContext, name: string, spec: Spec) {
+    this.#context = context;
+    this.name = name;
+    this.spec = spec;
+    try {
+      this.#next = ticksOf(spec.definition.timing, context.parseCron);
+    } catch (error) {
+      if (!(error instanceof ClusterError)) throw error;
+      this.#next = () => Number.POSITIVE_INFINITY;
+      this.#unreadable = { code: error.code, message: error.message };
+    }
+  }
+
+  /** At least the size of a record in a batch. */
+  get recordBytes(): number {
+    const { key = null, value = null } = this.spec.definition;
+    this.#recordBytes ??= recordBytesBound(key, value, this.headersAt(widestTickMs, true));
+    return this.#recordBytes;
+  }
+
+  /** The first `count` ticks that are left to write, up to and including `untilMs`. Ignores a pause. */
+  ticksAfter(progress: Progress, untilMs: number, count: number): number[] {
+    const left = (this.spec.definition.limit ?? Number.POSITIVE_INFINITY) - progress.runs;
+    return listTicks(this.#next, cursorOf(this.spec, progress), untilMs, Math.min(count, left));
+  }
+
+  /** Undefined if it has finished. */
+  nextTickMs(progress: Progress): number | undefined {
+    return this.ticksAfter(progress, Number.MAX_SAFE_INTEGER, 1)[0];
+  }
+
+  /** Counts the ticks that the schedule's rule gives up at `nowMs`. Returns `progress` itself if there are none. */
+  withMissed(progress: Progress, nowMs: number): Progress {
+    const { definition, isPaused } = this.spec;
+    if (isPaused || progress.runs >= (definition.limit ?? Number.POSITIVE_INFINITY)) return progress;
+    const missed = missedTicks(this.#next, definition, cursorOf(this.spec, progress), nowMs);
+    if (missed === undefined) return progress;
+    return { ...progress, missedTicks: progress.missedTicks + missed.count, lastMissedTickMs: missed.lastMs };
+  }
+
+  headersAt(tickMs: number, isManual: boolean): readonly HeaderField[] {
+    const { headers, priority, expiresInMs } = this.spec.definition;
+    const fields: HeaderField[] = headers.map(({ key, value = null }) => ({ key, value }));
+    fields.push({ key: scheduleHeaders.name, value: this.name }, { key: scheduleHeaders.tick, value: String(tickMs) });
+    if (isManual) fields.push({ key: scheduleHeaders.manual, value: "1" });
+    if (priority !== undefined) fields.push({ key: queueHeaders.priority, value: String(priority) });
+    if (expiresInMs !== undefined) fields.push({ key: queueHeaders.expiresAt, value: String(tickMs + expiresInMs) });
+    return fields;
+  }
+
+  /** Why the topic can never take the record as they both are. */
+  checkRecord({ name, config }: TopicImage): Failure | undefined {
+    if (isInternal(this.#context.broker.metadata.image, name)) return internalTopicFailure(name);
+    if (this.spec.definition.key === undefined && config["cleanup.policy"].includes("compact"))
+      return { code: "INVALID_RECORD", message: `topic ${name} is compacted, so the record needs a key` };
+    const bytes = batchHeaderBytes + this.recordBytes;
+    const limit = config["segment.bytes"] < config["max.message.bytes"] ? "segment.bytes" : "max.message.bytes";
+    if (bytes <= config[limit]) return undefined;
+    const message = `the record needs up to ${bytes} bytes, but topic ${name} has ${limit}=${config[limit]}`;
+    return { code: "MESSAGE_TOO_LARGE", message };
+  }
+
+  /** Where the next record goes, or why this broker's metadata says that it cannot be written now. */
+  target(): Target | Failure {
+    const { image } = this.#context.broker.metadata;
+    const { definition, topicId, user, userId } = this.spec;
+    const topic = image.topics.get(topicId);
+    if (topic === undefined) return topicGone(definition, image.topicIds.has(definition.topic));
+    const denial = (cause: string): Failure => ({
+      code: "TOPIC_AUTHORIZATION_FAILED",
+      message: `${cause}; upsert the schedule as a user who may write to topic ${topic.name}`,
+    });
+    if (userId !== "" && image.users.get(user)?.userId !== userId) return denial("the owner's user was removed");
+    if (!this.#context.mayWrite(this.spec, topic.name)) return denial("the owner has lost the write permission");
+    const failure = this.#unreadable ?? this.checkRecord(topic);
+    if (failure !== undefined) return failure;
+    const { name, config, partitions } = topic;
+    const partition = partitions.size === 1 ? 0 : partitionForKey(this.#partitionKey(), partitions.size);
+    const state = partitions.get(partition)!;
+    if (state.leader === undefined)
+      return { code: "LEADER_NOT_AVAILABLE", message: `${name}-${partition} has no leader` };
+    if (state.inSyncReplicas.length < effectiveMinInSync(config["min.insync.replicas"], state))
+      return { code: "NOT_ENOUGH_REPLICAS", message: `${name}-${partition} is below min.insync.replicas` };
+    const batchBytesMax = Math.min(config["max.message.bytes"], config["segment.bytes"]);
+    return { id: { topicId, partition }, batchBytesMax };
+  }
+
+  /**
+   * Why the schedule does not write its ticks; empty if it does, or has none left.
+   * @param appendFailureOf why the last append to a partition failed, if it did.
+   */
+  problem(progress: Progress, nowMs: number, appendFailureOf: (id: PartitionId) => string | undefined): string {
+    if (this.#unreadable !== undefined) return this.#unreadable.message;
+    const target = this.target();
+    const isFinished = () => this.nextTickMs(progress) === undefined;
+    if ("code" in target) return isFinished() ? "" : target.message;
+    if (cursorOf(this.spec, progress) > nowMs + clockSkewMsMax && !isFinished())
+      return "a broker's clock was far ahead, and the schedule waits for that time; delete it and create it again";
+    return appendFailureOf(target.id) ?? "";
+  }
+
+  /** Without a key the name chooses the partition, which keeps a schedule's records in order. */
+  #partitionKey(): Uint8Array {
+    return this.spec.definition.key ?? encoder.encode(this.name);
+  }
+}
+
+function topicGone({ topic }: ScheduleDefinition, isRecreated: boolean): Failure {
+  const message = isRecreated
+    ? `topic ${topic} was deleted and created again; upsert the schedule to write to the new one`
+    : `topic ${topic} was deleted; create it and upsert the schedule, or delete the schedule`;
+  return { code: "UNKNOWN_TOPIC_OR_PARTITION", message };
+}

@@ -1,0 +1,262 @@
+// Fires the schedules, on the leader of their catalog shard. One catalog write advances the
+// schedules that are due and stores their records as intents, which the outbox then delivers. That
+// write is fenced, so a deposed leader fires nothing.
+
+import type { CatalogChange, CatalogService, CatalogUpdate, HostedTable } from "@varve/api";
+import { failureOf, type PartitionId, scheduleLimits } from "@varve/model";
+import { BatchBuilder, batchHeaderBytes } from "@varve/record";
+import { sleep, type Timer, TimeSlicer } from "@varve/runtime";
+import type { ScheduleContext } from "./context.ts";
+import { DueTimes } from "./due-times.ts";
+import { Outbox, putIntent, putProgress } from "./outbox.ts";
+import { Schedule } from "./schedule.ts";
+import {
+  fullKey,
+  intentCodec,
+  intentPrefix,
+  nameOfSpec,
+  type Progress,
+  partitionKey,
+  progressKey,
+  progressOf,
+  specCodec,
+  specKey,
+} from "./stored.ts";
+
+/** Timers run on the monotonic clock, so this bounds how long a step of the wall clock goes unnoticed. */
+const sleepMsMax = 5_000;
+const retryMs = 250;
+const retryMsMax = 10_000;
+/** Each schedule adds up to two changes to a catalog write. */
+const schedulesPerWriteMax = 450;
+const ticksPerWriteMax = 2_000;
+/** A write takes no more schedules once its records have this size, nor does a batch exceed it. */
+const writeBytesTarget = 524_288;
+
+interface Loaded {
+  readonly schedule: Schedule;
+  /** Of its spec in the catalog. */
+  readonly version: number;
+  readonly bytes: number;
+}
+
+/** One catalog write in the making. */
+interface Firing {
+  readonly nowMs: number;
+  readonly progress: Map<string, Progress>;
+  /** By `partitionKey`. */
+  readonly batches: Map<string, { readonly id: PartitionId; readonly records: BatchBuilder }>;
+  bytes: number;
+  written: number;
+  missed: number;
+}
+
+export class Scheduler implements CatalogService {
+  readonly outbox: Outbox;
+  readonly #context: ScheduleContext;
+  readonly #table: HostedTable;
+  readonly #loaded = new Map<string, Loaded>();
+  readonly #due = new DueTimes();
+  /** By `partitionKey`, the due schedules that wait for that partition's intent to be delivered. */
+  readonly #waiting = new Map<string, Set<string>>();
+  #bytes = 0;
+  #timer: Timer | undefined;
+  #timerMs = Number.POSITIVE_INFINITY;
+  /** Loading or firing. It sets the timer when it ends. */
+  #isBusy = true;
+
+  constructor(context: ScheduleContext, table: HostedTable) {
+    this.#context = context;
+    this.#table = table;
+    this.outbox = new Outbox(context, table, () => this.#wake());
+    table.signal.addEventListener("abort", () => this.#timer?.cancel(), { once: true });
+    this.#load().catch(failureOf);
+  }
+
+  get size(): number {
+    return this.#loaded.size;
+  }
+
+  *schedules(): Generator<readonly [Schedule, Progress]> {
+    for (const [name, { schedule }] of this.#loaded) yield [schedule, this.#progressOf(name)];
+  }
+
+  updated(updates: readonly CatalogUpdate[]): void {
+    for (const { key } of updates) {
+      const name = nameOfSpec(key);
+      if (name !== undefined) this.#enqueue(name);
+    }
+    this.#setTimer();
+  }
+
+  async #load(): Promise<void> {
+    const { clock } = this.#context.broker;
+    const { signal } = this.#table;
+    const slicer = new TimeSlicer(clock);
+    // An intent must not be sent before it is committed.
+    while (await this.#table.confirm().catch(failureOf)) await sleep(clock, retryMs, signal);
+    for (let after: string | undefined, more = true; more; ) {
+      const page = this.#table.list({ after });
+      for (const { key, value } of page.entries) {
+        const name = nameOfSpec(key);
+        if (name !== undefined) this.#enqueue(name);
+        else if (key.startsWith(intentPrefix)) this.outbox.deliver(intentCodec.decode(value), true);
+        if (slicer.shouldYield) await slicer.yieldNow();
+        signal.throwIfAborted();
+      }
+      after = page.entries.at(-1)?.key;
+      more = page.more;
+    }
+    this.#isBusy = false;
+    this.#setTimer();
+  }
+
+  /** The schedule as the table has it now, which may be ahead of `updated`. */
+  #current(name: string): Schedule | undefined {
+    const entry = this.#table.get(specKey(name));
+    const known = this.#loaded.get(name);
+    if (entry?.version === known?.version) return known?.schedule;
+    this.#bytes += (entry?.value.length ?? 0) - (known?.bytes ?? 0);
+    if (entry === undefined) return void this.#loaded.delete(name);
+    const schedule = new Schedule(this.#context, name, specCodec.decode(entry.value));
+    this.#loaded.set(name, { schedule, version: entry.version, bytes: entry.value.length });
+    return schedule;
+  }
+
+  #progressOf(name: string): Progress {
+    return progressOf(this.#table.get(progressKey(name)));
+  }
+
+  #enqueue(name: string, progress: Progress = this.#progressOf(name)): void {
+    const schedule = this.#current(name);
+    const tickMs = schedule?.spec.isPaused === false ? schedule.nextTickMs(progress) : undefined;
+    if (tickMs === undefined) this.#due.delete(name);
+    else this.#due.set(name, tickMs);
+  }
+
+  /** Makes as many waiting schedules due as the next write can take. */
+  #wake(): void {
+    for (const [partition, names] of this.#waiting) {
+      if (this.outbox.isBusy(partition)) continue;
+      let left = schedulesPerWriteMax;
+      for (const name of names) {
+        names.delete(name);
+        this.#due.set(name, 0);
+        if (--left === 0) break;
+      }
+      if (names.size === 0) this.#waiting.delete(partition);
+    }
+    this.#setTimer();
+  }
+
+  /** The change that tells the brokers whether they may add schedules, if the table says otherwise. */
+  #fullChange(): CatalogChange | undefined {
+    const isFull = this.#loaded.size >= scheduleLimits.schedulesMax || this.#bytes >= scheduleLimits.bytesMax;
+    if (isFull === (this.#table.get(fullKey) !== undefined)) return undefined;
+    return isFull ? { kind: "put", key: fullKey, value: Uint8Array.of(0, 0) } : { kind: "delete", key: fullKey };
+  }
+
+  #setTimer(): void {
+    if (this.#isBusy || this.#table.signal.aborted) return;
+    const dueMs = this.#fullChange() === undefined ? this.#due.firstMs : 0;
+    if (dueMs >= this.#timerMs) return;
+    const { clock } = this.#context.broker;
+    this.#timer?.cancel();
+    this.#timerMs = dueMs;
+    this.#timer = clock.setTimer(Math.max(0, Math.min(sleepMsMax, dueMs - clock.wallMs())), () => {
+      this.#timerMs = Number.POSITIVE_INFINITY;
+      this.#run().catch(failureOf);
+    });
+  }
+
+  async #run(): Promise<void> {
+    const { clock } = this.#context.broker;
+    const { signal } = this.#table;
+    this.#isBusy = true;
+    while (this.#due.firstMs <= clock.wallMs() || this.#fullChange() !== undefined) {
+      try {
+        signal.throwIfAborted();
+        await (this.outbox.isReady ? this.#fire() : this.outbox.prepare());
+      } catch (error) {
+        failureOf(error);
+        await sleep(clock, retryMs, signal);
+      }
+      this.#wake();
+    }
+    this.#isBusy = false;
+    this.#setTimer();
+  }
+
+  /** Reads and writes the table in one turn, so no other write comes between. */
+  async #fire(): Promise<void> {
+    const { broker, ticks } = this.#context;
+    const slicer = new TimeSlicer(broker.clock);
+    const nowMs = broker.clock.wallMs();
+    const firing: Firing = { nowMs, progress: new Map(), batches: new Map(), bytes: 0, written: 0, missed: 0 };
+    for (const name of this.#due.take(nowMs)) {
+      this.#add(firing, name);
+      const { progress, bytes, written } = firing;
+      const isFull = progress.size >= schedulesPerWriteMax || bytes >= writeBytesTarget || written >= ticksPerWriteMax;
+      if (isFull || slicer.shouldYield) break;
+    }
+    const intents = Array.from(firing.batches.values(), ({ id, records }) => this.outbox.intentOf(id, records));
+    const changes = intents.map(putIntent);
+    for (const [name, progress] of firing.progress) {
+      changes.push(putProgress(name, progress));
+      this.#enqueue(name, progress);
+    }
+    const fullChange = this.#fullChange();
+    if (fullChange !== undefined) changes.push(fullChange);
+    if (changes.length === 0) return slicer.yieldNow();
+    try {
+      await this.#table.write(changes);
+    } catch (error) {
+      // Either nothing has changed, or the shard is unloaded.
+      this.#table.signal.throwIfAborted();
+      this.outbox.retireProducer();
+      for (const name of firing.progress.keys()) this.#enqueue(name);
+      throw error;
+    }
+    ticks.add(firing.written, { result: "fired" });
+    ticks.add(firing.missed, { result: "missed" });
+    for (const intent of intents) this.outbox.deliver(intent, false);
+  }
+
+  /** Adds a schedule's due ticks, or queues it again for when it may be able to write. */
+  #add(firing: Firing, name: string): void {
+    const { nowMs, batches } = firing;
+    const schedule = this.#current(name);
+    if (schedule === undefined || schedule.spec.isPaused) return;
+    const before = this.#progressOf(name);
+    const dueMs = schedule.nextTickMs(before);
+    if (dueMs === undefined) return;
+    if (dueMs > nowMs) return this.#due.set(name, dueMs);
+    const target = schedule.target();
+    if ("code" in target)
+      return this.#due.set(name, nowMs + retryMs + Math.min(retryMsMax, Math.floor((nowMs - dueMs) / 4)));
+    const partition = partitionKey(target.id);
+    const bytesMax = Math.min(target.batchBytesMax, writeBytesTarget);
+    let records = batches.get(partition)?.records;
+    const capacity = Math.floor(
+      (bytesMax - Math.max(batchHeaderBytes, records?.sizeBytes ?? 0)) / schedule.recordBytes,
+    );
+    if (capacity === 0 || this.outbox.isBusy(partition))
+      return void this.#waiting.set(partition, (this.#waiting.get(partition) ?? new Set<string>()).add(name));
+
+    const progress = schedule.withMissed(before, nowMs);
+    const ticksMs = schedule.ticksAfter(progress, nowMs, Math.min(capacity, scheduleLimits.catchUpMax));
+    const { key = null, value = null } = schedule.spec.definition;
+    for (const tickMs of ticksMs) {
+      if (records === undefined) {
+        records = new BatchBuilder({ bytesTarget: bytesMax, bytesMax }, this.#context.broker.compression);
+        batches.set(partition, { id: target.id, records });
+      }
+      records.append(nowMs, key, value, schedule.headersAt(tickMs, false));
+    }
+    const lastTickMs = ticksMs.at(-1) ?? progress.lastTickMs;
+    firing.progress.set(name, { ...progress, runs: progress.runs + ticksMs.length, lastTickMs });
+    firing.bytes += ticksMs.length * schedule.recordBytes;
+    firing.written += ticksMs.length;
+    firing.missed += progress.missedTicks - before.missedTicks;
+  }
+}

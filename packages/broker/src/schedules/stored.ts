@@ -1,0 +1,116 @@
+// The catalog entries of schedules. See docs/formats/schedules.md.
+
+import type { CatalogTable, MissedTickRule, ScheduleDefinition, ScheduleHeader, ScheduleTiming } from "@varve/api";
+import { schema } from "@varve/coordinators";
+import { type PartitionId, scheduleLimits, type TopicId } from "@varve/model";
+
+/** One shard, so that one write covers all ticks that are due together. The limits leave space for those. */
+export const scheduleTable: CatalogTable = {
+  name: "schedules",
+  shardBy: "table",
+  entriesMax: 5 * scheduleLimits.schedulesMax,
+  bytesMax: 4 * scheduleLimits.bytesMax,
+};
+
+/** What users have asked for. Only their calls write it. */
+export interface Spec {
+  readonly definition: ScheduleDefinition;
+  readonly topicId: TopicId;
+  readonly user: string;
+  readonly host: string;
+  /** Of a stored user; empty for one who logs in with a token or a certificate. */
+  readonly userId: string;
+  readonly isPaused: boolean;
+  /** Only later ticks count. */
+  readonly sinceMs: number;
+}
+
+/** What the scheduler has done. Times are 0 until there is such a tick. */
+export interface Progress {
+  readonly runs: number;
+  readonly lastTickMs: number;
+  readonly missedTicks: number;
+  readonly lastMissedTickMs: number;
+}
+
+export const noProgress: Progress = { runs: 0, lastTickMs: 0, missedTicks: 0, lastMissedTickMs: 0 };
+
+/** Every tick up to this time is written, missed or irrelevant. */
+export function cursorOf({ sinceMs }: Pick<Spec, "sinceMs">, { lastTickMs, lastMissedTickMs }: Progress): number {
+  return Math.max(sinceMs, lastTickMs, lastMissedTickMs);
+}
+
+/** Ticks that are counted as written, and must reach their partition exactly once. */
+export interface Intent extends PartitionId {
+  readonly batch: Uint8Array;
+}
+
+export const schedulePrefix = "schedule ";
+export const intentPrefix = "intent ";
+export const failurePrefix = "failure ";
+/** Exists while the schedules exceed their limits. */
+export const fullKey = "full";
+
+// A space sorts before every character of a name. So keys are in order of name, and progress precedes its spec.
+export const prefixOf = (name: string): string => `${schedulePrefix}${name} `;
+export const progressKey = (name: string): string => `${prefixOf(name)}progress`;
+export const specKey = (name: string): string => `${prefixOf(name)}spec`;
+export const partitionKey = ({ topicId, partition }: PartitionId): string => `${topicId} ${partition}`;
+
+/** Undefined for any other key than a spec's. */
+export function nameOfSpec(key: string): string | undefined {
+  return key.startsWith(schedulePrefix) && key.endsWith(" spec")
+    ? key.slice(schedulePrefix.length, -" spec".length)
+    : undefined;
+}
+
+export interface Codec<T> {
+  encode(value: T): Uint8Array;
+  decode(bytes: Uint8Array): T;
+}
+
+const { array, blob, int32, long, string, struct, tagged, topicId } = schema;
+const version = 0;
+
+function codecOf<T>(shape: schema.Schema<T>): Codec<T> {
+  return { encode: (value) => schema.encode(version, shape, value), decode: (bytes) => schema.decode(shape, bytes) };
+}
+
+export const specCodec: Codec<Spec> = codecOf(
+  struct<Spec>({
+    definition: struct<ScheduleDefinition>({
+      timing: struct<ScheduleTiming>({
+        cron: tagged(0, string),
+        timeZone: tagged(1, string),
+        everyMs: tagged(2, long),
+        startAtMs: tagged(3, long),
+        endAtMs: tagged(4, long),
+      }),
+      topic: string,
+      headers: array(struct<ScheduleHeader>({ key: string, value: tagged(0, blob) })),
+      key: tagged(0, blob),
+      value: tagged(1, blob),
+      priority: tagged(2, int32),
+      expiresInMs: tagged(3, long),
+      limit: tagged(4, long),
+      missed: tagged(5, string as schema.Schema<MissedTickRule>),
+      graceMs: tagged(6, long),
+      catchUpMax: tagged(7, long),
+    }),
+    topicId,
+    user: string,
+    host: string,
+    userId: string,
+    isPaused: { write: (writer, value) => writer.int8(value ? 1 : 0), read: (reader) => reader.int8() !== 0 },
+    sinceMs: long,
+  }),
+);
+export const progressCodec: Codec<Progress> = codecOf(
+  struct<Progress>({ runs: long, lastTickMs: long, missedTicks: long, lastMissedTickMs: long }),
+);
+export const intentCodec: Codec<Intent> = codecOf(struct<Intent>({ topicId, partition: int32, batch: blob }));
+export const failureCodec: Codec<string> = codecOf(string);
+
+export function progressOf(entry: { readonly value: Uint8Array } | undefined): Progress {
+  return entry === undefined ? noProgress : progressCodec.decode(entry.value);
+}

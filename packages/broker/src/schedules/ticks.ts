@@ -1,0 +1,67 @@
+// Which ticks a schedule has, and which of those that are due it writes. Pure.
+
+import type { ScheduleDefinition, ScheduleTiming } from "@varve/api";
+import { scheduleDefaults } from "@varve/model";
+
+/** The first tick after a time; infinite if there is none. */
+export type NextTick = (afterMs: number) => number;
+
+/** @throws {ClusterError} INVALID_CONFIG for a bad expression or zone, or an expression without ticks. */
+export type ParseCron = (expression: string, timeZone: string) => NextTick;
+
+/** Late ticks beyond this many are counted from the mean distance of these, so that a long outage costs little. */
+const countedTicksMax = 2_000;
+
+/** @param timing is valid, except perhaps for its expression and zone. @throws as `parseCron` */
+export function ticksOf(timing: ScheduleTiming, parseCron: ParseCron): NextTick {
+  const { cron, timeZone = scheduleDefaults.timeZone, everyMs = 0, startAtMs = 0, endAtMs } = timing;
+  const next: NextTick =
+    cron === undefined
+      ? (afterMs) => startAtMs + (Math.floor((afterMs - startAtMs) / everyMs) + 1) * everyMs
+      : parseCron(cron, timeZone);
+  return (afterMs) => {
+    const tickMs = next(Math.max(afterMs, startAtMs - 1));
+    return endAtMs !== undefined && tickMs > endAtMs ? Number.POSITIVE_INFINITY : tickMs;
+  };
+}
+
+/** The first `count` ticks after `afterMs`, up to and including `untilMs`. */
+export function listTicks(next: NextTick, afterMs: number, untilMs: number, count: number): number[] {
+  const ticksMs: number[] = [];
+  for (let tickMs = afterMs; ticksMs.length < count; ticksMs.push(tickMs)) {
+    tickMs = next(tickMs);
+    if (tickMs > untilMs) break;
+  }
+  return ticksMs;
+}
+
+export interface MissedTicks {
+  readonly count: number;
+  /** The last of them. The schedule continues after it. */
+  readonly lastMs: number;
+}
+
+/** The ticks after `afterMs` that the schedule's rule gives up at `nowMs`, if any. */
+export function missedTicks(
+  next: NextTick,
+  rule: Pick<ScheduleDefinition, "missed" | "graceMs" | "catchUpMax">,
+  afterMs: number,
+  nowMs: number,
+): MissedTicks | undefined {
+  const { missed, graceMs = scheduleDefaults.graceMs, catchUpMax = scheduleDefaults.catchUpMax } = rule;
+  const kept = { skip: 0, once: 1, all: catchUpMax }[missed ?? scheduleDefaults.missed];
+  const lateMs = nowMs - graceMs - 1;
+  const late = listTicks(next, afterMs, lateMs, countedTicksMax + kept);
+  const count = late.length - kept;
+  if (count <= 0) return undefined;
+  if (count < countedTicksMax) return { count, lastMs: late[count - 1]! };
+  // Bisects for the last tick that is followed by `kept` late ones.
+  let [beforeMs, lastMs] = [afterMs, lateMs];
+  while (lastMs - beforeMs > 1) {
+    const middleMs = Math.floor((beforeMs + lastMs) / 2);
+    if (listTicks(next, middleMs, lateMs, kept + 1).length > kept) beforeMs = middleMs;
+    else lastMs = middleMs;
+  }
+  const meanMs = (late[count - 1]! - late[0]!) / (count - 1);
+  return { count: 1 + Math.round((lastMs - late[0]!) / meanMs), lastMs };
+}

@@ -1,0 +1,135 @@
+// A schedule as applications give and get it. The broker checks the ranges; this checks the types,
+// which the wire would coerce.
+
+import type { MissedTickRule, ScheduleDefinition, ScheduleDescription, ScheduleTiming } from "@varve/api";
+import { ClusterError, scheduleLimits } from "@varve/model";
+import type { RecordField } from "@varve/record";
+import { type DateLike, describeValue, isDate } from "../errors/describe-value.ts";
+import { checkFields, checkIsRecord, headerFields, type ProducerRecord } from "../producer/producer-record.ts";
+
+/** When a schedule ticks. Give either `cron` or `everyMs`. */
+export interface ScheduleTimes<Time = number | DateLike> {
+  /** Five fields, six with seconds first, or a name such as `@daily`. */
+  readonly cron?: string | undefined;
+  /** The IANA zone of `cron`, such as "Europe/Berlin". Default "UTC". */
+  readonly timeZone?: string | undefined;
+  /** At least 100. Ticks are `startAt`, or else the Unix epoch, plus a multiple of this. */
+  readonly everyMs?: number | undefined;
+  /** No tick is earlier. A `Date`, or milliseconds since the Unix epoch. */
+  readonly startAt?: Time | undefined;
+  /** No tick is later. */
+  readonly endAt?: Time | undefined;
+}
+
+export interface ScheduleRules {
+  /** The job's priority in queues, from -255 to 255. */
+  readonly priority?: number | undefined;
+  /** No queue delivers the job from this long after its tick. */
+  readonly expiresInMs?: number | undefined;
+  /** The schedule finishes once it has written this many ticks. */
+  readonly limit?: number | undefined;
+  /** Which ticks are still written after an outage: none, the latest (the default), or `catchUpMax`. */
+  readonly missed?: MissedTickRule | undefined;
+  /** `missed` applies to ticks that are later than this. Default 60,000. */
+  readonly graceMs?: number | undefined;
+  /** With `missed: "all"`, how many of the latest are written. Default 100, at most 1,000. */
+  readonly catchUpMax?: number | undefined;
+}
+
+export interface ScheduleOptions<Topic = string, Value = RecordField> extends ScheduleTimes, ScheduleRules {
+  /** An existing topic. */
+  readonly topic: Topic;
+  /** What each tick writes. */
+  readonly record: Pick<ProducerRecord, "key" | "headers"> & { readonly value: Value };
+}
+
+/** A stored schedule, with its defaults and its status. */
+export interface Schedule extends ScheduleTimes<number>, ScheduleRules, Omit<ScheduleDescription, "definition"> {
+  readonly topic: string;
+  readonly record: {
+    readonly key: Uint8Array | null;
+    readonly value: Uint8Array | null;
+    readonly headers: readonly (readonly [key: string, value: Uint8Array | null])[];
+  };
+}
+
+const timeNames = ["cron", "timeZone", "everyMs", "startAt", "endAt"] as const;
+const ruleNames = ["priority", "expiresInMs", "limit", "missed", "graceMs", "catchUpMax"] as const;
+const encoder = new TextEncoder();
+
+/** @throws {ClusterError} INVALID_CONFIG, as do the other checks. */
+export function toTiming(times: ScheduleTimes, otherNames: readonly string[] = []): ScheduleTiming {
+  checkNames("a schedule", times, [...timeNames, ...otherNames]);
+  const { cron, timeZone, everyMs, startAt, endAt } = times;
+  return {
+    cron: checkText("cron", cron),
+    timeZone: checkText("timeZone", timeZone),
+    everyMs: checkInteger("everyMs", everyMs),
+    startAtMs: checkInteger("startAt", isDate(startAt) ? startAt.getTime() : startAt),
+    endAtMs: checkInteger("endAt", isDate(endAt) ? endAt.getTime() : endAt),
+  };
+}
+
+/** @throws also INVALID_RECORD */
+export function toDefinition(options: ScheduleOptions): ScheduleDefinition {
+  const timing = toTiming(options, ["topic", "record", ...ruleNames]);
+  const { topic, record, priority, expiresInMs, limit, missed, graceMs, catchUpMax } = options;
+  if (record === undefined) throw invalid('a schedule needs a record, as in record: { value: "text" }');
+  checkIsRecord(record);
+  checkNames("a schedule's record", record, ["key", "value", "headers"]);
+  const { key = null, value } = record;
+  checkFields(key, value);
+  const headers = headerFields(record.headers ?? []);
+  if (headers.length > scheduleLimits.headersMax)
+    throw invalid(`the record has ${headers.length} headers; a schedule's may have ${scheduleLimits.headersMax}`);
+  return {
+    timing,
+    topic: checkText("topic", topic ?? null),
+    key: toBytes(key),
+    value: toBytes(value),
+    headers: headers.map((header) => ({ key: header.key, value: toBytes(header.value) })),
+    priority: checkInteger("priority", priority, 2 ** 31),
+    expiresInMs: checkInteger("expiresInMs", expiresInMs),
+    limit: checkInteger("limit", limit),
+    missed: checkText("missed", missed),
+    graceMs: checkInteger("graceMs", graceMs),
+    catchUpMax: checkInteger("catchUpMax", catchUpMax),
+  };
+}
+
+export function toSchedule({ name, definition, ...status }: ScheduleDescription): Schedule {
+  const { timing, topic, key = null, value = null, headers, ...rules } = definition;
+  const { startAtMs: startAt, endAtMs: endAt, ...times } = timing;
+  const record = { key, value, headers: headers.map((header) => [header.key, header.value ?? null] as const) };
+  return { name, topic, ...times, startAt, endAt, record, ...rules, ...status };
+}
+
+export function checkText<Text extends string | undefined>(name: string, value: Text | null): Text {
+  if (value === undefined || typeof value === "string") return value as Text;
+  throw invalid(`${name} is ${describeValue(value)}; it must be a string`);
+}
+
+/** @param bound is exclusive, on both sides of 0. */
+export function checkInteger(name: string, value: number | undefined, bound: number = 2 ** 53): number | undefined {
+  if (value === undefined) return undefined;
+  if (!Number.isInteger(value)) throw invalid(`${name} is ${describeValue(value)}; it must be a whole number`);
+  if (Math.abs(value) >= bound) throw invalid(`${name} is ${value}, which is out of range`);
+  return value;
+}
+
+/** An error rather than a warning: with a misspelt `timeZone`, a schedule would tick at other times. */
+export function checkNames(what: string, given: object, known: readonly string[]): void {
+  if (typeof given !== "object" || given === null) throw invalid(`${what} is an object, not ${describeValue(given)}`);
+  const unknown = Object.entries(given).find(([name, value]) => value !== undefined && !known.includes(name));
+  if (unknown !== undefined) throw invalid(`${what} has no option ${unknown[0]}; it has ${known.join(", ")}`);
+}
+
+/** Copies, since a retry may come after the caller has reused its buffer. */
+function toBytes(field: RecordField): Uint8Array | undefined {
+  if (field === null) return undefined;
+  return typeof field === "string" ? encoder.encode(field) : new Uint8Array(field);
+}
+
+function invalid(message: string): ClusterError {
+  return new ClusterError("INVALID_CONFIG", message);
+}
