@@ -24,7 +24,7 @@ import {
 } from "./stored.ts";
 
 /** Timers run on the monotonic clock, so this bounds how long a step of the wall clock goes unnoticed. */
-const sleepMsMax = 5_000;
+const sleepMsMax = 1_000;
 const retryMs = 250;
 const retryMsMax = 10_000;
 /** Each schedule adds up to two changes to a catalog write. */
@@ -75,6 +75,11 @@ export class Scheduler implements CatalogService {
 
   get size(): number {
     return this.#loaded.size;
+  }
+
+  /** When the next tick is due or tried again; infinite if never. */
+  get nextDueMs(): number {
+    return this.#due.firstMs;
   }
 
   *schedules(): Generator<readonly [Schedule, Progress]> {

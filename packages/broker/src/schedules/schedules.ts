@@ -30,6 +30,10 @@ export function createSchedules(
     return scheduler;
   });
   metrics.gauge({ name: "varve_schedules", help: "Schedules that this broker fires." }, () => running?.size ?? 0);
+  const help = "Unix time at which the next tick is due on this broker. 0 if there is none.";
+  metrics.gauge({ name: "varve_schedule_next_tick_timestamp_seconds", help }, () =>
+    running !== undefined && Number.isFinite(running.nextDueMs) ? running.nextDueMs / 1_000 : 0,
+  );
   broker.health.add((signal) => (running === undefined ? [] : scheduleFindings(context, running, signal)));
   return { apiFor: (caller) => scheduleApi(context, caller) };
 }

@@ -5,7 +5,11 @@ import type { MissedTickRule, ScheduleDefinition, ScheduleDescription, ScheduleT
 import { ClusterError, scheduleLimits } from "@varve/model";
 import type { RecordField } from "@varve/record";
 import { type DateLike, describeValue, isDate } from "../errors/describe-value.ts";
-import { checkFields, checkIsRecord, headerFields, type ProducerRecord } from "../producer/producer-record.ts";
+import { checkFields, checkIsRecord, headerFields } from "../producer/producer-record.ts";
+import { InvalidValueError, Rejection } from "../typed/errors.ts";
+import type { ProducerRecordOf } from "../typed/inference.ts";
+import { isTopic, type TopicRef, topicName } from "../typed/topic.ts";
+import { encodeValue } from "../typed/values.ts";
 
 /** When a schedule ticks. Give either `cron` or `everyMs`. */
 export interface ScheduleTimes<Time = number | DateLike> {
@@ -36,11 +40,11 @@ export interface ScheduleRules {
   readonly catchUpMax?: number | undefined;
 }
 
-export interface ScheduleOptions<Topic = string, Value = RecordField> extends ScheduleTimes, ScheduleRules {
-  /** An existing topic. */
-  readonly topic: Topic;
+export interface ScheduleOptions<T extends TopicRef = string> extends ScheduleTimes, ScheduleRules {
+  /** An existing topic. A typed one checks and encodes the value. */
+  readonly topic: T;
   /** What each tick writes. */
-  readonly record: Pick<ProducerRecord, "key" | "headers"> & { readonly value: Value };
+  readonly record: Pick<ProducerRecordOf<T>, "key" | "value" | "headers">;
 }
 
 /** A stored schedule, with its defaults and its status. */
@@ -70,21 +74,23 @@ export function toTiming(times: ScheduleTimes, otherNames: readonly string[] = [
   };
 }
 
-/** @throws also INVALID_RECORD */
-export function toDefinition(options: ScheduleOptions): ScheduleDefinition {
+/** @throws also INVALID_RECORD; {InvalidValueError} */
+export async function toDefinition(options: ScheduleOptions<TopicRef>): Promise<ScheduleDefinition> {
   const timing = toTiming(options, ["topic", "record", ...ruleNames]);
   const { topic, record, priority, expiresInMs, limit, missed, graceMs, catchUpMax } = options;
   if (record === undefined) throw invalid('a schedule needs a record, as in record: { value: "text" }');
   checkIsRecord(record);
   checkNames("a schedule's record", record, ["key", "value", "headers"]);
-  const { key = null, value } = record;
+  const { key = null } = record;
+  const value = isTopic(topic) ? await encodeValue(topic, record.value) : (record.value as RecordField);
+  if (value instanceof Rejection) throw new InvalidValueError(topicName(topic), value);
   checkFields(key, value);
   const headers = headerFields(record.headers ?? []);
   if (headers.length > scheduleLimits.headersMax)
     throw invalid(`the record has ${headers.length} headers; a schedule's may have ${scheduleLimits.headersMax}`);
   return {
     timing,
-    topic: checkText("topic", topic ?? null),
+    topic: checkText("topic", topicName(topic) ?? null),
     key: toBytes(key),
     value: toBytes(value),
     headers: headers.map((header) => ({ key: header.key, value: toBytes(header.value) })),

@@ -5,6 +5,7 @@ import { ClusterError, scheduleLimits } from "@varve/model";
 import type { ClientContext } from "../client-context.ts";
 import type { CallOptions } from "../options/call-options.ts";
 import { withDefaults } from "../options/options.ts";
+import type { TopicRef } from "../typed/topic.ts";
 import {
   checkNames,
   checkText,
@@ -60,9 +61,13 @@ export class ScheduleAdmin {
    * ```
    * @throws {ClusterError} INVALID_CONFIG, or why the topic cannot take the record. Nothing has changed then.
    */
-  async upsert(name: string, schedule: ScheduleOptions, { signal }: CallOptions = {}): Promise<ScheduleChange> {
+  async upsert<T extends TopicRef>(
+    name: string,
+    schedule: ScheduleOptions<T>,
+    { signal }: CallOptions = {},
+  ): Promise<ScheduleChange> {
     const what = `storing schedule ${checkName(name)}`;
-    const definition = toDefinition(schedule);
+    const definition = await toDefinition(schedule);
     return this.#context.brokers.lookUp(
       what,
       ({ schedules }, within) => schedules.upsertSchedule(name, definition, within),

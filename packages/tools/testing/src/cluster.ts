@@ -143,9 +143,13 @@ class ClusterInProcess implements TestCluster {
         this.#stallWarning?.noteWork();
       },
     });
-    const nextQueueDeadlineInMs = () => Math.min(...this.#nodes.map((node) => node.nextQueueDeadlineMs)) - this.now();
+    const timeUntil = (gauge: string) => () => Math.min(...this.#nodes.map((node) => node.timeOf(gauge))) - this.now();
+    const nextQueueDeadlineInMs = timeUntil("varve_queue_next_deadline_timestamp_seconds");
+    const nextTickInMs = timeUntil("varve_schedule_next_tick_timestamp_seconds");
     this.#fastForward =
-      clock === "virtual" && fastForward ? new FastForward(this.#world, nextQueueDeadlineInMs) : undefined;
+      clock === "virtual" && fastForward
+        ? new FastForward(this.#world, nextQueueDeadlineInMs, nextTickInMs)
+        : undefined;
     const isInMemory = real.directory === undefined && real.network === undefined;
     // An in-memory cluster always boots in virtual time, which is faster.
     this.#pace = isInMemory ? virtualPace(this.#world) : realPace(this.#world, this.#wakeup);

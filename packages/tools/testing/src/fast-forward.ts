@@ -13,6 +13,10 @@ export const shortTimerMsMax = 60_000;
 const exactPassMsMax = 600_000;
 /** Simulated between jumps and before a deadline. Outlasts the log cleaner's default backoff. */
 const awakeMs = 16_000;
+/** Ticks closer together than this would keep the cluster from idling for long. */
+const denseTicksMs = 1_800_000;
+/** Replaces `awakeMs` and the idle time around such ticks. A scheduler reads its clock this often. */
+const tickAwakeMs = 1_000;
 
 /** A timer that jumps bring closer. */
 interface LongTimer {
@@ -25,6 +29,7 @@ interface LongTimer {
 export class FastForward {
   readonly #world: World;
   readonly #nextQueueDeadlineInMs: () => number;
+  readonly #nextTickInMs: () => number;
   /** The servers' housekeeping. What falls due within a jump runs once, after it. */
   readonly #serverTimers = new Set<LongTimer>();
   /** No jump crosses the end of a `pass`. */
@@ -33,13 +38,15 @@ export class FastForward {
   #holds = 0;
   #skippedMs = 0;
   #activeMs = 0;
+  #testActiveMs = 0;
   #diskWrites = 0;
   #check: ScheduledEvent | undefined;
 
-  /** @param nextQueueDeadlineInMs the time until a delayed job is due; infinite if there is none. */
-  constructor(world: World, nextQueueDeadlineInMs: () => number) {
+  /** The functions give the time until a delayed job or a schedule's tick is due; infinite if there is none. */
+  constructor(world: World, nextQueueDeadlineInMs: () => number, nextTickInMs: () => number) {
     this.#world = world;
     this.#nextQueueDeadlineInMs = nextQueueDeadlineInMs;
+    this.#nextTickInMs = nextTickInMs;
   }
 
   get #elapsedMs(): number {
@@ -49,6 +56,7 @@ export class FastForward {
   /** The test has done something, so every short timer must run before the next jump. */
   noteActivity(): void {
     this.#activeMs = this.#elapsedMs;
+    this.#testActiveMs = this.#elapsedMs;
     this.#check ??= this.#scheduleCheck();
   }
 
@@ -119,7 +127,7 @@ export class FastForward {
 
   #scheduleCheck(): ScheduledEvent {
     const { scheduler } = this.#world;
-    return scheduler.afterInOrder(awakeMs, () => {
+    return scheduler.afterInOrder(this.#nextTickInMs() < denseTicksMs ? tickAwakeMs : awakeMs, () => {
       this.#jumpIfIdle();
       // A world without other events must still report that it is stuck.
       this.#check = scheduler.nextMs === undefined ? undefined : this.#scheduleCheck();
@@ -132,10 +140,16 @@ export class FastForward {
     if (diskWrites !== this.#diskWrites) this.#activeMs = nowMs;
     this.#diskWrites = diskWrites;
     const idleMs = nowMs - this.#activeMs;
-    if (this.#holds > 0 || idleMs <= shortTimerMsMax) return;
+    if (this.#holds > 0 || idleMs === 0 || nowMs - this.#testActiveMs <= shortTimerMsMax) return;
     let freeMs = this.#nextQueueDeadlineInMs();
     for (const { dueMs } of this.#passes) freeMs = Math.min(freeMs, dueMs - nowMs);
-    if (!Number.isFinite(freeMs) || freeMs <= 2 * awakeMs) return;
+    const tickInMs = this.#nextTickInMs();
+    if (tickInMs < denseTicksMs && freeMs > shortTimerMsMax) {
+      if (tickInMs > 2 * tickAwakeMs) this.#jump(Math.floor(Math.min(freeMs - awakeMs, tickInMs - tickAwakeMs)));
+      return;
+    }
+    freeMs = Math.min(freeMs, tickInMs);
+    if (idleMs <= shortTimerMsMax || !Number.isFinite(freeMs) || freeMs <= 2 * awakeMs) return;
     // Jumps grow with the idle time, so that work with several stages, like compaction, gets its turns.
     this.#jump(Math.floor(Math.min(freeMs - awakeMs, Math.max(exactPassMsMax, idleMs))));
   }

@@ -69,12 +69,9 @@ export class TestNode {
     return (this.#incarnation?.running?.view.broker?.metadata.image.users.size ?? 0) > 0;
   }
 
-  /** When a delayed job in this node's queues is next due, in wall time. Infinite if there is none. */
-  get nextQueueDeadlineMs(): number {
-    const seconds =
-      this.isAlive && this.machine.alive
-        ? this.machine.ports.metrics.value("varve_queue_next_deadline_timestamp_seconds")
-        : 0;
+  /** A gauge that holds a Unix time, in milliseconds; infinite if it is 0 or the node is down. */
+  timeOf(gauge: string): number {
+    const seconds = this.isAlive && this.machine.alive ? this.machine.ports.metrics.value(gauge) : 0;
     return seconds === 0 ? Number.POSITIVE_INFINITY : seconds * 1_000;
   }
 

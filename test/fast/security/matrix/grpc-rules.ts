@@ -6,6 +6,7 @@ import { gatewayMethods, loadPackageDefinition, securityMethods } from "@varve/p
 import { batchOf } from "../../../support/clients/batches.ts";
 import { coordinationRules } from "./coordination-rules.ts";
 import type { GrpcClient, Rules, Target } from "./rule.ts";
+import { scheduleRules } from "./schedule-rules.ts";
 
 const { Publish, Subscribe } = (await loadPackageDefinition())["varve.v1.Records"];
 /** A ServerReflectionRequest with `list_services`. */
@@ -66,6 +67,7 @@ export function produce(
 
 export const grpcRules: Rules<GrpcClient> = {
   ...coordinationRules,
+  ...scheduleRules,
   "Health/Check": { needs: "nothing", call: (client) => client.checkHealth("", signal) },
   "Health/Watch": {
     needs: "nothing",

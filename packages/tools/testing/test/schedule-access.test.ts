@@ -1,0 +1,57 @@
+// Who may see and change a schedule, and what happens when its owner may no longer write.
+
+import { expect, test } from "vitest";
+import { startCluster } from "../src/index.ts";
+
+test("a schedule is its owner's, and writes only while the owner may", async () => {
+  const superUser = { username: "root", password: "root-password" };
+  await using cluster = await startCluster({ brokers: 1, clock: "virtual", superUser });
+  const { admin } = await cluster.connect();
+  await admin.createTopic({ name: "t", partitions: 1 });
+  const writer = (user: string) =>
+    ({ principal: `User:${user}`, operation: "write", resourceType: "topic", resourceName: "t" }) as const;
+  const schedulesOf = async (username: string) => {
+    await admin.security.createUser(username, "a-long-password");
+    await admin.security.createAcls([writer(username)]);
+    return (await cluster.connect({ auth: { username, password: "a-long-password" } })).admin.schedules;
+  };
+  const [ada, bob] = [await schedulesOf("ada"), await schedulesOf("bob")];
+  const definition = { topic: "t", record: { value: "secret" }, everyMs: 1_000 };
+  const writtenIn = async (durationMs: number) => {
+    const end = async () => (await admin.listOffsets("t", "latest"))[0]!.offset;
+    await cluster.pass(100);
+    const before = await end();
+    await cluster.pass(durationMs);
+    return (await end()) - before;
+  };
+  await ada.upsert("s", definition);
+
+  await expect(bob.upsert("s", definition)).rejects.toThrow("belongs to another user");
+  for (const call of ["get", "pause", "resume", "run", "delete"] as const)
+    await expect(bob[call]("s")).rejects.toMatchObject({ code: "CLUSTER_AUTHORIZATION_FAILED" });
+  expect((await bob.list()).schedules).toEqual([]);
+  expect((await ada.list()).schedules).toMatchObject([{ name: "s", owner: "ada", state: "active" }]);
+  await expect(admin.schedules.upsert("i", { ...definition, topic: "__catalog" })).rejects.toThrow(/internal topic/);
+
+  // A manager without the write permission can stop the schedule, but not make it write.
+  await admin.security.deleteAcls({ principal: "User:bob" });
+  await admin.security.createAcls([{ principal: "User:bob", operation: "alter", resourceType: "cluster" }]);
+  await bob.pause("s");
+  for (const call of ["resume", "run"] as const)
+    await expect(bob[call]("s")).rejects.toMatchObject({ code: "TOPIC_AUTHORIZATION_FAILED" });
+  await ada.resume("s");
+  expect(await writtenIn(3_000)).toBe(3);
+
+  await admin.security.deleteAcls({ principal: "User:ada" });
+  expect(await writtenIn(3_000)).toBe(0);
+  expect((await ada.describe("s")).problem).toMatch(/owner has lost the write permission/);
+  await admin.security.createAcls([writer("ada")]);
+  expect(await writtenIn(3_000)).toBeGreaterThanOrEqual(3);
+
+  await admin.security.deleteUser("ada");
+  await admin.security.createAcls([writer("ada")]);
+  expect(await writtenIn(3_000)).toBe(0);
+  expect((await admin.schedules.describe("s")).problem).toMatch(/owner's user was removed/);
+  await admin.schedules.upsert("s", definition);
+  expect(await admin.schedules.describe("s")).toMatchObject({ owner: "root", state: "active" });
+});
