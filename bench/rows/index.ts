@@ -18,6 +18,7 @@ import { replay } from "./replay.ts";
 import { replicated, replicatedLatency } from "./replicated.ts";
 import { chartRestart } from "./rolling-update.ts";
 import { scale } from "./scale.ts";
+import { schedules, schedulesSpread } from "./schedules.ts";
 import { oneInFlight } from "./sdk.ts";
 import { secureAcls, secureProduce } from "./security.ts";
 import { sustained } from "./sustained.ts";
@@ -63,6 +64,8 @@ export const rows: readonly Row[] = [
   queueVersusKafka,
   ...bullMqRows,
   queueDelayed,
+  schedules,
+  schedulesSpread,
   restProduce,
   subscribers,
 ];

@@ -13,6 +13,8 @@ export const copyTopic = "copy";
 export const jobsTopic = "jobs";
 /** Gets jobs that are forwarded with all their headers. */
 export const downstreamTopic = "downstream";
+/** Written by schedules. */
+export const ticksTopic = "ticks";
 /** Shared by all queues. */
 export const deadLetterTopic = "dead";
 export const partitionCount = 2;
@@ -37,6 +39,7 @@ export function topicSpecs({ segmentMs, retention, jobDurability, hasRedrives }:
       config: { ...config, ...retentionConfigs[retention], durability: jobDurability },
     },
     ...(hasRedrives ? [{ name: downstreamTopic, partitions: 1, config }] : []),
+    { name: ticksTopic, partitions: 1, config },
     { name: deadLetterTopic, partitions: 1, config },
   ].map((spec) => ({ ...spec, replicationFactor: 3 }));
 }

@@ -11,6 +11,7 @@ import type { WorkloadHost } from "../workload-host.ts";
 import { writeKafkaTransactions } from "./kafka-writer.ts";
 import type { DeliveryPlan } from "./plan.ts";
 import { QueueWorkload } from "./queue-workload.ts";
+import { ScheduleWorkload } from "./schedule-workload.ts";
 import { copyTopic, jobsTopic, ledgerTopic, topicSpecs } from "./topics.ts";
 import { TransactionChecker } from "./transaction-checker.ts";
 import { copyLedger, Rollback, readLedger, writeTransaction } from "./transaction-clients.ts";
@@ -32,6 +33,7 @@ export class DeliveryWorkload {
   readonly #catalog: CatalogWorkload;
   readonly #transactions: TransactionChecker;
   readonly #queues: QueueWorkload;
+  readonly #schedules: ScheduleWorkload;
   readonly #writers: readonly SimClient[];
   #isSetUp = false;
   #hasConverged = false;
@@ -45,6 +47,7 @@ export class DeliveryWorkload {
     const queues = new QueueWorkload(sim, plan);
     this.#transactions = transactions;
     this.#queues = queues;
+    this.#schedules = new ScheduleWorkload(sim);
     const writer = (name: string, step: Step) => this.#loop(name, () => sim.shared.isOver(), step);
     const reader = (name: string, step: Step) => this.#loop(name, () => this.#hasConverged, step);
     this.#writers = [
@@ -52,6 +55,7 @@ export class DeliveryWorkload {
         writer(`writer-${at}`, (context, varve) => writeTransaction(context, varve, transactions, plan, id)),
       ),
       writer("kafka-writer", (context) => writeKafkaTransactions(context, transactions, plan.transactionTimeoutMs)),
+      writer("scheduler", (context, varve) => this.#schedules.upsert(context, varve)),
       writer("job-sender", (context, varve) => queues.send(context, varve)),
       ...(plan.hasRedrives ? [writer("redriver", (context, varve) => queues.redrive(context, varve))] : []),
     ];
@@ -112,6 +116,7 @@ export class DeliveryWorkload {
       if (problem !== undefined) this.#sim.report(`after the last restart, ${problem}`);
       this.#transactions.audit(await read(varve, ledgerTopic), await read(varve, copyTopic));
       await this.#queues.audit(varve);
+      await this.#schedules.audit(varve);
     });
     await this.#sim.waitFor("the topics cannot be read", () => auditor.isDone);
   }
@@ -130,7 +135,7 @@ export class DeliveryWorkload {
     const count = async (topic: string) => [...(await read(varve, topic)).values()].flat().length;
     const [written, copied] = [await count(ledgerTopic), await count(copyTopic)];
     if (copied < written) return describeViolation("T3", `the pipeline has copied ${copied} of ${written} records`);
-    return this.#queues.whyNotDrained(varve);
+    return (await this.#schedules.whyNotFinished(varve)) ?? this.#queues.whyNotDrained(varve);
   }
 
   /** A client that repeats `step` until `isOver`, which also aborts the step's signal. */

@@ -215,6 +215,11 @@ export const invariantTable = {
     checkedBy: [queues],
     provenBy: ["146-redrive-mark-ignores-scope"],
   },
+  R1: {
+    statement: "A schedule writes each tick once and in order, or counts it as missed.",
+    checkedBy: ["test/sim/delivery/schedule-workload.ts"],
+    provenBy: ["180-tick-retry-under-new-producer", "181-tick-intents-not-resumed"],
+  },
   X1: {
     statement: "Catalog calls are linearizable, and a write is applied at most once.",
     checkedBy: [catalog],

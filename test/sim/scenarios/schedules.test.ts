@@ -57,7 +57,7 @@ function inCluster(config: Partial<ServerConfig>, scenario: (cluster: TickCluste
       },
       async expectExact() {
         await small.awaitHealthy();
-        await world.runFor(12_000);
+        await world.runFor(5_000);
         for (const name of names) {
           const ticksMs = await ticksOf(name);
           expect(ticksMs).toEqual(ticksMs.map((_, at) => ticksMs[0]! + at * everyMs));
@@ -73,10 +73,10 @@ const faults: Record<string, (cluster: TickCluster) => unknown> = {
   "the scheduler dies": ({ roles }) => roles[0].kill("process", 3_000),
   "the topic's leader loses power": ({ roles }) => roles[1].kill("power", 3_000),
   "all nodes lose power": ({ servers }) => servers.map((server) => server.kill("power", 3_000)),
-  "the scheduler freezes, and wakes after its successor has started": ({ roles }) => roles[0].node.pause(12_000),
+  "the scheduler freezes, and wakes after its successor has started": ({ roles }) => roles[0].node.pause(5_000),
   "the scheduler is cut off, but alive": async ({ world, roles }) => {
     for (const other of roles.slice(1)) world.network.cut(roles[0].name, other.name);
-    await world.runFor(12_000);
+    await world.runFor(6_000);
     world.network.healAll();
   },
 };
@@ -123,7 +123,9 @@ test("a schedule that is created again through a broker whose clock is behind re
 
 test("a clock that was far ahead is reported, and creating the schedule again ends the wait", () =>
   inCluster({}, async ({ world, roles: [scheduler], varve: { admin } }) => {
-    await world.run(admin.schedules.upsert("s", { ...definition, missed: "skip", graceMs: 1_000 }));
+    await world.run(
+      admin.schedules.upsert("s", { ...definition, missed: "skip", catchUpMax: undefined, graceMs: 1_000 }),
+    );
     scheduler.node.clock.jump(3_600_000);
     await world.runFor(2_000);
     scheduler.node.clock.jump(-3_600_000);

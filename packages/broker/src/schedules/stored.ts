@@ -8,7 +8,7 @@ import { type PartitionId, scheduleLimits, type TopicId } from "@varve/model";
 export const scheduleTable: CatalogTable = {
   name: "schedules",
   shardBy: "table",
-  entriesMax: 5 * scheduleLimits.schedulesMax,
+  entriesMax: 2.5 * scheduleLimits.schedulesMax,
   bytesMax: 4 * scheduleLimits.bytesMax,
 };
 

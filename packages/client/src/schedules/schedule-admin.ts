@@ -5,6 +5,7 @@ import { ClusterError, scheduleLimits } from "@varve/model";
 import type { ClientContext } from "../client-context.ts";
 import type { CallOptions } from "../options/call-options.ts";
 import { withDefaults } from "../options/options.ts";
+import { FinalError } from "../routing/brokers.ts";
 import type { TopicRef } from "../typed/topic.ts";
 import {
   checkNames,
@@ -70,7 +71,7 @@ export class ScheduleAdmin {
     const definition = await toDefinition(schedule);
     return this.#context.brokers.lookUp(
       what,
-      ({ schedules }, within) => schedules.upsertSchedule(name, definition, within),
+      ({ schedules }, within) => schedules.upsertSchedule(name, definition, within).catch(failAtOnceWithoutTopic),
       signal,
     );
   }
@@ -148,6 +149,11 @@ export class ScheduleAdmin {
       signal,
     );
   }
+}
+
+/** Other calls retry this error, but here the broker has checked current metadata. */
+function failAtOnceWithoutTopic(error: unknown): never {
+  throw error instanceof ClusterError && error.code === "UNKNOWN_TOPIC_OR_PARTITION" ? new FinalError(error) : error;
 }
 
 function checkName(name: string): string {

@@ -1,19 +1,22 @@
 // Who may see and change a schedule, and what happens when its owner may no longer write.
 
+import { catalogTopicName } from "@varve/model";
 import { expect, test } from "vitest";
 import { startCluster } from "../src/index.ts";
+import { running } from "./running.ts";
 
 test("a schedule is its owner's, and writes only while the owner may", async () => {
   const superUser = { username: "root", password: "root-password" };
   await using cluster = await startCluster({ brokers: 1, clock: "virtual", superUser });
-  const { admin } = await cluster.connect();
+  const admin = running(cluster, (await cluster.connect()).admin);
   await admin.createTopic({ name: "t", partitions: 1 });
   const writer = (user: string) =>
     ({ principal: `User:${user}`, operation: "write", resourceType: "topic", resourceName: "t" }) as const;
   const schedulesOf = async (username: string) => {
     await admin.security.createUser(username, "a-long-password");
     await admin.security.createAcls([writer(username)]);
-    return (await cluster.connect({ auth: { username, password: "a-long-password" } })).admin.schedules;
+    const varve = await cluster.connect({ auth: { username, password: "a-long-password" } });
+    return running(cluster, varve.admin.schedules);
   };
   const [ada, bob] = [await schedulesOf("ada"), await schedulesOf("bob")];
   const definition = { topic: "t", record: { value: "secret" }, everyMs: 1_000 };
@@ -31,7 +34,9 @@ test("a schedule is its owner's, and writes only while the owner may", async () 
     await expect(bob[call]("s")).rejects.toMatchObject({ code: "CLUSTER_AUTHORIZATION_FAILED" });
   expect((await bob.list()).schedules).toEqual([]);
   expect((await ada.list()).schedules).toMatchObject([{ name: "s", owner: "ada", state: "active" }]);
-  await expect(admin.schedules.upsert("i", { ...definition, topic: "__catalog" })).rejects.toThrow(/internal topic/);
+  await expect(admin.schedules.upsert("i", { ...definition, topic: catalogTopicName })).rejects.toThrow(
+    /internal topic/,
+  );
 
   // A manager without the write permission can stop the schedule, but not make it write.
   await admin.security.deleteAcls({ principal: "User:bob" });

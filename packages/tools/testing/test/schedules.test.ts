@@ -2,7 +2,8 @@
 
 import { type ConsumerRecord, InvalidValueError, type ScheduleOptions, topic, type Varve } from "@varve/client";
 import { expect, test } from "vitest";
-import { type ClusterOptions, startCluster, type TestCluster } from "../src/index.ts";
+import { type ClusterOptions, startCluster } from "../src/index.ts";
+import { running } from "./running.ts";
 
 const base = { topic: "t", record: { value: "v" } };
 const startMs = Date.parse("2027-03-13T12:00:00Z");
@@ -11,7 +12,6 @@ const ticksOf = (records: readonly ConsumerRecord[]) => records.map((one) => Num
 const secondsOf = (records: readonly ConsumerRecord[]) => ticksOf(records).map((ms) => (ms - startMs) / 1_000);
 
 interface Fixture {
-  readonly cluster: TestCluster;
   readonly admin: Varve["admin"];
   readonly schedules: Varve["admin"]["schedules"];
   /** Passes time until this many seconds after the start. */
@@ -22,11 +22,11 @@ interface Fixture {
 async function withCluster(scenario: (fixture: Fixture) => Promise<void>, options: ClusterOptions = {}) {
   await using cluster = await startCluster({ brokers: 1, clock: "virtual", startTime: startMs, ...options });
   const varve = await cluster.connect();
-  await varve.admin.createTopic({ name: "t", partitions: 2 });
+  const admin = running(cluster, varve.admin);
+  await admin.createTopic({ name: "t", partitions: 2 });
   await scenario({
-    cluster,
-    admin: varve.admin,
-    schedules: varve.admin.schedules,
+    admin,
+    schedules: admin.schedules,
     until: (seconds) => cluster.pass(startMs + seconds * 1_000 - cluster.now()),
     read: (name = "t") => cluster.run(Array.fromAsync(varve.consume(name, { from: "earliest", until: "end" }))),
   });
@@ -90,7 +90,7 @@ test("repeated upserts shift nothing, and a change applies from the next tick", 
   }));
 
 test("bad input names its cause and stores nothing", () =>
-  withCluster(async ({ cluster, admin, schedules }) => {
+  withCluster(async ({ admin, schedules }) => {
     await admin.createTopic({ name: "small", config: { "max.message.bytes": 1_024 } });
     await admin.createTopic({ name: "compacted", config: { "cleanup.policy": "compact" } });
     const cases: readonly [object, RegExp][] = [
@@ -107,7 +107,7 @@ test("bad input names its cause and stores nothing", () =>
       [{ priority: 256 }, /priority is 256/],
       [{ priority: 2 ** 32 }, /out of range/],
       [{ missed: "never" }, /"skip", "once" or "all"/],
-      [{ topic: "absent" }, /topic "absent" does not exist/],
+      [{ topic: "absent" }, /^node-1:7070: topic "absent" does not exist/],
       [{ topic: "__consumer_offsets" }, /internal topic/],
       [{ topic: "compacted" }, /needs a key/],
       [{ topic: "small", record: { value: "x".repeat(1_024) } }, /max.message.bytes=1024/],
@@ -117,7 +117,7 @@ test("bad input names its cause and stores nothing", () =>
     ];
     for (const [change, message] of cases) {
       const options = { ...base, cron: "@daily", ...change } as ScheduleOptions;
-      await expect(cluster.run(schedules.upsert("s", options))).rejects.toThrow(message);
+      await expect(schedules.upsert("s", options)).rejects.toThrow(message);
     }
     await expect(schedules.upsert("a b", { ...base, cron: "@daily" })).rejects.toThrow(/not a schedule's name/);
     expect(await schedules.list()).toEqual({ schedules: [] });
@@ -173,12 +173,12 @@ test("a blocked schedule says why, holds up no other, and applies its rule when 
   }));
 
 test("more schedules than one write or batch holds tick together, and list in pages", () =>
-  withCluster(async ({ cluster, schedules, until, read }) => {
+  withCluster(async ({ schedules, until, read }) => {
     const names = Array.from({ length: 1_000 }, (_, at) => `s${at}`).sort();
     const record = { key: "one partition", value: "x".repeat(1_500) };
     for (let at = 0; at < names.length; at += 50) {
       const upsert = (name: string) => schedules.upsert(name, { topic: "t", record, cron: "* * * * *" });
-      await cluster.run(Promise.all(names.slice(at, at + 50).map(upsert)));
+      await Promise.all(names.slice(at, at + 50).map(upsert));
     }
     await until(62);
     expect((await read()).map((one) => one.header("varve.schedule")).sort()).toEqual(names);

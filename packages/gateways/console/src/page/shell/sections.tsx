@@ -9,6 +9,8 @@ import { QueueList } from "../queues/queue-list.tsx";
 import { QueueScreen } from "../queues/queue-screen.tsx";
 import { ReplayScreen } from "../replay/replay-screen.tsx";
 import { RunScreen } from "../replay/run-screen.tsx";
+import { ScheduleList } from "../schedules/schedule-list.tsx";
+import { ScheduleScreen } from "../schedules/schedule-screen.tsx";
 import { SecurityScreen } from "../security/security-screen.tsx";
 import { TopicList } from "../topics/topic-list.tsx";
 import { TopicScreen } from "../topics/topic-screen.tsx";
@@ -67,6 +69,13 @@ export const sections: readonly Section[] = [
     key: "q",
     icon: "M3 13l3-8h12l3 8v6H3zM3 13h5l2 3h4l2-3h5",
     screen: ({ name, tab }) => (name === undefined ? <QueueList /> : <QueueScreen id={name} tab={tab} />),
+  },
+  {
+    name: "Schedules",
+    path: "schedules",
+    key: "s",
+    icon: "M12 3a9 9 0 1 0 0 18 9 9 0 0 0 0-18zM12 7v5l3.5 2",
+    screen: ({ name }) => (name === undefined ? <ScheduleList /> : <ScheduleScreen name={name} />),
   },
   {
     name: "Replay",

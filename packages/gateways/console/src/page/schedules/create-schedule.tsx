@@ -1,0 +1,98 @@
+// The dialog that creates a schedule. It shows the next ticks while the user types.
+
+import { useEffect, useState } from "preact/hooks";
+import { ApiError, request } from "../api/request.ts";
+import { type Query, url, withQuery } from "../api/url.ts";
+import { useResource } from "../api/use-resource.ts";
+import { navigate } from "../shell/router.ts";
+import { optionalNumber, pairsOf, Segmented, TextField, useFields } from "../ui/controls.tsx";
+import { FormDialog } from "../ui/dialog.tsx";
+import { Prose } from "../ui/prose.tsx";
+import { Notice } from "../ui/states.tsx";
+import { Time } from "../ui/time.tsx";
+
+const typingMs = 400;
+
+export function CreateSchedule({ onClose }: { onClose(): void }) {
+  const [kind, setKind] = useState<"Cron" | "Interval">("Cron");
+  const [{ name, topic, cron, timeZone, seconds, key, value, headers }, bind] = useFields({
+    name: "",
+    topic: "",
+    cron: "0 9 * * MON-FRI",
+    timeZone: Intl.DateTimeFormat().resolvedOptions().timeZone,
+    seconds: "60",
+    key: "",
+    value: "",
+    headers: "",
+  });
+  const everyMs = Math.round((optionalNumber(seconds) ?? 0) * 1_000);
+  const times = kind === "Cron" ? { cron, timeZone: timeZone || "UTC" } : { everyMs };
+  const create = async () => {
+    const path = url`/schedules/${name}`;
+    // The request would replace a schedule of this name.
+    const existing = await request<object>("GET", path).catch((error: unknown) => {
+      if (!(error instanceof ApiError && error.problem.status === 404)) throw error;
+    });
+    if (existing !== undefined) throw new Error(`schedule ${name} already exists`);
+    await request("PUT", path, { ...times, topic, record: { key: key || null, value, headers: pairsOf(headers) } });
+    navigate(`#${path}`);
+  };
+  const command = () => ({
+    path: "schedule upsert",
+    args: [name],
+    flags: {
+      ...(kind === "Cron" ? { cron, "time-zone": timeZone } : { every: `${everyMs}ms` }),
+      ...{ topic, key, value, header: pairsOf(headers).map((pair) => pair.join("=")) },
+    },
+  });
+  return (
+    <FormDialog title="Create schedule" submitLabel="Create" command={command} onSubmit={create} onClose={onClose}>
+      <div class="fields">
+        <TextField label="Name" required {...bind("name")} />
+        <TextField label="Topic" required {...bind("topic")} />
+      </div>
+      <div class="row">
+        <Segmented label="Timing" options={["Cron", "Interval"]} value={kind} onChange={setKind} />
+      </div>
+      {kind === "Cron" ? (
+        <div class="fields">
+          <TextField label="Expression" required hint="Minute, hour, day, month, weekday." {...bind("cron")} />
+          <TextField label="Time zone" placeholder="UTC" hint="Such as Europe/Berlin." {...bind("timeZone")} />
+        </div>
+      ) : (
+        <TextField label="Seconds between ticks" type="number" required {...bind("seconds")} />
+      )}
+      <NextTicks times={times} />
+      <TextField label="Key" placeholder="None" {...bind("key")} />
+      <TextField label="Value" rows={2} {...bind("value")} />
+      <TextField label="Headers" rows={1} hint="One name=value per line." {...bind("headers")} />
+    </FormDialog>
+  );
+}
+
+function NextTicks({ times }: { times: Query }) {
+  const typed = withQuery("/schedule-ticks", { ...times, count: 2 });
+  const [path, setPath] = useState(typed);
+  useEffect(() => {
+    const timer = setTimeout(() => setPath(typed), typingMs);
+    return () => clearTimeout(timer);
+  }, [typed]);
+  const { data, problem } = useResource<{ ticksMs: readonly number[] }>(path);
+  const [firstMs, secondMs] = data?.ticksMs ?? [];
+  return (
+    <Notice tone={problem === undefined ? "info" : "warn"}>
+      {problem !== undefined && <Prose text={problem.detail} />}
+      {problem === undefined && firstMs === undefined && "…"}
+      {firstMs !== undefined && (
+        <>
+          First tick <Time ms={firstMs} hasZone />
+        </>
+      )}
+      {secondMs !== undefined && (
+        <>
+          , then <Time ms={secondMs} />
+        </>
+      )}
+    </Notice>
+  );
+}
