@@ -54,7 +54,7 @@ export const scheduleCommands: readonly Command[] = [
     flags,
     shared,
     example: "schedule pause nightly",
-    load: async () => ({ run: (await import("../commands/schedule-pause.ts")).pause }),
+    load: () => import("../commands/schedule-pause.ts"),
   }),
   command({
     path: "schedule resume",
@@ -63,7 +63,7 @@ export const scheduleCommands: readonly Command[] = [
     flags,
     shared,
     example: "schedule resume nightly",
-    load: async () => ({ run: (await import("../commands/schedule-pause.ts")).resume }),
+    load: () => import("../commands/schedule-resume.ts"),
   }),
   command({
     path: "schedule run",

@@ -143,7 +143,8 @@ class ClusterInProcess implements TestCluster {
         this.#stallWarning?.noteWork();
       },
     });
-    const timeUntil = (gauge: string) => () => Math.min(...this.#nodes.map((node) => node.timeOf(gauge))) - this.now();
+    const timeUntil = (gauge: `varve_${string}`) => () =>
+      Math.min(...this.#nodes.map((node) => node.timeOf(gauge))) - this.now();
     const nextQueueDeadlineInMs = timeUntil("varve_queue_next_deadline_timestamp_seconds");
     const nextTickInMs = timeUntil("varve_schedule_next_tick_timestamp_seconds");
     this.#fastForward =

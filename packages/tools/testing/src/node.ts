@@ -70,7 +70,7 @@ export class TestNode {
   }
 
   /** A gauge that holds a Unix time, in milliseconds; infinite if it is 0 or the node is down. */
-  timeOf(gauge: string): number {
+  timeOf(gauge: `varve_${string}`): number {
     const seconds = this.isAlive && this.machine.alive ? this.machine.ports.metrics.value(gauge) : 0;
     return seconds === 0 ? Number.POSITIVE_INFINITY : seconds * 1_000;
   }

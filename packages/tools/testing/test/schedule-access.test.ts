@@ -21,7 +21,7 @@ test("a schedule is its owner's, and writes only while the owner may", async () 
   const [ada, bob] = [await schedulesOf("ada"), await schedulesOf("bob")];
   const definition = { topic: "t", record: { value: "secret" }, everyMs: 1_000 };
   const writtenIn = async (durationMs: number) => {
-    const end = async () => (await admin.listOffsets("t", "latest"))[0]!.offset;
+    const end = async () => (await admin.listOffsets("t", "latest"))[0]!.offset!;
     await cluster.pass(100);
     const before = await end();
     await cluster.pass(durationMs);

@@ -24,11 +24,16 @@ async function withCluster(scenario: (fixture: Fixture) => Promise<void>, option
   const varve = await cluster.connect();
   const admin = running(cluster, varve.admin);
   await admin.createTopic({ name: "t", partitions: 2 });
+  const read = async (name: string) => {
+    const records: ConsumerRecord[] = [];
+    for await (const record of varve.consume(name, { from: "earliest", until: "end" })) records.push(record);
+    return records;
+  };
   await scenario({
     admin,
     schedules: admin.schedules,
     until: (seconds) => cluster.pass(startMs + seconds * 1_000 - cluster.now()),
-    read: (name = "t") => cluster.run(Array.fromAsync(varve.consume(name, { from: "earliest", until: "end" }))),
+    read: (name = "t") => cluster.run(read(name)),
   });
 }
 
