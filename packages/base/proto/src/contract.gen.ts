@@ -2969,6 +2969,48 @@ export interface AppendDeadLettersResponseInput {
 export interface AppendDeadLettersResponse {
 }
 
+export interface AppendTicksRequestInput {
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+  /**
+   * One batch with the records of schedules.
+   */
+  batch?: Uint8Array | undefined;
+  /**
+   * It may have been sent before.
+   */
+  isRetry?: boolean | undefined;
+}
+
+export interface AppendTicksRequest {
+  topicId: Uint8Array;
+  partition: number;
+  /**
+   * One batch with the records of schedules.
+   */
+  batch: Uint8Array;
+  /**
+   * It may have been sent before.
+   */
+  isRetry: boolean;
+}
+
+export interface AppendTicksResponseInput {
+  /**
+   * Set if the partition lacks the batch and rejects it.
+   */
+  error?: ErrorInput | null | undefined;
+  offset?: number | undefined;
+}
+
+export interface AppendTicksResponse {
+  /**
+   * Set if the partition lacks the batch and rejects it.
+   */
+  error: Error | null;
+  offset: number;
+}
+
 export interface CheckTransactionsRequestInput {
   transactions?: readonly OpenTransactionInput[] | undefined;
 }
@@ -6817,6 +6859,376 @@ export interface TopicIdSetInput {
  */
 export interface TopicIdSet {
   topicIds: readonly Uint8Array[];
+}
+
+export interface DeleteScheduleRequestInput {
+  name?: string | undefined;
+}
+
+export interface DeleteScheduleRequest {
+  name: string;
+}
+
+export interface DeleteScheduleResponseInput {
+}
+
+export interface DeleteScheduleResponse {
+}
+
+export interface DescribeScheduleRequestInput {
+  name?: string | undefined;
+  /**
+   * How many of the next ticks to return, at most 100.
+   */
+  tickCount?: number | undefined;
+}
+
+export interface DescribeScheduleRequest {
+  name: string;
+  /**
+   * How many of the next ticks to return, at most 100.
+   */
+  tickCount: number;
+}
+
+export interface DescribeScheduleResponseInput {
+  schedule?: ScheduleDescriptionInput | null | undefined;
+}
+
+export interface DescribeScheduleResponse {
+  schedule: ScheduleDescription | null;
+}
+
+export interface ListSchedulesRequestInput {
+  /**
+   * The last name of the previous page.
+   */
+  after?: string | undefined;
+  /**
+   * At least 1. The server lowers it to 500, and further for large records.
+   */
+  limit?: number | undefined;
+}
+
+export interface ListSchedulesRequest {
+  /**
+   * The last name of the previous page.
+   */
+  after: string;
+  /**
+   * At least 1. The server lowers it to 500, and further for large records.
+   */
+  limit: number;
+}
+
+export interface ListSchedulesResponseInput {
+  /**
+   * Ascending by name, each with its next tick.
+   */
+  schedules?: readonly ScheduleDescriptionInput[] | undefined;
+  more?: boolean | undefined;
+}
+
+export interface ListSchedulesResponse {
+  /**
+   * Ascending by name, each with its next tick.
+   */
+  schedules: readonly ScheduleDescription[];
+  more: boolean;
+}
+
+export interface PauseScheduleRequestInput {
+  name?: string | undefined;
+  /**
+   * False resumes it.
+   */
+  isPaused?: boolean | undefined;
+}
+
+export interface PauseScheduleRequest {
+  name: string;
+  /**
+   * False resumes it.
+   */
+  isPaused: boolean;
+}
+
+export interface PauseScheduleResponseInput {
+}
+
+export interface PauseScheduleResponse {
+}
+
+export interface PreviewScheduleRequestInput {
+  timing?: ScheduleTimingInput | null | undefined;
+  /**
+   * At most 100.
+   */
+  tickCount?: number | undefined;
+}
+
+export interface PreviewScheduleRequest {
+  timing: ScheduleTiming | null;
+  /**
+   * At most 100.
+   */
+  tickCount: number;
+}
+
+export interface PreviewScheduleResponseInput {
+  ticksMs?: readonly number[] | undefined;
+}
+
+export interface PreviewScheduleResponse {
+  ticksMs: readonly number[];
+}
+
+export interface RunScheduleRequestInput {
+  name?: string | undefined;
+}
+
+export interface RunScheduleRequest {
+  name: string;
+}
+
+export interface RunScheduleResponseInput {
+  topic?: string | undefined;
+  partition?: number | undefined;
+  offset?: number | undefined;
+}
+
+export interface RunScheduleResponse {
+  topic: string;
+  partition: number;
+  offset: number;
+}
+
+export interface ScheduleDefinitionInput {
+  timing?: ScheduleTimingInput | null | undefined;
+  topic?: string | undefined;
+  key?: Uint8Array | undefined;
+  value?: Uint8Array | undefined;
+  headers?: readonly ScheduleHeaderInput[] | undefined;
+  priority?: number | undefined;
+  /**
+   * Counts from the tick.
+   */
+  expiresInMs?: number | undefined;
+  /**
+   * The schedule finishes once it has written this many ticks.
+   */
+  limit?: number | undefined;
+  /**
+   * Which of the ticks that are late by more than `grace_ms` are still written: "skip" for none, "once"
+   * (the default) for the latest, or "all" for the latest `catch_up_max`.
+   */
+  missed?: string | undefined;
+  /**
+   * Default 60,000.
+   */
+  graceMs?: number | undefined;
+  /**
+   * Default 100.
+   */
+  catchUpMax?: number | undefined;
+  _key?: "key" | undefined;
+  _value?: "value" | undefined;
+  _priority?: "priority" | undefined;
+  _expiresInMs?: "expiresInMs" | undefined;
+  _limit?: "limit" | undefined;
+  _missed?: "missed" | undefined;
+  _graceMs?: "graceMs" | undefined;
+  _catchUpMax?: "catchUpMax" | undefined;
+}
+
+export interface ScheduleDefinition {
+  timing: ScheduleTiming | null;
+  topic: string;
+  key?: Uint8Array | undefined;
+  value?: Uint8Array | undefined;
+  headers: readonly ScheduleHeader[];
+  priority?: number | undefined;
+  /**
+   * Counts from the tick.
+   */
+  expiresInMs?: number | undefined;
+  /**
+   * The schedule finishes once it has written this many ticks.
+   */
+  limit?: number | undefined;
+  /**
+   * Which of the ticks that are late by more than `grace_ms` are still written: "skip" for none, "once"
+   * (the default) for the latest, or "all" for the latest `catch_up_max`.
+   */
+  missed?: string | undefined;
+  /**
+   * Default 60,000.
+   */
+  graceMs?: number | undefined;
+  /**
+   * Default 100.
+   */
+  catchUpMax?: number | undefined;
+  _key?: "key" | undefined;
+  _value?: "value" | undefined;
+  _priority?: "priority" | undefined;
+  _expiresInMs?: "expiresInMs" | undefined;
+  _limit?: "limit" | undefined;
+  _missed?: "missed" | undefined;
+  _graceMs?: "graceMs" | undefined;
+  _catchUpMax?: "catchUpMax" | undefined;
+}
+
+export interface ScheduleDescriptionInput {
+  name?: string | undefined;
+  /**
+   * With the defaults filled in.
+   */
+  definition?: ScheduleDefinitionInput | null | undefined;
+  owner?: string | undefined;
+  /**
+   * "active", "paused", "blocked" or "finished".
+   */
+  state?: string | undefined;
+  /**
+   * Why it cannot write, and what to do.
+   */
+  problem?: string | undefined;
+  nextTicksMs?: readonly number[] | undefined;
+  /**
+   * Ticks written, without manual runs.
+   */
+  runs?: number | undefined;
+  lastTickMs?: number | undefined;
+  /**
+   * Ticks that will never be written.
+   */
+  missedTicks?: number | undefined;
+  lastMissedTickMs?: number | undefined;
+  _lastTickMs?: "lastTickMs" | undefined;
+  _lastMissedTickMs?: "lastMissedTickMs" | undefined;
+}
+
+export interface ScheduleDescription {
+  name: string;
+  /**
+   * With the defaults filled in.
+   */
+  definition: ScheduleDefinition | null;
+  owner: string;
+  /**
+   * "active", "paused", "blocked" or "finished".
+   */
+  state: string;
+  /**
+   * Why it cannot write, and what to do.
+   */
+  problem: string;
+  nextTicksMs: readonly number[];
+  /**
+   * Ticks written, without manual runs.
+   */
+  runs: number;
+  lastTickMs?: number | undefined;
+  /**
+   * Ticks that will never be written.
+   */
+  missedTicks: number;
+  lastMissedTickMs?: number | undefined;
+  _lastTickMs?: "lastTickMs" | undefined;
+  _lastMissedTickMs?: "lastMissedTickMs" | undefined;
+}
+
+export interface ScheduleHeaderInput {
+  key?: string | undefined;
+  value?: Uint8Array | undefined;
+  _value?: "value" | undefined;
+}
+
+export interface ScheduleHeader {
+  key: string;
+  value?: Uint8Array | undefined;
+  _value?: "value" | undefined;
+}
+
+/**
+ * Has either `cron` or `every_ms`.
+ */
+export interface ScheduleTimingInput {
+  /**
+   * Five fields, six with seconds first, or a name such as "@daily".
+   */
+  cron?: string | undefined;
+  /**
+   * The IANA zone of `cron`. Default "UTC".
+   */
+  timeZone?: string | undefined;
+  /**
+   * Ticks are `start_at_ms`, or else the Unix epoch, plus a multiple of this.
+   */
+  everyMs?: number | undefined;
+  /**
+   * Both are inclusive.
+   */
+  startAtMs?: number | undefined;
+  endAtMs?: number | undefined;
+  _cron?: "cron" | undefined;
+  _timeZone?: "timeZone" | undefined;
+  _everyMs?: "everyMs" | undefined;
+  _startAtMs?: "startAtMs" | undefined;
+  _endAtMs?: "endAtMs" | undefined;
+}
+
+/**
+ * Has either `cron` or `every_ms`.
+ */
+export interface ScheduleTiming {
+  /**
+   * Five fields, six with seconds first, or a name such as "@daily".
+   */
+  cron?: string | undefined;
+  /**
+   * The IANA zone of `cron`. Default "UTC".
+   */
+  timeZone?: string | undefined;
+  /**
+   * Ticks are `start_at_ms`, or else the Unix epoch, plus a multiple of this.
+   */
+  everyMs?: number | undefined;
+  /**
+   * Both are inclusive.
+   */
+  startAtMs?: number | undefined;
+  endAtMs?: number | undefined;
+  _cron?: "cron" | undefined;
+  _timeZone?: "timeZone" | undefined;
+  _everyMs?: "everyMs" | undefined;
+  _startAtMs?: "startAtMs" | undefined;
+  _endAtMs?: "endAtMs" | undefined;
+}
+
+export interface UpsertScheduleRequestInput {
+  name?: string | undefined;
+  definition?: ScheduleDefinitionInput | null | undefined;
+}
+
+export interface UpsertScheduleRequest {
+  name: string;
+  definition: ScheduleDefinition | null;
+}
+
+export interface UpsertScheduleResponseInput {
+  /**
+   * "created", "updated" or "unchanged".
+   */
+  change?: string | undefined;
+}
+
+export interface UpsertScheduleResponse {
+  /**
+   * "created", "updated" or "unchanged".
+   */
+  change: string;
 }
 
 export interface AclInput {

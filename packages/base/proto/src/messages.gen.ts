@@ -23374,6 +23374,193 @@ return {};
 };
 return AppendDeadLettersResponse;
 })();
+v1.AppendTicksRequest = (function() {
+function AppendTicksRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+AppendTicksRequest.prototype.topicId = $util.newBuffer([]);
+AppendTicksRequest.prototype.partition = 0;
+AppendTicksRequest.prototype.batch = $util.newBuffer([]);
+AppendTicksRequest.prototype.isRetry = false;
+AppendTicksRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(10).bytes(m.topicId);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(16).int32(m.partition);
+if (m.batch != null && Object.hasOwnProperty.call(m, "batch"))
+w.uint32(26).bytes(m.batch);
+if (m.isRetry != null && Object.hasOwnProperty.call(m, "isRetry"))
+w.uint32(32).bool(m.isRetry);
+return w;
+};
+AppendTicksRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AppendTicksRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topicId = r.bytes();
+break;
+}
+case 2: {
+m.partition = r.int32();
+break;
+}
+case 3: {
+m.batch = r.bytes();
+break;
+}
+case 4: {
+m.isRetry = r.bool();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+AppendTicksRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.partition = 0;
+if (o.bytes === String)
+d.batch = "";
+else {
+d.batch = [];
+if (o.bytes !== Array)
+d.batch = $util.newBuffer(d.batch);
+}
+d.isRetry = false;
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.batch != null && Object.hasOwnProperty.call(m, "batch")) {
+d.batch = o.bytes === String ? $util.base64.encode(m.batch, 0, m.batch.length) : o.bytes === Array ? Array.prototype.slice.call(m.batch) : m.batch;
+}
+if (m.isRetry != null && Object.hasOwnProperty.call(m, "isRetry")) {
+d.isRetry = m.isRetry;
+}
+return d;
+};
+return AppendTicksRequest;
+})();
+v1.AppendTicksResponse = (function() {
+function AppendTicksResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+AppendTicksResponse.prototype.error = null;
+AppendTicksResponse.prototype.offset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+AppendTicksResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.error != null && Object.hasOwnProperty.call(m, "error"))
+$root.varve.v1.Error.encode(m.error, w.uint32(10).fork(), q + 1).ldelim();
+if (m.offset != null && Object.hasOwnProperty.call(m, "offset"))
+w.uint32(16).int64(m.offset);
+return w;
+};
+AppendTicksResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AppendTicksResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.error = $root.varve.v1.Error.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 2: {
+m.offset = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+AppendTicksResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.error = null;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.offset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.offset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.error != null && Object.hasOwnProperty.call(m, "error")) {
+d.error = $root.varve.v1.Error.toObject(m.error, o, q + 1);
+}
+if (m.offset != null && Object.hasOwnProperty.call(m, "offset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.offset = typeof m.offset === "number" ? BigInt(m.offset) : $util.Long.fromBits(m.offset.low >>> 0, m.offset.high >>> 0, false).toBigInt();
+else if (typeof m.offset === "number")
+d.offset = o.longs === String ? String(m.offset) : m.offset;
+else
+d.offset = o.longs === String ? $util.Long.prototype.toString.call(m.offset) : o.longs === Number ? new $util.LongBits(m.offset.low >>> 0, m.offset.high >>> 0).toNumber() : m.offset;
+}
+return d;
+};
+return AppendTicksResponse;
+})();
 v1.PartitionId = (function() {
 function PartitionId(p) {
 if (p)
@@ -33591,6 +33778,1648 @@ d.job = $root.varve.v1.JobDescription.toObject(m.job, o, q + 1);
 return d;
 };
 return JobUpdate;
+})();
+v1.ScheduleTiming = (function() {
+function ScheduleTiming(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ScheduleTiming.prototype.cron = null;
+ScheduleTiming.prototype.timeZone = null;
+ScheduleTiming.prototype.everyMs = null;
+ScheduleTiming.prototype.startAtMs = null;
+ScheduleTiming.prototype.endAtMs = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(ScheduleTiming.prototype, "_cron", {
+get: $util.oneOfGetter($oneOfFields = ["cron"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(ScheduleTiming.prototype, "_timeZone", {
+get: $util.oneOfGetter($oneOfFields = ["timeZone"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(ScheduleTiming.prototype, "_everyMs", {
+get: $util.oneOfGetter($oneOfFields = ["everyMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(ScheduleTiming.prototype, "_startAtMs", {
+get: $util.oneOfGetter($oneOfFields = ["startAtMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(ScheduleTiming.prototype, "_endAtMs", {
+get: $util.oneOfGetter($oneOfFields = ["endAtMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+ScheduleTiming.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.cron != null && Object.hasOwnProperty.call(m, "cron"))
+w.uint32(10).string(m.cron);
+if (m.timeZone != null && Object.hasOwnProperty.call(m, "timeZone"))
+w.uint32(18).string(m.timeZone);
+if (m.everyMs != null && Object.hasOwnProperty.call(m, "everyMs"))
+w.uint32(24).int64(m.everyMs);
+if (m.startAtMs != null && Object.hasOwnProperty.call(m, "startAtMs"))
+w.uint32(32).int64(m.startAtMs);
+if (m.endAtMs != null && Object.hasOwnProperty.call(m, "endAtMs"))
+w.uint32(40).int64(m.endAtMs);
+return w;
+};
+ScheduleTiming.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ScheduleTiming();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.cron = r.string();
+break;
+}
+case 2: {
+m.timeZone = r.string();
+break;
+}
+case 3: {
+m.everyMs = r.int64();
+break;
+}
+case 4: {
+m.startAtMs = r.int64();
+break;
+}
+case 5: {
+m.endAtMs = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ScheduleTiming.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (m.cron != null && Object.hasOwnProperty.call(m, "cron")) {
+d.cron = m.cron;
+if (o.oneofs)
+d._cron = "cron";
+}
+if (m.timeZone != null && Object.hasOwnProperty.call(m, "timeZone")) {
+d.timeZone = m.timeZone;
+if (o.oneofs)
+d._timeZone = "timeZone";
+}
+if (m.everyMs != null && Object.hasOwnProperty.call(m, "everyMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.everyMs = typeof m.everyMs === "number" ? BigInt(m.everyMs) : $util.Long.fromBits(m.everyMs.low >>> 0, m.everyMs.high >>> 0, false).toBigInt();
+else if (typeof m.everyMs === "number")
+d.everyMs = o.longs === String ? String(m.everyMs) : m.everyMs;
+else
+d.everyMs = o.longs === String ? $util.Long.prototype.toString.call(m.everyMs) : o.longs === Number ? new $util.LongBits(m.everyMs.low >>> 0, m.everyMs.high >>> 0).toNumber() : m.everyMs;
+if (o.oneofs)
+d._everyMs = "everyMs";
+}
+if (m.startAtMs != null && Object.hasOwnProperty.call(m, "startAtMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.startAtMs = typeof m.startAtMs === "number" ? BigInt(m.startAtMs) : $util.Long.fromBits(m.startAtMs.low >>> 0, m.startAtMs.high >>> 0, false).toBigInt();
+else if (typeof m.startAtMs === "number")
+d.startAtMs = o.longs === String ? String(m.startAtMs) : m.startAtMs;
+else
+d.startAtMs = o.longs === String ? $util.Long.prototype.toString.call(m.startAtMs) : o.longs === Number ? new $util.LongBits(m.startAtMs.low >>> 0, m.startAtMs.high >>> 0).toNumber() : m.startAtMs;
+if (o.oneofs)
+d._startAtMs = "startAtMs";
+}
+if (m.endAtMs != null && Object.hasOwnProperty.call(m, "endAtMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.endAtMs = typeof m.endAtMs === "number" ? BigInt(m.endAtMs) : $util.Long.fromBits(m.endAtMs.low >>> 0, m.endAtMs.high >>> 0, false).toBigInt();
+else if (typeof m.endAtMs === "number")
+d.endAtMs = o.longs === String ? String(m.endAtMs) : m.endAtMs;
+else
+d.endAtMs = o.longs === String ? $util.Long.prototype.toString.call(m.endAtMs) : o.longs === Number ? new $util.LongBits(m.endAtMs.low >>> 0, m.endAtMs.high >>> 0).toNumber() : m.endAtMs;
+if (o.oneofs)
+d._endAtMs = "endAtMs";
+}
+return d;
+};
+return ScheduleTiming;
+})();
+v1.ScheduleHeader = (function() {
+function ScheduleHeader(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ScheduleHeader.prototype.key = "";
+ScheduleHeader.prototype.value = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(ScheduleHeader.prototype, "_value", {
+get: $util.oneOfGetter($oneOfFields = ["value"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+ScheduleHeader.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.key != null && Object.hasOwnProperty.call(m, "key"))
+w.uint32(10).string(m.key);
+if (m.value != null && Object.hasOwnProperty.call(m, "value"))
+w.uint32(18).bytes(m.value);
+return w;
+};
+ScheduleHeader.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ScheduleHeader();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.key = r.string();
+break;
+}
+case 2: {
+m.value = r.bytes();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ScheduleHeader.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.key = "";
+}
+if (m.key != null && Object.hasOwnProperty.call(m, "key")) {
+d.key = m.key;
+}
+if (m.value != null && Object.hasOwnProperty.call(m, "value")) {
+d.value = o.bytes === String ? $util.base64.encode(m.value, 0, m.value.length) : o.bytes === Array ? Array.prototype.slice.call(m.value) : m.value;
+if (o.oneofs)
+d._value = "value";
+}
+return d;
+};
+return ScheduleHeader;
+})();
+v1.ScheduleDefinition = (function() {
+function ScheduleDefinition(p) {
+this.headers = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ScheduleDefinition.prototype.timing = null;
+ScheduleDefinition.prototype.topic = "";
+ScheduleDefinition.prototype.key = null;
+ScheduleDefinition.prototype.value = null;
+ScheduleDefinition.prototype.headers = $util.emptyArray;
+ScheduleDefinition.prototype.priority = null;
+ScheduleDefinition.prototype.expiresInMs = null;
+ScheduleDefinition.prototype.limit = null;
+ScheduleDefinition.prototype.missed = null;
+ScheduleDefinition.prototype.graceMs = null;
+ScheduleDefinition.prototype.catchUpMax = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(ScheduleDefinition.prototype, "_key", {
+get: $util.oneOfGetter($oneOfFields = ["key"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(ScheduleDefinition.prototype, "_value", {
+get: $util.oneOfGetter($oneOfFields = ["value"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(ScheduleDefinition.prototype, "_priority", {
+get: $util.oneOfGetter($oneOfFields = ["priority"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(ScheduleDefinition.prototype, "_expiresInMs", {
+get: $util.oneOfGetter($oneOfFields = ["expiresInMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(ScheduleDefinition.prototype, "_limit", {
+get: $util.oneOfGetter($oneOfFields = ["limit"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(ScheduleDefinition.prototype, "_missed", {
+get: $util.oneOfGetter($oneOfFields = ["missed"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(ScheduleDefinition.prototype, "_graceMs", {
+get: $util.oneOfGetter($oneOfFields = ["graceMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(ScheduleDefinition.prototype, "_catchUpMax", {
+get: $util.oneOfGetter($oneOfFields = ["catchUpMax"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+ScheduleDefinition.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.timing != null && Object.hasOwnProperty.call(m, "timing"))
+$root.varve.v1.ScheduleTiming.encode(m.timing, w.uint32(10).fork(), q + 1).ldelim();
+if (m.topic != null && Object.hasOwnProperty.call(m, "topic"))
+w.uint32(18).string(m.topic);
+if (m.key != null && Object.hasOwnProperty.call(m, "key"))
+w.uint32(26).bytes(m.key);
+if (m.value != null && Object.hasOwnProperty.call(m, "value"))
+w.uint32(34).bytes(m.value);
+if (m.headers != null && m.headers.length) {
+for (var i = 0; i < m.headers.length; ++i)
+$root.varve.v1.ScheduleHeader.encode(m.headers[i], w.uint32(42).fork(), q + 1).ldelim();
+}
+if (m.priority != null && Object.hasOwnProperty.call(m, "priority"))
+w.uint32(48).int32(m.priority);
+if (m.expiresInMs != null && Object.hasOwnProperty.call(m, "expiresInMs"))
+w.uint32(56).int64(m.expiresInMs);
+if (m.limit != null && Object.hasOwnProperty.call(m, "limit"))
+w.uint32(64).int64(m.limit);
+if (m.missed != null && Object.hasOwnProperty.call(m, "missed"))
+w.uint32(74).string(m.missed);
+if (m.graceMs != null && Object.hasOwnProperty.call(m, "graceMs"))
+w.uint32(80).int64(m.graceMs);
+if (m.catchUpMax != null && Object.hasOwnProperty.call(m, "catchUpMax"))
+w.uint32(88).int64(m.catchUpMax);
+return w;
+};
+ScheduleDefinition.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ScheduleDefinition();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.timing = $root.varve.v1.ScheduleTiming.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 2: {
+m.topic = r.string();
+break;
+}
+case 3: {
+m.key = r.bytes();
+break;
+}
+case 4: {
+m.value = r.bytes();
+break;
+}
+case 5: {
+if (!(m.headers && m.headers.length))
+m.headers = [];
+m.headers.push($root.varve.v1.ScheduleHeader.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 6: {
+m.priority = r.int32();
+break;
+}
+case 7: {
+m.expiresInMs = r.int64();
+break;
+}
+case 8: {
+m.limit = r.int64();
+break;
+}
+case 9: {
+m.missed = r.string();
+break;
+}
+case 10: {
+m.graceMs = r.int64();
+break;
+}
+case 11: {
+m.catchUpMax = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ScheduleDefinition.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.headers = [];
+}
+if (o.defaults) {
+d.timing = null;
+d.topic = "";
+}
+if (m.timing != null && Object.hasOwnProperty.call(m, "timing")) {
+d.timing = $root.varve.v1.ScheduleTiming.toObject(m.timing, o, q + 1);
+}
+if (m.topic != null && Object.hasOwnProperty.call(m, "topic")) {
+d.topic = m.topic;
+}
+if (m.key != null && Object.hasOwnProperty.call(m, "key")) {
+d.key = o.bytes === String ? $util.base64.encode(m.key, 0, m.key.length) : o.bytes === Array ? Array.prototype.slice.call(m.key) : m.key;
+if (o.oneofs)
+d._key = "key";
+}
+if (m.value != null && Object.hasOwnProperty.call(m, "value")) {
+d.value = o.bytes === String ? $util.base64.encode(m.value, 0, m.value.length) : o.bytes === Array ? Array.prototype.slice.call(m.value) : m.value;
+if (o.oneofs)
+d._value = "value";
+}
+if (m.headers && m.headers.length) {
+d.headers = [];
+for (var j = 0; j < m.headers.length; ++j) {
+d.headers[j] = $root.varve.v1.ScheduleHeader.toObject(m.headers[j], o, q + 1);
+}
+}
+if (m.priority != null && Object.hasOwnProperty.call(m, "priority")) {
+d.priority = m.priority;
+if (o.oneofs)
+d._priority = "priority";
+}
+if (m.expiresInMs != null && Object.hasOwnProperty.call(m, "expiresInMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.expiresInMs = typeof m.expiresInMs === "number" ? BigInt(m.expiresInMs) : $util.Long.fromBits(m.expiresInMs.low >>> 0, m.expiresInMs.high >>> 0, false).toBigInt();
+else if (typeof m.expiresInMs === "number")
+d.expiresInMs = o.longs === String ? String(m.expiresInMs) : m.expiresInMs;
+else
+d.expiresInMs = o.longs === String ? $util.Long.prototype.toString.call(m.expiresInMs) : o.longs === Number ? new $util.LongBits(m.expiresInMs.low >>> 0, m.expiresInMs.high >>> 0).toNumber() : m.expiresInMs;
+if (o.oneofs)
+d._expiresInMs = "expiresInMs";
+}
+if (m.limit != null && Object.hasOwnProperty.call(m, "limit")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.limit = typeof m.limit === "number" ? BigInt(m.limit) : $util.Long.fromBits(m.limit.low >>> 0, m.limit.high >>> 0, false).toBigInt();
+else if (typeof m.limit === "number")
+d.limit = o.longs === String ? String(m.limit) : m.limit;
+else
+d.limit = o.longs === String ? $util.Long.prototype.toString.call(m.limit) : o.longs === Number ? new $util.LongBits(m.limit.low >>> 0, m.limit.high >>> 0).toNumber() : m.limit;
+if (o.oneofs)
+d._limit = "limit";
+}
+if (m.missed != null && Object.hasOwnProperty.call(m, "missed")) {
+d.missed = m.missed;
+if (o.oneofs)
+d._missed = "missed";
+}
+if (m.graceMs != null && Object.hasOwnProperty.call(m, "graceMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.graceMs = typeof m.graceMs === "number" ? BigInt(m.graceMs) : $util.Long.fromBits(m.graceMs.low >>> 0, m.graceMs.high >>> 0, false).toBigInt();
+else if (typeof m.graceMs === "number")
+d.graceMs = o.longs === String ? String(m.graceMs) : m.graceMs;
+else
+d.graceMs = o.longs === String ? $util.Long.prototype.toString.call(m.graceMs) : o.longs === Number ? new $util.LongBits(m.graceMs.low >>> 0, m.graceMs.high >>> 0).toNumber() : m.graceMs;
+if (o.oneofs)
+d._graceMs = "graceMs";
+}
+if (m.catchUpMax != null && Object.hasOwnProperty.call(m, "catchUpMax")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.catchUpMax = typeof m.catchUpMax === "number" ? BigInt(m.catchUpMax) : $util.Long.fromBits(m.catchUpMax.low >>> 0, m.catchUpMax.high >>> 0, false).toBigInt();
+else if (typeof m.catchUpMax === "number")
+d.catchUpMax = o.longs === String ? String(m.catchUpMax) : m.catchUpMax;
+else
+d.catchUpMax = o.longs === String ? $util.Long.prototype.toString.call(m.catchUpMax) : o.longs === Number ? new $util.LongBits(m.catchUpMax.low >>> 0, m.catchUpMax.high >>> 0).toNumber() : m.catchUpMax;
+if (o.oneofs)
+d._catchUpMax = "catchUpMax";
+}
+return d;
+};
+return ScheduleDefinition;
+})();
+v1.ScheduleDescription = (function() {
+function ScheduleDescription(p) {
+this.nextTicksMs = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ScheduleDescription.prototype.name = "";
+ScheduleDescription.prototype.definition = null;
+ScheduleDescription.prototype.owner = "";
+ScheduleDescription.prototype.state = "";
+ScheduleDescription.prototype.problem = "";
+ScheduleDescription.prototype.nextTicksMs = $util.emptyArray;
+ScheduleDescription.prototype.runs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+ScheduleDescription.prototype.lastTickMs = null;
+ScheduleDescription.prototype.missedTicks = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+ScheduleDescription.prototype.lastMissedTickMs = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(ScheduleDescription.prototype, "_lastTickMs", {
+get: $util.oneOfGetter($oneOfFields = ["lastTickMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(ScheduleDescription.prototype, "_lastMissedTickMs", {
+get: $util.oneOfGetter($oneOfFields = ["lastMissedTickMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+ScheduleDescription.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.name != null && Object.hasOwnProperty.call(m, "name"))
+w.uint32(10).string(m.name);
+if (m.definition != null && Object.hasOwnProperty.call(m, "definition"))
+$root.varve.v1.ScheduleDefinition.encode(m.definition, w.uint32(18).fork(), q + 1).ldelim();
+if (m.owner != null && Object.hasOwnProperty.call(m, "owner"))
+w.uint32(26).string(m.owner);
+if (m.state != null && Object.hasOwnProperty.call(m, "state"))
+w.uint32(34).string(m.state);
+if (m.problem != null && Object.hasOwnProperty.call(m, "problem"))
+w.uint32(42).string(m.problem);
+if (m.nextTicksMs != null && m.nextTicksMs.length) {
+w.uint32(50).fork();
+for (var i = 0; i < m.nextTicksMs.length; ++i)
+w.int64(m.nextTicksMs[i]);
+w.ldelim();
+}
+if (m.runs != null && Object.hasOwnProperty.call(m, "runs"))
+w.uint32(56).int64(m.runs);
+if (m.lastTickMs != null && Object.hasOwnProperty.call(m, "lastTickMs"))
+w.uint32(64).int64(m.lastTickMs);
+if (m.missedTicks != null && Object.hasOwnProperty.call(m, "missedTicks"))
+w.uint32(72).int64(m.missedTicks);
+if (m.lastMissedTickMs != null && Object.hasOwnProperty.call(m, "lastMissedTickMs"))
+w.uint32(80).int64(m.lastMissedTickMs);
+return w;
+};
+ScheduleDescription.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ScheduleDescription();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.name = r.string();
+break;
+}
+case 2: {
+m.definition = $root.varve.v1.ScheduleDefinition.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 3: {
+m.owner = r.string();
+break;
+}
+case 4: {
+m.state = r.string();
+break;
+}
+case 5: {
+m.problem = r.string();
+break;
+}
+case 6: {
+if (!(m.nextTicksMs && m.nextTicksMs.length))
+m.nextTicksMs = [];
+if ((t & 7) === 2) {
+var c2 = r.uint32() + r.pos;
+while (r.pos < c2)
+m.nextTicksMs.push(r.int64());
+} else
+m.nextTicksMs.push(r.int64());
+break;
+}
+case 7: {
+m.runs = r.int64();
+break;
+}
+case 8: {
+m.lastTickMs = r.int64();
+break;
+}
+case 9: {
+m.missedTicks = r.int64();
+break;
+}
+case 10: {
+m.lastMissedTickMs = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ScheduleDescription.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.nextTicksMs = [];
+}
+if (o.defaults) {
+d.name = "";
+d.definition = null;
+d.owner = "";
+d.state = "";
+d.problem = "";
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.runs = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.runs = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.missedTicks = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.missedTicks = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.name != null && Object.hasOwnProperty.call(m, "name")) {
+d.name = m.name;
+}
+if (m.definition != null && Object.hasOwnProperty.call(m, "definition")) {
+d.definition = $root.varve.v1.ScheduleDefinition.toObject(m.definition, o, q + 1);
+}
+if (m.owner != null && Object.hasOwnProperty.call(m, "owner")) {
+d.owner = m.owner;
+}
+if (m.state != null && Object.hasOwnProperty.call(m, "state")) {
+d.state = m.state;
+}
+if (m.problem != null && Object.hasOwnProperty.call(m, "problem")) {
+d.problem = m.problem;
+}
+if (m.nextTicksMs && m.nextTicksMs.length) {
+d.nextTicksMs = [];
+for (var j = 0; j < m.nextTicksMs.length; ++j) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.nextTicksMs[j] = typeof m.nextTicksMs[j] === "number" ? BigInt(m.nextTicksMs[j]) : $util.Long.fromBits(m.nextTicksMs[j].low >>> 0, m.nextTicksMs[j].high >>> 0, false).toBigInt();
+else if (typeof m.nextTicksMs[j] === "number")
+d.nextTicksMs[j] = o.longs === String ? String(m.nextTicksMs[j]) : m.nextTicksMs[j];
+else
+d.nextTicksMs[j] = o.longs === String ? $util.Long.prototype.toString.call(m.nextTicksMs[j]) : o.longs === Number ? new $util.LongBits(m.nextTicksMs[j].low >>> 0, m.nextTicksMs[j].high >>> 0).toNumber() : m.nextTicksMs[j];
+}
+}
+if (m.runs != null && Object.hasOwnProperty.call(m, "runs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.runs = typeof m.runs === "number" ? BigInt(m.runs) : $util.Long.fromBits(m.runs.low >>> 0, m.runs.high >>> 0, false).toBigInt();
+else if (typeof m.runs === "number")
+d.runs = o.longs === String ? String(m.runs) : m.runs;
+else
+d.runs = o.longs === String ? $util.Long.prototype.toString.call(m.runs) : o.longs === Number ? new $util.LongBits(m.runs.low >>> 0, m.runs.high >>> 0).toNumber() : m.runs;
+}
+if (m.lastTickMs != null && Object.hasOwnProperty.call(m, "lastTickMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.lastTickMs = typeof m.lastTickMs === "number" ? BigInt(m.lastTickMs) : $util.Long.fromBits(m.lastTickMs.low >>> 0, m.lastTickMs.high >>> 0, false).toBigInt();
+else if (typeof m.lastTickMs === "number")
+d.lastTickMs = o.longs === String ? String(m.lastTickMs) : m.lastTickMs;
+else
+d.lastTickMs = o.longs === String ? $util.Long.prototype.toString.call(m.lastTickMs) : o.longs === Number ? new $util.LongBits(m.lastTickMs.low >>> 0, m.lastTickMs.high >>> 0).toNumber() : m.lastTickMs;
+if (o.oneofs)
+d._lastTickMs = "lastTickMs";
+}
+if (m.missedTicks != null && Object.hasOwnProperty.call(m, "missedTicks")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.missedTicks = typeof m.missedTicks === "number" ? BigInt(m.missedTicks) : $util.Long.fromBits(m.missedTicks.low >>> 0, m.missedTicks.high >>> 0, false).toBigInt();
+else if (typeof m.missedTicks === "number")
+d.missedTicks = o.longs === String ? String(m.missedTicks) : m.missedTicks;
+else
+d.missedTicks = o.longs === String ? $util.Long.prototype.toString.call(m.missedTicks) : o.longs === Number ? new $util.LongBits(m.missedTicks.low >>> 0, m.missedTicks.high >>> 0).toNumber() : m.missedTicks;
+}
+if (m.lastMissedTickMs != null && Object.hasOwnProperty.call(m, "lastMissedTickMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.lastMissedTickMs = typeof m.lastMissedTickMs === "number" ? BigInt(m.lastMissedTickMs) : $util.Long.fromBits(m.lastMissedTickMs.low >>> 0, m.lastMissedTickMs.high >>> 0, false).toBigInt();
+else if (typeof m.lastMissedTickMs === "number")
+d.lastMissedTickMs = o.longs === String ? String(m.lastMissedTickMs) : m.lastMissedTickMs;
+else
+d.lastMissedTickMs = o.longs === String ? $util.Long.prototype.toString.call(m.lastMissedTickMs) : o.longs === Number ? new $util.LongBits(m.lastMissedTickMs.low >>> 0, m.lastMissedTickMs.high >>> 0).toNumber() : m.lastMissedTickMs;
+if (o.oneofs)
+d._lastMissedTickMs = "lastMissedTickMs";
+}
+return d;
+};
+return ScheduleDescription;
+})();
+v1.UpsertScheduleRequest = (function() {
+function UpsertScheduleRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+UpsertScheduleRequest.prototype.name = "";
+UpsertScheduleRequest.prototype.definition = null;
+UpsertScheduleRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.name != null && Object.hasOwnProperty.call(m, "name"))
+w.uint32(10).string(m.name);
+if (m.definition != null && Object.hasOwnProperty.call(m, "definition"))
+$root.varve.v1.ScheduleDefinition.encode(m.definition, w.uint32(18).fork(), q + 1).ldelim();
+return w;
+};
+UpsertScheduleRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.UpsertScheduleRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.name = r.string();
+break;
+}
+case 2: {
+m.definition = $root.varve.v1.ScheduleDefinition.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+UpsertScheduleRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.name = "";
+d.definition = null;
+}
+if (m.name != null && Object.hasOwnProperty.call(m, "name")) {
+d.name = m.name;
+}
+if (m.definition != null && Object.hasOwnProperty.call(m, "definition")) {
+d.definition = $root.varve.v1.ScheduleDefinition.toObject(m.definition, o, q + 1);
+}
+return d;
+};
+return UpsertScheduleRequest;
+})();
+v1.UpsertScheduleResponse = (function() {
+function UpsertScheduleResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+UpsertScheduleResponse.prototype.change = "";
+UpsertScheduleResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.change != null && Object.hasOwnProperty.call(m, "change"))
+w.uint32(10).string(m.change);
+return w;
+};
+UpsertScheduleResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.UpsertScheduleResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.change = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+UpsertScheduleResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.change = "";
+}
+if (m.change != null && Object.hasOwnProperty.call(m, "change")) {
+d.change = m.change;
+}
+return d;
+};
+return UpsertScheduleResponse;
+})();
+v1.DescribeScheduleRequest = (function() {
+function DescribeScheduleRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+DescribeScheduleRequest.prototype.name = "";
+DescribeScheduleRequest.prototype.tickCount = 0;
+DescribeScheduleRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.name != null && Object.hasOwnProperty.call(m, "name"))
+w.uint32(10).string(m.name);
+if (m.tickCount != null && Object.hasOwnProperty.call(m, "tickCount"))
+w.uint32(16).uint32(m.tickCount);
+return w;
+};
+DescribeScheduleRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeScheduleRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.name = r.string();
+break;
+}
+case 2: {
+m.tickCount = r.uint32();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+DescribeScheduleRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.name = "";
+d.tickCount = 0;
+}
+if (m.name != null && Object.hasOwnProperty.call(m, "name")) {
+d.name = m.name;
+}
+if (m.tickCount != null && Object.hasOwnProperty.call(m, "tickCount")) {
+d.tickCount = m.tickCount;
+}
+return d;
+};
+return DescribeScheduleRequest;
+})();
+v1.DescribeScheduleResponse = (function() {
+function DescribeScheduleResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+DescribeScheduleResponse.prototype.schedule = null;
+DescribeScheduleResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.schedule != null && Object.hasOwnProperty.call(m, "schedule"))
+$root.varve.v1.ScheduleDescription.encode(m.schedule, w.uint32(10).fork(), q + 1).ldelim();
+return w;
+};
+DescribeScheduleResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeScheduleResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.schedule = $root.varve.v1.ScheduleDescription.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+DescribeScheduleResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.schedule = null;
+}
+if (m.schedule != null && Object.hasOwnProperty.call(m, "schedule")) {
+d.schedule = $root.varve.v1.ScheduleDescription.toObject(m.schedule, o, q + 1);
+}
+return d;
+};
+return DescribeScheduleResponse;
+})();
+v1.ListSchedulesRequest = (function() {
+function ListSchedulesRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ListSchedulesRequest.prototype.after = "";
+ListSchedulesRequest.prototype.limit = 0;
+ListSchedulesRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.after != null && Object.hasOwnProperty.call(m, "after"))
+w.uint32(10).string(m.after);
+if (m.limit != null && Object.hasOwnProperty.call(m, "limit"))
+w.uint32(16).uint32(m.limit);
+return w;
+};
+ListSchedulesRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListSchedulesRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.after = r.string();
+break;
+}
+case 2: {
+m.limit = r.uint32();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ListSchedulesRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.after = "";
+d.limit = 0;
+}
+if (m.after != null && Object.hasOwnProperty.call(m, "after")) {
+d.after = m.after;
+}
+if (m.limit != null && Object.hasOwnProperty.call(m, "limit")) {
+d.limit = m.limit;
+}
+return d;
+};
+return ListSchedulesRequest;
+})();
+v1.ListSchedulesResponse = (function() {
+function ListSchedulesResponse(p) {
+this.schedules = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ListSchedulesResponse.prototype.schedules = $util.emptyArray;
+ListSchedulesResponse.prototype.more = false;
+ListSchedulesResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.schedules != null && m.schedules.length) {
+for (var i = 0; i < m.schedules.length; ++i)
+$root.varve.v1.ScheduleDescription.encode(m.schedules[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+if (m.more != null && Object.hasOwnProperty.call(m, "more"))
+w.uint32(16).bool(m.more);
+return w;
+};
+ListSchedulesResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListSchedulesResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.schedules && m.schedules.length))
+m.schedules = [];
+m.schedules.push($root.varve.v1.ScheduleDescription.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 2: {
+m.more = r.bool();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ListSchedulesResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.schedules = [];
+}
+if (o.defaults) {
+d.more = false;
+}
+if (m.schedules && m.schedules.length) {
+d.schedules = [];
+for (var j = 0; j < m.schedules.length; ++j) {
+d.schedules[j] = $root.varve.v1.ScheduleDescription.toObject(m.schedules[j], o, q + 1);
+}
+}
+if (m.more != null && Object.hasOwnProperty.call(m, "more")) {
+d.more = m.more;
+}
+return d;
+};
+return ListSchedulesResponse;
+})();
+v1.PauseScheduleRequest = (function() {
+function PauseScheduleRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+PauseScheduleRequest.prototype.name = "";
+PauseScheduleRequest.prototype.isPaused = false;
+PauseScheduleRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.name != null && Object.hasOwnProperty.call(m, "name"))
+w.uint32(10).string(m.name);
+if (m.isPaused != null && Object.hasOwnProperty.call(m, "isPaused"))
+w.uint32(16).bool(m.isPaused);
+return w;
+};
+PauseScheduleRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PauseScheduleRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.name = r.string();
+break;
+}
+case 2: {
+m.isPaused = r.bool();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+PauseScheduleRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.name = "";
+d.isPaused = false;
+}
+if (m.name != null && Object.hasOwnProperty.call(m, "name")) {
+d.name = m.name;
+}
+if (m.isPaused != null && Object.hasOwnProperty.call(m, "isPaused")) {
+d.isPaused = m.isPaused;
+}
+return d;
+};
+return PauseScheduleRequest;
+})();
+v1.PauseScheduleResponse = (function() {
+function PauseScheduleResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+PauseScheduleResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+return w;
+};
+PauseScheduleResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PauseScheduleResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+PauseScheduleResponse.toObject = function toObject() {
+return {};
+};
+return PauseScheduleResponse;
+})();
+v1.DeleteScheduleRequest = (function() {
+function DeleteScheduleRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+DeleteScheduleRequest.prototype.name = "";
+DeleteScheduleRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.name != null && Object.hasOwnProperty.call(m, "name"))
+w.uint32(10).string(m.name);
+return w;
+};
+DeleteScheduleRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DeleteScheduleRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.name = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+DeleteScheduleRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.name = "";
+}
+if (m.name != null && Object.hasOwnProperty.call(m, "name")) {
+d.name = m.name;
+}
+return d;
+};
+return DeleteScheduleRequest;
+})();
+v1.DeleteScheduleResponse = (function() {
+function DeleteScheduleResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+DeleteScheduleResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+return w;
+};
+DeleteScheduleResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DeleteScheduleResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+DeleteScheduleResponse.toObject = function toObject() {
+return {};
+};
+return DeleteScheduleResponse;
+})();
+v1.RunScheduleRequest = (function() {
+function RunScheduleRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+RunScheduleRequest.prototype.name = "";
+RunScheduleRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.name != null && Object.hasOwnProperty.call(m, "name"))
+w.uint32(10).string(m.name);
+return w;
+};
+RunScheduleRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RunScheduleRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.name = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+RunScheduleRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.name = "";
+}
+if (m.name != null && Object.hasOwnProperty.call(m, "name")) {
+d.name = m.name;
+}
+return d;
+};
+return RunScheduleRequest;
+})();
+v1.RunScheduleResponse = (function() {
+function RunScheduleResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+RunScheduleResponse.prototype.topic = "";
+RunScheduleResponse.prototype.partition = 0;
+RunScheduleResponse.prototype.offset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+RunScheduleResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topic != null && Object.hasOwnProperty.call(m, "topic"))
+w.uint32(10).string(m.topic);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(16).int32(m.partition);
+if (m.offset != null && Object.hasOwnProperty.call(m, "offset"))
+w.uint32(24).int64(m.offset);
+return w;
+};
+RunScheduleResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RunScheduleResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topic = r.string();
+break;
+}
+case 2: {
+m.partition = r.int32();
+break;
+}
+case 3: {
+m.offset = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+RunScheduleResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.topic = "";
+d.partition = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.offset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.offset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.topic != null && Object.hasOwnProperty.call(m, "topic")) {
+d.topic = m.topic;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.offset != null && Object.hasOwnProperty.call(m, "offset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.offset = typeof m.offset === "number" ? BigInt(m.offset) : $util.Long.fromBits(m.offset.low >>> 0, m.offset.high >>> 0, false).toBigInt();
+else if (typeof m.offset === "number")
+d.offset = o.longs === String ? String(m.offset) : m.offset;
+else
+d.offset = o.longs === String ? $util.Long.prototype.toString.call(m.offset) : o.longs === Number ? new $util.LongBits(m.offset.low >>> 0, m.offset.high >>> 0).toNumber() : m.offset;
+}
+return d;
+};
+return RunScheduleResponse;
+})();
+v1.PreviewScheduleRequest = (function() {
+function PreviewScheduleRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+PreviewScheduleRequest.prototype.timing = null;
+PreviewScheduleRequest.prototype.tickCount = 0;
+PreviewScheduleRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.timing != null && Object.hasOwnProperty.call(m, "timing"))
+$root.varve.v1.ScheduleTiming.encode(m.timing, w.uint32(10).fork(), q + 1).ldelim();
+if (m.tickCount != null && Object.hasOwnProperty.call(m, "tickCount"))
+w.uint32(16).uint32(m.tickCount);
+return w;
+};
+PreviewScheduleRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PreviewScheduleRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.timing = $root.varve.v1.ScheduleTiming.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 2: {
+m.tickCount = r.uint32();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+PreviewScheduleRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.timing = null;
+d.tickCount = 0;
+}
+if (m.timing != null && Object.hasOwnProperty.call(m, "timing")) {
+d.timing = $root.varve.v1.ScheduleTiming.toObject(m.timing, o, q + 1);
+}
+if (m.tickCount != null && Object.hasOwnProperty.call(m, "tickCount")) {
+d.tickCount = m.tickCount;
+}
+return d;
+};
+return PreviewScheduleRequest;
+})();
+v1.PreviewScheduleResponse = (function() {
+function PreviewScheduleResponse(p) {
+this.ticksMs = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+PreviewScheduleResponse.prototype.ticksMs = $util.emptyArray;
+PreviewScheduleResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.ticksMs != null && m.ticksMs.length) {
+w.uint32(10).fork();
+for (var i = 0; i < m.ticksMs.length; ++i)
+w.int64(m.ticksMs[i]);
+w.ldelim();
+}
+return w;
+};
+PreviewScheduleResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PreviewScheduleResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.ticksMs && m.ticksMs.length))
+m.ticksMs = [];
+if ((t & 7) === 2) {
+var c2 = r.uint32() + r.pos;
+while (r.pos < c2)
+m.ticksMs.push(r.int64());
+} else
+m.ticksMs.push(r.int64());
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+PreviewScheduleResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.ticksMs = [];
+}
+if (m.ticksMs && m.ticksMs.length) {
+d.ticksMs = [];
+for (var j = 0; j < m.ticksMs.length; ++j) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.ticksMs[j] = typeof m.ticksMs[j] === "number" ? BigInt(m.ticksMs[j]) : $util.Long.fromBits(m.ticksMs[j].low >>> 0, m.ticksMs[j].high >>> 0, false).toBigInt();
+else if (typeof m.ticksMs[j] === "number")
+d.ticksMs[j] = o.longs === String ? String(m.ticksMs[j]) : m.ticksMs[j];
+else
+d.ticksMs[j] = o.longs === String ? $util.Long.prototype.toString.call(m.ticksMs[j]) : o.longs === Number ? new $util.LongBits(m.ticksMs[j].low >>> 0, m.ticksMs[j].high >>> 0).toNumber() : m.ticksMs[j];
+}
+}
+return d;
+};
+return PreviewScheduleResponse;
 })();
 return v1;
 })();

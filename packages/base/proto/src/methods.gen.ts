@@ -148,6 +148,24 @@ export const jobCoordinationMethods: {
   InspectJobs: ["InspectJobsRequest", "InspectJobsResponse"],
 });
 
+export const scheduleMethods: {
+  readonly UpsertSchedule: MethodCodec<contract.UpsertScheduleRequestInput, contract.UpsertScheduleRequest, contract.UpsertScheduleResponseInput, contract.UpsertScheduleResponse>;
+  readonly DescribeSchedule: MethodCodec<contract.DescribeScheduleRequestInput, contract.DescribeScheduleRequest, contract.DescribeScheduleResponseInput, contract.DescribeScheduleResponse>;
+  readonly ListSchedules: MethodCodec<contract.ListSchedulesRequestInput, contract.ListSchedulesRequest, contract.ListSchedulesResponseInput, contract.ListSchedulesResponse>;
+  readonly PauseSchedule: MethodCodec<contract.PauseScheduleRequestInput, contract.PauseScheduleRequest, contract.PauseScheduleResponseInput, contract.PauseScheduleResponse>;
+  readonly DeleteSchedule: MethodCodec<contract.DeleteScheduleRequestInput, contract.DeleteScheduleRequest, contract.DeleteScheduleResponseInput, contract.DeleteScheduleResponse>;
+  readonly RunSchedule: MethodCodec<contract.RunScheduleRequestInput, contract.RunScheduleRequest, contract.RunScheduleResponseInput, contract.RunScheduleResponse>;
+  readonly PreviewSchedule: MethodCodec<contract.PreviewScheduleRequestInput, contract.PreviewScheduleRequest, contract.PreviewScheduleResponseInput, contract.PreviewScheduleResponse>;
+} = /* @__PURE__ */ methodCodecs("varve.v1.Schedules", varveMessages, {
+  UpsertSchedule: ["UpsertScheduleRequest", "UpsertScheduleResponse"],
+  DescribeSchedule: ["DescribeScheduleRequest", "DescribeScheduleResponse"],
+  ListSchedules: ["ListSchedulesRequest", "ListSchedulesResponse"],
+  PauseSchedule: ["PauseScheduleRequest", "PauseScheduleResponse"],
+  DeleteSchedule: ["DeleteScheduleRequest", "DeleteScheduleResponse"],
+  RunSchedule: ["RunScheduleRequest", "RunScheduleResponse"],
+  PreviewSchedule: ["PreviewScheduleRequest", "PreviewScheduleResponse"],
+});
+
 export const securityMethods: {
   readonly Login: MethodCodec<contract.LoginRequestInput, contract.LoginRequest, contract.LoginResponseInput, contract.LoginResponse>;
   readonly DescribeCaller: MethodCodec<contract.DescribeCallerRequestInput, contract.DescribeCallerRequest, contract.DescribeCallerResponseInput, contract.DescribeCallerResponse>;
@@ -261,6 +279,7 @@ export const coordinationMethods: {
   readonly QueueStatus: MethodCodec<contract.QueueStatusRequestInput, contract.QueueStatusRequest, contract.QueueStatusResponseInput, contract.QueueStatusResponse>;
   readonly ResetQueue: MethodCodec<contract.ResetQueueRequestInput, contract.ResetQueueRequest, contract.ResetQueueResponseInput, contract.ResetQueueResponse>;
   readonly AppendDeadLetters: MethodCodec<contract.AppendDeadLettersRequestInput, contract.AppendDeadLettersRequest, contract.AppendDeadLettersResponseInput, contract.AppendDeadLettersResponse>;
+  readonly AppendTicks: MethodCodec<contract.AppendTicksRequestInput, contract.AppendTicksRequest, contract.AppendTicksResponseInput, contract.AppendTicksResponse>;
 } = /* @__PURE__ */ methodCodecs("varve.v1.Coordination", varveMessages, {
   VerifyTransactions: ["VerifyTransactionsRequest", "VerifyTransactionsResponse"],
   CheckTransactions: ["CheckTransactionsRequest", "CheckTransactionsResponse"],
@@ -278,6 +297,7 @@ export const coordinationMethods: {
   QueueStatus: ["QueueStatusRequest", "QueueStatusResponse"],
   ResetQueue: ["ResetQueueRequest", "ResetQueueResponse"],
   AppendDeadLetters: ["AppendDeadLettersRequest", "AppendDeadLettersResponse"],
+  AppendTicks: ["AppendTicksRequest", "AppendTicksResponse"],
 });
 
 export const catalogMethods: {

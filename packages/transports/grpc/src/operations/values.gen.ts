@@ -167,6 +167,27 @@ return {
 };
 }
 
+export interface ScheduleService {
+  readonly upsertSchedule: Rpc<ValueCodec<UpsertScheduleRequestInput, UpsertScheduleRequest, "headers">, ValueCodec<UpsertScheduleResponseInput, UpsertScheduleResponse, never>>;
+  readonly describeSchedule: Rpc<ValueCodec<DescribeScheduleRequestInput, DescribeScheduleRequest, never>, ValueCodec<DescribeScheduleResponseInput, DescribeScheduleResponse, "nextTicksMs" | "headers">>;
+  readonly listSchedules: Rpc<ValueCodec<ListSchedulesRequestInput, ListSchedulesRequest, never>, ValueCodec<ListSchedulesResponseInput, ListSchedulesResponse, "schedules" | "nextTicksMs" | "headers">>;
+  readonly pauseSchedule: Rpc<ValueCodec<PauseScheduleRequestInput, PauseScheduleRequest, never>, ValueCodec<PauseScheduleResponseInput, PauseScheduleResponse, never>>;
+  readonly deleteSchedule: Rpc<ValueCodec<DeleteScheduleRequestInput, DeleteScheduleRequest, never>, ValueCodec<DeleteScheduleResponseInput, DeleteScheduleResponse, never>>;
+  readonly runSchedule: Rpc<ValueCodec<RunScheduleRequestInput, RunScheduleRequest, never>, ValueCodec<RunScheduleResponseInput, RunScheduleResponse, never>>;
+  readonly previewSchedule: Rpc<ValueCodec<PreviewScheduleRequestInput, PreviewScheduleRequest, never>, ValueCodec<PreviewScheduleResponseInput, PreviewScheduleResponse, "ticksMs">>;
+}
+export function scheduleService(): ScheduleService {
+return {
+  upsertSchedule: rpc(proto.scheduleMethods.UpsertSchedule, toUpsertScheduleRequest, fromUpsertScheduleRequest, toUpsertScheduleResponse, fromUpsertScheduleResponse),
+  describeSchedule: rpc(proto.scheduleMethods.DescribeSchedule, toDescribeScheduleRequest, fromDescribeScheduleRequest, toDescribeScheduleResponse, fromDescribeScheduleResponse),
+  listSchedules: rpc(proto.scheduleMethods.ListSchedules, toListSchedulesRequest, fromListSchedulesRequest, toListSchedulesResponse, fromListSchedulesResponse),
+  pauseSchedule: rpc(proto.scheduleMethods.PauseSchedule, toPauseScheduleRequest, fromPauseScheduleRequest, toPauseScheduleResponse, fromPauseScheduleResponse),
+  deleteSchedule: rpc(proto.scheduleMethods.DeleteSchedule, toDeleteScheduleRequest, fromDeleteScheduleRequest, toDeleteScheduleResponse, fromDeleteScheduleResponse),
+  runSchedule: rpc(proto.scheduleMethods.RunSchedule, toRunScheduleRequest, fromRunScheduleRequest, toRunScheduleResponse, fromRunScheduleResponse),
+  previewSchedule: rpc(proto.scheduleMethods.PreviewSchedule, toPreviewScheduleRequest, fromPreviewScheduleRequest, toPreviewScheduleResponse, fromPreviewScheduleResponse),
+};
+}
+
 export interface SecurityService {
   readonly describeCaller: Rpc<ValueCodec<DescribeCallerRequestInput, DescribeCallerRequest, never>, ValueCodec<DescribeCallerResponseInput, DescribeCallerResponse, never>>;
   readonly listUsers: Rpc<ValueCodec<ListUsersRequestInput, ListUsersRequest, never>, ValueCodec<ListUsersResponseInput, ListUsersResponse, "users" | "credentials">>;
@@ -284,6 +305,7 @@ export interface CoordinationService {
   readonly queueStatus: Rpc<ValueCodec<QueueStatusRequestInput, QueueStatusRequest, "partitions">, ValueCodec<QueueStatusResponseInput, QueueStatusResponse, "results" | "problems">>;
   readonly resetQueue: Rpc<ValueCodec<ResetQueueRequestInput, ResetQueueRequest, never>, ValueCodec<ResetQueueResponseInput, ResetQueueResponse, never>>;
   readonly appendDeadLetters: Rpc<ValueCodec<AppendDeadLettersRequestInput, AppendDeadLettersRequest, never>, ValueCodec<AppendDeadLettersResponseInput, AppendDeadLettersResponse, never>>;
+  readonly appendTicks: Rpc<ValueCodec<AppendTicksRequestInput, AppendTicksRequest, never>, ValueCodec<AppendTicksResponseInput, AppendTicksResponse, never>>;
 }
 export function coordinationService(): CoordinationService {
 return {
@@ -303,6 +325,7 @@ return {
   queueStatus: rpc(proto.coordinationMethods.QueueStatus, toQueueStatusRequest, fromQueueStatusRequest, toQueueStatusResponse, fromQueueStatusResponse),
   resetQueue: rpc(proto.coordinationMethods.ResetQueue, toResetQueueRequest, fromResetQueueRequest, toResetQueueResponse, fromResetQueueResponse),
   appendDeadLetters: rpc(proto.coordinationMethods.AppendDeadLetters, toAppendDeadLettersRequest, fromAppendDeadLettersRequest, toAppendDeadLettersResponse, fromAppendDeadLettersResponse),
+  appendTicks: rpc(proto.coordinationMethods.AppendTicks, toAppendTicksRequest, fromAppendTicksRequest, toAppendTicksResponse, fromAppendTicksResponse),
 };
 }
 
@@ -4615,6 +4638,432 @@ return {
 };
 }
 
+export type UpsertScheduleResponse = {
+  readonly change: api.ScheduleChange;
+};
+export type UpsertScheduleResponseInput = {
+  readonly change?: api.ScheduleChange | undefined;
+};
+export function toUpsertScheduleResponse(message: contract.UpsertScheduleResponse, _bounds: Bounds): UpsertScheduleResponse {
+return {
+  change: message.change as api.ScheduleChange,
+};
+}
+export function fromUpsertScheduleResponse(value: UpsertScheduleResponseInput): contract.UpsertScheduleResponseInput {
+return {
+  change: value.change,
+};
+}
+
+export type UpsertScheduleRequest = {
+  readonly name: string;
+  readonly definition: ScheduleDefinition | undefined;
+};
+export type UpsertScheduleRequestInput = {
+  readonly name?: string | undefined;
+  readonly definition?: ScheduleDefinitionInput | undefined;
+};
+export function toUpsertScheduleRequest(message: contract.UpsertScheduleRequest, bounds: Bounds): UpsertScheduleRequest {
+return {
+  name: message.name,
+  definition: message.definition != null ? toScheduleDefinition(message.definition, bounds) : undefined,
+};
+}
+export function fromUpsertScheduleRequest(value: UpsertScheduleRequestInput): contract.UpsertScheduleRequestInput {
+return {
+  name: value.name,
+  definition: value.definition === undefined ? undefined : fromScheduleDefinition(value.definition),
+};
+}
+
+export type ScheduleDefinition = {
+  readonly timing: ScheduleTiming | undefined;
+  readonly topic: string;
+  readonly key: Uint8Array | undefined;
+  readonly value: Uint8Array | undefined;
+  readonly headers: readonly ScheduleHeader[];
+  readonly priority: number | undefined;
+  readonly expiresInMs: number | undefined;
+  readonly limit: number | undefined;
+  readonly missed: api.MissedTickRule | undefined;
+  readonly graceMs: number | undefined;
+  readonly catchUpMax: number | undefined;
+};
+export type ScheduleDefinitionInput = {
+  readonly timing?: ScheduleTimingInput | undefined;
+  readonly topic?: string | undefined;
+  readonly key?: Uint8Array | undefined;
+  readonly value?: Uint8Array | undefined;
+  readonly headers?: readonly ScheduleHeaderInput[] | undefined;
+  readonly priority?: number | undefined;
+  readonly expiresInMs?: number | undefined;
+  readonly limit?: number | undefined;
+  readonly missed?: api.MissedTickRule | undefined;
+  readonly graceMs?: number | undefined;
+  readonly catchUpMax?: number | undefined;
+};
+export function toScheduleDefinition(message: contract.ScheduleDefinition, bounds: Bounds): ScheduleDefinition {
+return {
+  timing: message.timing != null ? toScheduleTiming(message.timing, bounds) : undefined,
+  topic: message.topic,
+  key: message.key != null ? toBytes(message.key) : undefined,
+  value: message.value != null ? toBytes(message.value) : undefined,
+  headers: withinBound(message.headers, "headers", bounds.headers).map((item) => toScheduleHeader(item, bounds)),
+  priority: message.priority != null ? message.priority : undefined,
+  expiresInMs: message.expiresInMs != null ? toSafeInteger(message.expiresInMs, "expires_in_ms") : undefined,
+  limit: message.limit != null ? toSafeInteger(message.limit, "limit") : undefined,
+  missed: message.missed != null ? message.missed as api.MissedTickRule : undefined,
+  graceMs: message.graceMs != null ? toSafeInteger(message.graceMs, "grace_ms") : undefined,
+  catchUpMax: message.catchUpMax != null ? toSafeInteger(message.catchUpMax, "catch_up_max") : undefined,
+};
+}
+export function fromScheduleDefinition(value: ScheduleDefinitionInput): contract.ScheduleDefinitionInput {
+return {
+  timing: value.timing === undefined ? undefined : fromScheduleTiming(value.timing),
+  topic: value.topic,
+  key: value.key,
+  value: value.value,
+  headers: value.headers === undefined ? undefined : value.headers.map((item) => fromScheduleHeader(item)),
+  priority: value.priority,
+  expiresInMs: value.expiresInMs,
+  limit: value.limit,
+  missed: value.missed,
+  graceMs: value.graceMs,
+  catchUpMax: value.catchUpMax,
+};
+}
+
+export type ScheduleTiming = {
+  readonly cron: string | undefined;
+  readonly timeZone: string | undefined;
+  readonly everyMs: number | undefined;
+  readonly startAtMs: number | undefined;
+  readonly endAtMs: number | undefined;
+};
+export type ScheduleTimingInput = {
+  readonly cron?: string | undefined;
+  readonly timeZone?: string | undefined;
+  readonly everyMs?: number | undefined;
+  readonly startAtMs?: number | undefined;
+  readonly endAtMs?: number | undefined;
+};
+export function toScheduleTiming(message: contract.ScheduleTiming, _bounds: Bounds): ScheduleTiming {
+return {
+  cron: message.cron != null ? message.cron : undefined,
+  timeZone: message.timeZone != null ? message.timeZone : undefined,
+  everyMs: message.everyMs != null ? toSafeInteger(message.everyMs, "every_ms") : undefined,
+  startAtMs: message.startAtMs != null ? toSafeInteger(message.startAtMs, "start_at_ms") : undefined,
+  endAtMs: message.endAtMs != null ? toSafeInteger(message.endAtMs, "end_at_ms") : undefined,
+};
+}
+export function fromScheduleTiming(value: ScheduleTimingInput): contract.ScheduleTimingInput {
+return {
+  cron: value.cron,
+  timeZone: value.timeZone,
+  everyMs: value.everyMs,
+  startAtMs: value.startAtMs,
+  endAtMs: value.endAtMs,
+};
+}
+
+export type ScheduleHeader = {
+  readonly key: string;
+  readonly value: Uint8Array | undefined;
+};
+export type ScheduleHeaderInput = {
+  readonly key?: string | undefined;
+  readonly value?: Uint8Array | undefined;
+};
+export function toScheduleHeader(message: contract.ScheduleHeader, _bounds: Bounds): ScheduleHeader {
+return {
+  key: message.key,
+  value: message.value != null ? toBytes(message.value) : undefined,
+};
+}
+export function fromScheduleHeader(value: ScheduleHeaderInput): contract.ScheduleHeaderInput {
+return {
+  key: value.key,
+  value: value.value,
+};
+}
+
+export type DescribeScheduleResponse = {
+  readonly schedule: ScheduleDescription | undefined;
+};
+export type DescribeScheduleResponseInput = {
+  readonly schedule?: ScheduleDescriptionInput | undefined;
+};
+export function toDescribeScheduleResponse(message: contract.DescribeScheduleResponse, bounds: Bounds): DescribeScheduleResponse {
+return {
+  schedule: message.schedule != null ? toScheduleDescription(message.schedule, bounds) : undefined,
+};
+}
+export function fromDescribeScheduleResponse(value: DescribeScheduleResponseInput): contract.DescribeScheduleResponseInput {
+return {
+  schedule: value.schedule === undefined ? undefined : fromScheduleDescription(value.schedule),
+};
+}
+
+export type ScheduleDescription = {
+  readonly name: string;
+  readonly definition: ScheduleDefinition | undefined;
+  readonly owner: string;
+  readonly state: api.ScheduleState;
+  readonly problem: string;
+  readonly nextTicksMs: readonly number[];
+  readonly runs: number;
+  readonly lastTickMs: number | undefined;
+  readonly missedTicks: number;
+  readonly lastMissedTickMs: number | undefined;
+};
+export type ScheduleDescriptionInput = {
+  readonly name?: string | undefined;
+  readonly definition?: ScheduleDefinitionInput | undefined;
+  readonly owner?: string | undefined;
+  readonly state?: api.ScheduleState | undefined;
+  readonly problem?: string | undefined;
+  readonly nextTicksMs?: readonly number[] | undefined;
+  readonly runs?: number | undefined;
+  readonly lastTickMs?: number | undefined;
+  readonly missedTicks?: number | undefined;
+  readonly lastMissedTickMs?: number | undefined;
+};
+export function toScheduleDescription(message: contract.ScheduleDescription, bounds: Bounds): ScheduleDescription {
+return {
+  name: message.name,
+  definition: message.definition != null ? toScheduleDefinition(message.definition, bounds) : undefined,
+  owner: message.owner,
+  state: message.state as api.ScheduleState,
+  problem: message.problem,
+  nextTicksMs: withinBound(message.nextTicksMs, "next_ticks_ms", bounds.nextTicksMs).map((item) => toSafeInteger(item, "next_ticks_ms")),
+  runs: toSafeInteger(message.runs, "runs"),
+  lastTickMs: message.lastTickMs != null ? toSafeInteger(message.lastTickMs, "last_tick_ms") : undefined,
+  missedTicks: toSafeInteger(message.missedTicks, "missed_ticks"),
+  lastMissedTickMs: message.lastMissedTickMs != null ? toSafeInteger(message.lastMissedTickMs, "last_missed_tick_ms") : undefined,
+};
+}
+export function fromScheduleDescription(value: ScheduleDescriptionInput): contract.ScheduleDescriptionInput {
+return {
+  name: value.name,
+  definition: value.definition === undefined ? undefined : fromScheduleDefinition(value.definition),
+  owner: value.owner,
+  state: value.state,
+  problem: value.problem,
+  nextTicksMs: value.nextTicksMs,
+  runs: value.runs,
+  lastTickMs: value.lastTickMs,
+  missedTicks: value.missedTicks,
+  lastMissedTickMs: value.lastMissedTickMs,
+};
+}
+
+export type DescribeScheduleRequest = {
+  readonly name: string;
+  readonly tickCount: number;
+};
+export type DescribeScheduleRequestInput = {
+  readonly name?: string | undefined;
+  readonly tickCount?: number | undefined;
+};
+export function toDescribeScheduleRequest(message: contract.DescribeScheduleRequest, _bounds: Bounds): DescribeScheduleRequest {
+return {
+  name: message.name,
+  tickCount: message.tickCount,
+};
+}
+export function fromDescribeScheduleRequest(value: DescribeScheduleRequestInput): contract.DescribeScheduleRequestInput {
+return {
+  name: value.name,
+  tickCount: value.tickCount,
+};
+}
+
+export type ListSchedulesResponse = {
+  readonly schedules: readonly ScheduleDescription[];
+  readonly more: boolean;
+};
+export type ListSchedulesResponseInput = {
+  readonly schedules?: readonly ScheduleDescriptionInput[] | undefined;
+  readonly more?: boolean | undefined;
+};
+export function toListSchedulesResponse(message: contract.ListSchedulesResponse, bounds: Bounds): ListSchedulesResponse {
+return {
+  schedules: withinBound(message.schedules, "schedules", bounds.schedules).map((item) => toScheduleDescription(item, bounds)),
+  more: message.more,
+};
+}
+export function fromListSchedulesResponse(value: ListSchedulesResponseInput): contract.ListSchedulesResponseInput {
+return {
+  schedules: value.schedules === undefined ? undefined : value.schedules.map((item) => fromScheduleDescription(item)),
+  more: value.more,
+};
+}
+
+export type ListSchedulesRequest = {
+  readonly after: string;
+  readonly limit: number;
+};
+export type ListSchedulesRequestInput = {
+  readonly after?: string | undefined;
+  readonly limit?: number | undefined;
+};
+export function toListSchedulesRequest(message: contract.ListSchedulesRequest, _bounds: Bounds): ListSchedulesRequest {
+return {
+  after: message.after,
+  limit: message.limit,
+};
+}
+export function fromListSchedulesRequest(value: ListSchedulesRequestInput): contract.ListSchedulesRequestInput {
+return {
+  after: value.after,
+  limit: value.limit,
+};
+}
+
+export type PauseScheduleResponse = {
+};
+export type PauseScheduleResponseInput = {
+};
+export function toPauseScheduleResponse(_message: contract.PauseScheduleResponse, _bounds: Bounds): PauseScheduleResponse {
+return {
+};
+}
+export function fromPauseScheduleResponse(_value: PauseScheduleResponseInput): contract.PauseScheduleResponseInput {
+return {
+};
+}
+
+export type PauseScheduleRequest = {
+  readonly name: string;
+  readonly isPaused: boolean;
+};
+export type PauseScheduleRequestInput = {
+  readonly name?: string | undefined;
+  readonly isPaused?: boolean | undefined;
+};
+export function toPauseScheduleRequest(message: contract.PauseScheduleRequest, _bounds: Bounds): PauseScheduleRequest {
+return {
+  name: message.name,
+  isPaused: message.isPaused,
+};
+}
+export function fromPauseScheduleRequest(value: PauseScheduleRequestInput): contract.PauseScheduleRequestInput {
+return {
+  name: value.name,
+  isPaused: value.isPaused,
+};
+}
+
+export type DeleteScheduleResponse = {
+};
+export type DeleteScheduleResponseInput = {
+};
+export function toDeleteScheduleResponse(_message: contract.DeleteScheduleResponse, _bounds: Bounds): DeleteScheduleResponse {
+return {
+};
+}
+export function fromDeleteScheduleResponse(_value: DeleteScheduleResponseInput): contract.DeleteScheduleResponseInput {
+return {
+};
+}
+
+export type DeleteScheduleRequest = {
+  readonly name: string;
+};
+export type DeleteScheduleRequestInput = {
+  readonly name?: string | undefined;
+};
+export function toDeleteScheduleRequest(message: contract.DeleteScheduleRequest, _bounds: Bounds): DeleteScheduleRequest {
+return {
+  name: message.name,
+};
+}
+export function fromDeleteScheduleRequest(value: DeleteScheduleRequestInput): contract.DeleteScheduleRequestInput {
+return {
+  name: value.name,
+};
+}
+
+export type RunScheduleResponse = {
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: Offset;
+};
+export type RunScheduleResponseInput = {
+  readonly topic?: string | undefined;
+  readonly partition?: number | undefined;
+  readonly offset?: number | undefined;
+};
+export function toRunScheduleResponse(message: contract.RunScheduleResponse, _bounds: Bounds): RunScheduleResponse {
+return {
+  topic: message.topic,
+  partition: message.partition,
+  offset: toOffset(message.offset, "offset"),
+};
+}
+export function fromRunScheduleResponse(value: RunScheduleResponseInput): contract.RunScheduleResponseInput {
+return {
+  topic: value.topic,
+  partition: value.partition,
+  offset: value.offset,
+};
+}
+
+export type RunScheduleRequest = {
+  readonly name: string;
+};
+export type RunScheduleRequestInput = {
+  readonly name?: string | undefined;
+};
+export function toRunScheduleRequest(message: contract.RunScheduleRequest, _bounds: Bounds): RunScheduleRequest {
+return {
+  name: message.name,
+};
+}
+export function fromRunScheduleRequest(value: RunScheduleRequestInput): contract.RunScheduleRequestInput {
+return {
+  name: value.name,
+};
+}
+
+export type PreviewScheduleResponse = {
+  readonly ticksMs: readonly number[];
+};
+export type PreviewScheduleResponseInput = {
+  readonly ticksMs?: readonly number[] | undefined;
+};
+export function toPreviewScheduleResponse(message: contract.PreviewScheduleResponse, bounds: Bounds): PreviewScheduleResponse {
+return {
+  ticksMs: withinBound(message.ticksMs, "ticks_ms", bounds.ticksMs).map((item) => toSafeInteger(item, "ticks_ms")),
+};
+}
+export function fromPreviewScheduleResponse(value: PreviewScheduleResponseInput): contract.PreviewScheduleResponseInput {
+return {
+  ticksMs: value.ticksMs,
+};
+}
+
+export type PreviewScheduleRequest = {
+  readonly timing: ScheduleTiming | undefined;
+  readonly tickCount: number;
+};
+export type PreviewScheduleRequestInput = {
+  readonly timing?: ScheduleTimingInput | undefined;
+  readonly tickCount?: number | undefined;
+};
+export function toPreviewScheduleRequest(message: contract.PreviewScheduleRequest, bounds: Bounds): PreviewScheduleRequest {
+return {
+  timing: message.timing != null ? toScheduleTiming(message.timing, bounds) : undefined,
+  tickCount: message.tickCount,
+};
+}
+export function fromPreviewScheduleRequest(value: PreviewScheduleRequestInput): contract.PreviewScheduleRequestInput {
+return {
+  timing: value.timing === undefined ? undefined : fromScheduleTiming(value.timing),
+  tickCount: value.tickCount,
+};
+}
+
 export type DescribeCallerResponse = {
   readonly user: string;
   readonly mechanism: string;
@@ -7027,6 +7476,48 @@ export function fromAppendDeadLettersRequest(value: AppendDeadLettersRequestInpu
 return {
   topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
   batch: value.batch,
+};
+}
+
+export type AppendTicksResponse = api.Outcome<{
+  readonly offset: Offset;
+}>;
+export type AppendTicksResponseInput = api.Outcome<{
+  readonly offset?: number | undefined;
+}>;
+export function toAppendTicksResponse(message: contract.AppendTicksResponse, _bounds: Bounds): AppendTicksResponse {
+return toOutcome(message, () => ({
+  offset: toOffset(message.offset, "offset"),
+}));
+}
+export function fromAppendTicksResponse(value: AppendTicksResponseInput): contract.AppendTicksResponseInput {
+return fromOutcome(value, (value) => ({
+  offset: value.offset,
+}));
+}
+
+export type AppendTicksRequest = {
+  readonly id: PartitionId;
+  readonly batch: Uint8Array;
+  readonly isRetry: boolean;
+};
+export type AppendTicksRequestInput = {
+  readonly id: PartitionId;
+  readonly batch?: Uint8Array | undefined;
+  readonly isRetry?: boolean | undefined;
+};
+export function toAppendTicksRequest(message: contract.AppendTicksRequest, _bounds: Bounds): AppendTicksRequest {
+return {
+  id: { topicId: toTopicId(message.topicId, "topic_id"), partition: message.partition },
+  batch: toBytes(message.batch),
+  isRetry: message.isRetry,
+};
+}
+export function fromAppendTicksRequest(value: AppendTicksRequestInput): contract.AppendTicksRequestInput {
+return {
+  topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
+  batch: value.batch,
+  isRetry: value.isRetry,
 };
 }
 
