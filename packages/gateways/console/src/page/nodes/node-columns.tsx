@@ -56,7 +56,10 @@ export const nodeColumns = [
   }),
   column<NodeRow>("Version", ({ isUp, details }) =>
     details === null ? (
-      <span class="muted" title={isUp ? "The node is slow to respond, or of an older release." : undefined}>
+      <span
+        class="muted"
+        title={isUp ? "The node is slow to respond, or the cluster is not fully upgraded." : undefined}
+      >
         {isUp ? "unknown" : "–"}
       </span>
     ) : (

@@ -35,7 +35,7 @@ export function SecurityScreen({ tab }: { tab: string | undefined }) {
       ) : accessControl === "off" ? (
         <Empty title="Access control is off">
           Any client that reaches a broker may do everything. To manage users and ACLs, start the nodes with{" "}
-          <code>access.control=enforce</code>, or try it with <code>varve up --secure</code>.{" "}
+          <code>access.control=enforce</code>, or try it with <code class="nowrap">varve up --secure</code>.{" "}
           <a href="#/security/quotas">Quotas for client ids</a> work without it.
         </Empty>
       ) : (
