@@ -141,7 +141,7 @@ export interface NodeApi {
   logSizes(partitions: readonly PartitionId[], signal: AbortSignal): Promise<LogSizes>;
   /** The broker's own findings. An older release rejects the call. */
   healthFindings(signal: AbortSignal): Promise<readonly HealthFinding[]>;
-  /** An older release rejects this and `brokerSample` with UNSUPPORTED_VERSION. */
+  /** This and `brokerSample` are served from `featureLevels.nodeFigures`. */
   nodeDetails(signal: AbortSignal): Promise<NodeDetails>;
   brokerSample(signal: AbortSignal): Promise<BrokerSample>;
   /** Served by brokers from feature level 4, as is `queues`. */

@@ -49,6 +49,8 @@ export const featureLevels = {
   catalog: 5,
   /** Schedules in the catalog. */
   schedules: 5,
+  /** The calls by which a node with the HTTP API reads the others' versions, disks and counters. */
+  nodeFigures: 5,
 } as const;
 
 /** Both bounds are inclusive. */

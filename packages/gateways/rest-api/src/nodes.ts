@@ -24,7 +24,7 @@ export const nodeListSchema = object({
             logBytes: integer("The segments of its replicas."),
           }),
         ),
-        description: "Null if the node is down, slow or of an older release.",
+        description: "Null if the node is down or slow, and for other nodes below feature level 5.",
       },
     }),
   ),

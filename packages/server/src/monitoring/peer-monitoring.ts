@@ -3,7 +3,7 @@
 import type { BrokerSample, ConnectPeer, NodeDetails, PeerConnection, QuorumDescription } from "@varve/api";
 import type { Broker } from "@varve/broker";
 import type { Monitoring, NodeLayout } from "@varve/gateway-http";
-import { ClusterError, type NodeId, type ServerConfig } from "@varve/model";
+import { ClusterError, featureLevels, type NodeId, requireFeature, type ServerConfig } from "@varve/model";
 import { type Clock, TimeSlicer } from "@varve/runtime";
 import { votersOf } from "../config/voters.ts";
 import type { FiguresApi } from "./node-figures.ts";
@@ -84,8 +84,9 @@ export class PeerMonitoring implements Monitoring {
   }
 
   #node(nodeId: NodeId): FiguresApi {
-    const { figures, connect } = this.#sources;
+    const { broker, figures, connect } = this.#sources;
     if (nodeId === this.#config["node.id"]) return figures;
+    requireFeature("reading another node's figures", featureLevels.nodeFigures, broker.image.featureLevel);
     const address = this.#addressOf(nodeId);
     if (connect === undefined || address === "")
       throw new ClusterError("BROKER_NOT_AVAILABLE", `there is no connection to node ${nodeId}`);

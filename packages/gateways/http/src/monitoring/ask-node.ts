@@ -4,13 +4,19 @@ import { ClusterError } from "@varve/model";
 import { withinDeadline } from "../deadline.ts";
 import { nodeResponseMs } from "./limits.ts";
 
-/** Resolves with undefined if the node is down, slow, or of a release that lacks the call. */
+/** Resolves with undefined if the node is down or slow, or the cluster is not fully upgraded. */
 export function askNode<Result>(
   signal: AbortSignal,
   call: (signal: AbortSignal) => Promise<Result>,
 ): Promise<Result | undefined> {
+  // This node's own call ignores its signal while the disk stalls.
+  const untilAborted = (within: AbortSignal) =>
+    new Promise<Result>((resolve, reject) => {
+      within.addEventListener("abort", () => reject(within.reason));
+      call(within).then(resolve, reject);
+    });
   // A derived signal keeps one listener per node off the caller's.
-  return withinDeadline(nodeResponseMs, "asking a node", AbortSignal.any([signal]), call).catch((error: unknown) => {
+  return withinDeadline(nodeResponseMs, "asking a node", AbortSignal.any([signal]), untilAborted).catch((error) => {
     if (error instanceof ClusterError) return undefined;
     throw error;
   });
