@@ -46,6 +46,7 @@ import { Transactions } from "./transaction/transactions.ts";
 import { decodeConsumer } from "./typed/consumers.ts";
 import { decodingHandler, decodingServer, JobDecoder, untypedPipeline } from "./typed/handlers.ts";
 import type {
+  IfTyped,
   InvalidRecordOptions,
   JobOf,
   ProducerRecordOf,
@@ -100,12 +101,12 @@ export interface Varve {
   consume<const T extends TopicRefs | readonly TypedAssignment[]>(
     what: T,
     options?: ConsumerOptions & InvalidRecordOptions & { readonly group?: undefined },
-  ): TypedConsumer<RecordOf<T>>;
+  ): IfTyped<T, TypedConsumer<RecordOf<T>>, Consumer>;
   /** Reads typed topics in a group. An invalid record ends the loop, unless `onInvalid` is given. */
   consume<const T extends TopicRefs | RegExp>(
     topics: T,
     options: GroupConsumerOptions & InvalidRecordOptions,
-  ): TypedGroupConsumer<RecordOf<T>>;
+  ): IfTyped<T, TypedGroupConsumer<RecordOf<T>>, GroupConsumer>;
   /** An invalid record skips the handler and its retries, and goes to `deadLetter` or `onInvalid`. */
   run<const T extends TopicRefs | RegExp>(
     topics: T,
@@ -116,9 +117,12 @@ export interface Varve {
   work<const T extends TopicRefs>(
     topics: T,
     options: TypedOptions<WorkOptions>,
-    handler: (job: JobOf<T>) => WorkReturn<T>,
+    handler: (job: JobOf<T>) => WorkReturn<T> | void | Promise<void>,
   ): QueueRun;
-  work<const T extends TopicRefs>(topics: T, options: TypedOptions<WorkOptions>): TypedJobStream<JobOf<T>>;
+  work<const T extends TopicRefs>(
+    topics: T,
+    options: TypedOptions<WorkOptions>,
+  ): IfTyped<T, TypedJobStream<JobOf<T>>, JobStream>;
   /** A handle whose result is validated and typed by the topic's `result` schema. */
   job<Result>(
     group: string,

@@ -1,4 +1,5 @@
 // Derives the types of a call's records, handler and options from the topics that it is given.
+// A topic of type `any` (`unknown extends T`) counts as a name.
 
 import type { LogPlaceInput } from "@varve/model";
 import type { Consumer } from "../consumer/consumer.ts";
@@ -27,27 +28,46 @@ export interface TypedProducerRecord<Value> extends Omit<ProducerRecord, "value"
 }
 
 /** The record to send to a topic. */
-export type ProducerRecordOf<T> = T extends Topic ? TypedProducerRecord<InputOf<T>> : ProducerRecord;
+export type ProducerRecordOf<T> = unknown extends T
+  ? ProducerRecord
+  : T extends Topic
+    ? TypedProducerRecord<InputOf<T>>
+    : ProducerRecord;
 
 export type TopicRefs = TopicRef | readonly TopicRef[];
+
+type IsTyped<T> = unknown extends T
+  ? false
+  : T extends Topic
+    ? true
+    : T extends readonly (infer Item)[] | { readonly topic: infer Item }
+      ? IsTyped<Item>
+      : false;
+
+/** A topic of type `any` selects the overloads for typed topics, and must still get the untyped result. */
+export type IfTyped<T, Typed, Untyped> = true extends IsTyped<T> ? Typed : Untyped;
 
 export interface TypedAssignment extends Omit<Assignment, "topic"> {
   readonly topic: TopicRef;
 }
 
 /** The record read from a topic. For a list, a union that `record.topic` discriminates. */
-export type RecordOf<T> = T extends Topic
-  ? TypedRecord<OutputOf<T>, T["name"]>
-  : T extends readonly (infer Item)[] | { readonly topic: infer Item }
-    ? RecordOf<Item>
-    : ConsumerRecord & { readonly topic: T extends string ? T : string };
+export type RecordOf<T> = unknown extends T
+  ? ConsumerRecord
+  : T extends Topic
+    ? TypedRecord<OutputOf<T>, T["name"]>
+    : T extends readonly (infer Item)[] | { readonly topic: infer Item }
+      ? RecordOf<Item>
+      : ConsumerRecord & { readonly topic: T extends string ? T : string };
 
 /** The job of a topic. For a list, a union that `job.topic` discriminates. */
-export type JobOf<T> = T extends Topic
-  ? TypedJob<OutputOf<T>, T["name"]>
-  : T extends readonly (infer Item)[]
-    ? JobOf<Item>
-    : Job & { readonly topic: T };
+export type JobOf<T> = unknown extends T
+  ? Job
+  : T extends Topic
+    ? TypedJob<OutputOf<T>, T["name"]>
+    : T extends readonly (infer Item)[]
+      ? JobOf<Item>
+      : Job & { readonly topic: T };
 
 type BatchOf<Item> = Item extends { readonly topic: infer Name } ? TypedBatch<Item> & { readonly topic: Name } : never;
 
@@ -58,21 +78,27 @@ type Returned<Value, MayBeVoid = null extends Value ? true : false> =
   | Promise<OrVoid<Value, MayBeVoid>>;
 
 /** What a `work` handler returns: anything, or with a `result` schema its input, or nothing after an ack. */
-export type WorkReturn<T> = T extends { readonly result: infer Result extends Topic }
-  ? Returned<InputOf<Result>, true>
-  : T extends readonly (infer Item)[]
-    ? WorkReturn<Item>
-    : unknown;
+export type WorkReturn<T> = unknown extends T
+  ? unknown
+  : T extends { readonly result: infer Result extends Topic }
+    ? Returned<InputOf<Result>, true>
+    : T extends readonly (infer Item)[]
+      ? WorkReturn<Item>
+      : unknown;
 
 /** What a `serve` handler returns: the input of the topic's `reply` schema, or an untyped reply. */
-export type ServeReturn<T> = T extends { readonly reply: infer Reply extends Topic }
-  ? Returned<InputOf<Reply>>
-  : ReturnType<RequestHandler>;
+export type ServeReturn<T> = unknown extends T
+  ? ReturnType<RequestHandler>
+  : T extends { readonly reply: infer Reply extends Topic }
+    ? Returned<InputOf<Reply>>
+    : ReturnType<RequestHandler>;
 
 /** What `request` resolves to. */
-export type ReplyOf<T> = T extends { readonly reply: infer Reply extends Topic }
-  ? TypedRecord<OutputOf<Reply>>
-  : ConsumerRecord;
+export type ReplyOf<T> = unknown extends T
+  ? ConsumerRecord
+  : T extends { readonly reply: infer Reply extends Topic }
+    ? TypedRecord<OutputOf<Reply>>
+    : ConsumerRecord;
 
 export interface InvalidRecordOptions {
   /**

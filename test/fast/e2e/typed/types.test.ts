@@ -4,6 +4,7 @@
 import {
   type Consumer,
   type ConsumerRecord,
+  type GroupConsumer,
   type InputOf,
   type Job,
   type JobOf,
@@ -126,6 +127,11 @@ compiles("a function can be generic in its topic", (varve) => {
   };
 });
 
+compiles("a function can take any typed topic and its handler", (varve) => {
+  return <T extends Topic>(typed: T, handler: (job: JobOf<T>) => Promise<void>) =>
+    varve.work(typed, { group: "g" }, handler);
+});
+
 compiles("calls with topic names keep their types", (varve) => {
   expectTypeOf<Parameters<Varve["send"]>[0]>().toEqualTypeOf<string>();
   expectTypeOf<Parameters<Producer["post"]>[1]>().toEqualTypeOf<ProducerRecord>();
@@ -135,6 +141,22 @@ compiles("calls with topic names keep their types", (varve) => {
   void varve.transaction((() => 1) as TransactionBody<number>);
   void varve.pipeline({ id: "p", from: "orders" }, (() => {}) as PipelineHandler);
   void varve.send("orders", {
+    // @ts-expect-error
+    value: order,
+  });
+});
+
+compiles("a topic of type any counts as a name", (varve) => {
+  const { name } = JSON.parse("{}");
+  expectTypeOf(varve.consume(name)).toEqualTypeOf<Consumer>();
+  expectTypeOf(varve.consume([name], { group: "g" })).toEqualTypeOf<GroupConsumer>();
+  expectTypeOf(varve.work(name, { group: "g" })).toEqualTypeOf<JobStream>();
+  expectTypeOf(varve.request(name, { value: "" })).toEqualTypeOf<Promise<ConsumerRecord>>();
+  void varve.work([name, "mail"], { group: "g" }, (job) => expectTypeOf(job).toEqualTypeOf<Job>());
+  void varve.run(name, { group: "g" }, (record) => expectTypeOf(record).toEqualTypeOf<ConsumerRecord>());
+  void varve.pipeline({ id: "p", topics: name }, (record) => expectTypeOf(record).toEqualTypeOf<ConsumerRecord>());
+  void varve.serve(name, (request) => request.value);
+  void varve.send(name, {
     // @ts-expect-error
     value: order,
   });
