@@ -18,6 +18,8 @@ export const deliveryPaths = [
   "job interrupted by close",
   "job interrupted by a signal",
   "delivery count reused after an interruption",
+  "job cancelled",
+  "job expired",
   "late accept confirmed",
   "repeated accept confirmed",
   "highly compressed job delivered",

@@ -15,6 +15,8 @@ export const jobsTopic = "jobs";
 export const downstreamTopic = "downstream";
 /** Written by schedules. */
 export const ticksTopic = "ticks";
+/** Its jobs have priorities and expiries. */
+export const rulesTopic = "rules";
 /** Shared by all queues. */
 export const deadLetterTopic = "dead";
 export const partitionCount = 2;
@@ -40,6 +42,7 @@ export function topicSpecs({ segmentMs, retention, jobDurability, hasRedrives }:
     },
     ...(hasRedrives ? [{ name: downstreamTopic, partitions: 1, config }] : []),
     { name: ticksTopic, partitions: 1, config },
+    { name: rulesTopic, partitions: partitionCount, config },
     { name: deadLetterTopic, partitions: 1, config },
   ].map((spec) => ({ ...spec, replicationFactor: 3 }));
 }

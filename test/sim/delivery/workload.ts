@@ -12,6 +12,7 @@ import { writeKafkaTransactions } from "./kafka-writer.ts";
 import type { DeliveryPlan } from "./plan.ts";
 import { QueueWorkload } from "./queue-workload.ts";
 import { ScheduleWorkload } from "./schedule-workload.ts";
+import { RulesWorkload } from "./rules-workload.ts";
 import { copyTopic, jobsTopic, ledgerTopic, topicSpecs } from "./topics.ts";
 import { TransactionChecker } from "./transaction-checker.ts";
 import { copyLedger, Rollback, readLedger, writeTransaction } from "./transaction-clients.ts";
@@ -34,6 +35,7 @@ export class DeliveryWorkload {
   readonly #transactions: TransactionChecker;
   readonly #queues: QueueWorkload;
   readonly #schedules: ScheduleWorkload;
+  readonly #rules: RulesWorkload;
   readonly #writers: readonly SimClient[];
   #isSetUp = false;
   #hasConverged = false;
@@ -48,6 +50,7 @@ export class DeliveryWorkload {
     this.#transactions = transactions;
     this.#queues = queues;
     this.#schedules = new ScheduleWorkload(sim);
+    this.#rules = new RulesWorkload(sim, plan);
     const writer = (name: string, step: Step) => this.#loop(name, () => sim.shared.isOver(), step);
     const reader = (name: string, step: Step) => this.#loop(name, () => this.#hasConverged, step);
     this.#writers = [
@@ -57,6 +60,7 @@ export class DeliveryWorkload {
       writer("kafka-writer", (context) => writeKafkaTransactions(context, transactions, plan.transactionTimeoutMs)),
       writer("scheduler", (context, varve) => this.#schedules.upsert(context, varve)),
       writer("job-sender", (context, varve) => queues.send(context, varve)),
+      writer("rule-operator", (context, varve) => this.#rules.operate(context, varve)),
       ...(plan.hasRedrives ? [writer("redriver", (context, varve) => queues.redrive(context, varve))] : []),
     ];
     this.clients = [
@@ -71,6 +75,7 @@ export class DeliveryWorkload {
         );
         return worker;
       }),
+      reader("rule-worker", (context, varve, signal) => this.#rules.work(context, varve, signal)),
       ...queues.bystanders.map((queue) =>
         reader(queue.group, (context, varve, signal) => queues.watch(queue, context, varve, signal)),
       ),
@@ -117,6 +122,7 @@ export class DeliveryWorkload {
       this.#transactions.audit(await read(varve, ledgerTopic), await read(varve, copyTopic));
       await this.#queues.audit(varve);
       await this.#schedules.audit(varve);
+      await this.#rules.audit(varve);
     });
     await this.#sim.waitFor("the topics cannot be read", () => auditor.isDone);
   }
@@ -132,6 +138,8 @@ export class DeliveryWorkload {
       ];
       if (stable !== end) return describeViolation("L5", `${topic} is stable up to ${stable} of ${end}`);
     }
+    const undrained = await this.#rules.whyNotDrained(varve);
+    if (undrained !== undefined) return undrained;
     const count = async (topic: string) => [...(await read(varve, topic)).values()].flat().length;
     const [written, copied] = [await count(ledgerTopic), await count(copyTopic)];
     if (copied < written) return describeViolation("T3", `the pipeline has copied ${copied} of ${written} records`);

@@ -220,6 +220,11 @@ export const invariantTable = {
     checkedBy: ["test/sim/delivery/schedule-workload.ts"],
     provenBy: ["180-tick-retry-under-new-producer", "181-tick-intents-not-resumed"],
   },
+  Q10: {
+    statement: "No job is delivered after it was cancelled or has expired.",
+    checkedBy: ["test/sim/delivery/rules-workload.ts"],
+    provenBy: ["190-cancel-not-stored"],
+  },
   X1: {
     statement: "Catalog calls are linearizable, and a write is applied at most once.",
     checkedBy: [catalog],

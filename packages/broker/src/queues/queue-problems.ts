@@ -90,7 +90,7 @@ export function overdueProblem({ groupId, key, partition: { topicName, id, log }
   return {
     kind: "retention-overdue",
     what: `${topicName}-${id.partition} (${log.byteLength} bytes) ${effect} unfinished jobs of queue ${groupId}`,
-    next: `start a worker, or drop the jobs with \`varve queue purge ${groupId}\` or \`varve queue rm ${groupId}\``,
+    next: `start a worker, or drop the jobs with \`varve queue purge ${groupId}\` or \`varve queue rm ${groupId}\`; jobs with long delays are best sent to a topic of their own`,
   };
 }
 
