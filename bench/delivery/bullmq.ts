@@ -3,6 +3,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { Queue, Worker } from "bullmq";
+import { Redis } from "ioredis";
 import { Subprocess } from "../../scripts/kafka/subprocess.ts";
 import { freeAddress } from "../versus/cluster.ts";
 import { until } from "../versus/polling.ts";
@@ -16,13 +17,15 @@ export async function startBullMq(
 ): Promise<OpenQueue> {
   const directory = mkdtempSync(join(parentDirectory, "redis-"));
   resources.defer(() => rmSync(directory, { recursive: true, force: true }));
-  const connection = { host: "127.0.0.1", port: Number((await freeAddress()).split(":")[1]) };
+  const address = { host: "127.0.0.1", port: Number((await freeAddress()).split(":")[1]) };
   const durability = isDurable ? ["--appendonly", "yes", "--appendfsync", "always"] : [];
-  const flags = ["--bind", connection.host, "--port", String(connection.port), "--dir", directory, ...durability];
+  const flags = ["--bind", address.host, "--port", String(address.port), "--dir", directory, ...durability];
   const redis = resources.use(new Subprocess("redis-server", flags));
   await until("Redis", () => !redis.isRunning || redis.stdout.includes("Ready to accept connections"));
   if (!redis.isRunning) throw new Error(`Redis did not start; on Debian, install redis-server\n${redis.stderr}`);
   return async (name, concurrency, started, finished) => {
+    // The worker opens another connection of its own.
+    const connection = new Redis({ ...address, maxRetriesPerRequest: null });
     const queue = new Queue<JobData>(name, { connection, defaultJobOptions: { removeOnComplete: true } });
     const worker = new Worker<JobData>(name, async ({ data }) => started(data), { connection, concurrency });
     worker.on("completed", finished);
@@ -34,6 +37,7 @@ export async function startBullMq(
         await worker.close();
         await queue.obliterate();
         await queue.close();
+        connection.disconnect();
       },
     };
   };

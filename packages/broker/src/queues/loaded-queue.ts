@@ -7,10 +7,10 @@ import { ClusterError, failureOf, featureLevels, type Offset, parseQueueConfig }
 import { type Timer, turn } from "@varve/runtime";
 import { takeJobChanges } from "../jobs/job-changes.ts";
 import { JobTracker } from "../jobs/job-tracker.ts";
-import type { TakenRun } from "./claim.ts";
 import { DeadLetters } from "./dead-letters.ts";
 import { FilterViews } from "./filter-views.ts";
 import { GroupCommit } from "./group-commit.ts";
+import type { JobRecord } from "./job-record.ts";
 import { queueIdleMsMax } from "./limits.ts";
 import { instant, type QueueContext, type QueuePlace } from "./queue-context.ts";
 import { queueProblems } from "./queue-problems.ts";
@@ -191,7 +191,7 @@ export class LoadedQueue {
   }
 
   /** The runs are in a response. */
-  delivered(runs: readonly TakenRun[]): void {
+  delivered(runs: readonly { readonly records: readonly JobRecord[]; readonly deliveryCount: number }[]): void {
     for (const { records, deliveryCount } of runs) if (deliveryCount === 1) this.#cache.delivered(records);
   }
 

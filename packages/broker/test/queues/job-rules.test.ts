@@ -91,7 +91,7 @@ test("jobs behind a backlog expire without a worker, into the dead-letter topic 
     await rig.sleep(15_000);
     const [{ value, headers }] = await rig.deadLetters();
     expect([value, headers["varve.expires.at"], headers["varve.priority"]]).toEqual(["stale", undefined, "0"]);
-    expect(headers["varve.dlq.error"]).toMatch(/^the job expired at 2\d{3}-/);
+    expect(headers["varve.dlq.error"]).toBe("the job expired");
     expect(await rig.status()).toMatchObject({ depth: 1_200, expired: 1, deadLettered: 1 });
   }));
 

@@ -3,10 +3,11 @@
 import type { Acknowledgement, JobAction } from "@varve/api";
 import type { Failure, QueueSettings } from "@varve/model";
 import { backoffMsOf, excusedAfterExpiry, isExhausted } from "./attempts.ts";
+import type { Instant } from "./instant.ts";
 import type { JobFailure } from "./job-index.ts";
 import type { JobStore } from "./job-store.ts";
 import type { Job } from "./job-table.ts";
-import type { Instant, Timekeeper } from "./timekeeper.ts";
+import type { Timekeeper } from "./timekeeper.ts";
 
 /** Deliveries that failed since the last accept. */
 export interface FailureRun {

@@ -74,7 +74,7 @@ export class JobEdits {
     for (const job of index.expired(nowMs)) {
       expired += 1;
       this.#store.touch(job.offset);
-      if (isDeadLettered) index.markDead(job, { cause: `the job expired at ${new Date(job.expiresMs).toISOString()}` });
+      if (isDeadLettered) index.markDead(job, { cause: "the job expired" });
       else this.#remove(job, "expired");
     }
     this.#endings.count("expired", expired);

@@ -6,6 +6,7 @@ import type { Failure, Offset, QueueSettings } from "@varve/model";
 import { Acknowledgements, type FailureRun } from "./acknowledgements.ts";
 import type { Head, History } from "./block-codec.ts";
 import { hashText } from "./hash.ts";
+import type { Instant } from "./instant.ts";
 import { JobEdits } from "./job-edits.ts";
 import { JobEndings, type JobQueueObserver } from "./job-endings.ts";
 import type { JobFailure, JobIndex, Selection } from "./job-index.ts";
@@ -14,7 +15,7 @@ import type { Job } from "./job-table.ts";
 import { type Lock, newLock } from "./locks.ts";
 import type { NewJob } from "./new-job.ts";
 import type { ReadyView } from "./ready-view.ts";
-import { type Instant, Timekeeper } from "./timekeeper.ts";
+import { Timekeeper } from "./timekeeper.ts";
 
 export interface DeadJob extends JobFailure {
   readonly offset: number;

@@ -12,10 +12,10 @@ import {
   noHistory,
   type StoredJob,
 } from "./block-codec.ts";
+import type { Instant } from "./instant.ts";
 import { JobIndex } from "./job-index.ts";
 import { blockOf } from "./job-table.ts";
 import { type Lock, newLock } from "./locks.ts";
-import type { Instant } from "./timekeeper.ts";
 
 const unstarted: Head = { floor: 0, readOffset: 0, readEpoch: -1 };
 

@@ -1,7 +1,7 @@
 // The locks of one partition and their deadlines, in monotonic time.
 
+import type { Instant } from "./instant.ts";
 import { OffsetMap } from "./offset-map.ts";
-import type { Instant } from "./timekeeper.ts";
 
 /** Shared by the jobs that were locked together. */
 export interface Lock {

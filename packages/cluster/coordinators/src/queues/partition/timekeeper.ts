@@ -1,13 +1,8 @@
 // The times that a queue partition stores about itself: since when no worker has used it, and what
 // keeps a backoff from growing when the wall clock steps back. Neither costs a write while workers poll.
 
+import type { Instant } from "./instant.ts";
 import type { JobStore } from "./job-store.ts";
-
-/** Due times are wall time, since producers set them. Locks use monotonic time. */
-export interface Instant {
-  readonly wallMs: number;
-  readonly monotonicMs: number;
-}
 
 /** Without a request for this long, a partition is idle. */
 const idleAfterMs = 60_000;
