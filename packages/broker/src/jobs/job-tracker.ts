@@ -179,6 +179,8 @@ export class JobTracker {
     signal.throwIfAborted();
     this.#rejection = undefined;
     if (this.#resets !== resets) return undefined;
+    // No delivery follows that would store the verdict, and the sender may be waiting for it.
+    if (duplicates.size > 0) this.#options.commit().catch(failureOf);
     let next = 0;
     return jobs.map((job) => {
       if (claims[next]?.offset !== job.offset) return job;

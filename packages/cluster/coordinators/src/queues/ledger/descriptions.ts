@@ -76,7 +76,8 @@ export class LedgerView {
    */
   at(position: JobPosition, jobId: string): JobDescription {
     const key = { groupId: this.#groupId, ...position.id };
-    const partition = this.readState(position) === "unstarted" ? undefined : this.#state.ledger.partition(key);
+    // A verdict is final only once the leader has stored that it read the record.
+    const partition = this.readState(position) === "read" ? this.#state.ledger.partition(key) : undefined;
     const entry = entryAt(partition, position.offset);
     const progress = partition?.progress.get(position.offset);
     const known = {

@@ -2,7 +2,7 @@
 // the writes that cause them, and tells waiting requests of changes.
 
 import type { JobClaims, JobPosition, QueueStateWrite } from "@varve/api";
-import { type Offset, partitionKey } from "@varve/model";
+import { type Offset, type PartitionId, partitionKey } from "@varve/model";
 import type { ReplicatedState } from "../../shard/index.ts";
 import { requireEpoch } from "../coordinator/decisions.ts";
 import type { PartitionKey, QueueRecord } from "../coordinator/records.ts";
@@ -46,15 +46,11 @@ export class JobLedger {
   claim(request: JobClaims): Promise<readonly Offset[]> {
     const { groupId, id, stateEpoch } = request;
     const nowMs = this.#nowMs;
-    let records: readonly QueueRecord[] = [];
     const response = this.#replicated.execute((state) => {
       requireEpoch(state, groupId, id, stateEpoch);
       this.#keeper.requireCapacity(request, nowMs);
-      const decision = claimJobs(state, request, this.#keeper.timesOf({ groupId, ...id }), nowMs);
-      if (decision.response.length > 0) ({ records } = decision);
-      return decision;
+      return claimJobs(state, request, this.#keeper.timesOf({ groupId, ...id }), nowMs);
     });
-    this.#wake(records);
     this.#keeper.changed();
     return response;
   }
@@ -76,10 +72,11 @@ export class JobLedger {
     const before = storedHead(state, key);
     const records = changeJobs(state, key, changes, this.#keeper.hasNoteCapacity, this.#nowMs);
     const stored = store(records);
+    const heads = blocks.flatMap(({ index, bytes }) => (index === headIndex ? (headOf(bytes) ?? []) : []));
     this.#wake(records);
+    this.#wakeRange(key, before?.readOffset ?? 0, heads.at(-1)?.readOffset ?? 0);
     this.#keeper.changed();
     const response = await stored;
-    const heads = blocks.flatMap(({ index, bytes }) => (index === headIndex ? (headOf(bytes) ?? []) : []));
     if (before !== undefined && heads.length > 0) await this.#clean(key, stateEpoch, this.#follow(key, before, heads));
     return response;
   }
@@ -105,7 +102,7 @@ export class JobLedger {
    */
   watch(groupId: string, positions: readonly JobPosition[], wake: () => void): () => void {
     const ofGroup = this.#watchers.get(groupId) ?? new Map<string, Set<() => void>>();
-    const names = new Set(positions.map(({ id, offset }) => `${partitionKey(id)} ${ledgerBlockOf(offset)}`));
+    const names = new Set(positions.map(({ id, offset }) => nameOf(id, ledgerBlockOf(offset))));
     for (const name of names) ofGroup.set(name, (ofGroup.get(name) ?? new Set()).add(wake));
     if (names.size > 0) this.#watchers.set(groupId, ofGroup);
     return () => {
@@ -134,12 +131,26 @@ export class JobLedger {
     return this.#keeper.run(cleanup, isCurrent, (records) => this.#wake(records));
   }
 
+  /** The leader has read these offsets, which settles whether they are duplicates, or have no id. */
+  #wakeRange(key: PartitionKey, start: number, end: number): void {
+    const ofGroup = this.#watchers.get(key.groupId);
+    if (ofGroup === undefined || start >= end) return;
+    const [first, count] = [ledgerBlockOf(start), ledgerBlockOf(end - 1) - ledgerBlockOf(start) + 1];
+    const names =
+      count > ofGroup.size ? ofGroup.keys() : Array.from({ length: count }, (_, at) => nameOf(key, first + at));
+    for (const name of names) for (const wake of ofGroup.get(name) ?? []) wake();
+  }
+
   #wake(records: readonly QueueRecord[]): void {
     if (this.#watchers.size === 0) return;
     for (const { kind, key } of records) {
       if (kind !== "entries" && kind !== "progress") continue;
-      const name = `${partitionKey(key)} ${kind === "entries" ? key.index : ledgerBlockOf(key.offset)}`;
+      const name = nameOf(key, kind === "entries" ? key.index : ledgerBlockOf(key.offset));
       for (const wake of this.#watchers.get(key.groupId)?.get(name) ?? []) wake();
     }
   }
+}
+
+function nameOf(id: PartitionId, block: number): string {
+  return `${partitionKey(id)} ${block}`;
 }

@@ -10,7 +10,7 @@ import type { PartitionKey, QueueRecord } from "../coordinator/records.ts";
 import type { ShardState } from "../coordinator/state.ts";
 import { type Cleanup, type Expiry, evictNotes, expireEntries, expireNotes, forgetFrom } from "./cleanup.ts";
 import type { LedgerGroup } from "./ledger-state.ts";
-import { type LedgerLimits, ledgerBlocksPerStepMax, ledgerLimits } from "./limits.ts";
+import { ledgerBlocksPerStepMax, ledgerLimits } from "./limits.ts";
 import { SendTimes } from "./send-times.ts";
 import { isStarted, settingsOf, storedHead, storedPartition } from "./stored-queue.ts";
 
@@ -19,7 +19,6 @@ export interface LedgerOptions {
   image(): MetadataImage;
   /** Omits the partitions whose leaders do not respond. */
   logBounds(ids: readonly PartitionId[]): Promise<readonly LogBounds[]>;
-  readonly ledgerLimits?: LedgerLimits | undefined;
 }
 
 const sweepIntervalMs = 5_000;
@@ -38,7 +37,6 @@ export class LedgerKeeper {
   readonly evictedAtMs: Map<string, number> = new Map();
   readonly #replicated: ReplicatedState<ShardState, QueueRecord>;
   readonly #options: LedgerOptions;
-  readonly #limits: LedgerLimits;
   /** By group and `partitionKey`. */
   readonly #times = new Map<string, Map<string, SendTimes>>();
   #timer: Timer | undefined;
@@ -47,20 +45,19 @@ export class LedgerKeeper {
   constructor(replicated: ReplicatedState<ShardState, QueueRecord>, options: LedgerOptions) {
     this.#replicated = replicated;
     this.#options = options;
-    this.#limits = options.ledgerLimits ?? ledgerLimits;
     replicated.signal.addEventListener("abort", () => this.#timer?.cancel());
     this.changed();
   }
 
   get hasNoteCapacity(): boolean {
-    return this.#replicated.state.ledger.noteBytes < noteBurstShare * this.#limits.noteBytesMax;
+    return this.#replicated.state.ledger.noteBytes < noteBurstShare * ledgerLimits.noteBytesMax;
   }
 
   /** Call after the ledger has grown. */
   changed(): void {
     const { state, signal } = this.#replicated;
     if (state.ledger.groups.size === 0 || signal.aborted) return;
-    if (state.ledger.noteBytes > this.#limits.noteBytesMax) this.#evictNotes().catch(failureOf);
+    if (state.ledger.noteBytes > ledgerLimits.noteBytesMax) this.#evictNotes().catch(failureOf);
     this.#timer ??= this.#options.clock.setTimer(sweepIntervalMs, () => {
       void this.#sweep()
         .catch(failureOf)
@@ -81,7 +78,7 @@ export class LedgerKeeper {
   /** @throws {ClusterError} POLICY_VIOLATION */
   requireCapacity({ groupId, id, claims }: JobClaims, nowMs: number): void {
     const { ledger } = this.#replicated.state;
-    const { entryBytesMax, guaranteedBytes } = this.#limits;
+    const { entryBytesMax, guaranteedBytes } = ledgerLimits;
     if (ledger.entryBytes < entryBytesMax || (ledger.groups.get(groupId)?.entryBytes ?? 0) < guaranteedBytes) return;
     const times = this.timesOf({ groupId, ...id });
     for (const { offset, timestamp } of claims.slice(0, rejectedRecordsNoted))
@@ -138,7 +135,7 @@ export class LedgerKeeper {
         await this.run(expireNotes(state, partition, expiry), () => isStarted(state, key));
       }
     }
-    if (ledger.entryBytes > fullShare * this.#limits.entryBytesMax) await this.#relieve();
+    if (ledger.entryBytes > fullShare * ledgerLimits.entryBytesMax) await this.#relieve();
     for (const groupId of this.#times.keys()) if (!state.groups.has(groupId)) this.#times.delete(groupId);
     for (const groupId of this.evictedAtMs.keys()) if (!state.groups.has(groupId)) this.evictedAtMs.delete(groupId);
   }
@@ -146,7 +143,7 @@ export class LedgerKeeper {
   /** Deletes what de-duplication no longer needs. The partitions take turns, so the oldest entries go first. */
   async #relieve(): Promise<void> {
     const { state } = this.#replicated;
-    const isFull = () => state.ledger.entryBytes > relievedShare * this.#limits.entryBytesMax;
+    const isFull = () => state.ledger.entryBytes > relievedShare * ledgerLimits.entryBytesMax;
     for (const group of this.#largestFirst()) {
       const expiry = this.#expiryOf(group, true);
       const cleanups = [...group.partitions.values()].map((partition) => expireEntries(state, partition, expiry));
@@ -159,7 +156,7 @@ export class LedgerKeeper {
     this.#isEvicting = true;
     const onEvict = (groupId: string) => this.evictedAtMs.set(groupId, this.#options.clock.wallMs());
     try {
-      await this.run(evictNotes(this.#replicated.state, fullShare * this.#limits.noteBytesMax, onEvict), () => true);
+      await this.run(evictNotes(this.#replicated.state, fullShare * ledgerLimits.noteBytesMax, onEvict), () => true);
     } finally {
       this.#isEvicting = false;
     }

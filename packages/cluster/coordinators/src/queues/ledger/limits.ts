@@ -1,19 +1,13 @@
 // Bounds on what a shard keeps for jobs with ids.
 
-export interface LedgerLimits {
+export const ledgerLimits = {
   /** Memory for entries. Above it, leaders read no more records with ids. */
-  readonly entryBytesMax: number;
-  /** Memory that a queue may use even in a full shard. */
-  readonly guaranteedBytes: number;
-  /** Memory for results, causes and progress. Above it, the oldest are deleted early. */
-  readonly noteBytesMax: number;
-}
-
-export const ledgerLimits: LedgerLimits = {
   entryBytesMax: 268_435_456,
+  /** Memory that a queue may use even in a full shard. */
   guaranteedBytes: 65_536,
+  /** Memory for results, causes and progress. Above it, the oldest are deleted early. */
   noteBytesMax: 134_217_728,
-};
+} as const;
 
 /** How far a record's timestamp may be from the time of its append, and still count as the time of its send. */
 export const sendTimeSlackMs = 120_000;

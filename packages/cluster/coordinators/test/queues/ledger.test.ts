@@ -1,0 +1,223 @@
+// The ledger of job ids on a shard in virtual time: repeated claims, reloads, expiry and its limits.
+
+import { parseQueueConfig, uuidToText } from "@varve/model";
+import { sleep } from "@varve/runtime";
+import { nodeCompression as compression } from "@varve/runtime/node";
+import { diskOnly } from "@varve/sim";
+import { afterEach, expect, test, vi } from "vitest";
+import { JobQueue, jobIdHasher, ledgerLimits, QueueShard } from "../../src/queues/index.ts";
+import { IdIndex } from "../../src/queues/ledger/id-index.ts";
+
+const topicId = uuidToText(new Uint8Array(16).fill(7));
+const image = { topics: new Map([[topicId, { name: "t", partitions: new Map([[0], [1]]) }]]) };
+const hashOf = (jobId: string) => jobIdHasher("g")(new TextEncoder().encode(jobId));
+const names = (prefix: string, length: number) => Array.from({ length }, (_, at) => `${prefix}${at}`);
+
+afterEach(() => vi.restoreAllMocks());
+
+/** A shard, and the leaders of two partitions. */
+class Rig {
+  batches = [];
+  leaders = [];
+  /** Of the logs. */
+  ends = [0, 0];
+
+  constructor(clock) {
+    this.clock = clock;
+  }
+
+  async start(windowMs: number) {
+    await this.failOver();
+    const set = new Map([["share.deduplication.window.ms", String(windowMs)]]);
+    await this.shard.alterConfig({ groupId: "g", set, unset: [], validateOnly: false });
+    for (const partition of [0, 1]) await this.load(partition);
+  }
+
+  async failOver() {
+    this.shard?.close("deposed");
+    const append = (batch, done) => done(void this.batches.push(batch));
+    const logBounds = async (ids) => ids.map((id) => ({ id, logStart: 0, highWatermark: this.ends[id.partition] }));
+    const options = { clock: this.clock, compression, image: () => image, logBounds };
+    this.shard = await QueueShard.load({ readAll: () => this.batches, append }, options);
+  }
+
+  async load(partition: number) {
+    const id = { topicId, partition };
+    const { stateEpoch, blocks } = await this.shard.loadState({ groupId: "g", id, leaderEpoch: 0, create: true });
+    const jobs = new JobQueue(parseQueueConfig(new Map()), { count() {}, finished() {} });
+    for (const block of blocks) jobs.restore(block, { wallMs: 0, monotonicMs: 0 });
+    if (!jobs.isStarted) jobs.reset(0, 0);
+    this.leaders[partition] = { jobs, request: { groupId: "g", id, stateEpoch } };
+    await this.write(partition);
+  }
+
+  write(partition: number, changes = []) {
+    const { jobs, request } = this.leaders[partition];
+    return this.shard.writeState({ ...request, blocks: jobs.takeChanges(), changes });
+  }
+
+  /** Claims the records at the read position. */
+  claim(partition: number, jobIds: string[], timestamp = Math.floor(this.clock.wallMs())) {
+    const { jobs, request } = this.leaders[partition];
+    const offsetOf = (at) => jobs.head.readOffset + at;
+    const claims = jobIds.map((jobId, at) => ({
+      offset: offsetOf(at),
+      ...hashOf(jobId),
+      timestamp,
+      keepsResult: false,
+    }));
+    return this.shard.ledger.claim({ ...request, claims });
+  }
+
+  /** Reads the records, and accepts their jobs unless `isDelayed`. @returns the ids that became jobs. */
+  async read(partition: number, jobIds: string[], { timestamp = undefined, isDelayed = false } = {}) {
+    const { jobs } = this.leaders[partition];
+    const start = jobs.head.readOffset;
+    const duplicates = await this.claim(partition, jobIds, timestamp);
+    const offsets = jobIds.map((_, at) => start + at).filter((offset) => !duplicates.includes(offset));
+    const added = offsets.map((offset) => ({ offset, keyHash: 0, dueMs: 9e12, isDelayed, isTracked: true }));
+    jobs.append(isDelayed ? added : [], start + jobIds.length, 0);
+    this.ends[partition] = Math.max(this.ends[partition], start + jobIds.length);
+    const accepted = { ending: "accepted", deliveryCount: 1, cause: "", progress: new Uint8Array(0) };
+    await this.write(partition, isDelayed ? [] : offsets.map((offset) => ({ offset, ...accepted })));
+    return offsets.map((offset) => jobIds[offset - start]);
+  }
+
+  pass(ms: number) {
+    return sleep(this.clock, ms);
+  }
+}
+
+function withLedger(windowMs: number, script: (rig: Rig) => Promise<void>) {
+  return diskOnly({ seed: 1, turn: () => new Promise(setImmediate) }).run(async ({ clock }) => {
+    const rig = new Rig(clock);
+    await rig.start(windowMs);
+    await script(rig);
+    rig.shard.close("the test has ended");
+  });
+}
+
+test("a repeated claim gets the same verdicts, also from the next coordinator", () =>
+  withLedger(60_000, async (rig) => {
+    expect(await rig.claim(0, ["a", "b", "a"])).toEqual([2]);
+    await rig.failOver();
+    expect(await rig.claim(0, ["a", "b", "a"])).toEqual([2]);
+    expect(await rig.claim(1, ["b", "c"])).toEqual([0]);
+  }));
+
+test("a new leader voids the claims that its predecessor did not store, and fences its later ones", () =>
+  withLedger(60_000, async (rig) => {
+    await rig.read(0, ["stored"], { isDelayed: true });
+    await rig.claim(0, ["truncated"]);
+    const { request } = rig.leaders[0];
+    await rig.load(0);
+    await expect(rig.shard.ledger.claim({ ...request, claims: [] })).rejects.toMatchObject({
+      code: "FENCED_STATE_EPOCH",
+    });
+    expect(await rig.read(1, ["stored", "truncated"])).toEqual(["truncated"]);
+  }));
+
+test("a truncation, a reset and a jump of the read position free the ids of the jobs that they drop", () =>
+  withLedger(60_000, async (rig) => {
+    const { jobs } = rig.leaders[0];
+    await rig.read(0, ["accepted"]);
+    await rig.read(0, ["reset", "truncated"], { isDelayed: true });
+    jobs.truncate(2, 0);
+    await rig.write(0);
+    expect(await rig.read(1, ["reset", "truncated"])).toEqual(["truncated"]);
+    jobs.reset(2, 0);
+    await rig.write(0);
+    await rig.claim(0, ["skipped"]);
+    jobs.append([], 10, 0);
+    await rig.write(0);
+    expect(await rig.read(1, ["accepted", "reset", "skipped"])).toEqual(["reset", "skipped"]);
+  }));
+
+test("entries stay while a partition has older unread records, and then only unfinished ones do", () =>
+  withLedger(1_000, async (rig) => {
+    const timestamp = Math.floor(rig.clock.wallMs());
+    rig.ends[1] = 1;
+    await rig.read(0, ["delayed"], { isDelayed: true });
+    await rig.read(0, names("a", 300));
+    await rig.pass(600_000);
+    expect(await rig.read(0, ["a0"])).toEqual(["a0"]);
+    expect(await rig.read(1, ["a0"], { timestamp: timestamp + 500 })).toEqual([]);
+    await rig.pass(130_000);
+    await rig.failOver();
+    expect(rig.shard.ledger.usage.entryBytes).toBeLessThan(500);
+    expect(await rig.read(1, ["delayed"])).toEqual([]);
+
+    await rig.shard.delete("g", undefined);
+    await rig.pass(6_000);
+    expect(rig.shard.ledger.usage.entryBytes).toBe(0);
+  }));
+
+test("an old backlog that is larger than the ledger drains, and still has no duplicate", () =>
+  withLedger(10_000, async (rig) => {
+    vi.spyOn(ledgerLimits, "entryBytesMax", "get").mockReturnValue(100_000);
+    const startMs = Math.floor(rig.clock.wallMs()) - 86_400_000;
+    const steps = [0, 0];
+    let [ran, rejections] = [0, 0];
+    rig.ends = [4_000, 4_000];
+    // The partitions hold the same ids, 100 a minute. The first is read for as long as it may.
+    while (steps.some((step) => step < 40) && rejections < 500) {
+      const before = ran + steps[1];
+      for (const partition of [0, 0, 0, 1].filter((partition) => steps[partition] < 40)) {
+        const step = steps[partition];
+        if (step === 40) continue;
+        try {
+          ran += (await rig.read(partition, names(`${step}-`, 100), { timestamp: startMs + 60_000 * step })).length;
+          steps[partition] += 1;
+        } catch (error) {
+          expect(error.message).toMatch(/full of job ids/);
+          rejections += 1;
+        }
+      }
+      expect(rig.shard.ledger.usage.entryBytes).toBeLessThan(120_000);
+      if (ran + steps[1] === before) await rig.pass(5_000);
+    }
+    expect({ steps, ran }).toEqual({ steps: [40, 40], ran: 4_000 });
+    expect(rejections).toBeGreaterThan(0);
+  }));
+
+test("an id that is used over and over keeps its latest runs", () =>
+  withLedger(1_000, async (rig) => {
+    for (let run = 0; run < 100; run += 1) {
+      await rig.pass(1_100);
+      expect(await rig.read(run % 2, ["a"])).toEqual(["a"]);
+      expect(await rig.read(0, ["a"])).toEqual([]);
+    }
+  }));
+
+test("the hash of an id is a stored format, and similar ids spread over the index", () => {
+  expect([hashOf("a"), hashOf("order-0000000000001")]).toMatchInlineSnapshot(`
+    [
+      {
+        "high": -1110279915,
+        "low": 1082914118,
+        "middle": -665801168,
+      },
+      {
+        "high": 411700931,
+        "low": -1248723101,
+        "middle": -1139203851,
+      },
+    ]
+  `);
+  const hashes = [...names("", 20_000), ...names("a-long-common-prefix-", 20_000), "a\0", "a"].map(hashOf);
+  for (const part of ["high", "middle", "low"])
+    expect(new Set(hashes.map((hash) => hash[part])).size).toBeGreaterThan(hashes.length - 4);
+});
+
+test("the index finds what a map does, as it grows and shrinks", () => {
+  const index = new IdIndex();
+  // Two tables and few tags make long runs.
+  const hashAt = (at) => ({ high: (at % 2) << 24, middle: hashOf(String(at % 700)).middle, low: 0 });
+  const references = Array.from({ length: 2_000 }, (_, at) => at + 1);
+  for (const at of references) index.add(hashAt(at), at);
+  for (const at of references) if (at % 31 !== 0) index.delete(hashAt(at), at);
+  for (const at of references.slice(0, 700)) {
+    const expected = [at, at + 700, at + 1_400].filter((other) => other <= 2_000 && other % 31 === 0);
+    expect(index.find(hashAt(at)).sort((one, other) => one - other)).toEqual(expected);
+  }
+});

@@ -1,0 +1,54 @@
+// What users see when a coordinator is full of job ids or of results.
+
+import { afterEach, expect, test, vi } from "vitest";
+import { ledgerLimits } from "../../../packages/cluster/coordinators/src/index.ts";
+import { inJobWorld } from "./job-world.ts";
+
+afterEach(() => vi.restoreAllMocks());
+
+test("a queue with too many ids waits and says why, until its window is lowered", () =>
+  inJobWorld({}, async ({ cluster, varve, run, work, ran, warnings }) => {
+    vi.spyOn(ledgerLimits, "entryBytesMax", "get").mockReturnValue(3_000);
+    vi.spyOn(ledgerLimits, "guaranteedBytes", "get").mockReturnValue(0);
+    await work();
+    const ids = Array.from({ length: 100 }, (_, at) => `a${at}`);
+    await run(
+      varve.send(
+        "t",
+        ids.map((jobId) => ({ value: jobId, partition: 0, jobId })),
+      ),
+    );
+    await cluster.pass(500);
+    await run(varve.send("t", { value: "b", partition: 0 }, { jobId: "b" }));
+    await run(varve.send("t", { value: "no id", partition: 1 }));
+    await cluster.pass(12_000);
+
+    expect(ran).toEqual([...ids, "no id"]);
+    const what = expect.stringContaining(
+      "queue g reads no more jobs from t-0, because its coordinator is full of job ids",
+    );
+    const { partitions } = await run(varve.admin.queues.describe("g"));
+    expect(partitions[0]!.status!.problems).toMatchObject([{ kind: "job-ids", what }]);
+    expect(warnings).toEqual([what]);
+    expect(await run(varve.job("g", "b").status())).toMatchObject({ state: "ready", position: { offset: 100 } });
+
+    await run(varve.admin.queues.configure("g", { set: { "share.deduplication.window.ms": 0 } }));
+    await cluster.pass(7_000);
+    expect(ran.slice(101)).toEqual(["b"]);
+  }));
+
+test("too many results push out the oldest, with a warning, and stall no job", () =>
+  inJobWorld({}, async ({ varve, run, work }) => {
+    vi.spyOn(ledgerLimits, "noteBytesMax", "get").mockReturnValue(50_000);
+    await work(() => new Uint8Array(10_000));
+    const jobs = [];
+    for (let at = 0; at < 10; at += 1) {
+      jobs.push(varve.job<Uint8Array>("g", await run(varve.send("t", { value: "x" }, { keepResult: true }))));
+      expect(await run(jobs[at]!.result())).toHaveLength(10_000);
+    }
+    await expect(run(jobs[0]!.result())).rejects.toThrow("because the coordinator was full");
+    expect(await run(jobs[8]!.result())).toHaveLength(10_000);
+    expect(JSON.stringify(await run(varve.admin.describeHealth()))).toContain(
+      "deletes the results and endings of jobs early",
+    );
+  }));
