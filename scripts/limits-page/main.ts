@@ -8,6 +8,7 @@ import { passwordBytesMax } from "../../packages/client/src/security-admin/reque
 import { pipelineIdLengthMax } from "../../packages/client/src/transaction/pipeline.ts";
 import { pooledTransactionsMax } from "../../packages/client/src/transaction/transactions.ts";
 import * as group from "../../packages/cluster/coordinators/src/groups/limits.ts";
+import { ledgerLimits } from "../../packages/cluster/coordinators/src/queues/ledger/limits.ts";
 import * as share from "../../packages/cluster/coordinators/src/queues/limits.ts";
 import * as transaction from "../../packages/cluster/coordinators/src/transactions/limits.ts";
 import * as cluster from "../../packages/controller/src/limits.ts";
@@ -79,6 +80,10 @@ ${header}
 | Delayed, blocked, locked and dead jobs per queue and partition | ${count(share.trackedJobsMax)} | Later records wait |
 | Jobs that wait for their key, once more than ${share.hotKeysMax} keys have a backlog | ${count(share.blockedJobsMax)} per partition | Later records wait |
 | Job | ${size(jobs.jobBytesMax)} decompressed, ${count(jobs.jobHeadersMax)} headers | Dead-lettered without delivery |
+| Job ids per shard | ${size(ledgerLimits.entryBytesMax)}, at about 50 bytes each | Queues wait at their next record with an id |
+| Results and progress per shard | ${size(ledgerLimits.noteBytesMax)} | The oldest are deleted early |
+| Result of a job | ${size(model.jobResultBytesMax)} | The job is accepted without it |
+| Progress of a job | ${size(model.jobProgressBytesMax)} | INVALID_REQUEST |
 | Dead-letter topics that a record passes through | ${share.deadLetterHopsMax} | It stays in the last one |
 | Requests awaiting a reply, per client | ${count(pendingRequestsMax)} | THROTTLING_QUOTA_EXCEEDED |
 
