@@ -127,6 +127,69 @@ describe("queue", () => {
     expect(await json("queue peek later")).toEqual([]);
   });
 
+  test("produce sends job options, and nothing if one id would stand for several records", async () => {
+    await client.admin.createTopic({ name: "sms-out", partitions: 1 });
+    expect(await cli("queue create texts sms-out")).toMatchObject({ code: 0, out: "texts reads sms-out\n" });
+    expect(await cli(`produce sms-out ${file("a\nb\n")} --job-id x`)).toMatchObject({ code: 1, err: has("line 2") });
+    for (const flags of ["--priority 256", "--expires-at 2030-01-01", "--expires-at 2001-01-01T00:00Z"])
+      expect(await cli(`produce sms-out ${file("a\n")} ${flags}`)).toMatchObject({ code: 2 });
+    expect((await cli(`produce sms-out ${file("a\n")} --job-id x --priority=-3 --expires-in 1h`)).code).toBe(0);
+    const envelopes = '{"value":"b","jobId":12345678901234567890,"delayMs":60000}\n{"value":"c","priority":9}\n';
+    expect((await cli(`produce sms-out ${file(envelopes)} -i json --priority 1`)).code).toBe(0);
+    expect(await cli(`produce sms-out ${file('{"value":"d","priority":"high"}')} -i json`)).toMatchObject({
+      code: 1,
+      err: has("priority must be a number"),
+    });
+    expect(await json("queue peek texts")).toMatchObject([
+      { value: "a", id: "x", priority: -3, expiresAtMs: expect.any(Number) },
+      { value: "b", id: "12345678901234567890", priority: 1, state: "delayed" },
+      { value: "c", priority: 9 },
+    ]);
+    expect(await cli("queue peek texts --state ready -n 1")).toMatchObject({
+      out: expect.stringMatching(/ID +PRIORITY\n.* x +-3\n$/),
+      err: has("--after sms-out:0:0"),
+    });
+    expect(await json("queue peek texts --state ready --after sms-out:0:0")).toMatchObject([{ value: "c" }]);
+    expect((await cli("queue purge texts --state waiting")).code).toBe(2);
+    expect((await cli("queue purge texts --state ready --yes")).out).toBe("texts: dropped 2 ready jobs\n");
+  });
+
+  test("ls and desc show a pause and the dead letters that are left", async () => {
+    await queueWithDeadLetters("push", "a", "b", "c");
+    expect((await cli("queue pause psuh")).code).toBe(3);
+    expect((await cli("queue pause push")).code).toBe(0);
+    expect((await cli("queue discard push --yes")).code).toBe(2);
+    expect(await cli("queue discard push --letter 0:1")).toMatchObject({ code: 7, out: has("would discard 1") });
+    expect((await cli("queue discard push --letter 0:1 --yes")).code).toBe(0);
+    expect((await cli("queue redrive push --letter 0:1 --yes")).code).toBe(3);
+    expect((await cli("queue redrive push --letter 0:1 --letter 0:2 --yes")).code).toBe(6);
+    expect((await cli("queue ls")).out).toMatch(/\npush +0 +paused +1 +1 +0 +3\n/);
+    expect((await cli("queue desc push")).out).toMatch(/workers, paused\n.*\n! 1 dead letter to redrive or discard/);
+    expect(await json("queue resume push")).toEqual({ groupId: "push", isPaused: false });
+  });
+
+  test("one job is described, retried, cancelled and discarded, only with --yes", async () => {
+    await queueWithDeadLetters("one", "a", "b");
+    await client.send("one", { value: "later" }, { jobId: "l/1", delayMs: 7_200_000 });
+    expect((await cli("job desc one l/1")).out).toMatch(/^job l\/1 of one: delayed\n.*one:0:2\n.*\(in 1h 59m\)/s);
+    expect((await cli("job desc one --at one:0:0")).out).toMatch(/dead-lettered.*error +no such \\u001b/s);
+    for (const [line, code] of [
+      ["one nope", 3],
+      ["typo l/1", 3],
+      ["one", 2],
+      ["one --at one:0", 2],
+    ] as const)
+      expect([line, (await cli(`job desc ${line}`)).code]).toEqual([line, code]);
+    expect(await cli("job retry one l/1")).toMatchObject({ code: 7, out: "job l/1 of one would be due now\n" });
+    expect(await json("job retry one l/1 --yes")).toMatchObject({ changed: true, outcome: "promoted" });
+    expect(await cli("job discard one l/1 --yes")).toMatchObject({ code: 7, err: has("use `varve job cancel`") });
+    expect(await cli("job cancel one l/1 --yes")).toMatchObject({ code: 0, out: "job l/1 of one is cancelled\n" });
+    expect(await cli("job discard one --at one:0:0 --yes")).toMatchObject({ code: 0, out: has("is discarded") });
+    expect(await cli("job retry one --at one:0:1 --yes")).toMatchObject({ code: 0, out: has("is redriven") });
+    expect(await cli("job retry one --at one:0:1 --yes")).toMatchObject({ code: 7, err: has("is finished") });
+    expect(await json("queue peek one")).toMatchObject([{ value: "b" }]);
+  });
+
   test("config creates a queue and its dead-letter topic, and rm deletes the queue", async () => {
     expect(await cli("queue config sms --set share.ordr=key")).toMatchObject({ code: 2, err: has("share.order") });
     expect(await cli("queue config sms --set errors.deadletterqueue.topic.name=failed --dry-run")).toMatchObject({

@@ -1,19 +1,28 @@
 // `varve queue discard`: settles dead letters without running them again.
 
-import type { Invocation } from "../definition/command.ts";
+import { type Invocation, UsageError } from "../definition/command.ts";
 import type { changeFlags } from "../group/flags.ts";
-import { type deadLetterFlags, type letterFlags, lettersOf, type QueueFlags } from "../queue/flags.ts";
+import {
+  type deadLetterFlags,
+  type discardFlags,
+  type letterFlags,
+  lettersOf,
+  type QueueFlags,
+} from "../queue/flags.ts";
 import { requireOutstanding } from "../queue/outstanding.ts";
 import { withQueue } from "../queue/with-queue.ts";
 import { exitOfPlan, isApproved } from "../terminal/plan.ts";
 import { counted, printable } from "../terminal/table.ts";
 
 export async function run(
-  invocation: Invocation<QueueFlags & typeof letterFlags & typeof deadLetterFlags & typeof changeFlags>,
+  invocation: Invocation<
+    QueueFlags & typeof letterFlags & typeof discardFlags & typeof deadLetterFlags & typeof changeFlags
+  >,
 ): Promise<number> {
   const { args, flags, output, signal } = invocation;
   const dryRun = !isApproved(flags);
   const letters = lettersOf(flags);
+  if (flags.all === (letters !== undefined)) throw new UsageError(["give either --letter or --all"]);
   const options = { deadLetterTopic: flags["dead-letter-topic"], dryRun, signal };
   const { deadLetterTopic, discarded } = await withQueue(invocation, (queues, groupId) =>
     queues.discard(groupId, letters ?? "all", options),

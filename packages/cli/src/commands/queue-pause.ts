@@ -1,22 +1,14 @@
-// `varve queue pause` and `varve queue resume`.
+// `varve queue pause`: delivers no jobs until the queue is resumed.
 
 import type { Invocation } from "../definition/command.ts";
 import type { QueueFlags } from "../queue/flags.ts";
 import { withQueue } from "../queue/with-queue.ts";
 import { printable } from "../terminal/table.ts";
 
-export function pause(invocation: Invocation<QueueFlags>): Promise<number> {
-  return change(invocation, "pause", "is paused; running jobs finish, and new ones wait");
-}
-
-export function resume(invocation: Invocation<QueueFlags>): Promise<number> {
-  return change(invocation, "resume", "delivers jobs");
-}
-
-async function change(invocation: Invocation<QueueFlags>, action: "pause" | "resume", effect: string): Promise<number> {
+export async function run(invocation: Invocation<QueueFlags>): Promise<number> {
   const { args, flags, output, signal } = invocation;
-  await withQueue(invocation, (queues, groupId) => queues[action](groupId, { signal }));
-  if (flags.format === "json") output.json({ groupId: args[0], isPaused: action === "pause" });
-  else output.print(printable(`${args[0]} ${effect}`));
+  await withQueue(invocation, (queues, groupId) => queues.pause(groupId, { signal }));
+  if (flags.format === "json") output.json({ groupId: args[0], isPaused: true });
+  else output.print(printable(`${args[0]} is paused; running jobs finish, and new ones wait`));
   return 0;
 }

@@ -7,6 +7,7 @@ import { certCommands } from "../certificates/commands.ts";
 import { groupCommands } from "../group/commands.ts";
 import { profileCommands } from "../profiles/commands.ts";
 import { queueCommands } from "../queue/commands.ts";
+import { jobCommands } from "../queue/job-commands.ts";
 import { replayCommands } from "../replay/commands.ts";
 import { scheduleCommands } from "../schedule/commands.ts";
 import { transactionCommands } from "../transaction/commands.ts";
@@ -245,6 +246,7 @@ export const tree: readonly Command[] = [
   }),
   ...groupCommands,
   ...queueCommands,
+  ...jobCommands,
   ...scheduleCommands,
   ...transactionCommands,
   ...replayCommands,
@@ -295,6 +297,7 @@ export const groups: Readonly<Record<string, string>> = {
   topic: "Create, list, describe, change and delete topics",
   group: "Inspect consumer groups, and move or delete their offsets",
   queue: "Inspect, configure and pause queues, and redrive or purge their jobs",
+  job: "Look up, cancel, retry or discard one job",
   schedule: "Write a record on a cron expression or at an interval",
   txn: "Inspect and abort transactions",
   controller: "Manage the controller quorum",

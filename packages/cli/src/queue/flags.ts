@@ -78,6 +78,10 @@ export function lettersOf({ letter }: FlagValues<typeof letterFlags>): readonly 
   return letters.length === 0 ? undefined : letters;
 }
 
+export const discardFlags = {
+  all: { kind: "switch", about: "All dead letters, instead of those given with --letter" },
+} as const;
+
 export const createFlags = {
   from: {
     kind: "choice",

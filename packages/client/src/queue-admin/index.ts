@@ -6,6 +6,7 @@ export type { DeadLetterCount } from "./dead-letter-counts.ts";
 export type { DeadLetterOptions } from "./dead-letter-owner.ts";
 export type { QueuePartition, QueueScope } from "./describe.ts";
 export type { CancelOptions, JobChange } from "./job-actions.ts";
+export type { JobDetails } from "./job-details.ts";
 export type { QueueCounts, QueueOverview } from "./overview.ts";
 export type { JobList, ListDeadLettersOptions, ListJobsOptions, PeekedJob, PeekOptions } from "./peek.ts";
 export type { PrunedQueue, PruneOptions } from "./prune.ts";

@@ -7,6 +7,8 @@ import type { ClientContext } from "../client-context.ts";
 import { describeValue } from "../errors/describe-value.ts";
 import { describeTopics } from "../group-admin/partition-ranges.ts";
 import { fetchOffsets, ignoreMissingGroup, listGroups } from "../group-admin/queries.ts";
+import { JobLookups } from "../jobs/job-lookups.ts";
+import type { JobRef } from "../jobs/job-status.ts";
 import type { CallOptions } from "../options/call-options.ts";
 import { withDefaults } from "../options/options.ts";
 import { explainOlderBroker, rateLimitSettings } from "../queue/group-settings.ts";
@@ -16,6 +18,7 @@ import type { DeadLetterCount } from "./dead-letter-counts.ts";
 import { type DeadLetterOptions, findOwner } from "./dead-letter-owner.ts";
 import { deadLetterTopicKey, describeQueue, partitionsIn, type QueueScope, type QueueState } from "./describe.ts";
 import { inParallel } from "./in-parallel.ts";
+import { describeJob, type JobDetails } from "./job-details.ts";
 import { Overviews, type QueueOverview } from "./overview.ts";
 import {
   type JobList,
@@ -85,6 +88,7 @@ export class QueueAdmin {
   readonly #context: ClientContext;
   readonly #topics: TopicAdmin;
   readonly #overviews: Overviews;
+  #jobs: JobLookups | undefined;
 
   constructor(context: ClientContext, topics: TopicAdmin) {
     this.#topics = topics;
@@ -201,6 +205,13 @@ export class QueueAdmin {
     checkStates(options.states);
     const page = { ...options, ...withDefaults(peekBounds, options) };
     return listJobs(this.#context, await describeQueue(this.#context, groupId, options.signal), page);
+  }
+
+  /** As `varve.job(groupId, ref).status()`, with the job's record, or its dead letter and stack. */
+  async describeJob(groupId: string, ref: JobRef, options: DeadLetterOptions = {}): Promise<JobDetails> {
+    rejectUnknown("describeJob", options, ["deadLetterTopic"]);
+    this.#jobs ??= new JobLookups(this.#context);
+    return describeJob(this.#jobs, groupId, ref, options);
   }
 
   /**

@@ -10,6 +10,7 @@ import { diffRoute } from "./routes/diff.ts";
 import { groupRoutes } from "./routes/groups.ts";
 import { historyRoutes } from "./routes/history.ts";
 import { nodeRoutes } from "./routes/nodes.ts";
+import { oneJobRoutes } from "./routes/one-job.ts";
 import { produceRoute } from "./routes/produce.ts";
 import { queueJobRoutes } from "./routes/queue-jobs.ts";
 import { queueRoutes } from "./routes/queues.ts";
@@ -46,6 +47,7 @@ export const routeModules: readonly RouteModule[] = [
   queueRoutes,
   queueJobRoutes,
   deadLetterRoutes,
+  oneJobRoutes,
   workerRoutes,
   scheduleRoutes,
   transactionRoutes,

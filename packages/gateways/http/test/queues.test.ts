@@ -95,6 +95,54 @@ test("a rejected job is a dead letter until it is redriven", async () => {
   expect((await queue.get("/dead-letters")).jobs).toEqual([]);
 });
 
+test("records carry job options, and one bad option stores none of them", async () => {
+  const queue = await queueOf("options", []);
+  const post = (records: object) => call("POST /v1/topics/options/records", records);
+  for (const bad of [{ priority: 300 }, { jobId: true }, { expiresAt: "tomorrow" }, { keepResult: 1 }])
+    expect((await post([{ value: "a" }, { value: "b", ...bad }])).json).toMatchObject({ status: 400, index: 1 });
+  const { records } = (
+    await post([
+      { value: "a", jobId: 'a/"1"', expiresAt: "2100-01-01T00:00:00Z" },
+      { value: "b", priority: 2, keepResult: true },
+    ])
+  ).json;
+  expect(records).toMatchObject([{ offset: 0, jobId: 'a/"1"' }, { jobId: expect.any(String) }]);
+  expect(valuesOf(await queue.take())).toEqual(["b"]);
+  const page = await queue.get("/jobs?limit=1");
+  expect(page.jobs).toMatchObject([{ id: 'a/"1"', state: "ready", expiresAtMs: Date.UTC(2100, 0) }]);
+  expect(await queue.get(`/jobs?after=${page.next}`)).toMatchObject({ jobs: [{ priority: 2 }], next: null });
+  expect((await queue.get("/jobs?state=delayed")).jobs).toEqual([]);
+  expect((await call("POST /v1/queues/options/pause")).status).toBe(204);
+  expect([await queue.take(), (await queue.get()).isPaused]).toEqual([[], true]);
+  await other("POST /v1/queues/options/resume");
+  const cancel = async (job: object) => (await other("POST /v1/queues/options/job/cancel", job)).json;
+  expect(await cancel({ id: records[1].jobId })).toEqual({ changed: false, outcome: "locked" });
+  expect(await cancel({ id: 'a/"1"' })).toEqual({ changed: true, outcome: "cancelled" });
+  expect(await cancel({ id: "a", offset: 0 })).toMatchObject({ status: 400 });
+  expect(await queue.get(`/job?id=${encodeURIComponent('a/"1"')}`)).toMatchObject({ state: "cancelled", job: null });
+  expect(await queue.get("/job?id=nope")).toMatchObject({ state: "unknown", position: null });
+});
+
+test("dead letters are counted, and one that two nodes retry at once runs once", async () => {
+  const queue = await queueOf("chosen", ["a", "b", "c"]);
+  await queue.ack(await queue.take({ limit: 3 }), { action: "reject", cause: "bounced" });
+  await expect
+    .poll(async () => (await call("GET /v1/queues?search=chosen")).json.queues, patiently)
+    .toMatchObject([{ depth: 0, deadLetters: 3, isDeadLettersExact: true, accepted: 0, failed: 3 }]);
+  const origin = { topic: "chosen", partition: 0, offset: 1 };
+  expect(await queue.get("/job?topic=chosen&partition=0&offset=1")).toMatchObject({
+    state: "deadLettered",
+    job: { origin, error: "bounced", record: { value: "b" } },
+  });
+  const retries = await Promise.all([call, other].map((at) => at("POST /v1/queues/chosen/job/retry", origin)));
+  expect(retries.map(({ json }) => json.outcome).sort()).toEqual(["finished", "redriven"]);
+  expect((await call("POST /v1/queues/chosen/discard", {})).status).toBe(400);
+  const letters = [{ partition: 0, offset: 2 }];
+  expect((await call("POST /v1/queues/chosen/discard", { letters })).json.discarded).toBe(1);
+  expect(valuesOf((await queue.get("/dead-letters")).jobs)).toEqual(["a"]);
+  expect(valuesOf(await queue.take({ limit: 5, waitMs: 30_000 }))).toEqual(["b"]);
+});
+
 test("a peek and a take of large jobs stop at their byte limits", async () => {
   const queue = await queueOf("large", Array(5).fill("x".repeat(800_000)));
   expect(await queue.take({ limit: 5 })).toHaveLength(1);

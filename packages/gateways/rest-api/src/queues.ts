@@ -2,7 +2,7 @@
 
 import { topicName } from "./names.ts";
 import { recordRef } from "./records.ts";
-import { array, boolean, integer, nullable, object, type Static, text } from "./schema.ts";
+import { array, boolean, integer, nullable, object, type Static, text, unchecked } from "./schema.ts";
 
 const figures = {
   depth: nullable(integer("Unfinished jobs. This and the next three are null if they are unknown.")),
@@ -80,6 +80,26 @@ export const jobSchema = object({
 
 export type JobPage = Static<typeof jobPageSchema>;
 export const jobPageSchema = object({ next: nullable(text("Null on the last page.")), jobs: array(jobSchema) });
+
+export type JobStatus = Static<typeof jobStatusSchema>;
+export const jobStatusSchema = object({
+  state: text(
+    "That of an unfinished job, or how it ended: accepted, deadLettered, dropped, cancelled, purged, expired, deduplicated, filtered, removed, or finished if that was not kept. unknown if there is no such job.",
+  ),
+  isFinished: boolean(),
+  position: nullable(jobPositionSchema),
+  deliveryCount: integer(),
+  dueTimeMs: nullable(integer()),
+  expiresAtMs: nullable(integer()),
+  priority: nullable(integer()),
+  progress: unchecked<unknown>({ description: "The last value that a handler reported, or null." }),
+  endTimeMs: nullable(integer()),
+  error: nullable(text("Why the last delivery failed.")),
+  result: unchecked<unknown>({ description: 'What the handler returned, with keepResult. Bytes are {"b64":…}.' }),
+  resultError: nullable(text("Why an accepted job has no result.")),
+  duplicateOf: nullable({ ...jobPositionSchema, description: "The job that ran in place of a deduplicated one." }),
+  job: nullable({ ...jobSchema, description: "While the job is unfinished or an outstanding dead letter." }),
+});
 
 export type DeadLetterCount = Static<typeof deadLetterCountSchema>;
 export const deadLetterCountSchema = object({

@@ -1,9 +1,9 @@
 // Sends jobs with their records, and counts the response against the memory budget until it is read.
 
 import { Buffer } from "node:buffer";
-import type { ConsumerRecord } from "@varve/client";
+import type { ConsumerRecord, PeekedJob } from "@varve/client";
 import { recordJson } from "@varve/gateway";
-import type { ValueFormat } from "@varve/rest-api";
+import type { Job as ListedJob, ValueFormat } from "@varve/rest-api";
 import type { FastifyReply } from "fastify";
 import type { MemoryBudget } from "../memory-budget.ts";
 import { onRequestEnd } from "../request-end.ts";
@@ -34,8 +34,8 @@ export function sendJobs(
   onRequestEnd(reply.raw, () => reservation[Symbol.dispose]());
   const lines: string[] = [];
   try {
-    for (const { record, ...fields } of jobs) {
-      const line = `${JSON.stringify(fields).slice(0, -1)},"record":${recordJson(record, { embedsJson: values === "json" })}}`;
+    for (const job of jobs) {
+      const line = jobJson(job, values);
       reservation.grow(Buffer.byteLength(line));
       lines.push(line);
     }
@@ -45,4 +45,14 @@ export function sendJobs(
   const start = JSON.stringify({ ...members, jobs: [] }).slice(0, -2);
   void reply.type("application/json; charset=utf-8").send(Buffer.from(`${start}${lines.join(",\n")}]}\n`));
   return lines.length;
+}
+
+export function jobJson({ record, ...fields }: Job, values: ValueFormat): string {
+  return `${JSON.stringify(fields).slice(0, -1)},"record":${recordJson(record, { embedsJson: values === "json" })}}`;
+}
+
+export function toListedJob(job: PeekedJob): Omit<ListedJob, "record"> & Job {
+  const { record, state, deliveryCount, priority = 0 } = job;
+  const { dueTimeMs = null, error = null, stack = null, origin = null, id = null, expiresAtMs = null } = job;
+  return { state, deliveryCount, dueTimeMs, error, stack, origin, id, priority, expiresAtMs, record };
 }

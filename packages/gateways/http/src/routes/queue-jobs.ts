@@ -1,6 +1,6 @@
 // An operator's view of a queue's jobs: list them and the dead letters in pages, and purge.
 
-import type { JobList, PeekedJob } from "@varve/client";
+import type { JobList } from "@varve/client";
 import { pageBytesMax } from "@varve/gateway";
 import {
   array,
@@ -20,7 +20,7 @@ import {
   valueFormat,
 } from "@varve/rest-api";
 import type { FastifyReply } from "fastify";
-import { sendJobs } from "../admin/job-list.ts";
+import { sendJobs, toListedJob } from "../admin/job-list.ts";
 import { jobsPerRequestMax } from "../admin/limits.ts";
 import type { App, AppContext } from "../context.ts";
 import { ReadSlots } from "../records/read-slots.ts";
@@ -40,7 +40,7 @@ const page = { tags, params: queueParams, response: responses({ 200: serialized(
 export function queueJobRoutes(app: App, { memory }: AppContext): void {
   const slots = new ReadSlots();
   const sendPage = (reply: FastifyReply, { jobs, next }: JobList, { values }: Static<typeof pageQuery>) => {
-    sendJobs(reply, memory, jobs.map(toJob), values, jobs.length, { next: next ?? null });
+    sendJobs(reply, memory, jobs.map(toListedJob), values, jobs.length, { next: next ?? null });
     return reply;
   };
 
@@ -123,9 +123,4 @@ export function queueJobRoutes(app: App, { memory }: AppContext): void {
 
 function optionsOf({ limit, after, topic, partition }: Static<typeof pageQuery>) {
   return { limit, after: after || undefined, maxBytes: pageBytesMax, topics: topic, partitions: partition };
-}
-
-function toJob({ record, state, deliveryCount, priority = 0, ...optional }: PeekedJob) {
-  const { dueTimeMs = null, error = null, stack = null, origin = null, id = null, expiresAtMs = null } = optional;
-  return { state, deliveryCount, dueTimeMs, error, stack, origin, id, priority, expiresAtMs, record };
 }

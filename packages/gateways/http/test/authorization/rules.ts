@@ -116,6 +116,26 @@ export const rules: Readonly<Record<string, Rule | readonly Rule[]>> = {
     fixture: "queue",
     body: () => ({ all: true }),
   },
+  "GET /v1/queues/:queue/job": {
+    needs: ["read queue", "read topic"],
+    fixture: "queue",
+    query: ({ topic }) => `topic=${topic}&partition=0&offset=2`,
+  },
+  "POST /v1/queues/:queue/job/cancel": {
+    needs: ["read queue", "read topic"],
+    fixture: "queue",
+    body: ({ topic }) => ({ topic, partition: 0, offset: 2 }),
+  },
+  "POST /v1/queues/:queue/job/retry": {
+    needs: ["read queue", "read topic", "read redriveGroup", "read deadLetters", "write topic"],
+    fixture: "queue",
+    body: ({ topic }) => ({ topic, partition: 0, offset: 0 }),
+  },
+  "POST /v1/queues/:queue/job/discard": {
+    needs: ["describe queue", "read redriveGroup", "read deadLetters"],
+    fixture: "queue",
+    body: ({ topic }) => ({ topic, partition: 0, offset: 0 }),
+  },
   "POST /v1/queues/:queue/pause": { needs: ["alter-configs queue"], fixture: "queue" },
   "POST /v1/queues/:queue/resume": { needs: ["alter-configs queue"], fixture: "queue" },
   "POST /v1/queues/:queue/purge": {
