@@ -30,7 +30,7 @@ test("the calls compile, and run without a warning", async ({ signal }) => {
   onTestFinished(async () => void (await server.stop()));
   const cwd = writeProject({
     "kafkajs.ts": programOf("from-kafkajs.md", 4, "varve.consume").replace(exampleAddress, server.address),
-    "bullmq.ts": programOf("from-bullmq.md", 1, "queues.describe").replace(exampleAddress, server.address),
+    "bullmq.ts": programOf("from-bullmq.md", 6, "queues.describe").replace(exampleAddress, server.address),
   });
   expect(typeCheck(cwd)).toEqual({ output: "", status: 0 });
 
@@ -40,6 +40,6 @@ test("the calls compile, and run without a warning", async ({ signal }) => {
   };
   expect(await Promise.all([run("kafkajs.ts"), run("bullmq.ts")])).toEqual([
     { lines: ["12", "12", "9", "9"], stderr: "" },
-    { lines: ['{"to":"ada"}'], stderr: "" },
+    { lines: ["50", "later", "once", "ping", "report", "sent", "urgent", '{"to":"ada"}'], stderr: "" },
   ]);
 });
