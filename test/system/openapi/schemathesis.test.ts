@@ -19,8 +19,19 @@ const effort =
     ? ["--phases=examples,coverage,fuzzing", "--max-examples=5", "--generation-deterministic"]
     : [`--max-examples=${examples}`];
 
-/** A stream is excluded, a socket needs an upgrade, and a login needs access control. */
-const neverSucceed = ["logIn", "socket", "stream"];
+/** A stream is excluded, a socket needs an upgrade, and logins, users and ACLs need access control. */
+const neverSucceed = [
+  "createAcls",
+  "createUser",
+  "deleteAcl",
+  "deleteUser",
+  "listAcls",
+  "listUsers",
+  "logIn",
+  "setPassword",
+  "socket",
+  "stream",
+];
 
 /** Creates what the examples of the OpenAPI description and schemathesis.toml name. */
 async function seed(varve: Varve): Promise<void> {

@@ -65,7 +65,10 @@ export function quotaRoutes(app: App): void {
         operationId: "setQuota",
         summary: "Set some limits of a user or client id, and keep the others; null removes one",
         tags,
-        body: object({}, { ...ownerFields, ...quotaLimits }),
+        body: {
+          ...object({}, { ...ownerFields, ...quotaLimits }),
+          examples: [{ user: "alice", produceBytesPerSecond: 10_000_000 }],
+        },
         response: responses({ 204: noContent }),
       },
     },
