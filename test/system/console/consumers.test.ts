@@ -1,6 +1,6 @@
 // The console's groups, queues and replays, in a browser against three nodes.
 
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { patience, startBrowser } from "./browser.ts";
 import { orders, startNodes } from "./cluster.ts";
 
@@ -47,44 +47,103 @@ test("a group shows its members, lag and rebalances, and is reset after a previe
     .toEqual([[group, "empty", "orders", "0", "270"]]);
 });
 
-test("a queue shows its depth and dead letters, which are redriven", async () => {
+test("a failed job is found from the overview, read with its stack, and retried alone", async () => {
   await varve.admin.createTopic({ name: "mail", partitions: 2 });
-  await varve.send(
-    "mail",
-    ["ada", "bob", "cy"].map((name) => ({ key: `${name}@example.com`, value: '{"template":"welcome"}' })),
-  );
-  let rejected = 0;
-  for await (const job of varve.work("mail", { group: "mailer" })) {
-    await job.reject("550 mailbox <full>");
-    if (++rejected === 3) break;
+  const delivered: string[] = [];
+  let isBroken = true;
+  function deliverMail(id: string): void {
+    if (isBroken) throw new TypeError(`550 mailbox of ${id} is <full>`, { cause: new Error("quota exceeded") });
+    delivered.push(id);
   }
-  await varve.send("mail", [{ value: "one" }, { value: "two" }]);
-  const screen = await open("/queues");
-  const depth = () => expect.poll(() => screen.figure("Depth"), patience);
-  await screen.sees("mailer");
-  await screen.screenshot("queues");
-  await screen.click("mailer");
-  await depth().toBe("2");
-  await screen.screenshot("queue");
-  await screen.click("Jobs");
-  await screen.sees("2 unfinished jobs");
-  await screen.screenshot("queue-jobs");
-  await screen.click("Settings");
-  await screen.sees("dlq.mailer");
-  await screen.screenshot("queue-settings");
-  await screen.click("Dead letters");
-  await screen.sees("3 dead letters");
-  await screen.sees("550 mailbox <full>");
-  await screen.screenshot("dead-letters");
-  expect(await screen.runCopiedCommand()).toContain("ada@example.com");
+  const options = { group: "mailer", retry: { attempts: 1 }, onError: () => {} };
+  const worker = varve.work("mail", options, (job) => deliverMail(job.id!));
+  onTestFinished(() => worker.close());
+  for (const jobId of ["ada", "bob", "cy", "dee"])
+    await varve.send("mail", { value: '{"template":"welcome"}' }, { jobId });
+  const screen = await open("/");
+  const letters = () => expect.poll(async () => (await screen.rows()).map((row) => row[1]).sort(), patience);
+  await screen.page.locator('main a[href="#/queues/mailer/dead-letters"]').first().click();
+  await letters().toEqual(["ada", "bob", "cy", "dee"]);
+  expect(await screen.runCopiedCommand()).toContain("mailbox of bob");
+  await screen.click("Open job bob");
+  expect(await screen.region("Error").locator("pre").textContent()).toMatch(
+    /^TypeError: 550 mailbox of bob is <full>\n +at deliverMail .*consumers\.test\.ts.*quota exceeded/s,
+  );
+  await screen.screenshot("dead-letter");
 
-  await screen.click("Redrive");
-  await screen.sees("Redrive 3 jobs");
-  await screen.screenshot("redrive");
-  await screen.click("Redrive 3 jobs");
+  isBroken = false;
+  await screen.click("Retry");
+  await letters().toEqual(["ada", "cy", "dee"]);
+  await expect.poll(() => delivered, patience).toEqual(["bob"]);
+
+  for (const id of ["ada", "dee"]) await screen.page.getByLabel(`Select job ${id}`).check();
+  await screen.click("Discard");
+  await screen.click("Discard 2 dead letters");
+  await letters().toEqual(["cy"]);
+  await screen.click("Retry all");
+  await screen.click("Retry 1 job");
   await screen.sees("No dead letters");
-  await screen.click("Status");
-  await depth().toBe("5");
+  await expect.poll(() => delivered, patience).toEqual(["bob", "cy"]);
+});
+
+test("jobs are paged by state, run early, cancelled and purged, and one is found with its result", async () => {
+  await varve.admin.createTopic({ name: "reports", partitions: 1 });
+  const worker = varve.work("reports", { group: "reporter" }, (job) => ({ printed: job.text() }));
+  onTestFinished(() => worker.close());
+  await worker.ready();
+  const screen = await open("/queues/reporter/delayed");
+  const names = () => expect.poll(async () => (await screen.rows()).map((row) => row[1]), patience);
+  await screen.click("Pause");
+  await screen.sees(/^Paused$/);
+  await varve.send("reports", { value: "weekly" }, { jobId: "weekly", keepResult: true, delayMs: 7_200_000 });
+  await varve.send("reports", orders(52));
+  await screen.click("Add job");
+  await screen.fill({ Value: "monthly", Delay: "3d", "Job id": "monthly", Priority: "7" });
+  await screen.click("Send");
+  await names().toEqual(["weekly", "monthly"]);
+  expect((await screen.rows()).map((row) => row.slice(-2))).toEqual([
+    ["", "due in 2 h"],
+    ["7", "due in 3 d"],
+  ]);
+  await screen.click("Open job monthly");
+  await screen.click("Cancel job");
+  await screen.click("Cancel 1 job");
+  await names().toEqual(["weekly"]);
+
+  await screen.click("Waiting 52");
+  await screen.click("Next");
+  await names().toEqual(["0:51", "0:52"]);
+  await screen.click("Purge");
+  await screen.fill({ "Type the queue's name to confirm": "reporter" });
+  await screen.click("Purge waiting jobs");
+  await screen.sees("Purged 52 waiting jobs");
+
+  await screen.click("Resume");
+  await screen.click("Find a job");
+  await screen.fill({ "Job id": "weekly" });
+  await screen.click("Find");
+  await screen.click("Run now");
+  await screen.sees('"weekly"', screen.region("Result"));
+});
+
+test("a group's dead letter is retried from the group's screen", async () => {
+  await varve.admin.createTopic({ name: "refunds", partitions: 1 });
+  await varve.send("refunds", { value: "r-1" });
+  let attempts = 0;
+  const options = { group: "refunder", from: "earliest", retry: { attempts: 1 }, deadLetter: "dlq.refunder" } as const;
+  const runner = varve.run("refunds", { ...options, onError: () => {} }, () => {
+    if (++attempts === 1) throw new Error("the bank is closed");
+  });
+  onTestFinished(() => runner.close());
+  await expect.poll(() => attempts, patience).toBe(1);
+  const screen = await open("/topics/refunds/consumers");
+  await screen.click("refunder");
+  await screen.sees("127.0.0.1", screen.region("Members"));
+  await screen.click("Dead letters 1");
+  await screen.sees("the bank is closed");
+  await screen.click("Open job 0:0");
+  await screen.click("Retry");
+  await expect.poll(() => attempts, patience).toBe(2);
 });
 
 test("a replay is planned, run and compared with its source", async () => {

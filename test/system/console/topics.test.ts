@@ -97,6 +97,9 @@ test("topics are searched and paged", async () => {
   await screen.screenshot("topics");
   await screen.click("Previous");
   await shown().toEqual(names.slice(0, 50));
+  await varve.send("sensor-52", { value: "21.5" });
+  await screen.click("Size");
+  await shown().toEqual(["sensor-52", ...names.slice(0, 49)]);
   await screen.fill({ "Search topics": "r-4" });
   await shown().toEqual(names.slice(40, 50));
 });
@@ -202,6 +205,35 @@ test("a record that contains HTML stays text in every format, and the page canno
   await value().toMatch(/^0000 {2}00 ff 41 +\.\.A$/);
   expect(await page.title()).toBe("markup · Varve");
   expect((await fetch(url)).headers.get("content-security-policy")).toContain("require-trusted-types-for 'script'");
+});
+
+test("a record is resent as a tombstone, and a topic gains partitions and loses records", async () => {
+  await topicWith("stock", [{ key: Uint8Array.of(0, 0, 0, 29), value: "7" }, ...orders(2)]);
+  const screen = await open("/topics/stock");
+  await screen.click("Open record 0:0");
+  await screen.click("Resend");
+  await screen.click("Tombstone");
+  await screen.click("Send");
+  await screen.click("Resume");
+  await expect.poll(async () => (await screen.rows())[0]!.slice(2), patience).toEqual(["3", "00 00 00 1d", "null"]);
+
+  await screen.click("Partitions");
+  await screen.click("Add partitions");
+  await screen.click("Add 1 partition");
+  await screen.sees("Added 1 partition");
+  await screen.click("Delete records");
+  await screen.fill({ Before: "end" });
+  await screen.click("Preview");
+  await screen.sees("Delete 4 records");
+  await varve.send("stock", { value: "after the preview", partition: 0 });
+  await screen.fill({ "Type the topic's name to confirm": "stock" });
+  await screen.click("Delete 4 records");
+  await expect
+    .poll(async () => (await screen.rows()).map((row) => row.slice(6, 8)), patience)
+    .toEqual([
+      ["4", "5"],
+      ["0", "0"],
+    ]);
 });
 
 test("the produce dialog and its command store the same record", async () => {

@@ -4,8 +4,7 @@ import type { LogRecord } from "@varve/rest-api";
 import { expect, test } from "vitest";
 import { type Draft, draftOf, envelopeOf } from "../src/page/messages/draft.ts";
 
-const sent = (typed: Partial<Draft>, original?: LogRecord) =>
-  envelopeOf({ ...draftOf(original), ...typed }, original, 1_000);
+const sent = (typed: Partial<Draft>, original?: LogRecord) => envelopeOf({ ...draftOf(original), ...typed }, original);
 
 test("an empty value is empty text, unless it is a tombstone", () => {
   expect([sent({}), sent({ key: "k", valueForm: "Tombstone" })]).toEqual([{ value: "" }, { key: "k", value: null }]);
@@ -28,16 +27,14 @@ test("a copy keeps its bytes, but not the headers that would make a queue skip i
   ]);
 });
 
-test("the job options are sent, or rejected with their name", () => {
-  expect(sent({ delay: "2s", expiry: "1m", jobId: "j", priority: "-3" })).toEqual({
+test("the job options are sent, and a duration without a unit is rejected", () => {
+  expect(sent({ delay: "2s", expiry: "1m", jobId: "j", priority: "-3", keepResult: "yes" })).toEqual({
     value: "",
     delayMs: 2_000,
-    headers: [
-      ["varve.job.id", "j"],
-      ["varve.priority", "-3"],
-      ["varve.expires.at", "61000"],
-    ],
+    expiresInMs: 60_000,
+    jobId: "j",
+    priority: -3,
+    keepResult: true,
   });
-  expect(() => sent({ priority: "256" })).toThrow("the priority must be");
-  expect(() => sent({ delay: "2h", expiry: "1h" })).toThrow("expire before it is due");
+  expect(() => sent({ expiry: "10" })).toThrow("the expiry must be a duration");
 });

@@ -11,7 +11,7 @@ export interface Resource<T> {
 }
 
 interface Loaded<T> {
-  readonly path: string;
+  readonly path: string | undefined;
   readonly data?: T | undefined;
   readonly problem?: Problem;
 }
@@ -19,11 +19,15 @@ interface Loaded<T> {
 export const pollMs = 2_000;
 export const slowPollMs = 5_000;
 
-/** Transient problems are retried even without `intervalMs`. A denial is not, because each is audited. */
-export function useResource<T>(path: string, intervalMs?: number): Resource<T> {
+/**
+ * Transient problems are retried even without `intervalMs`. A denial is not, because each is audited.
+ * Nothing is loaded without a `path`.
+ */
+export function useResource<T>(path: string | undefined, intervalMs?: number): Resource<T> {
   const [loaded, setLoaded] = useState<Loaded<T>>({ path });
   const [version, setVersion] = useState(0);
   useEffect(() => {
+    if (path === undefined) return;
     const controller = new AbortController();
     const { signal } = controller;
     let timer: number | undefined;

@@ -1,16 +1,21 @@
-// One consumer group: its lag, members and rebalances.
+// One consumer group: its lag, members, rebalances and dead letters.
 
 import type { Assignment, Group, GroupLag } from "@varve/rest-api";
 import { url } from "../api/url.ts";
+import { useBacklogHistory } from "../api/use-history.ts";
 import { pollMs, useResource } from "../api/use-resource.ts";
-import { compact, count, sentence, time } from "../text/format.ts";
+import { Permitted } from "../shell/permitted.tsx";
+import { useRoute } from "../shell/router.ts";
+import { compact, count, sentence } from "../text/format.ts";
 import { Chart } from "../ui/chart.tsx";
 import { CopyCli } from "../ui/copy-cli.tsx";
 import { DeleteButton } from "../ui/delete-button.tsx";
 import { DialogButton } from "../ui/dialog.tsx";
-import { Badge, Card, Figures, PageHeader, TopicLinks } from "../ui/page.tsx";
+import { Badge, Card, Figures, PageHeader, TabCount, Tabs, TopicLinks } from "../ui/page.tsx";
 import { Empty, Loaded, Notes } from "../ui/states.tsx";
 import { column, numberColumn, Table } from "../ui/table.tsx";
+import { Time } from "../ui/time.tsx";
+import { GroupDeadLetters, useGroupLetters } from "./group-dead-letters.tsx";
 import { GroupState } from "./group-list.tsx";
 import { ResetOffsets } from "./reset-offsets.tsx";
 
@@ -21,6 +26,9 @@ type PartitionLag = GroupLag["partitions"][number];
 export function GroupScreen({ id }: { id: string }) {
   const group = useResource<Group>(url`/groups/${id}`, pollMs);
   const lag = useResource<GroupLag>(url`/groups/${id}/lag`, pollMs);
+  const tab = useRoute().segments[2];
+  const letters = useGroupLetters(id);
+  const tabs = { "": "Status", "dead-letters": <TabCount label="Dead letters" value={letters.total} tone="bad" /> };
   const topics = [...new Set(lag.data?.partitions.map(({ topic }) => topic))];
   return (
     <>
@@ -29,43 +37,51 @@ export function GroupScreen({ id }: { id: string }) {
           <>
             <CopyCli command={() => ({ path: "group lag", args: [id] })} />
             <DeleteButton kind="group" name={id} effect="Its committed offsets are deleted." />
-            <DialogButton label="Reset offsets" class="primary">
-              {(close) => <ResetOffsets id={id} topics={topics} onApplied={lag.reload} onClose={close} />}
-            </DialogButton>
+            <Permitted needs={[["read", "group", id]]}>
+              <DialogButton label="Reset offsets" class="primary">
+                {(close) => <ResetOffsets id={id} topics={topics} onApplied={lag.reload} onClose={close} />}
+              </DialogButton>
+            </Permitted>
           </>
         )}
       </PageHeader>
+      {group.data && <Tabs base={url`#/groups/${id}`} tabs={tabs} current={tab} />}
       <Loaded resource={group}>
-        {({ members, rebalances, notes, groupEpoch, protocol }) => (
-          <>
-            <Notes notes={[...new Set([...notes, ...(lag.data?.notes ?? [])])]} />
-            <Figures
-              figures={{
-                Lag: count(lag.data?.lag),
-                Members: count(members.length),
-                Epoch: count(groupEpoch),
-                Protocol: protocol,
-              }}
-            />
-            <Loaded resource={lag}>{(data) => <Lag lag={data} members={members} />}</Loaded>
-            <Card title="Members">
-              <Table columns={memberColumns} rows={members} empty={<Empty title="No members" />} />
-            </Card>
-            <Card title="Rebalances">
-              <Table
-                columns={rebalanceColumns}
-                rows={rebalances.toReversed()}
-                empty={<Empty title="No recent rebalances" />}
+        {({ members, rebalances, notes, groupEpoch, protocol }) =>
+          tab === "dead-letters" ? (
+            <GroupDeadLetters id={id} topics={topics} letters={letters} />
+          ) : (
+            <>
+              <Notes notes={[...new Set([...notes, ...(lag.data?.notes ?? [])])]} />
+              <Figures
+                figures={{
+                  Lag: count(lag.data?.lag),
+                  Members: count(members.length),
+                  Epoch: count(groupEpoch),
+                  Protocol: protocol,
+                }}
               />
-            </Card>
-          </>
-        )}
+              <Loaded resource={lag}>{(data) => <Lag lag={data} members={members} />}</Loaded>
+              <Card title="Members">
+                <Table columns={memberColumns} rows={members} empty={<Empty title="No members" />} />
+              </Card>
+              <Card title="Rebalances">
+                <Table
+                  columns={rebalanceColumns}
+                  rows={rebalances.toReversed()}
+                  empty={<Empty title="No recent rebalances" />}
+                />
+              </Card>
+            </>
+          )
+        }
       </Loaded>
     </>
   );
 }
 
 function Lag({ lag, members }: { lag: GroupLag; members: readonly Member[] }) {
+  const history = useBacklogHistory(url`/groups/${lag.groupId}`);
   const clients = new Map(members.map(({ memberId, clientId }) => [memberId, clientId]));
   const columns = [
     column<PartitionLag>("Topic", ({ topic }) => <TopicLinks topics={[topic]} />),
@@ -78,7 +94,7 @@ function Lag({ lag, members }: { lag: GroupLag; members: readonly Member[] }) {
   return (
     <>
       <Card title="Lag in records">
-        <Chart labels={["Lag"]} values={[lag.lag]} sampleKey={lag} format={compact} />
+        <Chart labels={["Lag"]} values={[lag.lag]} history={history} sampleKey={lag} format={compact} />
       </Card>
       <Card title="Offsets">
         <Table columns={columns} rows={lag.partitions} empty={<Empty title="No committed offsets" />} />
@@ -106,7 +122,7 @@ const memberColumns = [
 ];
 
 const rebalanceColumns = [
-  column<Rebalance>("Time (UTC)", ({ timeMs }) => <span class="nowrap">{time(timeMs).slice(0, 19)}</span>),
+  column<Rebalance>("Time", ({ timeMs }) => <Time ms={timeMs} />),
   column<Rebalance>("Cause", ({ cause }) => <Badge tone="plain">{cause.replaceAll("-", " ")}</Badge>),
   column<Rebalance>("Detail", ({ detail }) => detail && sentence(detail)),
   numberColumn<Rebalance>("Epoch", (one) => one.groupEpoch),

@@ -9,7 +9,17 @@ export const valueForms = ["Text", "Base64", "Tombstone"] as const;
 
 export type Draft = Readonly<
   Record<
-    "key" | "keyForm" | "value" | "valueForm" | "headers" | "partition" | "delay" | "jobId" | "priority" | "expiry",
+    | "key"
+    | "keyForm"
+    | "value"
+    | "valueForm"
+    | "headers"
+    | "partition"
+    | "delay"
+    | "jobId"
+    | "priority"
+    | "expiry"
+    | "keepResult",
     string
   >
 >;
@@ -37,6 +47,7 @@ export function draftOf(original?: LogRecord): Draft {
     jobId: "",
     priority: textOf(headers.findLast(([name]) => name === "varve.priority")?.[1] ?? ""),
     expiry: "",
+    keepResult: "",
   };
 }
 
@@ -45,7 +56,7 @@ function lineOf([name, value]: LogRecord["headers"][number]): string {
 }
 
 /** What `POST /records` and `varve produce -i json` take. @throws if a field is malformed. */
-export function envelopeOf(draft: Draft, original: LogRecord | undefined, nowMs: number) {
+export function envelopeOf(draft: Draft, original: LogRecord | undefined) {
   const field = (text: string, form: string) => (form === "Base64" ? { b64: text.replace(/\s/g, "") } : text);
   // A line cannot hold every header, so one that was not edited keeps its bytes.
   const unedited = copiedHeaders(original);
@@ -53,23 +64,16 @@ export function envelopeOf(draft: Draft, original: LogRecord | undefined, nowMs:
     const at = unedited.findIndex((header) => lineOf(header) === line);
     return at < 0 ? pairsOf(line) : unedited.splice(at, 1);
   });
-  const delayMs = draft.delay.trim() === "" ? undefined : parseDuration("the delay", draft.delay);
-  const priority = draft.priority.trim();
-  if (priority !== "" && !(/^-?\d+$/.test(priority) && Math.abs(Number(priority)) <= 255))
-    throw new Error(`the priority must be a whole number from -255 to 255, not ${priority}`);
-  if (bytesOf(draft.jobId).length > 255) throw new Error("the job id must have at most 255 bytes");
-  if (draft.jobId !== "") headers.push(["varve.job.id", draft.jobId]);
-  if (priority !== "") headers.push(["varve.priority", priority]);
-  if (draft.expiry.trim() !== "") {
-    const expiresInMs = parseDuration("the expiry", draft.expiry);
-    if (expiresInMs <= (delayMs ?? 0)) throw new Error("the job would expire before it is due");
-    headers.push(["varve.expires.at", String(nowMs + expiresInMs)]);
-  }
+  const durationOf = (name: string, text: string) => (text.trim() === "" ? undefined : parseDuration(name, text));
   return {
     key: draft.key === "" && original?.key !== "" ? undefined : field(draft.key, draft.keyForm),
     value: draft.valueForm === "Tombstone" ? null : field(draft.value, draft.valueForm),
     headers: headers.length === 0 ? undefined : headers,
     partition: optionalNumber(draft.partition),
-    delayMs,
+    delayMs: durationOf("the delay", draft.delay),
+    expiresInMs: durationOf("the expiry", draft.expiry),
+    jobId: draft.jobId || undefined,
+    priority: optionalNumber(draft.priority),
+    keepResult: draft.keepResult !== "" || undefined,
   };
 }

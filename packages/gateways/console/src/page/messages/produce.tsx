@@ -16,6 +16,7 @@ interface ProduceProps {
   readonly original?: LogRecord | undefined;
   /** Shows the job options at once. */
   readonly isJob?: boolean | undefined;
+  onSent?(): void;
 }
 
 export function ProduceButton({ label, class: kind = "", ...props }: ProduceProps & { label: string; class?: string }) {
@@ -28,16 +29,18 @@ export function ProduceButton({ label, class: kind = "", ...props }: ProduceProp
   );
 }
 
-function Produce({ topic, original, isJob, onClose }: ProduceProps & { onClose(): void }) {
+function Produce({ topic, original, isJob, onSent, onClose }: ProduceProps & { onClose(): void }) {
   const [draft, bind] = useFields(draftOf(original));
-  const envelope = () => envelopeOf(draft, original, Date.now());
+  const envelope = () => envelopeOf(draft, original);
   const send = async () => {
-    const { records } = await request<{ records: [{ partition: number; offset: number }] }>(
+    const { records } = await request<{ records: [{ partition: number; offset: number; jobId?: string }] }>(
       "POST",
       url`/topics/${topic}/records`,
       envelope(),
     );
-    showToast(`Stored in partition ${records[0].partition} at offset ${records[0].offset}`);
+    const [{ partition, offset, jobId }] = records;
+    showToast(`Stored in partition ${partition} at offset ${offset}`, jobId && `job id ${jobId}`);
+    onSent?.();
   };
   const command = () => ({
     path: "produce",
@@ -90,6 +93,14 @@ function Produce({ topic, original, isJob, onClose }: ProduceProps & { onClose()
             hint="From -255 to 255, higher first."
             {...bind("priority")}
           />
+          <label class="row">
+            <input
+              type="checkbox"
+              checked={draft.keepResult !== ""}
+              onChange={() => bind("keepResult").onChange(draft.keepResult ? "" : "yes")}
+            />
+            Keep the result
+          </label>
         </div>
       </details>
     </FormDialog>

@@ -2,12 +2,16 @@
 
 import type { LogRecord } from "@varve/rest-api";
 import { useTimeFormat, ZoneSwitch } from "../ui/time.tsx";
-import { Preview, type RecordColumn } from "./record-table.tsx";
+import { Preview, placeOf, type RecordColumn } from "./record-table.tsx";
 
 export const recordColumns: readonly RecordColumn<LogRecord>[] = [
   { name: "time", title: <ZoneSwitch />, cell: ({ timestamp }) => <Timestamp ms={timestamp} /> },
   { name: "partition", title: "Partition", cell: ({ partition }) => partition },
-  { name: "offset", title: "Offset", cell: ({ offset }, opener) => opener(offset) },
+  {
+    name: "offset",
+    title: "Offset",
+    cell: (record, opener) => opener(record.offset, `Open record ${placeOf(record)}`),
+  },
   { name: "key", title: "Key", cell: ({ key }) => <Preview field={key} /> },
   { name: "value", title: "Value", cell: ({ value }) => <Preview field={value} /> },
 ];

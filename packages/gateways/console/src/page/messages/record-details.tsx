@@ -26,28 +26,29 @@ interface DetailsProps {
   readonly record: LogRecord;
   /** Shown above the record's content. */
   readonly children: ComponentChildren;
-  onClose(): void;
+  readonly onClose?: (() => void) | undefined;
 }
 
 export function RecordDetails({ title, record, children, onClose }: DetailsProps) {
   const { key, value, headers } = record;
   const [format, setFormat] = useState<Format>("JSON");
   return (
-    <aside class="card details" aria-label="Record">
+    <aside class="card details" aria-label={title}>
       <header>
         <h2>{title}</h2>
-        <button type="button" class="close" aria-label="Close record" onClick={onClose}>
-          ×
-        </button>
+        {onClose && (
+          <button type="button" class="close" aria-label="Close record" onClick={onClose}>
+            ×
+          </button>
+        )}
       </header>
       <div class="padded stack">
         {children}
-        <div class="row">
+        <div class="row formats">
           <Segmented label="Format" options={formats} value={format} onChange={setFormat} />
-          <span class="grow" />
-          <CopyButton label="Copy link" text={() => new URL(recordHref(record), location.href).href} />
+          <CopyButton class="link" label="Copy link" text={() => new URL(recordHref(record), location.href).href} />
           {value !== null && (
-            <CopyButton label="Copy value" text={() => (typeof value === "string" ? value : value.b64)} />
+            <CopyButton class="link" label="Copy value" text={() => (typeof value === "string" ? value : value.b64)} />
           )}
         </div>
         <FieldView title="Key" field={key} format={format} />

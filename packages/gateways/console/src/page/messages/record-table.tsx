@@ -9,8 +9,8 @@ export interface RecordColumn<Row> {
   /** The cells' class, which sets their width, and their place on a narrow screen. */
   readonly name: string;
   readonly title: ComponentChildren;
-  /** `opener` wraps its argument in the button that opens the row. One column must use it. */
-  cell(row: Row, opener: (label: ComponentChildren) => ComponentChildren): ComponentChildren;
+  /** `opener` wraps a text in the button that opens the row. One column must use it. */
+  cell(row: Row, opener: (text: ComponentChildren, label: string) => ComponentChildren): ComponentChildren;
 }
 
 interface TableProps<Row> {
@@ -78,12 +78,7 @@ export function RecordTable<Row>(props: TableProps<Row>) {
             <tbody ref={body} onMouseDown={onHold} onFocusIn={onHold}>
               {rows.map((row, at) => (
                 <tr key={idOf(recordOf(row))} aria-current={at === openAt} onClick={onClick(at)}>
-                  <Cells
-                    row={row}
-                    columns={columns}
-                    label={`Open ${noun} ${placeOf(recordOf(row))}`}
-                    isTabStop={at === Math.max(0, openAt)}
-                  />
+                  <Cells row={row} columns={columns} isTabStop={at === Math.max(0, openAt)} />
                 </tr>
               ))}
             </tbody>
@@ -96,10 +91,10 @@ export function RecordTable<Row>(props: TableProps<Row>) {
   );
 }
 
-function Cells<Row>(props: { row: Row; columns: readonly RecordColumn<Row>[]; label: string; isTabStop: boolean }) {
-  const { row, columns, label, isTabStop } = props;
+function Cells<Row>(props: { row: Row; columns: readonly RecordColumn<Row>[]; isTabStop: boolean }) {
+  const { row, columns, isTabStop } = props;
   return useMemo(() => {
-    const opener = (text: ComponentChildren) => (
+    const opener = (text: ComponentChildren, label: string) => (
       <button type="button" class="link" tabIndex={isTabStop ? 0 : -1} aria-label={label}>
         {text}
       </button>

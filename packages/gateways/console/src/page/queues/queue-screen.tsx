@@ -1,115 +1,83 @@
-// One queue, with tabs for its depth and workers, jobs, dead letters and settings.
+// One queue, with tabs for its status, its jobs in each state, its dead letters and its settings.
 
 import type { Queue } from "@varve/rest-api";
 import { url } from "../api/url.ts";
 import { pollMs, useResource } from "../api/use-resource.ts";
-import { compact, count, duration } from "../text/format.ts";
-import { Chart } from "../ui/chart.tsx";
 import { CopyCli } from "../ui/copy-cli.tsx";
 import { DeleteButton } from "../ui/delete-button.tsx";
-import { Badge, Card, Figures, PageHeader, Tabs, TopicLinks } from "../ui/page.tsx";
-import { Prose } from "../ui/prose.tsx";
+import { Card, PageHeader, TabCount, Tabs } from "../ui/page.tsx";
 import { Settings } from "../ui/settings.tsx";
-import { Empty, Loaded, Notice } from "../ui/states.tsx";
-import { column, Table } from "../ui/table.tsx";
-import { DeadLetters, Jobs } from "./jobs.tsx";
-import { figureColumns } from "./queue-list.tsx";
+import { Empty, Loaded } from "../ui/states.tsx";
+import { DeadLetters } from "./dead-letters.tsx";
+import { JobLookup } from "./job-lookup.tsx";
+import { QueueBadges, QueueControls } from "./queue-controls.tsx";
+import { waitingOf } from "./queue-list.tsx";
+import { QueueStatus } from "./queue-status.tsx";
+import { type JobView, jobViews, UnfinishedJobs } from "./unfinished-jobs.tsx";
 
-type Worker = Queue["members"][number];
-type SharePartition = Queue["partitions"][number];
-
-const tabs = { "": "Status", jobs: "Jobs", "dead-letters": "Dead letters", settings: "Settings" };
-
-export function QueueScreen({ id, tab }: { id: string; tab: string | undefined }) {
+export function QueueScreen({ id, tab = "" }: { id: string; tab: string | undefined }) {
   const resource = useResource<Queue>(url`/queues/${id}`, pollMs);
+  const { data, reload } = resource;
+  const view: JobView | undefined = jobViews.find(({ path }) => path === tab);
   const viewOf = (queue: Queue) => {
-    if (tab === "jobs") return <Jobs id={id} />;
-    if (tab === "dead-letters") return <DeadLetters id={id} topic={queue.deadLetterTopic} />;
-    return tab === "settings" ? <Settings kind="queue" name={id} /> : <Status queue={queue} />;
+    if (view !== undefined) return <UnfinishedJobs key={tab} queue={queue} view={view} onChanged={reload} />;
+    if (tab === "dead-letters") return <QueueDeadLetters queue={queue} onChanged={reload} />;
+    if (tab === "job") return <JobLookup queue={queue} onChanged={reload} />;
+    return tab === "settings" ? <Settings kind="queue" name={id} /> : <QueueStatus queue={queue} />;
   };
-  const isPeek = tab === "jobs" || tab === "dead-letters";
+  const command = () => ({
+    path: view !== undefined || tab === "dead-letters" ? "queue peek" : "queue describe",
+    args: [id],
+    flags: { dead: tab === "dead-letters", state: view?.states },
+  });
   return (
     <>
-      <PageHeader title={id} parent="Queues">
-        {resource.data && (
+      <PageHeader title={id} parent="Queues" badge={data && <QueueBadges queue={data} />}>
+        {data && (
           <>
-            <CopyCli
-              command={() => ({
-                path: isPeek ? "queue peek" : "queue describe",
-                args: [id],
-                flags: { dead: tab === "dead-letters" },
-              })}
-            />
+            <CopyCli command={command} />
             <DeleteButton
               kind="queue"
               name={id}
               effect="The queue forgets which jobs are done. Their records stay in the topics."
             />
+            <QueueControls queue={data} onChanged={reload} />
           </>
         )}
       </PageHeader>
-      {resource.data && <Tabs base={url`#/queues/${id}`} tabs={tabs} current={tab} />}
+      {data && <Tabs base={url`#/queues/${id}`} tabs={tabsOf(data)} current={tab} />}
       <Loaded resource={resource}>{viewOf}</Loaded>
     </>
   );
 }
 
-function Status({ queue }: { queue: Queue }) {
-  const { depth, locked, delayed, oldestAgeMs, deadLettered, removed, problems, partitions, members } = queue;
-  const endings = {
-    "Dead-lettered": count(deadLettered),
-    ...(removed > 0 && { "Removed unfinished": count(removed) }),
+function tabsOf(queue: Queue) {
+  return {
+    "": "Status",
+    jobs: <TabCount label="Waiting" value={waitingOf(queue)} />,
+    running: <TabCount label="Running" value={queue.locked} />,
+    delayed: <TabCount label="Delayed" value={queue.delayed} />,
+    "dead-letters": <TabCount label="Dead letters" value={queue.deadLetters} tone="bad" />,
+    job: "Find a job",
+    settings: "Settings",
   };
-  return (
-    <>
-      {problems.map(({ what, next }) => (
-        <Notice key={what} tone="warn">
-          <strong>{what}</strong> <Prose text={next} />
-        </Notice>
-      ))}
-      <Figures
-        figures={{
-          Depth: count(depth),
-          Locked: count(locked),
-          Delayed: count(delayed),
-          "Oldest job": duration(oldestAgeMs),
-          ...endings,
-        }}
-      />
-      <Card title="Unfinished jobs">
-        <Chart labels={["Depth", "Locked"]} values={[depth, locked]} sampleKey={queue} format={compact} />
-      </Card>
-      <Card title="Partitions">
-        <Table<SharePartition>
-          columns={partitionColumns}
-          rows={partitions}
-          empty={<Empty title="The queue has not read a topic yet" />}
-        />
-      </Card>
-      <Card title="Workers">
-        <Table columns={workerColumns} rows={members} empty={<Empty title="No workers" />} />
-      </Card>
-    </>
-  );
 }
 
-const partitionColumns = [
-  column<SharePartition>("Topic", ({ topic }) => <TopicLinks topics={[topic]} />),
-  column<SharePartition>("Partition", ({ partition, error }) => (
-    <>
-      {partition} {error && <Badge tone="bad">{error}</Badge>}
-    </>
-  )),
-  ...figureColumns,
-];
-
-const workerColumns = [
-  column<Worker>("Client", ({ clientId, memberId }) => (
-    <>
-      {clientId}
-      <small>{memberId}</small>
-    </>
-  )),
-  column<Worker>("Host", ({ clientHost }) => <code>{clientHost || "–"}</code>),
-  column<Worker>("Topics", ({ topics }) => <TopicLinks topics={topics} />),
-];
+function QueueDeadLetters({ queue, onChanged }: { queue: Queue; onChanged(): void }) {
+  const { groupId, deadLetterTopic, topics, deadLetters } = queue;
+  if (deadLetterTopic !== null)
+    return (
+      <DeadLetters
+        owner={{ kind: "queue", groupId, deadLetterTopic, topics }}
+        total={deadLetters}
+        onChanged={onChanged}
+      />
+    );
+  return (
+    <Card>
+      <Empty title="This queue has no dead-letter topic">
+        Name one in its <a href={url`#/queues/${groupId}/settings`}>settings</a> to keep the jobs that fail.
+      </Empty>
+    </Card>
+  );
+}

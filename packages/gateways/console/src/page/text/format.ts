@@ -14,6 +14,12 @@ export function compact(value: number): string {
   return short.format(value);
 }
 
+/** As in 12/s, or 6/min for a slow one. */
+export function rate(perSecond: Figure): string {
+  if (perSecond == null) return "–";
+  return perSecond > 0 && perSecond < 1 ? `${count(Math.max(1, perSecond * 60))}/min` : `${compact(perSecond)}/s`;
+}
+
 export function plural(value: number, noun: string): string {
   return `${count(value)} ${noun}${value === 1 ? "" : "s"}`;
 }

@@ -26,6 +26,7 @@ const columns = [
 export function DeleteRecords({ topic, onDone, onClose }: { topic: Topic; onDone(): void; onClose(): void }) {
   const [fields, bind] = useFields({ before: "", partition: "" });
   const [previewed, setPreviewed] = useState<{ fields: object; deletions: readonly Deletion[] }>();
+  const [typed, setTyped] = useState("");
   const deletions = previewed?.fields === fields ? previewed.deletions : undefined;
   const total = deletions?.reduce((sum, { offset, startOffset }) => sum + offset - startOffset, 0) ?? 0;
   const path = url`/topics/${topic.name}/delete-records`;
@@ -51,7 +52,7 @@ export function DeleteRecords({ topic, onDone, onClose }: { topic: Topic; onDone
       title={`Delete records of ${topic.name}`}
       submitLabel={deletions ? `Delete ${plural(total, "record")}` : "Preview"}
       isDestructive={deletions !== undefined}
-      isDisabled={deletions?.length === 0}
+      isDisabled={deletions !== undefined && (total === 0 || typed !== topic.name)}
       onSubmit={submit}
       onClose={onClose}
     >
@@ -73,6 +74,7 @@ export function DeleteRecords({ topic, onDone, onClose }: { topic: Topic; onDone
           Groups skip the records that they have not read, and queues lose their unfinished jobs. This cannot be undone.
         </Notice>
       )}
+      {total > 0 && <TextField label="Type the topic's name to confirm" value={typed} onChange={setTyped} />}
     </FormDialog>
   );
 }

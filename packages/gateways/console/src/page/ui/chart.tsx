@@ -13,6 +13,8 @@ interface ChartProps {
   /** A sample is taken whenever this changes. */
   readonly sampleKey: unknown;
   readonly format: (value: number) => string;
+  /** Per line. By default "good", "info" and "warn". */
+  readonly colors?: readonly (keyof typeof lineColors)[];
   /** Earlier samples, oldest first: Unix milliseconds, then a value per line. It may arrive late. */
   readonly history?: readonly Sample[] | undefined;
 }
@@ -24,17 +26,30 @@ const windowSeconds = { min: 30, max: 3_600 };
 /** A longer time between samples, as in a hidden tab, breaks the line. */
 const gapSeconds = 45;
 /** These work on both the light and the dark background. */
-const colors = { lines: ["#14a394", "#7c83f2", "#e5645c"], axis: "#858e99", grid: "#858e9926" };
+const lineColors = { good: "#14a394", info: "#7c83f2", warn: "#d9922b", bad: "#e5645c" };
+const frameColors = { axis: "#858e99", grid: "#858e9926" };
 
 const noHistory: readonly Sample[] = [];
 
-export function Chart({ labels, values, sampleKey, format, history = noHistory }: ChartProps) {
+export function Chart({
+  labels,
+  values,
+  sampleKey,
+  format,
+  colors = ["good", "info", "warn"],
+  history = noHistory,
+}: ChartProps) {
   const box = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot>(null);
   const samples = useRef<readonly Sample[]>([]);
   useLayoutEffect(() => {
     const element = box.current!;
-    const created = new uPlot(optionsOf(labels, format, element.clientWidth), [[], ...labels.map(() => [])], element);
+    const strokes = colors.map((color) => lineColors[color]);
+    const created = new uPlot(
+      optionsOf(labels, strokes, format, element.clientWidth),
+      [[], ...labels.map(() => [])],
+      element,
+    );
     const observer = new ResizeObserver(() => created.setSize({ width: element.clientWidth, height }));
     observer.observe(element);
     plot.current = created;
@@ -70,15 +85,20 @@ function withGaps(samples: readonly Sample[]): readonly Sample[] {
   );
 }
 
-function optionsOf(labels: readonly string[], format: (value: number) => string, width: number): uPlot.Options {
+function optionsOf(
+  labels: readonly string[],
+  strokes: readonly string[],
+  format: (value: number) => string,
+  width: number,
+): uPlot.Options {
   const axis = {
-    stroke: colors.axis,
+    stroke: frameColors.axis,
     font: `11px ${getComputedStyle(document.body).fontFamily}`,
     ticks: { show: false },
   };
   const clock = (seconds: number) => time(seconds * 1_000, zoneOffsetAt(seconds * 1_000)).slice(11, 19);
   const lines = labels.map((label, line): uPlot.Series => {
-    const stroke = colors.lines[line]!;
+    const stroke = strokes[line]!;
     // The legend shows the value under the pointer, or else the latest.
     const value: uPlot.Series.Value = (plot, pointed, series, index) => {
       const shown = index === null ? plot.data[series]?.at(-1) : pointed;
@@ -103,7 +123,7 @@ function optionsOf(labels: readonly string[], format: (value: number) => string,
     height,
     padding: [10, 24, 0, 0],
     cursor: { y: false, drag: { x: false } },
-    legend: { markers: { width: 0, fill: (_, series) => colors.lines[series - 1] ?? "" } },
+    legend: { markers: { width: 0, fill: (_, series) => strokes[series - 1] ?? "" } },
     scales: {
       x: { range: ({ data: [times] }) => timeRange(times) },
       y: { range: (_, __, max) => [0, Math.max(4, max * 1.15)] },
@@ -114,7 +134,7 @@ function optionsOf(labels: readonly string[], format: (value: number) => string,
         ...axis,
         size: 68,
         space: 34,
-        grid: { stroke: colors.grid, width: 1 },
+        grid: { stroke: frameColors.grid, width: 1 },
         values: (_, ticks) => ticks.map(format),
       },
     ],

@@ -36,6 +36,8 @@ export function Dialog({ title, children, onClose }: DialogProps) {
 
 interface FormDialogProps extends DialogProps {
   readonly submitLabel: string;
+  /** For a dialog in which "Cancel" would be ambiguous. */
+  readonly closeLabel?: string;
   readonly isDestructive?: boolean;
   readonly isDisabled?: boolean;
   /** The same change on the command line, if there is a command for it. */
@@ -49,6 +51,7 @@ export function FormDialog({
   children,
   onClose,
   submitLabel,
+  closeLabel = "Cancel",
   isDestructive,
   isDisabled,
   command,
@@ -65,7 +68,7 @@ export function FormDialog({
         <ProblemNotice problem={action.problem} />
         <div class="row actions">
           <button type="button" onClick={onClose}>
-            Cancel
+            {closeLabel}
           </button>
           <button
             type="submit"
@@ -83,11 +86,16 @@ export function FormDialog({
 }
 
 /** A button, and the dialog that it opens. */
-export function DialogButton(props: { label: string; class?: string; children(close: () => void): ComponentChildren }) {
+export function DialogButton(props: {
+  label: string;
+  class?: string;
+  isDisabled?: boolean;
+  children(close: () => void): ComponentChildren;
+}) {
   const [isOpen, setOpen] = useState(false);
   return (
     <>
-      <button type="button" class={props.class} onClick={() => setOpen(true)}>
+      <button type="button" class={props.class} disabled={props.isDisabled} onClick={() => setOpen(true)}>
         {props.label}
       </button>
       {isOpen && props.children(() => setOpen(false))}

@@ -56,9 +56,21 @@ export function Tabs({
   );
 }
 
-/** Follows a tab's label. Renders nothing while the count is unknown. */
-export function TabCount({ value, tone = "plain" }: { value: number | null | undefined; tone?: Tone }) {
-  return value == null ? null : <Badge tone={value > 0 ? tone : "plain"}>{compact(value)}</Badge>;
+/** A tab's label with its count, if that is known. */
+export function TabCount({
+  label,
+  value,
+  tone = "plain",
+}: {
+  label?: string;
+  value: number | null | undefined;
+  tone?: Tone;
+}) {
+  return (
+    <>
+      {label} {value != null && <Badge tone={value > 0 ? tone : "plain"}>{compact(value)}</Badge>}
+    </>
+  );
 }
 
 export function Card({

@@ -9,6 +9,7 @@ import { plural } from "../text/format.ts";
 import { Card } from "./page.tsx";
 import { Empty, Loaded } from "./states.tsx";
 import { type Column, Pager, type Sorting, Table } from "./table.tsx";
+import { usePages } from "./use-pages.ts";
 
 type Listing<Row> = Readonly<Record<`${string}s`, readonly Row[]>> & {
   readonly total: number;
@@ -42,7 +43,8 @@ export function SearchList<Row>({
   query,
   children,
 }: SearchListProps<Row>) {
-  const { search = "", after, sort, descending } = useRoute().query;
+  const { search = "", sort, descending } = useRoute().query;
+  const { after, movesTo } = usePages();
   const resource = useResource<Listing<Row>>(
     withQuery(`/${kind}s`, { ...query, search, sort, descending, after, limit }),
     slowPollMs,
@@ -58,12 +60,6 @@ export function SearchList<Row>({
   // The last rows stay while the next load, so that typing does not flicker.
   const last = useRef(resource.data);
   if (resource.data !== undefined || resource.problem !== undefined) last.current = resource.data;
-  // The API pages only forward, so this maps each visited page to the one before it.
-  const earlier = useRef(new Map<string, string | undefined>()).current;
-  const showNext = (next: string) => {
-    earlier.set(next, after);
-    setQuery({ after: next });
-  };
   return (
     <>
       <div class="row">
@@ -86,19 +82,7 @@ export function SearchList<Row>({
                   )
                 }
               />
-              {total > 0 && (
-                <Pager
-                  summary={plural(total, noun)}
-                  moves={
-                    after || next
-                      ? {
-                          Previous: !!after && (() => setQuery({ after: earlier.get(after) })),
-                          Next: !!next && (() => showNext(next)),
-                        }
-                      : {}
-                  }
-                />
-              )}
+              {total > 0 && <Pager summary={plural(total, noun)} moves={movesTo(next)} />}
             </>
           )}
         </Loaded>

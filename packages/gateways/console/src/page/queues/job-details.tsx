@@ -1,0 +1,199 @@
+// One job in full: its state, error, progress and result, its actions, and its record.
+
+import type { Job, JobStatus } from "@varve/rest-api";
+import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
+import { url, withQuery } from "../api/url.ts";
+import { pollMs, type Resource, useResource } from "../api/use-resource.ts";
+import { ProduceButton } from "../messages/produce.tsx";
+import { FieldView, RecordDetails, recordHref } from "../messages/record-details.tsx";
+import { visible } from "../text/fields.ts";
+import { count } from "../text/format.ts";
+import { CopyButton } from "../ui/copy-cli.tsx";
+import { Badge, type Tone } from "../ui/page.tsx";
+import { Notice } from "../ui/states.tsx";
+import { RelativeTime, Time } from "../ui/time.tsx";
+import { JobActions } from "./job-actions.tsx";
+import { jobName } from "./job-columns.tsx";
+import type { JobOwner } from "./job-owner.ts";
+
+/** Polls until the job has ended. Loads nothing without a `query`. */
+export function useJobStatus(groupId: string, query: Record<string, string | number> | undefined): Resource<JobStatus> {
+  const path = query && withQuery(url`/queues/${groupId}/job`, query);
+  const [endedPath, setEndedPath] = useState<string>();
+  const resource = useResource<JobStatus>(path, endedPath === path ? undefined : pollMs);
+  const { data } = resource;
+  if (data !== undefined) setEndedPath(data.isFinished || data.state === "unknown" ? path : undefined);
+  return resource;
+}
+
+interface DetailsProps {
+  readonly owner: JobOwner;
+  readonly job: Job;
+  onChanged(): void;
+}
+
+/** A job of a list. It follows the job when that leaves the list. */
+export function ListedJob({
+  owner,
+  job,
+  isGone,
+  onChanged,
+  onClose,
+}: DetailsProps & { isGone: boolean; onClose(): void }) {
+  const { topic, partition, offset } = job.record;
+  const isLetter = job.state === "dead-lettered";
+  const { data: status } = useJobStatus(owner.groupId, isLetter ? undefined : { topic, partition, offset });
+  const changed = () => {
+    onChanged();
+    onClose();
+  };
+  const hasLeft = status === undefined ? isGone : status.job === null;
+  return <JobDetails {...{ owner, status, hasLeft, onClose }} job={status?.job ?? job} onChanged={changed} />;
+}
+
+/** The panel shows these by themselves. */
+const shownHeaders = /^varve\.(dlq\.|job\.id$|deliver\.at$|expires\.at$|priority$)/;
+
+export function JobDetails(
+  props: DetailsProps & { status: JobStatus | undefined; hasLeft?: boolean; onClose?: (() => void) | undefined },
+) {
+  const { owner, job, status, hasLeft, onChanged, onClose } = props;
+  const { record, origin } = job;
+  return (
+    <RecordDetails
+      title={`Job ${jobName(job)}`}
+      record={{ ...record, headers: record.headers.filter(([name]) => !shownHeaders.test(name)) }}
+      onClose={onClose}
+    >
+      <div class="row">
+        {!hasLeft && <JobActions owner={owner} jobs={[job]} onChanged={onChanged} />}
+        <ProduceButton label="Resend" topic={(origin ?? record).topic} original={record} isJob />
+      </div>
+      {hasLeft && status === undefined && <Notice tone="info">This job has left the list.</Notice>}
+      <JobSummary job={hasLeft && status !== undefined ? null : job} status={status} />
+    </RecordDetails>
+  );
+}
+
+const states: Readonly<Record<string, readonly [label: string, tone: Tone]>> = {
+  ready: ["Waiting", "plain"],
+  blocked: ["Behind an earlier job with its key", "plain"],
+  locked: ["Running", "info"],
+  delayed: ["Delayed", "plain"],
+  dead: ["Being dead-lettered", "bad"],
+  "dead-lettered": ["Dead letter", "bad"],
+  deadLettered: ["Dead-lettered", "bad"],
+  accepted: ["Accepted", "good"],
+  dropped: ["Failed and dropped", "bad"],
+  expired: ["Expired", "warn"],
+  deduplicated: ["Skipped as a duplicate", "plain"],
+  filtered: ["Filtered out", "plain"],
+  removed: ["Removed unfinished", "warn"],
+};
+
+/** @param job null once the job has left the queue and its dead letters. */
+export function JobSummary({ job, status }: { job: Job | null; status: JobStatus | undefined }) {
+  const state = job?.state ?? status!.state;
+  const [label, tone] = states[state] ?? [state, "plain"];
+  const isLetter = state === "dead-lettered";
+  const attempts = job?.deliveryCount ?? status?.deliveryCount;
+  const facts: Record<string, ComponentChildren> = {
+    State: <Badge tone={tone}>{label}</Badge>,
+    Due: state === "delayed" && moment(job?.dueTimeMs),
+    [isLetter ? "Failed" : "Sent"]: moment(job?.record.timestamp),
+    Ended: !isLetter && moment(status?.endTimeMs),
+    Expires: moment(job?.expiresAtMs),
+    Attempts: !!attempts && count(attempts),
+    Priority: !!job?.priority && job.priority,
+    Record: place(job === null ? status?.position : (job.origin ?? job.record)),
+    "Duplicate of": place(status?.duplicateOf),
+    Progress: !status?.isFinished && progressBar(status?.progress),
+  };
+  const error = job?.error ?? status?.error;
+  return (
+    <>
+      <dl class="facts">
+        {Object.entries(facts).map(
+          ([name, value]) =>
+            value && (
+              <div key={name}>
+                <dt>{name}</dt>
+                <dd>{value}</dd>
+              </div>
+            ),
+        )}
+      </dl>
+      {(error || job?.stack) && <Failure text={withMessage(job?.stack, error ?? "")} />}
+      {!status?.isFinished && !facts.Progress && json("Progress", status?.progress)}
+      {json("Result", status?.result)}
+      {status?.resultError && <Notice tone="warn">No result was kept: {visible(status.resultError)}</Notice>}
+    </>
+  );
+}
+
+function withMessage(stack: string | null | undefined, message: string): string {
+  return stack?.includes(message) ? stack : [message, stack].filter(Boolean).join("\n");
+}
+
+/** A frame loses the path to its library. Copying gives the text unchanged. */
+function shortened(line: string): string {
+  if (!/^\s+at /.test(line)) return line;
+  const frame = line.trim().replace("file:///", "/");
+  const library = frame.lastIndexOf("node_modules/");
+  const path = Math.max(frame.lastIndexOf("(", library), 2) + 1;
+  return `  ${library < 0 ? frame : frame.slice(0, path) + frame.slice(library + "node_modules/".length)}`;
+}
+
+/** The frames of Node and of libraries are dimmed. */
+function Failure({ text }: { text: string }) {
+  const classOf = (line: string) =>
+    !/^\s+at /.test(line) ? "cause" : /node_modules|[ (]node:/.test(line) ? "muted" : undefined;
+  return (
+    <section aria-label="Error">
+      <div class="row">
+        <h3 class="grow">Error</h3>
+        <CopyButton label="Copy error" class="link" text={() => text} />
+      </div>
+      <pre class="stack-trace">
+        {text.split("\n").map((line, at) => (
+          <span key={at} class={classOf(line)}>
+            {visible(shortened(line))}
+            {"\n"}
+          </span>
+        ))}
+      </pre>
+    </section>
+  );
+}
+
+const moment = (ms: number | null | undefined) =>
+  ms != null && (
+    <>
+      <RelativeTime ms={ms} />{" "}
+      <span class="muted">
+        <Time ms={ms} hasZone />
+      </span>
+    </>
+  );
+
+const place = (position: JobStatus["position"] | undefined) =>
+  position && (
+    <a href={recordHref(position)}>
+      {position.topic}, partition {position.partition}, offset {position.offset}
+    </a>
+  );
+
+/** A number from 0 to 100 is taken as a percentage. */
+const progressBar = (progress: unknown) =>
+  typeof progress === "number" &&
+  progress >= 0 &&
+  progress <= 100 && (
+    <span class="row nowrap">
+      <progress max={100} value={progress} aria-label="Progress" />
+      {Number(progress.toFixed(2))}
+    </span>
+  );
+
+const json = (title: string, value: unknown) =>
+  value != null && <FieldView title={title} field={JSON.stringify(value)} />;

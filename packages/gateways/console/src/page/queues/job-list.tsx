@@ -1,0 +1,117 @@
+// A page of jobs or dead letters, of which the user opens one or selects several.
+
+import type { Job, JobPage } from "@varve/rest-api";
+import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
+import { slowPollMs, useResource } from "../api/use-resource.ts";
+import { idOf, RecordTable } from "../messages/record-table.tsx";
+import { count, plural } from "../text/format.ts";
+import { Card } from "../ui/page.tsx";
+import { Empty, Loaded } from "../ui/states.tsx";
+import { Pager } from "../ui/table.tsx";
+import { usePages } from "../ui/use-pages.ts";
+import { JobActions } from "./job-actions.tsx";
+import { jobColumns } from "./job-columns.tsx";
+import { ListedJob } from "./job-details.tsx";
+import type { JobOwner } from "./job-owner.ts";
+
+interface JobListProps {
+  readonly owner: JobOwner;
+  /** The paging is added to its query. */
+  readonly path: string;
+  /** As in "delayed job". */
+  readonly noun: string;
+  /** In all pages. */
+  readonly total: number | null;
+  readonly about: ComponentChildren;
+  /** The actions on the whole list, which the actions on a selection replace. */
+  actions(reload: () => void, isEmpty: boolean): ComponentChildren;
+  onChanged(): void;
+}
+
+const limit = 50;
+
+/** The next job to run first, or the latest failure. The API pages by position, so this orders only a whole list. */
+function byUrgency(a: Job, b: Job): number {
+  const age = a.record.timestamp - b.record.timestamp;
+  if (a.state === "dead-lettered") return -age;
+  return a.state === "delayed" ? (a.dueTimeMs ?? 0) - (b.dueTimeMs ?? 0) : b.priority - a.priority || age;
+}
+
+export function JobList({ owner, path, noun, total, about, actions, onChanged }: JobListProps) {
+  const { after, movesTo } = usePages();
+  const pagePath = `${path}${path.includes("?") ? "&" : "?"}${new URLSearchParams({ limit: String(limit), ...(after && { after }) })}`;
+  const resource = useResource<JobPage>(pagePath, slowPollMs);
+  const { jobs: listed = [], next = null } = resource.data ?? {};
+  const isPartial = Boolean(after || next);
+  const jobs = isPartial ? listed : listed.toSorted(byUrgency);
+  // The jobs themselves, so that an open dialog keeps what it asks about while the list changes.
+  const [selection, setSelection] = useState<{ pagePath: string; jobs: readonly Job[] }>();
+  const selected = selection?.pagePath === pagePath ? selection.jobs : [];
+  const select = (chosen: readonly Job[]) => setSelection({ pagePath, jobs: chosen });
+  const reload = () => {
+    select([]);
+    resource.reload();
+    onChanged();
+  };
+  return (
+    <>
+      <div class="row job-toolbar">
+        {selected.length === 0 ? (
+          <>
+            <p class="grow muted toolbar-text">{about}</p>
+            {actions(reload, jobs.length === 0 && !isPartial)}
+          </>
+        ) : (
+          <>
+            <p class="grow" role="status">
+              {count(selected.length)} selected ·{" "}
+              <button type="button" class="link" onClick={() => select([])}>
+                Clear
+              </button>
+            </p>
+            <JobActions owner={owner} jobs={selected} onChanged={reload} />
+          </>
+        )}
+      </div>
+      {resource.data === undefined ? (
+        <Card>
+          <Loaded resource={resource}>{() => null}</Loaded>
+        </Card>
+      ) : (
+        <Loaded resource={resource}>
+          {() => (
+            <RecordTable
+              rows={jobs}
+              columns={jobColumns(jobs, selected, select)}
+              noun="job"
+              recordOf={(job) => job.record}
+              details={(job, close, isListed) => (
+                <ListedJob
+                  key={idOf(job.record)}
+                  owner={owner}
+                  job={job}
+                  isGone={!isListed}
+                  onChanged={reload}
+                  onClose={close}
+                />
+              )}
+              empty={<Empty title={`No ${noun}s${isPartial ? " on this page" : ""}`} />}
+            >
+              {(jobs.length > 0 || isPartial) && (
+                <Pager
+                  summary={
+                    isPartial && total
+                      ? `${count(jobs.length)} of ${plural(total, noun)}, by position`
+                      : plural(jobs.length, noun)
+                  }
+                  moves={movesTo(next)}
+                />
+              )}
+            </RecordTable>
+          )}
+        </Loaded>
+      )}
+    </>
+  );
+}

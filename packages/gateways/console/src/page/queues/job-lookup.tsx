@@ -1,0 +1,64 @@
+// Finds one job of a queue by its id, in any state.
+
+import type { Queue } from "@varve/rest-api";
+import { useLayoutEffect, useState } from "preact/hooks";
+import { setQuery, useRoute } from "../shell/router.ts";
+import { visible } from "../text/fields.ts";
+import { Form, TextField } from "../ui/controls.tsx";
+import { Empty, Loaded } from "../ui/states.tsx";
+import { JobDetails, JobSummary, useJobStatus } from "./job-details.tsx";
+
+export function JobLookup({ queue, onChanged }: { queue: Queue; onChanged(): void }) {
+  const { id = "" } = useRoute().query;
+  const resource = useJobStatus(queue.groupId, id === "" ? undefined : { id });
+  const changed = () => {
+    resource.reload();
+    onChanged();
+  };
+  return (
+    <>
+      <IdForm id={id} onSubmit={(typed) => (typed === id ? resource.reload() : setQuery({ id: typed }))} />
+      {id === "" ? (
+        <Empty title="Find a job by its id">
+          A job has an id if it was sent with <code>jobId</code> or <code>keepResult</code>.
+        </Empty>
+      ) : (
+        <Loaded resource={resource}>
+          {(status) =>
+            status.job !== null ? (
+              <div class="found-job">
+                <JobDetails owner={{ ...queue, kind: "queue" }} job={status.job} status={status} onChanged={changed} />
+              </div>
+            ) : status.state === "unknown" ? (
+              <Empty title={`No job has the id “${visible(id)}”`}>
+                The queue forgets a finished job after its de-duplication window and its result's retention.
+              </Empty>
+            ) : (
+              <div class="found-job">
+                <aside class="card details" aria-label={`Job ${visible(id)}`}>
+                  <header>
+                    <h2>Job {visible(id)}</h2>
+                  </header>
+                  <div class="padded stack">
+                    <JobSummary job={null} status={status} />
+                  </div>
+                </aside>
+              </div>
+            )
+          }
+        </Loaded>
+      )}
+    </>
+  );
+}
+
+function IdForm({ id, onSubmit }: { id: string; onSubmit(typed: string): void }) {
+  const [typed, setTyped] = useState(id);
+  useLayoutEffect(() => setTyped(id), [id]);
+  return (
+    <Form class="lookup-form" onSubmit={() => onSubmit(typed)}>
+      <TextField label="Job id" type="search" required value={typed} onChange={setTyped} />
+      <button type="submit">Find</button>
+    </Form>
+  );
+}

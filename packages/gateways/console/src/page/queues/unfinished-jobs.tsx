@@ -1,0 +1,121 @@
+// A queue's waiting, running or delayed jobs.
+
+import type { Queue } from "@varve/rest-api";
+import { useState } from "preact/hooks";
+import { request } from "../api/request.ts";
+import { url } from "../api/url.ts";
+import { ProduceButton } from "../messages/produce.tsx";
+import { Permitted } from "../shell/permitted.tsx";
+import { plural } from "../text/format.ts";
+import { TextField } from "../ui/controls.tsx";
+import { DialogButton, FormDialog } from "../ui/dialog.tsx";
+import { showToast } from "../ui/toast.tsx";
+import { JobList } from "./job-list.tsx";
+import { changeNeeds } from "./job-owner.ts";
+import { waitingOf } from "./queue-list.tsx";
+
+export interface JobView {
+  /** Of its tab. */
+  readonly path: string;
+  readonly noun: string;
+  readonly about: string;
+  readonly states: readonly string[];
+  /** What a purge drops. */
+  readonly purged: string;
+  total(queue: Queue): number | null;
+}
+
+export const jobViews: readonly JobView[] = [
+  {
+    path: "jobs",
+    noun: "waiting job",
+    about: "Due, and not with a worker.",
+    states: ["ready", "blocked", "dead"],
+    purged: "ready",
+    total: waitingOf,
+  },
+  {
+    path: "running",
+    noun: "running job",
+    about: "Locked by a worker, which runs them or is about to.",
+    states: ["locked"],
+    purged: "locked",
+    total: ({ locked }) => locked,
+  },
+  {
+    path: "delayed",
+    noun: "delayed job",
+    about: "Sent with a delay, or waiting for a retry.",
+    states: ["delayed"],
+    purged: "delayed",
+    total: ({ delayed }) => delayed,
+  },
+];
+
+interface ViewProps {
+  readonly queue: Queue;
+  readonly view: JobView;
+  onChanged(): void;
+}
+
+export function UnfinishedJobs({ queue, view, onChanged }: ViewProps) {
+  const { groupId, topics } = queue;
+  const owner = { ...queue, kind: "queue" } as const;
+  return (
+    <JobList
+      owner={owner}
+      path={url`/queues/${groupId}/jobs?` + view.states.map((state) => `state=${state}`).join("&")}
+      noun={view.noun}
+      total={view.total(queue)}
+      about={view.about}
+      actions={(reload, isEmpty) => (
+        <>
+          {topics.length === 1 && <ProduceButton label="Add job" topic={topics[0]!} isJob onSent={reload} />}
+          <Permitted needs={changeNeeds(owner, topics)}>
+            <DialogButton label="Purge" isDisabled={isEmpty}>
+              {(close) => <Purge queue={queue} view={view} onChanged={reload} onClose={close} />}
+            </DialogButton>
+          </Permitted>
+        </>
+      )}
+      onChanged={onChanged}
+    />
+  );
+}
+
+function Purge({ queue, view, onChanged, onClose }: ViewProps & { onClose(): void }) {
+  const { groupId } = queue;
+  const [typed, setTyped] = useState("");
+  const total = view.total(queue);
+  const purge = async () => {
+    const { partitions } = await request<{ partitions: readonly { purged?: number }[] }>(
+      "POST",
+      url`/queues/${groupId}/purge`,
+      { states: [view.purged] },
+    ).finally(onChanged);
+    showToast(
+      `Purged ${plural(
+        partitions.reduce((sum, { purged = 0 }) => sum + purged, 0),
+        view.noun,
+      )}`,
+    );
+  };
+  return (
+    <FormDialog
+      title={`Purge the ${view.noun}s of ${groupId}?`}
+      submitLabel={`Purge ${view.noun}s`}
+      isDestructive
+      isDisabled={typed !== groupId}
+      command={() => ({ path: "queue purge", args: [groupId], flags: { state: view.purged, yes: true } })}
+      onSubmit={purge}
+      onClose={onClose}
+    >
+      <p>
+        This drops every {view.noun}
+        {total !== null && `, now ${plural(total, "job")}`}, without a dead letter. Jobs in other states stay, as do the
+        records in the topics.
+      </p>
+      <TextField label="Type the queue's name to confirm" value={typed} onChange={setTyped} />
+    </FormDialog>
+  );
+}
