@@ -2,7 +2,8 @@
 // writes of entries that expire or have an owner.
 
 import type { Catalog, CatalogChange, CatalogEntry, CatalogOwnership, CatalogTable } from "@varve/api";
-import { ClusterError, type ErrorCode, failureOf } from "@varve/model";
+import { stateTopicOf } from "@varve/metadata";
+import { ClusterError, catalogTopicName, type ErrorCode, failureOf } from "@varve/model";
 import { type Clock, sleep } from "@varve/runtime";
 import type { Random } from "@varve/sim";
 import { describeViolation } from "../invariants/table.ts";
@@ -70,10 +71,14 @@ export class CatalogWorkload {
       const random = world.random.stream(`catalog/${this.#count++}`);
       const caller: Caller = { catalog, clock, random, mirror: this.#checker.mirror(), seen: new Map() };
       this.#callers.set(server, caller);
-      // One loop would stop calling while a write waits, as on an isolated server.
-      this.#repeat(caller, (signal) => (this.#isWriting ? this.#write(caller, signal) : this.#inspect(caller, signal)));
-      this.#repeat(caller, (signal) => this.#read(caller, signal));
-      this.#repeat(caller, async (signal) => {
+      const change = async (signal: AbortSignal) => {
+        if (!this.#isWriting) await this.#inspect(caller, signal);
+        // A pending write holds back all reads of a deposed leader, which would hide stale ones.
+        else if (!leadsFirstShard(server)) await this.#write(caller, signal);
+      };
+      this.#repeat(caller, "overlapping", change);
+      this.#repeat(caller, "overlapping", (signal) => this.#read(caller, signal));
+      this.#repeat(caller, "one at a time", async (signal) => {
         for await (const event of catalog.watch(registers, "", signal)) caller.mirror.apply(event);
       });
     }
@@ -92,16 +97,22 @@ export class CatalogWorkload {
     this.#checker.audit();
   }
 
-  #repeat({ clock, random }: Caller, step: (signal: AbortSignal) => Promise<void>): void {
+  /** Calls overlap so that an isolated server still uses its own shard while it waits for the others. */
+  #repeat(
+    { clock, random }: Caller,
+    mode: "overlapping" | "one at a time",
+    step: (signal: AbortSignal) => Promise<void>,
+  ): void {
     const { signal } = this.#watches;
     const loop = async () => {
       while (!signal.aborted) {
         await sleep(clock, random.exponential(this.#pauseMs));
-        await step(signal).catch((error) => {
+        const running = step(signal).catch((error) => {
           const { code, message } = failureOf(error);
           this.#host.world.trace.count(`catalog.${code}`);
           if (!expectedCodes.includes(code)) this.#host.report(`a catalog call failed with ${code}: ${message}`);
         });
+        if (mode === "one at a time") await running;
       }
     };
     void loop();
@@ -179,4 +190,10 @@ export class CatalogWorkload {
     }
     return undefined;
   }
+}
+
+/** As the server itself believes. */
+function leadsFirstShard({ view, nodeId }: SupervisedServer): boolean {
+  const image = view?.broker?.metadata.image;
+  return image !== undefined && stateTopicOf(image, catalogTopicName)?.partitions.get(0)?.leader === nodeId;
 }

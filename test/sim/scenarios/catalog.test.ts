@@ -190,10 +190,15 @@ test("calls match the model through a failover, a network partition and a power 
   inCluster({ ...shortSessions, "catalog.topic.num.partitions": 2 }, async (cluster) => {
     const { world, servers, byRole, awaitHealthy } = cluster;
     const violations: string[] = [];
-    const workload = new CatalogWorkload({ ...cluster, report: (what) => violations.push(what) }, 40);
+    const workload = new CatalogWorkload({ ...cluster, report: (what) => violations.push(what) }, 100);
     workload.start();
     await world.runFor(2_000);
-    byRole()[0].kill("process", 1_000);
+    // One follower still gets the writes whose responses are lost.
+    const [first, , deaf] = byRole();
+    world.network.cut(first.name, deaf.name, "one");
+    await world.runFor(500);
+    first.kill("process", 1_000);
+    world.network.heal(first.name, deaf.name);
     await world.runFor(4_000);
     const [leader, ...others] = byRole().map(({ name }) => name);
     world.network.partition([leader!], others);
