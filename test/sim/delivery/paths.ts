@@ -3,6 +3,8 @@
 import type { World } from "@varve/sim";
 
 export const deliveryPaths = [
+  "job id used again after its window",
+  "duplicate got its original's result",
   "job kept beyond its retention",
   "finished jobs deleted by age",
   "job removed by a retention rule",

@@ -17,6 +17,8 @@ export const downstreamTopic = "downstream";
 export const ticksTopic = "ticks";
 /** Its jobs have priorities and expiries. */
 export const rulesTopic = "rules";
+/** Gets the jobs with ids. */
+export const idTopic = "named";
 /** Shared by all queues. */
 export const deadLetterTopic = "dead";
 export const partitionCount = 2;
@@ -43,6 +45,7 @@ export function topicSpecs({ segmentMs, retention, jobDurability, hasRedrives }:
     ...(hasRedrives ? [{ name: downstreamTopic, partitions: 1, config }] : []),
     { name: ticksTopic, partitions: 1, config },
     { name: rulesTopic, partitions: partitionCount, config },
+    { name: idTopic, partitions: partitionCount, config },
     { name: deadLetterTopic, partitions: 1, config },
   ].map((spec) => ({ ...spec, replicationFactor: 3 }));
 }

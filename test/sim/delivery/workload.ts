@@ -8,11 +8,12 @@ import { type ClientContext, SimClient } from "../clients/client.ts";
 import { connectWithRetry } from "../clients/producer.ts";
 import { describeViolation } from "../invariants/table.ts";
 import type { WorkloadHost } from "../workload-host.ts";
+import { IdWorkload } from "./id-workload.ts";
 import { writeKafkaTransactions } from "./kafka-writer.ts";
 import type { DeliveryPlan } from "./plan.ts";
 import { QueueWorkload } from "./queue-workload.ts";
-import { ScheduleWorkload } from "./schedule-workload.ts";
 import { RulesWorkload } from "./rules-workload.ts";
+import { ScheduleWorkload } from "./schedule-workload.ts";
 import { copyTopic, jobsTopic, ledgerTopic, topicSpecs } from "./topics.ts";
 import { TransactionChecker } from "./transaction-checker.ts";
 import { copyLedger, Rollback, readLedger, writeTransaction } from "./transaction-clients.ts";
@@ -31,6 +32,7 @@ export class DeliveryWorkload {
   readonly clients: readonly SimClient[];
   readonly #sim: WorkloadHost;
   readonly #plan: DeliveryPlan;
+  readonly #ids: IdWorkload;
   readonly #catalog: CatalogWorkload;
   readonly #transactions: TransactionChecker;
   readonly #queues: QueueWorkload;
@@ -43,6 +45,7 @@ export class DeliveryWorkload {
   constructor(sim: WorkloadHost, plan: DeliveryPlan) {
     this.#sim = sim;
     this.#plan = plan;
+    this.#ids = new IdWorkload(sim, plan.hasTrueClocks);
     this.#catalog = new CatalogWorkload(sim, 600);
     const report = (violation: string) => sim.report(violation);
     const transactions = new TransactionChecker(report);
@@ -54,6 +57,7 @@ export class DeliveryWorkload {
     const writer = (name: string, step: Step) => this.#loop(name, () => sim.shared.isOver(), step);
     const reader = (name: string, step: Step) => this.#loop(name, () => this.#hasConverged, step);
     this.#writers = [
+      writer("id-sender", (context, varve) => this.#ids.send(context, varve)),
       ...plan.transactionalIds.map((id, at) =>
         writer(`writer-${at}`, (context, varve) => writeTransaction(context, varve, transactions, plan, id)),
       ),
@@ -65,6 +69,7 @@ export class DeliveryWorkload {
     ];
     this.clients = [
       ...this.#writers,
+      reader("id-worker", (context, varve, signal) => this.#ids.work(context, varve, signal)),
       reader("reader", (_, varve, signal) => readLedger(varve, transactions, signal)),
       ...[0, 1].map((at) =>
         reader(`copier-${at}`, (context, varve, signal) => copyLedger(context, varve, transactions, signal)),
@@ -119,6 +124,7 @@ export class DeliveryWorkload {
     const auditor = this.#once("auditor", async (_, varve) => {
       const problem = await this.#whyNotConverged(varve);
       if (problem !== undefined) this.#sim.report(`after the last restart, ${problem}`);
+      await this.#ids.audit(varve);
       this.#transactions.audit(await read(varve, ledgerTopic), await read(varve, copyTopic));
       await this.#queues.audit(varve);
       await this.#schedules.audit(varve);
@@ -129,6 +135,8 @@ export class DeliveryWorkload {
 
   async #whyNotConverged(varve: Varve): Promise<string | undefined> {
     const { admin } = varve;
+    const unfinished = await this.#ids.whyNotDrained(varve);
+    if (unfinished !== undefined) return unfinished;
     const open = (await admin.transactions.list()).find(({ startTimeMs }) => startTimeMs !== undefined);
     if (open !== undefined) return describeViolation("L5", `${open.transactionalId} is ${open.state}`);
     for (const topic of [ledgerTopic, copyTopic, jobsTopic]) {

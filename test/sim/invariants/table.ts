@@ -21,6 +21,7 @@ const groups = "test/sim/groups/group-checker.ts";
 const groupWorkload = "test/sim/groups/workload.ts";
 const compaction = "test/sim/invariants/compaction.ts";
 const catalog = "test/sim/catalog/checker.ts";
+const jobIds = "test/sim/delivery/id-workload.ts";
 const security = "test/sim/security/workload.ts";
 const transactions = "test/sim/delivery/transaction-checker.ts";
 const queues = "test/sim/delivery/queue-checker.ts";
@@ -239,6 +240,21 @@ export const invariantTable = {
     statement: "Catalog entries go when they expire or their owner is fenced, and owned ones no earlier.",
     checkedBy: ["test/sim/catalog/workload.ts"],
     provenBy: [],
+  },
+  N1: {
+    statement: "Two jobs with one id that were sent within the window never both run.",
+    checkedBy: [jobIds],
+    provenBy: ["170-job-id-window-ends-at-read"],
+  },
+  N2: {
+    statement: "A job is dropped only for one with its id that ran, and was unfinished or within the window.",
+    checkedBy: [jobIds],
+    provenBy: ["171-job-id-never-freed"],
+  },
+  N3: {
+    statement: "A sender gets the result of its job, or of the job that ran in its place.",
+    checkedBy: [jobIds],
+    provenBy: ["172-duplicate-follows-latest-job"],
   },
   K1: {
     statement: "A Kafka client gets no fatal error without cause.",
