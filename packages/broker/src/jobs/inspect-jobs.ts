@@ -22,6 +22,12 @@ export function inspectJobs(
   { groupId, partitions, jobId }: JobInspection,
 ): Promise<Outcome<InspectedJob>[]> {
   async function inspect({ id, offset }: JobInspection["partitions"][number]): Promise<InspectedJob> {
+    const { partition, leadership } = ledPartition(context, id);
+    // A record in or behind an open transaction, or one that is not replicated yet, cannot be read.
+    if (offset !== undefined && offset >= leadership.lastStableOffset) {
+      const job = { offset, state: "ready", deliveryCount: 0, dueMs: 0, priority: 0, expiresMs: 0 } as const;
+      return { job: offset < partition.log.logEnd ? summaryOf(job) : undefined, isRead: false };
+    }
     const found = await registry
       .use(groupId, id, undefined, (queue) => readUpTo(context, queue, offset))
       .catch((error) => (failureOf(error).code === "GROUP_ID_NOT_FOUND" ? 0 : Promise.reject(error)));
@@ -40,16 +46,7 @@ async function readUpTo(
   offset: Offset | undefined,
 ): Promise<InspectedJob | number> {
   const { jobs, place } = queue;
-  const { lastStableOffset, highWatermark } = place.leadership;
-  // A record in or behind an open transaction, or one that is not replicated yet, cannot be read.
-  if (offset !== undefined && offset >= lastStableOffset) {
-    const job = { offset, state: "ready", deliveryCount: 0, dueMs: 0, priority: 0, expiresMs: 0 } as const;
-    return {
-      job: offset < Math.max(highWatermark, place.partition.log.logEnd) ? summaryOf(job) : undefined,
-      isRead: false,
-    };
-  }
-  const end = offset === undefined ? lastStableOffset : offset + 1;
+  const end = offset === undefined ? place.leadership.lastStableOffset : offset + 1;
   const deadlineMs = clock.monotonicMs() + readMsMax;
   while (jobs.head.readOffset < end && queue.canReadAhead && clock.monotonicMs() < deadlineMs) {
     queue.advance();
@@ -73,9 +70,7 @@ async function search(
   isWanted: (record: JobRecord) => boolean,
 ): Promise<JobSummary | undefined> {
   const { clock, compression } = broker;
-  const led = broker.partitions.led(id, undefined);
-  if (led.kind === "failed") throw new ClusterError(led.failure.code, led.failure.message);
-  const { partition, leadership } = led;
+  const { partition, leadership } = ledPartition({ broker }, id);
   const end = Math.min(leadership.lastStableOffset, (last ?? Number.POSITIVE_INFINITY) + 1);
   const deadlineMs = clock.monotonicMs() + searchMsMax;
   for (let next = Math.max(start, partition.log.logStart); next < end; await turn(clock)) {
@@ -95,6 +90,12 @@ async function search(
     next = Math.max(nextOffset, partition.log.logStart);
   }
   return undefined;
+}
+
+function ledPartition({ broker }: Pick<QueueContext, "broker">, id: PartitionId) {
+  const led = broker.partitions.led(id, undefined);
+  if (led.kind === "failed") throw new ClusterError(led.failure.code, led.failure.message);
+  return led;
 }
 
 function idOf({ headers }: JobRecord): string | undefined {

@@ -19,8 +19,7 @@ export class JobLookups {
   }
 
   watcherOf(groupId: string): JobWatcher {
-    const watcher =
-      this.#watchers.get(groupId) ?? new JobWatcher(this.context, groupId, () => this.#watchers.delete(groupId));
+    const watcher = this.#watchers.get(groupId) ?? new JobWatcher(this.context, groupId);
     this.#watchers.set(groupId, watcher);
     return watcher;
   }

@@ -30,7 +30,6 @@ const overdueMs = 5_000;
 export class JobWatcher {
   readonly #context: ClientContext;
   readonly #groupId: string;
-  readonly #onIdle: () => void;
   readonly #backoff: Backoff;
   readonly #wait: Wait;
   /** Those that no poll covers. */
@@ -40,10 +39,9 @@ export class JobWatcher {
   #failures = 0;
   #isScheduled = false;
 
-  constructor(context: ClientContext, groupId: string, onIdle: () => void) {
+  constructor(context: ClientContext, groupId: string) {
     this.#context = context;
     this.#groupId = groupId;
-    this.#onIdle = onIdle;
     this.#backoff = new Backoff(context.ports.entropy, context.retryBackoffMs, context.retryBackoffMsMax);
     this.#wait = context.waits.track(`the client is waiting for the result of a job of queue ${groupId}`);
   }
@@ -84,7 +82,6 @@ export class JobWatcher {
     }
     this.#pending.clear();
     this.#isScheduled = false;
-    if (this.#polls.size === 0) this.#onIdle();
   }
 
   /** Makes the poll's remaining watches pending again. */

@@ -133,6 +133,21 @@ test("a truncation, a reset and a jump of the read position free the ids of the 
     expect(await rig.read(1, ["accepted", "reset", "skipped"])).toEqual(["reset", "skipped"]);
   }));
 
+test("a write that only the previous coordinator followed up makes its leader load again", () =>
+  withLedger(60_000, async (rig) => {
+    await rig.read(0, ["a"], { isDelayed: true });
+    const { jobs, request } = rig.leaders[0];
+    jobs.reset(1, 0);
+    const write = { ...request, blocks: jobs.takeChanges() };
+    await rig.shard.writeState(write);
+    // The batch that ends the purged job is lost.
+    rig.batches.pop();
+    await rig.failOver();
+    await expect(rig.shard.writeState(write)).rejects.toMatchObject({ code: "FENCED_STATE_EPOCH" });
+    await rig.load(0);
+    expect(await rig.read(1, ["a"])).toEqual(["a"]);
+  }));
+
 test("entries stay while a partition has older unread records, and then only unfinished ones do", () =>
   withLedger(1_000, async (rig) => {
     const timestamp = Math.floor(rig.clock.wallMs());

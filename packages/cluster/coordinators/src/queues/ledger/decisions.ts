@@ -25,13 +25,16 @@ export function claimJobs(
   const key = { groupId, ...id };
   const { windowMs } = settingsOf(state, groupId);
   const readOffset = storedHead(state, key)?.readOffset ?? 0;
+  const own = state.ledger.partition(key);
   const edit = new LedgerEdit(state.ledger, key);
   /** This request's own jobs, by part of their hash. They are all unfinished. */
   const claimed = new Map<number, Entry>();
   const judge = (claim: JobClaim): Entry => {
     const sentMs = times.sentMs(claim.offset, claim.timestamp, nowMs);
     times.note(sentMs);
-    const runs = liveRuns(state, groupId, claim).map(({ entry }) => entry);
+    const runs = liveRuns(state, groupId, claim)
+      .filter(({ partition, entry }) => partition !== own || entry.offset !== claim.offset)
+      .map(({ entry }) => entry);
     for (let slot = claim.low; claimed.has(slot); slot += 1)
       if (isSameId(claimed.get(slot)!, claim)) runs.push(claimed.get(slot)!);
     const original = claim.isRedriven ? undefined : findOriginal(runs, claim.timestamp, sentMs, windowMs, nowMs);

@@ -2,11 +2,11 @@
 // the writes that cause them, and tells waiting requests of changes.
 
 import type { JobClaims, JobPosition, QueueStateWrite } from "@varve/api";
-import { type Offset, type PartitionId, partitionKey } from "@varve/model";
+import { ClusterError, type Offset, type PartitionId, partitionKey } from "@varve/model";
 import type { ReplicatedState } from "../../shard/index.ts";
 import { requireEpoch } from "../coordinator/decisions.ts";
 import type { PartitionKey, QueueRecord } from "../coordinator/records.ts";
-import type { ShardState } from "../coordinator/state.ts";
+import type { ShardState, StoredPartition } from "../coordinator/state.ts";
 import { type Head, headIndex } from "../partition/block-codec.ts";
 import { type Cleanup, endDropped, forgetFrom } from "./cleanup.ts";
 import { changeJobs, claimJobs } from "./decisions.ts";
@@ -21,6 +21,8 @@ export class JobLedger {
   readonly #keeper: LedgerKeeper;
   /** By group, and then by partition and block. */
   readonly #watchers = new Map<string, Map<string, Set<() => void>>>();
+  /** The partitions whose entries are known to follow their heads. */
+  readonly #settled = new WeakSet<StoredPartition>();
 
   constructor(replicated: ReplicatedState<ShardState, QueueRecord>, options: LedgerOptions) {
     this.#replicated = replicated;
@@ -69,6 +71,7 @@ export class JobLedger {
     const { state } = this.#replicated;
     const { groupId, id, stateEpoch, blocks, changes = [] } = write;
     const key = { groupId, ...id };
+    this.#requireSettled(write);
     const before = storedHead(state, key);
     const records = changeJobs(state, key, changes, this.#keeper.hasNoteCapacity, this.#nowMs);
     const stored = store(records);
@@ -84,6 +87,8 @@ export class JobLedger {
   /** Call when a leader has begun a state epoch, and respond to it afterwards. */
   async loaded(key: PartitionKey, stateEpoch: number): Promise<void> {
     const { state } = this.#replicated;
+    const partition = storedPartition(state, key);
+    if (partition !== undefined) this.#settled.add(partition);
     if (state.ledger.partition(key) === undefined) return;
     const readOffset = storedHead(state, key)?.readOffset ?? 0;
     // The records of claims beyond the read position may have been truncated.
@@ -114,6 +119,20 @@ export class JobLedger {
 
   get #nowMs(): number {
     return Math.floor(this.#options.clock.wallMs());
+  }
+
+  /**
+   * A leader repeats a write that the previous coordinator may have stored, and not followed up.
+   * @throws {ClusterError} FENCED_STATE_EPOCH in that case, so that the leader loads the partition.
+   */
+  #requireSettled({ groupId, id, blocks }: QueueStateWrite): void {
+    const partition = storedPartition(this.#replicated.state, { groupId, ...id });
+    if (partition === undefined || this.#settled.has(partition)) return;
+    const stored = partition.blocks.get(headIndex);
+    const written = blocks.findLast(({ index }) => index === headIndex)?.bytes;
+    if (written !== undefined && written.length === stored?.length && written.every((byte, at) => byte === stored[at]))
+      throw new ClusterError("FENCED_STATE_EPOCH", "the previous coordinator has stored this write");
+    this.#settled.add(partition);
   }
 
   /** @param heads those of one write, in order. A reset writes two. */
