@@ -328,6 +328,11 @@ export class Producer implements AsyncDisposable {
     return this.close();
   }
 
+  /** With `stopOnError`, fails the topic's later records, after one has failed before it got here. */
+  protected stopTopic(topic: string, error: unknown): void {
+    this.#accumulator.stop(topic, toFailure(error));
+  }
+
   async #close(options: WaitOptions): Promise<void> {
     try {
       await this.flush(options);

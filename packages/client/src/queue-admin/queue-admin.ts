@@ -13,6 +13,8 @@ import type { CallOptions } from "../options/call-options.ts";
 import { withDefaults } from "../options/options.ts";
 import { explainOlderBroker, rateLimitSettings } from "../queue/group-settings.ts";
 import type { RateLimit } from "../queue/work-options.ts";
+import type { TopicRefs } from "../typed/inference.ts";
+import { topicNames } from "../typed/topic-reader.ts";
 import { type CreateQueueOptions, createQueue } from "./create.ts";
 import type { DeadLetterCount } from "./dead-letter-counts.ts";
 import { type DeadLetterOptions, findOwner } from "./dead-letter-owner.ts";
@@ -129,11 +131,14 @@ export class QueueAdmin {
    * Does what a queue's first worker does, without taking a job: stores the settings, and fixes where
    * the queue starts in each topic. From then on retention keeps its jobs. It may be repeated.
    */
-  async create(groupId: string, options: CreateQueueOptions): Promise<void> {
+  async create(
+    groupId: string,
+    options: Omit<CreateQueueOptions, "topics"> & { readonly topics: TopicRefs },
+  ): Promise<void> {
     validateGroupId(groupId);
     const { topics, ...shared } = options ?? {};
     this.#context.unknownOptions.check("work", shared);
-    await createQueue(this.#context, groupId, { ...shared, topics });
+    await createQueue(this.#context, groupId, { ...shared, topics: topicNames(topics) });
   }
 
   /** No worker gets a job until `resume`. Running jobs finish, and prefetched ones may start within 250 ms. */

@@ -9,7 +9,7 @@ import type { ProducerOptions, SendOptions, WaitOptions } from "../producer/prod
 import type { ProducerRecord } from "../producer/producer-record.ts";
 import { abandonable } from "../retries/deadline.ts";
 import type { ProducerRecordOf } from "./inference.ts";
-import { SendOrder } from "./send-order.ts";
+import { type Records, SendOrder } from "./send-order.ts";
 import { type TopicRef, topicName } from "./topic.ts";
 
 /** `post` returns false while this many records are on their way from an async schema or codec. */
@@ -47,6 +47,7 @@ export class Producer extends UntypedProducer {
     if (this.#order.isDirect(topic)) return super.send(topic, record as ProducerRecord, options);
     return this.#order.send(topic, record, {
       pass: (name, encoded) => super.send(name, encoded as ProducerRecord, options),
+      failed: (name, error) => this.stopTopic(name, error),
       signal: options?.signal,
     });
   }
@@ -80,15 +81,20 @@ export class Producer extends UntypedProducer {
   }
 
   #postInOrder(topic: TopicRef, record: unknown, settled: Settled | undefined): boolean {
-    return this.#order.submit(
-      topic,
-      record,
-      (name, encoded) => super.post(name, encoded as ProducerRecord, settled),
-      (wait) => {
-        const sent = wait({ pass: (name, encoded) => super.send(name, encoded as ProducerRecord) });
+    const post = (name: string, encoded: Records) => super.post(name, encoded as ProducerRecord, settled);
+    try {
+      return this.#order.submit(topic, record, post, (wait) => {
+        const sent = wait({
+          pass: (name, encoded) => super.send(name, encoded as ProducerRecord),
+          failed: (name, error) => this.stopTopic(name, error),
+        });
         return this.#track(topicName(topic), sent, settled);
-      },
-    );
+      });
+    } catch (error) {
+      // A full buffer is no failure of the record.
+      if (toFailure(error).code === "INVALID_RECORD") this.stopTopic(topicName(topic), error);
+      throw error;
+    }
   }
 
   #track(topic: string, sent: Promise<Receipt>, settled: Settled | undefined): boolean {

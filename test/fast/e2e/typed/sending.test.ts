@@ -98,6 +98,28 @@ test("post throws for an invalid value, or reports it like a failed delivery if 
     expect(await texts(counts)).toEqual(["1"]);
   }));
 
+test.each(["send", "post"] as const)("with stopOnError, an invalid value given to %s stops its topic", (call) =>
+  withTopics([counts], async ({ varve, cluster, texts }) => {
+    for (const typed of [
+      counts,
+      topic(
+        "counts",
+        slowNumbers(() => cluster.pass(5)),
+      ),
+    ]) {
+      const producer = varve.producer({ stopOnError: true });
+      await producer.send(typed, { value: 1 });
+      const invalid = (async () =>
+        call === "send" ? producer.send(typed, { value: -1 }) : producer.post(typed, { value: -1 }, () => {}))().catch(
+        () => {},
+      );
+      await expect(producer.send(typed, { value: 2 })).rejects.toMatchObject({ skipped: true });
+      await invalid;
+    }
+    expect(await texts(counts)).toEqual(["1", "1"]);
+  }),
+);
+
 test("post applies backpressure while values are being validated", () =>
   withTopics([counts], async ({ varve, cluster, stored }) => {
     const gate = cluster.pass(50);
@@ -169,6 +191,8 @@ test("admin calls take a typed topic for its name", () =>
     expect(await admin.deleteRecords(counts, [{ partition: 0 }])).toEqual([0]);
     expect((await admin.groups.seek("g", "earliest", { topics: [counts] })).partitions).toHaveLength(7);
     expect(await admin.groups.offsets("g", { topics: [counts] })).toHaveLength(7);
+    await admin.queues.create("q", { topics: counts });
+    expect((await admin.queues.describe("q")).partitions).toHaveLength(7);
     await admin.groups.deleteOffsets("g", [counts]);
     expect(await admin.deleteTopic(counts)).toMatchObject({ name: "counts" });
   }));
