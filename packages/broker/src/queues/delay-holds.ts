@@ -50,16 +50,17 @@ export class DelayHolds {
   }
 
   *findings(): Iterable<LocalFinding> {
+    const nowMs = this.#broker.clock.wallMs();
     const topics = new Map<string, number>();
     for (const [partition, untilMs] of this.#held) {
-      if (partition.role !== "leader" || untilMs <= this.#broker.clock.wallMs()) this.#held.delete(partition);
+      if (partition.role !== "leader" || untilMs <= nowMs) this.#held.delete(partition);
       else topics.set(partition.topicName, untilMs);
     }
     for (const [name, untilMs] of topics) {
       yield {
         kind: "queue-missing",
         severity: "warning",
-        what: `topic ${name} keeps expired records until ${new Date(untilMs).toISOString()}, because it has delayed jobs and no queue reads it`,
+        what: `topic ${name} keeps expired records for up to ${Math.ceil((untilMs - nowMs) / 3_600_000)} more hours, because it has delayed jobs and no queue reads it`,
         next: "start a worker or run `varve queue create`; retention.strict=true gives the jobs up",
         resources: [{ type: "topic", name }],
       };

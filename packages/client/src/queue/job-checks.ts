@@ -6,7 +6,7 @@ import { ClusterError, featureLevels } from "@varve/model";
 import type { ClientContext } from "../client-context.ts";
 import { topicsMax } from "../metadata/metadata-cache.ts";
 import { abandonable } from "../retries/deadline.ts";
-import type { PreparedJob } from "./job-options.ts";
+import type { PreparedJob } from "./prepare-jobs.ts";
 
 const refreshMs = 10_000;
 /** An older broker reveals the retention only with the describe-configs permission, and every denial is audited. */

@@ -7,7 +7,7 @@ import { describeFailure } from "../errors/describe-failure.ts";
 import type { DeliveryOutcome } from "../errors/errors.ts";
 import { acceptWith, encodeProgress, keepsResult } from "../jobs/job-values.ts";
 import { expiryOf, idOf, priorityOf } from "./job-fields.ts";
-import { checkDelayMs } from "./job-options.ts";
+import { checkDelayMs } from "./prepare-jobs.ts";
 
 export const accept: JobAction = { kind: "accept" };
 

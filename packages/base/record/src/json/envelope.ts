@@ -1,7 +1,7 @@
 // The rules of an envelope: a JSON object with a record's fields. `varve produce` and the HTTP API
 // each find the members in their own way, and read them here. See docs/input.md.
 
-import { ClusterError } from "@varve/model";
+import { ClusterError, parseLogPlace } from "@varve/model";
 import { toField, toHeaders, toKey } from "./fields.ts";
 import { excerpt, unquote } from "./source.ts";
 
@@ -116,10 +116,11 @@ function toJobField(field: keyof EnvelopeJob, source: string): string | number |
   }
   if (/^[-\d]/.test(source)) return Number(source);
   if (field === "priority" || field === "expiresInMs") throw wrong("a number");
-  const timeMs =
-    isText && /^"\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d)"$/.test(source) ? Date.parse(unquote(source)) : Number.NaN;
-  if (Number.isNaN(timeMs)) throw wrong('Unix milliseconds, or a time with its zone, as in "2030-05-01T12:00:00Z"');
-  return timeMs;
+  const hasZone = isText && /T[\d:.]+(Z|[+-]\d\d:\d\d)"$/.test(source);
+  const parsed = hasZone ? parseLogPlace(field, unquote(source), 0) : undefined;
+  const place = parsed !== undefined && "place" in parsed ? parsed.place : undefined;
+  if (typeof place === "object" && "timestamp" in place) return place.timestamp;
+  throw wrong('Unix milliseconds, or a time with its zone, as in "2030-05-01T12:00:00Z"');
 }
 
 function toNumber(
