@@ -1031,6 +1031,10 @@ importers:
       zod:
         specifier: 'catalog:'
         version: 4.6.7
+    devDependencies:
+      '@varve/coordinators':
+        specifier: workspace:*
+        version: link:../packages/cluster/coordinators
 
 packages:
 

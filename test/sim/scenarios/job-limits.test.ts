@@ -1,7 +1,7 @@
 // What users see when a coordinator is full of job ids or of results.
 
+import { ledgerLimits } from "@varve/coordinators";
 import { afterEach, expect, test, vi } from "vitest";
-import { ledgerLimits } from "../../../packages/cluster/coordinators/src/index.ts";
 import { inJobWorld } from "./job-world.ts";
 
 afterEach(() => vi.restoreAllMocks());

@@ -3,6 +3,7 @@
 export * from "./admin.ts";
 export * from "./balancing.ts";
 export * from "./broker-api.ts";
+export * from "./broker-queue-api.ts";
 export * from "./catalog.ts";
 export * from "./catalog-peers.ts";
 export * from "./cluster-api.ts";
@@ -12,6 +13,7 @@ export * from "./data.ts";
 export * from "./groups.ts";
 export * from "./inspection-api.ts";
 export * from "./job-peers.ts";
+export * from "./job-reports.ts";
 export * from "./jobs.ts";
 export * from "./outcome.ts";
 export * from "./peers.ts";

@@ -1,7 +1,8 @@
 // What partition leaders and queue coordinators ask of each other for jobs with ids.
 
 import type { Offset, PartitionId } from "@varve/model";
-import type { JobApi, JobResult } from "./jobs.ts";
+import type { JobResult } from "./job-reports.ts";
+import type { JobApi } from "./jobs.ts";
 import type { Outcome } from "./outcome.ts";
 import type { JobEnding, JobSummary } from "./queues.ts";
 

@@ -2,6 +2,7 @@
 // coordinator keeps this for the jobs that have an id.
 
 import type { NodeId, Offset, PartitionId } from "@varve/model";
+import type { JobResult } from "./job-reports.ts";
 import type { JobEnding, JobState } from "./queues.ts";
 
 export interface JobPosition {
@@ -9,21 +10,6 @@ export interface JobPosition {
   readonly offset: Offset;
   /** Set by the broker, and ignored in requests. */
   readonly topicName: string;
-}
-
-/** What a handler returned, in at most `jobResultBytesMax` bytes. */
-export interface JobResult {
-  /** With "error", the bytes are a text that says why there is no result. */
-  readonly format: "json" | "bytes" | "error";
-  readonly bytes: Uint8Array;
-}
-
-/** What the holder of a lock may add to the acknowledgement of a single job. */
-export interface JobReport {
-  /** JSON, in at most `jobProgressBytesMax` bytes. */
-  readonly progress?: Uint8Array | undefined;
-  /** With an accept. It is stored only if the record has the header `varve.job.result`. */
-  readonly result?: JobResult | undefined;
 }
 
 /** With both fields, the id applies once the job has been redriven or its position has been forgotten. */

@@ -6,7 +6,7 @@
 import type { Codec, Offset, PartitionId, TopicId } from "@varve/model";
 import type { ClientIdentity } from "./coordinator-api.ts";
 import type { TopicPartitions } from "./groups.ts";
-import type { JobApi, JobReport } from "./jobs.ts";
+import type { JobReport } from "./job-reports.ts";
 import type { Outcome } from "./outcome.ts";
 
 export type QueueStart = "earliest" | "latest";
@@ -381,12 +381,4 @@ export interface QueueApi extends ForwardedQueueApi {
   prepareJobTopic(topicName: string, holdMs: number, signal: AbortSignal): Promise<JobTopic>;
   /** The groups of all coordinators with ids after `after`, in order. Any broker responds. */
   listQueues(after: string, signal: AbortSignal): Promise<QueuePage>;
-}
-
-/** Adds single jobs, and the operations that only Kafka clients use. */
-export interface BrokerQueueApi extends QueueApi, JobApi {
-  /** Releases the member's jobs on this broker, when its share session ends. */
-  releaseMember(groupId: string, memberId: string): void;
-  /** The groups whose consumer group coordinator would be this broker, so that Kafka clients list each once. */
-  listLocalQueues(signal: AbortSignal): Promise<readonly QueueSummary[]>;
 }

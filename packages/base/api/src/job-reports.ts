@@ -1,0 +1,16 @@
+// What a worker reports of a job that it holds: its progress and its result.
+
+/** What a handler returned, in at most `jobResultBytesMax` bytes. */
+export interface JobResult {
+  /** With "error", the bytes are a text that says why there is no result. */
+  readonly format: "json" | "bytes" | "error";
+  readonly bytes: Uint8Array;
+}
+
+/** What the holder of a lock may add to the acknowledgement of a single job. */
+export interface JobReport {
+  /** JSON, in at most `jobProgressBytesMax` bytes. */
+  readonly progress?: Uint8Array | undefined;
+  /** With an accept. It is stored only if the record has the header `varve.job.result`. */
+  readonly result?: JobResult | undefined;
+}
