@@ -31,7 +31,7 @@ test("the examples run, and leave nothing that keeps the process alive", { timeo
   ]);
   expect(notifications).toContain("to ada@example.com: your trial ends soon (attempt 1)");
   expect(prices).toEqual(["tea costs 4", "coffee costs 5", "the server says: we do not sell cake"]);
-  expect(guideLines).toEqual(["mailing welcome", "auditing welcome", "HELLO"]);
+  expect(guideLines).toEqual(["mailing welcome", "auditing login code", "HELLO"]);
 });
 
 test("the guide shows the defaults and bounds of every option", () => {
