@@ -85,6 +85,7 @@ ${header}
 | Result of a job | ${size(model.jobResultBytesMax)} | The job is accepted without it |
 | Progress of a job | ${size(model.jobProgressBytesMax)} | INVALID_REQUEST |
 | Dead-letter topics that a record passes through | ${share.deadLetterHopsMax} | It stays in the last one |
+| Schedules; the record of one | ${count(model.scheduleLimits.schedulesMax)}, or ${size(model.scheduleLimits.bytesMax)}; ${size(model.scheduleLimits.recordBytesMax)} | POLICY_VIOLATION; MESSAGE_TOO_LARGE |
 | Requests awaiting a reply, per client | ${count(pendingRequestsMax)} | THROTTLING_QUOTA_EXCEEDED |
 
 ## HTTP and streams

@@ -149,3 +149,22 @@ test("a topic below min ISR blocks its schedules until it recovers", () =>
     expect(findings).toContainEqual(expect.objectContaining({ kind: "schedule-blocked" }));
     await expectExact();
   }));
+
+test("ticks that have begun are written anew if they grow too old, and count as missed if their topic is deleted", () =>
+  inCluster({}, async ({ world, roles: [scheduler, leader], varve: { admin }, expectExact }) => {
+    const counted = (result: string) => scheduler.ports!.metrics.value("varve_schedule_ticks_total", { result });
+    await world.run(admin.alterConfigs("t", { set: { "message.timestamp.before.max.ms": 2_000 } }));
+    leader.node.clock.jump(60_000);
+    await world.runFor(4_000);
+    expect((await world.run(admin.schedules.describe("a"))).problem).toMatch(/^writing to t-0 fails, and is retried/);
+    leader.node.clock.jump(-60_000);
+    await expectExact();
+    expect(await world.run(admin.schedules.describe("a"))).toMatchObject({ state: "active", missedTicks: 0 });
+
+    leader.node.clock.jump(60_000);
+    await world.runFor(1_000);
+    await world.run(admin.deleteTopic("t"));
+    await world.runFor(3_000);
+    expect(counted("missed")).toBe(names.length);
+    expect((await world.run(admin.schedules.describe("a"))).missedTicks).toBe(1);
+  }));

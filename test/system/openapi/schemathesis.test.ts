@@ -48,6 +48,8 @@ async function seed(varve: Varve): Promise<void> {
   for (const group of ["billing", "spare"]) await admin.groups.seek(group, { offset: 1 }, { topics: ["orders"] });
   await varve.consume("orders", { group: "live", from: "earliest" })[Symbol.asyncIterator]().next();
   await varve.transaction((tx) => tx.send("orders", { value: "paid" }), { id: "payments" });
+  for (const name of ["nightly", "spare"])
+    await admin.schedules.upsert(name, { cron: "@yearly", topic: "orders", record: { value: "all" } });
   for (const queue of ["mailers", "spare-queue"]) {
     const [job] = await raw.jobs.take(queue, "orders", { limit: 2, waitMs: 0, from: "earliest" });
     await raw.jobs.acknowledge(queue, [job!.location], { kind: "reject", cause: "bounced" });

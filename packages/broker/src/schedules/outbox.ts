@@ -92,15 +92,18 @@ export class Outbox {
     const signal = AbortSignal.any([this.#table.signal]);
     const id = { topicId: first.topicId, partition: first.partition };
     let intent = first;
+    let isStale = false;
     for (let failures = 0; ; failures += 1) {
       try {
         if (!broker.metadata.image.topics.has(id.topicId)) await readBarrier(broker, signal);
         if (!broker.metadata.image.topics.has(id.topicId)) return await this.#abandon(intent, "the topic was deleted");
+        if (isStale) intent = await this.#reissue(intent);
+        isStale = false;
         const outcome = await sendTicks(broker, { id, batch: intent.batch, isRetry: isRetry || failures > 0 }, signal);
         if (outcome.kind === "ok") return await this.#remove(intent, []);
         const { code, message } = outcome.failure;
         if (!staleBatchCodes.includes(code)) return await this.#abandon(intent, message);
-        intent = await this.#reissue(intent);
+        isStale = true;
         if (failures >= quietFailures) await this.#report(id, message);
       } catch (error) {
         signal.throwIfAborted();

@@ -1,7 +1,7 @@
 // Parses and prints when a schedule ticks.
 
 import type { ScheduleTimes } from "@varve/client";
-import { parseLogPlace } from "@varve/model";
+import { parseLogPlace, withUnit } from "@varve/model";
 import { UsageError } from "../definition/command.ts";
 import type { FlagValues } from "../definition/flags.ts";
 import { age } from "../terminal/age.ts";
@@ -24,7 +24,7 @@ function parseTime(flag: string, text: string | undefined): number | undefined {
 
 /** `0 3 * * * Europe/Berlin`, `every 5m` */
 export function timesText({ cron, timeZone, everyMs = 0 }: ScheduleTimes): string {
-  return cron === undefined ? `every ${age(everyMs)}` : `${cron} ${timeZone}`;
+  return cron === undefined ? `every ${withUnit("ms", everyMs)}` : `${cron} ${timeZone}`;
 }
 
 /** `in 3h 5m`, `12s ago`; `-` without a time. */

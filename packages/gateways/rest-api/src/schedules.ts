@@ -29,7 +29,7 @@ const rules = {
 
 const anyJson = (description: string) => unchecked<unknown>({ description });
 
-export const scheduleDefinitionSchema = object(
+const definition = object(
   {
     topic: topicName,
     record: object(
@@ -39,6 +39,11 @@ export const scheduleDefinitionSchema = object(
   },
   { ...scheduleTimes, ...rules },
 );
+
+export const scheduleDefinitionSchema = {
+  ...definition,
+  examples: [{ cron: "0 3 * * *", timeZone: "Europe/Berlin", topic: "orders", record: { value: "all" } }],
+};
 
 const field = unchecked<Field>({
   type: ["string", "object", "null"],

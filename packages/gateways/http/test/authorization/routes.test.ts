@@ -169,3 +169,20 @@ test.for(rows.filter(({ rule }) => rule.needs === "ownership"))(
     await admin(`POST ${location}/cancel`);
   },
 );
+
+test.for(rows.filter(({ rule }) => rule.needs === "schedule"))(
+  "$route keeps a schedule from other users, unless they may alter the cluster",
+  async ({ route, rule, id }) => {
+    const target = await createTarget(varve, admin, id, undefined);
+    const { schedule, topic } = target;
+    await varve.admin.schedules.upsert(schedule, { cron: "@yearly", topic, record: { value: secret } });
+    const before = await varve.admin.schedules.get(schedule);
+    await grantOnly(["all topic", "describe cluster"], target);
+    const { status, text } = await callAsUser(route, rule, target);
+    expect(status).toBe(route.includes(":schedule") ? 403 : 200);
+    expect(text).not.toContain(secret);
+    expect(await varve.admin.schedules.get(schedule)).toEqual(before);
+    await grantOnly(["write topic", "alter cluster"], target);
+    expect((await callAsUser(route, rule, target)).status).toBeLessThan(300);
+  },
+);

@@ -6,8 +6,8 @@ import { aclOf, type Fixture, type Resource, secret, type Target } from "./targe
 export type Need = `${AclOperation} ${Resource}`;
 
 export interface Rule {
-  /** "nothing" is open without a login. "ownership": only the user who started the replay. */
-  readonly needs: "nothing" | "ownership" | readonly Need[];
+  /** "nothing" is open without a login. "ownership": only the user who started the replay. "schedule": only its owner. */
+  readonly needs: "nothing" | "ownership" | "schedule" | readonly Need[];
   /** The request succeeds without this permission, but leaves the resource out. */
   readonly reveals?: Need;
   readonly fixture?: Fixture;
@@ -19,6 +19,8 @@ export interface Rule {
 }
 
 export const user = { username: "probe", password: "probe-password" };
+
+const scheduleOf = ({ topic }: Target) => ({ cron: "@yearly", topic, record: { value: "v" } });
 
 const replay: Rule = {
   needs: ["read topic", "describe-configs topic", "create newTopic", "write newTopic", "describe-configs newTopic"],
@@ -153,6 +155,18 @@ export const rules: Readonly<Record<string, Rule | readonly Rule[]>> = {
     fixture: "queue",
     body: ({ receipt }) => ({ receipts: [receipt] }),
   },
+
+  "GET /v1/schedules": { needs: "schedule" },
+  "PUT /v1/schedules/:schedule": [
+    { needs: ["write topic"], body: scheduleOf },
+    { needs: "schedule", body: scheduleOf },
+  ],
+  "GET /v1/schedules/:schedule": { needs: "schedule" },
+  "DELETE /v1/schedules/:schedule": { needs: "schedule" },
+  "POST /v1/schedules/:schedule/pause": { needs: "schedule" },
+  "POST /v1/schedules/:schedule/resume": { needs: "schedule" },
+  "POST /v1/schedules/:schedule/run": { needs: "schedule" },
+  "GET /v1/schedule-ticks": { needs: [], query: () => "cron=@daily" },
 
   "GET /v1/transactions": [
     { needs: [], reveals: "describe transactionalId", fixture: "transaction" },

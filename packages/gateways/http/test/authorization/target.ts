@@ -19,7 +19,11 @@ export const resourceTypes = {
   cluster: "cluster",
 } as const;
 export type Resource = keyof typeof resourceTypes;
-export type Target = Readonly<Record<Resource, string>> & { readonly receipt: string; readonly user: string };
+export type Target = Readonly<Record<Resource, string>> & {
+  readonly receipt: string;
+  readonly user: string;
+  readonly schedule: string;
+};
 
 /** What exists besides the topic. */
 export type Fixture = "group" | "queue" | "transaction" | "user";
@@ -36,6 +40,7 @@ export function namesOf(id: string): Target {
     cluster: "kafka-cluster",
     receipt: "",
     user: `user-${id}-`,
+    schedule: `schedule-${id}-`,
   };
 }
 

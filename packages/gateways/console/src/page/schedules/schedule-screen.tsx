@@ -9,7 +9,7 @@ import { pollMs, useResource } from "../api/use-resource.ts";
 import { Permitted } from "../shell/permitted.tsx";
 import { navigate } from "../shell/router.ts";
 import { preview, visible } from "../text/fields.ts";
-import { count, duration } from "../text/format.ts";
+import { count } from "../text/format.ts";
 import { CopyCli } from "../ui/copy-cli.tsx";
 import { DialogButton, FormDialog } from "../ui/dialog.tsx";
 import { Card, Figures, PageHeader, TopicLinks } from "../ui/page.tsx";
@@ -18,7 +18,7 @@ import { Empty, Loaded, Notice, ProblemNotice } from "../ui/states.tsx";
 import { column, Table } from "../ui/table.tsx";
 import { RelativeTime, Time } from "../ui/time.tsx";
 import { showToast } from "../ui/toast.tsx";
-import { StateBadge, TickTime, Timing } from "./status.tsx";
+import { exactDuration, StateBadge, TickTime, Timing } from "./status.tsx";
 
 const tickColumns = [
   column<number>("Time", (ms) => <Time ms={ms} hasZone />),
@@ -89,7 +89,7 @@ function Details({ schedule }: { schedule: ScheduleRow }) {
               ["Ticks", <Timing key="ticks" schedule={schedule} />],
               ["Start", time(schedule.startAt)],
               ["End", time(schedule.endAt)],
-              ["Late ticks", `After ${duration(schedule.graceMs)}, ${written} written`],
+              ["Late ticks", `After ${exactDuration(schedule.graceMs ?? 0)}, ${written} written`],
               ["Last missed", time(schedule.lastMissedTickMs)],
               ["Owner", visible(schedule.owner)],
               ["Topic", <TopicLinks key="topic" topics={[schedule.topic]} />],
@@ -97,7 +97,7 @@ function Details({ schedule }: { schedule: ScheduleRow }) {
               ["Value", fieldText(record.value)],
               ...record.headers.map(([name, value]) => [`Header ${visible(name)}`, fieldText(value)] as const),
               ["Priority", schedule.priority],
-              ["Expiry", expiresInMs === undefined ? undefined : `${duration(expiresInMs)} after the tick`],
+              ["Expiry", expiresInMs === undefined ? undefined : `${exactDuration(expiresInMs)} after the tick`],
             ]}
           />
         </Card>
@@ -117,7 +117,9 @@ function Facts({ facts }: { facts: readonly (readonly [string, ComponentChildren
           .filter(([, value]) => value !== undefined)
           .map(([label, value], at) => (
             <div key={at}>
-              <dt>{label}</dt>
+              <dt>
+                <span class="muted">{label}</span>
+              </dt>
               <dd>{value}</dd>
             </div>
           ))}

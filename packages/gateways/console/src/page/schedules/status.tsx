@@ -1,11 +1,18 @@
 // The parts of a schedule that its row and its screen share.
 
 import type { ScheduleRow } from "@varve/rest-api";
-import { duration } from "../text/format.ts";
 import { Badge } from "../ui/page.tsx";
 import { RelativeTime } from "../ui/time.tsx";
 
 const tones = { active: "good", paused: "info", blocked: "bad", finished: "plain" } as const;
+
+const units = Object.entries({ d: 86_400_000, h: 3_600_000, min: 60_000, s: 1_000 });
+
+/** In the largest unit that divides it. */
+export function exactDuration(ms: number): string {
+  const [unit, size] = units.find(([, unitMs]) => ms % unitMs === 0) ?? ["ms", 1];
+  return `${ms / size} ${unit}`;
+}
 
 export function StateBadge({ schedule: { state, problem } }: { schedule: ScheduleRow }) {
   return (
@@ -16,7 +23,7 @@ export function StateBadge({ schedule: { state, problem } }: { schedule: Schedul
 }
 
 export function Timing({ schedule: { cron, timeZone, everyMs } }: { schedule: ScheduleRow }) {
-  if (cron === undefined) return <span class="nowrap">every {duration(everyMs)}</span>;
+  if (cron === undefined) return <span class="nowrap">every {exactDuration(everyMs ?? 0)}</span>;
   return (
     <span>
       <code class="nowrap">{cron}</code> <span class="muted">{timeZone}</span>
