@@ -10,6 +10,7 @@ const files = [
   "varve/v1/data.proto",
   "varve/v1/job_coordination.proto",
   "varve/v1/records.proto",
+  "varve/v1/schedules.proto",
   "grpc/health/v1/health.proto",
 ];
 
