@@ -214,6 +214,7 @@ test("a record is resent as a tombstone, and a topic gains partitions and loses 
   await screen.click("Resend");
   await screen.click("Tombstone");
   await screen.click("Send");
+  await screen.page.getByRole("dialog").waitFor({ state: "detached" });
   await screen.click("Resume");
   await expect.poll(async () => (await screen.rows())[0]!.slice(2), patience).toEqual(["3", "00 00 00 1d", "null"]);
 
