@@ -116,7 +116,7 @@ function toJobField(field: keyof EnvelopeJob, source: string): string | number |
   }
   if (/^[-\d]/.test(source)) return Number(source);
   if (field === "priority" || field === "expiresInMs") throw wrong("a number");
-  const hasZone = isText && /T[\d:.]+(Z|[+-]\d\d:\d\d)"$/.test(source);
+  const hasZone = isText && /:\d\d(\.\d+)? ?(Z|UTC|GMT|[+-]\d\d(:?\d\d)?)"$/i.test(source);
   const parsed = hasZone ? parseLogPlace(field, unquote(source), 0) : undefined;
   const place = parsed !== undefined && "place" in parsed ? parsed.place : undefined;
   if (typeof place === "object" && "timestamp" in place) return place.timestamp;
