@@ -20,11 +20,25 @@ export class Rejection {
   readonly issues: readonly SchemaIssue[];
   /** What the schema or codec threw, if it did. */
   readonly cause: unknown;
+  readonly #value: unknown;
 
-  constructor(issues: readonly SchemaIssue[], cause?: unknown) {
+  /** @param value what the schema has rejected. */
+  constructor(issues: readonly SchemaIssue[], cause?: unknown, value?: unknown) {
     this.issues = issues;
     this.cause = cause;
+    this.#value = value;
   }
+
+  /** An issue's message without the wrong string, which some validators quote and which may be a secret. */
+  unquoted({ message, path }: SchemaIssue): string {
+    const field = keysOf(path).reduce((parent, key) => (parent as Record<PropertyKey, unknown>)?.[key], this.#value);
+    if (typeof field !== "string" || field === "") return String(message);
+    return String(message).replaceAll(JSON.stringify(field), '"…"').replaceAll(`"${field}"`, '"…"');
+  }
+}
+
+export function keysOf(path: SchemaIssue["path"]): PropertyKey[] {
+  return Array.from(path ?? [], (step) => (typeof step === "object" && step !== null ? step.key : step));
 }
 
 /** A value does not match its topic's schema, or cannot be encoded. The call has sent nothing. */
@@ -101,10 +115,12 @@ function boundedIssues({ issues }: Rejection): ValueIssue[] {
 }
 
 function summary(issues: readonly ValueIssue[], rejection: Rejection): string {
-  const shown = issues.slice(0, shownIssuesMax).map(({ path, message }) => `${pathText(path)}: ${message}`);
+  const shown = issues
+    .slice(0, shownIssuesMax)
+    .map(({ path }, at) => `${pathText(path)}: ${shorten(rejection.unquoted(rejection.issues[at]!))}`);
   const more = rejection.issues.length - shown.length;
   const text = [...shown, ...(more > 0 ? [`and ${more} more`] : [])].join("; ") || "the schema names no issue";
-  // Messages quote the value, which must not break a log line or steer a terminal.
+  // Messages may quote keys and other parts of the value, which must not break a log line or steer a terminal.
   return text.replace(/\p{Cc}/gu, " ");
 }
 

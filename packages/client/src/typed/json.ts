@@ -57,7 +57,9 @@ export function fromJson(stored: Uint8Array | string): unknown {
     const found = changesOf(value).filter(({ path }) => path.at(-1) === "__proto__");
     return found.length === 0 ? value : new Rejection(found);
   } catch (error) {
-    return new Rejection([{ message: `not JSON: ${toFailure(error).message}` }], error);
+    // Some of the parser's messages quote the text, which would end up in logs and spans.
+    const { message } = toFailure(error);
+    return new Rejection([{ message: `not JSON: ${message.includes('"') ? "unexpected token" : message}` }]);
   }
 }
 

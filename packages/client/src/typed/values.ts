@@ -4,9 +4,10 @@
 import { toFailure } from "@varve/model";
 import type { RecordField } from "@varve/record";
 import { describeValue } from "../errors/describe-value.ts";
-import { Rejection } from "./errors.ts";
-import { fromJson, type JsonChange, toJson } from "./json.ts";
-import type { SchemaResult, StandardSchema } from "./standard-schema.ts";
+import { keysOf, Rejection } from "./errors.ts";
+import { fromJson, type JsonChange, type JsonText, toJson } from "./json.ts";
+import type { StandardSchema } from "./standard-schema.ts";
+import { lacksFields, WatchedValue } from "./unknown-fields.ts";
 
 export interface CodecContext {
   readonly topic: string;
@@ -38,23 +39,20 @@ export type Decoded = { readonly value: unknown } | Rejection;
 export function encodeValue(format: ValueFormat, value: unknown): MaybePromise<RecordField | Rejection> {
   const { schema, codec, name } = format;
   if (value === null) return andThen(validateTombstone(schema), (checked) => orRejection(checked, null));
-  if (codec !== undefined)
-    return andThen(validate(schema, value), (checked) =>
-      checked instanceof Rejection
-        ? checked
-        : guarded("codec", () => codec.encode(value as never, { topic: name }), toField),
-    );
+  if (codec !== undefined) {
+    const encode = (known: unknown) => guarded("codec", () => codec.encode(known as never, { topic: name }), toField);
+    return andThen(validate(schema, value), (checked) => {
+      if (checked instanceof Rejection) return checked;
+      return lacksFields(checked.value, value) ? withKnownFields(schema, value, encode) : encode(value);
+    });
+  }
   // The text comes first, since a validator may change its argument.
   const json = toJson(value);
   if (json instanceof Rejection) return json;
-  const { text, changes } = json;
   const checked = validate(schema, value);
-  if (changes.length === 0 && !(checked instanceof Promise)) return orRejection(checked, text);
-  return andThen(checked, (settled) =>
-    settled instanceof Rejection || changes.length === 0
-      ? orRejection(settled, text)
-      : checkReadable(schema, text, changes),
-  );
+  return checked instanceof Promise
+    ? checked.then((settled) => textToStore(schema, value, json, settled))
+    : textToStore(schema, value, json, checked);
 }
 
 /** @throws only a retriable error of the schema or codec. */
@@ -78,29 +76,58 @@ export function isThenable(value: unknown): value is PromiseLike<unknown> {
   return typeof (value as PromiseLike<unknown> | undefined)?.then === "function";
 }
 
-function parseAndValidate(schema: StandardSchema, stored: Uint8Array | string): MaybePromise<Decoded> {
+function parseAndValidate(schema: StandardSchema, stored: Uint8Array): MaybePromise<Decoded> {
   const value = fromJson(stored);
   return value instanceof Rejection ? value : validate(schema, value);
 }
 
-/** Reads the text as a consumer would, and blames the changes that its issues point at. */
-function checkReadable(
+function textToStore(
   schema: StandardSchema,
-  text: string,
-  changes: readonly JsonChange[],
+  value: unknown,
+  { text, changes }: JsonText,
+  checked: Decoded,
 ): MaybePromise<string | Rejection> {
-  return andThen(parseAndValidate(schema, text), (read) => {
-    if (!(read instanceof Rejection)) return text;
-    const path = Array.from(read.issues[0]?.path ?? [], (step) => (typeof step === "object" ? step.key : step));
-    const blamed = changes.filter((change) => change.path.every((key, at) => key === path[at]));
-    const effect = `which readers would reject (${read.issues[0]?.message})`;
-    const issues = blamed.length > 0 ? blamed : changes;
-    return new Rejection(issues.map(({ path, message }) => ({ path, message: `${message}, ${effect}` })));
-  });
+  if (checked instanceof Rejection) return checked;
+  if (changes.length === 0) return knownText(schema, text, value, checked.value);
+  // JSON has changed the value, so it is read as a consumer would read it.
+  const stored = fromJson(text);
+  return andThen(stored instanceof Rejection ? stored : validate(schema, stored), (read) =>
+    read instanceof Rejection ? blameChanges(read, changes) : knownText(schema, text, stored, read.value),
+  );
+}
+
+function knownText(schema: StandardSchema, text: string, input: unknown, output: unknown): MaybePromise<string> {
+  return lacksFields(output, input) ? withKnownFields(schema, JSON.parse(text), JSON.stringify) : text;
+}
+
+/** Encodes a valid value without the fields that the schema strips. */
+function withKnownFields<T>(
+  schema: StandardSchema,
+  value: unknown,
+  encode: (known: unknown) => MaybePromise<T>,
+): MaybePromise<T> {
+  const watched = new WatchedValue(value);
+  return andThen(validate(schema, watched.proxy), (checked) =>
+    encode(checked instanceof Rejection ? value : watched.withoutUnseen(checked.value)),
+  );
+}
+
+/** Names the changes that a reader's issues point at. */
+function blameChanges(read: Rejection, changes: readonly JsonChange[]): Rejection {
+  const [first] = read.issues;
+  const path = keysOf(first?.path);
+  const blamed = changes.filter((change) => change.path.every((key, at) => key === path[at]));
+  const effect = `which readers would reject (${first && read.unquoted(first)})`;
+  const issues = blamed.length > 0 ? blamed : changes;
+  return new Rejection(issues.map(({ path, message }) => ({ path, message: `${message}, ${effect}` })));
 }
 
 function validate(schema: StandardSchema, value: unknown): MaybePromise<Decoded> {
-  return guarded("schema", () => schema["~standard"].validate(value), toDecoded);
+  return guarded(
+    "schema",
+    () => schema["~standard"].validate(value),
+    (result) => (result.issues ? new Rejection(result.issues, undefined, value) : result),
+  );
 }
 
 function validateTombstone(schema: StandardSchema): MaybePromise<Decoded> {
@@ -131,10 +158,6 @@ function guarded<T, U>(
 function thrownBy(who: string, error: unknown): Rejection {
   if ((error as { retriable?: unknown } | undefined)?.retriable === true) throw error;
   return new Rejection([{ message: `the ${who} threw: ${toFailure(error).message}` }], error);
-}
-
-function toDecoded(result: SchemaResult<unknown>): Decoded {
-  return result.issues ? new Rejection(result.issues) : result;
 }
 
 function toField(encoded: unknown): RecordField | Rejection {
