@@ -65,7 +65,7 @@ import type {
 import { TypedJobHandle } from "./typed/job-handle.ts";
 import { Producer } from "./typed/producer.ts";
 import { SendOrder } from "./typed/send-order.ts";
-import { isTopic, type Topic, type TopicRef } from "./typed/topic.ts";
+import { isTopic, type Topic, type TopicRef, type WithTopicRef, withTopicName } from "./typed/topic.ts";
 import { TopicReader, topicNames, untypedOptions } from "./typed/topic-reader.ts";
 import { type TypedPipelineTransaction, type TypedTransaction, typedBody } from "./typed/transactions.ts";
 
@@ -126,7 +126,7 @@ export interface Varve {
   /** A handle whose result is validated and typed by the topic's `result` schema. */
   job<Result>(
     group: string,
-    ref: JobRef,
+    ref: WithTopicRef<JobRef>,
     topic: Topic & { readonly result: Topic<Result, unknown> },
   ): JobHandle<Result>;
   /** @throws {InvalidValueError} for an invalid request; {InvalidRecordError} for an invalid reply. */
@@ -336,8 +336,9 @@ export class Varve implements AsyncDisposable {
    * const url = await varve.job<string>("reporter", receipt).result({ timeoutMs: 60_000 });
    * ```
    */
-  job<Result = unknown>(group: string, ref: JobRef): JobHandle<Result>;
-  job(group: string, ref: JobRef, topic?: Topic): JobHandle {
+  job<Result = unknown>(group: string, ref: WithTopicRef<JobRef>): JobHandle<Result>;
+  job(group: string, given: WithTopicRef<JobRef>, topic?: Topic): JobHandle {
+    const ref = withTopicName<JobRef>(given);
     this.#jobs ??= new JobLookups(this.#context);
     return topic === undefined
       ? new JobHandle(this.#jobs, group, ref)

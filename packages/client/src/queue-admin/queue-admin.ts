@@ -14,6 +14,7 @@ import { withDefaults } from "../options/options.ts";
 import { explainOlderBroker, rateLimitSettings } from "../queue/group-settings.ts";
 import type { RateLimit } from "../queue/work-options.ts";
 import type { TopicRefs } from "../typed/inference.ts";
+import { type WithTopicRef, type WithTopicRefs, withTopicName, withTopicNames } from "../typed/topic.ts";
 import { topicNames } from "../typed/topic-reader.ts";
 import { type CreateQueueOptions, createQueue } from "./create.ts";
 import type { DeadLetterCount } from "./dead-letter-counts.ts";
@@ -121,9 +122,9 @@ export class QueueAdmin {
   }
 
   /** Settings, workers, and the counts of the partitions in the scope. The count of dead letters ignores the scope. */
-  async describe(groupId: string, options: QueueScope = {}): Promise<QueueDetails> {
+  async describe(groupId: string, options: WithTopicRefs<QueueScope> = {}): Promise<QueueDetails> {
     const queue = await describeQueue(this.#context, groupId, options.signal);
-    const scoped = { ...queue, partitions: partitionsIn(queue, options) };
+    const scoped = { ...queue, partitions: partitionsIn(queue, withTopicNames<QueueScope>(options)) };
     return { ...scoped, ...(await this.#overviews.of(scoped, options.signal)) };
   }
 
@@ -205,18 +206,18 @@ export class QueueAdmin {
   }
 
   /** A page of unfinished jobs with their records, by partition and offset. Changes nothing. */
-  async jobs(groupId: string, options: ListJobsOptions = {}): Promise<JobList> {
+  async jobs(groupId: string, options: WithTopicRefs<ListJobsOptions> = {}): Promise<JobList> {
     rejectUnknown("jobs", options, [...pageOptions, "states"]);
     checkStates(options.states);
-    const page = { ...options, ...withDefaults(peekBounds, options) };
+    const page = { ...withTopicNames<ListJobsOptions>(options), ...withDefaults(peekBounds, options) };
     return listJobs(this.#context, await describeQueue(this.#context, groupId, options.signal), page);
   }
 
   /** As `varve.job(groupId, ref).status()`, with the job's record, or its dead letter and stack. */
-  async describeJob(groupId: string, ref: JobRef, options: DeadLetterOptions = {}): Promise<JobDetails> {
+  async describeJob(groupId: string, ref: WithTopicRef<JobRef>, options: DeadLetterOptions = {}): Promise<JobDetails> {
     rejectUnknown("describeJob", options, ["deadLetterTopic"]);
     this.#jobs ??= new JobLookups(this.#context);
-    return describeJob(this.#jobs, groupId, ref, options);
+    return describeJob(this.#jobs, groupId, withTopicName(ref), options);
   }
 
   /**
@@ -224,9 +225,9 @@ export class QueueAdmin {
    * take the group of `run` or a pipeline.
    * @throws {ClusterError} INVALID_CONFIG if the queue has no dead-letter topic.
    */
-  async deadLetters(groupId: string, options: ListDeadLettersOptions = {}): Promise<JobList> {
+  async deadLetters(groupId: string, options: WithTopicRefs<ListDeadLettersOptions> = {}): Promise<JobList> {
     rejectUnknown("deadLetters", options, [...pageOptions, "deadLetterTopic"]);
-    const page = { ...options, ...withDefaults(peekBounds, options) };
+    const page = { ...withTopicNames<ListDeadLettersOptions>(options), ...withDefaults(peekBounds, options) };
     return listDeadLetters(this.#context, await findOwner(this.#context, groupId, options), page);
   }
 
@@ -264,7 +265,7 @@ export class QueueAdmin {
   }
 
   /** The first page of `jobs` or `deadLetters`. */
-  async peek(groupId: string, options: PeekOptions = {}): Promise<readonly PeekedJob[]> {
+  async peek(groupId: string, options: WithTopicRefs<PeekOptions> = {}): Promise<readonly PeekedJob[]> {
     rejectUnknown("peek", options, ["limit", "maxBytes", "deadLetters", "topics", "partitions"]);
     const { deadLetters, ...page } = options;
     return (await (deadLetters ? this.deadLetters(groupId, page) : this.jobs(groupId, page))).jobs;
@@ -274,19 +275,19 @@ export class QueueAdmin {
    * Drops the unfinished jobs in `states`, or all, including locked and delayed ones. The records stay in
    * their topics. After an error, some jobs may be purged.
    */
-  async purge(groupId: string, options: PurgeOptions = {}): Promise<readonly PurgedPartition[]> {
+  async purge(groupId: string, options: WithTopicRefs<PurgeOptions> = {}): Promise<readonly PurgedPartition[]> {
     rejectUnknown("purge", options, ["topics", "partitions", "states"]);
     checkStates(options.states);
-    return purge(this.#context, groupId, options);
+    return purge(this.#context, groupId, withTopicNames<PurgeOptions>(options));
   }
 
   /**
    * Forgets the queue's settings and which jobs it has finished. With `topics`, forgets only the jobs of those.
    * @throws {ClusterError} NON_EMPTY_GROUP
    */
-  async delete(groupId: string, options: Omit<QueueScope, "partitions"> = {}): Promise<void> {
+  async delete(groupId: string, options: WithTopicRefs<Omit<QueueScope, "partitions">> = {}): Promise<void> {
     rejectUnknown("delete", options, ["topics"]);
-    const { topics, signal } = options;
+    const { topics, signal } = withTopicNames<QueueScope>(options);
     const partitions = topics && partitionsIn(await describeQueue(this.#context, groupId, signal), { topics });
     const topicIds = partitions && [...new Set(partitions.map(({ topicId }) => topicId))];
     await this.#context.brokers.change(

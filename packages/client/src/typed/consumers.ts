@@ -3,15 +3,18 @@
 import type { ConsumedBatch } from "../consumer/consumed-batch.ts";
 import { Consumer } from "../consumer/consumer.ts";
 import type { ConsumerRecord } from "../consumer/consumer-record.ts";
-import type { CommitOptions, GroupConsumer } from "../group/group-consumer.ts";
+import type { CommitOptions, Committable, GroupConsumer } from "../group/group-consumer.ts";
 import type { CallOptions } from "../options/call-options.ts";
 import { InvalidRecordError } from "./errors.ts";
-import type { TypedCommittable } from "./inference.ts";
+import type { PartitionCalls, TypedCommittable } from "./inference.ts";
+import { withTopicName } from "./topic.ts";
 import type { TopicReader } from "./topic-reader.ts";
 import { type TypedBatch, withRecords } from "./typed-record.ts";
 import type { MaybePromise } from "./values.ts";
 
-/** Replaces the reading methods of this one consumer. Positions, commits and closing stay its own. */
+const partitionCalls: readonly (keyof PartitionCalls<never>)[] = ["position", "lag", "pause", "resume", "seek"];
+
+/** Replaces the methods of this one consumer that read or take a topic. Its state stays its own. */
 export function decodeConsumer(consumer: Consumer | GroupConsumer, reader: TopicReader): void {
   if (reader.onInvalid === undefined) reader.advice = "to read past it, pass onInvalid";
   const skip = async (error: InvalidRecordError) => {
@@ -34,8 +37,18 @@ export function decodeConsumer(consumer: Consumer | GroupConsumer, reader: Topic
   Object.assign(consumer, {
     [Symbol.asyncIterator]: () => new DecodingLoop(records(), readRecord, skip),
     batches: () => new DecodingLoop(batches(), readBatch, skip),
+    ...typedPartitionCalls(consumer),
     ...(consumer instanceof Consumer ? { take: decodingTake(consumer, readBatch) } : { commit: typedCommit(consumer) }),
   });
+}
+
+function typedPartitionCalls(consumer: Consumer | GroupConsumer): object {
+  return Object.fromEntries(
+    partitionCalls.map((name) => {
+      const call = consumer[name];
+      return [name, (...args: unknown[]): unknown => Reflect.apply(call, consumer, args.map(withTopicName))];
+    }),
+  );
 }
 
 /** A failure closes the source before it is asked for more, so a group does not commit the item. */
@@ -102,5 +115,8 @@ function typedCommit(consumer: GroupConsumer) {
   const commit = consumer.commit.bind(consumer);
   const isTypedBatch = (item: TypedCommittable): item is TypedBatch<unknown> => "nextOffset" in item && "raw" in item;
   return async (what?: TypedCommittable | readonly TypedCommittable[], options?: CommitOptions): Promise<void> =>
-    commit(what && [what].flat().map((item) => (isTypedBatch(item) ? item.raw : item)), options);
+    commit(
+      what && [what].flat().map((item) => (isTypedBatch(item) ? item.raw : withTopicName<Committable>(item))),
+      options,
+    );
 }

@@ -1,7 +1,7 @@
 // Derives the types of a call's records, handler and options from the topics that it is given.
 // A topic of type `any` (`unknown extends T`) counts as a name.
 
-import type { LogPlaceInput } from "@varve/model";
+import type { LogPlaceInput, Offset } from "@varve/model";
 import type { Consumer } from "../consumer/consumer.ts";
 import type { Assignment } from "../consumer/consumer-options.ts";
 import type { ConsumerRecord } from "../consumer/consumer-record.ts";
@@ -14,7 +14,7 @@ import type { WorkControls } from "../queue/work-options.ts";
 import type { PipelineOptions } from "../transaction/options.ts";
 import type { InvalidRecordError } from "./errors.ts";
 import type { StandardSchema } from "./standard-schema.ts";
-import type { Topic, TopicRef } from "./topic.ts";
+import type { Topic, TopicRef, WithTopicRef } from "./topic.ts";
 import type { TypedBatch, TypedJob, TypedRecord } from "./typed-record.ts";
 
 /** What is sent to the topic: its schema's input. */
@@ -120,23 +120,34 @@ export interface TypedPipelineOptions<T> extends Omit<TypedOptions<PipelineOptio
   readonly from?: LogPlaceInput | undefined;
 }
 
-type Reading = "batches" | "take" | "commit" | typeof Symbol.asyncIterator;
+type PartitionRef = WithTopicRef<Parameters<Consumer["position"]>[0]>;
+
+/** The methods of a consumer that name a partition. */
+export interface PartitionCalls<Position> {
+  position(partition: PartitionRef): Position;
+  lag(partition: PartitionRef): number | undefined;
+  pause(...partitions: readonly PartitionRef[]): void;
+  resume(...partitions: readonly PartitionRef[]): void;
+  seek(partition: PartitionRef, place: LogPlaceInput | number, options?: CallOptions): Promise<void>;
+}
+
+type Replaced = "batches" | "take" | "commit" | typeof Symbol.asyncIterator | keyof PartitionCalls<never>;
 
 /** A `Consumer` of typed topics. */
-export interface TypedConsumer<Item> extends Omit<Consumer, Reading> {
+export interface TypedConsumer<Item> extends Omit<Consumer, Replaced>, PartitionCalls<Offset> {
   [Symbol.asyncIterator](): AsyncIterableIterator<Item, undefined>;
   batches(): AsyncIterableIterator<BatchOf<Item>, undefined>;
   take(options?: CallOptions): Promise<BatchOf<Item> | undefined>;
 }
 
 /** A `GroupConsumer` of typed topics. */
-export interface TypedGroupConsumer<Item> extends Omit<GroupConsumer, Reading> {
+export interface TypedGroupConsumer<Item> extends Omit<GroupConsumer, Replaced>, PartitionCalls<Offset | undefined> {
   [Symbol.asyncIterator](): AsyncIterableIterator<Item, undefined>;
   batches(): AsyncIterableIterator<BatchOf<Item>, undefined>;
   commit(what?: TypedCommittable | readonly TypedCommittable[], options?: CommitOptions): Promise<void>;
 }
 
-export type TypedCommittable = Committable | TypedBatch<unknown>;
+export type TypedCommittable = WithTopicRef<Committable> | TypedBatch<unknown>;
 
 /** A `JobStream` of typed topics. */
 export interface TypedJobStream<Item> extends AsyncIterable<Item>, AsyncDisposable, WorkControls {}

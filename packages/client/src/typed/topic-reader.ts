@@ -5,7 +5,7 @@ import type { ConsumerRecord } from "../consumer/consumer-record.ts";
 import { describeValue } from "../errors/describe-value.ts";
 import { InvalidRecordError, Rejection } from "./errors.ts";
 import type { InvalidRecordOptions } from "./inference.ts";
-import { isTopic, type Topic, topicName } from "./topic.ts";
+import { isTopic, type Topic, topicName, withTopicName } from "./topic.ts";
 import { withValue } from "./typed-record.ts";
 import { type Decoded, decodeValue, type MaybePromise } from "./values.ts";
 
@@ -68,9 +68,7 @@ export class TopicReader {
 /** Replaces typed topics by their names, in a topic or a list of topics or assignments. */
 export function topicNames<Names>(what: unknown): Names {
   if (!Array.isArray(what)) return topicName(what) as Names;
-  return what.map((item) =>
-    isAssignment(item) && isTopic(item.topic) ? { ...item, topic: item.topic.name } : topicName(item),
-  ) as Names;
+  return what.map((item) => withTopicName(topicName(item))) as Names;
 }
 
 /** The options as the untyped call takes them. */

@@ -47,6 +47,17 @@ export function topicName<Other>(value: Topic | Other): string | Other {
   return isTopic(value) ? value.name : value;
 }
 
+/** The same object, but its `topic` may be typed. */
+export type WithTopicRef<Item> = Item extends { readonly topic: string }
+  ? Item | (Omit<Item, "topic"> & { readonly topic: Topic })
+  : Item;
+
+/** Replaces a typed `topic` by its name. Anything else is returned as it is. */
+export function withTopicName<Item>(item: unknown): Item {
+  const { topic } = (item ?? {}) as { readonly topic?: unknown };
+  return (isTopic(topic) ? { ...(item as object), topic: topic.name } : item) as Item;
+}
+
 /** Options whose `topics` may be typed. */
 export type WithTopicRefs<Options> = Omit<Options, "topics"> & { readonly topics?: readonly TopicRef[] | undefined };
 
