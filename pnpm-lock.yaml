@@ -102,6 +102,9 @@ catalogs:
     node:
       specifier: 26.10.0
       version: 26.10.0
+    opentelemetry-api-1.0:
+      specifier: npm:@opentelemetry/api@1.0.0
+      version: 1.0.0
     pino:
       specifier: 10.4.0
       version: 10.4.0
@@ -1035,6 +1038,9 @@ importers:
       '@varve/coordinators':
         specifier: workspace:*
         version: link:../packages/cluster/coordinators
+      opentelemetry-api-1.0:
+        specifier: 'catalog:'
+        version: '@opentelemetry/api@1.0.0'
 
 packages:
 
@@ -1515,6 +1521,10 @@ packages:
   '@node-rs/crc32@1.10.8':
     resolution: {integrity: sha512-gOYKFwkojSdWrSmreCcGocRcAXSpRkNZYxv6nscmtddSWBKVGypdMbfLxu5qgmymdaCNApajuwZblYEfs7HswA==}
     engines: {node: '>= 10'}
+
+  '@opentelemetry/api@1.0.0':
+    resolution: {integrity: sha512-TcdhrGy+ehLIFs79/TcWiHiPujishrhSgQ7wxvWvk8WY2YT8Np/pYXmRP94voG3N8GJ/5nIVyzacfViwhN50AQ==}
+    engines: {node: '>=8.0.0'}
 
   '@opentelemetry/api@1.10.0':
     resolution: {integrity: sha512-lMkyes8iHrG+mk6WH7X70MdCLI2RS0FwNBY1PyQ8UemaijE2m5mv5A0Niy3HtbYTFrgkUEQjFMXmSAk2hQDuPQ==}
@@ -3766,6 +3776,8 @@ snapshots:
       '@node-rs/crc32-win32-arm64-msvc': 1.10.8
       '@node-rs/crc32-win32-ia32-msvc': 1.10.8
       '@node-rs/crc32-win32-x64-msvc': 1.10.8
+
+  '@opentelemetry/api@1.0.0': {}
 
   '@opentelemetry/api@1.10.0': {}
 

@@ -39,6 +39,7 @@ catalog:
   level: 10.0.0
   lz4-napi: 2.10.0
   node: 26.10.0
+  opentelemetry-api-1.0: npm:@opentelemetry/api@1.0.0
   pino: 10.4.0
   playwright-core: 1.66.1
   preact: 11.3.0
