@@ -25,8 +25,7 @@ export class WatchedValue {
   /** The value to validate. */
   readonly proxy: unknown;
   readonly #value: unknown;
-  /** The keys of each plain object that have been read or tested. Listing the keys counts for all. */
-  readonly #seen = new Map<object, Set<PropertyKey>>();
+  readonly #seen = new Map<object, SeenKeys>();
 
   constructor(value: unknown) {
     this.#value = value;
@@ -35,7 +34,7 @@ export class WatchedValue {
 
   /**
    * @param output of validating `proxy`. It may hold parts of the value that the schema passed on unseen.
-   * @returns a copy without the unseen fields, or the value itself if `output` could hide a use of them.
+   * @returns the value without its unseen fields, or whole if `output` could hide a use of them.
    */
   withoutUnseen(output: unknown): unknown {
     return readAll(output, new Set()) ? this.#prune(this.#value) : this.#value;
@@ -44,26 +43,54 @@ export class WatchedValue {
   #watch(value: unknown): unknown {
     if (Array.isArray(value)) return value.map((item) => this.#watch(item));
     if (!isPlainObject(value)) return value;
-    const seen = this.#seen.get(value) ?? new Set();
+    const seen = this.#seen.get(value) ?? new SeenKeys();
     this.#seen.set(value, seen);
-    const see = <Result>(key: PropertyKey, result: Result) => {
-      seen.add(key);
-      return result;
-    };
-    const copy = Object.fromEntries(Object.entries(value).map(([key, field]) => [key, this.#watch(field)]));
-    return new Proxy(copy, {
-      get: (target, key) => see(key, Reflect.get(target, key)),
-      has: (target, key) => see(key, Reflect.has(target, key)),
-      getOwnPropertyDescriptor: (target, key) => see(key, Reflect.getOwnPropertyDescriptor(target, key)),
-      ownKeys: (target) => Reflect.ownKeys(target).map((key) => see(key, key)),
-    });
+    const copy = { ...value };
+    for (const key in value) if (isObject(value[key])) copy[key] = this.#watch(value[key]);
+    return new Proxy(copy, seen);
   }
 
+  /** Copies only the objects that change. */
   #prune(value: unknown): unknown {
     if (Array.isArray(value)) return value.map((item) => this.#prune(item));
-    if (!isPlainObject(value)) return value;
-    const kept = Object.entries(value).filter(([key]) => this.#seen.get(value)?.has(key));
-    return Object.fromEntries(kept.map(([key, field]) => [key, this.#prune(field)]));
+    const seen = isObject(value) ? this.#seen.get(value) : undefined;
+    if (seen === undefined) return value;
+    const fields = value as Fields;
+    let copy: Fields | undefined;
+    for (const key in fields) {
+      const kept = seen.keys.has(key) ? this.#prune(fields[key]) : undefined;
+      if (kept === fields[key]) continue;
+      copy ??= { ...fields };
+      if (kept === undefined) delete copy[key];
+      else copy[key] = kept;
+    }
+    return copy ?? value;
+  }
+}
+
+/** Collects the keys of an object that are read or tested. Listing the keys counts for all. */
+class SeenKeys implements ProxyHandler<Fields> {
+  readonly keys = new Set<PropertyKey>();
+
+  get(target: Fields, key: string): unknown {
+    this.keys.add(key);
+    return target[key];
+  }
+
+  has(target: Fields, key: string): boolean {
+    this.keys.add(key);
+    return key in target;
+  }
+
+  getOwnPropertyDescriptor(target: Fields, key: string): PropertyDescriptor | undefined {
+    this.keys.add(key);
+    return Object.getOwnPropertyDescriptor(target, key);
+  }
+
+  ownKeys(target: Fields): (string | symbol)[] {
+    const keys = Reflect.ownKeys(target);
+    for (const key of keys) this.keys.add(key);
+    return keys;
   }
 }
 
