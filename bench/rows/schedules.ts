@@ -30,7 +30,8 @@ function scheduleRow(name: string, about: string, cronOf: (at: number) => string
       (await admin.listOffsets("bench", "latest")).reduce((sum, { offset }) => sum + offset, 0);
     // Whole minutes, so that each tick counts once.
     const seconds = isQuick ? 1 : 60 * Math.ceil(given / 60);
-    await delay(isQuick ? 0 : 5_000);
+    // Lets the garbage of the upserts be collected, and every schedule tick once.
+    await delay(isQuick ? 0 : 60_000);
     const [ticksBefore, cpuBefore] = [await written(), cpuSeconds(pid)];
     await delay(seconds * 1_000);
     return {
