@@ -111,6 +111,7 @@ export class IdWorkload {
     if (this.#hasTrueClocks && send.hasRun && twin !== undefined)
       this.#report("N1", index, `ran, and so did job ${this.#sends.indexOf(twin)}`);
     if (send.hasRun && runs[0] !== send) countPath(this.#sim.world, "job id used again after its window");
+    if (this.#hasTrueClocks && send.results.size > 1) this.#report("N3", index, `has the results ${[...send.results]}`);
     for (const result of send.results) {
       const original = this.#sends[result];
       if (original === undefined || !runs.includes(original) || (send.hasRun && original !== send))

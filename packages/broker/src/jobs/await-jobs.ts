@@ -51,10 +51,9 @@ export async function awaitJobs(
       isOver = true;
       wake();
     }),
-    clock.setTimer(
-      readAheadAfterMs,
-      () => hasUnread && readAhead().catch((error) => signal.aborted || failureOf(error)),
-    ),
+    clock.setTimer(readAheadAfterMs, () => {
+      if (hasUnread) readAhead().catch((error) => signal.aborted || failureOf(error));
+    }),
   ];
   const positions = jobs.map(({ position }) => position);
   const stopWatching = shard.ledger.watch(groupId, positions, wake);
@@ -81,6 +80,7 @@ function check(view: LedgerView, jobs: readonly AwaitedJob[], absent: ReadonlyMa
   for (const [index, { position, jobId, seenProgressMs = Number.POSITIVE_INFINITY }] of jobs.entries()) {
     const job = view.at(position, jobId);
     if (job.state === "unfinished" && job.progressTimeMs <= seenProgressMs) continue;
+    if (job.state === "deduplicated" && job.original === undefined && view.awaitsOriginal(position)) continue;
     const name = partitionKey(position.id);
     const readState = view.readState(position);
     const isPending =

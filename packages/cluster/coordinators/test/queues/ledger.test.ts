@@ -148,6 +148,20 @@ test("a write that only the previous coordinator followed up makes its leader lo
     expect(await rig.read(1, ["a"])).toEqual(["a"]);
   }));
 
+test("a duplicate whose original's claim was voided waits for the job that takes the id next", () =>
+  withLedger(60_000, async (rig) => {
+    const position = { id: { topicId, partition: 1 }, offset: 0 };
+    const look = () =>
+      rig.shard.ledger.read("g", (view) => [view.at(position, "a").original, view.awaitsOriginal(position)]);
+    await rig.claim(0, ["a"]);
+    expect(await rig.read(1, ["a"])).toEqual([]);
+    await rig.load(0);
+    expect(await look()).toEqual([undefined, true]);
+    await rig.pass(10);
+    await rig.read(1, ["a"]);
+    expect((await look())[0]).toMatchObject({ id: { partition: 1 }, offset: 1 });
+  }));
+
 test("entries stay while a partition has older unread records, and then only unfinished ones do", () =>
   withLedger(1_000, async (rig) => {
     const timestamp = Math.floor(rig.clock.wallMs());

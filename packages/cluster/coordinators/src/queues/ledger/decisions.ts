@@ -38,7 +38,7 @@ export function claimJobs(
     for (let slot = claim.low; claimed.has(slot); slot += 1)
       if (isSameId(claimed.get(slot)!, claim)) runs.push(claimed.get(slot)!);
     const original = claim.isRedriven ? undefined : findOriginal(runs, claim.timestamp, sentMs, windowMs, nowMs);
-    const entry = newEntry(claim, original?.sentMs ?? sentMs, original === undefined ? 0 : nowMs);
+    const entry = newEntry(claim, sentMs, original, nowMs);
     if (holdsId(entry) && !runs.some((run) => run.ending === undefined && holdsId(run))) {
       let slot = claim.low;
       while (claimed.has(slot)) slot += 1;
@@ -79,22 +79,23 @@ function findOriginal(
   return holders.find(({ ending }) => ending === undefined) ?? holders.find(isNear);
 }
 
-/** @param endedMs 0 unless the record is a duplicate. */
-function newEntry(claim: JobClaim, sentMs: number, endedMs: number): Entry {
+/** @param original set if the record is a duplicate. */
+function newEntry(claim: JobClaim, sentMs: number, original: Entry | undefined, nowMs: number): Entry {
   const { offset, high, middle, low, keepsResult, isRedriven, isUndeliverable } = claim;
   return {
     offset,
     high,
     middle,
     low,
-    sentMs,
-    ending: endedMs === 0 ? undefined : "deduplicated",
-    endedMs,
+    sentMs: original?.sentMs ?? sentMs,
+    ending: original && "deduplicated",
+    endedMs: original === undefined ? 0 : nowMs,
     deliveryCount: 0,
     keepsResult,
     hasResult: false,
     isRedriven,
     isUndeliverable,
+    followsUnfinished: original !== undefined && original.ending === undefined,
   };
 }
 

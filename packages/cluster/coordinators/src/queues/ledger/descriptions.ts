@@ -9,6 +9,7 @@ import { hashText } from "../partition/hash.ts";
 import { type Entry, holdsId } from "./entries.ts";
 import { hashJobId, isSameId } from "./id-hash.ts";
 import { entryAt, type Located } from "./ledger-state.ts";
+import { endingKeptMsMin } from "./limits.ts";
 import { liveRuns, settingsOf, storedHead } from "./stored-queue.ts";
 
 const encoder = new TextEncoder();
@@ -51,6 +52,7 @@ export class LedgerView {
   readonly #groupId: string;
   readonly #image: MetadataImage;
   readonly #hash: (jobId: Uint8Array) => JobIdHash;
+  readonly #nowMs: number;
   readonly #resultsSinceMs: number;
   readonly #readOffsets = new Map<string, number | undefined>();
 
@@ -59,6 +61,7 @@ export class LedgerView {
     this.#groupId = groupId;
     this.#image = image;
     this.#hash = jobIdHasher(groupId);
+    this.#nowMs = nowMs;
     this.#resultsSinceMs = nowMs - settingsOf(state, groupId).resultRetentionMs;
   }
 
@@ -110,9 +113,24 @@ export class LedgerView {
     return run && { position: this.#positionOf(run.partition.key, run.entry.offset), isRedriven: run.entry.isRedriven };
   }
 
+  /** Whether a duplicate without an original will have one again, once a new leader has repeated its claim. */
+  awaitsOriginal({ id, offset }: JobPosition): boolean {
+    const entry = entryAt(this.#state.ledger.partition({ groupId: this.#groupId, ...id }), offset);
+    return entry !== undefined && this.#mustHaveOriginal(entry);
+  }
+
+  /** If so, the original cannot have expired yet. */
+  #mustHaveOriginal({ followsUnfinished, endedMs }: Entry): boolean {
+    return followsUnfinished && this.#nowMs < endedMs + endingKeptMsMin;
+  }
+
   #originalOf(duplicate: Entry): Located | undefined {
     const runs = liveRuns(this.#state, this.#groupId, duplicate);
-    return latest(runs.filter(({ entry }) => entry.sentMs === duplicate.sentMs));
+    const original = latest(runs.filter(({ entry }) => entry.sentMs === duplicate.sentMs));
+    if (original !== undefined || !this.#mustHaveOriginal(duplicate)) return original;
+    // The original's claim was voided, and another job has taken the id since.
+    const successors = runs.filter(({ entry }) => entry.ending === undefined || entry.endedMs >= duplicate.endedMs);
+    return successors.sort((one, other) => one.entry.sentMs - other.entry.sentMs)[0];
   }
 
   #positionOf({ topicId, partition }: PartitionKey, offset: number): JobPosition {

@@ -17,13 +17,15 @@ export interface Entry extends JobIdHash {
   readonly hasResult: boolean;
   readonly isRedriven: boolean;
   readonly isUndeliverable: boolean;
+  /** A duplicate of a job that was still unfinished. */
+  readonly followsUnfinished: boolean;
 }
 
 export const ledgerBlockOffsets = 128;
 export const entryBytes = 29;
 
 const field = { slot: 0, flags: 1, ending: 2, deliveryCount: 3, high: 5, middle: 9, low: 13, sent: 17, ended: 23 };
-const flag = { keepsResult: 1, hasResult: 2, isRedriven: 4, isUndeliverable: 8 };
+const flag = { keepsResult: 1, hasResult: 2, isRedriven: 4, isUndeliverable: 8, followsUnfinished: 16 };
 /** By stored code. */
 const endings: readonly (JobEnding | undefined)[] = [
   undefined,
@@ -91,6 +93,7 @@ export function readEntry(bytes: Uint8Array, at: number, blockIndex: number): En
     hasResult: (flags & flag.hasResult) !== 0,
     isRedriven: (flags & flag.isRedriven) !== 0,
     isUndeliverable: (flags & flag.isUndeliverable) !== 0,
+    followsUnfinished: (flags & flag.followsUnfinished) !== 0,
   };
 }
 
@@ -127,7 +130,8 @@ function writeEntry(bytes: Uint8Array, at: number, entry: Entry): void {
     (entry.keepsResult ? flag.keepsResult : 0) |
     (entry.hasResult ? flag.hasResult : 0) |
     (entry.isRedriven ? flag.isRedriven : 0) |
-    (entry.isUndeliverable ? flag.isUndeliverable : 0);
+    (entry.isUndeliverable ? flag.isUndeliverable : 0) |
+    (entry.followsUnfinished ? flag.followsUnfinished : 0);
   bytes[at + field.ending] = endings.indexOf(entry.ending);
   write(bytes, at + field.deliveryCount, 2, Math.min(entry.deliveryCount, 0xffff));
   write(bytes, at + field.high, 4, entry.high >>> 0);
