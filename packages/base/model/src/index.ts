@@ -42,6 +42,7 @@ export * from "./security/node-uri.ts";
 export * from "./security/principal.ts";
 export * from "./security/quota.ts";
 export * from "./security/user.ts";
+export * from "./shell-words.ts";
 export * from "./steps.ts";
 export * from "./topic-name.ts";
 export * from "./transactions.ts";

@@ -3,6 +3,7 @@
 
 import type { LogBounds } from "@varve/api";
 import type { MonitoredOffset } from "@varve/coordinators";
+import { commandAdvice } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 import { findingsPerSourceMax, type LocalFinding } from "../health/health-sources.ts";
 
@@ -68,18 +69,18 @@ export class GroupFindings {
     const stalledMs = nowMs - idleMs - waiting.sinceMs;
     if (stalledMs < stallMs) return;
     const where = `${topicName}-${id.partition} offset ${offset}`;
-    const seek = `varve group seek ${groupId} --topic ${topicName} --partition ${id.partition} --to @${offset + 1}`;
+    const flags = ["--topic", topicName, "--partition", `${id.partition}`, "--to", `@${offset + 1}`];
     this.#add(
       "group-stalled",
       position,
       `group ${groupId} has made no progress at ${where} for ${Math.floor(stalledMs / 1_000)} s, although records are waiting`,
-      `unless it is paused, look for a failing, stuck or crashing handler; to skip the record, stop the members and run \`${seek}\``,
+      `unless it is paused, look for a failing, stuck or crashing handler; to skip the record, stop the members and run ${commandAdvice("group seek", groupId, ...flags)}`,
     );
   }
 
   #checkStopped(position: GroupPosition, { logStart, highWatermark }: LogBounds): void {
     const { groupId, topicName, id, offset, expiresAtMs } = position;
-    const next = `start a member, or if the group is done with the topic, run \`varve group rm ${groupId} --topic ${topicName}\``;
+    const next = `start a member, or if the group is done with the topic, run ${commandAdvice("group rm", groupId, "--topic", topicName)}`;
     if (offset < logStart) {
       const what = `group ${groupId} is not reading ${topicName}-${id.partition}, whose unread offsets ${offset} to ${logStart - 1} were deleted`;
       this.#add("group-records-deleted", position, what, next);

@@ -1,7 +1,7 @@
 // Reports the transactions, coordinated here, that have held back their partitions for long.
 
 import type { TransactionDescription } from "@varve/api";
-import { offsetsTopicName } from "@varve/model";
+import { commandAdvice, offsetsTopicName } from "@varve/model";
 import type { LocalFinding } from "./health-sources.ts";
 
 /** A transaction that is incomplete for this long is reported. */
@@ -26,7 +26,7 @@ export function* transactionFindings(
       what: `transaction ${transactionalId} has been open for ${ageSeconds} s, and holds back readers of ${list}${partitions.length > named.length ? ", …" : ""}`,
       next:
         state === "Ongoing"
-          ? `it times out after ${Math.ceil(timeoutMs / 1_000)} s; if its producer is gone, run \`varve txn abort ${transactionalId}\``
+          ? `it times out after ${Math.ceil(timeoutMs / 1_000)} s; if its producer is gone, run ${commandAdvice("txn abort", transactionalId)}`
           : "its outcome is decided, and it ends when all its partitions accept writes",
       resources: [
         { type: "transactional-id", name: transactionalId },

@@ -3,6 +3,7 @@
 import type { QueuePartitionStatus, QueueProblem } from "@varve/api";
 import type { Instant, JobQueue } from "@varve/coordinators";
 import { topicByName } from "@varve/metadata";
+import { commandAdvice } from "@varve/model";
 import { longTransactionMs } from "../health/transaction-findings.ts";
 import type { QueueContext, QueuePlace } from "./queue-context.ts";
 import type { Hold } from "./retention-gates.ts";
@@ -42,7 +43,11 @@ export function* queueProblems(context: QueueContext, condition: QueueCondition)
   const hold = context.retention.holdOf(partition, groupId, status.startOffset);
   if (hold !== undefined) yield overdueProblem(hold);
   if (jobs.settings["share.paused"] && status.depth > 0)
-    yield { kind: "paused", what: `queue ${groupId} is paused`, next: `\`varve queue resume ${groupId}\` resumes it` };
+    yield {
+      kind: "paused",
+      what: `queue ${groupId} is paused`,
+      next: `${commandAdvice("queue resume", groupId)} resumes it`,
+    };
   if (heldBackMs >= longTransactionMs) {
     yield {
       kind: "open-transaction",
@@ -54,7 +59,7 @@ export function* queueProblems(context: QueueContext, condition: QueueCondition)
     yield {
       kind: "suspects",
       what: `jobs of queue ${groupId} in ${where} have outlived several workers, so workers run few jobs at a time to find the one to blame`,
-      next: `it ends by itself; \`varve queue peek ${groupId}\` shows their delivery counts`,
+      next: `it ends by itself; ${commandAdvice("queue peek", groupId)} shows their delivery counts`,
     };
   }
   if (!jobs.canLock && condition.sinceServedMs >= lockLimitMs && status.depth > status.locked + status.delayed) {
@@ -73,7 +78,7 @@ export function* queueProblems(context: QueueContext, condition: QueueCondition)
     yield {
       kind: "failing-jobs",
       what: `the last ${failures.count} deliveries of queue ${groupId} in ${where} failed`,
-      next: `\`varve queue desc ${groupId}\` shows the last error`,
+      next: `${commandAdvice("queue desc", groupId)} shows the last error`,
     };
   }
   if (history.removedAtMs > 0 && now.wallMs - history.removedAtMs < removalReportedMs) {
@@ -90,7 +95,7 @@ export function overdueProblem({ groupId, key, partition: { topicName, id, log }
   return {
     kind: "retention-overdue",
     what: `${topicName}-${id.partition} (${log.byteLength} bytes) ${effect} unfinished jobs of queue ${groupId}`,
-    next: `start a worker, or drop the jobs with \`varve queue purge ${groupId}\` or \`varve queue rm ${groupId}\`; jobs with long delays are best sent to a topic of their own`,
+    next: `start a worker, or drop the jobs with ${commandAdvice("queue purge", groupId)} or ${commandAdvice("queue rm", groupId)}; jobs with long delays are best sent to a topic of their own`,
   };
 }
 
@@ -108,7 +113,7 @@ function* deadLetterProblem(
     yield {
       kind: "dead-letters",
       what: `the dead-letter topic ${name} of queue ${groupId} does not exist, so failed jobs stay unfinished`,
-      next: `run \`varve topic create ${name}\`, or start a worker that may create it`,
+      next: `run ${commandAdvice("topic create", name)}, or start a worker that may create it`,
     };
   } else if (deadLetterFailure !== undefined && jobs.counts.dead > 0) {
     yield {

@@ -1,6 +1,7 @@
 // `varve queue desc`: shows a queue's partitions, workers and settings, and what holds it up.
 
 import { heldPartitionNotes, type QueueDetails } from "@varve/client";
+import { commandAdvice } from "@varve/model";
 import type { Invocation } from "../definition/command.ts";
 import { exitCodes } from "../process/exit-codes.ts";
 import type { QueueFlags } from "../queue/flags.ts";
@@ -58,7 +59,9 @@ function print(queue: QueueDetails, notes: readonly string[], output: Output): v
   if (ended.length > 0) output.print(`So far: ${ended.join(", ")}`);
   if (counts.deadLetters !== undefined && counts.deadLetters > 0) {
     const letters = `${counts.isDeadLettersExact ? "" : "up to "}${counted(counts.deadLetters, "dead letter")}`;
-    output.print(printable(`! ${letters} to redrive or discard; see \`varve queue peek ${groupId} --dead\``));
+    output.print(
+      printable(`! ${letters} to redrive or discard; see ${commandAdvice("queue peek", groupId, "--dead")}`),
+    );
   }
   for (const note of notes) output.print(printable(`! ${note}`));
   const section = (heads: readonly string[], rows: readonly (readonly (string | number)[])[]) => {

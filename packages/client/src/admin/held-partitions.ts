@@ -1,7 +1,7 @@
 // Finds the partitions whose readers an open transaction holds back, and that transaction.
 
 import type { Isolation, TransactionDescription, TransactionSummary } from "@varve/api";
-import { ClusterError, type Offset } from "@varve/model";
+import { ClusterError, commandAdvice, type Offset } from "@varve/model";
 import type { ClientContext } from "../client-context.ts";
 import { keyOf } from "../group-admin/partition-ranges.ts";
 import type { CallOptions } from "../options/call-options.ts";
@@ -121,6 +121,6 @@ export function heldPartitionNotes(held: readonly HeldPartition[]): readonly str
       return `an open transaction holds back ${list}; an operator can find it with \`varve txn ls\` and end it with \`varve txn abort\``;
     const { transactionalId, ageMs, timeoutMs } = transaction;
     const age = `open for ${Math.floor(ageMs / 1_000)} s of at most ${Math.ceil(timeoutMs / 1_000)} s`;
-    return `transaction ${transactionalId}, ${age}, holds back ${list}; if its producer is gone, run \`varve txn abort ${transactionalId}\``;
+    return `transaction ${transactionalId}, ${age}, holds back ${list}; if its producer is gone, run ${commandAdvice("txn abort", transactionalId)}`;
   });
 }
