@@ -12,13 +12,11 @@ import {
 import { type Job, JobTable, rankOf } from "./job-table.ts";
 import { KeyOrder, type KeyRuns } from "./key-order.ts";
 import { type Lock, Locks } from "./locks.ts";
-import { OffsetHeap } from "./offset-heap.ts";
 import type { ReadyView } from "./ready-view.ts";
+import { SweptHeap } from "./swept-heap.ts";
 
 /** Jobs that one call moves between indexes, which bounds its duration. */
 const stepJobs = 4_096;
-/** A heap is rebuilt when most of its entries are stale, and at least this many. */
-const staleEntriesMin = 1_024;
 /** The limit of Kafka's protocol. A job without a limit on attempts stays at it. */
 const deliveryCountMax = 32_767;
 const causeNotKept: JobFailure = { cause: "the cause was not kept, because too many dead letters were waiting" };
@@ -44,9 +42,12 @@ export class JobIndex {
   /** Each is told of the jobs that become ready. */
   readonly views: Set<ReadyView> = new Set();
   /** By rank. Like the other heaps, it may hold jobs that have since changed their state. */
-  readonly #ready = new OffsetHeap(true);
-  #delayed = new OffsetHeap(true);
-  readonly #expiries = new OffsetHeap(true);
+  readonly #ready = new SweptHeap((offset) => this.table.get(offset)?.state === "ready");
+  readonly #delayed = new SweptHeap((offset, dueMs) => {
+    const job = this.table.get(offset);
+    return job?.state === "delayed" && job.dueMs === dueMs;
+  });
+  readonly #expiries = new SweptHeap((offset) => this.table.get(offset) !== undefined);
   #order: KeyOrder | undefined;
   #delayedCount = 0;
   #blockedCount = 0;
@@ -180,7 +181,7 @@ export class JobIndex {
   /** Moves the due time of each job in backoff `byMs` earlier. @returns their offsets. */
   hastenRetries(byMs: number): number[] {
     const offsets: number[] = [];
-    this.#delayed = new OffsetHeap(true);
+    this.#delayed.clear();
     for (const job of this.table.from(0)) {
       if (job.state !== "delayed") continue;
       if (job.deliveryCount > 0) {
@@ -208,18 +209,11 @@ export class JobIndex {
     this.#order?.changed(job, job.state === "locked");
   }
 
-  /** Frees stale heap entries, once they are the majority. */
+  /** One step of freeing stale heap entries. */
   trim(): void {
-    const { table } = this;
-    const isMostlyStale = ({ size }: OffsetHeap, live: number) => size > (live === 0 ? 0 : 2 * live + staleEntriesMin);
-    if (isMostlyStale(this.#ready, table.size)) this.#ready.retain((offset) => table.get(offset)?.state === "ready");
-    if (isMostlyStale(this.#expiries, table.size)) this.#expiries.retain((offset) => table.get(offset) !== undefined);
-    if (isMostlyStale(this.#delayed, this.#delayedCount)) {
-      this.#delayed.retain((offset, dueMs) => {
-        const job = table.get(offset);
-        return job?.state === "delayed" && job.dueMs === dueMs;
-      });
-    }
+    this.#ready.trim(this.table.size);
+    this.#expiries.trim(this.table.size);
+    this.#delayed.trim(this.#delayedCount);
   }
 
   #watchExpiry({ offset, expiresMs }: Job): void {

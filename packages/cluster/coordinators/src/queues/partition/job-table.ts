@@ -45,6 +45,8 @@ interface Block {
   readonly entries: number[];
   /** Entries that are not finished; at least 1. */
   size: number;
+  /** Whether it ever had a job with a priority above 0. */
+  hasUrgent: boolean;
 }
 
 export function blockOf(offset: number): number {
@@ -61,7 +63,6 @@ export class JobTable {
   readonly #blocks = new Map<number, Block>();
   #lastUsed: Block | undefined;
   #size = 0;
-  #hasUrgent = false;
 
   get size(): number {
     return this.#size;
@@ -89,10 +90,17 @@ export class JobTable {
       position | (states.indexOf(state) << stateShift) | (excused << excusedShift) | (deliveryCount << countShift);
     const block = this.#block(number);
     const traits = (keyHash >>> 0) + (4 * priority + (isInRun ? 2 : 0) + (isTracked ? 1 : 0)) * traitsFactor;
-    if (block === undefined) this.#blocks.set(number, { number, entries: [packed, dueMs, traits, expiresMs], size: 1 });
-    else if (position > positionOf(block.entries[block.entries.length - stride]!)) {
+    if (block === undefined) {
+      this.#blocks.set(number, {
+        number,
+        entries: [packed, dueMs, traits, expiresMs],
+        size: 1,
+        hasUrgent: priority > 0,
+      });
+    } else if (position > positionOf(block.entries[block.entries.length - stride]!)) {
       block.entries.push(packed, dueMs, traits, expiresMs);
       block.size += 1;
+      block.hasUrgent ||= priority > 0;
     } else {
       const at = find(block.entries, offset);
       block.entries[at] = packed;
@@ -101,7 +109,6 @@ export class JobTable {
       return;
     }
     this.#size += 1;
-    this.#hasUrgent ||= priority > 0;
   }
 
   /** The job must exist. */
@@ -135,7 +142,8 @@ export class JobTable {
   /** The first ready jobs with a priority above 0. */
   urgent(limit: number): Job[] {
     const jobs: Job[] = [];
-    for (const { number, entries } of this.#hasUrgent ? this.#blocks.values() : []) {
+    for (const { number, entries, hasUrgent } of this.#blocks.values()) {
+      if (!hasUrgent) continue;
       for (let at = 0; at < entries.length && jobs.length < limit; at += stride)
         if (entries[at + 2]! >= 4 * traitsFactor && stateCode(entries[at]!) === 0) jobs.push(read(number, entries, at));
     }

@@ -56,18 +56,11 @@ export class OffsetHeap {
     return first;
   }
 
-  /** Keeps one entry of each offset that `isLive` accepts. */
-  retain(isLive: (offset: number, rank: number) => boolean): void {
-    const offsets = this.#offsets;
-    const ranks = this.#ranks ?? offsets;
-    this.#offsets = [];
-    this.#ranks &&= [];
-    const kept = new Set<number>();
-    for (let at = 0; at < offsets.length; at += 1) {
-      const offset = offsets[at]!;
-      if (kept.has(offset) || !isLive(offset, ranks[at]!)) continue;
-      kept.add(offset);
-      this.push(offset, ranks[at]!);
+  /** Removes up to `count` leaves, each in constant time. */
+  dropLast(count: number, visit: (offset: number, rank: number) => void): void {
+    for (let left = Math.min(count, this.size); left > 0; left -= 1) {
+      const offset = this.#offsets.pop()!;
+      visit(offset, this.#ranks?.pop() ?? offset);
     }
   }
 }
