@@ -57,6 +57,15 @@ export interface QueuePermits {
   readonly granted: number;
   /** Until there are more; 0 if some are left. */
   readonly waitMs: number;
+  /** The time of the grant, on the coordinator's wall clock. */
+  readonly atMs: number;
+}
+
+/** Permits of jobs that workers have returned. A retry must leave them out. */
+export interface UnusedPermits {
+  readonly jobs: number;
+  /** The earliest `atMs` among their grants. */
+  readonly atMs: number;
 }
 
 /** Calls go to the group's coordinator, unless they say otherwise. */
@@ -65,7 +74,12 @@ export interface QueuePeerApi extends ForwardedQueueApi, JobPeerApi {
   /** One outcome per write, once it is committed: the group's settings, or FENCED_STATE_EPOCH. */
   writeQueueState(writes: readonly QueueStateWrite[], signal: AbortSignal): Promise<readonly Outcome<QueueConfig>[]>;
   /** Responds once the permits are stored as used. From `featureLevels.jobs`. */
-  takeQueuePermits(groupId: string, wanted: number, signal: AbortSignal): Promise<QueuePermits>;
+  takeQueuePermits(
+    groupId: string,
+    wanted: number,
+    unused: UnusedPermits | undefined,
+    signal: AbortSignal,
+  ): Promise<QueuePermits>;
   /** The groups in one partition of the queue topic. Goes to its leader. */
   listShardQueues(partition: number, after: string, signal: AbortSignal): Promise<QueuePage>;
   /**

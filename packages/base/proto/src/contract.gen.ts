@@ -3290,11 +3290,19 @@ export interface QueueStatusResponse {
 export interface TakeQueuePermitsRequestInput {
   groupId?: string | undefined;
   wanted?: number | undefined;
+  /**
+   * Permits of jobs that workers have returned. A retry must leave them out.
+   */
+  unused?: UnusedPermitsInput | null | undefined;
 }
 
 export interface TakeQueuePermitsRequest {
   groupId: string;
   wanted: number;
+  /**
+   * Permits of jobs that workers have returned. A retry must leave them out.
+   */
+  unused: UnusedPermits | null;
 }
 
 export interface TakeQueuePermitsResponseInput {
@@ -3303,6 +3311,10 @@ export interface TakeQueuePermitsResponseInput {
    * Until there are more; 0 if some are left.
    */
   waitMs?: number | undefined;
+  /**
+   * The time of the grant on the coordinator's clock, in Unix ms.
+   */
+  atMs?: number | undefined;
 }
 
 export interface TakeQueuePermitsResponse {
@@ -3311,6 +3323,10 @@ export interface TakeQueuePermitsResponse {
    * Until there are more; 0 if some are left.
    */
   waitMs: number;
+  /**
+   * The time of the grant on the coordinator's clock, in Unix ms.
+   */
+  atMs: number;
 }
 
 export interface TransactionMarkerInput {
@@ -3363,6 +3379,22 @@ export interface TransactionToVerify {
    */
   protocol: number;
   partitions: readonly PartitionId[];
+}
+
+export interface UnusedPermitsInput {
+  jobs?: number | undefined;
+  /**
+   * The earliest `at_ms` among their grants.
+   */
+  atMs?: number | undefined;
+}
+
+export interface UnusedPermits {
+  jobs: number;
+  /**
+   * The earliest `at_ms` among their grants.
+   */
+  atMs: number;
 }
 
 export interface VerifiedTransactionInput {

@@ -22713,6 +22713,7 @@ this[ks[i]] = p[ks[i]];
 }
 TakeQueuePermitsRequest.prototype.groupId = "";
 TakeQueuePermitsRequest.prototype.wanted = 0;
+TakeQueuePermitsRequest.prototype.unused = null;
 TakeQueuePermitsRequest.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -22724,6 +22725,8 @@ if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
 w.uint32(10).string(m.groupId);
 if (m.wanted != null && Object.hasOwnProperty.call(m, "wanted"))
 w.uint32(16).uint32(m.wanted);
+if (m.unused != null && Object.hasOwnProperty.call(m, "unused"))
+$root.varve.v1.UnusedPermits.encode(m.unused, w.uint32(26).fork(), q + 1).ldelim();
 return w;
 };
 TakeQueuePermitsRequest.decode = function decode(r, l, e, n) {
@@ -22747,6 +22750,10 @@ case 2: {
 m.wanted = r.uint32();
 break;
 }
+case 3: {
+m.unused = $root.varve.v1.UnusedPermits.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -22765,6 +22772,7 @@ var d = {};
 if (o.defaults) {
 d.groupId = "";
 d.wanted = 0;
+d.unused = null;
 }
 if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
 d.groupId = m.groupId;
@@ -22772,9 +22780,93 @@ d.groupId = m.groupId;
 if (m.wanted != null && Object.hasOwnProperty.call(m, "wanted")) {
 d.wanted = m.wanted;
 }
+if (m.unused != null && Object.hasOwnProperty.call(m, "unused")) {
+d.unused = $root.varve.v1.UnusedPermits.toObject(m.unused, o, q + 1);
+}
 return d;
 };
 return TakeQueuePermitsRequest;
+})();
+v1.UnusedPermits = (function() {
+function UnusedPermits(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+UnusedPermits.prototype.jobs = 0;
+UnusedPermits.prototype.atMs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+UnusedPermits.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.jobs != null && Object.hasOwnProperty.call(m, "jobs"))
+w.uint32(8).uint32(m.jobs);
+if (m.atMs != null && Object.hasOwnProperty.call(m, "atMs"))
+w.uint32(16).int64(m.atMs);
+return w;
+};
+UnusedPermits.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.UnusedPermits();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.jobs = r.uint32();
+break;
+}
+case 2: {
+m.atMs = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+UnusedPermits.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.jobs = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.atMs = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.atMs = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.jobs != null && Object.hasOwnProperty.call(m, "jobs")) {
+d.jobs = m.jobs;
+}
+if (m.atMs != null && Object.hasOwnProperty.call(m, "atMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.atMs = typeof m.atMs === "number" ? BigInt(m.atMs) : $util.Long.fromBits(m.atMs.low >>> 0, m.atMs.high >>> 0, false).toBigInt();
+else if (typeof m.atMs === "number")
+d.atMs = o.longs === String ? String(m.atMs) : m.atMs;
+else
+d.atMs = o.longs === String ? $util.Long.prototype.toString.call(m.atMs) : o.longs === Number ? new $util.LongBits(m.atMs.low >>> 0, m.atMs.high >>> 0).toNumber() : m.atMs;
+}
+return d;
+};
+return UnusedPermits;
 })();
 v1.TakeQueuePermitsResponse = (function() {
 function TakeQueuePermitsResponse(p) {
@@ -22785,6 +22877,7 @@ this[ks[i]] = p[ks[i]];
 }
 TakeQueuePermitsResponse.prototype.granted = 0;
 TakeQueuePermitsResponse.prototype.waitMs = 0;
+TakeQueuePermitsResponse.prototype.atMs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
 TakeQueuePermitsResponse.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -22796,6 +22889,8 @@ if (m.granted != null && Object.hasOwnProperty.call(m, "granted"))
 w.uint32(8).uint32(m.granted);
 if (m.waitMs != null && Object.hasOwnProperty.call(m, "waitMs"))
 w.uint32(16).uint32(m.waitMs);
+if (m.atMs != null && Object.hasOwnProperty.call(m, "atMs"))
+w.uint32(24).int64(m.atMs);
 return w;
 };
 TakeQueuePermitsResponse.decode = function decode(r, l, e, n) {
@@ -22819,6 +22914,10 @@ case 2: {
 m.waitMs = r.uint32();
 break;
 }
+case 3: {
+m.atMs = r.int64();
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -22837,12 +22936,25 @@ var d = {};
 if (o.defaults) {
 d.granted = 0;
 d.waitMs = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.atMs = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.atMs = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
 }
 if (m.granted != null && Object.hasOwnProperty.call(m, "granted")) {
 d.granted = m.granted;
 }
 if (m.waitMs != null && Object.hasOwnProperty.call(m, "waitMs")) {
 d.waitMs = m.waitMs;
+}
+if (m.atMs != null && Object.hasOwnProperty.call(m, "atMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.atMs = typeof m.atMs === "number" ? BigInt(m.atMs) : $util.Long.fromBits(m.atMs.low >>> 0, m.atMs.high >>> 0, false).toBigInt();
+else if (typeof m.atMs === "number")
+d.atMs = o.longs === String ? String(m.atMs) : m.atMs;
+else
+d.atMs = o.longs === String ? $util.Long.prototype.toString.call(m.atMs) : o.longs === Number ? new $util.LongBits(m.atMs.low >>> 0, m.atMs.high >>> 0).toNumber() : m.atMs;
 }
 return d;
 };

@@ -68,12 +68,13 @@ export async function acknowledge(
   return outcomes;
 }
 
-function applyOne({ jobs, tracker }: LoadedQueue, memberId: string, range: Acknowledgement, now: Instant) {
-  const { firstOffset, action } = range;
+function applyOne({ jobs, tracker, throttle }: LoadedQueue, memberId: string, range: Acknowledgement, now: Instant) {
+  const { firstOffset, lastOffset, action } = range;
   // A repeated accept succeeds too, and must not replace the result.
   const isReport = (action.progress ?? action.result) !== undefined && jobs.has(firstOffset);
   const failure = jobs.acknowledge(memberId, range, now);
   if (isReport && failure === undefined) tracker.report(firstOffset, action, jobs.has(firstOffset));
+  if (action.kind === "return" && failure === undefined) throttle.returned(firstOffset, lastOffset, now.monotonicMs);
   return failure;
 }
 

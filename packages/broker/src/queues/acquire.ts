@@ -10,6 +10,7 @@ import { acquireBytesMax, acquireWaitMsMax } from "./limits.ts";
 import { failed } from "./outcomes.ts";
 import { instant, type QueueContext } from "./queue-context.ts";
 import { isStale, type QueueRegistry } from "./queue-registry.ts";
+import { addUnused, noUnusedPermits } from "./throttle.ts";
 
 /** A partition that could not be loaded has only an error. */
 type Part = Claim | { readonly error: unknown };
@@ -53,7 +54,7 @@ export class Acquirer {
         ({ queue, settings }) => settings !== undefined && settings !== queue.jobs.settings,
       );
       if (signal.aborted || isOutdated || isDenied || (!isRetry && parts.some(({ error }) => isStale(error)))) {
-        for (const claim of claims) claim.giveBack();
+        for (const claim of claims) claim.withdraw();
         signal.throwIfAborted();
         continue;
       }
@@ -122,16 +123,19 @@ export class Acquirer {
    * Asks the coordinator for a permit per job, and gives back the jobs that get none.
    * @returns false if the limit allows no job now.
    */
-  async #applyRateLimit(claims: readonly Claim[], jobs: number, signal: AbortSignal): Promise<boolean> {
+  async #applyRateLimit(claims: readonly Claim[], wanted: number, signal: AbortSignal): Promise<boolean> {
     const { router } = this.#context;
     const { groupId } = claims[0]!.queue.place;
     try {
-      const permits = await router.toShard(router.shardOf(groupId), signal, (peer, within) =>
-        peer.takeQueuePermits(groupId, jobs, within),
-      );
+      const permits = await router.toShard(router.shardOf(groupId), signal, (peer, within) => {
+        const unused = claims.map(({ queue }) => queue.throttle.takeUnused()).reduce(addUnused, noUnusedPermits);
+        return peer.takeQueuePermits(groupId, wanted, unused, within);
+      });
       for (const claim of claims) {
-        claim.queue.throttle(permits);
+        const { throttle, jobs } = claim.queue;
         claim.giveBack(permits.granted);
+        const intervalMs = jobs.settings["share.rate.limit.interval.ms"];
+        throttle.update(permits, claim.taken.map(rangeOf), intervalMs, this.#clock.monotonicMs());
       }
       return permits.granted > 0;
     } catch (error) {

@@ -73,9 +73,9 @@ export class Claim {
     for (let step = 0; allowance.reads > 0 && source.hasUnread; step += 1, allowance.reads -= 1) {
       if (step > 1) await turn(this.#clock);
       const isEmpty = !jobs.hasCandidates(queue.advance(), this.selection.view);
-      if (queue.canScan && (isEmpty || this.priority < 0)) await source.scan();
+      if (queue.canScan && (isEmpty || this.priority < 0)) await queue.scan();
       else if (!queue.canReadAhead) return;
-      else if (jobs.head.readOffset < source.scout.priorityEnd) await source.scan({ isAhead: true });
+      else if (jobs.head.readOffset < source.scout.priorityEnd) await queue.scan({ isAhead: true });
       else if (source.scout.hasUnread) await source.scout.step();
       else return;
     }
@@ -113,7 +113,7 @@ export class Claim {
       if (offset === undefined && !this.hasWork) return;
       if (step > 1) await turn(this.#clock);
       if (offset !== undefined) await source.fetch(offset);
-      else if (!jobs.hasCandidates(queue.advance(), selection.view) && queue.canScan) await source.scan();
+      else if (!jobs.hasCandidates(queue.advance(), selection.view) && queue.canScan) await queue.scan();
     }
   }
 
@@ -123,6 +123,13 @@ export class Claim {
     } catch (error) {
       this.error = error;
     }
+  }
+
+  /** No response will carry the jobs. Returns them, and their permits. */
+  withdraw(): void {
+    for (const { firstOffset, lastOffset } of this.taken.map(rangeOf))
+      this.queue.throttle.returned(firstOffset, lastOffset, this.#clock.monotonicMs());
+    this.giveBack();
   }
 
   /** Returns the jobs to the queue, except the first `kept` that the request took. */

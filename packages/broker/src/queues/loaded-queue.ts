@@ -1,7 +1,7 @@
 // A queue partition that this broker serves, for one state epoch. Changes apply in memory at once;
 // a caller must await `commit` before it responds. A failed write unloads the partition.
 
-import type { QueueConfig, QueuePartitionStatus, QueuePermits } from "@varve/api";
+import type { QueueConfig, QueuePartitionStatus } from "@varve/api";
 import { type Instant, JobQueue, type ReadyView, takeBlocks, trackedJobsMax } from "@varve/coordinators";
 import { ClusterError, failureOf, featureLevels, type Offset, parseQueueConfig } from "@varve/model";
 import { type Timer, turn } from "@varve/runtime";
@@ -17,6 +17,7 @@ import { queueProblems } from "./queue-problems.ts";
 import { QueueSource } from "./queue-source.ts";
 import { RecordCache } from "./record-cache.ts";
 import { writeBytesMax } from "./state-writes.ts";
+import { Throttle } from "./throttle.ts";
 
 export interface LoadedQueueOptions {
   readonly stateEpoch: number;
@@ -29,8 +30,8 @@ export interface LoadedQueueOptions {
 /** Reads in one call, so that a long search does not hold back a response. */
 const statusStepsMax = 16;
 const readAheadStepsMax = 256;
-/** The most by which a throttled broker lets others go first. */
-const turnMsMax = 40;
+/** A long search stores its jobs after this many records, since a write encodes all of them in one step. */
+const unstoredRecordsMax = 16_384;
 /** Also bounds how late a jump of the wall clock or of the log start is noticed. */
 const tickMsMax = 5_000;
 
@@ -40,6 +41,7 @@ export class LoadedQueue {
   readonly source: QueueSource;
   readonly filters: FilterViews;
   readonly tracker: JobTracker;
+  readonly throttle: Throttle = new Throttle();
   readonly #context: QueueContext;
   readonly #options: LoadedQueueOptions;
   readonly #cache: RecordCache;
@@ -54,10 +56,8 @@ export class LoadedQueue {
   #config: QueueConfig;
   #timer: { readonly handle: Timer; readonly atMs: number } | undefined;
   #lastUseMs = 0;
-  /** Until when the rate limit has no permit (monotonic). */
-  #throttledUntilMs = 0;
-  /** Requests for permits that got none, since the last that did. */
-  #denials = 0;
+  /** The read position as of the last write. */
+  #storedReadOffset = 0;
   /** Since when a status has found records held back at this offset (monotonic). */
   #heldAt: { readonly offset: number; readonly sinceMs: number } | undefined;
 
@@ -71,6 +71,7 @@ export class LoadedQueue {
       count: (event, jobs) => context.metrics.jobs.add(jobs, { event }),
       finished: (offset, ending, isTracked, last) => {
         this.#cache.delete(offset);
+        this.throttle.finished(offset);
         if (isTracked) this.tracker.finished(offset, ending, last);
       },
     });
@@ -92,6 +93,7 @@ export class LoadedQueue {
       this.#cache.clear();
       for (const wake of this.waiters.keys()) wake();
     });
+    this.#storedReadOffset = this.jobs.head.readOffset;
     this.markUsed();
   }
 
@@ -115,12 +117,13 @@ export class LoadedQueue {
     return committed;
   }
 
-  /** Wakes a poll, starts dead-lettering and resets the timer. */
+  /** Starts dead-lettering, resets the timer and wakes a poll. */
   changed(): void {
     if (this.place.signal.aborted) return;
-    this.wakeNext();
     this.#deadLetters.start();
     this.#schedule();
+    // Last, or a throttle that ends just now would neither set the timer nor wake a poll.
+    this.wakeNext();
   }
 
   /** Wakes the longest waiting poll for which there may be a job. That poll passes the turn on. */
@@ -140,19 +143,12 @@ export class LoadedQueue {
 
   /** Whether a pause or the rate limit keeps all jobs back. */
   get isHeld(): boolean {
-    return this.jobs.settings["share.paused"] || this.#context.broker.clock.monotonicMs() < this.#throttledUntilMs;
-  }
-
-  /** Waits for the next permits. A broker that got none asks a little sooner, so that no partition starves. */
-  throttle({ granted, waitMs }: QueuePermits): void {
-    this.#denials = granted > 0 ? 0 : this.#denials + 1;
-    const turnMs = Math.min(turnMsMax, this.jobs.settings["share.rate.limit.interval.ms"] / 25) / (1 + this.#denials);
-    if (waitMs > 0) this.#throttledUntilMs = this.#context.broker.clock.monotonicMs() + waitMs + turnMs;
+    return this.jobs.settings["share.paused"] || this.#context.broker.clock.monotonicMs() < this.throttle.untilMs;
   }
 
   /** Until the queue next changes without a request; Infinity if nothing is pending. */
   idleMs(now: Instant): number {
-    const throttledMs = this.#throttledUntilMs - now.monotonicMs;
+    const throttledMs = this.throttle.untilMs - now.monotonicMs;
     const blockedMs = this.tracker.blockedUntilMs - now.monotonicMs;
     return Math.min(this.jobs.idleMs(now), ...[throttledMs, blockedMs].filter((waitMs) => waitMs > 0));
   }
@@ -170,6 +166,12 @@ export class LoadedQueue {
     );
   }
 
+  /** As `QueueSource.scan`, and stores the jobs once there are many. */
+  async scan(options?: { readonly isAhead: boolean }): Promise<void> {
+    await this.source.scan(options);
+    if (this.jobs.head.readOffset - this.#storedReadOffset >= unstoredRecordsMax) await this.commit();
+  }
+
   /**
    * Turns the records below `end` into jobs, with a bounded number of reads.
    * @returns whether it got there, or to the end of the committed records.
@@ -185,7 +187,7 @@ export class LoadedQueue {
       }
       if (step > 0) await turn(this.#context.broker.clock);
       this.advance();
-      await this.source.scan({ isAhead: true });
+      await this.scan({ isAhead: true });
     }
     return isDone();
   }
@@ -242,6 +244,7 @@ export class LoadedQueue {
     this.jobs.reset(offset, leadership.leaderEpoch);
     this.source.scout.restart();
     this.tracker.reset();
+    this.throttle.reset();
     this.#cache.clear();
     return offset as Offset;
   }
@@ -250,9 +253,9 @@ export class LoadedQueue {
   #readForStatus(): Promise<void> | undefined {
     const { jobs, source } = this;
     const now = this.advance();
-    if (!jobs.hasCandidates(now) && this.canScan) return source.scan();
+    if (!jobs.hasCandidates(now) && this.canScan) return this.scan();
     if (!this.canReadAhead) return undefined;
-    if (jobs.head.readOffset < source.scout.expiredEnd(now.wallMs)) return source.scan({ isAhead: true });
+    if (jobs.head.readOffset < source.scout.expiredEnd(now.wallMs)) return this.scan({ isAhead: true });
     return source.scout.hasUnread ? source.scout.step() : undefined;
   }
 
@@ -260,6 +263,7 @@ export class LoadedQueue {
     const { groupId, partition, signal } = this.place;
     signal.throwIfAborted();
     if (this.#context.broker.metadata.image.featureLevel >= featureLevels.jobs) this.jobs.storeAllCounters();
+    this.#storedReadOffset = this.jobs.head.readOffset;
     const changes = this.jobs.takeChanges();
     const jobChanges = this.tracker.takeChanges();
     try {
@@ -284,7 +288,7 @@ export class LoadedQueue {
     if (config.size === this.#config.size && [...config].every(([key, value]) => this.#config.get(key) === value))
       return;
     this.#config = config;
-    this.#throttledUntilMs = 0;
+    this.throttle.untilMs = 0;
     this.jobs.configure(parseQueueConfig(config));
     this.changed();
   }

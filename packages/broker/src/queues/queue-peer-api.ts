@@ -23,6 +23,7 @@ import { missingDeadLetterTopic } from "./queue-problems.ts";
 import type { QueueRegistry } from "./queue-registry.ts";
 import { unavailable } from "./queue-router.ts";
 import { queueStatuses } from "./queue-statuses.ts";
+import { noUnusedPermits } from "./throttle.ts";
 
 const deadLetterTimeoutMs = 15_000;
 const pushTimeoutMs = 2_000;
@@ -76,7 +77,8 @@ export function queuePeerApi(
       const push = async (within: AbortSignal) => queueStatuses(context, await shard.describe(groupId), within);
       await attempt(broker.clock, pushTimeoutMs, signal, push).catch(failureOf);
     },
-    takeQueuePermits: async (groupId, wanted) => shardOf(groupId).takePermits(groupId, wanted),
+    takeQueuePermits: async (groupId, wanted, unused = noUnusedPermits) =>
+      shardOf(groupId).takePermits(groupId, wanted, unused),
     async describeQueue(groupId, signal) {
       const { config, members, topicIds } = await (await confirmed(shardOf(groupId), signal)).describe(groupId);
       return { groupId, config, members, partitions: await queueStatuses(context, { groupId, topicIds }, signal) };

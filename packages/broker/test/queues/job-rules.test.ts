@@ -166,3 +166,38 @@ test("below feature level 5 the new settings and calls are rejected, and the hea
     },
     { controller: controllerWith(1, 4) },
   ));
+
+test("a job that is returned at once hands its permit back, unlike one that failed or was held", () =>
+  withJobs(async (rig) => {
+    await rig.configure({ "share.rate.limit.jobs": 3, "share.rate.limit.interval.ms": "1h" });
+    await rig.send(["prefetched", "fails", "held", "next"]);
+    expect(await rig.values()).toHaveLength(3);
+    const waiting = rig.values({ memberId: "b", maxWaitMs: 900 });
+    await rig.sleep(250);
+    await rig.ack(1, "release");
+    await rig.ack(0, "return");
+    expect(await waiting).toEqual(["prefetched"]);
+    await rig.sleep(2_000);
+    await rig.ack(2, "return");
+    expect(await rig.values({ maxWaitMs: 1_000 })).toEqual([]);
+  }));
+
+test("a job that was chosen under outdated settings does not waste its permit", () =>
+  withJobs(async (rig) => {
+    await rig.configure({ "share.rate.limit.jobs": 1, "share.rate.limit.interval.ms": "1h" });
+    await rig.start();
+    await rig.send(["1", "2"]);
+    await rig.configure({ "share.retry.backoff.ms": 5 });
+    expect([await rig.values(), await rig.values({ maxWaitMs: 1_000 })]).toEqual([["1"], []]);
+  }));
+
+test("advice quotes the queue's name for the shell", () =>
+  withJobs(async (rig) => {
+    const [groupId, id] = ["a b; c", { topicId: orders, partition: 0 }];
+    const set = new Map([["share.paused", "true"]]);
+    await rig.api.alterQueueConfig({ groupId, set, unset: [], validateOnly: false }, signal);
+    await rig.send(["job"]);
+    await rig.api.startQueue(groupId, id, "earliest", signal);
+    const { partitions } = await rig.api.describeQueue(groupId, signal);
+    expect(partitions[0].status.value.problems).toMatchObject([{ next: "`varve queue resume 'a b; c'` resumes it" }]);
+  }));

@@ -208,7 +208,7 @@ const peerRows: readonly Row[] = [
     [{ groupId: "g", partitions: [0, undefined].map((offset) => ({ id, offset })), jobId: "a" }],
     [ok({ job: { offset: 1, state: "delayed", ...queued }, isRead: true }), failed],
   ],
-  ["queues", "takeQueuePermits", ["g", 7], { granted: 3, waitMs: 900 }],
+  ["queues", "takeQueuePermits", ["g", 7, { jobs: 2, atMs: 2 ** 41 }], { granted: 3, waitMs: 900, atMs: 2 ** 42 }],
   ["queues", "listShardQueues", [3, "a"], { queues: [{ groupId: "g", memberCount: 0 }], more: false }],
   ["queues", "queueStatus", ["g", [id, id]], [ok(status), failed]],
   ["queues", "appendDeadLetters", [id, Uint8Array.of(1, 2, 3)], undefined],

@@ -86,7 +86,7 @@ export const queuePeerOperations: Operations<QueuePeerApi> = {
       large: "request",
       send: inBatches,
     },
-    takeQueuePermits: { route: "coordinator", request: ["groupId", "wanted"], result: "*" },
+    takeQueuePermits: { route: "coordinator", request: ["groupId", "wanted", "unused"], result: "*" },
     listShardQueues: { route: "leader", request: ["partition", "after"], result: "*" },
     queueReaders: { route: "leader", request: ["shard", "id"], result: "readers", large: "response" },
     queueStatus: {

@@ -7187,42 +7187,71 @@ return {
 export type TakeQueuePermitsResponse = {
   readonly granted: number;
   readonly waitMs: number;
+  readonly atMs: number;
 };
 export type TakeQueuePermitsResponseInput = {
   readonly granted?: number | undefined;
   readonly waitMs?: number | undefined;
+  readonly atMs?: number | undefined;
 };
 export function toTakeQueuePermitsResponse(message: contract.TakeQueuePermitsResponse, _bounds: Bounds): TakeQueuePermitsResponse {
 return {
   granted: message.granted,
   waitMs: message.waitMs,
+  atMs: toSafeInteger(message.atMs, "at_ms"),
 };
 }
 export function fromTakeQueuePermitsResponse(value: TakeQueuePermitsResponseInput): contract.TakeQueuePermitsResponseInput {
 return {
   granted: value.granted,
   waitMs: value.waitMs,
+  atMs: value.atMs,
 };
 }
 
 export type TakeQueuePermitsRequest = {
   readonly groupId: string;
   readonly wanted: number;
+  readonly unused: UnusedPermits | undefined;
 };
 export type TakeQueuePermitsRequestInput = {
   readonly groupId?: string | undefined;
   readonly wanted?: number | undefined;
+  readonly unused?: UnusedPermitsInput | undefined;
 };
-export function toTakeQueuePermitsRequest(message: contract.TakeQueuePermitsRequest, _bounds: Bounds): TakeQueuePermitsRequest {
+export function toTakeQueuePermitsRequest(message: contract.TakeQueuePermitsRequest, bounds: Bounds): TakeQueuePermitsRequest {
 return {
   groupId: message.groupId,
   wanted: message.wanted,
+  unused: message.unused != null ? toUnusedPermits(message.unused, bounds) : undefined,
 };
 }
 export function fromTakeQueuePermitsRequest(value: TakeQueuePermitsRequestInput): contract.TakeQueuePermitsRequestInput {
 return {
   groupId: value.groupId,
   wanted: value.wanted,
+  unused: value.unused === undefined ? undefined : fromUnusedPermits(value.unused),
+};
+}
+
+export type UnusedPermits = {
+  readonly jobs: number;
+  readonly atMs: number;
+};
+export type UnusedPermitsInput = {
+  readonly jobs?: number | undefined;
+  readonly atMs?: number | undefined;
+};
+export function toUnusedPermits(message: contract.UnusedPermits, _bounds: Bounds): UnusedPermits {
+return {
+  jobs: message.jobs,
+  atMs: toSafeInteger(message.atMs, "at_ms"),
+};
+}
+export function fromUnusedPermits(value: UnusedPermitsInput): contract.UnusedPermitsInput {
+return {
+  jobs: value.jobs,
+  atMs: value.atMs,
 };
 }
 

@@ -1,7 +1,7 @@
 // A queue's rate limit: a sliding window over the deliveries of all partitions. It is stored, so that it
 // holds across a change of coordinator.
 
-import type { QueuePermits } from "@varve/api";
+import type { QueuePermits, UnusedPermits } from "@varve/api";
 import { parseQueueConfig } from "@varve/model";
 import type { Decision } from "../../shard/index.ts";
 import type { PermitGrant, QueueRecord } from "./records.ts";
@@ -14,17 +14,20 @@ export function takePermits(
   state: ShardState,
   groupId: string,
   wanted: number,
+  unused: UnusedPermits,
   nowMs: number,
 ): Decision<QueueRecord, QueuePermits> {
   const group = state.groups.get(groupId);
   const settings = parseQueueConfig(group?.config ?? new Map());
   const limit = settings["share.rate.limit.jobs"];
   const intervalMs = settings["share.rate.limit.interval.ms"];
-  if (limit < 0) return { records: [], response: { granted: wanted, waitMs: 0 } };
+  if (limit < 0) return { records: [], response: { granted: wanted, waitMs: 0, atMs: nowMs } };
   const stored = group?.grants ?? [];
   // A grant from the future, after a step of the clock, counts from now.
   const isAhead = stored.some(({ atMs }) => atMs > nowMs);
-  const grants = stored
+  // Permits that have left the window must not be deducted from later grants.
+  const refunded = unused.atMs + intervalMs > nowMs ? unused.jobs : 0;
+  const grants = without(stored, refunded, unused.atMs)
     .map(({ atMs, jobs }) => ({ atMs: Math.min(atMs, nowMs), jobs }))
     .filter(({ atMs }) => atMs + intervalMs > nowMs);
   const granted = Math.max(0, Math.min(wanted, limit - total(grants)));
@@ -34,9 +37,19 @@ export function takePermits(
     grants.push({ atMs: nowMs, jobs: granted + (isMerged ? grants.pop()!.jobs : 0) });
   }
   return {
-    records: granted > 0 || isAhead ? [{ kind: "permits", key: { groupId }, value: { grants } }] : [],
-    response: { granted, waitMs: Math.max(0, Math.ceil(freedAtMs(grants, limit, intervalMs) - nowMs)) },
+    records: granted > 0 || refunded > 0 || isAhead ? [{ kind: "permits", key: { groupId }, value: { grants } }] : [],
+    response: { granted, waitMs: Math.max(0, Math.ceil(freedAtMs(grants, limit, intervalMs) - nowMs)), atMs: nowMs },
   };
+}
+
+/** Deducts from the earliest grants since `sinceMs`, so that no delivery leaves the window too soon. */
+function without(grants: readonly PermitGrant[], unused: number, sinceMs: number): PermitGrant[] {
+  let left = unused;
+  return grants.flatMap(({ atMs, jobs }) => {
+    const deducted = atMs < sinceMs ? 0 : Math.min(left, jobs);
+    left -= deducted;
+    return deducted === jobs ? [] : { atMs, jobs: jobs - deducted };
+  });
 }
 
 /** When the window next has fewer than `limit` deliveries; 0 if it has now. */

@@ -12,6 +12,7 @@ import type {
   QueueStatePage,
   QueueStateQuery,
   QueueStateWrite,
+  UnusedPermits,
 } from "@varve/api";
 import { type MetadataImage, topicByName } from "@varve/metadata";
 import { ClusterError, failureOf, type Offset, type PartitionId, type TopicId } from "@varve/model";
@@ -194,9 +195,9 @@ export class QueueShard {
     );
   }
 
-  takePermits(groupId: string, wanted: number): Promise<QueuePermits> {
+  takePermits(groupId: string, wanted: number, unused: UnusedPermits): Promise<QueuePermits> {
     const nowMs = Math.floor(this.#options.clock.wallMs());
-    return this.#replicated.execute((state) => takePermits(state, groupId, wanted, nowMs));
+    return this.#replicated.execute((state) => takePermits(state, groupId, wanted, unused, nowMs));
   }
 
   /** Deletes the state of deleted topics, and retries until the log accepts that. */
