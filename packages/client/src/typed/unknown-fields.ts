@@ -3,6 +3,8 @@
 // Standard Schema does not list an object's fields, and a field that the output lacks may have gone into a
 // transform. So the value is validated once more through proxies, which show what the schema looks at.
 
+import { isDate } from "../errors/describe-value.ts";
+
 type Fields = Record<string, unknown>;
 
 /** A quick test for whether the schema may have stripped a field of `input`. */
@@ -97,7 +99,7 @@ class SeenKeys implements ProxyHandler<Fields> {
 /** Reads every field. @returns false at a function or class instance, which may hold private references. */
 function readAll(value: unknown, visited: Set<unknown>): boolean {
   if (!isObject(value)) return typeof value !== "function";
-  if (visited.has(value) || ArrayBuffer.isView(value) || value instanceof Date) return true;
+  if (visited.has(value) || ArrayBuffer.isView(value) || isDate(value)) return true;
   visited.add(value);
   const isOpen = Array.isArray(value) || isPlainObject(value);
   return isOpen && Object.values(value).every((field) => readAll(field, visited));
