@@ -79,6 +79,14 @@ test("a version outside the catalog, a range and an unused entry are reported", 
   ]);
 });
 
+test("an alias must be pinned too", () => {
+  const tree = planted({
+    "package.json": json({ devDependencies: { exact: "catalog:", ranged: "catalog:" } }),
+    "pnpm-workspace.yaml": "catalog:\n  exact: npm:level@9.0.0\n  ranged: npm:level@^9.0.0\n",
+  });
+  expect(versionsAreInCatalog(tree)).toEqual(["pnpm-workspace.yaml: ranged is npm:level@^9.0.0; pin one version"]);
+});
+
 test("production code imports every required library", () => {
   expect(requiredLibrariesAreUsed(repository())).toEqual([]);
 });

@@ -122,7 +122,8 @@ export const versionsAreInCatalog: Rule = (tree) => {
     }
   }
   for (const [name, version] of catalogOf(tree)) {
-    if (!/^\d+\.\d+\.\d+$/.test(version)) found.push(`pnpm-workspace.yaml: ${name} is ${version}; pin one version`);
+    const isPinned = /^(npm:\S+@)?\d+\.\d+\.\d+$/.test(version);
+    if (!isPinned) found.push(`pnpm-workspace.yaml: ${name} is ${version}; pin one version`);
     if (!used.has(name)) found.push(`pnpm-workspace.yaml: ${name}: no package.json uses it, so remove it`);
   }
   return found;
