@@ -23,6 +23,10 @@ test.for([
   expect(rateOf("producedRecords", traffic(0, ...before), traffic(2_000, ...after))).toBeNull();
 });
 
+test("a clock that was set back gives no spike", () => {
+  expect(rateOf("producedRecords", traffic(5_000, 100), traffic(5_001, 400))).toBeNull();
+});
+
 test("one reading gives no rate", () => {
   expect(rateOf("producedRecords", traffic(7, 100), traffic(7, 100))).toBeNull();
 });

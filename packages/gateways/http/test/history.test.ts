@@ -1,9 +1,11 @@
 // The ring of samples behind the charts: rates across restarts and outages, and its bounds.
 
 import type { Backlog, BrokerSample } from "@varve/api";
-import { expect, test } from "vitest";
+import { ClusterError } from "@varve/model";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { History } from "../src/monitoring/history.ts";
 import { historyBacklogsMax, historySamplesMax } from "../src/monitoring/limits.ts";
+import { keepSampling } from "../src/monitoring/sampling.ts";
 
 function sample(seconds: number, producedRecords: number, more: Partial<BrokerSample> = {}): BrokerSample {
   const unused = { producedBytes: 0, fetchedBytes: 0, acceptedJobs: 0, failedJobs: 0, deadLetteredJobs: 0 };
@@ -51,6 +53,32 @@ test("a silent broker is a gap until it is fenced, and its return is no spike", 
     { 1: sample(50, 80), 2: sample(50, 9_010) },
   ]);
   expect(produced(history)).toEqual([null, null, null, 2, null, 2]);
+});
+
+test("a late response does not shorten the next interval, which would make one batch a spike", async () => {
+  vi.useFakeTimers({ now: 0 });
+  onTestFinished(() => void vi.useRealTimers());
+  const clock = {
+    wallMs: Date.now,
+    monotonicMs: Date.now,
+    defer: setImmediate,
+    setTimer(delayMs: number, callback: () => void) {
+      const timer = setTimeout(callback, delayMs);
+      return { cancel: () => clearTimeout(timer) };
+    },
+  };
+  let calls = 0;
+  const respond = async () => {
+    const batches = calls++;
+    await new Promise((resolve) => setTimeout(resolve, batches === 0 ? 900 : 1));
+    return sample(Date.now() / 1_000, 400 * batches);
+  };
+  const [history, draining] = [new History(), new AbortController()];
+  const sampling = keepSampling(history, { liveBrokers: () => [1], sample: respond }, clock, draining.signal);
+  await vi.advanceTimersByTimeAsync(1_500);
+  draining.abort(new ClusterError("BROKER_NOT_AVAILABLE", "this node is shutting down"));
+  await sampling;
+  expect(produced(history)).toEqual([null, 798.4]);
 });
 
 test("lag sums the visible topics, counts a group with two coordinators once, and is unknown if a part is", () => {

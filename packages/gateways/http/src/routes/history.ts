@@ -1,23 +1,17 @@
-// Samples the brokers for as long as the listener is open, and serves the last hour of the cluster's
-// rates, of a group's lag and of a queue's depth.
+// Serves the last hour of the cluster's rates, of a group's lag and of a queue's depth.
 
 import { clusterResource } from "@varve/model";
 import { backlogHistorySchema, groupParams, queueParams, rateHistorySchema, responses } from "@varve/rest-api";
-import { sleep } from "@varve/runtime";
 import type { Caller } from "../access/caller.ts";
 import { requirePermission } from "../admin/permissions.ts";
 import type { App, AppContext } from "../context.ts";
-import { askNode } from "../monitoring/ask-node.ts";
 import { type BacklogKind, History } from "../monitoring/history.ts";
-import { historyIntervalMs } from "../monitoring/limits.ts";
-
-/** The interval doubles from this, so that a node that has just started soon has rates. */
-const firstIntervalMs = 500;
+import { keepSampling } from "../monitoring/sampling.ts";
 
 export function historyRoutes(app: App, context: AppContext): void {
   const { clock } = context.gateway.ports;
   const history = new History();
-  void keepSampling(history, context);
+  void keepSampling(history, context.options.monitoring, clock, context.draining);
 
   /** Times count back from now, so they stay in order when the wall clock is set. */
   function dated<Sample extends { readonly atMs: number }, Row>(samples: readonly Sample[], row: (of: Sample) => Row) {
@@ -77,16 +71,4 @@ export function historyRoutes(app: App, context: AppContext): void {
     },
     async ({ caller, params }) => backlogOf(caller, "queueDepths", params.queue),
   );
-}
-
-async function keepSampling(history: History, { options: { monitoring }, gateway, draining }: AppContext) {
-  const { clock } = gateway.ports;
-  const sample = async (nodeId: number) =>
-    [nodeId, await askNode(draining, (signal) => monitoring.sample(nodeId, signal))] as const;
-  for (let intervalMs = firstIntervalMs; !draining.aborted; intervalMs = Math.min(2 * intervalMs, historyIntervalMs)) {
-    const atMs = clock.monotonicMs();
-    const due = sleep(clock, intervalMs, draining).catch(() => {});
-    history.add(atMs, new Map(await Promise.all(monitoring.liveBrokers().map(sample))));
-    await due;
-  }
 }

@@ -2,13 +2,17 @@
 
 import type { Counters, Traffic } from "@varve/rest-api";
 
+/** Readings are a second apart. Much less means that a broker's clock was set back, which would inflate the rate. */
+const intervalMsMin = 500;
+
 /** Per second. Null if a broker has stopped, started or not responded, since a partial sum would look like a drop. */
 export function rateOf(counter: Exclude<keyof Counters, "timeMs">, before: Traffic, after: Traffic): number | null {
   if (before.nodes.length !== after.nodes.length) return null;
   let total: number | null = null;
   for (const { nodeId, counters } of after.nodes) {
     const earlier = before.nodes.find((node) => node.nodeId === nodeId)?.counters;
-    if (!earlier || !counters || counters.timeMs <= earlier.timeMs || counters[counter] < earlier[counter]) return null;
+    if (!earlier || !counters) return null;
+    if (counters.timeMs - earlier.timeMs < intervalMsMin || counters[counter] < earlier[counter]) return null;
     total = (total ?? 0) + ((counters[counter] - earlier[counter]) * 1_000) / (counters.timeMs - earlier.timeMs);
   }
   return total;
