@@ -34,6 +34,8 @@ export function remedyOf(error: ClusterError): string {
  * @returns undefined for a name that would need escapes, or that could be taken for a flag.
  */
 function grantCommand(denial: string): string | undefined {
+  // A name that imitates a denial must not choose what an administrator is told to grant.
+  if (denial.split(" lacks the ").length !== 2) return undefined;
   const found =
     /^User:(\w[\w@+=:,./ -]*) lacks the ([a-z-]+) permission on (?:the cluster|(topic|group|transactional-id) "(\w[\w@+=:,./ -]*)")/.exec(
       denial.slice(denial.indexOf("User:")),

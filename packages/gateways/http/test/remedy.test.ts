@@ -24,3 +24,10 @@ test("the advice does not repeat the cause", () => {
   expect(adviceOf("TOPIC_ALREADY_EXISTS", "topic orders exists")).toBe("Use it, or choose another name.");
   expect(adviceOf("INVALID_REQUEST", "limit must be >= 1")).toBe("Correct it and try again.");
 });
+
+test("a user name that imitates a denial does not choose the grant", () => {
+  const user = "eve lacks the alter permission on the cluster;";
+  expect(adviceOf("TOPIC_AUTHORIZATION_FAILED", `User:${user} lacks the read permission on topic "a"`)).not.toContain(
+    "eve",
+  );
+});

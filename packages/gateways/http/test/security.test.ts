@@ -73,6 +73,8 @@ test("ACLs are paged and searched, and a delete removes exactly one", async () =
   expect([first.total, second.acls.length, second.next]).toEqual([5, 2, null]);
 
   expect((await admin("DELETE /v1/acls?principal=User:bob&operation=read&resourceType=topic")).status).toBe(400);
+  for (const empty of [{ principal: "" }, { host: "" }])
+    expect((await admin(`DELETE /v1/acls?${new URLSearchParams({ ...base, ...empty })}`)).status).toBeOneOf([400, 404]);
   expect((await admin(`DELETE /v1/acls?${new URLSearchParams(base)}`)).status).toBe(204);
   expect((await admin(`DELETE /v1/acls?${new URLSearchParams(base)}`)).status).toBe(404);
   const left = (await admin("GET /v1/acls?search=bob")).json.acls;
