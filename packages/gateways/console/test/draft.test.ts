@@ -38,3 +38,8 @@ test("the job options are sent, and a duration without a unit is rejected", () =
   });
   expect(() => sent({ expiry: "10" })).toThrow("the expiry must be a duration");
 });
+
+test("a resent tick does not pass for its schedule's", () => {
+  const headers = ["varve.schedule", "varve.schedule.tick", "tenant"].map((name) => [name, "1"]);
+  expect(draftOf({ key: null, value: "v", headers }).headers).toBe("tenant=1");
+});

@@ -106,10 +106,17 @@ test.each(["ord_10042", "ada@example.com", '"key":"a"', "api.key.rotated", "<tex
   (typed) => expect(plainTextOf(typed)).toBe(typed),
 );
 
-test.each(["value.id >", "key=='a'", '"a" in headers', "has(value.x)", "100 < offset", '!text.contains("a")', ""])(
-  "%j is taken as CEL",
-  (typed) => expect(celOf(typed)).toBe(typed),
-);
+test.each([
+  "value.id >",
+  "key=='a'",
+  '"a" in headers',
+  "has(value.x)",
+  "100 < offset",
+  "offset - 5 > 3",
+  'key + "x" == "ax"',
+  '!text.contains("a")',
+  "",
+])("%j is taken as CEL", (typed) => expect(celOf(typed)).toBe(typed));
 
 test("quotes make anything plain text", () => {
   expect(celOf('"Value.total"')).toContain('text.lowerAscii().contains("value.total")');

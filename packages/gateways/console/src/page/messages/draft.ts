@@ -24,8 +24,8 @@ export type Draft = Readonly<
   >
 >;
 
-/** A copy would be skipped as a duplicate, as expired or as another queue's, or would pass for a dead letter. */
-const uncopiedHeaders = /^varve\.(job\.|queue\.|dlq\.|deliver\.at$|expires\.at$|priority$)/;
+/** A copy would be skipped as a duplicate, as expired or as another queue's, or would pass for a dead letter or a tick. */
+const uncopiedHeaders = /^varve\.(job\.|queue\.|dlq\.|schedule(\.|$)|deliver\.at$|expires\.at$|priority$)/;
 
 const copiedHeaders = (original?: LogRecord) => original?.headers.filter(([name]) => !uncopiedHeaders.test(name)) ?? [];
 

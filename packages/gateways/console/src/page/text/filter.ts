@@ -3,7 +3,7 @@
 const variable = String.raw`(?:key|value|text|headers|partition|offset|timestamp)\b`;
 /** A variable with a field, an index or an operator, or as an argument or a right operand. */
 const celSigns = new RegExp(
-  String.raw`(?:^|[\s(!&|])${variable}\s*(?:\.[a-zA-Z?]|\[|[=!]=|[<>%]|\sin\s)|(?:\w\(|[=!]=|[<>]=?\s|\sin\s)\s*${variable}`,
+  String.raw`(?:^|[\s(!&|])${variable}\s*(?:\.[a-zA-Z?]|\[|[=!]=|[<>%]|\sin\s|[-+*/].*(?:[=!]=|[<>]=?\s))|(?:\w\(|[=!]=|[<>]=?\s|\sin\s)\s*${variable}`,
 );
 
 /** The text to search for, without enclosing quotes. Undefined for CEL, and if nothing was typed. */

@@ -14,7 +14,7 @@ export function zoneOffsetAt(ms: number): number {
 
 /** Adds the chosen zone to a typed date or time without one, which the API would take as UTC. */
 export function withZone(position: string): string {
-  const [, date, clock = "00:00:00"] = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d[:\d.]*))?$/.exec(position) ?? [];
+  const [, date, clock = "00:00:00"] = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d[:\d.]*))?$/i.exec(position.trim()) ?? [];
   const offset = zoneOffsetAt(Date.parse(`${date}T${clock}`));
   return date === undefined || !offset ? position : `${date}T${clock}${zoneSuffix(offset)}`;
 }
