@@ -45,6 +45,8 @@ test("a user sees only what the ACLs allow, and is told what is denied", async (
   await screen.click("orders");
   await screen.click('Not allowed. User bob lacks the write permission on topic "orders".');
   await screen.sees("varve acl allow bob write --topic orders");
+  await screen.click("Consumers");
+  await screen.sees("No group that you may see reads this topic");
   await screen.page.goto(`${url}/#/topics/payroll`);
   await screen.sees("varve acl allow bob describe --topic payroll");
 });

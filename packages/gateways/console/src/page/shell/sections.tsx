@@ -106,6 +106,14 @@ export const sections: readonly Section[] = [
     path: "security",
     key: "a",
     icon: "M12 3l8 3v6c0 5-4 8-8 9-4-1-8-4-8-9V6zM9 12l2 2 4-4",
+    needs: [
+      {
+        anyOf: [
+          ["describe", "cluster"],
+          ["describe-configs", "cluster"],
+        ],
+      },
+    ],
     screen: ({ name }) => <SecurityScreen tab={name} />,
   },
 ];

@@ -4,6 +4,7 @@ import type { TopicConsumers } from "@varve/rest-api";
 import { url } from "../api/url.ts";
 import { slowPollMs, useResource } from "../api/use-resource.ts";
 import { GroupState } from "../groups/group-list.tsx";
+import { currentSession } from "../shell/permissions.ts";
 import { count } from "../text/format.ts";
 import { Card } from "../ui/page.tsx";
 import { Empty, Loaded, Notice } from "../ui/states.tsx";
@@ -26,6 +27,12 @@ const queueColumns = [
 ];
 
 export function Consumers({ topic }: { topic: string }) {
+  const { accessControl, isSuperUser } = currentSession.value!;
+  // An empty list must not suggest that the topic is unused.
+  const mayBeHidden = accessControl === "enforce" && !isSuperUser;
+  const none = (noun: string) => (
+    <Empty title={`No ${noun}${mayBeHidden ? " that you may see" : ""} reads this topic`} />
+  );
   return (
     <Loaded resource={useResource<TopicConsumers>(url`/topics/${topic}/consumers`, slowPollMs)}>
       {({ groups, queues, unchecked }) => (
@@ -36,10 +43,10 @@ export function Consumers({ topic }: { topic: string }) {
             </Notice>
           )}
           <Card title="Groups">
-            <Table columns={groupColumns} rows={groups} empty={<Empty title="No group reads this topic" />} />
+            <Table columns={groupColumns} rows={groups} empty={none("group")} />
           </Card>
           <Card title="Queues">
-            <Table columns={queueColumns} rows={queues} empty={<Empty title="No queue reads this topic" />} />
+            <Table columns={queueColumns} rows={queues} empty={none("queue")} />
           </Card>
         </>
       )}
