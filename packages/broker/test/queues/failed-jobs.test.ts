@@ -39,6 +39,8 @@ test("rejected, exhausted and malformed jobs become dead letters with their caus
       "varve.dlq.group": "g",
     });
     expect([await rig.states(), jobsTotal(rig, "dead-lettered"), jobsTotal(rig, "expired")]).toEqual([[], 3, 2]);
+    // One reject and two expired locks. The malformed job was never delivered.
+    expect(jobsTotal(rig, "failed")).toBe(3);
   }));
 
 test("a job waits for a missing dead-letter topic, across a change of leader", () =>

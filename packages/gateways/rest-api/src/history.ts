@@ -7,7 +7,7 @@ const rateFields = {
   producedBytes: nullable(number()),
   fetchedBytes: nullable(number()),
   acceptedJobs: nullable(number()),
-  failedJobs: nullable(number("Deliveries that were released, or whose lock expired.")),
+  failedJobs: nullable(number("Deliveries that were released or rejected, or whose lock expired.")),
   deadLetteredJobs: nullable(number("Also those that were dropped for lack of a dead-letter topic.")),
 };
 export type Rates = { readonly [Name in keyof typeof rateFields]: number | null };

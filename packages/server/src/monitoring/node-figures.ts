@@ -40,7 +40,7 @@ export function nodeFigures(
         producedBytes,
         fetchedBytes,
         acceptedJobs: tap.jobs("accepted"),
-        failedJobs: tap.jobs("released", "expired"),
+        failedJobs: tap.jobs("failed"),
         deadLetteredJobs: tap.jobs("dead-lettered", "dropped"),
         groupLags: largest(tap.backlogs("varve_group_lag")),
         queueDepths: largest(tap.backlogs("varve_queue_depth")),

@@ -23,6 +23,8 @@ export interface AcknowledgementsOptions {
   settings(): QueueSettings;
   /** Removes an accepted job. */
   finish(job: Job): void;
+  /** Told of what is added to the history's `failedDeliveries`. */
+  countFailed(deliveries: number): void;
 }
 
 const rememberedFailuresMax = 1_000;
@@ -153,8 +155,10 @@ export class Acknowledgements {
   }
 
   #countFailedDeliveries(count: number): void {
-    const { store } = this.#options;
-    if (count > 0) store.record({ failedDeliveries: store.history.failedDeliveries + count });
+    if (count === 0) return;
+    const { store, countFailed } = this.#options;
+    store.record({ failedDeliveries: store.history.failedDeliveries + count });
+    countFailed(count);
   }
 
   #countFailure(lastCause: string, now: Instant): void {

@@ -7,6 +7,8 @@ import type { Job } from "./job-table.ts";
 /** "expired" is about a lock; a job whose own time has passed is "outlived". */
 export type JobEvent =
   | "accepted"
+  /** A delivery that counts in `failedDeliveries`. Most also count as released or expired. */
+  | "failed"
   | "released"
   | "expired"
   | "outlived"

@@ -36,6 +36,7 @@ export class JobQueue {
     times: this.times,
     settings: () => this.#settings,
     finish: (job) => this.#endings.finish(job, "accepted"),
+    countFailed: (deliveries) => this.#observer.count("failed", deliveries),
   });
   #settings: QueueSettings;
 
