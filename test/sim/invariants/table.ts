@@ -219,7 +219,7 @@ export const invariantTable = {
   R1: {
     statement: "A schedule writes each tick once and in order, or counts it as missed.",
     checkedBy: ["test/sim/delivery/schedule-workload.ts"],
-    provenBy: ["180-tick-retry-under-new-producer", "181-tick-intents-not-resumed"],
+    provenBy: ["180-upsert-forgets-progress", "181-tick-intents-not-resumed"],
   },
   Q10: {
     statement: "No job is delivered after it was cancelled or has expired.",

@@ -68,7 +68,7 @@ export class Scheduler implements CatalogService {
   constructor(context: ScheduleContext, table: HostedTable) {
     this.#context = context;
     this.#table = table;
-    this.outbox = new Outbox(context, table, () => this.#wake());
+    this.outbox = new Outbox(context, table, () => this.#setTimer());
     table.signal.addEventListener("abort", () => this.#timer?.cancel(), { once: true });
     this.#load().catch(failureOf);
   }
@@ -139,19 +139,25 @@ export class Scheduler implements CatalogService {
     else this.#due.set(name, tickMs);
   }
 
-  /** Makes as many waiting schedules due as the next write can take. */
-  #wake(): void {
+  /** When `#fire` next has work. */
+  #nextWorkMs(): number {
+    for (const partition of this.#waiting.keys()) if (!this.outbox.isBusy(partition)) return 0;
+    return this.#fullChange() === undefined ? this.#due.firstMs : 0;
+  }
+
+  /** Removes each schedule as it yields it: first those whose partition is free again, then those that are due. */
+  *#takeReady(nowMs: number): Generator<string> {
     for (const [partition, names] of this.#waiting) {
       if (this.outbox.isBusy(partition)) continue;
-      let left = schedulesPerWriteMax;
       for (const name of names) {
         names.delete(name);
-        this.#due.set(name, 0);
-        if (--left === 0) break;
+        if (names.size === 0) this.#waiting.delete(partition);
+        yield name;
+        // It is back, so the partition's batch is full.
+        if (this.#waiting.get(partition)?.has(name)) return;
       }
-      if (names.size === 0) this.#waiting.delete(partition);
     }
-    this.#setTimer();
+    yield* this.#due.take(nowMs);
   }
 
   /** The change that tells the brokers whether they may add schedules, if the table says otherwise. */
@@ -163,7 +169,7 @@ export class Scheduler implements CatalogService {
 
   #setTimer(): void {
     if (this.#isBusy || this.#table.signal.aborted) return;
-    const dueMs = this.#fullChange() === undefined ? this.#due.firstMs : 0;
+    const dueMs = this.#nextWorkMs();
     if (dueMs >= this.#timerMs) return;
     const { clock } = this.#context.broker;
     this.#timer?.cancel();
@@ -178,7 +184,7 @@ export class Scheduler implements CatalogService {
     const { clock } = this.#context.broker;
     const { signal } = this.#table;
     this.#isBusy = true;
-    while (this.#due.firstMs <= clock.wallMs() || this.#fullChange() !== undefined) {
+    while (this.#nextWorkMs() <= clock.wallMs()) {
       try {
         signal.throwIfAborted();
         await (this.outbox.isReady ? this.#fire() : this.outbox.prepare());
@@ -186,7 +192,6 @@ export class Scheduler implements CatalogService {
         failureOf(error);
         await sleep(clock, retryMs, signal);
       }
-      this.#wake();
     }
     this.#isBusy = false;
     this.#setTimer();
@@ -198,8 +203,9 @@ export class Scheduler implements CatalogService {
     const slicer = new TimeSlicer(broker.clock);
     const nowMs = broker.clock.wallMs();
     const firing: Firing = { nowMs, progress: new Map(), batches: new Map(), bytes: 0, written: 0, missed: 0 };
-    for (const name of this.#due.take(nowMs)) {
-      this.#add(firing, name);
+    for (const name of this.#takeReady(nowMs)) {
+      // A change can make a waiting schedule due as well.
+      if (!firing.progress.has(name)) this.#add(firing, name);
       const { progress, bytes, written } = firing;
       const isFull = progress.size >= schedulesPerWriteMax || bytes >= writeBytesTarget || written >= ticksPerWriteMax;
       if (isFull || slicer.shouldYield) break;
