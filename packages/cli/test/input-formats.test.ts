@@ -88,6 +88,8 @@ test.each<[string, Flags, unknown, unknown]>([
   [String.raw`{"key":["\u00e9\ud83d\ude00\/\\u0041\u0022"],"value":1}`, json, JSON.stringify(['é😀/\\u0041"']), "1"],
   ["sql\nSELECT 1;\n", { ...csv, delimiter: "," }, undefined, '{"sql":"SELECT 1;"}'],
   ['{"value":1}', { input: "json-value" }, undefined, '{"value":1}'],
+  ['{"key":"a","value":1,"jobId":7}', json, undefined, '{"key":"a","value":1,"jobId":7}'],
+  ['{"key":"a","value":1,"jobId":7}', { input: "json-envelope" }, "a", "1"],
   ['{"value":{"b64":"dGVhcw"}}', json, undefined, "teas"],
   [
     'id,7\n"Ash, Inc","two\r\n""lines"""',

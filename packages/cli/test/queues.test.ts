@@ -135,8 +135,8 @@ describe("queue", () => {
       expect(await cli(`produce sms-out ${file("a\n")} ${flags}`)).toMatchObject({ code: 2 });
     expect((await cli(`produce sms-out ${file("a\n")} --job-id x --priority=-3 --expires-in 1h`)).code).toBe(0);
     const envelopes = '{"value":"b","jobId":12345678901234567890,"delayMs":60000}\n{"value":"c","priority":9}\n';
-    expect((await cli(`produce sms-out ${file(envelopes)} -i json --priority 1`)).code).toBe(0);
-    expect(await cli(`produce sms-out ${file('{"value":"d","priority":"high"}')} -i json`)).toMatchObject({
+    expect((await cli(`produce sms-out ${file(envelopes)} -i json-envelope --priority 1`)).code).toBe(0);
+    expect(await cli(`produce sms-out ${file('{"value":"d","priority":"high"}')} -i json-envelope`)).toMatchObject({
       code: 1,
       err: has("priority must be a number"),
     });

@@ -27,12 +27,12 @@ export { crc32c, crc32cInScript, joinedCrc32c } from "./crc32c.ts";
 export { decompressedBytesMax, recordsBytesBound } from "./decompressed-size.ts";
 export * from "./header.ts";
 export {
+  classifyObject,
   type EnvelopeField,
   type EnvelopeJob,
   type EnvelopeMembers,
   type EnvelopeOptions,
   envelopeFields,
-  isEnvelope,
   readEnvelope,
   toEnvelopeField,
 } from "./json/envelope.ts";

@@ -6,10 +6,10 @@ export const produceFlags = {
   input: {
     kind: "choice",
     short: "i",
-    choices: ["text", "exact", "json", "json-value", "csv"],
+    choices: ["text", "exact", "json", "json-value", "json-envelope", "csv"],
     default: "text",
     about:
-      "Lines, lines with every byte kept, JSON values or envelopes as consume writes them, JSON values only, or CSV rows",
+      "Lines, lines with every byte kept, JSON values or envelopes as consume writes them, JSON values only, envelopes only (with job options), or CSV rows",
   },
   encoding: {
     kind: "text",

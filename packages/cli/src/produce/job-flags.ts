@@ -30,7 +30,8 @@ export async function* soleRecord(input: InputRecords): InputRecords {
   let sole: InputRecord | undefined;
   for await (const records of input) {
     for (const record of records) {
-      const problem = 'queues would skip all but the first record with this --job-id; give each a "jobId" with -i json';
+      const problem =
+        'queues would skip all but the first record with this --job-id; give each a "jobId" with -i json-envelope';
       if (sole !== undefined) throw new InputError(record.line, problem);
       // The reader may reuse its buffers.
       sole = structuredClone(record);

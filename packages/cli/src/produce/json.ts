@@ -1,13 +1,13 @@
-// `-i json` and `-i json-value`. A JSON text is either a record's value or an envelope: an object
-// with the record's fields, as `consume --format json` writes it.
+// `-i json`, `json-value` and `json-envelope`. A JSON text is either a record's value or an
+// envelope: an object with the record's fields, as `consume --format json` writes it.
 
 import { isUtf8 } from "node:buffer";
 import { failureOf } from "@varve/model";
 import {
+  classifyObject,
   compact,
   type EnvelopeField,
   excerpt,
-  isEnvelope,
   membersOf,
   readEnvelope,
   toEnvelopeField,
@@ -19,8 +19,8 @@ import { indexOfName } from "./names.ts";
 import type { Warnings } from "./warnings.ts";
 
 export interface JsonOptions {
-  /** Every text is a value. Otherwise the first one decides for the whole input. */
-  readonly isPlain: boolean;
+  /** What every text is. Undefined lets the first one decide. */
+  readonly declared: "value" | "envelope" | undefined;
   /** The member of a plain value that is the record's key. */
   readonly keyColumn: string | undefined;
   readonly ignoresPartition: boolean;
@@ -30,10 +30,10 @@ const plainHint = "the input began with envelopes; -i json-value stores any JSON
 
 export async function* readJson(
   source: Source,
-  { isPlain, keyColumn, ignoresPartition }: JsonOptions,
+  { declared, keyColumn, ignoresPartition }: JsonOptions,
   warnings: Warnings,
 ): InputRecords {
-  let hasEnvelopes = isPlain ? false : undefined;
+  let kind: ReturnType<typeof classifyObject> | undefined = declared;
 
   function* toRecords(texts: Iterable<JsonText>): Iterable<InputRecord> {
     for (const { line, bytes } of texts) {
@@ -42,13 +42,13 @@ export async function* readJson(
       const parsed = parse(written, line);
       // `consume` prints a value as one line.
       const json = written.includes("\n") ? compact(written) : written;
-      hasEnvelopes ??= isEnvelope(membersOf(json).map(([name]) => name));
-      if (hasEnvelopes) {
+      kind ??= classifyObject(membersOf(json).map(([name]) => name));
+      if (kind === "envelope") {
         yield atLine(line, () => fromEnvelope(json, line, bytes.length));
         continue;
       }
-      if (!isPlain && parsed instanceof Object && ("value" in parsed || "key" in parsed))
-        warnings.add("notEnvelope", line);
+      if (declared === undefined && parsed instanceof Object && ("value" in parsed || "key" in parsed))
+        warnings.add(kind === "ambiguous" ? "jobFields" : "notEnvelope", line);
       yield {
         line,
         inputBytes: bytes.length,

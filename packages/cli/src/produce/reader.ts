@@ -19,7 +19,7 @@ const formatsOfFlag: readonly (readonly [keyof ProduceFlags, readonly ProduceFla
   ["columns", ["csv"]],
   ["delimiter", ["csv"]],
   ["literal-quotes", ["csv"]],
-  ["encoding", ["text", "csv", "json", "json-value"]],
+  ["encoding", ["text", "csv", "json", "json-value", "json-envelope"]],
 ];
 
 /**
@@ -62,11 +62,9 @@ export function readerFor(
       );
     } else {
       const ignoresPartition = flags.repartition || flags.partition !== undefined;
-      yield* readJson(
-        source,
-        { isPlain: input === "json-value" || keyColumn !== undefined, keyColumn, ignoresPartition },
-        warnings,
-      );
+      const isPlain = input === "json-value" || keyColumn !== undefined;
+      const declared = isPlain ? "value" : input === "json-envelope" ? "envelope" : undefined;
+      yield* readJson(source, { declared, keyColumn, ignoresPartition }, warnings);
     }
   };
 }

@@ -20,7 +20,7 @@ const placementFlags = [
 ] as const;
 
 export function withCheck(token: string, flags: ProduceFlags): string {
-  const format = flags.input === "json-value" ? "json" : flags.input;
+  const format = flags.input.startsWith("json") ? "json" : flags.input;
   const values = [format, ...checkedFlags(token).map((name) => flags[name])];
   return `${token},f${createHash("sha256").update(JSON.stringify(values)).digest("hex").slice(0, 6)}`;
 }

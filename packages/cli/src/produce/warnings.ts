@@ -23,6 +23,8 @@ const messages = {
   repeatedHeader: "a repetition of the header is skipped",
   notEnvelope:
     'stored whole despite its "key" or "value", because the first record is not an envelope; -i json-value confirms that',
+  jobFields:
+    'stored whole, because a field such as "priority" or "jobId" may be data; -i json-envelope reads job options, and -i json-value confirms whole objects',
   droppedField:
     'the envelope\'s "topic" or "offset" is not stored, and it does not look like an export; -i json-value stores whole objects',
   noValue: 'the envelope has no "value", so null is stored; -i json-value stores whole objects',

@@ -57,10 +57,14 @@ export interface EnvelopeJob {
   readonly keepResult?: boolean | undefined;
 }
 
-/** Whether an object with these members is an envelope, where it could also be a plain value. */
-export function isEnvelope(names: readonly string[]): boolean {
+/**
+ * What an object with these members is, where it could be an envelope or a plain value. It is
+ * "ambiguous" with a name such as `priority`, which is a job option but also common in data.
+ */
+export function classifyObject(names: readonly string[]): "envelope" | "ambiguous" | "value" {
   const hasContent = names.some((name) => name === "key" || name === "value" || name === "headers");
-  return hasContent && names.every((name) => (envelopeFields as readonly string[]).includes(name));
+  if (!hasContent || !names.every((name) => (envelopeFields as readonly string[]).includes(name))) return "value";
+  return jobFields.some((field) => names.includes(field)) ? "ambiguous" : "envelope";
 }
 
 /**
