@@ -22,6 +22,8 @@ import { Sender } from "./sender.ts";
 import { unplacedError } from "./settlement.ts";
 import type { TransactionLink } from "./transaction-link.ts";
 
+const ignoredJobFields = "post: fields such as jobId, priority and delayMs are ignored; use send or varve.delayed";
+
 type State =
   | { readonly kind: "open" }
   | { readonly kind: "closing"; readonly done: Promise<void> }
@@ -216,7 +218,9 @@ export class Producer implements AsyncDisposable {
       this.#accumulator.stop(topic, toFailure(error));
       throw error;
     } finally {
-      if (this.#checks.get(topic) === check) this.#checks.delete(topic);
+      // After an abort, the check still stands for the earlier calls that it waits for.
+      const forget = () => this.#checks.get(topic) === check && this.#checks.delete(topic);
+      void check?.then(forget, forget);
       flushes.leave(generation);
     }
   }
@@ -267,11 +271,8 @@ export class Producer implements AsyncDisposable {
         "INVALID_CONFIG",
         "post takes a callback as its third argument; for options such as delayMs, use send",
       );
-    if (hasJobFields(record))
-      throw new ClusterError(
-        "INVALID_CONFIG",
-        "post takes no fields such as jobId or delayMs; use send or varve.delayed",
-      );
+    // Not an error, since an application's records may have such fields for reasons of its own.
+    if (hasJobFields(record)) this.#context.unknownOptions.warnOnce(ignoredJobFields);
     const accumulator = this.#accumulator;
     if (!accumulator.hasSpace || this.#waiters.hasSends) {
       throw new ClusterError(

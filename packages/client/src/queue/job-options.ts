@@ -46,7 +46,10 @@ export function hasJobOptions(options: JobOptions): boolean {
   );
 }
 
-/** A consumed job may be sent on as it is, and its fields are no options. */
+/** Null, as in a database row, is no option. Nor are the fields of a consumed job, which may be sent on as it is. */
 export function hasJobFields(record: JobOptions): boolean {
-  return typeof record === "object" && record !== null && hasJobOptions(record) && !("deliveryCount" in record);
+  if (typeof record !== "object" || record === null) return false;
+  const { delayMs, deliverAt, jobId, priority, expiresInMs, expiresAt, keepResult } = record;
+  const first = delayMs ?? deliverAt ?? jobId ?? priority ?? expiresInMs ?? expiresAt ?? keepResult ?? null;
+  return first !== null && !("deliveryCount" in record);
 }

@@ -39,7 +39,8 @@ export function prepareJobs(
   records: readonly ProducerRecord[],
   options: JobOptions,
 ): PreparedJob[] {
-  if (options.jobId !== undefined && records.filter((record) => record?.jobId === undefined).length > 1)
+  const lacksId = (record: ProducerRecord) => !hasJobFields(record) || (record.jobId ?? null) === null;
+  if (options.jobId !== undefined && records.filter(lacksId).length > 1)
     throw invalid("one jobId for a list would drop all its jobs but the first; give each record a jobId field");
   const nowMs = context.ports.clock.wallMs();
   return Array.from(records, (record, at) => {
@@ -53,11 +54,17 @@ export function prepareJobs(
 }
 
 function merged(own: JobOptions, shared: JobOptions): JobOptions {
-  const delay = (own.delayMs ?? own.deliverAt) === undefined ? shared : own;
-  const expiry = (own.expiresInMs ?? own.expiresAt) === undefined ? shared : own;
-  const { jobId = shared.jobId, priority = shared.priority, keepResult = shared.keepResult } = own;
-  const [{ delayMs, deliverAt }, { expiresInMs, expiresAt }] = [delay, expiry];
-  return { delayMs, deliverAt, jobId, priority, expiresInMs, expiresAt, keepResult };
+  const delay = (own.delayMs ?? own.deliverAt ?? null) === null ? shared : own;
+  const expiry = (own.expiresInMs ?? own.expiresAt ?? null) === null ? shared : own;
+  return {
+    delayMs: delay.delayMs ?? undefined,
+    deliverAt: delay.deliverAt ?? undefined,
+    expiresInMs: expiry.expiresInMs ?? undefined,
+    expiresAt: expiry.expiresAt ?? undefined,
+    jobId: own.jobId ?? shared.jobId,
+    priority: own.priority ?? shared.priority,
+    keepResult: own.keepResult ?? shared.keepResult,
+  };
 }
 
 function prepare(context: ClientContext, given: ProducerRecord, options: JobOptions, nowMs: number): PreparedJob {

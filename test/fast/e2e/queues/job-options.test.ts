@@ -50,8 +50,32 @@ test("a bad option names its cause, and no record of the list is sent", () =>
     }
     await expect(varve.send("jobs", numbered(2), { jobId: "a" })).rejects.toThrow("one jobId for a list");
     await expect(varve.transaction((tx) => tx.send("jobs", numbered(2), { jobId: "a" }))).rejects.toThrow("one jobId");
-    expect(() => varve.producer().post("jobs", { value: "a", jobId: "a" })).toThrow("use send");
+    const rows = numbered(2).map((record) => ({ ...record, jobId: null as never }));
+    await expect(varve.send("jobs", rows, { jobId: "a" })).rejects.toThrow("one jobId for a list");
     expect(await read("jobs")).toEqual([]);
+  }));
+
+test("a record's null fields are no options, and post ignores such fields with a warning", () =>
+  scenario({}, async ({ varve, read, warnings }) => {
+    const nulls = { jobId: null, expiresAt: null, delayMs: null } as never as JobOptions;
+    await varve.send("jobs", { value: "plain", ...nulls });
+    await varve.send("jobs", { value: "urgent", ...nulls, priority: 1 });
+    const producer = varve.producer();
+    producer.post("jobs", { value: "posted", priority: "high" as never });
+    await producer.close();
+    const names = (await read("jobs")).map(({ headers }) => headers.map(({ key }) => key));
+    expect(names).toEqual([[], ["varve.priority"], []]);
+    expect(warnings).toEqual([expect.stringContaining("are ignored; use send")]);
+  }));
+
+test("an aborted send lets no later job overtake an earlier one", () =>
+  scenario({}, async ({ varve, read }) => {
+    await varve.send("jobs", { value: "0" }, { priority: 1 });
+    const first = varve.send("jobs", { value: "1" }, { delayMs: 30 * dayMs });
+    const signal = AbortSignal.abort(new Error("stop"));
+    await expect(varve.send("jobs", { value: "never" }, { priority: 1, signal })).rejects.toThrow("stop");
+    await Promise.all([first, varve.send("jobs", { value: "2" }, { priority: 1 })]);
+    expect((await read("jobs")).map((record) => record.text())).toEqual(["0", "1", "2"]);
   }));
 
 test("jobs are stored in call order, whatever their checks need", () =>
