@@ -21,6 +21,11 @@ interface Index {
   readonly own: OffsetSet;
 }
 
+/** The bytes that several counts may still read between them. */
+export interface ReadBudget {
+  bytes: number;
+}
+
 /** What one count reads. The next one continues there. */
 const readBytesMax = 4_194_304;
 /** Bounds the memory of all indexes. Each counts as one range more than it has. */
@@ -41,12 +46,12 @@ export class DeadLetterCounts {
     this.#context = context;
   }
 
-  async count(owner: DeadLetterOwner, signal: AbortSignal | undefined): Promise<DeadLetterCount> {
-    const budget = { bytes: readBytesMax };
+  async count(owner: DeadLetterOwner, signal: AbortSignal | undefined, shared?: ReadBudget): Promise<DeadLetterCount> {
+    const budgets = [{ bytes: readBytesMax }, ...(shared ? [shared] : [])];
     let [known, unread] = [0, 0];
     for (const part of await unsettledPartitions(this.#context, owner, signal)) {
       const index = this.#indexOf(owner.groupId, part);
-      await this.#extend(index, owner.groupId, part, budget, signal);
+      await this.#extend(index, owner.groupId, part, budgets, signal);
       for (const [from, to] of index.own.ranges) known += part.settled.countAbsent(from, to);
       unread += part.settled.countAbsent(index.to, part.end);
     }
@@ -72,11 +77,12 @@ export class DeadLetterCounts {
     index: Index,
     groupId: string,
     part: LetterPartition,
-    budget: { bytes: number },
+    budgets: readonly ReadBudget[],
     signal: AbortSignal | undefined,
   ): Promise<void> {
     const { clock } = this.#context.ports;
-    if (budget.bytes <= 0 || clock.monotonicMs() < (this.#denials.get(part.topic) ?? Number.NEGATIVE_INFINITY)) return;
+    const isSpent = () => budgets.some(({ bytes }) => bytes <= 0);
+    if (isSpent() || clock.monotonicMs() < (this.#denials.get(part.topic) ?? Number.NEGATIVE_INFINITY)) return;
     try {
       for await (const batch of batchesOf(this.#context, part, index.to, noOffsets, signal)) {
         const before = index.own.ranges.length;
@@ -84,8 +90,8 @@ export class DeadLetterCounts {
           if (originOf(letter, "group") === groupId) index.own.add(letter.offset, letter.offset + 1);
         index.to = Math.max(index.to, batch.nextOffset);
         this.#size += index.own.ranges.length - before;
-        budget.bytes -= batch.byteLength;
-        if (budget.bytes <= 0) return;
+        for (const budget of budgets) budget.bytes -= batch.byteLength;
+        if (isSpent()) return;
       }
     } catch (error) {
       if (!(error instanceof ClusterError && error.code === "TOPIC_AUTHORIZATION_FAILED")) throw error;

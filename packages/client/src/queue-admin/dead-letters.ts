@@ -44,11 +44,17 @@ export async function unsettledPartitions(
   signal: AbortSignal | undefined,
 ): Promise<readonly LetterPartition[]> {
   const progressGroup = progressGroupOf(groupId);
-  const all = await rangesOf(context, partitionsOf(await describeTopics(context, [topic], "throw", signal)), signal);
-  const filled = all.filter(({ start, end }) => start < end).sort((one, other) => one.partition - other.partition);
+  const partitions = partitionsOf(await describeTopics(context, [topic], "throw", signal));
+  const readFilled = async () =>
+    (await rangesOf(context, partitions, signal))
+      .filter(({ start, end }) => start < end)
+      .sort((one, other) => one.partition - other.partition);
+  let filled = await readFilled();
   if (filled.length === 0) return [];
   const committed = (await fetchOffsets(context, progressGroup, signal)).filter((each) => each.topic === topic);
   const progress = new Map(committed.map((each) => [each.partition, each]));
+  // Another caller may have settled newer letters since the ends were read.
+  if (filled.some(({ partition, end }) => (progress.get(partition)?.offset ?? 0) > end)) filled = await readFilled();
   return filled.flatMap((range) => {
     const { offset = 0, metadata = "" } = progress.get(range.partition) ?? {};
     // Progress beyond the end refers to records that the log has lost.

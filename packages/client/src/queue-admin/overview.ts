@@ -3,9 +3,10 @@
 import { ClusterError, parseQueueConfig, queueConfigTable } from "@varve/model";
 import type { ClientContext } from "../client-context.ts";
 import { abandonable, withDeadline } from "../retries/deadline.ts";
-import { DeadLetterCounts } from "./dead-letter-counts.ts";
+import { DeadLetterCounts, type ReadBudget } from "./dead-letter-counts.ts";
 import { queueOwner } from "./dead-letter-owner.ts";
-import { deadLetterTopicKey, type QueueState } from "./describe.ts";
+import { deadLetterTopicKey, describeQueue, type QueueState } from "./describe.ts";
+import { inParallel } from "./in-parallel.ts";
 
 const summed = [
   "depth",
@@ -41,6 +42,9 @@ export interface QueueOverview {
 
 /** An unavailable dead-letter topic must not hide the rest. */
 const countMsMax = 1_500;
+/** What a list of any length spends on counts. Queues that share a dead-letter topic each read it. */
+const listMsMax = 10_000;
+const listBytesMax = 33_554_432;
 
 export class Overviews {
   readonly letters: DeadLetterCounts;
@@ -51,11 +55,29 @@ export class Overviews {
     this.letters = new DeadLetterCounts(context);
   }
 
-  async of(queue: QueueState, signal: AbortSignal | undefined): Promise<QueueOverview> {
+  /** Adds the overview of each queue that the caller may see, and that responds in time. */
+  addTo<Row extends { readonly groupId: string }>(
+    rows: readonly Row[],
+    signal: AbortSignal | undefined,
+  ): Promise<(Row & Partial<QueueOverview>)[]> {
+    const { clock } = this.#context.ports;
+    const endMs = clock.monotonicMs() + listMsMax;
+    const budget = { bytes: listBytesMax };
+    return inParallel(rows, async (row) => {
+      const leftMs = endMs - clock.monotonicMs();
+      if (leftMs <= 0) return row;
+      const overview = await withDeadline(clock, leftMs, "counting jobs", signal, async (within) =>
+        this.of(await describeQueue(this.#context, row.groupId, within), within, budget),
+      ).catch((error: unknown) => asUnknown(error, signal));
+      return { ...row, ...overview };
+    });
+  }
+
+  async of(queue: QueueState, signal: AbortSignal | undefined, budget?: ReadBudget): Promise<QueueOverview> {
     const { config, partitions } = queue;
     const sumOf = (field: (typeof summed)[number]) =>
       partitions.reduce((sum, { status }) => sum + (status?.[field] ?? 0), 0);
-    const letters = config[deadLetterTopicKey] ? await this.#count(queue, signal) : { count: 0, isExact: true };
+    const letters = config[deadLetterTopicKey] ? await this.#count(queue, signal, budget) : { count: 0, isExact: true };
     const counts = {
       ...(Object.fromEntries(summed.map((field) => [field, sumOf(field)])) as Record<(typeof summed)[number], number>),
       isComplete: partitions.every(({ error }) => error === undefined),
@@ -68,12 +90,13 @@ export class Overviews {
     return { counts, isPaused: settings["share.paused"], rateLimit: jobs > 0 ? { jobs, intervalMs } : undefined };
   }
 
-  #count(queue: QueueState, signal: AbortSignal | undefined) {
+  #count(queue: QueueState, signal: AbortSignal | undefined, budget: ReadBudget | undefined) {
     return withDeadline(this.#context.ports.clock, countMsMax, "counting dead letters", signal, (within) =>
-      abandonable(this.letters.count(queueOwner(queue), within), within),
-    ).catch((error: unknown) => {
-      if (signal?.aborted || !(error instanceof ClusterError)) throw error;
-      return undefined;
-    });
+      abandonable(this.letters.count(queueOwner(queue), within, budget), within),
+    ).catch((error: unknown) => asUnknown(error, signal));
   }
+}
+
+function asUnknown(error: unknown, signal: AbortSignal | undefined): undefined {
+  if (signal?.aborted || !(error instanceof ClusterError)) throw error;
 }

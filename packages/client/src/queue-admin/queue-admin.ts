@@ -6,7 +6,7 @@ import type { ChangeOptions, ConfigChanges, TopicSpec } from "../admin/admin-opt
 import type { ClientContext } from "../client-context.ts";
 import { describeValue } from "../errors/describe-value.ts";
 import { describeTopics } from "../group-admin/partition-ranges.ts";
-import { fetchOffsets, ignoreMissingGroup, listGroups } from "../group-admin/queries.ts";
+import { fetchOffsets, listGroups } from "../group-admin/queries.ts";
 import { JobLookups } from "../jobs/job-lookups.ts";
 import type { JobRef } from "../jobs/job-status.ts";
 import type { CallOptions } from "../options/call-options.ts";
@@ -49,7 +49,7 @@ import {
 export interface QueueDetails extends QueueState, QueueOverview {}
 
 export interface ListQueuesOptions extends CallOptions {
-  /** Describes each queue, and adds its `QueueOverview` unless the caller may not see it. */
+  /** Adds each queue's `QueueOverview`, unless the caller may not see it or the list has taken 10 s. */
   readonly counts?: boolean | undefined;
 }
 
@@ -112,13 +112,7 @@ export class QueueAdmin {
       listed.push(...page.queues);
       more = page.more && page.queues.length > 0;
     }
-    if (!counts) return listed;
-    return inParallel(listed, async (summary) => {
-      const queue = await describeQueue(this.#context, summary.groupId, signal).catch((error: unknown) =>
-        toFailure(error).code === "GROUP_AUTHORIZATION_FAILED" ? undefined : ignoreMissingGroup(error),
-      );
-      return { ...summary, ...(queue && (await this.#overviews.of(queue, signal))) };
-    });
+    return counts ? this.#overviews.addTo(listed, signal) : listed;
   }
 
   /** Settings, workers, and the counts of the partitions in the scope. The count of dead letters ignores the scope. */

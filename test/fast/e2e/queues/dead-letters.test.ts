@@ -88,6 +88,30 @@ test("a large dead-letter topic is counted in steps, from an upper bound", () =>
     expect(await queues.countDeadLetters("g")).toEqual({ count: 6, isExact: true });
   }));
 
+test("a list of many queues reads a bounded amount of the dead-letter topic that they share", () =>
+  scenario({}, async ({ varve }) => {
+    const { queues } = varve.admin;
+    for (let at = 0; at < 20; at += 1) await queues.create(`q${at}`, { topics: "jobs", deadLetter: "dead" });
+    for (let at = 0; at < 3; at += 1) await varve.send("dead", { value: new Uint8Array(900_000) });
+    const exact = async () => (await queues.list({ counts: true })).filter(({ counts }) => counts!.isDeadLettersExact);
+    expect((await exact()).length).toBeLessThanOrEqual(16);
+    expect((await exact()).map(({ counts }) => counts!.deadLetters)).toEqual(Array(20).fill(0));
+  }));
+
+test("a redrive runs each dead letter of an id that was used twice", () =>
+  scenario({}, async ({ cluster, varve, work, until, details }) => {
+    const copies: string[] = [];
+    work({ deduplicationWindowMs: 1_000 }, (job) => (job.offset < 2 ? job.reject() : copies.push(job.text())));
+    for (const [at, value] of ["monday", "tuesday"].entries()) {
+      await varve.send("jobs", { value }, { jobId: "report" });
+      await until(async () => (await details().catch(() => undefined))?.deadLettered === at + 1);
+      await cluster.pass(10_000);
+    }
+    expect(await varve.admin.queues.redrive("g")).toMatchObject({ redriven: 2 });
+    await cluster.pass(3_000);
+    expect(copies).toEqual(["monday", "tuesday"]);
+  }));
+
 test("a redriven job keeps its id and priority, and loses its expiry", () =>
   scenario({}, async ({ cluster, varve, work, until, details }) => {
     await varve.send("jobs", { value: "a" }, { jobId: "a", priority: 7, expiresInMs: 1_000 });
