@@ -9,7 +9,6 @@ import { JobQueue, jobIdHasher, ledgerLimits, QueueShard } from "../../src/queue
 import { IdIndex } from "../../src/queues/ledger/id-index.ts";
 
 const topicId = uuidToText(new Uint8Array(16).fill(7));
-const image = { topics: new Map([[topicId, { name: "t", partitions: new Map([[0], [1]]) }]]) };
 const hashOf = (jobId: string) => jobIdHasher("g")(new TextEncoder().encode(jobId));
 const names = (prefix: string, length: number) => Array.from({ length }, (_, at) => `${prefix}${at}`);
 
@@ -21,6 +20,7 @@ class Rig {
   leaders = [];
   /** Of the logs. */
   ends = [0, 0];
+  partitions = new Map([0, 1].map((partition) => [partition, { leader: 1, leaderEpoch: 0 }]));
 
   constructor(clock) {
     this.clock = clock;
@@ -36,7 +36,11 @@ class Rig {
   async failOver() {
     this.shard?.close("deposed");
     const append = (batch, done) => done(void this.batches.push(batch));
-    const logBounds = async (ids) => ids.map((id) => ({ id, logStart: 0, highWatermark: this.ends[id.partition] }));
+    const logBounds = async (ids) =>
+      ids
+        .filter((id) => this.partitions.get(id.partition).leader !== undefined)
+        .map((id) => ({ id, logStart: 0, highWatermark: this.ends[id.partition] }));
+    const image = { topics: new Map([[topicId, { name: "t", partitions: this.partitions }]]) };
     const options = { clock: this.clock, compression, image: () => image, logBounds };
     this.shard = await QueueShard.load({ readAll: () => this.batches, append }, options);
   }
@@ -180,6 +184,23 @@ test("entries stay while a partition has older unread records, and then only unf
     await rig.pass(6_000);
     expect(rig.shard.ledger.usage.entryBytes).toBe(0);
   }));
+
+test.each(["idle", "offline"])("an %s partition keeps only the entries that its unread records can match", (state) =>
+  withLedger(1_000, async (rig) => {
+    const timestamp = Math.floor(rig.clock.wallMs());
+    rig.ends[1] = 1;
+    if (state === "offline") rig.partitions.set(1, { leader: undefined, leaderEpoch: 1 });
+    await rig.read(0, names("early", 128));
+    const { entryBytes } = rig.shard.ledger.usage;
+    await rig.pass(140_000);
+    await rig.read(0, names("late", 256));
+    await rig.pass(115_000);
+    expect(rig.shard.ledger.usage.entryBytes).toBe(3 * entryBytes);
+    await rig.pass(20_000);
+    expect(rig.shard.ledger.usage.entryBytes).toBe(entryBytes);
+    expect(await rig.read(1, ["early0"], { timestamp: timestamp + 500 })).toEqual([]);
+  }),
+);
 
 test("an old backlog that is larger than the ledger drains, and still has no duplicate", () =>
   withLedger(10_000, async (rig) => {

@@ -14,6 +14,7 @@ import {
   type LedgerRecord,
 } from "./ledger-state.ts";
 import { endingKeptMsMin, endingKeptMsWhenFull, sendTimeSlackMs } from "./limits.ts";
+import type { Period } from "./send-times.ts";
 import { type LedgerSettings, listedJobs, storedHead } from "./stored-queue.ts";
 
 export type Cleanup = Iterable<readonly LedgerRecord[]>;
@@ -21,6 +22,8 @@ export type Cleanup = Iterable<readonly LedgerRecord[]>;
 export interface Expiry extends LedgerSettings {
   /** Every record that the group has not read was sent after about this time. */
   readonly horizonMs: number;
+  /** None of them was sent in this later period. */
+  readonly gap: Period;
   readonly nowMs: number;
   /** Keeps only what de-duplication needs. */
   readonly isFull: boolean;
@@ -58,7 +61,10 @@ export function* endDropped(state: ShardState, key: PartitionKey, start: number,
 
 /** A block's finished entries go together, once no unread record can be a duplicate of any. */
 export function* expireEntries(state: ShardState, partition: LedgerPartition, expiry: Expiry): Cleanup {
-  const { windowMs, resultRetentionMs, horizonMs, nowMs, isFull } = expiry;
+  const { windowMs, resultRetentionMs, horizonMs, gap, nowMs, isFull } = expiry;
+  const reachMs = windowMs + sendTimeSlackMs;
+  const isOutOfReach = ({ firstSentMs, lastSentMs }: LedgerBlock) =>
+    lastSentMs + reachMs <= horizonMs || (firstSentMs - reachMs >= gap.fromMs && lastSentMs + reachMs <= gap.toMs);
   for (const block of partition.blocks.values()) {
     const keptMs = isFull
       ? endingKeptMsWhenFull
@@ -66,7 +72,7 @@ export function* expireEntries(state: ShardState, partition: LedgerPartition, ex
     const isExpired =
       block.unfinished * entryBytes < block.bytes.length &&
       block.lastEndedMs + keptMs <= nowMs &&
-      (windowMs === 0 || block.lastSentMs + windowMs + sendTimeSlackMs <= horizonMs);
+      (windowMs === 0 || isOutOfReach(block));
     yield isExpired ? editBlock(state, block, (edit, { offset, ending }) => ending && edit.delete(offset)) : nothing;
   }
 }

@@ -10,8 +10,8 @@ import type { PartitionKey, QueueRecord } from "../coordinator/records.ts";
 import type { ShardState } from "../coordinator/state.ts";
 import { type Cleanup, type Expiry, evictNotes, expireEntries, expireNotes, forgetFrom } from "./cleanup.ts";
 import type { LedgerGroup } from "./ledger-state.ts";
-import { ledgerBlocksPerStepMax, ledgerLimits } from "./limits.ts";
-import { SendTimes } from "./send-times.ts";
+import { ledgerBlocksPerStepMax, ledgerLimits, sendTimeSlackMs } from "./limits.ts";
+import { type Period, SendTimes } from "./send-times.ts";
 import { isStarted, settingsOf, storedHead, storedPartition } from "./stored-queue.ts";
 
 export interface LedgerOptions {
@@ -102,9 +102,9 @@ export class LedgerKeeper {
     cleanup: Cleanup,
     isWanted: () => boolean,
     onStored?: (records: readonly QueueRecord[]) => void,
+    slicer: TimeSlicer = new TimeSlicer(this.#options.clock),
   ): Promise<void> {
     const replicated = this.#replicated;
-    const slicer = new TimeSlicer(this.#options.clock);
     let steps = 0;
     if (!isWanted()) return;
     for (const records of cleanup) {
@@ -124,15 +124,18 @@ export class LedgerKeeper {
     const { state } = this.#replicated;
     const { ledger } = state;
     await this.#sample();
+    // One budget, since many small partitions would each stay within their own.
+    const slicer = new TimeSlicer(this.#options.clock);
+    const run = (cleanup: Cleanup, isWanted: () => boolean) => this.run(cleanup, isWanted, undefined, slicer);
     for (const group of [...ledger.groups.values()]) {
       const expiry = this.#expiryOf(group, false);
       for (const partition of [...group.partitions.values()]) {
         const { key } = partition;
         // A leader that loads the partition cleans up by itself.
         const isDeleted = () => storedPartition(state, key) === undefined;
-        await this.run(forgetFrom(state, key, 0), isDeleted);
-        await this.run(expireEntries(state, partition, expiry), () => isStarted(state, key));
-        await this.run(expireNotes(state, partition, expiry), () => isStarted(state, key));
+        await run(forgetFrom(state, key, 0), isDeleted);
+        await run(expireEntries(state, partition, expiry), () => isStarted(state, key));
+        await run(expireNotes(state, partition, expiry), () => isStarted(state, key));
       }
     }
     if (ledger.entryBytes > fullShare * ledgerLimits.entryBytesMax) await this.#relieve();
@@ -173,7 +176,11 @@ export class LedgerKeeper {
     const found = await this.#options.logBounds([...ids.values()]);
     const nowMs = Math.floor(clock.wallMs());
     const bounds = new Map(found.map((each) => [partitionKey(each.id), each]));
+    const { topics } = this.#options.image();
     for (const key of keys) {
+      const partition = topics.get(key.topicId)?.partitions.get(key.partition);
+      if (partition !== undefined && partition.leader === undefined)
+        this.timesOf(key).sampleOffline(partition.leaderEpoch, nowMs);
       const { highWatermark, logStart = 0 } = bounds.get(partitionKey(key)) ?? {};
       if (highWatermark === undefined) continue;
       // An empty log has nothing to read, wherever the group stands.
@@ -185,18 +192,40 @@ export class LedgerKeeper {
   #expiryOf({ groupId }: LedgerGroup, isFull: boolean): Expiry {
     const nowMs = this.#options.clock.wallMs();
     const horizonMs = Math.min(nowMs, this.#laggard(groupId, isFull).horizonMs);
-    return { ...settingsOf(this.#replicated.state, groupId), horizonMs, nowMs, isFull };
+    const settings = settingsOf(this.#replicated.state, groupId);
+    return { ...settings, horizonMs, gap: this.#gap(groupId, settings.windowMs, isFull), nowMs, isFull };
+  }
+
+  /**
+   * A period in which none of the unread records was sent. It keeps a partition that is offline, or
+   * idle with old unread records, from holding the entries of all later jobs.
+   */
+  #gap(groupId: string, windowMs: number, trustsTimestamps: boolean): Period {
+    let [fromMs, toMs] = [0, this.#options.clock.wallMs()];
+    for (const key of this.#partitionsOf(groupId)) {
+      const { idle } = this.timesOf(key);
+      const horizonMs = this.#horizonMs(key, trustsTimestamps);
+      // A shorter period cannot free an entry.
+      const isLong = idle !== undefined && idle.toMs - idle.fromMs >= 2 * (windowMs + sendTimeSlackMs);
+      if (isLong && horizonMs < idle.toMs) [fromMs, toMs] = [Math.max(fromMs, idle.fromMs), Math.min(toMs, idle.toMs)];
+      else toMs = Math.min(toMs, horizonMs);
+    }
+    return { fromMs, toMs };
   }
 
   /** The partition with the oldest unread records. */
   #laggard(groupId: string, trustsTimestamps: boolean): { key: PartitionKey | undefined; horizonMs: number } {
     const laggard = { key: undefined as PartitionKey | undefined, horizonMs: Number.POSITIVE_INFINITY };
     for (const key of this.#partitionsOf(groupId)) {
-      const [times, readOffset] = [this.timesOf(key), this.#readOffset(key)];
-      const horizonMs = trustsTimestamps ? times.estimatedMs(readOffset) : times.appendedAfterMs(readOffset);
+      const horizonMs = this.#horizonMs(key, trustsTimestamps);
       if (horizonMs < laggard.horizonMs) Object.assign(laggard, { key, horizonMs });
     }
     return laggard;
+  }
+
+  #horizonMs(key: PartitionKey, trustsTimestamps: boolean): number {
+    const [times, readOffset] = [this.timesOf(key), this.#readOffset(key)];
+    return trustsTimestamps ? times.estimatedMs(readOffset) : times.appendedAfterMs(readOffset);
   }
 
   #readOffset(key: PartitionKey): number {

@@ -27,9 +27,10 @@ export interface LedgerBlock {
   readonly number: number;
   bytes: Uint8Array;
   unfinished: number;
-  /** This and the next two cover the finished entries, and may still cover deleted ones. */
+  /** This and the next three cover the finished entries, and may still cover deleted ones. */
   lastEndedMs: number;
-  /** Of those that hold their id. */
+  /** Of those that hold their id, as is the next. */
+  firstSentMs: number;
   lastSentMs: number;
   keepsResults: boolean;
 }
@@ -138,7 +139,8 @@ export class LedgerState {
 
   #addBlock(partition: LedgerPartition, index: number): LedgerBlock {
     const number = this.#freeNumbers.pop() ?? this.#blocks.length;
-    const summary = { unfinished: 0, lastEndedMs: 0, lastSentMs: Number.NEGATIVE_INFINITY, keepsResults: false };
+    const sent = { firstSentMs: Number.POSITIVE_INFINITY, lastSentMs: Number.NEGATIVE_INFINITY };
+    const summary = { unfinished: 0, lastEndedMs: 0, ...sent, keepsResults: false };
     const block: LedgerBlock = { partition, index, number, bytes: noEntries, ...summary };
     this.#blocks[number] = block;
     partition.blocks.set(index, block);
@@ -155,7 +157,10 @@ export class LedgerState {
     else {
       block.lastEndedMs = Math.max(block.lastEndedMs, entry.endedMs);
       block.keepsResults ||= entry.keepsResult;
-      if (holdsId(entry)) block.lastSentMs = Math.max(block.lastSentMs, entry.sentMs);
+      if (holdsId(entry)) {
+        block.firstSentMs = Math.min(block.firstSentMs, entry.sentMs);
+        block.lastSentMs = Math.max(block.lastSentMs, entry.sentMs);
+      }
     }
     if (entry.ending === "deduplicated" || this.#index.add(entry, referenceTo(block, entry)) < runsPerIdMax) return;
     // An id that is used over and over must not slow down each search for it.

@@ -10,6 +10,11 @@ interface Sample {
   lastMs: number;
 }
 
+export interface Period {
+  readonly fromMs: number;
+  readonly toMs: number;
+}
+
 const samplesMax = 128;
 const recentMax = 63;
 
@@ -19,6 +24,19 @@ export class SendTimes {
   /** The send times at the read position, as a ring. */
   readonly #recent: number[] = [];
   #noted = 0;
+  #outage: (Period & { readonly leaderEpoch: number }) | undefined;
+
+  /** The latest period in which the log had no append. */
+  get idle(): Period | undefined {
+    const last = this.#samples.at(-1);
+    return this.#outage ?? (last && { fromMs: last.firstMs, toMs: last.lastMs });
+  }
+
+  /** The partition has no leader. In another epoch it may have had one in between. */
+  sampleOffline(leaderEpoch: number, nowMs: number): void {
+    const fromMs = this.#outage?.leaderEpoch === leaderEpoch ? this.#outage.fromMs : nowMs;
+    this.#outage = { fromMs, toMs: nowMs, leaderEpoch };
+  }
 
   /** The log had `endOffset` at some time between `askedMs` and `nowMs`. */
   sample(endOffset: number, askedMs: number, nowMs: number, readOffset: number): void {
@@ -31,6 +49,7 @@ export class SendTimes {
     if (last?.endOffset === endOffset) last.lastMs = askedMs;
     else samples.push({ endOffset, firstMs: nowMs, lastMs: askedMs });
     this.#samples = samples;
+    this.#outage = undefined;
   }
 
   /** The records from `offset` on were appended after this time. 0 if that is not known. */
