@@ -50,7 +50,7 @@ async function readUpTo(
   const deadlineMs = clock.monotonicMs() + readMsMax;
   while (jobs.head.readOffset < end && queue.canReadAhead && clock.monotonicMs() < deadlineMs) {
     queue.advance();
-    await queue.source.scan({ isAhead: jobs.counts.jobs > jobs.counts.locked && queue.waiters.size === 0 });
+    await queue.scan({ isAhead: jobs.counts.jobs > jobs.counts.locked && queue.waiters.size === 0 });
     if (jobs.head.readOffset < end) await turn(clock);
   }
   queue.advance();
