@@ -119,6 +119,63 @@ test("a waiting sender learns at once of each other ending", () =>
     expect(failing.error).toMatchObject({ state: "dropped", status: { deliveryCount: 2, error: "boom" } });
   }));
 
+test("an old receipt leads to its original, but never to a later job with its id", () =>
+  inJobWorld({ queue: { "share.deduplication.window.ms": 0 } }, async ({ cluster, varve, run, work }) => {
+    const stop = await work();
+    const send = (jobId: string, delayMs = 0) => run(varve.send("t", { value: "x" }, { jobId, delayMs }));
+    const [old, original, duplicate] = [await send("a"), await send("b", 3_600_000), await send("b")];
+    await cluster.pass(500);
+    await stop();
+    await cluster.pass(130_000);
+    const later = await send("a", 3_600_000);
+    expect(await run(varve.job("g", old).status())).toMatchObject({ state: "finished" });
+    await expect(run(varve.job("g", old).result())).rejects.toMatchObject({ name: "JobError" });
+    expect(await run(varve.job("g", old).cancel())).toEqual({ changed: false, outcome: "finished" });
+    expect(await run(varve.job("g", later).status())).toMatchObject({ state: "delayed" });
+    expect(await run(varve.job("g", duplicate).status())).toMatchObject({
+      state: "delayed",
+      position: { partition: original.partition, offset: original.offset },
+    });
+  }));
+
+test("a receipt does not lead to the job that has its position in a new topic of the same name", () =>
+  inJobWorld({}, async ({ varve, run, work }) => {
+    const send = (jobId: string) => run(varve.send("t", { value: "x", partition: 0 }, { jobId, delayMs: 60_000 }));
+    const old = await send("a");
+    await run(varve.admin.deleteTopic("t"));
+    await run(varve.admin.createTopic({ name: "t", partitions: 1 }));
+    await work();
+    const other = await send("b");
+    expect(other.offset).toBe(old.offset);
+    expect(await run(varve.job("g", old).status())).toMatchObject({ state: "unknown" });
+    expect(await run(varve.job("g", old).cancel())).toMatchObject({ changed: false });
+    expect(await run(varve.job("g", other).status())).toMatchObject({ state: "delayed" });
+  }));
+
+test("deleting the topic ends a wait, also for a user under ACLs", () =>
+  inJobWorld({ superUser: { username: "admin", password: "admin-secret" } }, async ({ cluster, varve, run }) => {
+    const auth = { username: "sender", password: "sender-secret" };
+    const read = { principal: "User:sender", operation: "read", resourceName: "*" } as const;
+    await run(varve.admin.security.createUser(auth.username, auth.password));
+    await run(
+      varve.admin.security.createAcls([
+        { ...read, resourceType: "topic" },
+        { ...read, resourceType: "group" },
+      ]),
+    );
+    const sender = await cluster.connect({ auth });
+    const receipt = await run(varve.send("t", { value: "x" }, keep));
+    const waits = Promise.allSettled(
+      [varve, sender].map((client) => client.job("g", receipt).result({ timeoutMs: 30_000 })),
+    );
+    await cluster.pass(500);
+    await run(varve.admin.deleteTopic("t"));
+    expect(await run(waits)).toMatchObject([
+      { reason: { state: "unknown" } },
+      { reason: { code: "UNKNOWN_TOPIC_ID" } },
+    ]);
+  }));
+
 test("a timeout, a signal and closing the client each end a wait", () =>
   inJobWorld({}, async ({ cluster, varve, run }) => {
     const job = varve.job("g", await run(varve.send("t", { value: "x" }, { jobId: "a", ...keep })));

@@ -19,17 +19,19 @@ export interface JobWorld {
 
 export interface JobWorldOptions {
   readonly brokers?: number;
+  /** Turns ACLs on. */
+  readonly superUser?: { readonly username: string; readonly password: string };
   readonly config?: Readonly<Record<string, string | number>>;
   /** The queue's settings. With false it does not exist yet. */
   readonly queue?: Readonly<Record<string, string | number>> | false;
 }
 
 export async function inJobWorld(
-  { brokers = 1, config, queue = {} }: JobWorldOptions,
+  { brokers = 1, superUser, config, queue = {} }: JobWorldOptions,
   scenario: (world: JobWorld) => Promise<void>,
 ): Promise<void> {
   const settings = { "share.coordinator.state.topic.num.partitions": 1, ...config };
-  await using cluster = await startCluster({ brokers, clock: "virtual", seed: 1, config: settings });
+  await using cluster = await startCluster({ brokers, superUser, clock: "virtual", seed: 1, config: settings });
   const warnings: string[] = [];
   const ran: string[] = [];
   const varve = await cluster.connect({ onWarning: (warning) => warnings.push(String(warning)) });

@@ -18,6 +18,8 @@ export interface JobLookup {
   /** Empty for none. */
   readonly jobId: string;
   readonly position: JobPosition | undefined;
+  /** Of the record at `position`. With it, the id never leads to an unrelated job that has the same id. */
+  readonly timestamp?: number | undefined;
 }
 
 export interface JobDescription {

@@ -4830,6 +4830,11 @@ export interface DescribeJobRequestInput {
    */
   jobId?: string | undefined;
   position?: JobPositionInput | null | undefined;
+  /**
+   * Of the record at `position`. With it, the id never leads to an unrelated job that has the same id.
+   */
+  timestamp?: number | undefined;
+  _timestamp?: "timestamp" | undefined;
 }
 
 export interface DescribeJobRequest {
@@ -4840,6 +4845,11 @@ export interface DescribeJobRequest {
    */
   jobId: string;
   position: JobPosition | null;
+  /**
+   * Of the record at `position`. With it, the id never leads to an unrelated job that has the same id.
+   */
+  timestamp?: number | undefined;
+  _timestamp?: "timestamp" | undefined;
 }
 
 export interface DescribeJobResponseInput {

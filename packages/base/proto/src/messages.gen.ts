@@ -33156,6 +33156,13 @@ this[ks[i]] = p[ks[i]];
 DescribeJobRequest.prototype.groupId = "";
 DescribeJobRequest.prototype.jobId = "";
 DescribeJobRequest.prototype.position = null;
+DescribeJobRequest.prototype.timestamp = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(DescribeJobRequest.prototype, "_timestamp", {
+get: $util.oneOfGetter($oneOfFields = ["timestamp"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 DescribeJobRequest.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -33169,6 +33176,8 @@ if (m.jobId != null && Object.hasOwnProperty.call(m, "jobId"))
 w.uint32(18).string(m.jobId);
 if (m.position != null && Object.hasOwnProperty.call(m, "position"))
 $root.varve.v1.JobPosition.encode(m.position, w.uint32(26).fork(), q + 1).ldelim();
+if (m.timestamp != null && Object.hasOwnProperty.call(m, "timestamp"))
+w.uint32(32).int64(m.timestamp);
 return w;
 };
 DescribeJobRequest.decode = function decode(r, l, e, n) {
@@ -33194,6 +33203,10 @@ break;
 }
 case 3: {
 m.position = $root.varve.v1.JobPosition.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 4: {
+m.timestamp = r.int64();
 break;
 }
 default:
@@ -33224,6 +33237,16 @@ d.jobId = m.jobId;
 }
 if (m.position != null && Object.hasOwnProperty.call(m, "position")) {
 d.position = $root.varve.v1.JobPosition.toObject(m.position, o, q + 1);
+}
+if (m.timestamp != null && Object.hasOwnProperty.call(m, "timestamp")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.timestamp = typeof m.timestamp === "number" ? BigInt(m.timestamp) : $util.Long.fromBits(m.timestamp.low >>> 0, m.timestamp.high >>> 0, false).toBigInt();
+else if (typeof m.timestamp === "number")
+d.timestamp = o.longs === String ? String(m.timestamp) : m.timestamp;
+else
+d.timestamp = o.longs === String ? $util.Long.prototype.toString.call(m.timestamp) : o.longs === Number ? new $util.LongBits(m.timestamp.low >>> 0, m.timestamp.high >>> 0).toNumber() : m.timestamp;
+if (o.oneofs)
+d._timestamp = "timestamp";
 }
 return d;
 };

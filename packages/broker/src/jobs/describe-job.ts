@@ -1,7 +1,7 @@
 // Serves `describeJob` on the group's coordinator: combines its ledger with what the leaders know.
 
 import type { InspectedJob, JobDescription, JobInspection, JobLookup, JobPosition, JobSummary } from "@varve/api";
-import { type QueueShard, unknownJob } from "@varve/coordinators";
+import { type LedgerView, type QueueShard, unknownJob } from "@varve/coordinators";
 import { ClusterError } from "@varve/model";
 import type { QueueContext } from "../queues/queue-context.ts";
 import { unavailable } from "../queues/queue-router.ts";
@@ -19,7 +19,7 @@ interface Search {
 export async function describeJob(
   context: QueueContext,
   shard: QueueShard,
-  { groupId, jobId, position }: JobLookup,
+  { groupId, jobId, position, timestamp }: JobLookup,
   signal: AbortSignal,
 ): Promise<JobDescription> {
   const search = { context, shard, groupId, jobId, signal };
@@ -27,7 +27,7 @@ export async function describeJob(
   const isForgotten = job.state === "unknown" || job.state === "finished";
   if (jobId === "" || !(isForgotten || job.state === "deadLettered")) return job;
   if (position !== undefined && shard.topicIdsOf(groupId).length === 0) return job;
-  const owner = await findOwner(search);
+  const owner = await findOwner(search, position && timestamp !== undefined ? { position, timestamp } : undefined);
   return owner !== undefined && (isForgotten || owner.isRedriven) ? describeAt(search, owner.position) : job;
 }
 
@@ -42,11 +42,16 @@ async function describeAt(search: Search, position: JobPosition): Promise<JobDes
   // The leader has stored what it read, so the ledger now has any ending that it knew of.
   const latest = await read();
   if (!isOpen(latest)) return latest;
+  // The job there has another id, so the log was truncated or the topic created again.
+  if (job !== undefined && isRead && jobId !== "" && latest.state === "unknown") return latest;
   return job === undefined ? { ...latest, state: isRead ? "finished" : "unknown" } : withSummary(latest, job);
 }
 
 /** A later job with the id may be anywhere among the unread records, so all leaders read to their ends. */
-async function findOwner(search: Search): Promise<{ position: JobPosition; isRedriven: boolean } | undefined> {
+async function findOwner(
+  search: Search,
+  sent: Parameters<LedgerView["owner"]>[1],
+): Promise<ReturnType<LedgerView["owner"]>> {
   const { context, shard, groupId, jobId } = search;
   const { topics } = context.broker.metadata.image;
   const partitions = shard.topicIdsOf(groupId).flatMap((topicId) =>
@@ -59,10 +64,10 @@ async function findOwner(search: Search): Promise<{ position: JobPosition; isRed
     const advice = "start a worker, or look the job up by its receipt";
     throw new ClusterError("GROUP_ID_NOT_FOUND", `queue ${groupId} has not read any topic yet; ${advice}`);
   }
-  const found = await inspect(search, partitions, jobId);
+  const found = await inspect(search, partitions, sent === undefined ? jobId : "");
   const at = found.findIndex(({ job }) => job !== undefined);
   return shard.ledger.read(groupId, (view) => {
-    const owner = view.owner(jobId);
+    const owner = view.owner(jobId, sent);
     if (at < 0 || (owner !== undefined && view.at(owner.position, jobId).state === "unfinished")) return owner;
     return { position: { id: partitions[at]!.id, offset: found[at]!.job!.offset, topicName: "" }, isRedriven: false };
   });

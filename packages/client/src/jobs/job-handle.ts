@@ -17,7 +17,15 @@ import {
 import { isTransient } from "../routing/brokers.ts";
 import { knownTopic } from "../routing/leader-calls.ts";
 import type { JobLookups } from "./job-lookups.ts";
-import { isUnfinished, JobError, type JobPosition, type JobRef, type JobStatus, toStatus } from "./job-status.ts";
+import {
+  isTopicGone,
+  isUnfinished,
+  JobError,
+  type JobPosition,
+  type JobRef,
+  type JobStatus,
+  toStatus,
+} from "./job-status.ts";
 import { decodeProgress } from "./job-values.ts";
 
 export interface ResultOptions<Result = unknown> extends CallOptions {
@@ -40,6 +48,7 @@ export class JobHandle<Result = unknown> {
   readonly jobId: string | undefined;
   readonly #lookups: JobLookups;
   readonly #position: JobPosition | undefined;
+  readonly #timestamp: number | undefined;
 
   /** @throws {ClusterError} INVALID_GROUP_ID or INVALID_REQUEST */
   constructor(lookups: JobLookups, group: string, ref: JobRef) {
@@ -47,7 +56,7 @@ export class JobHandle<Result = unknown> {
     validateGroupId(group);
     this.group = group;
     this.#lookups = lookups;
-    [this.jobId, this.#position] = parseRef(ref);
+    [this.jobId, this.#position, this.#timestamp] = parseRef(ref);
   }
 
   /**
@@ -151,7 +160,7 @@ export class JobHandle<Result = unknown> {
         return await attempt();
       } catch (error) {
         signal.throwIfAborted();
-        if (!(error instanceof ClusterError) || error.code === "UNKNOWN_TOPIC_OR_PARTITION") throw error;
+        if (!(error instanceof ClusterError) || isTopicGone(error)) throw error;
         const { code, message } = error;
         if (code !== "GROUP_ID_NOT_FOUND" && !isTransient(error)) throw error;
         wait.retrying({ code, message });
@@ -171,7 +180,11 @@ export class JobHandle<Result = unknown> {
       cached?.kind === "known" && partition in cached.partitions
         ? cached
         : await context.brokers.retry(`looking up topic ${topic}`, find, signal);
-    return { ...lookup, position: { id: { topicId, partition }, offset, topicName: topic } };
+    return {
+      ...lookup,
+      position: { id: { topicId, partition }, offset, topicName: topic },
+      timestamp: this.#timestamp,
+    };
   }
 }
 
@@ -181,9 +194,9 @@ function isSame(one: JobLookup["position"], other: JobLookup["position"]): boole
   );
 }
 
-function parseRef(ref: JobRef): [jobId: string | undefined, position: JobPosition | undefined] {
+function parseRef(ref: JobRef): [jobId: string | undefined, position: JobPosition | undefined, timestamp?: number] {
   const given: Partial<Extract<JobRef, { topic: string }>> = typeof ref === "string" ? { jobId: ref } : (ref ?? {});
-  const { jobId, topic, partition, offset } = given;
+  const { jobId, topic, partition, offset, timestamp } = given;
   if (jobId !== undefined) {
     const bytes = typeof jobId === "string" ? new TextEncoder().encode(jobId).length : 0;
     if (bytes < 1 || bytes > jobIdBytesMax) throw invalidRef(`a job id is a string of 1 to ${jobIdBytesMax} bytes`);
@@ -196,7 +209,8 @@ function parseRef(ref: JobRef): [jobId: string | undefined, position: JobPositio
   if (typeof topic !== "string" || !isIndex(partition) || !isIndex(offset))
     throw invalidRef("a position is a topic name, and a partition and an offset of 0 or more");
   validateTopicName(topic);
-  return [jobId, { topic, partition, offset: offset as Offset }];
+  const position = { topic, partition, offset: offset as Offset };
+  return isIndex(timestamp) ? [jobId, position, timestamp] : [jobId, position];
 }
 
 function invalidRef(problem: string): ClusterError {

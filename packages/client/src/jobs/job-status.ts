@@ -19,6 +19,8 @@ export type JobRef =
       readonly partition: number;
       readonly offset: number | undefined;
       readonly jobId?: string | undefined;
+      /** The record's. It tells this job from others that have the same id. */
+      readonly timestamp?: number | undefined;
     };
 
 export interface JobStatus<Result = unknown> {
@@ -125,4 +127,9 @@ export function explainUnsupported(error: unknown): unknown {
   if (!(error instanceof ClusterError) || error.code !== "UNSUPPORTED_VERSION") return error;
   const message = `looking up a job needs brokers at feature level ${featureLevels.jobs}: ${error.message}`;
   return new ClusterError(error.code, message, { cause: error });
+}
+
+/** A broker catches up with the controller before it rejects a topic id here, so a retry cannot help. */
+export function isTopicGone({ code }: ClusterError): boolean {
+  return code === "UNKNOWN_TOPIC_ID" || code === "UNKNOWN_TOPIC_OR_PARTITION";
 }

@@ -8,7 +8,7 @@ import type { ClientContext } from "../client-context.ts";
 import { withDeadline } from "../retries/deadline.ts";
 import type { Wait } from "../retries/wait-warnings.ts";
 import { isTransient } from "../routing/brokers.ts";
-import { explainUnsupported } from "./job-status.ts";
+import { explainUnsupported, isTopicGone } from "./job-status.ts";
 
 interface Watch {
   readonly job: AwaitedJob;
@@ -135,7 +135,7 @@ export class JobWatcher {
         return response;
       } catch (error) {
         signal.throwIfAborted();
-        if (!isTransient(error)) throw error;
+        if (!isTransient(error) || isTopicGone(error)) throw error;
         this.#coordinatorId = undefined;
         this.#wait.retrying(error);
       }

@@ -59,7 +59,7 @@ const commit = { groupId: "g", member: { memberId: "m", memberEpoch: 2 }, offset
 type Row = readonly ["transactions" | "queues" | "jobs", string, readonly unknown[], unknown];
 
 const position = { id, offset: 2 ** 40, topicName: "mail" };
-const lookup = { groupId: "g", jobId: "a", position };
+const lookup = { groupId: "g", jobId: "a", position, timestamp: 2 ** 41 };
 const report = { progress: Uint8Array.of(0x31), result: { format: "bytes", bytes: Uint8Array.of(0, 255) } };
 const queued = { deliveryCount: 2, dueTimeMs: 3, expiryTimeMs: 4, priority: -5 };
 const description = {

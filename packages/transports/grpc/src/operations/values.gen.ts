@@ -4346,17 +4346,20 @@ export type DescribeJobRequest = {
   readonly groupId: string;
   readonly jobId: string;
   readonly position: JobPosition | undefined;
+  readonly timestamp: number | undefined;
 };
 export type DescribeJobRequestInput = {
   readonly groupId?: string | undefined;
   readonly jobId?: string | undefined;
   readonly position?: JobPositionInput | undefined;
+  readonly timestamp?: number | undefined;
 };
 export function toDescribeJobRequest(message: contract.DescribeJobRequest, bounds: Bounds): DescribeJobRequest {
 return {
   groupId: message.groupId,
   jobId: message.jobId,
   position: message.position != null ? toJobPosition(message.position, bounds) : undefined,
+  timestamp: message.timestamp != null ? toSafeInteger(message.timestamp, "timestamp") : undefined,
 };
 }
 export function fromDescribeJobRequest(value: DescribeJobRequestInput): contract.DescribeJobRequestInput {
@@ -4364,6 +4367,7 @@ return {
   groupId: value.groupId,
   jobId: value.jobId,
   position: value.position === undefined ? undefined : fromJobPosition(value.position),
+  timestamp: value.timestamp,
 };
 }
 

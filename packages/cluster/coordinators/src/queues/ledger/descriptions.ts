@@ -40,6 +40,11 @@ const deletedResult: JobResult = {
 /** Whether the queue has come to a position: "read" also if the job has no entry. */
 export type ReadState = "unstarted" | "unread" | "read";
 
+export interface SentRecord {
+  readonly position: JobPosition;
+  readonly timestamp: number;
+}
+
 /** The hash under which a group keeps a job id. */
 export function jobIdHasher(groupId: string): (jobId: Uint8Array) => JobIdHash {
   const seed = hashText(groupId);
@@ -82,14 +87,15 @@ export class LedgerView {
     // A verdict is final only once the leader has stored that it read the record.
     const partition = this.readState(position) === "read" ? this.#state.ledger.partition(key) : undefined;
     const entry = entryAt(partition, position.offset);
-    const progress = partition?.progress.get(position.offset);
+    const isOtherJob = jobId !== "" && (entry === undefined || !isSameId(entry, this.#hash(encoder.encode(jobId))));
+    const progress = isOtherJob ? undefined : partition?.progress.get(position.offset);
     const known = {
       ...unknownJob,
       position: this.#positionOf(key, position.offset),
       progress: progress?.bytes ?? noBytes,
       progressTimeMs: progress?.timeMs ?? 0,
     };
-    if (entry === undefined || (jobId !== "" && !isSameId(entry, this.#hash(encoder.encode(jobId))))) return known;
+    if (entry === undefined || isOtherJob) return known;
     const { ending, keepsResult } = entry;
     if (ending === undefined) return { ...known, state: "unfinished", keepsResult };
     const stored = partition?.outcome.get(position.offset);
@@ -107,9 +113,16 @@ export class LedgerView {
     };
   }
 
-  /** The latest job with this id that is no duplicate. */
-  owner(jobId: string): { readonly position: JobPosition; readonly isRedriven: boolean } | undefined {
-    const run = latest(liveRuns(this.#state, this.#groupId, this.#hash(encoder.encode(jobId))));
+  /**
+   * The latest job with this id that is no duplicate.
+   * @param sent leaves only the jobs that can stand for this record: its original and its redrives.
+   */
+  owner(
+    jobId: string,
+    sent?: SentRecord,
+  ): { readonly position: JobPosition; readonly isRedriven: boolean } | undefined {
+    const runs = liveRuns(this.#state, this.#groupId, this.#hash(encoder.encode(jobId)));
+    const run = latest(sent === undefined ? runs : this.#standIns(runs, sent));
     return run && { position: this.#positionOf(run.partition.key, run.entry.offset), isRedriven: run.entry.isRedriven };
   }
 
@@ -117,6 +130,19 @@ export class LedgerView {
   awaitsOriginal({ id, offset }: JobPosition): boolean {
     const entry = entryAt(this.#state.ledger.partition({ groupId: this.#groupId, ...id }), offset);
     return entry !== undefined && this.#mustHaveOriginal(entry);
+  }
+
+  #standIns(runs: readonly Located[], { position, timestamp }: SentRecord): Located[] {
+    const { windowMs } = settingsOf(this.#state, this.#groupId);
+    const own = this.#state.ledger.partition({ groupId: this.#groupId, ...position.id });
+    const others = runs.filter(({ partition, entry }) => partition !== own || entry.offset !== position.offset);
+    // A redrive may then be that of the later job.
+    const isReused = others.some(({ entry }) => !entry.isRedriven && entry.sentMs > timestamp);
+    const heldId = (entry: Entry) =>
+      entry.ending === undefined ||
+      entry.endedMs > timestamp ||
+      (holdsId(entry) && timestamp - entry.sentMs < windowMs);
+    return others.filter(({ entry }) => (entry.sentMs > timestamp ? entry.isRedriven && !isReused : heldId(entry)));
   }
 
   /** If so, the original cannot have expired yet. */
