@@ -1,6 +1,6 @@
 // Cron expressions in time zones: daylight-saving rules, agreement with a plain search, and bad input.
 
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { parseCron } from "../src/cron/cron.ts";
 
 const newYork = "America/New_York";
@@ -74,4 +74,12 @@ test.each([
 test("rejects an unknown zone, and accepts the rarest date", () => {
   expect(() => parseCron("@daily", "Mars/Olympus")).toThrow(/time zone "Mars\/Olympus" is unknown/);
   expect(parseCron("0 0 * 2 MON#5", "UTC")(Date.parse("2027-01-01"))).toBe(Date.parse("2044-02-29"));
+});
+
+test("the spellings of a zone share its rules", () => {
+  const tick = (zone: string) => ticks("@daily", zone, "2027-01-01T00:00", 1);
+  expect(tick("Asia/Tokyo")).toEqual(["01-01T15:00"]);
+  using formats = vi.spyOn(Intl, "DateTimeFormat");
+  expect(tick("asia/TOKYO")).toEqual(["01-01T15:00"]);
+  expect(formats).not.toHaveBeenCalled();
 });

@@ -28,7 +28,12 @@ const load = () => (library ??= createRequire(import.meta.url)("croner") as type
 
 /** A parsed pattern takes 80 KB, so few are kept. */
 const daysOf = memoized(64, (fields) => new Days(fields));
-const zoneOf = memoized(1_000, (name) => new TimeZone(name));
+/** A zone takes 30 KB and each schedule holds its own, so the spellings that Intl accepts for it share one. */
+const zoneOf = memoized(
+  1_000,
+  (name) => new TimeZone(name),
+  (name) => name.toLowerCase(),
+);
 const localTicksOf = memoized(10_000, parseExpression);
 
 /**
@@ -132,13 +137,18 @@ class Days {
   }
 }
 
-/** Keeps the last `sizeMax` results. */
-function memoized<Value, Key = string>(sizeMax: number, compute: (key: Key) => Value): (key: Key) => Value {
+/** Keeps the last `sizeMax` results. Arguments with the same `keyOf` share one. */
+function memoized<Value, Key = string>(
+  sizeMax: number,
+  compute: (argument: Key) => Value,
+  keyOf = (argument: Key) => argument,
+): (argument: Key) => Value {
   const values = new Map<Key, Value>();
-  return (key) => {
+  return (argument) => {
+    const key = keyOf(argument);
     let value = values.get(key);
     if (value !== undefined) return value;
-    value = compute(key);
+    value = compute(argument);
     if (values.size === sizeMax) values.delete(values.keys().next().value!);
     values.set(key, value);
     return value;
