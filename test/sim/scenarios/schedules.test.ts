@@ -150,6 +150,41 @@ test("a topic below min ISR blocks its schedules until it recovers", () =>
     await expectExact();
   }));
 
+test("a catalog that cannot be written is reported until the schedules continue", () =>
+  inCluster({}, async ({ world, roles, varve: { admin }, expectExact }) => {
+    const blocked = async () => {
+      const { findings = [] } = await world.run(admin.describeHealth(), 60_000);
+      return findings.filter(({ kind }) => kind === "schedule-blocked").map(({ what }) => what);
+    };
+    await world.run(admin.alterConfigs(catalogTopicName, { set: { "min.insync.replicas": 3 } }));
+    roles[2].kill("process", 10_000);
+    await world.runFor(9_000);
+    expect(await blocked()).toEqual([expect.stringMatching(/^no schedule can fire: /)]);
+    await expectExact();
+    expect(await blocked()).toEqual([]);
+  }));
+
+test("a manual run whose leader changes before the ack is not reported as refused", () =>
+  inCluster({}, async ({ world, roles: [scheduler, leader, third], varve: { admin }, untilAppended, ticksOf }) => {
+    for (const name of names) await world.run(admin.schedules.pause(name));
+    await world.runFor(500);
+    const before = await ticksOf("a");
+    const partition = { topic: "t", partition: 0 };
+    const replicas = [third, leader, scheduler].map(({ nodeId }) => nodeId);
+    await world.run(admin.reassignPartitions([{ ...partition, replicas }]));
+    // A stalled follower holds back the commit.
+    scheduler.node.disk.stall(2_000);
+    const run = admin.schedules.run("a").catch((error: unknown) => error);
+    await untilAppended();
+    await world.run(admin.electLeaders([partition], "preferred"));
+    expect(await world.run(run, 60_000)).toMatchObject({
+      outcome: "unknown",
+      message: expect.stringMatching(/may still be written/),
+    });
+    await world.runFor(3_000);
+    expect(await ticksOf("a")).toHaveLength(before.length + 1);
+  }));
+
 test("ticks that have begun are written anew if they grow too old, and count as missed if their topic is deleted", () =>
   inCluster({}, async ({ world, roles: [scheduler, leader], varve: { admin }, expectExact }) => {
     const counted = (result: string) => scheduler.ports!.metrics.value("varve_schedule_ticks_total", { result });

@@ -28,6 +28,8 @@ const rejectionCodes: readonly ErrorCode[] = [
   "RECORD_LIST_TOO_LARGE",
   "INVALID_RECORD",
 ];
+/** The batch was not appended. After any other failure, it may still commit. */
+const unappendedCodes: readonly ErrorCode[] = [...rejectionCodes, "NOT_ENOUGH_REPLICAS", "THROTTLING_QUOTA_EXCEEDED"];
 
 /** One attempt at the partition's leader. @throws as `QueuePeerApi.appendTicks` */
 export function sendTicks(broker: BrokerContext, ticks: TickBatch, signal: AbortSignal): Promise<Outcome<Offset>> {
@@ -61,6 +63,9 @@ export async function appendTicks(
   const result = (await produce(broker, { acks: "all", timeoutMs: produceTimeoutMs, entries }))[0]!;
   if (result.kind === "stored") return { kind: "ok", value: result.baseOffset };
   const { code, message } = result.failure;
+  // A manual run is sent once, and its caller takes only this code and a lost connection as an unknown outcome.
+  if (producerId < 0 && !unappendedCodes.includes(code))
+    throw new ClusterError("REQUEST_TIMED_OUT", `${message}; the record may still be written`);
   if (producerId < 0 || !rejectionCodes.includes(code)) throw new ClusterError(code, message);
   // Validation precedes the check for duplicates, and a deposed leader does not know what its successor stored.
   await readBarrier(broker, signal);

@@ -1,6 +1,7 @@
 // Reports the schedules that cannot write or have missed ticks. A finding names their topic and
 // not the schedules, since its readers may not be their owners.
 
+import { catalogTopicName } from "@varve/model";
 import { forEachInSlices } from "@varve/runtime";
 import type { LocalFinding } from "../health/health-sources.ts";
 import type { ScheduleContext } from "./context.ts";
@@ -14,6 +15,17 @@ export async function scheduleFindings(
   scheduler: Scheduler,
   signal: AbortSignal,
 ): Promise<readonly LocalFinding[]> {
+  if (scheduler.problem !== undefined) {
+    return [
+      {
+        kind: "schedule-blocked",
+        severity: "warning",
+        what: `no schedule can fire: ${scheduler.problem}`,
+        next: `schedules need a controller, and a writable ${catalogTopicName}`,
+        resources: [{ type: "topic", name: catalogTopicName }],
+      },
+    ];
+  }
   const nowMs = clock.wallMs();
   const groups = new Map<string, { readonly topic: string; readonly problem: string; count: number }>();
   await forEachInSlices(

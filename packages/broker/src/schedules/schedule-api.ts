@@ -39,6 +39,8 @@ import { listTicks, ticksOf } from "./ticks.ts";
 import { checkDefinition, checkName, checkRange, checkTiming } from "./validate.ts";
 
 const attemptsMax = 20;
+/** Later attempts do not depend on the progress, since a schedule can tick faster than a call completes. */
+const progressAttemptsMax = 3;
 const pageBytesTarget = 1_048_576;
 /** A hundred years, which bounds the work for an expression with rare ticks. */
 const previewMsMax = 3_155_760_000_000;
@@ -161,7 +163,7 @@ export function scheduleApi(context: ScheduleContext, caller: ScheduleCaller): S
       throwIfFailed(new Schedule(context, name, { ...wanted, isPaused: false, sinceMs: 0 }).checkRecord(topic));
       const notFull: CatalogChange = { kind: "check", key: fullKey, ifVersion: 0 };
 
-      return change(name, signal, ({ found, stored }) => {
+      return change(name, signal, ({ found, stored }, attempt) => {
         const nowMs = clock.wallMs();
         if (found === undefined) {
           // A broker whose clock is ahead of this one may just have fired a deleted namesake.
@@ -178,7 +180,7 @@ export function scheduleApi(context: ScheduleContext, caller: ScheduleCaller): S
         const keepsTicks = hasSameTicks(old.definition.timing, definition.timing) && schedule.nextTickMs(progress);
         const spec = { ...old, ...wanted, sinceMs: keepsTicks ? old.sinceMs : nowMs };
         const grows = specCodec.encode(spec).length > entry.value.length;
-        const counted = keepsTicks ? [] : countMissed(found, stored, nowMs);
+        const counted = keepsTicks ? [] : countMissed(found, stored, nowMs, attempt);
         return ["updated", putSpec(name, spec, entry.version), ...counted, ...(grows ? [notFull] : [])];
       });
     },
@@ -217,13 +219,13 @@ export function scheduleApi(context: ScheduleContext, caller: ScheduleCaller): S
     },
 
     pauseSchedule: (name, isPaused, signal) =>
-      change(name, signal, ({ found, stored }) => {
+      change(name, signal, ({ found, stored }, attempt) => {
         if (found === undefined) throw notFound(name);
         const { spec } = found.schedule;
         if (spec.isPaused === isPaused) return [undefined];
         const sinceMs = clock.wallMs();
         const put = putSpec(name, { ...spec, isPaused, sinceMs }, found.entry.version);
-        return [undefined, put, ...countMissed(found, stored, sinceMs)];
+        return [undefined, put, ...countMissed(found, stored, sinceMs, attempt)];
       }),
 
     deleteSchedule: (name, signal) =>
@@ -231,8 +233,7 @@ export function scheduleApi(context: ScheduleContext, caller: ScheduleCaller): S
         if (found === undefined) throw notFound(name);
         const remove: CatalogChange = { kind: "delete", key: specKey(name), ifVersion: found.entry.version };
         const key = progressKey(name);
-        // A schedule that ticks faster than this call completes must still be deletable.
-        const ifVersion = attempt <= 3 ? (stored?.version ?? 0) : undefined;
+        const ifVersion = attempt <= progressAttemptsMax ? (stored?.version ?? 0) : undefined;
         if (stored === undefined) return [undefined, remove, { kind: "delete", key, ifVersion }];
         const expiresAtMs = clock.wallMs() + clockSkewMsMax;
         return [undefined, remove, { kind: "put", key, value: stored.value, expiresAtMs, ifVersion }];
@@ -266,9 +267,15 @@ function putSpec(name: string, spec: Spec, ifVersion: number): CatalogChange {
   return { kind: "put", key: specKey(name), value: specCodec.encode(spec), ifVersion };
 }
 
-/** Stores what a blocked schedule has missed, before a change moves it past those ticks. */
-function countMissed({ schedule, progress }: Found, stored: CatalogEntry | undefined, nowMs: number): CatalogChange[] {
-  const counted = schedule.withMissed(progress, nowMs);
+/** Counts every unwritten tick up to and including `nowMs` as missed, before a change moves past them. */
+function countMissed(
+  { schedule, progress }: Found,
+  stored: CatalogEntry | undefined,
+  nowMs: number,
+  attempt: number,
+): CatalogChange[] {
+  if (attempt > progressAttemptsMax) return [];
+  const counted = schedule.withMissed(progress, nowMs + 1, { missed: "skip", graceMs: 0 });
   return counted === progress ? [] : [{ ...putProgress(schedule.name, counted), ifVersion: stored?.version ?? 0 }];
 }
 

@@ -7,7 +7,7 @@ import { batchHeaderBytes, type HeaderField, partitionForKey, recordBytesBound }
 import { internalTopicFailure, isInternal } from "../coordinators/internal-topic.ts";
 import type { ScheduleContext } from "./context.ts";
 import { cursorOf, type Progress, type Spec } from "./stored.ts";
-import { listTicks, missedTicks, type NextTick, ticksOf } from "./ticks.ts";
+import { listTicks, type MissedRule, missedTicks, type NextTick, ticksOf } from "./ticks.ts";
 
 /** Clocks that differ by more than this are wrong. */
 export const clockSkewMsMax = 300_000;
@@ -60,11 +60,11 @@ export class Schedule {
     return this.ticksAfter(progress, Number.MAX_SAFE_INTEGER, 1)[0];
   }
 
-  /** Counts the ticks that the schedule's rule gives up at `nowMs`. Returns `progress` itself if there are none. */
-  withMissed(progress: Progress, nowMs: number): Progress {
+  /** Counts the ticks that a rule gives up at `nowMs`. Returns `progress` itself if there are none. */
+  withMissed(progress: Progress, nowMs: number, rule: MissedRule = this.spec.definition): Progress {
     const { definition, isPaused } = this.spec;
     if (isPaused || progress.runs >= (definition.limit ?? Number.POSITIVE_INFINITY)) return progress;
-    const missed = missedTicks(this.#next, definition, cursorOf(this.spec, progress), nowMs);
+    const missed = missedTicks(this.#next, rule, cursorOf(this.spec, progress), nowMs);
     if (missed === undefined) return progress;
     return { ...progress, missedTicks: progress.missedTicks + missed.count, lastMissedTickMs: missed.lastMs };
   }

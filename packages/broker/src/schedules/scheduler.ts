@@ -27,6 +27,8 @@ import {
 const sleepMsMax = 1_000;
 const retryMs = 250;
 const retryMsMax = 10_000;
+/** A change of leader or controller can delay a write this long, which is no news. */
+const quietStallMs = 5_000;
 /** Each schedule adds up to two changes to a catalog write. */
 const schedulesPerWriteMax = 450;
 const ticksPerWriteMax = 2_000;
@@ -64,6 +66,8 @@ export class Scheduler implements CatalogService {
   #timerMs = Number.POSITIVE_INFINITY;
   /** Loading or firing. It sets the timer when it ends. */
   #isBusy = true;
+  /** The attempts at the current write: when the first began, on the monotonic clock, and why the last failed. */
+  #attempts: { readonly sinceMs: number; failure?: string } | undefined;
 
   constructor(context: ScheduleContext, table: HostedTable) {
     this.#context = context;
@@ -80,6 +84,14 @@ export class Scheduler implements CatalogService {
   /** When the next tick is due or tried again; infinite if never. */
   get nextDueMs(): number {
     return this.#due.firstMs;
+  }
+
+  /** Why no schedule can fire, if that has lasted. */
+  get problem(): string | undefined {
+    const attempts = this.#attempts;
+    if (attempts === undefined) return undefined;
+    const hasLasted = this.#context.broker.clock.monotonicMs() - attempts.sinceMs >= quietStallMs;
+    return hasLasted ? (attempts.failure ?? "a write to the catalog has not completed") : undefined;
   }
 
   *schedules(): Generator<readonly [Schedule, Progress]> {
@@ -185,14 +197,20 @@ export class Scheduler implements CatalogService {
     const { signal } = this.#table;
     this.#isBusy = true;
     while (this.#nextWorkMs() <= clock.wallMs()) {
+      this.#attempts ??= { sinceMs: clock.monotonicMs() };
+      const attempts = this.#attempts;
       try {
         signal.throwIfAborted();
-        await (this.outbox.isReady ? this.#fire() : this.outbox.prepare());
+        if (this.outbox.isReady) {
+          await this.#fire();
+          this.#attempts = undefined;
+        } else await this.outbox.prepare();
       } catch (error) {
-        failureOf(error);
+        attempts.failure = failureOf(error).message;
         await sleep(clock, retryMs, signal);
       }
     }
+    this.#attempts = undefined;
     this.#isBusy = false;
     this.#setTimer();
   }

@@ -35,6 +35,8 @@ export function listTicks(next: NextTick, afterMs: number, untilMs: number, coun
   return ticksMs;
 }
 
+export type MissedRule = Pick<ScheduleDefinition, "missed" | "graceMs" | "catchUpMax">;
+
 export interface MissedTicks {
   readonly count: number;
   /** The last of them. The schedule continues after it. */
@@ -42,12 +44,7 @@ export interface MissedTicks {
 }
 
 /** The ticks after `afterMs` that the schedule's rule gives up at `nowMs`, if any. */
-export function missedTicks(
-  next: NextTick,
-  rule: Pick<ScheduleDefinition, "missed" | "graceMs" | "catchUpMax">,
-  afterMs: number,
-  nowMs: number,
-): MissedTicks | undefined {
+export function missedTicks(next: NextTick, rule: MissedRule, afterMs: number, nowMs: number): MissedTicks | undefined {
   const { missed, graceMs = scheduleDefaults.graceMs, catchUpMax = scheduleDefaults.catchUpMax } = rule;
   const kept = { skip: 0, once: 1, all: catchUpMax }[missed ?? scheduleDefaults.missed];
   const lateMs = nowMs - graceMs - 1;

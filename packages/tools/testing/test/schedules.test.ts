@@ -177,6 +177,21 @@ test("a blocked schedule says why, holds up no other, and applies its rule when 
     expect((await schedules.describe("other")).problem).toMatch(/max.message.bytes=1024/);
   }));
 
+test("a pause or a new timing counts the unwritten ticks that it passes over as missed", () =>
+  withCluster(async ({ admin, schedules, until }) => {
+    await admin.createTopic({ name: "gone" });
+    for (const name of ["paused", "retimed"])
+      await schedules.upsert(name, { ...base, topic: "gone", everyMs: 10_000, missed: "all" });
+    await admin.deleteTopic("gone");
+    await until(95);
+    await schedules.pause("paused");
+    await schedules.upsert("retimed", { ...base, cron: "@daily" });
+    await until(125);
+    await schedules.resume("paused");
+    const counted = { runs: 0, missedTicks: 9, lastMissedTickMs: startMs + 90_000 };
+    expect((await schedules.list()).schedules).toMatchObject([counted, counted]);
+  }));
+
 test("more schedules than one write or batch holds tick together, and list in pages", () =>
   withCluster(async ({ schedules, until, read }) => {
     const names = Array.from({ length: 1_000 }, (_, at) => `s${at}`).sort();
