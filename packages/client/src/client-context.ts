@@ -33,6 +33,7 @@ export type OptionPlace =
   | "send"
   | "producer.send"
   | "record"
+  | "jobOptions"
   | "reply"
   | "consume"
   | "assignment"

@@ -175,7 +175,7 @@ export class Varve implements AsyncDisposable {
 
   /**
    * Sends one or more records through a shared producer. Order is preserved per partition.
-   * `JobOptions`, such as `delayMs` or `jobId`, apply to all records, or as fields to one.
+   * `JobOptions`, such as `delayMs` or `jobId`, apply to all records, or as its `jobOptions` to one.
    * @returns a receipt for each record.
    * @throws as `Producer.send`. For an array, the first failure; other records may still be stored.
    */

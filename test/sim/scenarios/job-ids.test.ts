@@ -16,7 +16,7 @@ test("an id runs once in any partition, also in an added one and from a plain he
     await run(
       varve.send(
         "t",
-        [0, 1].map((at) => ({ value: `b${at}`, partition: 2, jobId: "b" })),
+        [0, 1].map((at) => ({ value: `b${at}`, partition: 2, jobOptions: { jobId: "b" } })),
       ),
     );
     await cluster.pass(5_000);
@@ -118,7 +118,7 @@ test("a job that never ran frees its id: cancelled, purged, expired or deleted",
     await run(
       varve.send(
         "t",
-        ids.map((jobId) => ({ value: jobId, partition: 0, jobId })),
+        ids.map((jobId) => ({ value: jobId, partition: 0, jobOptions: { jobId } })),
       ),
     );
     await cluster.pass(1_000);
@@ -131,7 +131,7 @@ test("a deleted queue forgets its ids, so its successor runs each job once", () 
     await run(
       varve.send(
         "t",
-        ["a", "b", "a"].map((jobId) => ({ value: jobId, partition: 0, jobId })),
+        ["a", "b", "a"].map((jobId) => ({ value: jobId, partition: 0, jobOptions: { jobId } })),
       ),
     );
     await cluster.pass(500);

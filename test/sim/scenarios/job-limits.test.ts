@@ -15,7 +15,7 @@ test("a queue with too many ids waits and says why, until its window is lowered"
     await run(
       varve.send(
         "t",
-        ids.map((jobId) => ({ value: jobId, partition: 0, jobId })),
+        ids.map((jobId) => ({ value: jobId, partition: 0, jobOptions: { jobId } })),
       ),
     );
     await cluster.pass(500);

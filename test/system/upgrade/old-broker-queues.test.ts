@@ -43,7 +43,7 @@ test.skipIf(!hasRelease(level4ReleaseCommit))(
     const tooOld = { code: "UNSUPPORTED_VERSION", message: expect.stringContaining("upgrade") };
     await expect(varve.send("jobs", { value: "a" }, { priority: 1 })).rejects.toMatchObject(tooOld);
     await expect(varve.send("jobs", { value: "a" }, { delayMs: 14 * 86_400_000 })).rejects.toThrow("retention.ms");
-    await varve.send("jobs", [{ value: "a" }, { value: "b" }, { value: "later", delayMs: 3_600_000 }]);
+    await varve.send("jobs", [{ value: "a" }, { value: "b" }, { value: "later", jobOptions: { delayMs: 3_600_000 } }]);
     for await (const job of varve.work("jobs", { group: "g" })) {
       await job.reject("no");
       if (job.offset === 1) break;

@@ -113,7 +113,7 @@ export class Upload {
   async #toJob(record: InputRecord): Promise<InputRecord> {
     const { varve, topic, job } = this.#options;
     const { headers, timestamp, delayMs } = record;
-    const own = { value: null, headers, timestamp, delayMs, ...record.job };
+    const own = { value: null, headers, timestamp, jobOptions: { delayMs, ...record.job } };
     const prepared = await varve.delayed(topic, own, { ...job, signal: this.#stop });
     return { ...record, headers: prepared.headers as Headers };
   }

@@ -40,6 +40,7 @@ interface OptionsByPlace {
   send: VarveSendOptions;
   "producer.send": SendOptions;
   record: ProducerRecord;
+  jobOptions: JobOptions;
   reply: Extract<Reply, { value: unknown }>;
   consume: ConsumerOptions & { group?: undefined };
   assignment: Assignment;
@@ -91,7 +92,8 @@ const known: { readonly [Place in OptionPlace]: Record<keyof OptionsByPlace[Plac
   send: { ...names("acks", "compression", "signal"), ...jobOptionNames },
   "producer.send": { ...names("signal"), ...jobOptionNames },
   reply: names("value", "headers"),
-  record: { ...names("key", "value", "headers", "timestamp", "partition"), ...jobOptionNames },
+  record: names("key", "value", "headers", "timestamp", "partition", "jobOptions"),
+  jobOptions: jobOptionNames,
   consume: { ...reading, ...names("partitions") },
   assignment: names("topic", "partition", "from"),
   "group consume": { ...member, ...names("commit") },
@@ -162,8 +164,7 @@ export class UnknownOptions implements OptionChecker {
       // A consumed record may be sent on as it is.
       if (place === "record" && "offset" in given) return;
       const problem = `${place}: unknown ${place === "reply" ? "field" : "option"} ${JSON.stringify(name)} is ignored`;
-      if (this.#isNew(problem))
-        this.#warn(`${problem}; ${place === "reply" ? replyAdvice : advice(name, Object.keys(known[place]))}`);
+      if (this.#isNew(problem)) this.#warn(`${problem}; ${advice(place, name)}`);
     }
   }
 
@@ -178,7 +179,10 @@ export class UnknownOptions implements OptionChecker {
   }
 }
 
-function advice(name: string, options: readonly string[]): string {
+function advice(place: OptionPlace, name: string): string {
+  if (place === "reply") return replyAdvice;
+  if (place === "record" && Object.hasOwn(jobOptionNames, name)) return `for a queue, use jobOptions: { ${name} }`;
+  const options = Object.keys(known[place]);
   const given = normalize(name);
   const suggestion = suggestions.get(given);
   if (suggestion !== undefined && options.includes(suggestion.split(":")[0]!)) return `use ${suggestion}`;

@@ -10,7 +10,7 @@ export type HeadersInput =
   | readonly (readonly [key: string, value: RecordField])[]
   | Readonly<Record<string, RecordField>>;
 
-export interface ProducerRecord extends JobOptions {
+export interface ProducerRecord {
   /** Records with the same key go to the same partition, in send order. */
   readonly key?: RecordField | undefined;
   /** Text is sent as UTF-8. `null` deletes the key from a compacted topic. */
@@ -20,6 +20,8 @@ export interface ProducerRecord extends JobOptions {
   readonly timestamp?: number | undefined;
   /** By default chosen by the key's hash. Records without a key are spread across partitions. */
   readonly partition?: number | undefined;
+  /** For queues. Each overrides the same option of the call. `post` ignores them. */
+  readonly jobOptions?: JobOptions | undefined;
 }
 
 /** @throws {ClusterError} INVALID_RECORD if an untyped caller passed something else, such as the bare value. */
@@ -56,10 +58,12 @@ export function checkNumbers({ partition, timestamp }: ProducerRecord): void {
  */
 export function copyOf(record: ProducerRecord): ProducerRecord {
   checkIsRecord(record);
-  const { headers, key = null, value } = record;
+  const { headers, key = null, value, jobOptions } = record;
   checkFields(key, value);
   const copied = headers && headerFields(headers).map((header) => [header.key, ownField(header.value)] as const);
-  return { ...record, key: ownField(key), value: ownField(value), headers: copied };
+  const copy = { ...record, key: ownField(key), value: ownField(value), headers: copied };
+  const isObject = typeof jobOptions === "object" && jobOptions !== null && !Array.isArray(jobOptions);
+  return isObject ? { ...copy, jobOptions: { ...jobOptions } } : copy;
 }
 
 function ownField(field: RecordField): RecordField {

@@ -7,7 +7,7 @@ import type { ClientContext } from "../client-context.ts";
 import type { DeliveryError } from "../errors/errors.ts";
 import { producerBounds, type Values, withDefaults } from "../options/options.ts";
 import { JobChecks } from "../queue/job-checks.ts";
-import { hasJobFields, hasJobOptions } from "../queue/job-options.ts";
+import { hasJobOptions, hasOwnJobOptions } from "../queue/job-options.ts";
 import { type PreparedJob, prepareJobs } from "../queue/prepare-jobs.ts";
 import { abandonable } from "../retries/deadline.ts";
 import { Accumulator } from "./accumulator.ts";
@@ -22,7 +22,7 @@ import { Sender } from "./sender.ts";
 import { unplacedError } from "./settlement.ts";
 import type { TransactionLink } from "./transaction-link.ts";
 
-const ignoredJobFields = "post: fields such as jobId, priority and delayMs are ignored; use send or varve.delayed";
+const ignoredJobOptions = "post: a record's jobOptions are ignored; use send or varve.delayed";
 
 type State =
   | { readonly kind: "open" }
@@ -171,7 +171,7 @@ export class Producer implements AsyncDisposable {
    */
   send(topic: string, record: ProducerRecord, options: SendOptions = {}): Promise<Receipt> {
     this.#context.unknownOptions.check("producer.send", options);
-    if (!hasJobOptions(options) && !hasJobFields(record)) return this.#send(topic, record, options.signal);
+    if (!hasJobOptions(options) && !hasOwnJobOptions(record)) return this.#send(topic, record, options.signal);
     return this.#sendJobs(topic, [record], options).then(([receipt]) => receipt!);
   }
 
@@ -180,7 +180,7 @@ export class Producer implements AsyncDisposable {
    * @internal
    */
   sendAll(topic: string, records: readonly ProducerRecord[], options: SendOptions = {}): Promise<readonly Receipt[]> {
-    if (records.length === 0 || !(hasJobOptions(options) || records.some(hasJobFields)))
+    if (records.length === 0 || !(hasJobOptions(options) || records.some(hasOwnJobOptions)))
       return Promise.all(Array.from(records, (record) => this.send(topic, record, options)));
     this.#context.unknownOptions.check("producer.send", options);
     return this.#sendJobs(topic, records, options);
@@ -271,8 +271,8 @@ export class Producer implements AsyncDisposable {
         "INVALID_CONFIG",
         "post takes a callback as its third argument; for options such as delayMs, use send",
       );
-    // Not an error, since an application's records may have such fields for reasons of its own.
-    if (hasJobFields(record)) this.#context.unknownOptions.warnOnce(ignoredJobFields);
+    // Not an error, since an application's records may have such a field for reasons of its own.
+    if (hasOwnJobOptions(record)) this.#context.unknownOptions.warnOnce(ignoredJobOptions);
     const accumulator = this.#accumulator;
     if (!accumulator.hasSpace || this.#waiters.hasSends) {
       throw new ClusterError(

@@ -10,7 +10,7 @@ export interface DelayOptions {
   readonly deliverAt?: number | DateLike | undefined;
 }
 
-/** As options of a call these apply to each record. As fields of a record they override the call's. */
+/** As options of a call these apply to each record. As a record's `jobOptions` they override the call's. */
 export interface JobOptions extends DelayOptions {
   /** 1 to 255 bytes. A queue skips the job if one with this id is unfinished, or within its window. */
   readonly jobId?: string | undefined;
@@ -46,10 +46,7 @@ export function hasJobOptions(options: JobOptions): boolean {
   );
 }
 
-/** Null, as in a database row, is no option. Nor are the fields of a consumed job, which may be sent on as it is. */
-export function hasJobFields(record: JobOptions): boolean {
-  if (typeof record !== "object" || record === null) return false;
-  const { delayMs, deliverAt, jobId, priority, expiresInMs, expiresAt, keepResult } = record;
-  const first = delayMs ?? deliverAt ?? jobId ?? priority ?? expiresInMs ?? expiresAt ?? keepResult ?? null;
-  return first !== null && !("deliveryCount" in record);
+/** Null, as in a database row, counts as absent. An untyped caller may pass anything as the record. */
+export function hasOwnJobOptions(record: { readonly jobOptions?: JobOptions | undefined }): boolean {
+  return (record?.jobOptions ?? null) !== null;
 }

@@ -4,7 +4,7 @@ import { ClusterError, jobIdBytesMax, jobPriorityMax, queueHeaders, uuidToText }
 import type { ClientContext } from "../client-context.ts";
 import { describeValue, isDate } from "../errors/describe-value.ts";
 import { checkNumbers, type ProducerRecord } from "../producer/producer-record.ts";
-import { hasJobFields, type JobOptions } from "./job-options.ts";
+import type { JobOptions } from "./job-options.ts";
 import { withHeaders } from "./with-headers.ts";
 
 /** 1973. As seconds, every date up to the year 5000 is below it. */
@@ -39,13 +39,13 @@ export function prepareJobs(
   records: readonly ProducerRecord[],
   options: JobOptions,
 ): PreparedJob[] {
-  const lacksId = (record: ProducerRecord) => !hasJobFields(record) || (record.jobId ?? null) === null;
+  const lacksId = (record: ProducerRecord) => (record?.jobOptions?.jobId ?? null) === null;
   if (options.jobId !== undefined && records.filter(lacksId).length > 1)
-    throw invalid("one jobId for a list would drop all its jobs but the first; give each record a jobId field");
+    throw invalid("one jobId for a list would drop all its jobs but the first; give each record jobOptions: { jobId }");
   const nowMs = context.ports.clock.wallMs();
   return Array.from(records, (record, at) => {
     try {
-      return prepare(context, record, hasJobFields(record) ? merged(record, options) : options, nowMs);
+      return prepare(context, record, merged(context, record?.jobOptions ?? null, options), nowMs);
     } catch (error) {
       if (records.length === 1 || !(error instanceof ClusterError)) throw error;
       throw new ClusterError(error.code, `record ${at} of the list: ${error.message}`, { cause: error });
@@ -53,7 +53,11 @@ export function prepareJobs(
   });
 }
 
-function merged(own: JobOptions, shared: JobOptions): JobOptions {
+function merged(context: ClientContext, own: JobOptions | null, shared: JobOptions): JobOptions {
+  if (own === null) return shared;
+  if (typeof own !== "object" || Array.isArray(own))
+    throw invalid(`jobOptions is ${describeValue(own)}; it must be an object, such as { priority: 1 }`);
+  context.unknownOptions.check("jobOptions", own);
   const delay = (own.delayMs ?? own.deliverAt ?? null) === null ? shared : own;
   const expiry = (own.expiresInMs ?? own.expiresAt ?? null) === null ? shared : own;
   return {

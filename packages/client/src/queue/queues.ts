@@ -8,7 +8,7 @@ import { newWorkGroup, type Settings } from "./group-settings.ts";
 import { runHandlers } from "./handler-lanes.ts";
 import { JobChecks } from "./job-checks.ts";
 import { JobLoop, loopConcurrency } from "./job-loop.ts";
-import { hasJobFields, hasJobOptions, type JobOptions } from "./job-options.ts";
+import { hasJobOptions, hasOwnJobOptions, type JobOptions } from "./job-options.ts";
 import { prepareJobs } from "./prepare-jobs.ts";
 import { QueueWorker } from "./queue-worker.ts";
 import { createReplyTopic, replyTopicOf, type Send, serveGroupOf } from "./request-protocol.ts";
@@ -42,7 +42,7 @@ export class Queues {
 
   /** @returns a copy of the record with its job options as headers. @throws as `prepareJobs` and `JobChecks.check` */
   async prepare(topic: string, record: ProducerRecord, options: JobOptions & CallOptions): Promise<ProducerRecord> {
-    if (!hasJobOptions(options) && !hasJobFields(record))
+    if (!hasJobOptions(options) && !hasOwnJobOptions(record))
       throw new ClusterError("INVALID_CONFIG", "give either delayMs or deliverAt, or another job option");
     const jobs = prepareJobs(this.#context, [record], options);
     await this.#checks.check(topic, jobs, options.signal);

@@ -74,7 +74,7 @@ test("jobs are listed by state in pages, and purged by state", () =>
     await queues.create("g", { topics: "jobs" });
     await varve.send(
       "jobs",
-      numbered(12, 2).map((record, at) => (at % 3 ? record : { ...record, delayMs: 60_000 })),
+      numbered(12, 2).map((record, at) => (at % 3 ? record : { ...record, jobOptions: { delayMs: 60_000 } })),
     );
     const pages = async (states: JobState[] | undefined, limit: number) => {
       const found: string[] = [];

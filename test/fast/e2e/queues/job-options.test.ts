@@ -7,12 +7,16 @@ import { numbered, scenario } from "./fixture.ts";
 const dayMs = 86_400_000;
 const texts = (jobs: readonly Job[]) => jobs.map((job) => job.text());
 
-test("options apply to a whole list, a record's own fields override them, and handlers see them", () =>
+test("options apply to a whole list, a record's jobOptions override them, and handlers see them", () =>
   scenario({}, async ({ cluster, varve, work, until, warnings }) => {
     const expiresAt = cluster.now() + dayMs;
     const receipts = await varve.send(
       "jobs",
-      [{ value: "low", priority: -1 }, { value: "shared" }, { value: "high", priority: 9, jobId: "h", expiresAt }],
+      [
+        { value: "low", jobOptions: { priority: -1 } },
+        { value: "shared" },
+        { value: "high", jobOptions: { priority: 9, jobId: "h", expiresAt } },
+      ],
       { priority: 1 },
     );
     const kept = await varve.transaction((tx) => tx.send("jobs", { value: "kept" }, { keepResult: true }));
@@ -45,27 +49,47 @@ test("a bad option names its cause, and no record of the list is sent", () =>
     ];
     for (const [options, cause] of cases) {
       await expect(varve.send("jobs", { value: "a" }, options)).rejects.toThrow(cause);
-      const list = [{ value: "good" }, { value: "bad", ...options }];
+      const list = [{ value: "good" }, { value: "bad", jobOptions: options }];
       await expect(varve.send("jobs", list)).rejects.toThrow(new RegExp(`^record 1 of the list: .*${cause}`));
     }
     await expect(varve.send("jobs", numbered(2), { jobId: "a" })).rejects.toThrow("one jobId for a list");
     await expect(varve.transaction((tx) => tx.send("jobs", numbered(2), { jobId: "a" }))).rejects.toThrow("one jobId");
-    const rows = numbered(2).map((record) => ({ ...record, jobId: null as never }));
+    await expect(varve.send("jobs", { value: "a", jobOptions: 5 as never })).rejects.toThrow("jobOptions is 5");
+    const rows = numbered(2).map((record) => ({ ...record, jobOptions: { jobId: null as never } }));
     await expect(varve.send("jobs", rows, { jobId: "a" })).rejects.toThrow("one jobId for a list");
     expect(await read("jobs")).toEqual([]);
   }));
 
-test("a record's null fields are no options, and post ignores such fields with a warning", () =>
+test("null job options count as absent, and a misspelt one or a post causes a warning", () =>
   scenario({}, async ({ varve, read, warnings }) => {
     const nulls = { jobId: null, expiresAt: null, delayMs: null } as never as JobOptions;
-    await varve.send("jobs", { value: "plain", ...nulls });
-    await varve.send("jobs", { value: "urgent", ...nulls, priority: 1 });
+    await varve.send("jobs", { value: "plain", jobOptions: null as never });
+    await varve.send("jobs", { value: "urgent", jobOptions: { ...nulls, priority: 1 } });
+    await varve.send("jobs", { value: "misspelt", jobOptions: { ttl: 5 } as never });
     const producer = varve.producer();
-    producer.post("jobs", { value: "posted", priority: "high" as never });
+    producer.post("jobs", { value: "posted", jobOptions: { priority: 1 } });
     await producer.close();
     const names = (await read("jobs")).map(({ headers }) => headers.map(({ key }) => key));
-    expect(names).toEqual([[], ["varve.priority"], []]);
-    expect(warnings).toEqual([expect.stringContaining("are ignored; use send")]);
+    expect(names).toEqual([[], ["varve.priority"], [], []]);
+    expect(warnings).toEqual([
+      'jobOptions: unknown option "ttl" is ignored; use expiresInMs',
+      expect.stringContaining("are ignored; use send"),
+    ]);
+  }));
+
+test("a row's fields that are named like job options are ignored, with a warning", () =>
+  scenario({}, async ({ varve, read, warnings }) => {
+    const row = { priority: "high", jobId: 7, expiresAt: "never", delayMs: -1 };
+    await varve.send("jobs", { ...row, value: "plain" });
+    await varve.transaction((tx) => tx.send("jobs", [{ ...row, value: "in a transaction" }]));
+    await varve.send("jobs", { ...row, value: "delayed" }, { delayMs: 5 });
+    const names = (await read("jobs")).map(({ headers }) => headers.map(({ key }) => key));
+    expect(names).toEqual([[], [], ["varve.deliver.at"]]);
+    expect(warnings).toEqual(
+      Object.keys(row).map(
+        (name) => `record: unknown option "${name}" is ignored; for a queue, use jobOptions: { ${name} }`,
+      ),
+    );
   }));
 
 test("an aborted send lets no later job overtake an earlier one", () =>
@@ -138,8 +162,12 @@ test.each([0, 3_600_000, -3_600_000])("a worker whose clock is off by %i ms star
     const { jobs } = work({}, (job) => job.text() === "slow" && cluster.pass(150), client);
     await varve.send("jobs", numbered(20));
     await until(() => jobs.length === 20);
-    const last = { value: "in time", expiresInMs: 5_000 };
-    await varve.send("jobs", [{ value: "slow" }, { value: "expires while prefetched", expiresInMs: 100 }, last]);
+    const last = { value: "in time", jobOptions: { expiresInMs: 5_000 } };
+    await varve.send("jobs", [
+      { value: "slow" },
+      { value: "expires while prefetched", jobOptions: { expiresInMs: 100 } },
+      last,
+    ]);
     await cluster.pass(60);
     expect((await details()).locked).toBe(3);
     await until(async () => (await details()).depth === 0);

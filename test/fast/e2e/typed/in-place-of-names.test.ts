@@ -51,8 +51,8 @@ test.each([
   ),
 ])("a typed record keeps its job options: %#", (typed) =>
   withTopics([typed], async ({ varve }) => {
-    await varve.send(typed, { value: 1, jobId: "a" }, { priority: 3 });
-    await varve.transaction((tx) => tx.send(typed, [{ value: 2, jobId: "b" }], { priority: 2 }));
+    await varve.send(typed, { value: 1, jobOptions: { jobId: "a" } }, { priority: 3 });
+    await varve.transaction((tx) => tx.send(typed, [{ value: 2, jobOptions: { jobId: "b" } }], { priority: 2 }));
     const seen: unknown[] = [];
     for await (const job of varve.work(typed, { group: "q" })) {
       await job.accept();
