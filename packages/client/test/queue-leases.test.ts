@@ -6,7 +6,7 @@ import { Lease } from "../src/queue/lease.ts";
 import { Leases } from "../src/queue/leases.ts";
 
 test.each(["on its way", "confirmed"])(
-  "a job is not run again if its lock expired before its accept, which is %s, arrived",
+  "a job is not run again, and keeps its result, if its lock expired before its accept, which is %s, arrived",
   (state) => {
     let nowMs = 0;
     let fire = () => {};
@@ -23,17 +23,19 @@ test.each(["on its way", "confirmed"])(
     });
     const deliver = (deliveryCount) => {
       const grant = { partition: { id: { topicId: "t", partition: 0 } }, lockMs: 1_000, lockedAtMs: nowMs };
-      const lease = new Lease(leases, grant, { topic: "jobs", partition: 0, offset: 7, headers: [] }, deliveryCount);
+      const headers = [{ key: "varve.job.result", value: new TextEncoder().encode("1") }];
+      const lease = new Lease(leases, grant, { topic: "jobs", partition: 0, offset: 7, headers }, deliveryCount);
       leases.add(lease);
       return lease;
     };
     const first = deliver(1);
     leases.start(first, nowMs);
-    void first.handOver().accept();
+    void first.handOver().accept(42);
     nowMs = 1_500;
     if (state === "confirmed") leases.ackEnded(acks[0], undefined, undefined);
     else fire();
     expect(leases.start(deliver(2), nowMs)).toBe(false);
-    expect(acks.map(({ action }) => action.kind)).toEqual(["accept", "accept"]);
+    const accept = { kind: "accept", result: { format: "json", bytes: new TextEncoder().encode("42") } };
+    expect(acks.map(({ action }) => action)).toMatchObject([accept, accept]);
   },
 );

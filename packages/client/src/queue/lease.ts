@@ -58,7 +58,8 @@ export class Lease implements JobLock {
   isLeft = false;
   /** A shutdown or an outage has aborted the job, so its failure is no attempt. */
   isInterrupted = false;
-  isAccepted = false;
+  /** The first accept, whose result a repeated one must carry too. */
+  acceptance: JobAction | undefined;
   /** The application has read the signal, so it may stop early when that aborts. */
   isWatched = false;
   /** In its `LeaseSet`, or -1. */

@@ -15,6 +15,13 @@ import { LeaseSet } from "./lease-set.ts";
 /** A lock is renewed between these shares of its duration. The range lets renewals share a request. */
 const renewFromShare = 0.25;
 const renewByShare = 0.35;
+interface LateAccept {
+  readonly deliveryCount: number;
+  /** With its result. */
+  readonly action: JobAction;
+  readonly atMs: number;
+}
+
 /** Outlasts the acquire requests that were in flight beside a late accept. */
 const lateAcceptKeptMs = 60_000;
 
@@ -36,7 +43,7 @@ export class Leases implements LeaseOwner {
   /** Accepted jobs whose acks are on their way, and whose locks are still trusted. */
   readonly #accepting = new LeaseSet();
   /** Jobs whose locks may have expired before their accepts arrived, oldest first. */
-  readonly #lateAccepts = new Map<string, { readonly deliveryCount: number; readonly atMs: number }>();
+  readonly #lateAccepts = new Map<string, LateAccept>();
   readonly #alarm: Alarm;
   #running = 0;
   #finished: PromiseWithResolvers<void> | undefined;
@@ -75,8 +82,9 @@ export class Leases implements LeaseOwner {
 
   /** @returns false, and acknowledges the job, if it or its lock may have expired, or this worker has just done it. */
   start(lease: Lease, nowMs: number): boolean {
-    if (this.#lateAccepts.size > 0 && this.#isDone(lease, nowMs)) {
-      this.finish(lease, { kind: "accept" }, () => {});
+    const acceptance = this.#lateAccepts.size > 0 ? this.#earlierAcceptance(lease, nowMs) : undefined;
+    if (acceptance !== undefined) {
+      this.finish(lease, acceptance, () => {});
       return false;
     }
     if (lease.isAborted || nowMs >= lease.trustedUntilMs || nowMs >= lease.expiresAtMs) {
@@ -98,21 +106,21 @@ export class Leases implements LeaseOwner {
   finish(lease: Lease, given: JobAction, done: AckCallback): void {
     const action: JobAction =
       lease.isInterrupted && given.kind === "release" && given.delayMs === undefined ? { kind: "return" } : given;
-    if (lease.state === "finished" && !(lease.isAccepted && action.kind === "accept")) {
+    if (lease.state === "finished" && !(lease.acceptance !== undefined && action.kind === "accept")) {
       return done(new AckError("INVALID_RECORD_STATE", "already acknowledged", "refused", lease));
     }
-    lease.isAccepted = action.kind === "accept";
+    if (action.kind === "accept") lease.acceptance ??= action;
     const nowMs = this.#options.clock.monotonicMs();
     this.#held.delete(lease);
     if (lease.state === "running") {
       this.#checkBlocked(lease, nowMs);
-      if (lease.isAccepted) this.#watchAccept(lease, nowMs);
+      if (lease.acceptance !== undefined) this.#watchAccept(lease, nowMs);
       this.#running -= 1;
       this.#finished?.resolve();
       this.#finished = undefined;
     }
     lease.state = "finished";
-    this.#options.acks.add(lease, this.#options.reports.finish(lease, action), nowMs, done);
+    this.#options.acks.add(lease, this.#options.reports.finish(lease, lease.acceptance ?? action), nowMs, done);
   }
 
   reportProgress(lease: Lease, json: Uint8Array): void {
@@ -172,17 +180,22 @@ export class Leases implements LeaseOwner {
       if (!this.#isDisposed) this.#alarm.at(lease.trustedUntilMs);
     } else {
       this.#accepting.delete(lease);
-      this.#lateAccepts.set(keyOf(lease), { deliveryCount: lease.deliveryCount, atMs: nowMs });
+      this.#lateAccepts.set(keyOf(lease), {
+        deliveryCount: lease.deliveryCount,
+        action: lease.acceptance!,
+        atMs: nowMs,
+      });
     }
   }
 
   /** An acquire can overtake a late accept, and deliver the job again. */
-  #isDone(lease: Lease, nowMs: number): boolean {
+  #earlierAcceptance(lease: Lease, nowMs: number): JobAction | undefined {
     for (const [key, { atMs }] of this.#lateAccepts) {
       if (nowMs < atMs + lateAcceptKeptMs) break;
       this.#lateAccepts.delete(key);
     }
-    return lease.deliveryCount > (this.#lateAccepts.get(keyOf(lease))?.deliveryCount ?? Number.POSITIVE_INFINITY);
+    const earlier = this.#lateAccepts.get(keyOf(lease));
+    return earlier !== undefined && lease.deliveryCount > earlier.deliveryCount ? earlier.action : undefined;
   }
 
   /** Whether a renewal was long due, and was not even begun. */
