@@ -27,7 +27,7 @@ function scheduleRow(name: string, about: string, cronOf: (at: number) => string
       await Promise.all(Array.from({ length: parallelUpserts }, (_, at) => upsert(first + at)));
     }
     const written = async () =>
-      (await admin.listOffsets("bench", "latest")).reduce((sum, { offset }) => sum + offset, 0);
+      (await admin.listOffsets("bench", "latest")).reduce((sum, { offset }) => sum + offset!, 0);
     // Whole minutes, so that each tick counts once.
     const seconds = isQuick ? 1 : 60 * Math.ceil(given / 60);
     // Lets the garbage of the upserts be collected, and every schedule tick once.

@@ -100,6 +100,7 @@ async function start(world, { mode = "enforce", limits = {} }) {
   };
   const guarded = access.gatekeeper({
     api,
+    schedules: { apiFor: () => ({}) },
     queues: { releaseMember: (_, memberId) => broker.releasedMembers.push(memberId) },
   });
   /** What TLS reports for the next connections. */

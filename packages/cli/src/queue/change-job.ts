@@ -5,8 +5,8 @@ import { withCluster } from "../cluster/connection.ts";
 import type { Invocation } from "../definition/command.ts";
 import type { changeFlags } from "../group/flags.ts";
 import { exitCodes } from "../process/exit-codes.ts";
-import { findJob, type JobFlags, jobNameOf, jobRefOf } from "./job-ref.ts";
 import { exitOfPlan, isApproved } from "../terminal/plan.ts";
+import { findJob, type JobFlags, jobNameOf, jobRefOf } from "./job-ref.ts";
 
 export type ChangeJobFlags = JobFlags & typeof changeFlags;
 type Action = "cancel" | "retry" | "discard";

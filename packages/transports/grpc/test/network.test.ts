@@ -323,9 +323,9 @@ describe("receive windows", () => {
     const { address } = await listen(unaryEcho, {}, network);
     const connection = grpcNetwork().connect(address, { messageBytesMax: 1_000_000 });
     closers.push(() => connection.close());
-    for (const of of [method, bulkMethod, bulkMethod, method]) {
+    for (const called of [method, bulkMethod, bulkMethod, method]) {
       await new Promise<void>((resolve) => {
-        const stream = connection.open(of, events({ closed: () => resolve() }));
+        const stream = connection.open(called, events({ closed: () => resolve() }));
         stream.write(new Uint8Array(1));
         stream.end();
       });

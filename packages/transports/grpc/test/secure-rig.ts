@@ -103,7 +103,10 @@ export function onSecureStage(
           },
         });
         update();
-        const gatekeeper = access.gatekeeper(services as unknown as BrokerServices);
+        const gatekeeper = access.gatekeeper({
+          schedules: { apiFor: () => ({}) },
+          ...services,
+        } as unknown as BrokerServices);
         return { accept: (connection, drop) => gatekeeper.accept({ ...connection, isTls: true }, drop) };
       },
     },

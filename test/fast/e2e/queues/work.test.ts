@@ -62,12 +62,12 @@ test("a handler can reject a job or release it with its own delay", () =>
     });
   }));
 
-test("a release beyond the retention fails, and the job can still be acknowledged", () =>
+test("a release for over a year fails, and the job can still be acknowledged", () =>
   scenario({}, async ({ varve, status }) => {
     await varve.send("jobs", { value: "a" });
     for await (const job of varve.work("jobs", { group: "g" })) {
       await expect(job.release({ delayMs: -1 })).rejects.toMatchObject({ code: "INVALID_CONFIG" });
-      await expect(job.release({ delayMs: 30 * 86_400_000 })).rejects.toMatchObject({
+      await expect(job.release({ delayMs: 400 * 86_400_000 })).rejects.toMatchObject({
         code: "INVALID_REQUEST",
         outcome: "refused",
       });
