@@ -185,7 +185,7 @@ test("a manual run whose leader changes before the ack is not reported as refuse
     expect(await ticksOf("a")).toHaveLength(before.length + 1);
   }));
 
-test("ticks that have begun are written anew if they grow too old, and count as missed if their topic is deleted", () =>
+test("ticks that have begun are rebuilt if they grow too old, and count as missed if their topic is deleted", () =>
   inCluster({}, async ({ world, roles: [scheduler, leader], varve: { admin }, expectExact }) => {
     const counted = (result: string) => scheduler.ports!.metrics.value("varve_schedule_ticks_total", { result });
     await world.run(admin.alterConfigs("t", { set: { "message.timestamp.before.max.ms": 2_000 } }));

@@ -19,7 +19,7 @@ export class Rig {
   batches: Uint8Array[] = [];
   /** While set, appends wait here for their commit. */
   uncommitted: (() => void)[] | undefined;
-  /** Stands still unless a test sets it, so that only the log keeps versions apart. */
+  /** Constant unless a test sets it, so that only the log keeps versions apart. */
   wallMs = 1_000;
   timerCount = 0;
   readonly brokers = new Map([[1, { epoch: 7, isFenced: false, fencings: 0 }]]);
