@@ -17,6 +17,8 @@ const awakeMs = 16_000;
 const denseTicksMs = 1_800_000;
 /** Replaces `awakeMs` and the idle time around such ticks. A scheduler reads its clock this often. */
 const tickAwakeMs = 1_000;
+/** Covers the rounding of wall clocks. */
+const dueSlackMs = 2;
 
 /** A timer that jumps bring closer. */
 interface LongTimer {
@@ -40,6 +42,8 @@ export class FastForward {
   #activeMs = 0;
   #testActiveMs = 0;
   #diskWrites = 0;
+  /** The next due time as of the last check, in `elapsedMs`. */
+  #dueMs = Number.POSITIVE_INFINITY;
   #check: ScheduledEvent | undefined;
 
   /** The functions give the time until a delayed job or a schedule's tick is due; infinite if there is none. */
@@ -137,13 +141,15 @@ export class FastForward {
   #jumpIfIdle(): void {
     const nowMs = this.#elapsedMs;
     const diskWrites = this.#world.trace.counts.get("disk.write") ?? 0;
-    if (diskWrites !== this.#diskWrites) this.#activeMs = nowMs;
+    let freeMs = this.#nextQueueDeadlineInMs();
+    const tickInMs = this.#nextTickInMs();
+    // A tick or job that has just come due no longer shows as a deadline, and may not have caused a write yet.
+    if (diskWrites !== this.#diskWrites || nowMs >= this.#dueMs - dueSlackMs) this.#activeMs = nowMs;
+    this.#dueMs = nowMs + Math.min(freeMs, tickInMs);
     this.#diskWrites = diskWrites;
     const idleMs = nowMs - this.#activeMs;
     if (this.#holds > 0 || idleMs === 0 || nowMs - this.#testActiveMs <= shortTimerMsMax) return;
-    let freeMs = this.#nextQueueDeadlineInMs();
     for (const { dueMs } of this.#passes) freeMs = Math.min(freeMs, dueMs - nowMs);
-    const tickInMs = this.#nextTickInMs();
     if (tickInMs < denseTicksMs && freeMs > shortTimerMsMax) {
       if (tickInMs > 2 * tickAwakeMs) this.#jump(Math.floor(Math.min(freeMs - awakeMs, tickInMs - tickAwakeMs)));
       return;
