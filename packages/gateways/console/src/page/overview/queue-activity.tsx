@@ -65,7 +65,7 @@ const jobRatesOf = (sample: RateHistory["samples"][number] | undefined) =>
 function JobRates({ history }: { history: RateHistory | undefined }) {
   return (
     <Chart
-      labels={["Accepted", "Failed", "Dead-lettered"]}
+      labels={["Accepted", "Failed or lock expired", "Dead-lettered"]}
       values={jobRatesOf(history?.samples.at(-1))}
       sampleKey={history}
       history={useChartHistory(history, jobRatesOf)}

@@ -57,7 +57,7 @@ const columns: readonly Column<QueueRow>[] = [
   { title: "Dead letters", isNumeric: true, cell: (queue) => <DeadLetterCount queue={queue} /> },
   ...figureColumns,
   rateColumn("Accepted", "accepted"),
-  rateColumn("Failed", "failed"),
+  rateColumn("Failed or lock expired", "failed"),
   numberColumn("Workers", (queue) => queue.memberCount),
 ];
 

@@ -39,7 +39,7 @@ export function QueueStatus({ queue }: { queue: Queue }) {
           "Oldest job": duration(oldestAgeMs || null),
           Workers: count(members.length),
           Accepted: rate(acceptedRate),
-          Failed: rate(failedRate),
+          "Failed or lock expired": rate(failedRate),
           "Dead letters": <DeadLetterCount queue={queue} />,
         }}
       />
@@ -55,7 +55,7 @@ export function QueueStatus({ queue }: { queue: Queue }) {
         </Card>
         <Card title="Deliveries per second">
           <Chart
-            labels={["Accepted", "Failed"]}
+            labels={["Accepted", "Failed or lock expired"]}
             colors={["good", "bad"]}
             values={recentRates}
             sampleKey={queue}
