@@ -110,9 +110,9 @@ type JobVerb =
   | { readonly kind: "renew"; readonly isLeaving?: boolean | undefined; readonly lockMs?: number | undefined }
   /**
    * The worker never started the job, or its shutdown interrupted it. It returns at once, and the
-   * delivery is not counted.
+   * delivery is not counted. With `isUnstarted`, it does not count against the rate limit either, however late it returns.
    */
-  | { readonly kind: "return" };
+  | { readonly kind: "return"; readonly isUnstarted?: boolean | undefined };
 
 export interface Acknowledgement extends OffsetRange {
   readonly id: PartitionId;
@@ -220,6 +220,7 @@ export interface QueueProblem {
     | "jobs-removed"
     | "suspects"
     | "lock-limit"
+    | "rate-limit"
     | "job-ids"
     | "paused";
   readonly what: string;

@@ -5859,6 +5859,10 @@ export interface AcknowledgementInput {
    * With ACCEPT of a single job. It is kept if the record has the header `varve.job.result`.
    */
   result?: JobResultInput | null | undefined;
+  /**
+   * With RETURN: no handler saw the job, so it does not count against the rate limit, however late it returns.
+   */
+  isUnstarted?: boolean | undefined;
   _deliveryCount?: "deliveryCount" | undefined;
   _delayMs?: "delayMs" | undefined;
   _lockMs?: "lockMs" | undefined;
@@ -5905,6 +5909,10 @@ export interface Acknowledgement {
    * With ACCEPT of a single job. It is kept if the record has the header `varve.job.result`.
    */
   result: JobResult | null;
+  /**
+   * With RETURN: no handler saw the job, so it does not count against the rate limit, however late it returns.
+   */
+  isUnstarted: boolean;
   _deliveryCount?: "deliveryCount" | undefined;
   _delayMs?: "delayMs" | undefined;
   _lockMs?: "lockMs" | undefined;

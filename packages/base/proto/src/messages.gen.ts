@@ -24401,6 +24401,7 @@ Acknowledgement.prototype.isLeaving = false;
 Acknowledgement.prototype.lockMs = null;
 Acknowledgement.prototype.progress = $util.newBuffer([]);
 Acknowledgement.prototype.result = null;
+Acknowledgement.prototype.isUnstarted = false;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(Acknowledgement.prototype, "_deliveryCount", {
@@ -24450,6 +24451,8 @@ if (m.progress != null && Object.hasOwnProperty.call(m, "progress"))
 w.uint32(98).bytes(m.progress);
 if (m.result != null && Object.hasOwnProperty.call(m, "result"))
 $root.varve.v1.JobResult.encode(m.result, w.uint32(106).fork(), q + 1).ldelim();
+if (m.isUnstarted != null && Object.hasOwnProperty.call(m, "isUnstarted"))
+w.uint32(112).bool(m.isUnstarted);
 return w;
 };
 Acknowledgement.decode = function decode(r, l, e, n) {
@@ -24517,6 +24520,10 @@ case 13: {
 m.result = $root.varve.v1.JobResult.decode(r, r.uint32(), undefined, n + 1);
 break;
 }
+case 14: {
+m.isUnstarted = r.bool();
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -24563,6 +24570,7 @@ if (o.bytes !== Array)
 d.progress = $util.newBuffer(d.progress);
 }
 d.result = null;
+d.isUnstarted = false;
 }
 if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
 d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
@@ -24628,6 +24636,9 @@ d.progress = o.bytes === String ? $util.base64.encode(m.progress, 0, m.progress.
 }
 if (m.result != null && Object.hasOwnProperty.call(m, "result")) {
 d.result = $root.varve.v1.JobResult.toObject(m.result, o, q + 1);
+}
+if (m.isUnstarted != null && Object.hasOwnProperty.call(m, "isUnstarted")) {
+d.isUnstarted = m.isUnstarted;
 }
 return d;
 };

@@ -74,7 +74,8 @@ function applyOne({ jobs, tracker, throttle }: LoadedQueue, memberId: string, ra
   const isReport = (action.progress ?? action.result) !== undefined && jobs.has(firstOffset);
   const failure = jobs.acknowledge(memberId, range, now);
   if (isReport && failure === undefined) tracker.report(firstOffset, action, jobs.has(firstOffset));
-  if (action.kind === "return" && failure === undefined) throttle.returned(firstOffset, lastOffset, now.monotonicMs);
+  if (action.kind === "return" && failure === undefined)
+    throttle.returned(firstOffset, lastOffset, action.isUnstarted === true, now.monotonicMs);
   return failure;
 }
 

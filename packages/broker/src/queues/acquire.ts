@@ -126,6 +126,7 @@ export class Acquirer {
   async #applyRateLimit(claims: readonly Claim[], wanted: number, signal: AbortSignal): Promise<boolean> {
     const { router } = this.#context;
     const { groupId } = claims[0]!.queue.place;
+    const askedMs = this.#clock.monotonicMs();
     try {
       const permits = await router.toShard(router.shardOf(groupId), signal, (peer, within) => {
         const unused = claims.map(({ queue }) => queue.throttle.takeUnused()).reduce(addUnused, noUnusedPermits);
@@ -135,7 +136,7 @@ export class Acquirer {
         const { throttle, jobs } = claim.queue;
         claim.giveBack(permits.granted);
         const intervalMs = jobs.settings["share.rate.limit.interval.ms"];
-        throttle.update(permits, claim.taken.map(rangeOf), intervalMs, this.#clock.monotonicMs());
+        throttle.update(permits, claim.taken.map(rangeOf), intervalMs, askedMs, instant(this.#clock));
       }
       return permits.granted > 0;
     } catch (error) {

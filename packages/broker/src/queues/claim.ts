@@ -128,7 +128,7 @@ export class Claim {
   /** No response will carry the jobs. Returns them, and their permits. */
   withdraw(): void {
     for (const { firstOffset, lastOffset } of this.taken.map(rangeOf))
-      this.queue.throttle.returned(firstOffset, lastOffset, this.#clock.monotonicMs());
+      this.queue.throttle.returned(firstOffset, lastOffset, true, this.#clock.monotonicMs());
     this.giveBack();
   }
 

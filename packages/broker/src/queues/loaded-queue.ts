@@ -143,12 +143,12 @@ export class LoadedQueue {
 
   /** Whether a pause or the rate limit keeps all jobs back. */
   get isHeld(): boolean {
-    return this.jobs.settings["share.paused"] || this.#context.broker.clock.monotonicMs() < this.throttle.untilMs;
+    return this.jobs.settings["share.paused"] || this.throttle.isWaiting(this.#context.broker.clock);
   }
 
   /** Until the queue next changes without a request; Infinity if nothing is pending. */
   idleMs(now: Instant): number {
-    const throttledMs = this.throttle.untilMs - now.monotonicMs;
+    const throttledMs = this.throttle.waitMs(now);
     const blockedMs = this.tracker.blockedUntilMs - now.monotonicMs;
     return Math.min(this.jobs.idleMs(now), ...[throttledMs, blockedMs].filter((waitMs) => waitMs > 0));
   }
@@ -222,6 +222,7 @@ export class LoadedQueue {
       status,
       deadLetterFailure: this.#deadLetters.failure,
       heldBackMs,
+      throttledMs: this.throttle.waitMs(now),
       sinceSuspectMs: now.monotonicMs - this.suspectMs,
       sinceServedMs: now.monotonicMs - this.lastServedMs,
       now,
@@ -288,8 +289,19 @@ export class LoadedQueue {
     if (config.size === this.#config.size && [...config].every(([key, value]) => this.#config.get(key) === value))
       return;
     this.#config = config;
-    this.throttle.untilMs = 0;
+    this.throttle.lift(this.#context.broker.clock.monotonicMs());
     this.jobs.configure(parseQueueConfig(config));
+    this.changed();
+  }
+
+  /** No acquire request has taken the unused permits along, and unloading would lose them. */
+  async #handBackPermits(): Promise<void> {
+    const { router, broker } = this.#context;
+    const { groupId, signal } = this.place;
+    await router.toShard(router.shardOf(groupId), signal, (peer, within) =>
+      peer.takeQueuePermits(groupId, 0, this.throttle.takeUnused(), within),
+    );
+    this.throttle.lift(broker.clock.monotonicMs());
     this.changed();
   }
 
@@ -307,6 +319,7 @@ export class LoadedQueue {
     const { monotonicMs } = this.advance();
     const { locked, dead } = this.jobs.counts;
     this.filters.dropIdle(monotonicMs);
+    if (this.throttle.hasUnused) this.#handBackPermits().catch(failureOf);
     if (this.jobs.hasChanges) this.commit().catch(failureOf);
     else if (locked + dead + this.waiters.size > 0 || monotonicMs < this.#lastUseMs + queueIdleMsMax) this.changed();
     else this.#options.unload(new ClusterError("FENCED_STATE_EPOCH", "the queue was idle"));

@@ -19,6 +19,8 @@ export interface QueueCondition {
   readonly deadLetterFailure: string | undefined;
   /** How long the same open transaction has been seen to hold back records. */
   readonly heldBackMs: number;
+  /** Until the rate limit allows the next delivery. */
+  readonly throttledMs: number;
   /** Since a suspect last limited a response, and since a job was last locked. */
   readonly sinceSuspectMs: number;
   readonly sinceServedMs: number;
@@ -48,6 +50,14 @@ export function* queueProblems(context: QueueContext, condition: QueueCondition)
       what: `queue ${groupId} is paused`,
       next: `${commandAdvice("queue resume", groupId)} resumes it`,
     };
+  else if (condition.throttledMs > 0 && status.depth > status.locked + status.delayed) {
+    const { "share.rate.limit.jobs": limit, "share.rate.limit.interval.ms": intervalMs } = jobs.settings;
+    yield {
+      kind: "rate-limit",
+      what: `jobs of queue ${groupId} wait for its rate limit of ${limit} per ${intervalMs} ms`,
+      next: `deliveries resume within ${Math.ceil(condition.throttledMs / 1_000)} s; ${commandAdvice("queue config", groupId)} shows and changes the limit`,
+    };
+  }
   if (heldBackMs >= longTransactionMs) {
     yield {
       kind: "open-transaction",

@@ -1,47 +1,90 @@
 // A queue partition's side of the rate limit: when to ask for permits again, and which ones to hand back.
 
 import type { AcquiredRange, QueuePermits, UnusedPermits } from "@varve/api";
-import { OffsetMap } from "@varve/coordinators";
+import { type Instant, OffsetMap } from "@varve/coordinators";
+import type { Clock } from "@varve/runtime";
+import { instant } from "./queue-context.ts";
 
 /** The most by which a throttled broker lets others go first. */
 const turnMsMax = 40;
-/** A job that is returned later was not just prefetched. It may have run, so its permit is spent. */
+/** A job that is returned later may have run, so its permit is spent, unless the worker says that it never started. */
 const refundMsMax = 1_000;
 
 export const noUnusedPermits: UnusedPermits = { jobs: 0, atMs: 0 };
 
-/** Times are monotonic, except the coordinator's `atMs`. */
+interface Grant {
+  /** On the coordinator's clock. */
+  readonly atMs: number;
+  /** Monotonic. */
+  readonly receivedMs: number;
+  readonly intervalMs: number;
+}
+
 export class Throttle {
-  /** Until when there is no permit. */
-  untilMs = 0;
+  /** Until when there is no permit. The coordinator's window follows the wall clock, so either clock ends the wait. */
+  #until: Instant | undefined;
+  /** When the wait was last lifted (monotonic). A denial that was requested earlier is out of date. */
+  #liftedMs = Number.NEGATIVE_INFINITY;
   /** Requests for permits that got none, since the last that did. */
   #denials = 0;
   /** The last grant of each unfinished job. */
-  #grants = new OffsetMap<{ readonly atMs: number; readonly receivedMs: number }>();
+  #grants = new OffsetMap<Grant>();
   #unused = noUnusedPermits;
+
+  get hasUnused(): boolean {
+    return this.#unused.jobs > 0;
+  }
+
+  /** Until the next request for permits may go; 0 if it may now. */
+  waitMs({ monotonicMs, wallMs }: Instant): number {
+    const until = this.#until;
+    return until === undefined ? 0 : Math.max(0, Math.min(until.monotonicMs - monotonicMs, until.wallMs - wallMs));
+  }
+
+  isWaiting(clock: Clock): boolean {
+    return this.#until !== undefined && this.waitMs(instant(clock)) > 0;
+  }
+
+  /** There may be permits again. */
+  lift(nowMs: number): void {
+    this.#until = undefined;
+    this.#liftedMs = nowMs;
+  }
 
   /**
    * Waits for the next permits. A broker that got none asks a little sooner, so that no partition starves.
    * @param ranges this partition's jobs that got a permit.
+   * @param askedMs when the permits were requested (monotonic).
    */
-  update(permits: QueuePermits, ranges: readonly AcquiredRange[], intervalMs: number, nowMs: number): void {
+  update(
+    permits: QueuePermits,
+    ranges: readonly AcquiredRange[],
+    intervalMs: number,
+    askedMs: number,
+    now: Instant,
+  ): void {
     const { granted, waitMs, atMs } = permits;
     this.#denials = granted > 0 ? 0 : this.#denials + 1;
     const turnMs = Math.min(turnMsMax, intervalMs / 25) / (1 + this.#denials);
-    if (waitMs > 0 && this.#unused.jobs === 0) this.untilMs = nowMs + waitMs + turnMs;
-    const grant = { atMs, receivedMs: nowMs };
+    if (waitMs === 0) this.#until = undefined;
+    else if (!this.hasUnused && askedMs >= this.#liftedMs)
+      this.#until = { monotonicMs: now.monotonicMs + waitMs + turnMs, wallMs: now.wallMs + waitMs + turnMs };
+    const grant = { atMs, receivedMs: now.monotonicMs, intervalMs };
     for (const { firstOffset, lastOffset } of ranges)
       for (let offset: number = firstOffset; offset <= lastOffset; offset += 1) this.#grants.set(offset, grant);
   }
 
   /** These jobs were returned. The next request for permits may go at once, and hands theirs back. */
-  returned(firstOffset: number, lastOffset: number, nowMs: number): void {
+  returned(firstOffset: number, lastOffset: number, isUnstarted: boolean, nowMs: number): void {
     for (let offset = firstOffset; offset <= lastOffset && this.#grants.size > 0; offset += 1) {
       const grant = this.#grants.get(offset);
       this.#grants.delete(offset);
-      if (grant === undefined || nowMs - grant.receivedMs > refundMsMax) continue;
+      if (grant === undefined) continue;
+      // A permit that has left the window would void the others with which it is handed back.
+      const ageMs = nowMs - grant.receivedMs;
+      if (ageMs >= grant.intervalMs || (!isUnstarted && ageMs > refundMsMax)) continue;
       this.#unused = addUnused(this.#unused, { jobs: 1, atMs: grant.atMs });
-      this.untilMs = 0;
+      this.lift(nowMs);
     }
   }
 

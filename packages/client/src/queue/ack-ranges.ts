@@ -59,12 +59,17 @@ function continues(last: PendingAck, next: PendingAck): boolean {
     next.lease.deliveryCount === last.lease.deliveryCount &&
     next.action.kind === last.action.kind &&
     isLeaving(next.action) === isLeaving(last.action) &&
+    isUnstarted(next.action) === isUnstarted(last.action) &&
     !("cause" in next.action || isSingle(next) || isSingle(last))
   );
 }
 
 function isSingle({ isAlone, action }: PendingAck): boolean {
   return isAlone || action.progress !== undefined || action.result !== undefined;
+}
+
+function isUnstarted(action: JobAction): boolean {
+  return action.kind === "return" && action.isUnstarted === true;
 }
 
 function isLeaving(action: JobAction): boolean {

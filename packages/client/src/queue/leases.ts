@@ -100,7 +100,7 @@ export class Leases implements LeaseOwner {
 
   /** Returns an unstarted job to the queue. If that fails, its lock expires. */
   giveBack(lease: Lease): void {
-    this.finish(lease, { kind: "return" }, () => {});
+    this.finish(lease, { kind: "return", isUnstarted: true }, () => {});
   }
 
   finish(lease: Lease, given: JobAction, done: AckCallback): void {

@@ -142,9 +142,10 @@ const clientRows: readonly Row[] = [
         { kind: "renew" },
         { kind: "renew", lockMs: 0 },
         { kind: "return" },
+        { kind: "return", isUnstarted: true },
       ),
     ],
-    [ok(), failed, ok(), ok(), ok(), ok(), ok()],
+    [ok(), failed, ok(), ok(), ok(), ok(), ok(), ok()],
   ],
   [
     "queues",

@@ -3351,6 +3351,7 @@ export type Acknowledgement = {
   readonly lockMs: number | undefined;
   readonly progress: Uint8Array;
   readonly result: JobResult | undefined;
+  readonly isUnstarted: boolean;
 };
 export type AcknowledgementInput = {
   readonly id: PartitionId;
@@ -3365,6 +3366,7 @@ export type AcknowledgementInput = {
   readonly lockMs?: number | undefined;
   readonly progress?: Uint8Array | undefined;
   readonly result?: JobResultInput | undefined;
+  readonly isUnstarted?: boolean | undefined;
 };
 export function toAcknowledgement(message: contract.Acknowledgement, bounds: Bounds): Acknowledgement {
 return {
@@ -3380,6 +3382,7 @@ return {
   lockMs: message.lockMs != null ? toSafeInteger(message.lockMs, "lock_ms") : undefined,
   progress: toBytes(message.progress),
   result: message.result != null ? toJobResult(message.result, bounds) : undefined,
+  isUnstarted: message.isUnstarted,
 };
 }
 export function fromAcknowledgement(value: AcknowledgementInput): contract.AcknowledgementInput {
@@ -3396,6 +3399,7 @@ return {
   lockMs: value.lockMs,
   progress: value.progress,
   result: value.result === undefined ? undefined : fromJobResult(value.result),
+  isUnstarted: value.isUnstarted,
 };
 }
 

@@ -28,7 +28,15 @@ function toReport({ progress, result }: values.Acknowledgement): JobReport {
   return { ...(progress.length > 0 && { progress }), ...(result && { result }) };
 }
 
-function toAction({ action, delayMs, cause, stack, isLeaving, lockMs }: values.Acknowledgement): JobAction {
+function toAction({
+  action,
+  delayMs,
+  cause,
+  stack,
+  isLeaving,
+  isUnstarted,
+  lockMs,
+}: values.Acknowledgement): JobAction {
   switch (action) {
     case jobActions.JOB_ACTION_ACCEPT:
       return { kind: "accept" };
@@ -43,7 +51,7 @@ function toAction({ action, delayMs, cause, stack, isLeaving, lockMs }: values.A
     case jobActions.JOB_ACTION_RENEW:
       return { kind: "renew", ...(isLeaving && { isLeaving }), ...(lockMs !== undefined && { lockMs }) };
     case jobActions.JOB_ACTION_RETURN:
-      return { kind: "return" };
+      return { kind: "return", ...(isUnstarted && { isUnstarted }) };
     default:
       throw invalidRequest(`${action} is not a job action`);
   }
@@ -77,6 +85,7 @@ export function fromAcknowledgement({
     cause,
     stack,
     isLeaving,
+    isUnstarted: (action.kind === "return" && action.isUnstarted) || undefined,
     lockMs: action.kind === "renew" ? action.lockMs : undefined,
     progress: action.progress,
     result: action.result,
