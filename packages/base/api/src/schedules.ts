@@ -84,9 +84,15 @@ export interface ScheduledRecord {
 export interface ScheduleApi {
   /**
    * Safe to repeat. Keeps the counters and a pause, and the ticks too unless the timing changes.
+   * @param callId a random uint32, or 0 for none. A retry with the same one reports the change of the first.
    * @throws {ClusterError} INVALID_CONFIG, MESSAGE_TOO_LARGE, or why the topic cannot take the record.
    */
-  upsertSchedule(name: string, definition: ScheduleDefinition, signal: AbortSignal): Promise<ScheduleChange>;
+  upsertSchedule(
+    name: string,
+    definition: ScheduleDefinition,
+    callId: number,
+    signal: AbortSignal,
+  ): Promise<ScheduleChange>;
   describeSchedule(name: string, tickCount: number, signal: AbortSignal): Promise<ScheduleDescription>;
   /** The caller's schedules with names after `after`. Large records make a page shorter than `limit`. */
   listSchedules(after: string, limit: number, signal: AbortSignal): Promise<SchedulePage>;

@@ -5,6 +5,7 @@ import type {
   CatalogEntry,
   ScheduleApi,
   ScheduleCaller,
+  ScheduleChange,
   ScheduleDescription,
   ScheduleTiming,
 } from "@varve/api";
@@ -38,6 +39,7 @@ import {
 import { listTicks, ticksOf } from "./ticks.ts";
 import { checkDefinition, checkName, checkRange, checkTiming } from "./validate.ts";
 
+const askForPermission = "ask for the alter permission on the cluster";
 const attemptsMax = 20;
 /** Later attempts do not depend on the progress, since a schedule can tick faster than a call completes. */
 const progressAttemptsMax = 3;
@@ -57,13 +59,15 @@ interface Entries {
   readonly stored: CatalogEntry | undefined;
 }
 
+type Decide<Result> = (current: Entries, attempt: number) => readonly [Result, ...CatalogChange[]];
+
 export function scheduleApi(context: ScheduleContext, caller: ScheduleCaller): ScheduleApi {
   const { broker, catalog, parseCron } = context;
   const { clock, metadata } = broker;
   const isVisible = ({ user }: Spec) => user === caller.user || caller.managesAll();
   const requireLevel = () => requireFeature("a schedule", featureLevels.schedules, metadata.image.featureLevel);
 
-  async function read(name: string, signal: AbortSignal): Promise<Entries> {
+  async function read(name: string, signal: AbortSignal, remedy = askForPermission): Promise<Entries> {
     checkName(name);
     requireLevel();
     const { entries } = await catalog.list(scheduleTable, { prefix: prefixOf(name) }, signal);
@@ -72,7 +76,6 @@ export function scheduleApi(context: ScheduleContext, caller: ScheduleCaller): S
     if (entry === undefined) return { stored };
     const spec = specCodec.decode(entry.value);
     if (!isVisible(spec)) {
-      const remedy = "choose another name, or ask for the alter permission on the cluster";
       throw new ClusterError("CLUSTER_AUTHORIZATION_FAILED", `schedule ${name} belongs to another user; ${remedy}`);
     }
     return { found: { schedule: new Schedule(context, name, spec), entry, progress: progressOf(stored) }, stored };
@@ -88,10 +91,11 @@ export function scheduleApi(context: ScheduleContext, caller: ScheduleCaller): S
   async function change<Result>(
     name: string,
     signal: AbortSignal,
-    decide: (current: Entries, attempt: number) => readonly [Result, ...CatalogChange[]],
+    decide: Decide<Result>,
+    remedy?: string,
   ): Promise<Result> {
     for (let attempt = 1; attempt <= attemptsMax; attempt += 1) {
-      const [result, ...changes] = decide(await read(name, signal), attempt);
+      const [result, ...changes] = decide(await read(name, signal, remedy), attempt);
       if (changes.length === 0) return result;
       const written = await catalog.write(scheduleTable, changes, signal);
       if (written.kind === "written") return result;
@@ -144,7 +148,7 @@ export function scheduleApi(context: ScheduleContext, caller: ScheduleCaller): S
   }
 
   return {
-    async upsertSchedule(name, given, signal) {
+    async upsertSchedule(name, given, callId, signal) {
       checkName(name);
       requireLevel();
       const definition = checkDefinition(given);
@@ -163,26 +167,30 @@ export function scheduleApi(context: ScheduleContext, caller: ScheduleCaller): S
       throwIfFailed(new Schedule(context, name, { ...wanted, isPaused: false, sinceMs: 0 }).checkRecord(topic));
       const notFull: CatalogChange = { kind: "check", key: fullKey, ifVersion: 0 };
 
-      return change(name, signal, ({ found, stored }, attempt) => {
+      const decide: Decide<ScheduleChange> = ({ found, stored }, attempt) => {
         const nowMs = clock.wallMs();
         if (found === undefined) {
           // A broker whose clock is ahead of this one may just have fired a deleted namesake.
           const firedMs = cursorOf({ sinceMs: nowMs }, progressOf(stored));
           const sinceMs = firedMs < nowMs + clockSkewMsMax ? firedMs : nowMs;
-          const create = putSpec(name, { ...wanted, isPaused: false, sinceMs }, 0);
+          const lastUpsert = { callId, change: "created" } as const;
+          const create = putSpec(name, { ...wanted, isPaused: false, sinceMs, lastUpsert }, 0);
           return ["created", create, { kind: "delete", key: progressKey(name) }, notFull];
         }
         const { schedule, entry, progress } = found;
         const old = schedule.spec;
         const isSame = equalBytes(specCodec.encode({ ...old, ...wanted, host: old.host }), entry.value);
+        if (isSame && callId !== 0 && old.lastUpsert?.callId === callId) return [old.lastUpsert.change];
         // Replicas of a service call from different hosts. The stored host matters only if it has lost its permission.
         if (isSame && (old.host === host || context.mayWrite(old, topic.name))) return ["unchanged"];
         const keepsTicks = hasSameTicks(old.definition.timing, definition.timing) && schedule.nextTickMs(progress);
-        const spec = { ...old, ...wanted, sinceMs: keepsTicks ? old.sinceMs : nowMs };
+        const lastUpsert = { callId, change: "updated" } as const;
+        const spec = { ...old, ...wanted, sinceMs: keepsTicks ? old.sinceMs : nowMs, lastUpsert };
         const grows = specCodec.encode(spec).length > entry.value.length;
         const counted = keepsTicks ? [] : countMissed(found, stored, nowMs, attempt);
         return ["updated", putSpec(name, spec, entry.version), ...counted, ...(grows ? [notFull] : [])];
-      });
+      };
+      return change(name, signal, decide, `choose another name, or ${askForPermission}`);
     },
 
     async describeSchedule(name, tickCount, signal) {

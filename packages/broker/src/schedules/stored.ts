@@ -1,6 +1,13 @@
 // The catalog entries of schedules. See docs/formats/schedules.md.
 
-import type { CatalogTable, MissedTickRule, ScheduleDefinition, ScheduleHeader, ScheduleTiming } from "@varve/api";
+import type {
+  CatalogTable,
+  MissedTickRule,
+  ScheduleChange,
+  ScheduleDefinition,
+  ScheduleHeader,
+  ScheduleTiming,
+} from "@varve/api";
 import { schema } from "@varve/coordinators";
 import { type PartitionId, scheduleLimits, type TopicId } from "@varve/model";
 
@@ -23,6 +30,13 @@ export interface Spec {
   readonly isPaused: boolean;
   /** Only later ticks count. */
   readonly sinceMs: number;
+  readonly lastUpsert?: LastUpsert | undefined;
+}
+
+/** The last upsert that changed a schedule, so that its retry gets the same response. */
+interface LastUpsert {
+  readonly callId: number;
+  readonly change: ScheduleChange;
 }
 
 /** What the scheduler has done. Times are 0 until there is such a tick. */
@@ -103,6 +117,7 @@ export const specCodec: Codec<Spec> = codecOf(
     userId: string,
     isPaused: { write: (writer, value) => writer.int8(value ? 1 : 0), read: (reader) => reader.int8() !== 0 },
     sinceMs: long,
+    lastUpsert: tagged(0, struct<LastUpsert>({ callId: long, change: string as schema.Schema<ScheduleChange> })),
   }),
 );
 export const progressCodec: Codec<Progress> = codecOf(

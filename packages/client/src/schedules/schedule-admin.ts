@@ -17,6 +17,7 @@ import {
   toSchedule,
   toTiming,
 } from "./definition.ts";
+import { ScheduleCalls } from "./schedule-calls.ts";
 
 export interface TickOptions extends CallOptions {
   /** How many of the next ticks to return. Default 5, at most 100. */
@@ -48,9 +49,11 @@ const pageBounds = {
  */
 export class ScheduleAdmin {
   readonly #context: ClientContext;
+  readonly #calls: ScheduleCalls;
 
   constructor(context: ClientContext) {
     this.#context = context;
+    this.#calls = new ScheduleCalls(context);
   }
 
   /**
@@ -61,6 +64,7 @@ export class ScheduleAdmin {
    * await varve.admin.schedules.upsert("nightly", { cron: "0 3 * * *", topic: "reports", record: { value: "all" } });
    * ```
    * @throws {ClusterError} INVALID_CONFIG, or why the topic cannot take the record. Nothing has changed then.
+   * @throws {ChangeError} with the outcome `unknown` if the schedule may be stored. The call is safe to repeat.
    */
   async upsert<T extends TopicRef>(
     name: string,
@@ -69,9 +73,11 @@ export class ScheduleAdmin {
   ): Promise<ScheduleChange> {
     const what = `storing schedule ${checkName(name)}`;
     const definition = await toDefinition(schedule);
-    return this.#context.brokers.lookUp(
+    const callId = this.#context.ports.entropy.u32() || 1;
+    return this.#calls.changeWithRetries(
       what,
-      ({ schedules }, within) => schedules.upsertSchedule(name, definition, within).catch(failAtOnceWithoutTopic),
+      ({ schedules }, within) =>
+        schedules.upsertSchedule(name, definition, callId, within).catch(failAtOnceWithoutTopic),
       signal,
     );
   }
@@ -80,7 +86,7 @@ export class ScheduleAdmin {
   async describe(name: string, options: TickOptions = {}): Promise<Schedule> {
     checkNames("schedules.describe", options, ["count", "signal"]);
     const { count } = withDefaults(tickBounds, options);
-    const described = await this.#context.brokers.lookUp(
+    const described = await this.#calls.read(
       `describing schedule ${checkName(name)}`,
       ({ schedules }, within) => schedules.describeSchedule(name, count, within),
       options.signal,
@@ -108,13 +114,13 @@ export class ScheduleAdmin {
   /** Sent once; a `ChangeError` says whether it may have applied. The records stay in their topic. */
   async delete(name: string, { signal }: CallOptions = {}): Promise<void> {
     const what = `deleting schedule ${checkName(name)}`;
-    await this.#context.brokers.change(what, ({ schedules }, within) => schedules.deleteSchedule(name, within), signal);
+    await this.#calls.changeOnce(what, ({ schedules }, within) => schedules.deleteSchedule(name, within), signal);
   }
 
   /** Writes the record now, even if the schedule is paused or finished. Sent once, as `delete` is. */
   async run(name: string, { signal }: CallOptions = {}): Promise<ScheduledRecord> {
     const what = `running schedule ${checkName(name)}`;
-    return this.#context.brokers.change(what, ({ schedules }, within) => schedules.runSchedule(name, within), signal);
+    return this.#calls.changeOnce(what, ({ schedules }, within) => schedules.runSchedule(name, within), signal);
   }
 
   /** One page of the schedules that the caller may see. */
@@ -122,7 +128,7 @@ export class ScheduleAdmin {
     checkNames("schedules.list", options, ["after", "limit", "signal"]);
     const { limit } = withDefaults(pageBounds, options);
     const after = checkText("after", options.after) ?? "";
-    const page = await this.#context.brokers.lookUp(
+    const page = await this.#calls.read(
       "listing schedules",
       ({ schedules }, within) => schedules.listSchedules(after, limit, within),
       options.signal,
@@ -135,7 +141,7 @@ export class ScheduleAdmin {
     checkNames("schedules.preview", options, ["count", "signal"]);
     const { count } = withDefaults(tickBounds, options);
     const timing = toTiming(times);
-    return this.#context.brokers.lookUp(
+    return this.#calls.read(
       "previewing a schedule",
       ({ schedules }, within) => schedules.previewSchedule(timing, count, within),
       options.signal,
@@ -143,7 +149,7 @@ export class ScheduleAdmin {
   }
 
   async #setPaused(name: string, isPaused: boolean, signal: AbortSignal | undefined): Promise<void> {
-    await this.#context.brokers.lookUp(
+    await this.#calls.changeWithRetries(
       `${isPaused ? "pausing" : "resuming"} schedule ${checkName(name)}`,
       ({ schedules }, within) => schedules.pauseSchedule(name, isPaused, within),
       signal,

@@ -29,7 +29,8 @@ test("a schedule is its owner's, and writes only while the owner may", async () 
   };
   await ada.upsert("s", definition);
 
-  await expect(bob.upsert("s", definition)).rejects.toThrow("belongs to another user");
+  await expect(bob.upsert("s", definition)).rejects.toThrow("belongs to another user; choose another name");
+  await expect(bob.describe("s")).rejects.toThrow("belongs to another user; ask for the alter permission");
   for (const call of ["get", "pause", "resume", "run", "delete"] as const)
     await expect(bob[call]("s")).rejects.toMatchObject({ code: "CLUSTER_AUTHORIZATION_FAILED" });
   expect((await bob.list()).schedules).toEqual([]);

@@ -9,7 +9,7 @@ const timing = { cron: "@yearly" };
 export const scheduleRules: Rules<GrpcClient> = {
   "Schedules/UpsertSchedule": {
     needs: ["write topic"],
-    call: ({ schedules }, { topic }) => schedules.upsertSchedule(topic, { timing, topic, headers: [] }, signal),
+    call: ({ schedules }, { topic }) => schedules.upsertSchedule(topic, { timing, topic, headers: [] }, 0, signal),
   },
   "Schedules/DescribeSchedule": { needs: "login", call: ({ schedules }) => schedules.describeSchedule("s", 1, signal) },
   "Schedules/ListSchedules": { needs: "login", call: ({ schedules }) => schedules.listSchedules("", 10, signal) },

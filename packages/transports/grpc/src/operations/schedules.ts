@@ -13,8 +13,8 @@ export const scheduleOperations: Operations<ScheduleApi> = defineOperations<Sche
     upsertSchedule: {
       route: "any",
       request: {
-        decode: ({ name, definition }) => [name, toDefinition(definition)],
-        encode: (name, definition) => ({ name, definition }),
+        decode: ({ name, definition, callId }) => [name, toDefinition(definition), callId],
+        encode: (name, definition, callId) => ({ name, definition, callId }),
       },
       bounds: { headers: scheduleLimits.headersMax },
       result: "change",

@@ -17,10 +17,10 @@ export function guardSchedules(store: ScheduleStore, caller: Caller): ScheduleAp
   }
 
   return {
-    async upsertSchedule(name, definition, signal) {
+    async upsertSchedule(name, definition, callId, signal) {
       requireWriter(definition.topic);
       const target = `${name} to ${definition.topic}`;
-      return auditOne(caller, "upsert-schedule", target, schedules.upsertSchedule(name, definition, signal));
+      return auditOne(caller, "upsert-schedule", target, schedules.upsertSchedule(name, definition, callId, signal));
     },
     describeSchedule: schedules.describeSchedule,
     listSchedules: schedules.listSchedules,
