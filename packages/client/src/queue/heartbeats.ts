@@ -24,7 +24,7 @@ export async function sendHeartbeats({ context, member, closing, ended, onRespon
   const send = (isLeaving: boolean) =>
     context.brokers
       .lookUp(
-        `heartbeat to queue ${member.groupId}`,
+        `sending a heartbeat to queue ${member.groupId}`,
         ({ queues }, signal) => queues.queueHeartbeat({ ...member, isLeaving }, signal),
         ended,
       )

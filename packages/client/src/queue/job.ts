@@ -17,6 +17,8 @@ export interface JobLock {
   acknowledge(action: JobAction): Promise<void>;
   /** @param json the encoded value of `Job.progress`. */
   reportProgress?(json: Uint8Array): void;
+  /** The application is about to release or reject `job`. */
+  reportFailure?(job: Job, cause: unknown): void;
 }
 
 export interface ReleaseOptions {
@@ -88,11 +90,13 @@ export class Job extends ConsumerRecord {
   /** Counts a failed attempt. The job is delivered again, or dead-lettered if it has none left. */
   async release({ delayMs, cause = "released by the worker" }: ReleaseOptions = {}): Promise<void> {
     const checkedMs = delayMs === undefined ? undefined : checkDelayMs("delayMs", delayMs);
+    this.#lock.reportFailure?.(this, cause);
     await this.#lock.acknowledge({ kind: "release", delayMs: checkedMs, ...failureOf(cause) });
   }
 
   /** Dead-letters the job without further attempts. @param cause an error or a text. */
   reject(cause: unknown = "rejected by the worker"): Promise<void> {
+    this.#lock.reportFailure?.(this, cause);
     return this.#lock.acknowledge({ kind: "reject", ...failureOf(cause) });
   }
 }

@@ -21,6 +21,7 @@ export type AckCallback = (error: AckError | undefined, confirmation?: Confirmat
 export interface LeaseOwner {
   finish(lease: Lease, action: JobAction, done: AckCallback): void;
   reportProgress(lease: Lease, json: Uint8Array): void;
+  reportFailure(job: Job, cause: unknown): void;
 }
 
 /** What the jobs of one partition in one acquire response have in common. */
@@ -122,6 +123,10 @@ export class Lease implements JobLock {
 
   reportProgress(json: Uint8Array): void {
     this.#owner.reportProgress(this, json);
+  }
+
+  reportFailure(job: Job, cause: unknown): void {
+    if (this.state === "running") this.#owner.reportFailure(job, cause);
   }
 
   acknowledge(action: JobAction): Promise<void> {

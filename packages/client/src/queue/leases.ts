@@ -8,7 +8,7 @@ import type { JobReports } from "../jobs/job-reports.ts";
 import { Alarm } from "../retries/alarm.ts";
 import type { PendingAck } from "./ack-ranges.ts";
 import type { Acknowledger } from "./acknowledger.ts";
-import { AckError } from "./job.ts";
+import { AckError, type Job } from "./job.ts";
 import type { AckCallback, Confirmation, Lease, LeaseOwner } from "./lease.ts";
 import { LeaseSet } from "./lease-set.ts";
 
@@ -35,6 +35,8 @@ export interface LeasesOptions {
   readonly onStuck: (error: unknown) => void;
   /** No timer ran during most of a lock's duration. */
   readonly onBlocked: (lease: Lease, blockedMs: number) => void;
+  /** The application releases or rejects a running job. */
+  readonly onFailure: (job: Job, cause: unknown) => void;
 }
 
 export class Leases implements LeaseOwner {
@@ -121,6 +123,10 @@ export class Leases implements LeaseOwner {
     }
     lease.state = "finished";
     this.#options.acks.add(lease, this.#options.reports.finish(lease, lease.acceptance ?? action), nowMs, done);
+  }
+
+  reportFailure(job: Job, cause: unknown): void {
+    this.#options.onFailure(job, cause);
   }
 
   reportProgress(lease: Lease, json: Uint8Array): void {

@@ -114,6 +114,7 @@ export class QueueWorker {
       ...this.limits,
       onStuck: (error) => this.abandon(error),
       onBlocked,
+      onFailure: (job, cause) => context.tracing.fail(job, cause),
     });
     const { concurrency, prefetch } = this.limits;
     const buffer = new PrefetchBuffer({

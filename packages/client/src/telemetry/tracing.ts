@@ -162,7 +162,11 @@ export class Tracing {
     };
     const options = { kind: spanKinds.consumer, attributes, links: linksTo(created), root: this.#option === "linked" };
     const span = this.#start(`process ${record.topic}`, options, created);
-    if (span !== undefined) this.#attempts.set(record, withSpan(created, span));
+    if (span !== undefined) {
+      const context = withSpan(created, span);
+      // A typed job forwards `release` and `reject` to its `raw`.
+      this.#attempts.set(record, context).set((record as { raw?: ConsumerRecord }).raw ?? record, context);
+    }
     return this.#run(span, created, call);
   }
 

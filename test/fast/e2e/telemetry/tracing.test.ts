@@ -214,6 +214,32 @@ test("a job keeps its trace through retries, the dead-letter topic and a redrive
     expect(inCallbacks).toEqual([...spans.traceIds(), ...spans.traceIds()]);
   }));
 
+test("a handler that releases or rejects its job fails its span", () =>
+  scenario(async ({ varve, until }) => {
+    const spans = registerOpenTelemetry();
+    await varve.send("mail", { value: "x" });
+    void varve.work("mail", { group: "mailer" }, (job) =>
+      job.deliveryCount === 1 ? job.release({ delayMs: 10 }) : job.reject(new RangeError("no mailbox")),
+    );
+    await until(() => spans.named("process mail").length === 2);
+    expect(spans.named("process mail")).toMatchObject([
+      { status: { code: SpanStatusCode.ERROR, message: "released by the worker" } },
+      failed("RangeError"),
+    ]);
+  }));
+
+test("a loop that rejects a typed job fails its span", () =>
+  scenario(async ({ varve }) => {
+    const spans = registerOpenTelemetry();
+    const mail = topic("mail", z.number());
+    await varve.send(mail, { value: 1 });
+    for await (const job of varve.work(mail, { group: "mailer" })) {
+      await varve.trace(job, () => job.reject(new RangeError("no mailbox")));
+      break;
+    }
+    expect(spans.named("process mail")).toMatchObject([failed("RangeError")]);
+  }));
+
 test.each(["run", "pipeline"])("a dead letter of %s stays in its record's trace", (call) =>
   scenario(async ({ varve, until }) => {
     const spans = registerOpenTelemetry();

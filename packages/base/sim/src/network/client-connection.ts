@@ -96,8 +96,7 @@ export class ClientConnection implements MessageConnection, SideOwner {
       },
       (reason) => {
         this.#isDialling = false;
-        for (const stream of this.#waiting.splice(0))
-          stream.close({ status: "UNAVAILABLE", message: `${this.address}: ${reason}` });
+        for (const stream of this.#waiting.splice(0)) stream.close({ status: "UNAVAILABLE", message: reason });
       },
     );
   }
