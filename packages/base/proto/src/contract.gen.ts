@@ -7260,11 +7260,19 @@ export interface ScheduleTiming {
 export interface UpsertScheduleRequestInput {
   name?: string | undefined;
   definition?: ScheduleDefinitionInput | null | undefined;
+  /**
+   * Random, and equal in each attempt of one call, so that a retry reports the change of the first. 0 is none.
+   */
+  callId?: number | undefined;
 }
 
 export interface UpsertScheduleRequest {
   name: string;
   definition: ScheduleDefinition | null;
+  /**
+   * Random, and equal in each attempt of one call, so that a retry reports the change of the first. 0 is none.
+   */
+  callId: number;
 }
 
 export interface UpsertScheduleResponseInput {

@@ -34635,6 +34635,7 @@ this[ks[i]] = p[ks[i]];
 }
 UpsertScheduleRequest.prototype.name = "";
 UpsertScheduleRequest.prototype.definition = null;
+UpsertScheduleRequest.prototype.callId = 0;
 UpsertScheduleRequest.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -34646,6 +34647,8 @@ if (m.name != null && Object.hasOwnProperty.call(m, "name"))
 w.uint32(10).string(m.name);
 if (m.definition != null && Object.hasOwnProperty.call(m, "definition"))
 $root.varve.v1.ScheduleDefinition.encode(m.definition, w.uint32(18).fork(), q + 1).ldelim();
+if (m.callId != null && Object.hasOwnProperty.call(m, "callId"))
+w.uint32(24).uint32(m.callId);
 return w;
 };
 UpsertScheduleRequest.decode = function decode(r, l, e, n) {
@@ -34669,6 +34672,10 @@ case 2: {
 m.definition = $root.varve.v1.ScheduleDefinition.decode(r, r.uint32(), undefined, n + 1);
 break;
 }
+case 3: {
+m.callId = r.uint32();
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -34687,12 +34694,16 @@ var d = {};
 if (o.defaults) {
 d.name = "";
 d.definition = null;
+d.callId = 0;
 }
 if (m.name != null && Object.hasOwnProperty.call(m, "name")) {
 d.name = m.name;
 }
 if (m.definition != null && Object.hasOwnProperty.call(m, "definition")) {
 d.definition = $root.varve.v1.ScheduleDefinition.toObject(m.definition, o, q + 1);
+}
+if (m.callId != null && Object.hasOwnProperty.call(m, "callId")) {
+d.callId = m.callId;
 }
 return d;
 };

@@ -4666,21 +4666,25 @@ return {
 export type UpsertScheduleRequest = {
   readonly name: string;
   readonly definition: ScheduleDefinition | undefined;
+  readonly callId: number;
 };
 export type UpsertScheduleRequestInput = {
   readonly name?: string | undefined;
   readonly definition?: ScheduleDefinitionInput | undefined;
+  readonly callId?: number | undefined;
 };
 export function toUpsertScheduleRequest(message: contract.UpsertScheduleRequest, bounds: Bounds): UpsertScheduleRequest {
 return {
   name: message.name,
   definition: message.definition != null ? toScheduleDefinition(message.definition, bounds) : undefined,
+  callId: message.callId,
 };
 }
 export function fromUpsertScheduleRequest(value: UpsertScheduleRequestInput): contract.UpsertScheduleRequestInput {
 return {
   name: value.name,
   definition: value.definition === undefined ? undefined : fromScheduleDefinition(value.definition),
+  callId: value.callId,
 };
 }
 
