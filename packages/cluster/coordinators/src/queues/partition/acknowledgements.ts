@@ -1,6 +1,6 @@
 // Applies the end of a delivery to a job: its worker's acknowledgement, or the loss of its lock.
 
-import type { Acknowledgement, JobAction } from "@varve/api";
+import type { Acknowledgement, JobAction, JobEnding } from "@varve/api";
 import type { Failure, QueueSettings } from "@varve/model";
 import { backoffMsOf, excusedAfterExpiry, isExhausted } from "./attempts.ts";
 import type { Instant } from "./instant.ts";
@@ -34,7 +34,7 @@ export class Acknowledgements {
   failures: FailureRun | undefined;
   readonly #options: AcknowledgementsOptions;
   /** The latest jobs that ended without an accept, so that a late one is not taken for a repeat. */
-  readonly #failed = new Set<number>();
+  readonly #failed = new Map<number, JobEnding | undefined>();
 
   constructor(options: AcknowledgementsOptions) {
     this.#options = options;
@@ -52,7 +52,9 @@ export class Acknowledgements {
       } else if (job !== undefined && this.#mayAcknowledge(owner, job, acknowledgement)) {
         jobs.push(job);
       } else {
-        const message = `this worker does not hold the lock on offset ${offset}; the lock expired, or the job is finished`;
+        const ending = this.#failed.get(offset);
+        const reason = ending ? `the job was ${ending}` : "the lock expired, or the job is finished";
+        const message = `this worker does not hold the lock on offset ${offset}; ${reason}`;
         return { code: "INVALID_RECORD_STATE", message };
       }
     }
@@ -79,14 +81,14 @@ export class Acknowledgements {
     if (offsets.length > 0) this.#countFailure(cause, now);
   }
 
-  /** The job has left the queue without an accept. */
-  noteFailed({ offset, state, excused }: Job): void {
+  /** The job has left the queue without an accept. @param ending is told to a worker that still runs it. */
+  noteFailed({ offset, state, excused }: Job, ending?: JobEnding): void {
     const { store } = this.#options;
     // Only then can a worker still be running the job, and send its accept to the next leader.
     if (excused > 0 || state === "locked")
       store.record({ lapsed: [...store.history.lapsed, offset].slice(-storedFailuresMax) });
-    this.#failed.add(offset);
-    if (this.#failed.size > rememberedFailuresMax) this.#failed.delete(this.#failed.values().next().value!);
+    this.#failed.set(offset, ending);
+    if (this.#failed.size > rememberedFailuresMax) this.#failed.delete(this.#failed.keys().next().value!);
   }
 
   clear(): void {

@@ -81,7 +81,7 @@ export class JobEdits {
   }
 
   #remove(job: Job, ending: "cancelled" | "purged" | "expired"): void {
-    if (job.deliveryCount > 0) this.#acks.noteFailed(job);
+    if (job.deliveryCount > 0) this.#acks.noteFailed(job, ending === "expired" ? undefined : ending);
     this.#endings.finish(job, ending);
   }
 }
