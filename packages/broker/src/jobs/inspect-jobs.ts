@@ -14,6 +14,9 @@ import type { QueueRegistry } from "../queues/queue-registry.ts";
 /** How long one call reads ahead, and then how long it searches. */
 const readMsMax = 2_000;
 const searchMsMax = 5_000;
+const unfinishedSearchesMax = 256;
+/** By leadership and job id, the offsets that a search which ran out of time has ruled out. */
+const unfinishedSearches = new WeakMap<object, Map<string, { readonly start: number; readonly end: number }>>();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 export function inspectJobs(
@@ -33,8 +36,7 @@ export function inspectJobs(
       .catch((error) => (failureOf(error).code === "GROUP_ID_NOT_FOUND" ? 0 : Promise.reject(error)));
     if (typeof found !== "number") return found;
     if (offset === undefined && jobId === "") return { job: undefined, isRead: false };
-    const isWanted = (record: JobRecord) => (offset === undefined ? idOf(record) === jobId : record.offset === offset);
-    return { job: await search(context, id, offset ?? found, offset, isWanted), isRead: false };
+    return { job: await search(context, id, offset ?? found, offset ?? jobId), isRead: false };
   }
   return Promise.all(partitions.map((partition) => outcomeOf(inspect(partition))));
 }
@@ -59,25 +61,30 @@ async function readUpTo(
 }
 
 /**
- * What the first wanted record from `start` to `last` will become, unless it is a duplicate.
- * @throws {ClusterError} POLICY_VIOLATION if the search takes too long.
+ * What the first wanted record from `start` on will become, unless it is a duplicate.
+ * @param wanted an offset or a job id.
+ * @throws {ClusterError} REQUEST_TIMED_OUT if the search takes too long. The caller's retry continues it.
  */
 async function search(
   { broker, signal }: QueueContext,
   id: PartitionId,
   start: number,
-  last: number | undefined,
-  isWanted: (record: JobRecord) => boolean,
+  wanted: number | string,
 ): Promise<JobSummary | undefined> {
   const { clock, compression } = broker;
   const { partition, leadership } = ledPartition({ broker }, id);
-  const end = Math.min(leadership.lastStableOffset, (last ?? Number.POSITIVE_INFINITY) + 1);
+  const isById = typeof wanted === "string";
+  const isWanted = (record: JobRecord) => (isById ? idOf(record) : record.offset) === wanted;
+  const end = Math.min(leadership.lastStableOffset, isById ? Number.POSITIVE_INFINITY : wanted + 1);
+  const searched = isById ? unfinishedSearches.get(leadership)?.get(wanted) : undefined;
+  const resumeAt = searched !== undefined && searched.start <= start ? searched.end : 0;
   const deadlineMs = clock.monotonicMs() + searchMsMax;
-  for (let next = Math.max(start, partition.log.logStart); next < end; await turn(clock)) {
+  for (let next = Math.max(start, resumeAt, partition.log.logStart); next < end; await turn(clock)) {
     signal.throwIfAborted();
     if (clock.monotonicMs() >= deadlineMs) {
-      const backlog = `${partition.topicName}-${id.partition} has too many unread records to search for a job id`;
-      throw new ClusterError("POLICY_VIOLATION", `${backlog}; look the job up by its receipt or position`);
+      if (isById) rememberSearch(leadership, wanted, start, next);
+      const backlog = `${partition.topicName}-${id.partition} has ${end - next} unread records left to search`;
+      throw new ClusterError("REQUEST_TIMED_OUT", `${backlog}; a lookup by receipt or position needs no search`);
     }
     const { records, nextOffset } = await readCommittedRecords(partition, leadership, next, compression, clock);
     const record = records.find(isWanted);
@@ -90,6 +97,13 @@ async function search(
     next = Math.max(nextOffset, partition.log.logStart);
   }
   return undefined;
+}
+
+function rememberSearch(leadership: object, jobId: string, start: number, end: number): void {
+  const searches = unfinishedSearches.get(leadership) ?? new Map();
+  searches.delete(jobId);
+  unfinishedSearches.set(leadership, searches.set(jobId, { start, end }));
+  if (searches.size > unfinishedSearchesMax) searches.delete(searches.keys().next().value);
 }
 
 function ledPartition({ broker }: Pick<QueueContext, "broker">, id: PartitionId) {

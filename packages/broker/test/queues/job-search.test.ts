@@ -1,0 +1,31 @@
+// The search for a job id among unread records, on a broker that reads slowly.
+
+import { queueHeaders } from "@varve/model";
+import { expect, test, vi } from "vitest";
+import { inspectJobs } from "../../src/jobs/inspect-jobs.ts";
+
+const time = vi.hoisted(() => ({ nowMs: 0 }));
+
+// Each read takes a second and returns one record, whose id is its offset.
+vi.mock("../../src/queues/committed-records.ts", () => ({
+  async readCommittedRecords(_partition: unknown, _leadership: unknown, offset: number) {
+    time.nowMs += 1_000;
+    const headers = [{ key: queueHeaders.jobId, value: new TextEncoder().encode(String(offset)) }];
+    return { records: [{ offset, timestamp: 0, key: null, value: null, headers }], nextOffset: offset + 1 };
+  },
+}));
+
+test("a search that runs out of time fails as retriable, and the retry continues it", async () => {
+  const clock = { monotonicMs: () => time.nowMs, wallMs: () => time.nowMs, defer: queueMicrotask };
+  const led = {
+    kind: "leader",
+    partition: { topicName: "t", log: { logStart: 0 } },
+    leadership: { lastStableOffset: 20 },
+  };
+  const context = { broker: { clock, partitions: { led: () => led } }, signal: new AbortController().signal };
+  const stalledQueue = { use: async () => 0 };
+  const inspection = { groupId: "g", jobId: "8", partitions: [{ id: { partition: 0 }, offset: undefined }] };
+  const inspect = () => inspectJobs(context as never, stalledQueue as never, inspection as never);
+  expect(await inspect()).toMatchObject([{ kind: "failed", failure: { code: "REQUEST_TIMED_OUT" } }]);
+  expect(await inspect()).toMatchObject([{ kind: "ok", value: { job: { offset: 8, state: "ready" } } }]);
+});
