@@ -148,7 +148,7 @@ test("a redriven dead letter runs again, and takes over its id and its receipt",
     const receipt = await run(varve.send("t", { value: "x" }, { jobId: "a", keepResult: true }));
     const job = varve.job("g", receipt);
     await expect(run(job.result())).rejects.toThrow(
-      'job "a" of queue g was dead-lettered after 1 delivery: no such customer',
+      '(id "a") of queue g was dead-lettered after 1 delivery: no such customer',
     );
     await run(varve.send("t", { value: "duplicate" }, { jobId: "a" }));
     await cluster.pass(200);

@@ -34,11 +34,11 @@ test("a job can be looked up right after its send, without workers and behind a 
       await expect(run(job.result())).rejects.toMatchObject({ name: "JobError", state: "unknown" });
   }));
 
-test("before its queue exists, a receipt has a status, and a result waits with a warning", () =>
+test("before its queue exists, a status fails, and a result waits with a warning", () =>
   inJobWorld({ queue: false }, async ({ cluster, varve, run, work, warnings }) => {
     const receipt = await run(varve.send("t", { value: "x" }, { jobId: "a", ...keep }));
-    expect(await run(varve.job("g", receipt).status())).toMatchObject({ state: "ready" });
-    await expect(run(varve.job("g", "a").status())).rejects.toThrow("queue g has not read any topic yet");
+    for (const ref of [receipt, "a"])
+      await expect(run(varve.job("g", ref).status())).rejects.toThrow("queue g does not exist; check its name");
     const results = Promise.all([varve.job("g", receipt).result(), varve.job("g", "a").result()]);
     await cluster.pass(21_000);
     expect(warnings).toEqual([expect.stringContaining("waiting for the result of a job of queue g")]);
@@ -181,7 +181,7 @@ test("a timeout, a signal and closing the client each end a wait", () =>
     const job = varve.job("g", await run(varve.send("t", { value: "x" }, { jobId: "a", ...keep })));
     await expect(run(job.result({ timeoutMs: 12_000 }))).rejects.toMatchObject({
       code: "REQUEST_TIMED_OUT",
-      message: 'job "a" of queue g has not ended within 12000 ms',
+      message: expect.stringMatching(/^the job at t-\d offset 0 \(id "a"\) of queue g has not ended within 12000 ms$/),
     });
     const controller = new AbortController();
     const ended = Promise.allSettled([job.result({ signal: controller.signal }), job.result()]);
@@ -195,7 +195,7 @@ test("a timeout, a signal and closing the client each end a wait", () =>
   }));
 
 test("progress is coalesced, and its last value always arrives", () =>
-  inJobWorld({}, async ({ cluster, varve, run, work }) => {
+  inJobWorld({}, async ({ cluster, varve, run, work, warnings }) => {
     const running: { job: { progress(value: unknown): void }; finish(result: unknown): void }[] = [];
     await work((job) => new Promise((finish) => running.push({ job, finish })));
     const job = varve.job("g", await run(varve.send("t", { value: "x", partition: 0 }, keep)));
@@ -207,7 +207,9 @@ test("progress is coalesced, and its last value always arrives", () =>
     await cluster.pass(500);
     for (const each of [job, plain])
       expect(await run(each.status())).toMatchObject({ state: "locked", deliveryCount: 1, progress: { done: 50 } });
-    expect(() => running[0]!.job.progress("x".repeat(5_000))).toThrow("at most 4096 bytes: it has 5002");
+    running[0]!.job.progress("x".repeat(5_000));
+    await cluster.pass(10);
+    expect(warnings).toEqual([expect.stringContaining("at most 4096 bytes: it has 5002")]);
 
     running[0]!.job.progress({ done: 100 });
     for (const { finish } of running) finish("ok");

@@ -75,7 +75,7 @@ export interface AwaitJobsResponse {
   readonly coordinatorId: NodeId;
   /** Bounded in size, so more may be ready. */
   readonly updates: readonly JobUpdate[];
-  /** The group has not started in the partition of some job. */
+  /** The group does not exist, or has not started on the topic of some job. */
   readonly isUnstarted: boolean;
 }
 
@@ -84,9 +84,13 @@ export interface JobApi {
   /**
    * Covers every record that was committed before the call, so the leaders first read ahead. Any
    * broker forwards it.
-   * @throws {ClusterError} GROUP_ID_NOT_FOUND for a lookup by id alone, if the group reads no topic yet.
+   * @throws {ClusterError} GROUP_ID_NOT_FOUND if the group does not exist or reads only other topics, and
+   * for a lookup by id alone if it reads none yet.
    */
   describeJob(lookup: JobLookup, signal: AbortSignal): Promise<JobDescription>;
-  /** Waits until one of the jobs has ended, has new progress, or proves "unknown" because it has no id. */
+  /**
+   * Waits until one of the jobs has ended, has new progress, or proves "unknown" because it has no id.
+   * If the group is deleted during the call, its jobs are "removed".
+   */
   awaitJobs(request: AwaitJobsRequest, signal: AbortSignal): Promise<AwaitJobsResponse>;
 }

@@ -2,7 +2,7 @@
 
 import type { AwaitedJob, AwaitJobsRequest, AwaitJobsResponse, JobPosition, JobUpdate } from "@varve/api";
 import type { LedgerView, QueueShard } from "@varve/coordinators";
-import { awaitJobsMsMax, failureOf, partitionKey } from "@varve/model";
+import { awaitJobsMsMax, failureOf, partitionKey, type TopicId } from "@varve/model";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
 import type { QueueContext } from "../queues/queue-context.ts";
 import { inspectAtLeaders } from "./ask-leaders.ts";
@@ -11,7 +11,7 @@ interface Check {
   readonly updates: JobUpdate[];
   /** The highest position without an entry, by partition. */
   readonly unread: Map<string, JobPosition>;
-  isUnstarted: boolean;
+  readonly isUnstarted: boolean;
 }
 
 const responseBytesMax = 2_097_152;
@@ -45,7 +45,15 @@ export async function awaitJobs(
     }
     wake();
   };
-  const read = () => shard.ledger.read(groupId, (view) => check(view, jobs, absent));
+  /** The topics that the queue has been seen to read during this request. */
+  const started = new Set<TopicId>();
+  const isRemoved = (view: LedgerView, position: JobPosition) => {
+    const { topicId } = position.id;
+    if (!view.readsTopicOf(position)) return started.has(topicId) && metadata.image.topics.has(topicId);
+    started.add(topicId);
+    return false;
+  };
+  const read = () => shard.ledger.read(groupId, (view) => check(view, jobs, absent, isRemoved));
   const timers = [
     clock.setTimer(Math.min(maxWaitMs, awaitJobsMsMax), () => {
       isOver = true;
@@ -74,21 +82,29 @@ export async function awaitJobs(
   }
 }
 
-function check(view: LedgerView, jobs: readonly AwaitedJob[], absent: ReadonlyMap<string, number>): Check {
-  const result: Check = { updates: [], unread: new Map(), isUnstarted: false };
+function check(
+  view: LedgerView,
+  jobs: readonly AwaitedJob[],
+  absent: ReadonlyMap<string, number>,
+  isRemoved: (view: LedgerView, position: JobPosition) => boolean,
+): Check {
+  const isUnstarted = jobs.some(({ position }) => !view.readsTopicOf(position));
+  const result: Check = { updates: [], unread: new Map(), isUnstarted };
   let bytes = 0;
   for (const [index, { position, jobId, seenProgressMs = Number.POSITIVE_INFINITY }] of jobs.entries()) {
     const job = view.at(position, jobId);
+    if (isRemoved(view, position)) {
+      result.updates.push({ index, job: { ...job, state: "removed" } });
+      continue;
+    }
     if (job.state === "unfinished" && job.progressTimeMs <= seenProgressMs) continue;
     if (job.state === "deduplicated" && job.original === undefined && view.awaitsOriginal(position)) continue;
     const name = partitionKey(position.id);
-    const readState = view.readState(position);
     const isPending =
       job.state === "unknown" &&
-      readState !== "read" &&
+      view.readState(position) !== "read" &&
       position.offset < (absent.get(name) ?? Number.POSITIVE_INFINITY);
     if (isPending) {
-      result.isUnstarted ||= readState === "unstarted";
       if (position.offset >= (result.unread.get(name)?.offset ?? 0)) result.unread.set(name, position);
       continue;
     }

@@ -23,12 +23,25 @@ export async function describeJob(
   signal: AbortSignal,
 ): Promise<JobDescription> {
   const search = { context, shard, groupId, jobId, signal };
+  await requireQueue(search, position);
   const job = position === undefined ? unknownJob : await describeAt(search, position);
   const isForgotten = job.state === "unknown" || job.state === "finished";
   if (jobId === "" || !(isForgotten || job.state === "deadLettered")) return job;
   if (position !== undefined && shard.topicIdsOf(groupId).length === 0) return job;
   const owner = await findOwner(search, position && timestamp !== undefined ? { position, timestamp } : undefined);
   return owner !== undefined && (isForgotten || owner.isRedriven) ? describeAt(search, owner.position) : job;
+}
+
+/** A queue that has no topic yet may still start on that of `position`. */
+async function requireQueue({ context, shard, groupId }: Search, position: JobPosition | undefined): Promise<void> {
+  const topic = position && context.broker.metadata.image.topics.get(position.id.topicId);
+  const problem = await shard.ledger.read(groupId, (view) => {
+    if (!view.hasQueue) return "does not exist";
+    const isForeign = position && topic && !view.readsTopicOf(position) && shard.topicIdsOf(groupId).length > 0;
+    return isForeign ? `does not read topic ${topic.name}` : undefined;
+  });
+  if (problem !== undefined)
+    throw new ClusterError("GROUP_ID_NOT_FOUND", `queue ${groupId} ${problem}; check its name, or start a worker`);
 }
 
 async function describeAt(search: Search, position: JobPosition): Promise<JobDescription> {

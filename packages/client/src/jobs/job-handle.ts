@@ -2,7 +2,8 @@
 
 import type { AwaitedJob, JobDescription, JobLookup } from "@varve/api";
 import { ClusterError, jobIdBytesMax, type Offset, validateGroupId, validateTopicName } from "@varve/model";
-import { sleep } from "@varve/runtime";
+import { sleep, type Timer } from "@varve/runtime";
+import { describeValue } from "../errors/describe-value.ts";
 import { ignoreMissingGroup } from "../group-admin/queries.ts";
 import type { CallOptions } from "../options/call-options.ts";
 import type { DeadLetterOptions } from "../queue-admin/dead-letter-owner.ts";
@@ -10,6 +11,7 @@ import {
   type CancelOptions,
   cancelJob,
   discardJob,
+  findLetter,
   type JobChange,
   type JobTarget,
   retryJob,
@@ -18,6 +20,7 @@ import { isTransient } from "../routing/brokers.ts";
 import { knownTopic } from "../routing/leader-calls.ts";
 import type { JobLookups } from "./job-lookups.ts";
 import {
+  isForgotten,
   isTopicGone,
   isUnfinished,
   JobError,
@@ -25,6 +28,8 @@ import {
   type JobRef,
   type JobStatus,
   toStatus,
+  unknownStatus,
+  withLetter,
 } from "./job-status.ts";
 import { decodeProgress } from "./job-values.ts";
 
@@ -40,6 +45,15 @@ export interface ResultOptions<Result = unknown> extends CallOptions {
 /** The longest delay of a timer. */
 const timeoutMsMax = 2_147_483_647;
 const lookupBackoffMs = 500;
+/** How long before its timeout a wait asks whether the queue is paused, so that the error can say so. */
+const pauseCheckMs = 1_000;
+
+/** @throws {ClusterError} INVALID_CONFIG */
+export function checkResultOptions(options: unknown): void {
+  if (typeof options === "object" && options !== null) return;
+  const problem = `result takes options such as { timeoutMs: 500 }, not ${describeValue(options)}`;
+  throw new ClusterError("INVALID_CONFIG", problem);
+}
 
 /** Holds no resources, and sends nothing until a method is called. */
 export class JobHandle<Result = unknown> {
@@ -59,12 +73,24 @@ export class JobHandle<Result = unknown> {
     [this.jobId, this.#position, this.#timestamp] = parseRef(ref);
   }
 
+  /** Internal: the status without a search for a dead letter, and where to find the job. */
+  static async locate(
+    handle: JobHandle,
+    signal: AbortSignal | undefined,
+  ): Promise<{ readonly status: JobStatus; readonly target: JobTarget }> {
+    const status = await handle.#describe(signal).catch(ignoreMissingGroup);
+    // A consumer group has no jobs, only dead letters.
+    if (status === undefined) return { status: unknownStatus, target: handle.#position ?? handle.#letterTarget };
+    return { status, target: isForgotten(status) ? handle.#letterTarget : status.position! };
+  }
+
   /**
    * Covers every send that was acknowledged before the call, with or without workers.
-   * @throws {ClusterError} GROUP_ID_NOT_FOUND for an id, if the queue reads no topic yet.
+   * @throws {ClusterError} GROUP_ID_NOT_FOUND if the queue does not exist or reads only other topics, and
+   * for an id if it reads none yet.
    */
   async status({ signal }: CallOptions = {}): Promise<JobStatus<Result>> {
-    return toStatus(await this.#lookups.describe(await this.#lookup(signal), signal)) as JobStatus<Result>;
+    return (await this.#orLetter(await this.#describe(signal), signal)) as JobStatus<Result>;
   }
 
   /**
@@ -74,64 +100,100 @@ export class JobHandle<Result = unknown> {
    */
   async result(options: ResultOptions<Result> = {}): Promise<Result> {
     const { context } = this.#lookups;
+    checkResultOptions(options);
     context.unknownOptions.check("result", options);
     const { timeoutMs, onProgress, parse } = options;
     if (timeoutMs !== undefined && !(typeof timeoutMs === "number" && timeoutMs >= 1 && timeoutMs <= timeoutMsMax))
       throw new ClusterError("INVALID_CONFIG", `timeoutMs must be from 1 to ${timeoutMsMax}, not ${timeoutMs}`);
     const timeout = new AbortController();
-    const expire = () =>
-      timeout.abort(new ClusterError("REQUEST_TIMED_OUT", `${this.#name} has not ended within ${timeoutMs} ms`));
-    const timer = timeoutMs === undefined ? undefined : context.ports.clock.setTimer(timeoutMs, expire);
+    const timers = timeoutMs === undefined ? [] : this.#abortAfter(timeoutMs, timeout);
     try {
       const signal = options.signal === undefined ? timeout.signal : AbortSignal.any([timeout.signal, options.signal]);
       const job = await this.#ending(onProgress, signal);
-      const status = toStatus(job);
+      if (job === undefined)
+        throw new JobError(this.#name, {
+          ...unknownStatus,
+          state: "removed",
+          isFinished: true,
+          position: this.#position,
+        });
+      const status = await this.#patiently(() => this.#orLetter(toStatus(job), signal), signal);
       if (job.state !== "accepted" || !job.keepsResult || status.resultError !== undefined)
         throw new JobError(this.#name, status);
       return parse === undefined ? (status.result as Result) : await parse(status.result);
     } finally {
-      timer?.cancel();
+      for (const timer of timers) timer.cancel();
     }
   }
 
   /** Ends an unfinished job without a dead letter, which frees its id. A running one needs `force`. */
   async cancel(options: CancelOptions = {}): Promise<JobChange> {
-    return cancelJob(this.#lookups.context, this.group, await this.#target(options), options);
+    return this.#change(cancelJob, options);
   }
 
   /** Makes a delayed job or one in backoff due now, or redrives a dead letter. */
   async retry(options: DeadLetterOptions = {}): Promise<JobChange> {
-    return retryJob(this.#lookups.context, this.group, await this.#target(options), options);
+    return this.#change(retryJob, options);
   }
 
   /** Settles the job's dead letter without running it again. */
   async discard(options: DeadLetterOptions = {}): Promise<JobChange> {
-    return discardJob(this.#lookups.context, this.group, await this.#target(options), options);
+    return this.#change(discardJob, options);
   }
 
-  /** Where the job with this id is now. A dead letter outlasts that knowledge, and is then found by its id. */
-  async #target({ signal }: CallOptions): Promise<JobTarget> {
-    const { jobId } = this;
-    if (jobId === undefined) return this.#position!;
-    const status = await this.status({ signal }).catch(ignoreMissingGroup);
-    const isKnown = status !== undefined && status.state !== "unknown" && status.state !== "finished";
-    return (isKnown ? (status.duplicateOf ?? status.position) : undefined) ?? { jobId };
+  async #change(action: typeof cancelJob, options: CancelOptions): Promise<JobChange> {
+    const { context } = this.#lookups;
+    if (this.jobId === undefined) return action(context, this.group, this.#position!, options);
+    const { status, target } = await JobHandle.locate(this, options.signal);
+    const change = await action(context, this.group, status.duplicateOf ?? target, options);
+    const isUnknown = change.outcome === "finished" && status.state === "unknown";
+    return isUnknown ? { changed: false, outcome: "unknown" } : change;
   }
 
+  async #describe(signal: AbortSignal | undefined): Promise<JobStatus> {
+    return toStatus(await this.#lookups.describe(await this.#lookup(signal), signal));
+  }
+
+  async #orLetter(status: JobStatus, signal: AbortSignal | undefined): Promise<JobStatus> {
+    if (!isForgotten(status)) return status;
+    const letter = await findLetter(this.#lookups.context, this.group, this.#letterTarget, signal);
+    return letter === undefined ? status : withLetter(status, letter);
+  }
+
+  /** A receipt must match in both, since a later job may have its id, or its position in a new topic. */
+  get #letterTarget(): JobTarget {
+    return this.jobId === undefined ? this.#position! : { jobId: this.jobId, origin: this.#position };
+  }
+
+  /** A receipt's id may be generated, so its position comes first. */
   get #name(): string {
-    const position = this.#position;
-    const job =
-      this.jobId === undefined
-        ? `the job at ${position?.topic}-${position?.partition} offset ${position?.offset}`
-        : `job ${JSON.stringify(this.jobId)}`;
-    return `${job} of queue ${this.group}`;
+    const id = JSON.stringify(this.jobId);
+    if (this.#position === undefined) return `job ${id} of queue ${this.group}`;
+    const { topic, partition, offset } = this.#position;
+    return `the job at ${topic}-${partition} offset ${offset}${this.jobId ? ` (id ${id})` : ""} of queue ${this.group}`;
   }
 
-  async #ending(onProgress: ResultOptions["onProgress"], signal: AbortSignal): Promise<JobDescription> {
+  #abortAfter(timeoutMs: number, timeout: AbortController): Timer[] {
+    const { clock } = this.#lookups.context.ports;
+    let reason = "";
+    const checkPause = async () => {
+      if (await this.#lookups.isPaused(this.group)) reason = "; the queue is paused";
+    };
+    const expire = () =>
+      timeout.abort(
+        new ClusterError("REQUEST_TIMED_OUT", `${this.#name} has not ended within ${timeoutMs} ms${reason}`),
+      );
+    return [
+      clock.setTimer(Math.max(timeoutMs / 2, timeoutMs - pauseCheckMs), () => void checkPause()),
+      clock.setTimer(timeoutMs, expire),
+    ];
+  }
+
+  /** @returns undefined if the queue has been deleted. */
+  async #ending(onProgress: ResultOptions["onProgress"], signal: AbortSignal): Promise<JobDescription | undefined> {
     const lookup = await this.#patiently(() => this.#lookup(signal), signal);
-    const describe = (position: JobLookup["position"]) =>
-      this.#patiently(() => this.#lookups.describe({ ...lookup, position }, signal), signal);
-    let job = lookup.position === undefined ? await describe(undefined) : undefined;
+    const describe = (position: JobLookup["position"]) => this.#lookups.describe({ ...lookup, position }, signal);
+    let job = lookup.position === undefined ? await this.#patiently(() => describe(undefined), signal) : undefined;
     let position = lookup.position ?? job?.position;
     let seenMs = 0;
     for (;;) {
@@ -142,11 +204,12 @@ export class JobHandle<Result = unknown> {
       if (job !== undefined && !isUnfinished(job) && job.original === undefined) return job;
       position = job?.original ?? job?.position ?? position!;
       const awaited: AwaitedJob = { position, jobId: lookup.jobId, seenProgressMs: onProgress && seenMs };
-      job = await this.#lookups.watcherOf(this.group).next(awaited, signal);
+      job = await this.#lookups.watcherOf(this.group).next(awaited, job !== undefined, signal);
+      if (job === undefined) return undefined;
       // Only the id leads to a redriven job, or from a forgotten duplicate to its original.
       if (lookup.jobId !== "" && (job.state === "deadLettered" || job.state === "unknown")) {
-        const latest = await describe(position);
-        if (job.state === "deadLettered" || !isSame(latest.position, position)) job = latest;
+        const latest = await this.#patiently(() => describe(position).catch(ignoreMissingGroup), signal);
+        if (latest !== undefined && (job.state === "deadLettered" || !isSame(latest.position, position))) job = latest;
       }
     }
   }
@@ -195,6 +258,8 @@ function isSame(one: JobLookup["position"], other: JobLookup["position"]): boole
 }
 
 function parseRef(ref: JobRef): [jobId: string | undefined, position: JobPosition | undefined, timestamp?: number] {
+  if (typeof ref !== "string" && typeof ref !== "object")
+    throw invalidRef(`a job id is a string, not ${describeValue(ref)}`);
   const given: Partial<Extract<JobRef, { topic: string }>> = typeof ref === "string" ? { jobId: ref } : (ref ?? {});
   const { jobId, topic, partition, offset, timestamp } = given;
   if (jobId !== undefined) {

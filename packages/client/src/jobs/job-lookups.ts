@@ -2,6 +2,7 @@
 
 import type { JobDescription, JobLookup } from "@varve/api";
 import type { ClientContext } from "../client-context.ts";
+import { describeQueue } from "../queue-admin/describe.ts";
 import { explainUnsupported } from "./job-status.ts";
 import { JobWatcher } from "./job-watcher.ts";
 
@@ -12,6 +13,7 @@ export class JobLookups {
   readonly context: ClientContext;
   readonly #watchers = new Map<string, JobWatcher>();
   readonly #waiting = new Set<() => void>();
+  readonly #pauseChecks = new Map<string, Promise<boolean>>();
   #running = 0;
 
   constructor(context: ClientContext) {
@@ -37,6 +39,20 @@ export class JobLookups {
       if (next === undefined) this.#running -= 1;
       else next();
     }
+  }
+
+  /** False if the queue cannot be described. Concurrent calls share a request. */
+  isPaused(groupId: string): Promise<boolean> {
+    const check =
+      this.#pauseChecks.get(groupId) ??
+      describeQueue(this.context, groupId, undefined)
+        .then(
+          ({ config }) => config["share.paused"] === "true",
+          () => false,
+        )
+        .finally(() => this.#pauseChecks.delete(groupId));
+    this.#pauseChecks.set(groupId, check);
+    return check;
   }
 
   async #takeTurn(signal: AbortSignal | undefined): Promise<void> {

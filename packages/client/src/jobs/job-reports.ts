@@ -6,6 +6,7 @@ import { ClusterError, featureLevels } from "@varve/model";
 import type { Timer } from "@varve/runtime";
 import type { ClientContext } from "../client-context.ts";
 import type { AckCallback, Lease } from "../queue/lease.ts";
+import type { EncodedProgress } from "./job-values.ts";
 
 /** Renews the job's lock with this progress. */
 type Renew = (progress: Uint8Array, done: AckCallback) => void;
@@ -37,7 +38,9 @@ export class JobReports {
     this.#warn = warn;
   }
 
-  progress(lease: Lease, latest: Uint8Array, renew: Renew): void {
+  progress(lease: Lease, latest: EncodedProgress, renew: Renew): void {
+    if (typeof latest === "string")
+      return this.#warn("invalid progress", `a progress report of the job at ${lease.name} is dropped; ${latest}`);
     if (lease.state !== "running" || lease.isLost) return;
     const progress = this.#progress.get(lease) ?? { renew, latest, isStored: false, isBusy: false, timer: undefined };
     this.#progress.set(lease, Object.assign(progress, { latest, isStored: false }));

@@ -2,6 +2,7 @@
 
 import type { JobDescription, JobEnding, JobState } from "@varve/api";
 import { ClusterError, featureLevels, type Offset } from "@varve/model";
+import type { PeekedJob } from "../queue-admin/peek.ts";
 import { decodeProgress, decodeResult, type StoredResult } from "./job-values.ts";
 
 export interface JobPosition {
@@ -78,6 +79,33 @@ export function toStatus(job: JobDescription): JobStatus {
   };
 }
 
+export const unknownStatus: JobStatus = {
+  state: "unknown",
+  isFinished: false,
+  position: undefined,
+  deliveryCount: 0,
+  dueTimeMs: undefined,
+  expiryTimeMs: undefined,
+  priority: undefined,
+  progress: undefined,
+  endTimeMs: undefined,
+  error: undefined,
+  result: undefined,
+  resultError: undefined,
+  duplicateOf: undefined,
+};
+
+/** Whether the queue has neither the job nor its ending. */
+export function isForgotten({ state }: JobStatus): boolean {
+  return state === "unknown" || state === "finished";
+}
+
+/** An outstanding dead letter outlasts the ending that the queue keeps. */
+export function withLetter(status: JobStatus, { origin, deliveryCount, error, record }: PeekedJob): JobStatus {
+  const ending = { state: "deadLettered", isFinished: true, endTimeMs: record.timestamp } as const;
+  return { ...status, ...ending, position: origin as JobStatus["position"], deliveryCount, error };
+}
+
 function toPosition(position: JobDescription["position"]): JobPosition | undefined {
   return position && { topic: position.topicName, partition: position.id.partition, offset: position.offset };
 }
@@ -111,7 +139,7 @@ function explain({ state, deliveryCount, error = "the cause is no longer kept", 
     case "filtered":
       return "was skipped by the queue's share.filter";
     case "removed":
-      return "was removed by a purge or a reset, or with its record";
+      return "was removed by a purge or a reset, or with its record or its queue";
     case "deduplicated":
       return "was a duplicate, and the job that ran in its place ended too long ago";
     case "finished":

@@ -1,7 +1,7 @@
 // Encodes and decodes the results and the progress of jobs.
 
 import type { JobAction, JobResult } from "@varve/api";
-import { ClusterError, jobProgressBytesMax, jobResultBytesMax, queueHeaders, toFailure } from "@varve/model";
+import { jobProgressBytesMax, jobResultBytesMax, queueHeaders, toFailure } from "@varve/model";
 import type { ConsumerRecord } from "../consumer/consumer-record.ts";
 
 export interface StoredResult {
@@ -30,7 +30,7 @@ function encodeResult(value: unknown): JobResult | undefined {
   if (value === undefined) return undefined;
   try {
     const isBytes = value instanceof Uint8Array;
-    const bytes = isBytes ? value : toJson(value);
+    const bytes = isBytes ? value : toJson(value, rejectLossy);
     // The copy lets the handler reuse its buffer while the ack is on its way.
     if (bytes.length <= jobResultBytesMax)
       return isBytes ? { format: "bytes", bytes: new Uint8Array(bytes) } : { format: "json", bytes };
@@ -51,15 +51,18 @@ export function decodeResult(result: JobResult | undefined): StoredResult {
   }
 }
 
-/** @throws {ClusterError} INVALID_REQUEST */
-export function encodeProgress(value: unknown): Uint8Array {
+/** JSON, or why the value cannot be reported. */
+export type EncodedProgress = Uint8Array | string;
+
+/** Never throws, because a report must not fail its job. */
+export function encodeProgress(value: unknown): EncodedProgress {
   try {
     const bytes = toJson(value);
     if (bytes.length <= jobProgressBytesMax) return bytes;
     throw new RangeError(`it has ${bytes.length}`);
   } catch (cause) {
     const rule = `a job's progress must be a JSON value of at most ${jobProgressBytesMax} bytes`;
-    throw new ClusterError("INVALID_REQUEST", `${rule}: ${toFailure(cause).message}`, { cause });
+    return `${rule}: ${toFailure(cause).message}`;
   }
 }
 
@@ -74,8 +77,21 @@ export function decodeProgress(bytes: Uint8Array): unknown {
   }
 }
 
-function toJson(value: unknown): Uint8Array {
-  const text: string | undefined = JSON.stringify(value);
+/** JSON has these as `{}`, or as an object of another shape. */
+const lossyClasses = [Map, Set, WeakMap, WeakSet, Error, RegExp, Promise, ArrayBuffer];
+
+/** A replacer that throws where JSON would lose a value's content. A `toJSON` method is trusted, except a Buffer's. */
+function rejectLossy(this: Record<string, unknown>, key: string, value: unknown): unknown {
+  let lost: string | undefined;
+  if (typeof value === "number" && !Number.isFinite(value)) lost = String(value);
+  else if (typeof value === "object" && value !== null)
+    lost = ArrayBuffer.isView(this[key]) ? "bytes" : lossyClasses.find((type) => value instanceof type)?.name;
+  if (lost === undefined) return value;
+  throw new TypeError(`JSON has no ${lost}${key === "" ? "" : ` (at ${JSON.stringify(key)})`}`);
+}
+
+function toJson(value: unknown, replacer?: typeof rejectLossy): Uint8Array {
+  const text: string | undefined = JSON.stringify(value, replacer);
   if (text === undefined) throw new TypeError(`its type is ${typeof value}`);
   return encoder.encode(text);
 }

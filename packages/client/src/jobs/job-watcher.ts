@@ -12,7 +12,9 @@ import { explainUnsupported, isTopicGone } from "./job-status.ts";
 
 interface Watch {
   readonly job: AwaitedJob;
-  readonly resolve: (job: JobDescription) => void;
+  /** Whether the queue has been seen to read the job's topic. */
+  wasStarted: boolean;
+  readonly resolve: (job: JobDescription | undefined) => void;
   readonly reject: (error: unknown) => void;
   poll: Poll | undefined;
 }
@@ -48,11 +50,13 @@ export class JobWatcher {
 
   /**
    * Resolves when the job has ended or is unknown, or has new progress. Retries through outages.
+   * @param wasStarted whether the caller has seen the job in the queue.
+   * @returns undefined if the queue was deleted between two polls.
    * @throws {ClusterError} that a retry cannot fix; the signal's reason.
    */
-  next(job: AwaitedJob, signal: AbortSignal): Promise<JobDescription> {
-    const { promise, resolve, reject } = Promise.withResolvers<JobDescription>();
-    const watch: Watch = { job, resolve, reject, poll: undefined };
+  next(job: AwaitedJob, wasStarted: boolean, signal: AbortSignal): Promise<JobDescription | undefined> {
+    const { promise, resolve, reject } = Promise.withResolvers<JobDescription | undefined>();
+    const watch: Watch = { job, wasStarted, resolve, reject, poll: undefined };
     const abort = () => {
       reject(signal.reason);
       this.#pending.delete(watch);
@@ -101,11 +105,15 @@ export class JobWatcher {
     this.#polls.add(poll);
     const signal = AbortSignal.any([poll.controller.signal, this.#context.brokers.signal]);
     try {
-      const { updates } = await this.#send(watches, signal);
+      const { updates, isUnstarted } = await this.#send(watches, signal);
       signal.throwIfAborted();
       for (const { index, job } of updates) {
         const watch = watches[index];
         if (watch !== undefined && poll.watches.delete(watch)) watch.resolve(job);
+      }
+      for (const watch of poll.watches) {
+        if (!isUnstarted) watch.wasStarted = true;
+        else if (watch.wasStarted && poll.watches.delete(watch)) watch.resolve(undefined);
       }
     } catch (error) {
       if (poll.controller.signal.aborted) return;
@@ -130,7 +138,7 @@ export class JobWatcher {
         if (response.coordinatorId !== nodeId)
           throw new ClusterError("NOT_COORDINATOR", `broker ${nodeId} no longer coordinates the queue`);
         this.#failures = 0;
-        if (response.isUnstarted) this.#wait.retrying(unstarted);
+        if (response.isUnstarted && response.updates.length === 0) this.#wait.retrying(unstarted);
         else this.#wait.end();
         return response;
       } catch (error) {
@@ -161,5 +169,5 @@ export class JobWatcher {
 
 const unstarted = {
   code: "GROUP_ID_NOT_FOUND",
-  message: "the queue has never read the job's topic; start a worker, or check the queue's name",
+  message: "the queue does not exist, or does not read the job's topic; check its name, or start a worker",
 };

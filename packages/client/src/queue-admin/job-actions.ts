@@ -5,6 +5,7 @@ import { ClusterError, type Offset } from "@varve/model";
 import type { ClientContext } from "../client-context.ts";
 import type { ConsumerRecord } from "../consumer/consumer-record.ts";
 import { ignoreMissingGroup } from "../group-admin/queries.ts";
+import { isTopicGone } from "../jobs/job-status.ts";
 import { idOf } from "../queue/job-fields.ts";
 import { withDeadline } from "../retries/deadline.ts";
 import { type DeadLetterOptions, type DeadLetterOwner, findOwner } from "./dead-letter-owner.ts";
@@ -15,8 +16,8 @@ import { callQueueLeader } from "./leader-call.ts";
 import { type PeekedJob, peekedLetter, unfinishedJobs } from "./peek.ts";
 import { discard, redrive } from "./redrive.ts";
 
-/** An id alone finds only a dead letter. */
-export type JobTarget = JobPosition | { readonly jobId: string };
+/** An id finds only a dead letter: the one from `origin`, or else the newest. */
+export type JobTarget = JobPosition | { readonly jobId: string; readonly origin?: JobPosition | undefined };
 
 export interface CancelOptions extends DeadLetterOptions {
   /** Also cancels a running job. Its worker loses the lock, and `job.signal` aborts at the next renewal. */
@@ -25,8 +26,8 @@ export interface CancelOptions extends DeadLetterOptions {
 
 export type JobChange =
   | { readonly changed: true; readonly outcome: "cancelled" | "promoted" | "redriven" | "discarded" }
-  /** The state in which the call does not apply. "finished" includes a job that the queue does not know. */
-  | { readonly changed: false; readonly outcome: JobState | "dead-lettered" | "finished" };
+  /** The state in which the call does not apply. "unknown" is as in `JobStatus`. */
+  | { readonly changed: false; readonly outcome: JobState | "dead-lettered" | "finished" | "unknown" };
 
 /** Undefined if the job is finished, and has no outstanding dead letter. */
 export async function findJob(
@@ -39,6 +40,20 @@ export async function findJob(
   if (job !== undefined) return job;
   const letter = (await findLetters(context, groupId, target, options))?.newest;
   return letter && peekedLetter(letter);
+}
+
+/** Undefined also if the caller may not read the queue's dead letters, or their topic does not exist. */
+export async function findLetter(
+  context: ClientContext,
+  groupId: string,
+  target: JobTarget,
+  signal: AbortSignal | undefined,
+): Promise<PeekedJob | undefined> {
+  const found = await findLetters(context, groupId, target, { signal })
+    .catch(ifDenied)
+    .catch(ignoreMissingGroup)
+    .catch(ifNoLetters);
+  return found && peekedLetter(found.newest);
 }
 
 /** Ends an unfinished job without a dead letter. */
@@ -150,9 +165,11 @@ async function findLetters(
     const origin = originPositionOf(letter);
     return origin && printPosition(origin);
   };
+  const [jobId, origin] = "offset" in target ? [undefined, target] : [target.jobId, target.origin];
   let letters: ConsumerRecord[] = [];
   for await (const letter of outstandingLetters(context, owner, undefined, options.signal)) {
-    if ("offset" in target ? originOf(letter) !== printPosition(target) : idOf(letter) !== target.jobId) continue;
+    if (origin !== undefined && originOf(letter) !== printPosition(origin)) continue;
+    if (jobId !== undefined && idOf(letter) !== jobId) continue;
     // An id may have been used again.
     const [newest] = letters;
     if (newest === undefined || originOf(newest) === originOf(letter)) letters.push(letter);
@@ -163,6 +180,12 @@ async function findLetters(
 
 function ifNoDeadLetterTopic(error: unknown): undefined {
   if (!(error instanceof ClusterError && error.code === "INVALID_CONFIG")) throw error;
+}
+
+/** The id of a queue can be too long for the group that tracks its dead letters. */
+function ifNoLetters(error: unknown): undefined {
+  const isAbsent = error instanceof ClusterError && (isTopicGone(error) || error.code === "INVALID_GROUP_ID");
+  if (!isAbsent) throw error;
 }
 
 function ifDenied(error: unknown): undefined {

@@ -5,7 +5,7 @@ import { ClusterError, deadLetterCauseLengthMax, type ErrorCode, type Offset, to
 import { ConsumerRecord } from "../consumer/consumer-record.ts";
 import { describeFailure } from "../errors/describe-failure.ts";
 import type { DeliveryOutcome } from "../errors/errors.ts";
-import { acceptWith, encodeProgress, keepsResult } from "../jobs/job-values.ts";
+import { acceptWith, type EncodedProgress, encodeProgress, keepsResult } from "../jobs/job-values.ts";
 import { expiryOf, idOf, priorityOf } from "./job-fields.ts";
 import { checkDelayMs } from "./prepare-jobs.ts";
 
@@ -16,7 +16,7 @@ export interface JobLock {
   readonly signal: AbortSignal;
   acknowledge(action: JobAction): Promise<void>;
   /** @param json the encoded value of `Job.progress`. */
-  reportProgress?(json: Uint8Array): void;
+  reportProgress?(json: EncodedProgress): void;
   /** The application is about to release or reject `job`. */
   reportFailure?(job: Job, cause: unknown): void;
 }
@@ -80,7 +80,7 @@ export class Job extends ConsumerRecord {
   /**
    * Shows `value` in the job's status and to a waiting sender. It returns at once, and only the latest
    * of several quick calls may be stored. Without the lock it has no effect.
-   * @throws {ClusterError} INVALID_REQUEST unless `value` is JSON of at most 4,096 bytes.
+   * A value that is not JSON of at most 4,096 bytes is dropped with a warning.
    */
   progress(value: unknown): void {
     const json = encodeProgress(value);

@@ -3,6 +3,7 @@
 import type { JobAction } from "@varve/api";
 import type { Offset } from "@varve/model";
 import type { ConsumerRecord } from "../consumer/consumer-record.ts";
+import type { EncodedProgress } from "../jobs/job-values.ts";
 import { type AckError, Job, type JobLock } from "./job.ts";
 import { expiryOf, priorityOf } from "./job-fields.ts";
 import type { QueuePartition } from "./queue-partitions.ts";
@@ -20,7 +21,7 @@ export type AckCallback = (error: AckError | undefined, confirmation?: Confirmat
 
 export interface LeaseOwner {
   finish(lease: Lease, action: JobAction, done: AckCallback): void;
-  reportProgress(lease: Lease, json: Uint8Array): void;
+  reportProgress(lease: Lease, json: EncodedProgress): void;
   reportFailure(job: Job, cause: unknown): void;
 }
 
@@ -121,7 +122,7 @@ export class Lease implements JobLock {
     this.#controller.abort(reason);
   }
 
-  reportProgress(json: Uint8Array): void {
+  reportProgress(json: EncodedProgress): void {
     this.#owner.reportProgress(this, json);
   }
 

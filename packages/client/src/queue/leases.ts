@@ -5,6 +5,7 @@ import { ClusterError, partitionKey } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 import { ProcessingTimeoutError } from "../errors/errors.ts";
 import type { JobReports } from "../jobs/job-reports.ts";
+import type { EncodedProgress } from "../jobs/job-values.ts";
 import { Alarm } from "../retries/alarm.ts";
 import type { PendingAck } from "./ack-ranges.ts";
 import type { Acknowledger } from "./acknowledger.ts";
@@ -129,7 +130,7 @@ export class Leases implements LeaseOwner {
     this.#options.onFailure(job, cause);
   }
 
-  reportProgress(lease: Lease, json: Uint8Array): void {
+  reportProgress(lease: Lease, json: EncodedProgress): void {
     const { acks, clock, reports } = this.#options;
     reports.progress(lease, json, (progress, done) => {
       const action = { kind: "renew", isLeaving: this.#isLeaving && !lease.hasTimedOut, progress } as const;

@@ -1,7 +1,7 @@
 // The handle of a job whose topic has a `result` schema.
 
 import { ClusterError } from "@varve/model";
-import { JobHandle, type ResultOptions } from "../jobs/job-handle.ts";
+import { checkResultOptions, JobHandle, type ResultOptions } from "../jobs/job-handle.ts";
 import type { JobLookups } from "../jobs/job-lookups.ts";
 import type { JobRef, JobStatus } from "../jobs/job-status.ts";
 import type { CallOptions } from "../options/call-options.ts";
@@ -34,7 +34,9 @@ export class TypedJobHandle extends JobHandle {
     }
   }
 
-  override async result({ parse, ...options }: ResultOptions = {}): Promise<unknown> {
+  override async result(given: ResultOptions = {}): Promise<unknown> {
+    checkResultOptions(given);
+    const { parse, ...options } = given;
     const result = await decodeStoredResult(this.#format, await super.result(options));
     return parse === undefined ? result : parse(result);
   }

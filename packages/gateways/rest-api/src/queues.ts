@@ -111,7 +111,7 @@ export type JobChange = Static<typeof jobChangeSchema>;
 export const jobChangeSchema = object({
   changed: boolean(),
   outcome: text("What was done, or else the job's state.", {
-    enum: ["cancelled", "promoted", "redriven", "discarded", ...jobStates, "dead-lettered", "finished"],
+    enum: ["cancelled", "promoted", "redriven", "discarded", ...jobStates, "dead-lettered", "finished", "unknown"],
   }),
 });
 

@@ -79,7 +79,9 @@ export async function fakeJob<const T extends TopicRef>(
   const job = new Job(record, {
     deliveryCount,
     signal: controller.signal,
-    reportProgress: (json) => void progressUpdates.push(JSON.parse(decoder.decode(json))),
+    reportProgress: (json) => {
+      if (typeof json !== "string") progressUpdates.push(JSON.parse(decoder.decode(json)));
+    },
     async acknowledge(action) {
       if (acks.some(({ kind }) => kind !== "accept" || action.kind !== "accept"))
         throw new AckError("INVALID_RECORD_STATE", "already acknowledged", "refused", record);

@@ -161,8 +161,8 @@ export class QueueShard {
   }
 
   /** @throws {ClusterError} GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP */
-  delete(groupId: string, topicIds: readonly TopicId[] | undefined): Promise<void> {
-    return this.#replicated.execute(({ groups }) => {
+  async delete(groupId: string, topicIds: readonly TopicId[] | undefined): Promise<void> {
+    await this.#replicated.execute(({ groups }) => {
       const { length } = this.#members.of(groupId);
       if (length > 0)
         throw new ClusterError("NON_EMPTY_GROUP", `queue group ${groupId} has ${length} workers; stop them first`);
@@ -174,6 +174,7 @@ export class QueueShard {
       if (topicIds === undefined) records.push({ kind: "group", key: { groupId }, value: null });
       return { records, response: undefined, canSplit: true };
     });
+    this.ledger.wakeAll(groupId);
   }
 
   async loadState(query: QueueStateQuery): Promise<QueueStatePage> {

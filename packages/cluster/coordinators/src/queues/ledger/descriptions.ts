@@ -70,6 +70,15 @@ export class LedgerView {
     this.#resultsSinceMs = nowMs - settingsOf(state, groupId).resultRetentionMs;
   }
 
+  get hasQueue(): boolean {
+    return this.#state.groups.has(this.#groupId);
+  }
+
+  /** Whether the queue has started on the position's topic. */
+  readsTopicOf({ id }: JobPosition): boolean {
+    return this.#state.groups.get(this.#groupId)?.topics.has(id.topicId) === true;
+  }
+
   readState({ id, offset }: JobPosition): ReadState {
     const name = `${id.topicId} ${id.partition}`;
     if (!this.#readOffsets.has(name))

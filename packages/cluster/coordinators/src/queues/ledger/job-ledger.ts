@@ -29,8 +29,7 @@ export class JobLedger {
     this.#options = options;
     this.#keeper = new LedgerKeeper(replicated, options);
     replicated.signal.addEventListener("abort", () => {
-      for (const ofGroup of this.#watchers.values())
-        for (const watchers of ofGroup.values()) for (const wake of watchers) wake();
+      for (const groupId of this.#watchers.keys()) this.wakeAll(groupId);
     });
   }
 
@@ -115,6 +114,11 @@ export class JobLedger {
         if (ofGroup.get(name)?.delete(wake) && ofGroup.get(name)?.size === 0) ofGroup.delete(name);
       if (ofGroup.size === 0 && this.#watchers.get(groupId) === ofGroup) this.#watchers.delete(groupId);
     };
+  }
+
+  /** Call when the group, or some of its topics, have been deleted. */
+  wakeAll(groupId: string): void {
+    for (const watchers of this.#watchers.get(groupId)?.values() ?? []) for (const wake of watchers) wake();
   }
 
   get #nowMs(): number {
