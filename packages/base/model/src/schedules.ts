@@ -24,6 +24,8 @@ export const scheduleLimits = {
   /** Per cluster, as is `bytesMax`. */
   schedulesMax: 100_000,
   bytesMax: 67_108_864,
+  /** Of both, for a user who may not alter the cluster. */
+  ownerShare: 0.125,
 } as const;
 
 export const scheduleDefaults = { timeZone: "UTC", missed: "once", graceMs: 60_000, catchUpMax: 100 } as const;

@@ -25,6 +25,7 @@ import {
   failurePrefix,
   fullKey,
   nameOfSpec,
+  ownerFullKey,
   type Progress,
   partitionKey,
   prefixOf,
@@ -103,6 +104,11 @@ export function scheduleApi(context: ScheduleContext, caller: ScheduleCaller): S
         const limits = `${scheduleLimits.schedulesMax} schedules or ${scheduleLimits.bytesMax} bytes of them`;
         throw new ClusterError("POLICY_VIOLATION", `the cluster has reached its limit of ${limits}; delete some`);
       }
+      if (written.key === ownerFullKey(caller.user)) {
+        const { ownerShare, schedulesMax, bytesMax } = scheduleLimits;
+        const limits = `${ownerShare * schedulesMax} schedules or ${ownerShare * bytesMax} bytes of them`;
+        throw new ClusterError("POLICY_VIOLATION", `a user may own ${limits}; delete some, or ${askForPermission}`);
+      }
     }
     throw new ClusterError("COORDINATOR_NOT_AVAILABLE", `other calls keep changing schedule ${name}; try again`);
   }
@@ -165,7 +171,8 @@ export function scheduleApi(context: ScheduleContext, caller: ScheduleCaller): S
       const { user, host } = caller;
       const wanted = { definition, topicId: topic.topicId, user, host, userId: image.users.get(user)?.userId ?? "" };
       throwIfFailed(new Schedule(context, name, { ...wanted, isPaused: false, sinceMs: 0 }).checkRecord(topic));
-      const notFull: CatalogChange = { kind: "check", key: fullKey, ifVersion: 0 };
+      const limitKeys = caller.managesAll() ? [fullKey] : [fullKey, ownerFullKey(user)];
+      const notFull = limitKeys.map((key): CatalogChange => ({ kind: "check", key, ifVersion: 0 }));
 
       const decide: Decide<ScheduleChange> = ({ found, stored }, attempt) => {
         const nowMs = clock.wallMs();
@@ -175,7 +182,7 @@ export function scheduleApi(context: ScheduleContext, caller: ScheduleCaller): S
           const sinceMs = firedMs < nowMs + clockSkewMsMax ? firedMs : nowMs;
           const lastUpsert = { callId, change: "created" } as const;
           const create = putSpec(name, { ...wanted, isPaused: false, sinceMs, lastUpsert }, 0);
-          return ["created", create, { kind: "delete", key: progressKey(name) }, notFull];
+          return ["created", create, { kind: "delete", key: progressKey(name) }, ...notFull];
         }
         const { schedule, entry, progress } = found;
         const old = schedule.spec;
@@ -188,7 +195,7 @@ export function scheduleApi(context: ScheduleContext, caller: ScheduleCaller): S
         const spec = { ...old, ...wanted, sinceMs: keepsTicks ? old.sinceMs : nowMs, lastUpsert };
         const grows = specCodec.encode(spec).length > entry.value.length;
         const counted = keepsTicks ? [] : countMissed(found, stored, nowMs, attempt);
-        return ["updated", putSpec(name, spec, entry.version), ...counted, ...(grows ? [notFull] : [])];
+        return ["updated", putSpec(name, spec, entry.version), ...counted, ...(grows ? notFull : [])];
       };
       return change(name, signal, decide, `choose another name, or ${askForPermission}`);
     },

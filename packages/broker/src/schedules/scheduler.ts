@@ -2,7 +2,7 @@
 // schedules that are due and stores their records as intents, which the outbox then delivers. That
 // write is fenced, so a deposed leader fires nothing.
 
-import type { CatalogChange, CatalogService, CatalogUpdate, HostedTable } from "@varve/api";
+import type { CatalogService, CatalogUpdate, HostedTable } from "@varve/api";
 import { failureOf, type PartitionId, scheduleLimits } from "@varve/model";
 import { BatchBuilder, batchHeaderBytes } from "@varve/record";
 import { sleep, type Timer, TimeSlicer } from "@varve/runtime";
@@ -22,6 +22,7 @@ import {
   specCodec,
   specKey,
 } from "./stored.ts";
+import { Usage } from "./usage.ts";
 
 /** Timers run on the monotonic clock, so this bounds how long a step of the wall clock goes unnoticed. */
 const sleepMsMax = 1_000;
@@ -61,7 +62,7 @@ export class Scheduler implements CatalogService {
   readonly #due = new DueTimes();
   /** By `partitionKey`, the due schedules that wait for that partition's intent to be delivered. */
   readonly #waiting = new Map<string, Set<string>>();
-  #bytes = 0;
+  readonly #usage = new Usage((key) => this.#table.get(key) !== undefined);
   #timer: Timer | undefined;
   #timerMs = Number.POSITIVE_INFINITY;
   /** Loading or firing. It sets the timer when it ends. */
@@ -118,6 +119,7 @@ export class Scheduler implements CatalogService {
         const name = nameOfSpec(key);
         if (name !== undefined) this.#enqueue(name);
         else if (key.startsWith(intentPrefix)) this.outbox.deliver(intentCodec.decode(value), true);
+        else if (key.startsWith(fullKey)) this.#usage.check(key);
         if (slicer.shouldYield) await slicer.yieldNow();
         signal.throwIfAborted();
       }
@@ -133,10 +135,11 @@ export class Scheduler implements CatalogService {
     const entry = this.#table.get(specKey(name));
     const known = this.#loaded.get(name);
     if (entry?.version === known?.version) return known?.schedule;
-    this.#bytes += (entry?.value.length ?? 0) - (known?.bytes ?? 0);
+    if (known !== undefined) this.#usage.count(known.schedule.spec.user, -1, known.bytes);
     if (entry === undefined) return void this.#loaded.delete(name);
     const schedule = new Schedule(this.#context, name, specCodec.decode(entry.value));
     this.#loaded.set(name, { schedule, version: entry.version, bytes: entry.value.length });
+    this.#usage.count(schedule.spec.user, 1, entry.value.length);
     return schedule;
   }
 
@@ -154,7 +157,7 @@ export class Scheduler implements CatalogService {
   /** When `#fire` next has work. */
   #nextWorkMs(): number {
     for (const partition of this.#waiting.keys()) if (!this.outbox.isBusy(partition)) return 0;
-    return this.#fullChange() === undefined ? this.#due.firstMs : 0;
+    return this.#usage.nextChange() === undefined ? this.#due.firstMs : 0;
   }
 
   /** Removes each schedule as it yields it: first those whose partition is free again, then those that are due. */
@@ -170,13 +173,6 @@ export class Scheduler implements CatalogService {
       }
     }
     yield* this.#due.take(nowMs);
-  }
-
-  /** The change that tells the brokers whether they may add schedules, if the table says otherwise. */
-  #fullChange(): CatalogChange | undefined {
-    const isFull = this.#loaded.size >= scheduleLimits.schedulesMax || this.#bytes >= scheduleLimits.bytesMax;
-    if (isFull === (this.#table.get(fullKey) !== undefined)) return undefined;
-    return isFull ? { kind: "put", key: fullKey, value: Uint8Array.of(0, 0) } : { kind: "delete", key: fullKey };
   }
 
   #setTimer(): void {
@@ -234,7 +230,7 @@ export class Scheduler implements CatalogService {
       changes.push(putProgress(name, progress));
       this.#enqueue(name, progress);
     }
-    const fullChange = this.#fullChange();
+    const fullChange = this.#usage.nextChange();
     if (fullChange !== undefined) changes.push(fullChange);
     if (changes.length === 0) return slicer.yieldNow();
     try {

@@ -64,6 +64,8 @@ export const intentPrefix = "intent ";
 export const failurePrefix = "failure ";
 /** Exists while the schedules exceed their limits. */
 export const fullKey = "full";
+/** The same for one owner's share. The name is shortened to fit a key. */
+export const ownerFullKey = (user: string): string => `${fullKey} ${user.slice(0, 1_000).toWellFormed()}`;
 
 // A space sorts before every character of a name. So keys are in order of name, and progress precedes its spec.
 export const prefixOf = (name: string): string => `${schedulePrefix}${name} `;

@@ -61,3 +61,27 @@ test("a schedule is its owner's, and writes only while the owner may", async () 
   await admin.schedules.upsert("s", definition);
   expect(await admin.schedules.describe("s")).toMatchObject({ owner: "root", state: "active" });
 });
+
+test("one user cannot use up the cluster's schedules", async () => {
+  const superUser = { username: "root", password: "root-password" };
+  await using cluster = await startCluster({ brokers: 1, clock: "virtual", superUser });
+  const admin = running(cluster, (await cluster.connect()).admin);
+  await admin.createTopic({ name: "t", partitions: 1 });
+  await admin.security.createUser("ada", "a-long-password");
+  await admin.security.createAcls([
+    { principal: "User:ada", operation: "write", resourceType: "topic", resourceName: "t" },
+  ]);
+  const varve = await cluster.connect({ auth: { username: "ada", password: "a-long-password" } });
+  const ada = running(cluster, varve.admin.schedules);
+  const large = { topic: "t", record: { value: "x".repeat(262_144) }, cron: "@yearly" };
+  for (let at = 0; at < 32; at += 1) await ada.upsert(`s${at}`, large);
+  await cluster.pass(100);
+
+  await expect(ada.upsert("more", large)).rejects.toThrow("a user may own 12500 schedules or 8388608 bytes");
+  await ada.upsert("s0", large);
+  await admin.schedules.upsert("other", large);
+  await ada.delete("s0");
+  await cluster.pass(100);
+  await ada.upsert("more", large);
+  expect(await ada.describe("more")).toMatchObject({ owner: "ada", state: "active" });
+});

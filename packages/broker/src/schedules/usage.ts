@@ -1,0 +1,48 @@
+// Counts the schedules of the cluster and of each owner. A marker in the table tells the brokers that one
+// of them is at its limit.
+
+import type { CatalogChange } from "@varve/api";
+import { scheduleLimits } from "@varve/model";
+import { fullKey, ownerFullKey } from "./stored.ts";
+
+export class Usage {
+  /** By the key of its marker. */
+  readonly #totals = new Map<string, { schedules: number; bytes: number }>();
+  /** The markers that may be out of date. */
+  readonly #unchecked = new Set<string>();
+  readonly #isMarked: (key: string) => boolean;
+
+  constructor(isMarked: (key: string) => boolean) {
+    this.#isMarked = isMarked;
+  }
+
+  /** @param schedules 1 for a schedule that was added, and -1 for one that was removed. */
+  count(owner: string, schedules: 1 | -1, bytes: number): void {
+    for (const key of [fullKey, ownerFullKey(owner)]) {
+      const total = this.#totals.get(key) ?? { schedules: 0, bytes: 0 };
+      total.schedules += schedules;
+      total.bytes += schedules * bytes;
+      if (total.schedules === 0) this.#totals.delete(key);
+      else this.#totals.set(key, total);
+      this.#unchecked.add(key);
+    }
+  }
+
+  /** Call for each marker that a load finds. */
+  check(key: string): void {
+    this.#unchecked.add(key);
+  }
+
+  /** A change to a marker that is out of date. It is returned until the table has it. */
+  nextChange(): CatalogChange | undefined {
+    for (const key of this.#unchecked) {
+      const share = key === fullKey ? 1 : scheduleLimits.ownerShare;
+      const { schedules = 0, bytes = 0 } = this.#totals.get(key) ?? {};
+      const isFull = schedules >= share * scheduleLimits.schedulesMax || bytes >= share * scheduleLimits.bytesMax;
+      if (isFull !== this.#isMarked(key))
+        return isFull ? { kind: "put", key, value: Uint8Array.of(0, 0) } : { kind: "delete", key };
+      this.#unchecked.delete(key);
+    }
+    return undefined;
+  }
+}
