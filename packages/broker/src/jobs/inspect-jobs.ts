@@ -10,6 +10,7 @@ import type { LoadedQueue } from "../queues/loaded-queue.ts";
 import { outcomeOf } from "../queues/outcomes.ts";
 import type { QueueContext } from "../queues/queue-context.ts";
 import type { QueueRegistry } from "../queues/queue-registry.ts";
+import { confirmLeaderships } from "../queues/queue-router.ts";
 
 /** How long one call reads ahead, and then how long it searches. */
 const readMsMax = 2_000;
@@ -24,7 +25,13 @@ export function inspectJobs(
   registry: QueueRegistry,
   { groupId, partitions, jobId }: JobInspection,
 ): Promise<Outcome<InspectedJob>[]> {
+  let barrier: Promise<void> | undefined;
   async function inspect({ id, offset }: JobInspection["partitions"][number]): Promise<InspectedJob> {
+    // A deposed leader lacks the latest jobs, and must not report them as absent.
+    if (offset === undefined || offset >= ledPartition(context, id).partition.log.logEnd) {
+      barrier ??= confirmLeaderships(context, context.signal);
+      await barrier;
+    }
     const { partition, leadership } = ledPartition(context, id);
     // A record in or behind an open transaction, or one that is not replicated yet, cannot be read.
     if (offset !== undefined && offset >= leadership.lastStableOffset) {

@@ -31,7 +31,7 @@ import { prepareJobTopic } from "./job-topic.ts";
 import { jobsPerKeyMax } from "./limits.ts";
 import { instant, type QueueContext } from "./queue-context.ts";
 import type { QueueRegistry } from "./queue-registry.ts";
-import { unavailable } from "./queue-router.ts";
+import { confirmLeaderships, unavailable } from "./queue-router.ts";
 
 export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, registry: QueueRegistry): BrokerQueueApi {
   const { broker, router } = context;
@@ -117,6 +117,9 @@ export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, reg
     async changeJobs(request, signal) {
       requireFeature("changing single jobs", featureLevels.jobs, broker.metadata.image.featureLevel);
       await requireTopic(request.groupId, signal);
+      // A deposed leader would report the latest jobs as absent.
+      const logEnd = broker.partitions.get(request.id)?.log.logEnd ?? Number.POSITIVE_INFINITY;
+      if (request.offsets.some((offset) => offset >= logEnd)) await confirmLeaderships(context, signal);
       return registry.use(request.groupId, request.id, undefined, (queue) => changeJobs(queue, request));
     },
     async purgeJobs(request, signal) {

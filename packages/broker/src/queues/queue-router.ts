@@ -7,6 +7,7 @@ import { ClusterError, type Failure, failureOf, type NodeId, type PartitionId, q
 import { sleep } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import { callLeader } from "../coordinators/call-leader.ts";
+import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
 import { queueLoadWaitMsMax } from "./limits.ts";
 
 type Call<T> = (peer: QueuePeerApi, signal: AbortSignal) => Promise<T>;
@@ -107,6 +108,15 @@ function isUnreachable(failure: Failure): boolean {
     isCoordinatorMoving(failure) ||
     ["NETWORK_EXCEPTION", "REQUEST_TIMED_OUT", "BROKER_NOT_AVAILABLE"].includes(failure.code)
   );
+}
+
+/** Afterwards this broker leads nothing that it had lost before. @throws {ClusterError} COORDINATOR_NOT_AVAILABLE */
+export async function confirmLeaderships(
+  { broker }: { readonly broker: BrokerContext },
+  signal: AbortSignal,
+): Promise<void> {
+  const failure = await awaitCurrentMetadata(broker, AbortSignal.any([signal]));
+  if (failure !== undefined) throw unavailable(failure);
 }
 
 export function unavailable({ message }: Pick<Failure, "message">): ClusterError {

@@ -1,8 +1,9 @@
 // Listing, cancelling, promoting and purging jobs.
 
+import { featureLevels } from "@varve/model";
 import { expect, test } from "vitest";
 import { orders, ordersPartition, signal } from "../broker-rig.ts";
-import { newEpoch, setting, withJobs } from "./queue-rig.ts";
+import { controllerWith, newEpoch, setting, withJobs, withQueues } from "./queue-rig.ts";
 
 const place = { groupId: "g", id: ordersPartition };
 const delayed = (rig, value, delayMs = 1e7) => ({
@@ -105,3 +106,30 @@ test("a job may be postponed beyond the retention, unless that is strict", () =>
     await rig.commit(setting(orders, "retention.strict", "true"));
     expect(await rig.ack(1, "release", { delayMs: 61_000 })).toBe("INVALID_REQUEST");
   }));
+
+test.each([
+  [
+    "a lookup",
+    1,
+    ({ api }) => api.describeJob({ groupId: "g", jobId: "", position: { id: ordersPartition, offset: 1 } }, signal),
+  ],
+  ["a lookup by id", 1, ({ api }) => api.describeJob({ groupId: "g", jobId: "a", position: undefined }, signal)],
+  ["a cancel", 0, (rig) => change(rig, "cancel", 1)],
+])("%s does not report a job as absent if its leader has just been deposed", (_, coordinatorBarriers, call) => {
+  const controller = controllerWith(1, featureLevels.jobs);
+  return withQueues(
+    async (rig) => {
+      await rig.send(["job"]);
+      await rig.start();
+      await call(rig);
+      const { committedIndex } = controller.api;
+      let barriers = 0;
+      controller.api.committedIndex = async () => {
+        if (barriers++ === coordinatorBarriers) await rig.commit({ ...newEpoch(orders, 1), leader: undefined });
+        return committedIndex();
+      };
+      await expect(call(rig)).rejects.toMatchObject({ retriable: true });
+    },
+    { controller },
+  );
+});

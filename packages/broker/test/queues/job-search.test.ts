@@ -6,6 +6,8 @@ import { inspectJobs } from "../../src/jobs/inspect-jobs.ts";
 
 const time = vi.hoisted(() => ({ nowMs: 0 }));
 
+vi.mock("../../src/metadata/read-barrier.ts", () => ({ awaitCurrentMetadata: async () => undefined }));
+
 // Each read takes a second and returns one record, whose id is its offset.
 vi.mock("../../src/queues/committed-records.ts", () => ({
   async readCommittedRecords(_partition: unknown, _leadership: unknown, offset: number) {
