@@ -233,7 +233,7 @@ describe("a connection", () => {
           },
         });
       await talk.world.runUntil(() => status !== undefined, 10_000);
-      expect(status).toEqual({ status: "UNAVAILABLE", message: "server:1: no answer" });
+      expect(status).toEqual({ status: "UNAVAILABLE", message: "no answer" });
     }
   });
 
