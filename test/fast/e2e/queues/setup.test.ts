@@ -78,7 +78,7 @@ test("invalid options are rejected at once", () =>
       [{ prefetch: -1 }, "prefetch is -1"],
       [{ lockMs: 5 }, "lockMs is 5"],
       [{ retry: 3 }, "retry must be an object"],
-      [{ retry: { attempts: Number.POSITIVE_INFINITY } }, "attempts is Infinity"],
+      [{ retry: { attempts: 0 } }, "attempts is 0"],
       [{ orderBy: "partition" }, "orderBy is"],
       [{ from: { offset: 3 } }, "from is"],
       [{ deadLetter: true }, "deadLetter must be"],
