@@ -17,9 +17,9 @@ const tier = process.env.VARVE_TEST_TIER;
 const include = tier === "system" ? systemTests : allTests;
 const exclude = [...configDefaults.exclude, ...(tier === "fast" ? systemTests : [])];
 
-/** Node loads the source itself, in about half the time. Only a file that mocks a module needs Vite to transform it. */
-const mockingTests = globSync(include, { cwd: root, exclude }).filter((file) =>
-  /\bvi\.(?:mock|doMock)\(/.test(readFileSync(join(root, file), "utf8")),
+/** Node loads the source itself, in about half the time. Vite transforms a test that mocks a module or imports JSX. */
+const transformedTests = globSync(include, { cwd: root, exclude }).filter((file) =>
+  /\bvi\.(?:mock|doMock)\(|\.tsx";/.test(readFileSync(join(root, file), "utf8")),
 );
 
 const common = {
@@ -43,11 +43,11 @@ export default defineConfig({
           ...common,
           name: "node",
           include,
-          exclude: [...exclude, ...mockingTests],
+          exclude: [...exclude, ...transformedTests],
           experimental: { viteModuleRunner: false, nodeLoader: false },
         },
       },
-      { test: { ...common, name: "vite", include: mockingTests } },
+      { test: { ...common, name: "vite", include: transformedTests } },
     ],
   },
 });

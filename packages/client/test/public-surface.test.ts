@@ -56,7 +56,8 @@ test("a consumer is iterated by record or by batch, and disposed", () => {
   expectTypeOf<ReturnType<Consumer["batches"]>>().toExtend<AsyncIterable<ConsumedBatch>>();
   expectTypeOf<ConsumedBatch>().toExtend<Iterable<ConsumerRecord>>();
   expectTypeOf<Consumer | Producer | Varve>().toExtend<AsyncDisposable>();
-  expectTypeOf<ConsumerRecord["json"]>().toEqualTypeOf<<T = unknown>() => T>();
+  type Parse = <T = unknown>() => T;
+  expectTypeOf<ConsumerRecord["json"]>().toEqualTypeOf<Parse>();
 });
 
 test("options reject values of the wrong type", () => {

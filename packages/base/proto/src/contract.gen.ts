@@ -4776,7 +4776,7 @@ export interface AwaitJobsResponseInput {
    */
   updates?: readonly JobUpdateInput[] | undefined;
   /**
-   * The group has not started in the partition of some job.
+   * The group does not exist, or has not started on the topic of some job.
    */
   isUnstarted?: boolean | undefined;
 }
@@ -4791,7 +4791,7 @@ export interface AwaitJobsResponse {
    */
   updates: readonly JobUpdate[];
   /**
-   * The group has not started in the partition of some job.
+   * The group does not exist, or has not started on the topic of some job.
    */
   isUnstarted: boolean;
 }
