@@ -80,7 +80,9 @@ export async function addAndFinish(open: OpenQueue, name: string, seconds: numbe
 
 /** Adds single jobs at a steady rate, without waiting for each. @returns the p99 from add to start, in ms. */
 export async function addToStart(open: OpenQueue, name: string, seconds: number, perSecond: number): Promise<number> {
-  const count = seconds * perSecond;
+  // The first half second opens connections and is not timed.
+  const untimed = perSecond / 2;
+  const count = untimed + seconds * perSecond;
   const latencies: number[] = [];
   const drained = Promise.withResolvers<void>();
   const started = ({ addedMs }: JobData) => {
@@ -94,5 +96,5 @@ export async function addToStart(open: OpenQueue, name: string, seconds: number,
     queue.add([{ addedMs: performance.now(), text }]).catch(drained.reject);
   }
   await drained.promise;
-  return latencies.sort((one, other) => one - other)[Math.floor(0.99 * count)]!;
+  return latencies.slice(untimed).sort((one, other) => one - other)[Math.floor(0.99 * (count - untimed))]!;
 }
