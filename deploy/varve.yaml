@@ -1,5 +1,5 @@
 # Settings of node 1 in a secure three-node cluster, for /etc/varve/varve.yaml.
-# docs/production.md explains the setup, and docs/settings.md lists every setting.
+# docs/production.md explains the setup, and docs/reference/settings.md lists every setting.
 
 # The same on all nodes. `varve cluster id` generates the id.
 cluster.id: ""

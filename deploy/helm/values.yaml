@@ -42,7 +42,7 @@ superUser:
   secretName: ""
   passwordKey: password
 
-# Server settings by their dotted keys (docs/settings.md), as in `num.partitions: 6`. A change restarts
+# Server settings by their dotted keys (docs/reference/settings.md), as in `num.partitions: 6`. A change restarts
 # the pods one by one.
 settings: {}
 

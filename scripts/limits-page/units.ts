@@ -1,4 +1,4 @@
-// Formats the values of docs/limits.md.
+// Formats the values of docs/reference/limits.md.
 
 export function count(value: number): string {
   return value.toLocaleString("en-US");

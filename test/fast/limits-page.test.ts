@@ -1,12 +1,12 @@
-// docs/limits.md matches the constants in the code. Run with `-u` to regenerate it.
+// docs/reference/limits.md matches the constants in the code. Run with `-u` to regenerate it.
 
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 
-test("docs/limits.md matches the constants and settings", async () => {
+test("docs/reference/limits.md matches the constants and settings", async () => {
   const page = execFileSync(process.execPath, [join(import.meta.dirname, "../../scripts/limits-page/main.ts")], {
     encoding: "utf8",
   });
-  await expect(page).toMatchFileSnapshot("../../docs/limits.md");
+  await expect(page).toMatchFileSnapshot("../../docs/reference/limits.md");
 });

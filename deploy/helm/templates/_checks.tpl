@@ -79,7 +79,7 @@
     {{- fail (printf "settings.%s is nested; write whole keys, as in `num.partitions: 6` or --set 'settings.num\\.partitions=6'" $key) -}}
   {{- end -}}
   {{- if not (hasKey $known $key) -}}
-    {{- fail (printf "settings has %s, which is not a server setting of Varve %s; docs/settings.md lists them" $key $.Chart.AppVersion) -}}
+    {{- fail (printf "settings has %s, which is not a server setting of Varve %s; docs/reference/settings.md lists them" $key $.Chart.AppVersion) -}}
   {{- end -}}
   {{- $rule := get $known $key -}}
   {{- if and $rule.pattern (not (kindIs "invalid" $value)) -}}

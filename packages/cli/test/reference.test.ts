@@ -122,18 +122,18 @@ const briefErrors: readonly ErrorCode[] = [
   "UNSTABLE_OFFSET_COMMIT",
 ];
 
-test("docs/cli.md matches the command tree", async () => {
-  await expect(referencePage()).toMatchFileSnapshot(page("cli.md"));
+test("docs/reference/cli.md matches the command tree", async () => {
+  await expect(referencePage()).toMatchFileSnapshot(page("reference/cli.md"));
 });
 
-test("docs/settings.md lists the server, topic and queue settings", async () => {
+test("docs/reference/settings.md lists the server, topic and queue settings", async () => {
   const sections = [
     "# Settings",
-    "Generated from the tables in `packages/base/model/src/config`. [Operations](operations.md) explains how to set them.",
+    "Generated from the tables in `packages/base/model/src/config`. [Operations](../operations.md) explains how to set them.",
     "## Server",
     settingsTable(Object.fromEntries(Object.entries(serverConfigTable).filter(([, { restart }]) => restart))),
     "### Without a restart",
-    "These server settings also [change at run time](operations.md#changing-settings-without-a-restart), with `varve cluster config`.",
+    "These server settings also [change at run time](../operations.md#changing-settings-without-a-restart), with `varve cluster config`.",
     `Only these can be set for a single broker: ${perBrokerConfigKeys.map((key) => `\`${key}\``).join(", ")}.`,
     settingsTable(settingTables.cluster),
     "## Topic",
@@ -144,14 +144,14 @@ test("docs/settings.md lists the server, topic and queue settings", async () => 
     "Each queue has its own. `varve queue config` shows and changes them.",
     settingsTable(queueConfigTable),
   ];
-  await expect(`${sections.join("\n\n")}\n`).toMatchFileSnapshot(page("settings.md"));
+  await expect(`${sections.join("\n\n")}\n`).toMatchFileSnapshot(page("reference/settings.md"));
 });
 
 test("docs/operations.md holds the server's exit codes", () => {
   expect(readFileSync(page("operations.md"), "utf8")).toContain(serverExitTable());
 });
 
-test("docs/errors.md lists the error table", async () => {
+test("docs/reference/errors.md lists the error table", async () => {
   const errors = Object.entries(errorTable).sort(([, one], [, other]) => one.code - other.code);
   const isBrief = ([name]: (typeof errors)[number]) => briefErrors.includes(name as ErrorCode);
   const label = ([name, { code, retriable }]: (typeof errors)[number]) => {
@@ -165,5 +165,5 @@ test("docs/errors.md lists the error table", async () => {
     ["| Error | Meaning |", "|---|---|", ...rows].join("\n"),
     `The rest are self-explanatory, or handled by clients and nodes. \`varve errors NAME\` describes each: ${errors.filter(isBrief).map(label).join(", ")}.`,
   ];
-  await expect(`${sections.join("\n\n")}\n`).toMatchFileSnapshot(page("errors.md"));
+  await expect(`${sections.join("\n\n")}\n`).toMatchFileSnapshot(page("reference/errors.md"));
 });

@@ -1,4 +1,4 @@
-// Renders docs/cli.md from the command tree.
+// Renders docs/reference/cli.md from the command tree.
 
 import { withUnit } from "@varve/model";
 import { exitCodes as serverExitCodes } from "@varve/server";
@@ -16,7 +16,7 @@ const conventions = `## Common flags
 - \`--yes\`: a destructive command prints its plan, and acts only with this flag. Most also take \`--dry-run\`, which overrides it.
 - A flag overrides its variable, which overrides the profile and the default. The variable is \`VARVE_\`, the command and the flag, as in
   \`VARVE_TOPIC_CREATE_PARTITIONS\`. \`--format\`, the connection flags, and \`--config\` and the settings of \`varve server\` omit the command.
-- A flag that takes one value keeps the last and warns. See also [sizes, durations and paths](input.md#sizes-durations-and-paths).
+- A flag that takes one value keeps the last and warns. See also [sizes, durations and paths](../input.md#sizes-durations-and-paths).
 - Data goes to standard output, everything else to standard error. A terminal shows control characters escaped, and \`NO_COLOR\` turns
   colours off. A pipe or a file gets every byte, and from \`varve up\` each node's label followed by its JSON log line.
 
@@ -31,7 +31,7 @@ const conventions = `## Common flags
 | \`2026-05-01\`, \`2026-05-01T12:00:00+02:00\`, \`1777636800000\` | A time, in UTC unless it names a zone, or in Unix milliseconds |
 | \`now\`, \`-2h\`, \`-1h30m\` | A time relative to now, in \`ms\`, \`s\`, \`m\`, \`h\`, \`d\` or \`w\` |
 
-A time stands for the first record at or after it, or the end if there is none. To select by timestamp, use [\`--where\`](replay.md#filters).`;
+A time stands for the first record at or after it, or the end if there is none. To select by timestamp, use [\`--where\`](../replay.md#filters).`;
 
 const commandsIntro =
   "Each command is shown by example, and each flag is described where it first occurs. `ls`, `desc` and `rm` are short for `list`, `describe` and `remove`.";
@@ -145,7 +145,7 @@ export function serverExitTable(): string {
 }
 
 export function referencePage(): string {
-  const exits = `## Exit codes\n\n${exitTable()}\n\n\`varve server\` has [codes of its own](operations.md#exit-codes). [Errors](errors.md) maps error codes to exit codes.`;
+  const exits = `## Exit codes\n\n${exitTable()}\n\n\`varve server\` has [codes of its own](../operations.md#exit-codes). [Errors](errors.md) maps error codes to exit codes.`;
   const intro =
     "# The command line\n\nIn a clone, run `npm run -s varve -- COMMAND`. This page is generated from the same definitions as `--help`.";
   return `${[intro, index(), conventions, connecting, "## Commands", commandsIntro, ...commandSections(), exits].join("\n\n")}\n`;

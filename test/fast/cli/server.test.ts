@@ -141,7 +141,7 @@ describe("server", () => {
       status: 200,
       text: "ok  listener\nok  disk space\nok  disk\nok  logs\nok  event loop\n",
     });
-    const page = readFileSync(join(import.meta.dirname, "../../../docs/metrics.md"), "utf8");
+    const page = readFileSync(join(import.meta.dirname, "../../../docs/reference/metrics.md"), "utf8");
     const documented = [...page.matchAll(/^\| `(varve_\w+)` \| (.+) \|$/gm)].map(([, name, help]) => `${name} ${help}`);
     const scraped = [...(await get("/metrics")).text.matchAll(/^# HELP (varve_\w+ .+)$/gm)].map(
       ([, metric]) => metric!,

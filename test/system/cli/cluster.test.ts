@@ -87,11 +87,11 @@ test("a healthy cluster reports its health and nodes", async () => {
   expect(unhealthy).toMatchObject({ code: 0, out: "", err: expect.stringContaining("all partitions have a leader") });
 });
 
-test("a node of a cluster has every metric that docs/metrics.md lists", async () => {
+test("a node of a cluster has every metric that docs/reference/metrics.md lists", async () => {
   const response = await fetch(`http://127.0.0.1:${cluster.layout.nodes[0]!.ports.http}/metrics`);
   const scraped = [...(await response.text()).matchAll(/^# HELP (varve_\w+ .+)$/gm)].map(([, metric]) => metric!);
   // The gateway's metrics have their own table, since they exist only once it is loaded.
-  const [, section] = readFileSync(join(import.meta.dirname, "../../../docs/metrics.md"), "utf8").split(
+  const [, section] = readFileSync(join(import.meta.dirname, "../../../docs/reference/metrics.md"), "utf8").split(
     "\n## Every node\n",
   );
   const documented = [...section!.matchAll(/^\| `(varve_\w+)` \| (.+) \|$/gm)].map(

@@ -1,4 +1,4 @@
-// The schema of a flag. Parsing, environment variables, help and docs/cli.md derive from it.
+// The schema of a flag. Parsing, environment variables, help and docs/reference/cli.md derive from it.
 
 import { type Property, parseValue } from "@varve/model";
 

@@ -1,4 +1,4 @@
-// The limits that both versions of AMQP share. docs/limits.md lists them.
+// The limits that both versions of AMQP share. docs/reference/limits.md lists them.
 
 /** From a connection's first byte to `connection.open` of 0-9-1, or to the end of 1.0's SASL. */
 export const handshakeMsMax = 10_000;

@@ -1,5 +1,5 @@
 // The limits that all gateway protocols share.
-// docs/limits.md lists those that a user can reach.
+// docs/reference/limits.md lists those that a user can reach.
 
 /**
  * A node-wide pool has this much more than its limit, as a reserve for the users and addresses that

@@ -1,5 +1,5 @@
 // The limits of the Records and reflection services.
-// docs/limits.md lists those that a user can reach.
+// docs/reference/limits.md lists those that a user can reach.
 
 /** An encoded Publish request. */
 export const publishBytesMax = 8_388_608;

@@ -1,5 +1,5 @@
 // The limits of the HTTP listener.
-// docs/limits.md lists those that a user can reach.
+// docs/reference/limits.md lists those that a user can reach.
 
 /** Open connections. One more closes the oldest that has no request in progress, or else itself. */
 export const httpConnectionsMax = 15_000;

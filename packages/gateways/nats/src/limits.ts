@@ -1,5 +1,5 @@
 // The limits of the NATS gateway.
-// docs/limits.md lists those that a user can reach.
+// docs/reference/limits.md lists those that a user can reach.
 
 /** An operation's line, as in nats-server. */
 export const controlLineBytesMax = 4_096;

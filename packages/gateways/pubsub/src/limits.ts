@@ -1,5 +1,5 @@
 // Limits of the Google Pub/Sub gateway. Most are Google's (cloud.google.com/pubsub/quotas).
-// docs/limits.md lists those that a user can reach.
+// docs/reference/limits.md lists those that a user can reach.
 
 /** An encoded Publish request, and so a message. */
 export const publishBytesMax = 10_485_760;

@@ -1,5 +1,5 @@
 // The limits of the Pulsar gateway.
-// docs/limits.md lists those that a user can reach.
+// docs/reference/limits.md lists those that a user can reach.
 
 /** What clients are told, and where they start to chunk. Source: Pulsar's maxMessageSize. */
 export const pulsarMessageBytesMax = 5_242_880;

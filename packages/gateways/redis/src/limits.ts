@@ -1,5 +1,5 @@
 // The limits of the Redis gateway.
-// docs/limits.md lists those that a user can reach.
+// docs/reference/limits.md lists those that a user can reach.
 
 /** One command: the largest `max.message.bytes`, and its framing. */
 export const commandBytesMax = 12_648_448;

@@ -1,5 +1,5 @@
 // The limits of the STOMP gateway.
-// docs/limits.md lists those that a user can reach.
+// docs/reference/limits.md lists those that a user can reach.
 
 /** From the start of a connection until its CONNECT frame is complete. */
 export const stompConnectMsMax = 30_000;

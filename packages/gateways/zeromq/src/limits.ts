@@ -1,5 +1,5 @@
 // The limits of the ZeroMQ gateway.
-// docs/limits.md lists those that a user can reach.
+// docs/reference/limits.md lists those that a user can reach.
 
 /** A message with its framing: the largest `max.message.bytes`, and an allowance. */
 export const messageBytesMax = 12_648_448;

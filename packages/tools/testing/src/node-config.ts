@@ -37,7 +37,7 @@ type ManagedSetting =
  */
 export type Clock = "real" | "virtual";
 
-/** Server settings, as in docs/settings.md. Sizes are in bytes and times in milliseconds. */
+/** Server settings, as in docs/reference/settings.md. Sizes are in bytes and times in milliseconds. */
 export type NodeSettings = Partial<Omit<ServerConfig, ManagedSetting>>;
 
 const clientPort = 7070;

@@ -1,5 +1,5 @@
 // Limits of the gRPC transport.
-// docs/limits.md lists those that a user can reach.
+// docs/reference/limits.md lists those that a user can reach.
 
 // Messages
 

@@ -1,4 +1,4 @@
-// Limits of the connection host. docs/limits.md lists those that a user can reach.
+// Limits of the connection host. docs/reference/limits.md lists those that a user can reach.
 
 /** A larger incomplete frame needs memory from the node's pool. */
 export const unpooledFrameBytesMax = 65_536;

@@ -1,5 +1,5 @@
 // Limits on connections that have not logged in, on logins and on the audit log.
-// docs/limits.md lists those that a user can reach.
+// docs/reference/limits.md lists those that a user can reach.
 
 /** A connection that has not logged in after this long is closed. */
 export const loginMsMax = 10_000;

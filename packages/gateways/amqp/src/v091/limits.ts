@@ -1,4 +1,4 @@
-// The limits of AMQP 0-9-1. docs/limits.md lists those that a user can reach.
+// The limits of AMQP 0-9-1. docs/reference/limits.md lists those that a user can reach.
 
 /** The offers in `connection.tune`, which are RabbitMQ's. */
 export const channelsMax = 2_047;

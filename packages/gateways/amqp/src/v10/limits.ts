@@ -1,5 +1,5 @@
 // The limits of AMQP 1.0.
-// docs/limits.md lists those that a user can reach.
+// docs/reference/limits.md lists those that a user can reach.
 
 /** A larger message takes several frames. */
 export const frameBytesMax = 65_536;

@@ -1,5 +1,5 @@
 // The limits of the topics and queues of SQS, Pub/Sub and Pulsar.
-// docs/limits.md lists those that a user can reach.
+// docs/reference/limits.md lists those that a user can reach.
 
 /** Characters of an entry's name. */
 export const namedLengthMax = 1_000;

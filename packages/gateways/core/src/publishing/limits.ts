@@ -1,5 +1,5 @@
 // The limits of publishing through MQTT, NATS, Redis and ZeroMQ.
-// docs/limits.md lists those that a user can reach.
+// docs/reference/limits.md lists those that a user can reach.
 
 /** The `max.message.bytes` of a topic that a gateway creates: a payload of 1 MiB with its subject and headers. */
 export const busMessageBytesMax = 1_310_720;

@@ -1,5 +1,5 @@
 // The limits of the queues that MQTT and ZeroMQ clients consume.
-// docs/limits.md lists those that a user can reach.
+// docs/reference/limits.md lists those that a user can reach.
 
 /** Temporary queues that one user has created, in the cluster. Without logins, all clients are one user. */
 export const temporaryQueuesPerUserMax = 1_000;

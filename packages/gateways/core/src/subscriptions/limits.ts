@@ -1,5 +1,5 @@
 // The limits of live subscriptions.
-// docs/limits.md lists those that a user can reach.
+// docs/reference/limits.md lists those that a user can reach.
 
 /** Subscriptions per node. This and the next two limits have a reserve; see `poolReserveShare`. */
 export const subscriptionsMax = 20_000;

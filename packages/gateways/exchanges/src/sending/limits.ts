@@ -1,4 +1,4 @@
-// The limits of publishing. docs/limits.md lists them.
+// The limits of publishing. docs/reference/limits.md lists them.
 
 /** Of the application, in one message. Far below the number at which a leader gives a record up. */
 export const messageHeadersMax = 1_000;

@@ -1,5 +1,5 @@
 // The limits of the routes for groups, queues and replay.
-// docs/limits.md lists those that a user can reach.
+// docs/reference/limits.md lists those that a user can reach.
 
 /** Groups, queues or transactions in one page. */
 export const listRowsMax = 200;

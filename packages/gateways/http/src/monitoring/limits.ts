@@ -1,5 +1,5 @@
 // The limits of the figures that a node collects from the others.
-// docs/limits.md lists those that a user can reach.
+// docs/reference/limits.md lists those that a user can reach.
 
 /** A node that responds later counts as unknown. */
 export const nodeResponseMs = 1_000;

@@ -1,5 +1,5 @@
 // The limits of SSE streams and WebSockets.
-// docs/limits.md lists those that a user can reach.
+// docs/reference/limits.md lists those that a user can reach.
 
 /** A connection gets no more events while this much is unsent. */
 export const streamUnsentBytesMax = 16_384;
