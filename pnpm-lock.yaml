@@ -732,6 +732,9 @@ importers:
         specifier: workspace:*
         version: link:../../base/runtime
     devDependencies:
+      amqplib:
+        specifier: 'catalog:'
+        version: 2.4.4
       rhea:
         specifier: 'catalog:'
         version: 3.0.5(supports-color@7.2.0)
@@ -750,6 +753,16 @@ importers:
       uplot:
         specifier: 'catalog:'
         version: 1.6.32
+    devDependencies:
+      '@varve/cli':
+        specifier: workspace:*
+        version: link:../../cli
+      '@varve/client':
+        specifier: workspace:*
+        version: link:../../client
+      '@varve/local-cluster':
+        specifier: workspace:*
+        version: link:../../tools/local-cluster
 
   packages/gateways/core:
     dependencies:
@@ -889,9 +902,18 @@ importers:
         specifier: 'catalog:'
         version: 5.12.10
     devDependencies:
+      '@varve/local-cluster':
+        specifier: workspace:*
+        version: link:../../tools/local-cluster
       '@varve/testing':
         specifier: workspace:*
         version: link:../../tools/testing
+      '@varve/transport-grpc':
+        specifier: workspace:*
+        version: link:../../transports/grpc
+      eventsource:
+        specifier: 'catalog:'
+        version: 5.1.7
 
   packages/gateways/mqtt:
     dependencies:
@@ -917,6 +939,9 @@ importers:
         specifier: workspace:*
         version: link:../../transports/security
     devDependencies:
+      '@varve/local-cluster':
+        specifier: workspace:*
+        version: link:../../tools/local-cluster
       '@varve/sim':
         specifier: workspace:*
         version: link:../../base/sim
@@ -945,6 +970,12 @@ importers:
       '@nats-io/transport-node':
         specifier: 'catalog:'
         version: 3.5.0
+      '@varve/replay':
+        specifier: workspace:*
+        version: link:../../replay
+      '@varve/sim':
+        specifier: workspace:*
+        version: link:../../base/sim
       '@varve/testing':
         specifier: workspace:*
         version: link:../../tools/testing
@@ -972,6 +1003,16 @@ importers:
       '@varve/transport-grpc':
         specifier: workspace:*
         version: link:../../transports/grpc
+    devDependencies:
+      '@google-cloud/pubsub':
+        specifier: 'catalog:'
+        version: 6.5.2(supports-color@7.2.0)
+      '@varve/testing':
+        specifier: workspace:*
+        version: link:../../tools/testing
+      protobufjs:
+        specifier: 7.6.5
+        version: 7.6.5
 
   packages/gateways/pulsar:
     dependencies:
@@ -1015,12 +1056,24 @@ importers:
         specifier: workspace:*
         version: link:../../base/runtime
     devDependencies:
+      '@socket.io/redis-adapter':
+        specifier: 'catalog:'
+        version: 8.3.0(socket.io-adapter@2.5.9(supports-color@7.2.0))(supports-color@7.2.0)
       '@varve/testing':
         specifier: workspace:*
         version: link:../../tools/testing
       ioredis:
         specifier: 'catalog:'
         version: 6.2.0(supports-color@7.2.0)
+      redis:
+        specifier: 'catalog:'
+        version: 6.4.0(@opentelemetry/api@1.10.0)
+      socket.io:
+        specifier: 'catalog:'
+        version: 4.8.4(supports-color@7.2.0)
+      socket.io-client:
+        specifier: 'catalog:'
+        version: 4.8.4(supports-color@7.2.0)
 
   packages/gateways/rest-api:
     dependencies:
@@ -1051,6 +1104,19 @@ importers:
       '@varve/security':
         specifier: workspace:*
         version: link:../../transports/security
+    devDependencies:
+      '@bufbuild/protobuf':
+        specifier: 'catalog:'
+        version: 2.17.0
+      '@confluentinc/schemaregistry':
+        specifier: 'catalog:'
+        version: 1.10.1(debug@4.4.3(supports-color@7.2.0))(supports-color@7.2.0)
+      '@kafkajs/confluent-schema-registry':
+        specifier: 'catalog:'
+        version: 4.1.0(diff@10.0.1)
+      '@varve/testing':
+        specifier: workspace:*
+        version: link:../../tools/testing
 
   packages/gateways/sqs:
     dependencies:
@@ -1075,6 +1141,16 @@ importers:
       '@varve/security':
         specifier: workspace:*
         version: link:../../transports/security
+    devDependencies:
+      '@aws-sdk/client-sqs':
+        specifier: 'catalog:'
+        version: 3.1193.0
+      '@smithy/signature-v4':
+        specifier: 'catalog:'
+        version: 5.7.6
+      sqs-consumer:
+        specifier: 'catalog:'
+        version: 15.0.3(@aws-sdk/client-sqs@3.1193.0)(supports-color@7.2.0)
 
   packages/gateways/stomp:
     dependencies:
@@ -1093,6 +1169,13 @@ importers:
       '@varve/runtime':
         specifier: workspace:*
         version: link:../../base/runtime
+    devDependencies:
+      '@stomp/stompjs':
+        specifier: 'catalog:'
+        version: 7.5.0
+      amqplib:
+        specifier: 'catalog:'
+        version: 2.4.4
 
   packages/gateways/zeromq:
     dependencies:
@@ -1112,6 +1195,9 @@ importers:
       '@varve/testing':
         specifier: workspace:*
         version: link:../../tools/testing
+      zeromq:
+        specifier: 'catalog:'
+        version: 6.8.0
 
   packages/integrations/socket.io-adapter:
     dependencies:
@@ -1416,9 +1502,6 @@ importers:
       '@aws-sdk/client-sqs':
         specifier: 'catalog:'
         version: 3.1193.0
-      '@bufbuild/protobuf':
-        specifier: 'catalog:'
-        version: 2.17.0
       '@confluentinc/schemaregistry':
         specifier: 'catalog:'
         version: 1.10.1(debug@4.4.3(supports-color@7.2.0))(supports-color@7.2.0)
@@ -1434,9 +1517,6 @@ importers:
       '@kafkajs/confluent-schema-registry':
         specifier: 'catalog:'
         version: 4.1.0(diff@10.0.1)
-      '@nats-io/transport-node':
-        specifier: 'catalog:'
-        version: 3.5.0
       '@opentelemetry/api':
         specifier: 'catalog:'
         version: 1.10.0
@@ -1446,12 +1526,6 @@ importers:
       '@platformatic/kafka':
         specifier: 'catalog:'
         version: 2.12.1(supports-color@7.2.0)
-      '@smithy/signature-v4':
-        specifier: 'catalog:'
-        version: 5.7.6
-      '@socket.io/redis-adapter':
-        specifier: 'catalog:'
-        version: 8.3.0(socket.io-adapter@2.5.9(supports-color@7.2.0))(supports-color@7.2.0)
       '@stomp/stompjs':
         specifier: 'catalog:'
         version: 7.5.0
@@ -1467,12 +1541,6 @@ importers:
       '@varve/gateway':
         specifier: workspace:*
         version: link:../packages/gateways/core
-      '@varve/gateway-exchanges':
-        specifier: workspace:*
-        version: link:../packages/gateways/exchanges
-      '@varve/gateway-mqtt':
-        specifier: workspace:*
-        version: link:../packages/gateways/mqtt
       '@varve/local-cluster':
         specifier: workspace:*
         version: link:../packages/tools/local-cluster
@@ -1527,12 +1595,12 @@ importers:
       arktype:
         specifier: 'catalog:'
         version: 3.0.7
+      aws4fetch:
+        specifier: 'catalog:'
+        version: 1.0.20
       diff:
         specifier: 'catalog:'
         version: 10.0.1
-      eventsource:
-        specifier: 'catalog:'
-        version: 5.1.7
       ioredis:
         specifier: 'catalog:'
         version: 6.2.0(supports-color@7.2.0)
@@ -1545,9 +1613,6 @@ importers:
       mqtt:
         specifier: 'catalog:'
         version: 5.17.0(supports-color@7.2.0)
-      mqtt-packet:
-        specifier: 'catalog:'
-        version: 10.0.0(supports-color@7.2.0)
       pino:
         specifier: 'catalog:'
         version: 10.4.0

@@ -19,7 +19,7 @@ const exclude = [
   ...configDefaults.exclude,
   ...(tier === "fast" ? systemTests : []),
   // These install frameworks and start the original brokers, so soak runs them.
-  ...(process.env.VARVE_TEST_PEERS === "1" ? [] : ["test/system/frameworks/**"]),
+  ...(process.env.VARVE_TEST_PEERS === "1" ? [] : ["**/test/frameworks/**"]),
 ];
 
 const tests = globSync(include, { cwd: root, exclude });

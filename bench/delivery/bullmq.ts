@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { Queue, Worker } from "bullmq";
 import { Redis } from "ioredis";
-import { Subprocess } from "../../scripts/kafka/subprocess.ts";
+import { Subprocess } from "../../test/peers/subprocess.ts";
 import { freeAddress } from "../versus/cluster.ts";
 import { until } from "../versus/polling.ts";
 import type { JobData, OpenQueue } from "./job-loads.ts";

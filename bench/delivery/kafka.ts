@@ -3,7 +3,7 @@
 import { once } from "node:events";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { startJava, whyNoKafka } from "../../scripts/kafka/jvm.ts";
+import { startJava, whyNoKafka } from "../../test/peers/kafka/jvm.ts";
 import { Cluster } from "../versus/cluster.ts";
 
 const properties = {

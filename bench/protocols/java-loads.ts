@@ -3,10 +3,10 @@
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { installArtemis } from "../../scripts/artemis.ts";
-import { fetchJars } from "../../scripts/kafka/jvm.ts";
-import { Subprocess } from "../../scripts/kafka/subprocess.ts";
-import { pulsarClassPath } from "../../scripts/pulsar/standalone.ts";
+import { installArtemis } from "../../test/peers/artemis.ts";
+import { fetchJars } from "../../test/peers/kafka/jvm.ts";
+import { pulsarClassPath } from "../../test/peers/pulsar/standalone.ts";
+import { Subprocess } from "../../test/peers/subprocess.ts";
 
 /** Each run starts a JVM, whose first seconds are not counted. */
 const warmUpSeconds = 6;

@@ -2,8 +2,8 @@
 
 import { residentBytes } from "@varve/cli/load";
 import { type ChannelModel, connect } from "amqplib";
-import { startArtemis } from "../../scripts/artemis.ts";
-import { startRabbitMq } from "../../scripts/rabbitmq-server.ts";
+import { startArtemis } from "../../test/peers/artemis.ts";
+import { startRabbitMq } from "../../test/peers/rabbitmq-server.ts";
 import { settled } from "../broker-process.ts";
 import { startGateway, thenSettled } from "../protocols/gateway-process.ts";
 import { artemisPerf, perfTest } from "../protocols/java-loads.ts";

@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { residentBytes } from "@varve/cli/load";
 import type { ProtocolName } from "@varve/model";
-import { type PeerName, startPeer } from "../../scripts/peer-servers.ts";
+import { type PeerName, startPeer } from "../../test/peers/peer-servers.ts";
 import { settled } from "../broker-process.ts";
 import type { Goal } from "../figures.ts";
 import { createDeviceUsers } from "../protocols/device-users.ts";

@@ -1,6 +1,6 @@
 // The Pulsar gateway against Pulsar standalone.
 
-import { startPulsar } from "../../scripts/pulsar/standalone.ts";
+import { startPulsar } from "../../test/peers/pulsar/standalone.ts";
 import { startGateway, thenSettled } from "../protocols/gateway-process.ts";
 import { pulsarLoad } from "../protocols/java-loads.ts";
 import { interleaved, type Row } from "../row.ts";

@@ -3,7 +3,7 @@
 import { residentBytes } from "@varve/cli/load";
 import { connect } from "@varve/client";
 import { queueHeaders } from "@varve/model";
-import { startRabbitMq } from "../../scripts/rabbitmq-server.ts";
+import { startRabbitMq } from "../../test/peers/rabbitmq-server.ts";
 import { spawnBroker } from "../broker-process.ts";
 import { drainVarve, fill, jobValue, partitionCount, workerCount } from "../delivery/jobs.ts";
 import { startKafka } from "../delivery/kafka.ts";

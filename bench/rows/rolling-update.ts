@@ -1,9 +1,9 @@
 // Write unavailability while Kubernetes replaces every pod of the Helm chart, paced only by its probes.
 
 import { connect } from "@varve/client";
-import { backlogWriter } from "../../scripts/kubernetes/backlog.ts";
-import { ControlPlane } from "../../scripts/kubernetes/control-plane.ts";
-import { Release } from "../../scripts/kubernetes/release.ts";
+import { backlogWriter } from "../../test/peers/kubernetes/backlog.ts";
+import { ControlPlane } from "../../test/peers/kubernetes/control-plane.ts";
+import { Release } from "../../test/peers/kubernetes/release.ts";
 import { ProduceGaps } from "../load/produce-gaps.ts";
 import { type Row, type RunContext, rowOfPairs, type Samples, shown } from "../row.ts";
 

@@ -5,9 +5,9 @@ import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
-import { startKafkaBroker } from "../../scripts/kafka/broker.ts";
-import type { Properties } from "../../scripts/kafka/jvm.ts";
-import { Subprocess } from "../../scripts/kafka/subprocess.ts";
+import { startKafkaBroker } from "../../test/peers/kafka/broker.ts";
+import type { Properties } from "../../test/peers/kafka/jvm.ts";
+import { Subprocess } from "../../test/peers/subprocess.ts";
 import { varveProgram } from "../broker-process.ts";
 import { until } from "./polling.ts";
 

@@ -5,7 +5,7 @@ import { subscribe } from "node:diagnostics_channel";
 import { mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { inspect } from "node:util";
-import { whyNoKafka } from "../../scripts/kafka/jvm.ts";
+import { whyNoKafka } from "../../test/peers/kafka/jvm.ts";
 import { type Flags, selectRows } from "../flags.ts";
 import { machine } from "../machine.ts";
 import type { Contender } from "./contenders.ts";

@@ -58,17 +58,20 @@ const steps: Readonly<Record<string, Step>> = {
   frames: (pass) => [command(`test/system/kafka-fuzz/main.ts --frames 200000 --seed ${firstSeed + pass}`)],
   kills: () => [command("test/system/kills/kill-cycles.ts --cycles 50")],
   gateways: () => [
-    vitestProgram("gateway kills", { VARVE_TEST_TIER: "system", VARVE_TEST_KILLS: "20" }, ["mqtt-kills", "amqp-kills"]),
+    vitestProgram("gateway kills", { VARVE_TEST_TIER: "system", VARVE_TEST_KILLS: "20" }, [
+      "mqtt/test/system/kills",
+      "amqp/test/system/kills",
+    ]),
   ],
   volume: (pass) => {
     const env = { VARVE_TEST_TIER: "system", VARVE_TEST_PEERS: "1" };
     const sizes = { VARVE_TEST_MESSAGES: "100000", VARVE_TEST_TIERED_MB: "5000" };
-    const files = ["sqs-kills", "pubsub-kills", "pulsar-kills", "seaweedfs"];
-    return pass === 0 ? files.map((file) => vitestProgram(file, { ...env, ...sizes }, [file])) : [];
+    const files = ["sqs/test/system/kills", "pubsub/test/system/kills", "pulsar/test/frameworks/kills", "seaweedfs"];
+    return pass === 0 ? files.map((file) => vitestProgram(file.split("/")[0]!, { ...env, ...sizes }, [file])) : [];
   },
   peers: (pass) => {
     const env = { VARVE_TEST_TIER: "system", VARVE_TEST_PEERS: "1" };
-    const program = vitestProgram("peers", env, ["system/frameworks", "protocols/amqp"]);
+    const program = vitestProgram("peers", env, ["test/frameworks", "amqp/test/system/clients"]);
     const skipReason = () => (process.env.VARVE_TEST_RABBITMQ ? undefined : "needs VARVE_TEST_RABBITMQ");
     return pass === 0 ? [{ ...program, skipReason }] : [];
   },

@@ -58,6 +58,14 @@ function usesIn(tree: Tree, directory: string): readonly Use[] {
     );
 }
 
+/** The manual's examples run in a directory below test/, so that package declares what they import. */
+function importedByExamples(tree: Tree): readonly string[] {
+  return tree.paths
+    .filter((path) => path.endsWith(".md"))
+    .flatMap((path) => [...tree.read(path).matchAll(/^import .* from "([^"]+)";$/gm)])
+    .flatMap((match) => dependencyOf(match[1]!) ?? []);
+}
+
 /**
  * Production imports must be in `dependencies`, except a required peer and the types of an optional one. Tests
  * may also use local or root `devDependencies`, and an application that a test installs uses its own package.json.
@@ -92,6 +100,7 @@ export const declaredIsImported: Rule = (tree) => {
     const byProduction = new Set(
       uses.filter((use) => use.isProduction || !directory.startsWith("packages/")).map((use) => use.name),
     );
+    if (directory === "test") for (const name of importedByExamples(tree)) byProduction.add(name);
     const byAny = new Set(uses.map((use) => use.name));
     for (const name of namesOf(dependencies)) {
       if (byProduction.has(name)) continue;

@@ -77,6 +77,14 @@ test("bench and tests may import scripts/program.mjs; packages may not", () => {
   expect(importing("packages/cli/src/a.ts", 'import { b } from "../../../scripts/program.mjs";')).toHaveLength(1);
 });
 
+test("a gateway's tests may import other test code by path, but no source; a log's tests may not", () => {
+  const path = "packages/gateways/mqtt/test/a.ts";
+  expect(importing(path, 'import { b } from "../../../../test/support/b.ts";')).toEqual([]);
+  expect(importing(path, 'import { b } from "../../nats/src/b.ts";')).toHaveLength(1);
+  expect(importing("packages/gateways/mqtt/src/a.ts", 'import { b } from "../../../../test/b.ts";')).toHaveLength(1);
+  expect(importing("packages/storage/log/test/a.ts", 'import { b } from "../../../../test/b.ts";')).toHaveLength(1);
+});
+
 test("a contract suite is imported by tests only", () => {
   expect(importing("packages/base/sim/test/a.test.ts", 'import { disk } from "@varve/runtime/contract";')).toEqual([]);
   expect(importing("packages/base/sim/src/a.ts", 'import { disk } from "@varve/runtime/contract";')).toHaveLength(1);

@@ -251,10 +251,13 @@ export function parseSpecifier(specifier: string): Reference | undefined {
   return match === null ? undefined : { name: match[1]!, entry: match[2] ?? "." };
 }
 
+/** The packages above the SDK are tested against whole clusters, so their tests may use anything. */
+function isAboveClient(name: string): boolean {
+  return name !== "client" && layerOf(packageRules[name]!) >= layerOf(packageRules.client!);
+}
+
 function mayImport(from: string, to: string, part: "src" | "test"): boolean {
-  if (from === to && part === "test") return true;
-  // Packages built on the SDK are tested against a whole cluster.
-  if (to === "testing" && part === "test") return packageRules[from]!.mayImport.includes("client");
+  if (part === "test" && (from === to || isAboveClient(from))) return true;
   return packageRules[from]!.mayImport.includes(to) || (part === "test" && simForTests.includes(to));
 }
 
@@ -283,15 +286,16 @@ function violationOf(tree: Tree, path: string, reference: Import): string | unde
   return entryViolation(path, target, reference);
 }
 
-/** bench/ and test/ may import these files by path, because scripts/ is not a package. */
-const sharedScripts =
-  /^scripts\/((program|workspace)\.mjs$|(peer-servers|artemis|elasticmq|rabbitmq-server)\.ts$|(kafka|kubernetes|pulsar|s3)\/)/;
+/** scripts/ is not a package, so these files are imported by path. */
+const sharedScripts = /^scripts\/(program|workspace)\.mjs$/;
 
 function relativeImportViolation(path: string, directory: string | undefined, specifier: string): string | undefined {
   if (directory === undefined) return undefined;
   const resolved = new URL(specifier, `file:///${path}`).pathname.slice(1);
   if (resolved.startsWith(`${directory}/`)) return undefined;
-  if (sharedScripts.test(resolved) && !directory.startsWith("packages/")) return undefined;
+  const from = nameOfPackage(directory);
+  const mayShareTestCode = partOf(path) === "test" && (from === undefined || isAboveClient(from));
+  if (mayShareTestCode && (partOf(resolved) === "test" || sharedScripts.test(resolved))) return undefined;
   return `"${specifier}" leaves ${directory}: import the package by its name, or move the file`;
 }
 

@@ -2,7 +2,7 @@
 // one line. It prints `started` when the timed part begins, and then the result as a line of JSON.
 
 import { createInterface } from "node:readline";
-import type { Subprocess } from "../../../scripts/kafka/subprocess.ts";
+import type { Subprocess } from "../../../test/peers/subprocess.ts";
 import { withTimeout } from "../polling.ts";
 
 /** The same for every client. */

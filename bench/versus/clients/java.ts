@@ -1,7 +1,7 @@
 // Runs jobs with Kafka's Java client, in a JVM of its own.
 
 import { join } from "node:path";
-import { startJava } from "../../../scripts/kafka/jvm.ts";
+import { startJava } from "../../../test/peers/kafka/jvm.ts";
 import { type Client, clientOf, workload } from "./client.ts";
 
 /** The throughput collector leaves the brokers the most CPU. */

@@ -1,7 +1,7 @@
 // Runs jobs with a Node client library, in a process of its own with default V8 flags.
 
 import { join } from "node:path";
-import { Subprocess } from "../../../scripts/kafka/subprocess.ts";
+import { Subprocess } from "../../../test/peers/subprocess.ts";
 import { type Client, clientOf, type NodeClientName } from "./client.ts";
 
 export function startNodeClient(name: NodeClientName): Client {

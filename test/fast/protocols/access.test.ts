@@ -5,13 +5,13 @@ import type { AclSpec } from "@varve/client";
 import { type ProtocolName, protocols } from "@varve/model";
 import { loginMsMax } from "@varve/security";
 import { describe, expect, test } from "vitest";
+import { type MqttClient, mqtt5, mqtt311 } from "../../../packages/gateways/mqtt/test/driver.ts";
+import { stomp } from "../../../packages/gateways/stomp/test/driver.ts";
+import { zeromq } from "../../../packages/gateways/zeromq/test/driver.ts";
 import { superUser } from "../../sim/security/plan.ts";
 import { drivers } from "../../support/protocols/drivers.ts";
-import { type MqttClient, mqtt5, mqtt311 } from "../../support/protocols/mqtt.ts";
 import { type Driver, type Login, swapSeparator } from "../../support/protocols/raw-client.ts";
-import { stomp } from "../../support/protocols/stomp.ts";
-import { zeromq } from "../../support/protocols/zeromq.ts";
-import { numbered, password, Stage } from "./stage.ts";
+import { numbered, password, Stage } from "../../support/protocols/stage.ts";
 
 const stage = await Stage.start(2, { "access.control": "enforce", "gateway.routes": ["fleet/#=fleet"] });
 const { security } = stage.varve.admin;

@@ -6,7 +6,7 @@ import { afterEach, describe, expect, test } from "vitest";
 import { superUser } from "../../sim/security/plan.ts";
 import { queueDrivers } from "../../support/protocols/drivers.ts";
 import type { QueueClient, QueueDriver, QueueLogin, QueueMessage } from "../../support/protocols/queue-driver.ts";
-import { numbered, password, Stage } from "./stage.ts";
+import { numbered, password, Stage } from "../../support/protocols/stage.ts";
 
 const enabled = queueDrivers.map(({ protocol }) => protocol);
 const stage = await Stage.start(3, { "access.control": "enforce" }, enabled);

@@ -2,11 +2,11 @@
 
 import { Buffer } from "node:buffer";
 import { describe, expect, test } from "vitest";
-import { amqp091 } from "../../support/protocols/amqp091.ts";
+import { amqp091 } from "../../../packages/gateways/amqp/test/v091/driver.ts";
+import { stomp } from "../../../packages/gateways/stomp/test/driver.ts";
 import { drivers } from "../../support/protocols/drivers.ts";
 import type { Driver, RawClient } from "../../support/protocols/raw-client.ts";
-import { stomp } from "../../support/protocols/stomp.ts";
-import { numbered, Stage } from "./stage.ts";
+import { numbered, Stage } from "../../support/protocols/stage.ts";
 
 const stage = await Stage.start(3, { "gateway.routes": ["shared/#=shared", "small/#=small"] });
 await stage.run(stage.varve.admin.createTopics([{ name: "small", config: { "max.message.bytes": 10_000 } }]));

@@ -2,7 +2,7 @@
 
 import type { ServerConfig } from "@varve/model";
 import type { Random } from "@varve/sim";
-import { amqpParts } from "../../support/amqp/scene.ts";
+import { amqpParts } from "../../../packages/gateways/amqp/test/fleet/scene.ts";
 import type { Configuration } from "../configuration.ts";
 import { drawDeliveryConfiguration } from "../delivery/configuration.ts";
 import type { Timing } from "../timing.ts";

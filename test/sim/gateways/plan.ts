@@ -1,7 +1,7 @@
 // What the fleet of an MQTT or AMQP seed does.
 
-import type { AmqpPart } from "../../support/amqp/scene.ts";
-import type { FleetPace } from "../../support/fleet.ts";
+import type { AmqpPart } from "../../../packages/gateways/amqp/test/fleet/scene.ts";
+import type { FleetPace } from "../../support/protocols/fleet.ts";
 
 export type FleetPlan = FleetPace &
   (

@@ -1,8 +1,8 @@
 // Runs a fleet of MQTT or AMQP clients in a seed, waits for it to settle after the faults, and audits the result.
 
-import { AmqpFleet } from "../../support/amqp/fleet.ts";
-import type { Fleet, FleetPorts, Role } from "../../support/fleet.ts";
-import { MqttFleet } from "../../support/mqtt/fleet.ts";
+import { AmqpFleet } from "../../../packages/gateways/amqp/test/fleet/fleet.ts";
+import { MqttFleet } from "../../../packages/gateways/mqtt/test/fleet/fleet.ts";
+import type { Fleet, FleetPorts, Role } from "../../support/protocols/fleet.ts";
 import { SimClient } from "../clients/client.ts";
 import { skippedMs } from "../delivery/workload.ts";
 import { describeViolation, type InvariantId } from "../invariants/table.ts";

@@ -25,9 +25,9 @@ const jobIds = "test/sim/delivery/id-workload.ts";
 const security = "test/sim/security/workload.ts";
 const transactions = "test/sim/delivery/transaction-checker.ts";
 const queues = "test/sim/delivery/queue-checker.ts";
-const mqtt = "test/support/mqtt/checker.ts";
-const fleet = "test/support/mqtt/fleet.ts";
-const amqp = "test/support/amqp/checker.ts";
+const mqtt = "packages/gateways/mqtt/test/fleet/checker.ts";
+const fleet = "packages/gateways/mqtt/test/fleet/fleet.ts";
+const amqp = "packages/gateways/amqp/test/fleet/checker.ts";
 const bucket = "test/sim/tiered/bucket-checker.ts";
 const delivery = "test/sim/delivery/workload.ts";
 
@@ -323,18 +323,18 @@ export const invariantTable = {
   },
   E4: {
     statement: "Confirmed declarations, bindings and deletions apply on every node and survive every fault.",
-    checkedBy: [amqp, "test/support/amqp/declarer.ts"],
+    checkedBy: [amqp, "packages/gateways/amqp/test/fleet/declarer.ts"],
     provenBy: [],
   },
   E5: {
     statement:
       "An exclusive queue or a single active consumer's place belongs to one live connection, and is freed with it.",
-    checkedBy: [amqp, "test/support/amqp/consumers.ts"],
+    checkedBy: [amqp, "packages/gateways/amqp/test/fleet/consumers.ts"],
     provenBy: ["211-exclusive-queue-outlives-its-node"],
   },
   E6: {
     statement: "Only rejected and expired messages are dead-lettered, and none before its TTL.",
-    checkedBy: [amqp, "test/support/amqp/consumers.ts"],
+    checkedBy: [amqp, "packages/gateways/amqp/test/fleet/consumers.ts"],
     provenBy: [],
   },
   O1: {

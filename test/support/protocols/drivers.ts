@@ -1,17 +1,17 @@
 // The protocols that must pass the contract suite. A new gateway adds its driver here.
 
-import { amqp10 } from "./amqp-1.0.ts";
-import { amqp091 } from "./amqp091.ts";
-import { mqtt5, mqtt311 } from "./mqtt.ts";
-import { nats } from "./nats.ts";
-import { pubsub } from "./pubsub.ts";
-import { pulsar } from "./pulsar.ts";
+import { amqp10 } from "../../../packages/gateways/amqp/test/v10/driver.ts";
+import { amqp091 } from "../../../packages/gateways/amqp/test/v091/driver.ts";
+import { mqtt5, mqtt311 } from "../../../packages/gateways/mqtt/test/driver.ts";
+import { nats } from "../../../packages/gateways/nats/test/driver.ts";
+import { pubsub } from "../../../packages/gateways/pubsub/test/driver.ts";
+import { pulsar } from "../../../packages/gateways/pulsar/test/driver.ts";
+import { redis } from "../../../packages/gateways/redis/test/driver.ts";
+import { sqs } from "../../../packages/gateways/sqs/test/driver.ts";
+import { stomp } from "../../../packages/gateways/stomp/test/driver.ts";
+import { zeromq } from "../../../packages/gateways/zeromq/test/driver.ts";
 import type { QueueDriver } from "./queue-driver.ts";
 import type { Driver } from "./raw-client.ts";
-import { redis } from "./redis.ts";
-import { sqs } from "./sqs.ts";
-import { stomp } from "./stomp.ts";
-import { zeromq } from "./zeromq.ts";
 
 export const drivers: readonly Driver[] = [redis, nats, mqtt5, mqtt311, zeromq, amqp091, amqp10, stomp];
 

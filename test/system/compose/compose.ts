@@ -2,7 +2,7 @@
 // checks the history. Also checks deploy/compose.secure.yaml. Run it alone with `npm test -- compose`.
 
 import { kafkaSend } from "../../support/clients/kafka-client.ts";
-import { checkConsoleIsServed } from "../console/served.ts";
+import { checkConsoleIsServed } from "../../support/processes/console-served.ts";
 import { injectFaults } from "../leader-faults.ts";
 import { Load } from "../load.ts";
 import { checkContainerRecipe } from "../recipes/recipes.ts";

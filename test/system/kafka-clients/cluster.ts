@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { connect, type Varve } from "@varve/client";
 import { offsetsTopicName } from "@varve/model";
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFailed, vi } from "vitest";
-import { Subprocess } from "../../../scripts/kafka/subprocess.ts";
+import { Subprocess } from "../../peers/subprocess.ts";
 import { bareEnvironment, varve } from "../../support/processes/server-process.ts";
 
 const nodeIds = [1, 2, 3];

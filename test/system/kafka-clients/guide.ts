@@ -2,7 +2,7 @@
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { formatProperties, type Properties } from "../../../scripts/kafka/jvm.ts";
+import { formatProperties, type Properties } from "../../peers/kafka/jvm.ts";
 
 const guide = readFileSync(join(import.meta.dirname, "../../../docs/migrating-from-kafka.md"), "utf8");
 

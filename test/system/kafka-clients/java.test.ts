@@ -3,7 +3,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { startJava, whyNoKafka } from "../../../scripts/kafka/jvm.ts";
+import { startJava, whyNoKafka } from "../../peers/kafka/jvm.ts";
 import { describeWithCluster, eventually } from "./cluster.ts";
 import { remoteDriver } from "./drivers/remote.ts";
 import { numbered, sdkWrite } from "./records.ts";

@@ -3,7 +3,7 @@
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { Subprocess } from "../../../scripts/kafka/subprocess.ts";
+import { Subprocess } from "../../peers/subprocess.ts";
 import { describeWithCluster, eventually } from "./cluster.ts";
 import { remoteDriver } from "./drivers/remote.ts";
 import { numbered, sdkWrite } from "./records.ts";

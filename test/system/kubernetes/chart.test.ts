@@ -4,9 +4,9 @@ import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { loadServerConfig } from "@varve/server";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { Subprocess } from "../../../scripts/kafka/subprocess.ts";
-import { ControlPlane, chartDirectory, until } from "../../../scripts/kubernetes/control-plane.ts";
-import type { Pod } from "../../../scripts/kubernetes/pod.ts";
+import { ControlPlane, chartDirectory, until } from "../../peers/kubernetes/control-plane.ts";
+import type { Pod } from "../../peers/kubernetes/pod.ts";
+import { Subprocess } from "../../peers/subprocess.ts";
 import { defineOperatorKinds } from "./operators.ts";
 
 let plane: ControlPlane;

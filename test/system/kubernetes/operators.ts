@@ -1,6 +1,6 @@
 // Registers the custom resources that the chart can create, as their operators would.
 
-import { type ControlPlane, until } from "../../../scripts/kubernetes/control-plane.ts";
+import { type ControlPlane, until } from "../../peers/kubernetes/control-plane.ts";
 
 const kinds = [
   ["monitoring.coreos.com", "ServiceMonitor"],

@@ -4,7 +4,7 @@ import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";
-import { startProtocolCluster } from "./cluster.ts";
+import { startProtocolCluster } from "../../support/processes/protocol-cluster.ts";
 
 test("an MQTT message reaches NATS and Kafka, and a replay brings it back to MQTT", async ({ signal }) => {
   const settings = { "gateway.routes": "plant/#=telemetry" };

@@ -7,8 +7,8 @@ import { pathToFileURL } from "node:url";
 import { loadHttp2Network } from "@varve/transport-grpc";
 import protobuf from "protobufjs";
 import { kafkaSend } from "../../support/clients/kafka-client.ts";
+import { checkConsoleIsServed } from "../../support/processes/console-served.ts";
 import { audience, issuer, Pki } from "../../support/security/pki.ts";
-import { checkConsoleIsServed } from "../console/served.ts";
 import { type Project, root } from "./project.ts";
 
 /** Commits the working tree, with its uncommitted changes, to a new repository. @returns its URL. */

@@ -1,4 +1,4 @@
-// The responses of server reflection. test/system/gateways/grpcurl.test.ts compares its descriptors with a compiler's.
+// The responses of server reflection. packages/gateways/grpc/test/system/grpcurl.test.ts compares its descriptors with a compiler's.
 
 import { loadReflectedFiles } from "@varve/proto";
 import descriptors from "protobufjs/ext/descriptor/index.js";

@@ -1,4 +1,4 @@
-// The console's static files, compiled from the sources. test/system/console runs them in a browser.
+// The console's static files, compiled from the sources. packages/gateways/console/test/system runs them in a browser.
 
 import { startCluster } from "@varve/testing";
 import { afterAll, expect, test } from "vitest";

@@ -1,4 +1,4 @@
-// What a node takes from the headers of a trusted proxy. test/system/gateways/nginx.test.ts uses a real one.
+// What a node takes from the headers of a trusted proxy. packages/gateways/http/test/system/nginx.test.ts uses a real one.
 
 import type { IncomingMessage } from "node:http";
 import { plaintextConnection } from "@varve/runtime";

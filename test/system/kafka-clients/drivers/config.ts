@@ -1,6 +1,6 @@
 // Client properties for librdkafka (kcat, Python) and the Java client.
 
-import type { Properties } from "../../../../scripts/kafka/jvm.ts";
+import type { Properties } from "../../../peers/kafka/jvm.ts";
 import type { GroupProtocol, ProducerOptions } from "./driver.ts";
 
 export type Library = "librdkafka" | "java";

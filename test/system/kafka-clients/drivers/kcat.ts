@@ -1,8 +1,8 @@
 // Drives kcat, with one process per operation.
 
 import { onTestFinished } from "vitest";
-import type { Properties } from "../../../../scripts/kafka/jvm.ts";
-import { Subprocess } from "../../../../scripts/kafka/subprocess.ts";
+import type { Properties } from "../../../peers/kafka/jvm.ts";
+import { Subprocess } from "../../../peers/subprocess.ts";
 import { type Cluster, logOnFailure } from "../cluster.ts";
 import { memberConfig, producerConfig } from "./config.ts";
 import { codecs, type Driver, type StoredRecord } from "./driver.ts";

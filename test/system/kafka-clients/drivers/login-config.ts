@@ -1,7 +1,7 @@
 // Translates a login into the settings of each client. The SCRAM settings come from the migration guide.
 
 import type { KafkaConfig } from "kafkajs";
-import type { Properties } from "../../../../scripts/kafka/jvm.ts";
+import type { Properties } from "../../../peers/kafka/jvm.ts";
 import type { IssuedCertificate, Pki } from "../../../support/security/pki.ts";
 import { guideProperties } from "../guide.ts";
 

@@ -3,7 +3,7 @@
 
 import { createInterface } from "node:readline";
 import { afterAll, beforeAll, beforeEach } from "vitest";
-import type { Subprocess } from "../../../../scripts/kafka/subprocess.ts";
+import type { Subprocess } from "../../../peers/subprocess.ts";
 import { logOnFailure } from "../cluster.ts";
 import { type Library, memberConfig, producerConfig } from "./config.ts";
 import { codecs, type TransactionalDriver } from "./driver.ts";

@@ -1,0 +1,258 @@
+// The console's shell, topics and messages, in a browser against three nodes.
+
+import { readFileSync } from "node:fs";
+import { expect, test } from "vitest";
+import { patience, startBrowser } from "../../../../../test/support/clients/browser.ts";
+import { orders, startNodes } from "./cluster.ts";
+
+const { varve, url } = await startNodes();
+const open = await startBrowser(url);
+
+async function topicWith(name: string, records: Parameters<typeof varve.send>[1], partitions = 1): Promise<void> {
+  await varve.admin.createTopic({ name, partitions });
+  await varve.send(name, records);
+}
+
+test("an empty cluster is explored with the keyboard, and the theme is remembered", async () => {
+  const screen = await open("/", /404/);
+  const { page } = screen;
+  await screen.sees("No consumer groups to show");
+  for (const [key, text] of Object.entries({
+    g: "No groups to show",
+    q: "No queues to show",
+    r: "Source topic",
+    t: "No topics to show",
+  })) {
+    await page.keyboard.type(`g${key}`);
+    await screen.sees(text);
+  }
+  await screen.screenshot("topics-empty");
+  await page.keyboard.type("?");
+  await screen.sees("Go to Replay");
+  await screen.screenshot("shortcuts");
+  await page.keyboard.press("Escape");
+  await page.getByRole("dialog").waitFor({ state: "detached" });
+  await page.keyboard.type("/go");
+  await screen.sees("No topic matches “go”");
+
+  await screen.click("Dark");
+  await page.goto(`${url}/#/topics/missing`);
+  await page.reload();
+  await screen.sees("UNKNOWN_TOPIC_OR_PARTITION");
+  expect(await page.evaluate(() => getComputedStyle(document.documentElement).colorScheme)).toBe("dark");
+  await screen.click("Auto");
+  await screen.screenshot("not-found");
+});
+
+test("a topic is created, configured and deleted", async () => {
+  const screen = await open("/topics", /400|404/);
+  await screen.click("Create topic");
+  await screen.fill({ Name: "payments", Partitions: "4", "Replication factor": "9", Settings: "retention.ms=2d" });
+  await screen.click("Create");
+  await screen.sees("INVALID_REPLICATION_FACTOR");
+  await screen.screenshot("create-topic");
+  await screen.fill({ "Replication factor": "3" });
+  await screen.click("Create");
+  await screen.sees("New records appear here");
+
+  await screen.click("Partitions");
+  await screen.sees("In sync");
+  const { partitions } = await varve.admin.describeTopic("payments");
+  expect((await screen.rows()).map((row) => row.slice(2, 4))).toEqual(
+    partitions.map((one) => [`Node ${one.leader}`, one.replicas.join(", ")]),
+  );
+  await screen.screenshot("partitions");
+
+  await screen.click("Settings");
+  const retention = screen.page
+    .getByRole("row")
+    .filter({ has: screen.page.getByText("retention.ms", { exact: true }) });
+  await screen.sees("2 d", retention);
+  await screen.screenshot("settings");
+  await retention.getByRole("button").click();
+  await screen.fill({ Value: "3h" });
+  await screen.runCopiedCommand();
+  await screen.screenshot("edit-setting");
+  await screen.fill({ Value: "5h" });
+  await screen.click("Save");
+  await screen.sees("5 h", retention);
+
+  await screen.click("Delete");
+  expect(await screen.page.getByRole("button", { name: "Delete topic" }).isDisabled()).toBe(true);
+  await screen.fill({ "Type the name to confirm": "payments" });
+  await screen.screenshot("delete-topic");
+  await screen.click("Delete topic");
+  await screen.sees("Deleted topic payments");
+  await expect.poll(() => varve.admin.listTopics(), patience).toEqual([]);
+});
+
+test("topics are searched and paged", async () => {
+  const names = Array.from({ length: 55 }, (_, at) => `sensor-${String(at).padStart(2, "0")}`);
+  await Promise.all(names.map((name) => varve.admin.createTopic({ name, partitions: 1, replicationFactor: 1 })));
+  const screen = await open("/topics?search=SENSOR");
+  const shown = () => expect.poll(async () => (await screen.rows()).map(([name]) => name), patience);
+  await screen.sees("55 topics");
+  await screen.click("Next");
+  await shown().toEqual(names.slice(50));
+  await screen.screenshot("topics");
+  await screen.click("Previous");
+  await shown().toEqual(names.slice(0, 50));
+  await varve.send("sensor-52", { value: "21.5" });
+  await screen.click("Size");
+  await shown().toEqual(["sensor-52", ...names.slice(0, 49)]);
+  await screen.fill({ "Search topics": "r-4" });
+  await shown().toEqual(names.slice(40, 50));
+});
+
+test("the tail follows new records, pauses, and leads to older ones", async () => {
+  await topicWith("tailed", orders(3));
+  const screen = await open("/topics/tailed");
+  const offsets = async () => (await screen.rows()).map((row) => Number(row[2]));
+  await screen.sees(/^Live$/);
+  await varve.send("tailed", orders(1, 3));
+  await expect.poll(offsets, patience).toEqual([3, 2, 1, 0]);
+  await screen.click("Pause");
+  await varve.send("tailed", orders(1, 4));
+  await screen.click("Resume");
+  await expect.poll(offsets, patience).toEqual([4, 3, 2, 1, 0]);
+
+  const burst = orders(900, 5).map((record, at) => ({ ...record, timestamp: Date.now() + 100 * at }));
+  await varve.send("tailed", burst);
+  await expect.poll(async () => (await offsets())[0], patience).toBe(904);
+  await screen.sees(/skipped \d+ to keep up/);
+  // The tail drops its oldest records, and "Older" continues from the oldest that is left.
+  for (let at = 905; (await offsets()).includes(0); at += 100) {
+    await varve.send(
+      "tailed",
+      orders(100, at).map((record) => ({ ...record, timestamp: burst.at(-1)!.timestamp + at })),
+    );
+    await expect.poll(async () => (await offsets())[0], patience).toBe(at + 99);
+  }
+  const shown = await offsets();
+  expect(shown).toHaveLength(200);
+  await screen.click("Older");
+  await screen.sees("Live tail");
+  expect(await offsets()).toContain(shown.at(-1)! - 1);
+});
+
+test("records are found by offset, time and filter, and exported", async () => {
+  const startMs = Date.parse("2026-05-01T12:00:00Z");
+  await varve.admin.createTopic({ name: "history", partitions: 1, config: { "retention.ms": -1 } });
+  await varve.send(
+    "history",
+    orders(250).map((record, at) => ({ ...record, timestamp: startMs + 1_000 * at })),
+  );
+  const screen = await open("/topics/history?from=42", /400/);
+  const firstOffset = () => expect.poll(async () => (await screen.rows())[0]?.[2], patience);
+  await firstOffset().toBe("42");
+  await screen.click("Newer");
+  await firstOffset().toBe("142");
+  await screen.page.goBack();
+  await firstOffset().toBe("42");
+  await screen.fill({ "Jump to": "2026-05-01T12:02:00" });
+  await screen.click("Apply");
+  await firstOffset().toBe("120");
+
+  await screen.fill({ "Search or filter": 'ID":142,' });
+  await screen.click("Apply");
+  await screen.sees('1 record with “ID":142,”');
+  await screen.fill({ "Search or filter": "value.id >" });
+  await screen.click("Apply");
+  await screen.sees("Invalid request");
+  await screen.screenshot("bad-filter");
+  await screen.fill({ "Jump to": "200", "Search or filter": "value.city == 'Oslo' && value.id < 210" });
+  await screen.click("Apply");
+  await screen.sees("2 records, oldest first");
+  const offsetsIn = (lines: string) =>
+    lines
+      .trim()
+      .split("\n")
+      .map((line) => JSON.parse(line).offset);
+  expect(offsetsIn(await screen.runCopiedCommand())).toEqual([201, 206]);
+
+  await screen.click("Export");
+  await screen.screenshot("export");
+  const [download] = await Promise.all([screen.page.waitForEvent("download"), screen.click("Download")]);
+  expect(offsetsIn(readFileSync(await download.path(), "utf8"))).toEqual([201, 206]);
+});
+
+test("a record that contains HTML stays text in every format, and the page cannot be given markup", async () => {
+  const html = `<img src="/x" onerror="document.title='run'"><script>document.title="run"</script>`;
+  const json = `{"note":${JSON.stringify(html)},"id":12345678901234567890}`;
+  await topicWith("markup", [
+    { value: Uint8Array.of(0, 255, 65) },
+    { value: json },
+    { key: html, value: html, headers: { [html]: html } },
+  ]);
+  const screen = await open("/topics/markup");
+  const { page } = screen;
+  const value = () => expect.poll(() => screen.region("Value").locator("pre").textContent(), patience);
+  await screen.click("Open record 0:2");
+  await value().toBe(html);
+  expect((await screen.rows())[0]!.slice(3)).toEqual([html, html]);
+  expect(await page.locator("main img, main script").count()).toBe(0);
+  await screen.screenshot("record-html");
+  await page.keyboard.press("ArrowDown");
+  await value().toBe(`{\n  "note": ${JSON.stringify(html)},\n  "id": 12345678901234567890\n}`);
+  await screen.click("Text");
+  await value().toBe(json);
+  await screen.click("Hex");
+  await value().toMatch(/^0000 {2}7b 22 6e 6f/);
+  await screen.screenshot("record-hex");
+  await screen.click("Open record 0:0");
+  await page.goto(await screen.copy("Copy link"));
+  await page.reload();
+  await value().toMatch(/^0000 {2}00 ff 41 +\.\.A$/);
+  expect(await page.title()).toBe("markup · Varve");
+  expect((await fetch(url)).headers.get("content-security-policy")).toContain("require-trusted-types-for 'script'");
+});
+
+test("a record is resent as a tombstone, and a topic gains partitions and loses records", async () => {
+  await topicWith("stock", [{ key: Uint8Array.of(0, 0, 0, 29), value: "7" }, ...orders(2)]);
+  const screen = await open("/topics/stock");
+  await screen.click("Open record 0:0");
+  await screen.click("Resend");
+  await screen.click("Tombstone");
+  await screen.click("Send");
+  await screen.page.getByRole("dialog").waitFor({ state: "detached" });
+  await screen.click("Resume");
+  await expect.poll(async () => (await screen.rows())[0]!.slice(2), patience).toEqual(["3", "00 00 00 1d", "null"]);
+
+  await screen.click("Partitions");
+  await screen.click("Add partitions");
+  await screen.click("Add 1 partition");
+  await screen.sees("Added 1 partition");
+  await screen.click("Delete records");
+  await screen.fill({ Before: "end" });
+  await screen.click("Preview");
+  await screen.sees("Delete 4 records");
+  await varve.send("stock", { value: "after the preview", partition: 0 });
+  await screen.fill({ "Type the topic's name to confirm": "stock" });
+  await screen.click("Delete 4 records");
+  await expect
+    .poll(async () => (await screen.rows()).map((row) => row.slice(6, 8)), patience)
+    .toEqual([
+      ["4", "5"],
+      ["0", "0"],
+    ]);
+});
+
+test("the produce dialog and its command store the same record", async () => {
+  await topicWith("orders", orders(60), 3);
+  const screen = await open("/topics/orders");
+  await screen.page.getByRole("row").nth(3).click();
+  await screen.screenshot("messages");
+  await screen.click("Resume");
+  const value = `{"note": "it's $HOME \`id\` \\n",\n "total": 1.50}`;
+  await screen.click("Produce");
+  await screen.fill({ Key: "-k", Value: value, Headers: "trace=a=b", Partition: "2" });
+  await screen.screenshot("produce");
+  await screen.runCopiedCommand();
+  await screen.click("Send");
+  await screen.sees("Stored in partition 2");
+  const stored = async () => (await screen.rows()).filter((row) => row[3] === "-k").map((row) => [row[1], row[4]]);
+  await expect.poll(stored, patience).toEqual([
+    ["2", value],
+    ["2", value],
+  ]);
+});

@@ -1,0 +1,113 @@
+// Dead letters of AMQP's and STOMP's queues.
+
+import type { Delivery } from "@varve/gateway-exchanges";
+import { expect, test } from "vitest";
+import { numbered } from "../../../../../test/sim/scenarios/steps.ts";
+import { getAll, leaderOf, sendAll, single, toDead } from "./steps.ts";
+import { inExchangesWorld } from "./world.ts";
+
+test("a TTL retry loop runs on time for many rounds, and a loop without a consumer ends", () =>
+  inExchangesWorld(single, async ({ open, run, pass, varve }) => {
+    const client = await open(1);
+    const to = (queue: string) => ({ "x-dead-letter-exchange": "", "x-dead-letter-routing-key": queue });
+    await run(client.queue("work", {}, to("wait")));
+    await run(client.queue("wait", {}, { "x-message-ttl": 1_000n, ...to("work") }));
+    // Long enough for the leader to unload an idle queue.
+    await pass(70_000);
+    const worker = await run(client.consume("work", { accepts: false }));
+    await run(sendAll(client, "work", ["job"], { properties: { ttlMs: 60_000 } }));
+    for (let round = 1; round <= 10; round += 1) {
+      await pass(400);
+      expect(worker.received).toHaveLength(round);
+      worker.received.at(-1)!.delivery.settle("reject");
+      await pass(900);
+      expect(worker.received).toHaveLength(round);
+    }
+    await pass(400);
+    const { message } = worker.received[10]!;
+    expect([message.headers, message.properties.ttlMs]).toEqual([[], undefined]);
+    expect(message.deaths).toMatchObject([
+      { queue: "wait", reason: "expired", count: 10, routingKeys: ["wait"] },
+      { queue: "work", reason: "rejected", count: 10, ttlMs: 60_000 },
+    ]);
+
+    await run(client.queue("ping", {}, { "x-message-ttl": 100n, ...to("pong") }));
+    await run(client.queue("pong", {}, { "x-message-ttl": 100n, ...to("ping") }));
+    await run(client.queue("orphan", {}, { "x-message-ttl": 0n, "x-dead-letter-exchange": "missing" }));
+    await run(client.queue("dead"));
+    await run(client.queue("strict", {}, { "x-delivery-limit": 1n, ...toDead }));
+    await run(Promise.all(["ping", "orphan", "strict"].map((queue) => client.publish("", queue, "m"))));
+    const release = async (): Promise<Delivery | undefined> => {
+      const delivery = (await client.session.get("strict"))?.delivery;
+      delivery?.settle("release");
+      return delivery;
+    };
+    expect([await run(release()), await run(release()), await run(release())].map((each) => each?.count)).toEqual([
+      1,
+      2,
+      undefined,
+    ]);
+    await pass(3_000);
+    expect((await run(client.session.get("dead")))?.message.deaths).toMatchObject([{ reason: "delivery_limit" }]);
+    const countsOf = async (queue: string) => (await run(varve.admin.queues.describe(queue))).counts;
+    for (const queue of ["ping", "pong", "orphan"])
+      expect(await countsOf(queue)).toMatchObject({ depth: 0, expired: 1 });
+    // Its dead letter outlives a queue that ends right after the rejection.
+    await run(client.queue("brief", { isAutoDelete: true }, toDead));
+    await run(client.publish("", "brief", "last"));
+    const last = await run(client.consume("brief", { accepts: false }));
+    await run(last.handle.drain());
+    last.received[0]!.delivery.settle("reject");
+    await run(last.handle.cancel());
+    await pass(1_000);
+    expect(await run(getAll(client, "dead"))).toEqual(["last"]);
+    expect(await countsOf("amqp.dead-letters")).toMatchObject({ depth: 0 });
+  }));
+
+test("a blocked dead-letter target holds up no other queue's letters, and later gets its own in order", () =>
+  inExchangesWorld({}, async (fixture) => {
+    const { open, run, pass, kill, start, varve } = fixture;
+    let stuck = "stuck";
+    const create = () => run(varve.admin.createTopic({ name: stuck, partitions: 1, replicationFactor: 1 }));
+    for (await create(); (await leaderOf(fixture, stuck)) === 1; await create()) stuck += "k";
+    const host = await leaderOf(fixture, stuck);
+    const client = await open(1);
+    await run(Promise.all([client.queue(stuck), client.queue("dead")]));
+    await run(client.queue("a", {}, { "x-message-ttl": 0n, ...toDead, "x-dead-letter-routing-key": stuck }));
+    await run(client.queue("b", {}, { "x-message-ttl": 0n, ...toDead }));
+    const letters = await run(client.consume("dead"));
+    kill(host);
+    const all = numbered("a", 2_100);
+    await run(sendAll(client, "a", all));
+    await pass(8_000);
+    await run(sendAll(client, "b", ["b"]));
+    await pass(3_000);
+    expect(letters.texts).toEqual(["b"]);
+
+    await start(host);
+    const late = await run(client.consume(stuck));
+    await pass(8_000);
+    expect(late.texts).toEqual(all);
+  }));
+
+test("only a queue's own messages pass its dead-letter exchange", () =>
+  inExchangesWorld(single, async ({ open, run, pass, varve }) => {
+    const client = await open(1);
+    await run(client.queue("dead"));
+    await run(Promise.all([client.queue("q", {}, toDead), client.queue("brief", { isAutoDelete: true }, toDead)]));
+    await run(varve.admin.createTopic({ name: "mine" }));
+    await run(varve.send("mine", [{ value: "smuggled" }]));
+    const { jobs } = varve.raw;
+    const [job] = await run(jobs.take("q", "mine", { limit: 1, waitMs: 1_000, from: "earliest", isPrepared: true }));
+    await run(jobs.acknowledge("q", [job!.location], { kind: "reject", cause: "" }));
+    // No filter reads so many headers, so the record is dead in every group.
+    const headers = numbered("h", 10_001).map((name) => [name, ""] as const);
+    await run(varve.send("amqp.temporary", [{ value: "another queue's", headers }]));
+    for (const queue of ["q", "brief"]) {
+      await run(client.publish("", queue, queue));
+      await run(client.session.get(queue)).then((got) => got!.delivery.settle("reject"));
+      await pass(1_500);
+    }
+    expect(await run(getAll(client, "dead"))).toEqual(["q", "brief"]);
+    expect((await run(varve.admin.queues.describe("amqp.dead-letters"))).counts).toMatchObject({ accepted: 4 });
+  }));
