@@ -5,16 +5,33 @@ import { join } from "node:path";
 
 const root = join(import.meta.dirname, "../..");
 
-/**
- * @param page a path from the repository root.
- * @throws if the page has no example.
- */
+/** @param page a path from the repository root. */
+export function readPage(page: string): string {
+  return readFileSync(join(root, page), "utf8");
+}
+
+export interface Block {
+  readonly text: string;
+  /** The name in a first line such as `// main.ts`. */
+  readonly file: string | undefined;
+  /** The block follows `<!-- compile only: REASON -->`. */
+  readonly isCompileOnly: boolean;
+}
+
+export function blocksOf(page: string): readonly Block[] {
+  const matches = readPage(page).matchAll(/^(<!-- compile only: [^\n]+ -->\n+)?```ts\n(.*?)^```$/gms);
+  return [...matches].map(([, marker, text]) => ({
+    text: text!,
+    file: /^\/\/ (\S+\.ts)\n/.exec(text!)?.[1],
+    isCompileOnly: marker !== undefined,
+  }));
+}
+
+/** @throws if the page has no example. */
 export function examplesOf(page: string): readonly string[] {
-  const blocks = [...readFileSync(join(root, page), "utf8").matchAll(/^```ts\n(.*?)^```$/gms)].map(
-    (match) => match[1]!,
-  );
+  const blocks = blocksOf(page);
   if (blocks.length === 0) throw new Error(`${page} has no example`);
-  return blocks;
+  return blocks.map(({ text }) => text);
 }
 
 /** Pages whose examples start their own cluster. */
@@ -25,7 +42,7 @@ export const selfContainedPages: readonly string[] = [
   "packages/replay/README.md",
 ];
 
-/** Pages with one example, which needs a broker at `exampleAddress`. */
+/** Pages whose first example needs a broker at `exampleAddress`. */
 export const clientPages: readonly string[] = ["README.md", "packages/client/README.md"];
 export const exampleAddress = "127.0.0.1:7070";
 /** The expected output of that example. */
