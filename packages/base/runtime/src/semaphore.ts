@@ -8,18 +8,46 @@ export class Semaphore {
     this.#permits = permits;
   }
 
-  /** @throws the signal's reason if it aborts before the task starts. */
+  /** Whether a caller would have to wait. */
+  get isExhausted(): boolean {
+    return this.#permits <= 0;
+  }
+
+  /** How many callers wait for a permit. */
+  get waiting(): number {
+    return this.#waiting.size;
+  }
+
+  /**
+   * Holds a permit until `task` settles. If one is free, the task starts synchronously.
+   * @throws the signal's reason if it aborts before the task has a permit.
+   */
   async run<Value>(task: () => Promise<Value>, signal?: AbortSignal): Promise<Value> {
-    signal?.throwIfAborted();
-    if (this.#permits > 0) this.#permits -= 1;
-    else await this.#wait(signal);
+    if (!this.#tryAcquire(signal)) await this.#wait(signal);
     try {
       return await task();
     } finally {
-      const [next] = this.#waiting;
-      if (next === undefined) this.#permits += 1;
-      else next();
+      this.#release();
     }
+  }
+
+  /** @returns a permit, to be disposed exactly once. @throws the signal's reason if it aborts first. */
+  async acquire(signal?: AbortSignal): Promise<Disposable> {
+    if (!this.#tryAcquire(signal)) await this.#wait(signal);
+    return { [Symbol.dispose]: () => this.#release() };
+  }
+
+  #tryAcquire(signal: AbortSignal | undefined): boolean {
+    signal?.throwIfAborted();
+    if (this.isExhausted) return false;
+    this.#permits -= 1;
+    return true;
+  }
+
+  #release(): void {
+    const [next] = this.#waiting;
+    if (next === undefined) this.#permits += 1;
+    else next();
   }
 
   #wait(signal: AbortSignal | undefined): Promise<void> {

@@ -3,14 +3,16 @@
 import type { CatalogPeerApi, CatalogTable } from "@varve/api";
 import { stateTopicOf, type TopicImage } from "@varve/metadata";
 import { ClusterError, catalogTopicName, type ErrorCode, failureOf, type PartitionId } from "@varve/model";
-import { sleep } from "@varve/runtime";
+import { Semaphore, sleep } from "@varve/runtime";
 import { attempt } from "../attempt.ts";
 import type { BrokerContext } from "../context.ts";
 import { callLeader } from "../coordinators/call-leader.ts";
-import { CallLimiter } from "./call-limiter.ts";
 
 /** Longer than a stalled follower takes to leave the ISR by default, so such a commit still succeeds. */
 const callTimeoutMs = 15_000;
+/** In flight for one table, so that a busy table cannot fill the peer connections. */
+const callsMax = 64;
+const waitingCallsMax = 65_536;
 /** No attempt starts later than this. It covers the failover of a broker that hangs. */
 const retryMsMax = 20_000;
 const [firstBackoffMs, backoffMsMax] = [5, 200];
@@ -34,7 +36,7 @@ export class CatalogRouter {
   readonly #readBarrier: () => Promise<void>;
   readonly #closeSignal: AbortSignal;
   /** By table name. */
-  readonly #limiters = new Map<string, CallLimiter>();
+  readonly #limiters = new Map<string, Semaphore>();
 
   constructor(
     context: BrokerContext,
@@ -86,10 +88,14 @@ export class CatalogRouter {
 
   /** Runs `work` once the table has capacity for a call. The wait counts against the time for retries. */
   limited<T>(table: CatalogTable, signal: AbortSignal, work: (retry: Retry) => Promise<T>): Promise<T> {
-    const limiter = this.#limiters.get(table.name) ?? new CallLimiter(table.name);
+    const limiter = this.#limiters.get(table.name) ?? new Semaphore(callsMax);
     this.#limiters.set(table.name, limiter);
     const retry = this.retryFor(table, signal);
-    return limiter.run(signal, () => work(retry));
+    if (limiter.waiting >= waitingCallsMax && !signal.aborted) {
+      const message = `${table.name}: ${waitingCallsMax} calls are waiting`;
+      return Promise.reject(new ClusterError("THROTTLING_QUOTA_EXCEEDED", message));
+    }
+    return limiter.run(() => work(retry), signal);
   }
 
   /** The result throws COORDINATOR_NOT_AVAILABLE once the time for retries, counted from now, is over. */

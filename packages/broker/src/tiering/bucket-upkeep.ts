@@ -37,10 +37,10 @@ export class BucketUpkeep {
   async step(): Promise<"more" | undefined> {
     const work = this.#dueWork();
     if (work === undefined) return undefined;
-    await this.#context.cleanups.run(this.#tier.signal, async () => {
+    await this.#context.cleanups.run(async () => {
       await this.#checkStore();
       await work();
-    });
+    }, this.#tier.signal);
     return "more";
   }
 

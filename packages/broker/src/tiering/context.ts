@@ -4,9 +4,8 @@ import type { CatalogApi } from "@varve/api";
 import type { ExpiryGate } from "@varve/log";
 import type { MetadataImage } from "@varve/metadata";
 import type { NodeId, PartitionId, ServerConfig } from "@varve/model";
-import type { Clock, Entropy, Logger } from "@varve/runtime";
+import type { Clock, Entropy, Logger, Semaphore } from "@varve/runtime";
 import type { Archive } from "@varve/tiered";
-import type { CallLimiter } from "../catalog/call-limiter.ts";
 import type { PeerLinks } from "../coordinators/peer-links.ts";
 import type { HealthSources } from "../health/health-sources.ts";
 
@@ -23,9 +22,9 @@ export interface TieringContext {
   readonly logger: Logger;
   readonly catalog: CatalogApi;
   readonly archive: Archive;
-  readonly uploads: CallLimiter;
+  readonly uploads: Semaphore;
   /** For listings, deletions and manifest copies, so that they never wait for an upload. */
-  readonly cleanups: CallLimiter;
+  readonly cleanups: Semaphore;
   /** See `LogStore.gateExpiry`. */
   readonly expiryGateOf: (id: PartitionId) => ExpiryGate | undefined;
   /** Assigns the partition its role again. */

@@ -134,10 +134,10 @@ export class TierLeader {
       return undefined;
     }
     const segment = await uploads
-      .run(this.#tier.signal, async () => {
+      .run(async () => {
         await this.#checkStore();
         return uploadNext(this.#tier, this.#leadership.lastStableOffset);
-      })
+      }, this.#tier.signal)
       .catch((error: unknown) => {
         this.#upkeep.expectLeftovers();
         throw error;

@@ -5,9 +5,8 @@ import type { Catalog } from "@varve/api";
 import type { PartitionImage } from "@varve/metadata";
 import { type Failure, type PartitionId, parseTopicConfig, type TopicId } from "@varve/model";
 import { type Partition, PartitionMap } from "@varve/partition";
-import type { Metrics, Timer } from "@varve/runtime";
+import { type Metrics, Semaphore, type Timer } from "@varve/runtime";
 import { type Archive, markDeleted, tombstoneTable } from "@varve/tiered";
-import { CallLimiter } from "../catalog/call-limiter.ts";
 import type { LocalFinding } from "../health/health-sources.ts";
 import type { TieringContext } from "./context.ts";
 import { purgeFinding, replicaFinding } from "./findings.ts";
@@ -43,8 +42,8 @@ export class Tiering {
     this.#context = {
       ...options,
       archive: archive ?? missingArchive(broker.nodeId),
-      uploads: new CallLimiter("uploads", concurrentUploadsMax),
-      cleanups: new CallLimiter("remote cleanups", concurrentCleanupsMax),
+      uploads: new Semaphore(concurrentUploadsMax),
+      cleanups: new Semaphore(concurrentCleanupsMax),
     };
     this.fetches = new RemoteFetches(clock);
     catalog.host(tombstoneTable, (tombstones) => {

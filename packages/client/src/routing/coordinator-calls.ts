@@ -3,12 +3,11 @@
 
 import type { CoordinatorAddress, GroupApi } from "@varve/api";
 import { ClusterError, validateGroupId, validateTransactionalId } from "@varve/model";
-import { type Clock, sleep, type Timer } from "@varve/runtime";
+import { type Clock, Semaphore, sleep, type Timer } from "@varve/runtime";
 import { abandonable, withDeadline } from "../retries/deadline.ts";
 import { silentMsMax } from "../retries/retry-state.ts";
 import type { Wait } from "../retries/wait-warnings.ts";
 import { type BrokerCall, type Brokers, FinalError, isTransient } from "./brokers.ts";
-import { CallLimiter } from "./call-limiter.ts";
 import type { Connection } from "./connections.ts";
 
 // With 16 data streams, these leave room for other calls among a connection's 100 streams.
@@ -53,9 +52,9 @@ export class CoordinatorCalls {
   readonly #brokers: Brokers;
   readonly #addresses = new Map<string, string>();
   readonly #lookups = new Map<string, Promise<string>>();
-  readonly #lookupLimiter = new CallLimiter(lookupsMax);
+  readonly #lookupLimiter = new Semaphore(lookupsMax);
   /** One per address, so that a stalled coordinator does not hold up the others. */
-  readonly #callLimiters = new Map<string, CallLimiter>();
+  readonly #callLimiters = new Map<string, Semaphore>();
   /** Least recently asked first. Lookups rotate, since an isolated broker has stale metadata. */
   readonly #asked = new Set<string>();
 
@@ -110,7 +109,7 @@ export class CoordinatorCalls {
 
   async #attempt<T>(id: string, work: BrokerCall<T>, outer: AbortSignal): Promise<T> {
     const address = await this.find(id, outer);
-    const limiter = this.#callLimiters.get(address) ?? new CallLimiter(callsPerCoordinatorMax);
+    const limiter = this.#callLimiters.get(address) ?? new Semaphore(callsPerCoordinatorMax);
     this.#callLimiters.set(address, limiter);
     const attempt = new AbortController();
     const signal = AbortSignal.any([outer, attempt.signal]);

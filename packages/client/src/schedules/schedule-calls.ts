@@ -1,10 +1,10 @@
 // Sends a client's schedule calls, a few at a time. A call's timeout starts when it is sent.
 
 import { ClusterError } from "@varve/model";
+import { Semaphore } from "@varve/runtime";
 import type { ClientContext } from "../client-context.ts";
 import { ChangeError } from "../errors/errors.ts";
 import { type BrokerCall, isTransient } from "../routing/brokers.ts";
-import { CallLimiter } from "../routing/call-limiter.ts";
 
 /** All schedules are in one catalog partition, so more calls would only wait there. */
 const callsMax = 16;
@@ -12,7 +12,7 @@ const inDoubtNote = "the change may or may not have taken effect";
 
 export class ScheduleCalls {
   readonly #context: ClientContext;
-  readonly #limiter = new CallLimiter(callsMax);
+  readonly #limiter = new Semaphore(callsMax);
   #successes = 0;
   /** The error of the last call that timed out while no other succeeded. */
   #stall: ClusterError | undefined;

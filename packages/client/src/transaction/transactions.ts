@@ -1,6 +1,7 @@
 // `varve.transaction`: gives each call a transactional producer, of its own id or from a pool.
 
 import { ClusterError, codecs, validateTransactionalId } from "@varve/model";
+import { Semaphore } from "@varve/runtime";
 import type { ClientContext } from "../client-context.ts";
 import { checkChoice } from "../group/group-options.ts";
 import type { Member } from "../group/member.ts";
@@ -8,7 +9,6 @@ import { withDefaults } from "../options/options.ts";
 import type { WaitOptions } from "../producer/producer-options.ts";
 import { abandonable } from "../retries/deadline.ts";
 import { closedError } from "../routing/brokers.ts";
-import { CallLimiter } from "../routing/call-limiter.ts";
 import { CoordinatorCalls, transactionCoordinators } from "../routing/coordinator-calls.ts";
 import {
   type Pipeline,
@@ -32,8 +32,8 @@ const idleProducersMax = 16;
 export class Transactions {
   readonly #context: TransactionContext;
   readonly #members: Set<Member>;
-  readonly #named = new Map<string, { readonly producer: TransactionalProducer; readonly turns: CallLimiter }>();
-  readonly #poolTurns = new CallLimiter(pooledTransactionsMax);
+  readonly #named = new Map<string, { readonly producer: TransactionalProducer; readonly mutex: Semaphore }>();
+  readonly #poolPermits = new Semaphore(pooledTransactionsMax);
   /** The pool's producers that are not in use. */
   readonly #pool: TransactionalProducer[] = [];
   /** Least recently used first. */
@@ -90,14 +90,14 @@ export class Transactions {
         const message = `one client uses at most ${transactionalIdsMax} transactional ids; an id names a producer, not one transaction`;
         throw new ClusterError("POLICY_VIOLATION", message);
       }
-      this.#named.set(id, { producer: new TransactionalProducer(this.#context, id), turns: new CallLimiter(1) });
+      this.#named.set(id, { producer: new TransactionalProducer(this.#context, id), mutex: new Semaphore(1) });
     }
-    const { producer, turns } = this.#named.get(id)!;
-    return turns.run(() => this.#runOn(producer, plan), plan.signal);
+    const { producer, mutex } = this.#named.get(id)!;
+    return mutex.run(() => this.#runOn(producer, plan), plan.signal);
   }
 
   #runPooled<T>(plan: TransactionPlan<T>): Promise<T> {
-    return this.#poolTurns.run(async () => {
+    return this.#poolPermits.run(async () => {
       const producer =
         this.#pool.pop() ?? new TransactionalProducer(this.#context, generatedId(this.#context, "varve"));
       try {

@@ -2,7 +2,7 @@
 
 import type { CatalogOwnership } from "@varve/api";
 import { uuidToText } from "@varve/model";
-import type { Timer } from "@varve/runtime";
+import { Semaphore, type Timer } from "@varve/runtime";
 import type { QueueSpec } from "../contract.ts";
 import { ExchangeError } from "../errors.ts";
 import { creationsInFlightMax } from "../limits.ts";
@@ -24,7 +24,6 @@ import {
   sourcesOf,
 } from "./exchange-changes.ts";
 import { awaitStable, isInMemory, requireCreatable, storageOf } from "./queue-storage.ts";
-import { Turns } from "./turns.ts";
 
 interface Owned {
   readonly session: Declarer;
@@ -42,7 +41,9 @@ export function closedError(): ExchangeError {
 export class Queues {
   readonly #model: Model;
   readonly #exclusiveStore: QueueStore;
-  readonly #creations: Turns;
+  readonly #creations = new Semaphore(creationsInFlightMax);
+  /** When the last creation succeeded. Monotonic. */
+  #createdMs = Number.NEGATIVE_INFINITY;
   /** By id. This node deletes any other entry that it owns, such as one from a write that timed out. */
   readonly #owned = new Map<string, Owned>();
   /** When this node last stored a use of a queue with `x-expires`. Monotonic. */
@@ -51,7 +52,6 @@ export class Queues {
   constructor(model: Model, exclusiveStore: QueueStore) {
     this.#model = model;
     this.#exclusiveStore = exclusiveStore;
-    this.#creations = new Turns(model.context.gateway.ports.clock, model.tasks, creationsInFlightMax);
     model.mirror.listeners.add((before, after) => this.#changed(before, after));
   }
 
@@ -111,7 +111,7 @@ export class Queues {
       const { user } = caller.session.principal;
       const wanted = { ...spec, id: model.newId(), virtualHost, user, rules, isImplicit: isImplicit || undefined };
       await model.mirror.until(() => !this.#isTopicBusy(wanted), signal);
-      using _turn = isInMemory(wanted) ? undefined : await this.#creations.take(signal);
+      using _permit = isInMemory(wanted) ? undefined : await this.#admitCreation(signal);
       if (model.state.entries.has(keys.queue(virtualHost, name))) continue;
       const storage = storageOf(model, virtualHost, wanted);
       if (storage === undefined) continue;
@@ -245,6 +245,16 @@ export class Queues {
     requireEquivalentQueue(session.virtualHost, spec, current);
   }
 
+  /** While the caller waits, each creation that succeeds restarts its time limit, so that a burst does not time out. */
+  async #admitCreation(signal: AbortSignal): Promise<Disposable> {
+    if (!this.#creations.isExhausted) return this.#creations.acquire(signal);
+    this.#model.tasks.restartLimit(signal, () => this.#createdMs);
+    const permit = await this.#creations.acquire(signal);
+    const admittedMs = this.#createdMs;
+    this.#model.tasks.restartLimit(signal, () => admittedMs);
+    return permit;
+  }
+
   /** @returns undefined if another queue has taken its name or its topic. */
   async #create(session: Declarer, queue: NewQueue, signal: AbortSignal): Promise<QueueEntry | undefined> {
     const { state, leases } = this.#model;
@@ -263,7 +273,7 @@ export class Queues {
       }
     }
     if (created === undefined) return undefined;
-    if (storage.kind !== "exclusive") this.#creations.progressed();
+    if (storage.kind !== "exclusive") this.#createdMs = this.#model.context.gateway.ports.clock.monotonicMs();
     if (queue.isExclusive) {
       session.exclusiveIds.add(id);
       this.setIdle(queue, true);
