@@ -51,6 +51,7 @@ export * from "./security/quota.ts";
 export * from "./security/user.ts";
 export * from "./selector/selector.ts";
 export * from "./shell-words.ts";
+export * from "./sorted-list.ts";
 export * from "./steps.ts";
 export * from "./subject-filters.ts";
 export * from "./subjects.ts";

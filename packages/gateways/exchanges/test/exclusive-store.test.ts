@@ -7,7 +7,6 @@ import type { ConsumerOptions, Delivery } from "../src/contract.ts";
 import { ExchangeError } from "../src/errors.ts";
 import type { Message, MessageProperties } from "../src/message/message.ts";
 import { messageOf, recordOf } from "../src/message/record.ts";
-import { SortedList } from "../src/stores/exclusive/sorted-list.ts";
 import { ExclusiveStore, exclusiveTargetsHeader, exclusiveTopic, replyQueueOf } from "../src/stores/exclusive-store.ts";
 import type { Queue, QueueRules } from "../src/topology/contract.ts";
 
@@ -236,12 +235,4 @@ describe("an exclusive queue", () => {
     expect([await queue.depth(), bodies, errors]).toEqual([1, ["a"], ["denied: denied"]]);
     expect(state.charged).toBeGreaterThan(0);
   });
-});
-
-test("a sorted list keeps its order across blocks", () => {
-  const list = new SortedList<number>((one, other) => one - other);
-  for (let at = 0; at < 3_000; at += 1) list.add((at * 7) % 3_000);
-  for (let item = 0; item < 3_000; item += 1) if (item % 1_000 !== 999) list.delete(item);
-  const found = [0, 1_000, 2_999, 3_000].map((least) => list.find((item) => item < least));
-  expect([list.size, ...found]).toEqual([3, 999, 1_999, 2_999, undefined]);
 });

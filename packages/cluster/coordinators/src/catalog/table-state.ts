@@ -1,9 +1,9 @@
 // One table's entries in a shard, indexed by key, expiry and owner.
 
 import type { CatalogEntry, CatalogOwner, CatalogPage } from "@varve/api";
+import { SortedList } from "@varve/model";
 import { entryBytes } from "./keys.ts";
 import { responseBytesTarget } from "./limits.ts";
-import { SortedList } from "./sorted-list.ts";
 
 interface Owned {
   readonly owner: CatalogOwner;

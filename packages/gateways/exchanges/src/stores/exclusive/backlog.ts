@@ -1,6 +1,6 @@
 // The waiting messages of one exclusive queue: their order and their times. It keeps no bodies.
 
-import { SortedList } from "./sorted-list.ts";
+import { SortedList } from "@varve/model";
 
 export interface Entry {
   /** In the common log. */
@@ -27,16 +27,16 @@ export function rankOf(level: number, sequence: number): number {
   return level * ranksPerLevel + sequence;
 }
 
-const byRank = (one: Entry, other: Entry) => one.level - other.level || one.sequence - other.sequence;
+const ranksBefore = (one: Entry, other: Entry) => (one.level - other.level || one.sequence - other.sequence) < 0;
 const dueMsOf = (entry: Entry) => entry.deliverAtMs || entry.expiresAtMs;
-const byDueTime = (one: Entry, other: Entry) => dueMsOf(one) - dueMsOf(other) || one.position - other.position;
+const isDueBefore = (one: Entry, other: Entry) => (dueMsOf(one) - dueMsOf(other) || one.position - other.position) < 0;
 
 export class Backlog {
   /** The next one to assign. */
   sequence = 0;
   readyBytes = 0;
   #delayed = 0;
-  readonly #ready = new SortedList(byRank);
+  readonly #ready = new SortedList(ranksBefore);
   /** The delayed entries, and the ready ones that expire. */
   #timed: SortedList<Entry> | undefined;
 
@@ -74,7 +74,7 @@ export class Backlog {
       this.readyBytes += entry.bytes;
     }
     if (dueMsOf(entry) === Number.POSITIVE_INFINITY) return;
-    this.#timed ??= new SortedList(byDueTime);
+    this.#timed ??= new SortedList(isDueBefore);
     this.#timed.add(entry);
   }
 

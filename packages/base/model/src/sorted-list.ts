@@ -1,4 +1,4 @@
-// A sorted list in short blocks, so that a change anywhere moves few items.
+// A mutable sorted set in short blocks, so that a change anywhere moves few items.
 
 const blockLengthMax = 512;
 
@@ -6,11 +6,11 @@ export class SortedList<Item> {
   size = 0;
   /** None is empty. */
   #blocks: Item[][] = [];
-  readonly #compare: (one: Item, other: Item) => number;
+  readonly #isBefore: (one: Item, other: Item) => boolean;
 
-  /** @param compare returns 0 only for an item and itself. */
-  constructor(compare: (one: Item, other: Item) => number) {
-    this.#compare = compare;
+  /** @param isBefore a strict total order: of two different items, one is before the other. */
+  constructor(isBefore: (one: Item, other: Item) => boolean) {
+    this.#isBefore = isBefore;
   }
 
   get first(): Item | undefined {
@@ -23,13 +23,25 @@ export class SortedList<Item> {
     return block?.[countWhile(block, isBefore)];
   }
 
+  /** The items that are not before `start`, in order. The list must not change meanwhile. */
+  *from(start: Item | undefined = this.first): Generator<Item> {
+    if (start === undefined || this.size === 0) return;
+    const isBefore = (other: Item) => this.#isBefore(other, start);
+    let index = this.#blockIndex(isBefore);
+    for (let at = countWhile(this.#blocks[index]!, isBefore); index < this.#blocks.length; index += 1, at = 0) {
+      const block = this.#blocks[index]!;
+      for (; at < block.length; at += 1) yield block[at]!;
+    }
+  }
+
+  /** The item must not be in the list. */
   add(item: Item): void {
     this.size += 1;
     if (this.size === 1) {
       this.#blocks = [[item]];
       return;
     }
-    const isBefore = (other: Item) => this.#compare(other, item) < 0;
+    const isBefore = (other: Item) => this.#isBefore(other, item);
     const at = this.#blockIndex(isBefore);
     const block = this.#blocks[at]!;
     block.splice(countWhile(block, isBefore), 0, item);
@@ -40,7 +52,7 @@ export class SortedList<Item> {
   delete(item: Item): void {
     if (this.size === 1) return this.clear();
     this.size -= 1;
-    const isBefore = (other: Item) => this.#compare(other, item) < 0;
+    const isBefore = (other: Item) => this.#isBefore(other, item);
     const at = this.#blockIndex(isBefore);
     const block = this.#blocks[at]!;
     if (block.length === 1) this.#blocks.splice(at, 1);

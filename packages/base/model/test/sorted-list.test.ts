@@ -1,9 +1,9 @@
 // The sorted list, compared with a plain set.
 
 import { expect, test } from "vitest";
-import { SortedList } from "../../src/catalog/sorted-list.ts";
+import { SortedList } from "../src/sorted-list.ts";
 
-test("stays in order while it grows to many runs and empties again", () => {
+test("stays in order while it grows to many blocks and empties again", () => {
   const list = new SortedList<number>((a, b) => a < b);
   const model = new Set<number>();
   const size = 2_003;
@@ -20,6 +20,9 @@ test("stays in order while it grows to many runs and empties again", () => {
       const sorted = [...model].sort((a, b) => a - b);
       expect([...list.from()]).toEqual(sorted);
       expect([...list.from(step)]).toEqual(sorted.filter((other) => other >= step));
+      expect(list.find((other) => other < step)).toBe(sorted.find((other) => other >= step));
+      expect(list.find(() => true)).toBeUndefined();
+      expect(list.size).toBe(model.size);
     }
   }
   expect([list.first, ...list.from(0)]).toEqual([undefined]);
