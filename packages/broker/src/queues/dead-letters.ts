@@ -5,7 +5,7 @@ import { type DeadJob, deadLetterHeaders, type JobQueue } from "@varve/coordinat
 import { topicByName } from "@varve/metadata";
 import { ClusterError, failureOf, featureLevels } from "@varve/model";
 import { BatchBuilder, decompressedBytesMax, type LogRecord } from "@varve/record";
-import { sleep } from "@varve/runtime";
+import { sleep, ThrottledLogger } from "@varve/runtime";
 import type { QueueContext, QueuePlace } from "./queue-context.ts";
 import type { QueueSource } from "./queue-source.ts";
 
@@ -30,7 +30,7 @@ export class DeadLetters {
   #isRunning = false;
   /** Since the last success. */
   #failures = 0;
-  #nextWarningMs = Number.NEGATIVE_INFINITY;
+  readonly #warnings: ThrottledLogger;
 
   /** @param commit stores the queue's state and refreshes its settings. */
   constructor(
@@ -42,6 +42,8 @@ export class DeadLetters {
   ) {
     this.#context = context;
     this.#place = place;
+    const ports = { clock: context.broker.clock, logger: place.logger };
+    this.#warnings = new ThrottledLogger(ports, { intervalMs: warningIntervalMs });
     this.#jobs = jobs;
     this.#source = source;
     this.#commit = commit;
@@ -163,20 +165,13 @@ export class DeadLetters {
   #drop(dead: readonly DeadJob[], reason: string): void {
     const jobs = dead.filter(({ offset }) => this.#jobs.finishDead(offset, "dropped")).length;
     this.#context.metrics.jobs.add(jobs, { event: "dropped" });
-    this.#warn("dropped failed jobs", { jobs, offset: dead[0]!.offset, cause: dead[0]!.cause, reason });
+    this.#warnings.warn("dropped failed jobs", { jobs, offset: dead[0]!.offset, cause: dead[0]!.cause, reason });
   }
 
   #reportFailure(reason: string): void {
     this.#failures += 1;
     this.failure = reason;
     this.#context.metrics.deadLetterFailures.add(1);
-    this.#warn("cannot store dead letters; their jobs wait", { jobs: this.#jobs.counts.dead, reason });
-  }
-
-  #warn(message: string, fields: Record<string, string | number>): void {
-    const nowMs = this.#context.broker.clock.monotonicMs();
-    if (nowMs < this.#nextWarningMs) return;
-    this.#nextWarningMs = nowMs + warningIntervalMs;
-    this.#place.logger.warn(message, fields);
+    this.#warnings.warn("cannot store dead letters; their jobs wait", { jobs: this.#jobs.counts.dead, reason });
   }
 }

@@ -2,7 +2,7 @@
 
 import type { BusMessage, Gateway, InterestTable, ProtocolContext } from "@varve/gateway";
 import { type Subject, uuidToText } from "@varve/model";
-import { type Counter, sleep } from "@varve/runtime";
+import { type Counter, sleep, ThrottledLogger } from "@varve/runtime";
 import type { ServerIdentity } from "./handshake.ts";
 import { lameDuckMs, payloadBytesMin, recordOverheadBytes } from "./limits.ts";
 import { Pinger } from "./pinger.ts";
@@ -20,12 +20,13 @@ export class NatsNode {
   readonly #dropped: Counter<"reason">;
   #lastSubject = "";
   #isLastExpressible = false;
-  #warnedMs = Number.NEGATIVE_INFINITY;
+  readonly #warnings: ThrottledLogger;
   #lameDuck: Promise<void> | undefined;
 
   constructor({ gateway, config, clusterId, version }: ProtocolContext) {
     const { clock, entropy, metrics } = gateway.ports;
     this.gateway = gateway;
+    this.#warnings = new ThrottledLogger(gateway.ports, { intervalMs: dropWarningMs });
     this.identity = {
       serverId: uuidToText(entropy.bytes(16)),
       serverName: `varve-${gateway.nodeId}`,
@@ -72,11 +73,9 @@ export class NatsNode {
   }
 
   #countGroupDrop(reason: string, count: number): void {
-    const { clock, logger } = this.gateway.ports;
     this.#dropped.add(count, { reason });
-    if (reason !== "no-view" || clock.monotonicMs() - this.#warnedMs < dropWarningMs) return;
-    this.#warnedMs = clock.monotonicMs();
+    if (reason !== "no-view") return;
     const cause = "this node cannot reach another live node, or is too far behind the group's changes";
-    logger.warn("a NATS queue group is dropping this node's share of its messages", { cause });
+    this.#warnings.warn("a NATS queue group is dropping this node's share of its messages", { cause });
   }
 }

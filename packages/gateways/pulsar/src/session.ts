@@ -9,7 +9,7 @@ import {
   FrameError,
 } from "@varve/listener";
 import { ClusterError } from "@varve/model";
-import type { Timer } from "@varve/runtime";
+import { ThrottledLogger, type Timer } from "@varve/runtime";
 import type { Session } from "@varve/security";
 import type { Client } from "./client.ts";
 import { Commands } from "./commands.ts";
@@ -32,7 +32,6 @@ export class PulsarSession implements ConnectionHandler {
   #unfinishedBytes = 0;
   #resume: (() => void) | undefined;
   #keepAlive: Timer | undefined;
-  #loggedMs = Number.NEGATIVE_INFINITY;
 
   constructor(node: PulsarNode, connection: Connection) {
     this.#node = node;
@@ -130,6 +129,7 @@ export class PulsarSession implements ConnectionHandler {
       send: (frames) => this.#send(frames),
       account: (bytes) => this.#account(bytes),
     };
+    const log = new ThrottledLogger(ports, { intervalMs: logIntervalMs });
     return new Commands({
       node,
       client,
@@ -138,11 +138,8 @@ export class PulsarSession implements ConnectionHandler {
       requests: new Requests(ports, connection, client),
       account: new SubscriptionAccount(subscriptionMemory, session.principal),
       logDisconnect: ({ name }, cause) => {
-        const nowMs = ports.clock.monotonicMs();
-        if (nowMs - this.#loggedMs < logIntervalMs) return;
-        this.#loggedMs = nowMs;
         const { remoteAddress: address } = connection;
-        ports.logger.info("told a Pulsar client to reconnect", { address, partition: name, cause });
+        log.write("info", "told a Pulsar client to reconnect", { address, partition: name, cause });
       },
     });
   }

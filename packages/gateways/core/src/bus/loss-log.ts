@@ -1,6 +1,6 @@
 // Counts and logs the records that were gone before a subscriber got them.
 
-import type { Clock, Counter, Logger } from "@varve/runtime";
+import { type Counter, ThrottledLogger } from "@varve/runtime";
 import type { GatewayPorts } from "../options.ts";
 import type { GapReason } from "../subscriptions/chunk.ts";
 import type { BusCaller } from "./contract.ts";
@@ -16,20 +16,15 @@ export interface Loss {
 
 const reasons: readonly GapReason[] = ["retention", "corruption"];
 const intervalMs = 10_000;
-/** In an interval. Further losses are only counted. */
+/** In an interval, with at most one for each subscriber and partition. Further losses are only counted. */
 const linesMax = 20;
 
 export class LossLog {
-  readonly #clock: Clock;
-  readonly #logger: Logger;
+  readonly #log: ThrottledLogger;
   readonly #skipped: Counter<"reason">;
-  /** The subscribers and partitions that have had their line in this interval. */
-  readonly #logged = new Set<string>();
-  #intervalEndMs = Number.NEGATIVE_INFINITY;
 
   constructor({ clock, logger, metrics }: GatewayPorts) {
-    this.#clock = clock;
-    this.#logger = logger;
+    this.#log = new ThrottledLogger({ clock, logger }, { intervalMs, keysMax: linesMax });
     this.#skipped = metrics.counter({
       name: "varve_bus_skipped_offsets_total",
       help: "Offsets that were deleted or corrupt when a connected subscriber reached them, for each subscriber.",
@@ -41,16 +36,8 @@ export class LossLog {
 
   add({ protocol, session, clientId }: BusCaller, loss: Loss): void {
     this.#skipped.add(loss.next - loss.from, { reason: loss.gap });
-    const nowMs = this.#clock.monotonicMs();
-    if (nowMs >= this.#intervalEndMs) {
-      this.#intervalEndMs = nowMs + intervalMs;
-      this.#logged.clear();
-    }
-    if (this.#logged.size >= linesMax) return;
     const client = { protocol, user: session.principal.user, clientId: clientId.slice(0, 100) || undefined };
     const key = JSON.stringify([client, loss.topic, loss.partition]);
-    if (this.#logged.has(key)) return;
-    this.#logged.add(key);
-    this.#logger.warn("a subscriber skipped records that can no longer be read", { ...client, ...loss });
+    this.#log.warn("a subscriber skipped records that can no longer be read", { ...client, ...loss }, key);
   }
 }

@@ -1,7 +1,7 @@
 // Delivers records to the subscribers of all protocols by subject. Design: docs/decisions/0041-subject-bus.md.
 
 import { ClusterError, type ProtocolName } from "@varve/model";
-import { untilAborted } from "@varve/runtime";
+import { ThrottledLogger, untilAborted } from "@varve/runtime";
 import type { GatewayPorts, KnownTopic } from "../options.ts";
 import type { Feeds } from "../subscriptions/feeds.ts";
 import { BusReader, type ReaderHost } from "./bus-reader.ts";
@@ -27,12 +27,12 @@ const logIntervalMs = 10_000;
 export class SubjectBus {
   readonly #host: TopicHost & ReaderHost;
   readonly #topics = new Map<string, BusTopic>();
-  readonly #loggedMs = new Map<string, number>();
   #following: Disposable | undefined;
   #closed: ClusterError | undefined;
 
   constructor({ ports, routes, feeds, ensure }: SubjectBusOptions) {
-    const { clock, logger, metrics } = ports;
+    const { clock, metrics } = ports;
+    const log = new ThrottledLogger(ports, { intervalMs: logIntervalMs });
     const delivered = metrics.counter({
       name: "varve_bus_deliveries_total",
       help: "Messages passed to the subscribers of a protocol.",
@@ -64,12 +64,8 @@ export class SubjectBus {
       },
       expired: (protocol, count) => expired.add(count, { protocol }),
       lost: (caller, loss) => losses.add(caller, loss),
-      stalled: (topic, cause) => {
-        if (this.#mayLog(`${topic} stalled`)) logger.warn("subscribers are waiting for a topic", { topic, cause });
-      },
-      failed: (error) => {
-        if (this.#mayLog("")) logger.error("a subscriber failed to take a message", { error: error as Error });
-      },
+      stalled: (topic, cause) => log.warn("subscribers are waiting for a topic", { topic, cause }, topic),
+      failed: (error) => log.write("error", "a subscriber failed to take a message", { error: error as Error }),
     };
   }
 
@@ -169,12 +165,5 @@ export class SubjectBus {
     if (this.#topics.size > 0) return;
     this.#following?.[Symbol.dispose]();
     this.#following = undefined;
-  }
-
-  #mayLog(key: string): boolean {
-    const nowMs = this.#host.clock.monotonicMs();
-    if (nowMs - (this.#loggedMs.get(key) ?? Number.NEGATIVE_INFINITY) < logIntervalMs) return false;
-    this.#loggedMs.set(key, nowMs);
-    return true;
   }
 }

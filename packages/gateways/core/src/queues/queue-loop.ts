@@ -2,7 +2,7 @@
 
 import type { FailedAcquires, RawJobs, TakenJob } from "@varve/client";
 import { ClusterError, failureOf } from "@varve/model";
-import { sleep } from "@varve/runtime";
+import { sleep, ThrottledLogger } from "@varve/runtime";
 import type { GatewayPorts } from "../options.ts";
 import type { QueueSpec } from "./contract.ts";
 import { HeldJobs, isOutage } from "./held-jobs.ts";
@@ -66,11 +66,12 @@ export class QueueLoop {
   /** Ends the wait of the current take. */
   #polling = new AbortController();
   #wakeUp: (() => void) | undefined;
-  #warnedMs = Number.NEGATIVE_INFINITY;
+  readonly #warnings: ThrottledLogger;
 
   constructor(options: QueueLoopOptions) {
     const { ports, jobs, groupId, signal } = options;
     this.ports = ports;
+    this.#warnings = new ThrottledLogger(ports, { intervalMs: warningIntervalMs });
     this.groupId = groupId;
     this.held = options.held ?? new HeldJobs(ports.clock, jobs, groupId, signal);
     this.#ahead = new ReadAhead(ports.clock, this.held, options.readAhead ?? "off");
@@ -213,15 +214,10 @@ export class QueueLoop {
 
   /** @returns false if a retry cannot help. */
   async #backOff(error: unknown): Promise<boolean> {
-    const { clock, logger } = this.ports;
     if (!(error instanceof ClusterError)) throw error;
     if (this.#options.signal.aborted || !isOutage(error)) return false;
-    const nowMs = clock.monotonicMs();
-    if (nowMs - this.#warnedMs >= warningIntervalMs) {
-      this.#warnedMs = nowMs;
-      logger.warn("gateway clients are waiting for their queue", { queue: this.groupId, cause: error.message });
-    }
-    await sleep(clock, retryMs, this.#stopping.signal).catch(() => {});
+    this.#warnings.warn("gateway clients are waiting for their queue", { queue: this.groupId, cause: error.message });
+    await sleep(this.ports.clock, retryMs, this.#stopping.signal).catch(() => {});
     return true;
   }
 

@@ -1,6 +1,7 @@
 // A node's senders, and the routing of its dead letters.
 
 import type { BusCaller, ProtocolContext } from "@varve/gateway";
+import { ThrottledLogger } from "@varve/runtime";
 import { allPermissions, gatewayNodePrincipal, type RateQuota } from "@varve/security";
 import type { Sender } from "../contract.ts";
 import { deadMessage } from "../dead-letters/deaths.ts";
@@ -35,7 +36,7 @@ const warningIntervalMs = 60_000;
 export class Senders {
   readonly #host: SenderHost;
   /** For each queue's dead letters, which keep their order. */
-  readonly #letters: PerQueue<{ readonly sender: Sender; warnedMs: number }>;
+  readonly #letters: PerQueue<{ readonly sender: Sender; readonly warnings: ThrottledLogger }>;
 
   constructor({ context: { gateway, config }, topology, stores }: SendersOptions) {
     const { deadLetter } = this;
@@ -45,7 +46,7 @@ export class Senders {
     this.#letters = new PerQueue(topology, ({ virtualHost }) => ({
       // Those who dead-letter bound what they have in flight.
       sender: this.open(nodeCaller, virtualHost, { hold: () => () => {} }),
-      warnedMs: Number.NEGATIVE_INFINITY,
+      warnings: new ThrottledLogger(gateway.ports, { intervalMs: warningIntervalMs }),
     }));
   }
 
@@ -73,10 +74,6 @@ export class Senders {
     });
 
   #warn(queue: Queue, text: string, { message: cause }: ExchangeError): void {
-    const { clock, logger } = this.#host.gateway.ports;
-    const state = this.#letters.of(queue);
-    if (clock.monotonicMs() - state.warnedMs < warningIntervalMs) return;
-    state.warnedMs = clock.monotonicMs();
-    logger.warn(text, { virtualHost: queue.virtualHost, queue: queue.name, cause });
+    this.#letters.of(queue).warnings.warn(text, { virtualHost: queue.virtualHost, queue: queue.name, cause });
   }
 }

@@ -3,7 +3,7 @@
 
 import type { BusCaller, ProtocolContext, SharedRecord } from "@varve/gateway";
 import { failureOf } from "@varve/model";
-import { untilAborted } from "@varve/runtime";
+import { ThrottledLogger, untilAborted } from "@varve/runtime";
 import type { Consumer, ConsumerOptions, Delivery, Subscriber } from "../contract.ts";
 import { ExchangeError } from "../errors.ts";
 import type { Message } from "../message/message.ts";
@@ -36,7 +36,7 @@ export class ExclusiveStore implements QueueStore {
   readonly #host: QueueHost;
 
   constructor({ context: { gateway }, topology, deadLetter }: ExclusiveStoreOptions) {
-    const { clock, logger, metrics } = gateway.ports;
+    const { clock, metrics } = gateway.ports;
     const { signal } = gateway.node;
     const dropped = metrics.counter({
       name: "varve_exclusive_queue_dropped_total",
@@ -44,7 +44,7 @@ export class ExclusiveStore implements QueueStore {
       labels: ["reason"],
     });
     const decoded = new WeakMap<SharedRecord, Message>();
-    const loggedMs = new Map<string, number>();
+    const warnings = new ThrottledLogger(gateway.ports, { intervalMs: logIntervalMs });
     const log = new CommonLog(gateway, {
       isUsed: () => this.#queues.size > 0 || this.#host.positions > 0,
       arrived: (id, shared, position) => this.#queues.get(id)?.arrived(shared, position),
@@ -74,11 +74,8 @@ export class ExclusiveStore implements QueueStore {
         await this.#await(log.caughtUp(deadline.signal)).finally(() => timer.cancel());
       },
       dropped: (reason, count) => dropped.add(count, { reason }),
-      warn(message, { virtualHost, name }, cause) {
-        if (clock.monotonicMs() - (loggedMs.get(message) ?? Number.NEGATIVE_INFINITY) < logIntervalMs) return;
-        loggedMs.set(message, clock.monotonicMs());
-        logger.warn(message, { virtualHost, queue: name, cause });
-      },
+      warn: (message, { virtualHost, name }, cause) =>
+        warnings.warn(message, { virtualHost, queue: name, cause }, message),
     };
     signal.addEventListener("abort", () => {
       for (const queue of this.#queues.values()) queue.close(new ExchangeError("unavailable", "this node is stopping"));

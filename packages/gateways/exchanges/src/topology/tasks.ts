@@ -2,7 +2,7 @@
 
 import type { GatewayPorts } from "@varve/gateway";
 import { ClusterError, type ErrorCode } from "@varve/model";
-import { sleep, type Timer, untilAborted } from "@varve/runtime";
+import { sleep, ThrottledLogger, type Timer, untilAborted } from "@varve/runtime";
 import { ExchangeError } from "../errors.ts";
 import { operationMsMax, retryMs } from "../limits.ts";
 
@@ -25,10 +25,11 @@ export class Tasks {
   readonly #running = new Set<AbortController>();
   readonly #timers = new Set<Timer>();
   readonly #restarts = new WeakMap<AbortSignal, () => number>();
-  #warnedMs = Number.NEGATIVE_INFINITY;
+  readonly #warnings: ThrottledLogger;
 
   constructor(ports: GatewayPorts, closing: AbortSignal) {
     this.#ports = ports;
+    this.#warnings = new ThrottledLogger(ports, { intervalMs: warningIntervalMs });
     this.closing = closing;
     closing.addEventListener("abort", () => {
       for (const running of this.#running) running.abort(closing.reason);
@@ -112,10 +113,6 @@ export class Tasks {
 
   /** Logs a failure that will be retried, unless another was logged lately. */
   warn(goal: string, error: unknown): void {
-    const { clock, logger } = this.#ports;
-    const cause = exchangeErrorOf(error).message;
-    if (clock.monotonicMs() - this.#warnedMs < warningIntervalMs) return;
-    this.#warnedMs = clock.monotonicMs();
-    logger.warn("retrying a change to AMQP declarations", { goal, cause });
+    this.#warnings.warn("retrying a change to AMQP declarations", { goal, cause: exchangeErrorOf(error).message });
   }
 }

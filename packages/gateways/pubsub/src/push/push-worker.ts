@@ -2,7 +2,7 @@
 // shrinks it to one request, and pauses the subscription for a backoff. The failed message has a
 // backoff of its own, since it would otherwise be the next one again, and block all others.
 
-import { Backoff, formatAddress, type HttpPost, shorteningJitter, sleep } from "@varve/runtime";
+import { Backoff, formatAddress, type HttpPost, shorteningJitter, sleep, ThrottledLogger } from "@varve/runtime";
 import type { Gatekeeper } from "@varve/security";
 import { type Delivery, Receiver } from "../delivery/receiver.ts";
 import { StatusError, statusOf } from "../errors.ts";
@@ -45,15 +45,16 @@ export class PushWorker {
   /** Consecutive ones. Those of requests that ran together count once. */
   #failures = 0;
   #resumeMs = 0;
-  #nextWarningMs = Number.NEGATIVE_INFINITY;
+  readonly #warnings: ThrottledLogger;
   #wake: () => void = () => {};
 
   constructor(host: PushHost, subscription: Subscription, push: PushSettings) {
     this.#host = host;
     this.#subscription = subscription;
     this.#push = push;
-    const { entropy } = host.registries.gateway.ports;
-    this.#backoff = new Backoff(entropy, pushBackoffMsMin, pushBackoffMsMax, shorteningJitter);
+    const { ports } = host.registries.gateway;
+    this.#warnings = new ThrottledLogger(ports, { intervalMs: warningIntervalMs });
+    this.#backoff = new Backoff(ports.entropy, pushBackoffMsMin, pushBackoffMsMax, shorteningJitter);
   }
 
   /** Resolves after `stop`, once the requests in flight are settled. */
@@ -168,16 +169,14 @@ export class PushWorker {
 
   /** @param isRepeat the message has failed before, so the fault may be its own and not the endpoint's. */
   #failed(cause: string, earlierFailures: number, isRepeat = false): void {
-    const { clock, logger } = this.#host.registries.gateway.ports;
+    const { clock } = this.#host.registries.gateway.ports;
     const nowMs = clock.monotonicMs();
     if (this.#stopping.signal.aborted || earlierFailures < this.#failures) return;
     if (!isRepeat) this.#failures += 1;
     this.#window = 1;
     const pauseMs = isRepeat ? pushBackoffMsMin : this.#backoff.delayMs(this.#failures);
     this.#resumeMs = Math.max(this.#resumeMs, nowMs + pauseMs);
-    if (nowMs < this.#nextWarningMs) return;
-    this.#nextWarningMs = nowMs + warningIntervalMs;
-    logger.warn("a Pub/Sub push failed; retrying", { subscription: this.#subscription.name, cause });
+    this.#warnings.warn("a Pub/Sub push failed; retrying", { subscription: this.#subscription.name, cause });
   }
 
   async #awaitBackoff(): Promise<void> {

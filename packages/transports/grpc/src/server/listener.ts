@@ -15,6 +15,7 @@ import {
   type ServerTls,
   type StreamEvents,
   type StreamStatus,
+  ThrottledLogger,
   type Timer,
 } from "@varve/runtime";
 import { type Gatekeeper, unauthenticatedBytesMax } from "@varve/security";
@@ -135,7 +136,7 @@ class GrpcServer implements GrpcListener {
   readonly #admissions = new WeakMap<IncomingConnection, Pick<Admission, "admit">>();
   #sweep: Timer | undefined;
   #draining: Promise<void> | undefined;
-  #resetsLoggedMs = Number.NEGATIVE_INFINITY;
+  readonly #resetWarnings: ThrottledLogger;
   /** Called whenever a stream has ended. */
   #onEnded: () => void = () => {};
 
@@ -144,6 +145,7 @@ class GrpcServer implements GrpcListener {
     const limits = { ...defaultGrpcLimits, ...options.limits };
     const producePool = options.pool ?? requestPool(limits.producePoolBytesMax);
     const counts = new StreamCounts(limits);
+    this.#resetWarnings = new ThrottledLogger(options, { intervalMs: resetsLogIntervalMs });
     const metrics = transportMetrics(options.metrics, `varve_${protocol?.name ?? "grpc"}`, {
       streams: () => this.#streams.size,
       connections: () => counts.connections,
@@ -284,11 +286,8 @@ class GrpcServer implements GrpcListener {
   }
 
   #reportResets(address: string, limit: string): void {
-    const { clock, logger } = this.#options;
     this.#host.context.metrics.rejections.add(1, { reason: "resets" });
-    if (clock.monotonicMs() - this.#resetsLoggedMs < resetsLogIntervalMs) return;
-    this.#resetsLoggedMs = clock.monotonicMs();
-    logger.warn("a gRPC connection cancelled too many calls; its client must reconnect for new ones", {
+    this.#resetWarnings.warn("a gRPC connection cancelled too many calls; its client must reconnect for new ones", {
       address,
       limit,
     });

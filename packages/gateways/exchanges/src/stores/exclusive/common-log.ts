@@ -4,7 +4,7 @@
 import type { TopicId } from "@varve/client";
 import type { Gateway, SharedRecord } from "@varve/gateway";
 import { failureOf, InvariantError } from "@varve/model";
-import { sleep, TimeSlicer, untilAborted } from "@varve/runtime";
+import { sleep, ThrottledLogger, TimeSlicer, untilAborted } from "@varve/runtime";
 import { commonTopicConfig } from "../group/layout.ts";
 import { exclusiveTopic, targetsOf } from "./targets.ts";
 
@@ -52,12 +52,13 @@ export class CommonLog {
   #waiters: { readonly position: number; readonly resolve: () => void }[] = [];
   #wake: (() => void) | undefined;
   #usedMs = 0;
-  #loggedMs = Number.NEGATIVE_INFINITY;
+  readonly #warnings: ThrottledLogger;
   #failure: string | undefined;
 
   constructor(gateway: Gateway, listener: LogListener) {
     this.#gateway = gateway;
     this.#listener = listener;
+    this.#warnings = new ThrottledLogger(gateway.ports, { intervalMs: logIntervalMs });
     gateway.node.signal.addEventListener("abort", () => this.#stop());
   }
 
@@ -216,11 +217,12 @@ export class CommonLog {
   }
 
   #failed(error: unknown): undefined {
-    const { clock, logger } = this.#gateway.ports;
     const isRepeated = this.#failure !== undefined;
     this.#failure = failureOf(error).message;
-    if (!isRepeated || clock.monotonicMs() - this.#loggedMs < logIntervalMs) return;
-    this.#loggedMs = clock.monotonicMs();
-    logger.warn("exclusive queues are waiting for their topic", { topic: exclusiveTopic, cause: this.#failure });
+    if (!isRepeated) return;
+    this.#warnings.warn("exclusive queues are waiting for their topic", {
+      topic: exclusiveTopic,
+      cause: this.#failure,
+    });
   }
 }

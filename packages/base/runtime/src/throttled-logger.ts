@@ -1,0 +1,65 @@
+// Limits the lines that a repeating event writes to the log.
+
+import type { Clock } from "./clock.ts";
+import type { LogFields, Logger } from "./logger.ts";
+
+export interface LogThrottle {
+  /** A key's interval starts with its first line. */
+  readonly intervalMs: number;
+  /** For each key in an interval. Default 1. */
+  readonly linesMax?: number;
+  /**
+   * How many keys may log in an interval, which all keys then share. Set it if clients choose the keys: without it,
+   * no key is ever forgotten.
+   */
+  readonly keysMax?: number;
+  /** Whether a key's next line has the field `omittedLines`, if any were dropped. */
+  readonly reportsOmitted?: boolean;
+}
+
+interface ThrottlePorts {
+  readonly clock: Pick<Clock, "monotonicMs">;
+  readonly logger: Logger;
+}
+
+/** Drops the lines beyond a budget. Lines with the same `key` share one, whatever their level and message. */
+export class ThrottledLogger {
+  readonly #ports: ThrottlePorts;
+  readonly #throttle: LogThrottle;
+  readonly #budgets = new Map<string, { endMs: number; lines: number; omitted: number }>();
+  #sharedEndMs = Number.NEGATIVE_INFINITY;
+
+  constructor(ports: ThrottlePorts, throttle: LogThrottle) {
+    this.#ports = ports;
+    this.#throttle = throttle;
+  }
+
+  warn(message: string, fields: LogFields, key: string = ""): void {
+    this.write("warn", message, fields, key);
+  }
+
+  write(level: "info" | "warn" | "error", message: string, fields: LogFields, key: string = ""): void {
+    const { intervalMs, linesMax = 1, keysMax, reportsOmitted = false } = this.#throttle;
+    const nowMs = this.#ports.clock.monotonicMs();
+    if (keysMax !== undefined) {
+      if (nowMs >= this.#sharedEndMs) {
+        this.#sharedEndMs = nowMs + intervalMs;
+        this.#budgets.clear();
+      }
+      if (this.#budgets.size >= keysMax && !this.#budgets.has(key)) return;
+    }
+    let budget = this.#budgets.get(key);
+    if (budget === undefined || nowMs >= budget.endMs) {
+      budget = { endMs: nowMs + intervalMs, lines: 0, omitted: budget?.omitted ?? 0 };
+      this.#budgets.set(key, budget);
+    }
+    if (budget.lines >= linesMax) {
+      budget.omitted += 1;
+      return;
+    }
+    const { omitted: omittedLines } = budget;
+    budget.lines += 1;
+    budget.omitted = 0;
+    this.#ports.logger[level](message, reportsOmitted && omittedLines > 0 ? { ...fields, omittedLines } : fields);
+  }
+}
