@@ -3,7 +3,7 @@
 
 import type { BrokerRegistration, ConnectPeer, LogPosition, LogPositionQuery } from "@varve/api";
 import { ClusterError, failureOf, hostOf, type NodeId, partitionKey } from "@varve/model";
-import { type Clock, type Logger, sleep, untilAborted } from "@varve/runtime";
+import { type Clock, type Logger, retry, untilAborted } from "@varve/runtime";
 import { type Contest, mostComplete } from "./decide/unclean-recovery.ts";
 
 /** Partitions in one query. */
@@ -190,15 +190,13 @@ class Survey {
     const lastRetryMs = clock.monotonicMs() + this.#timeoutMs - retryBackoffMs;
     const timer = clock.setTimer(this.#timeoutMs, () => void connection.close());
     try {
-      for (;;) {
-        try {
-          const positions = await connection.node.logPositions(queries, signal);
-          return positions.filter((position) => position.incarnation === incarnation);
-        } catch (error) {
-          if (failureOf(error).code !== "NETWORK_EXCEPTION" || clock.monotonicMs() >= lastRetryMs) throw error;
-          await sleep(clock, retryBackoffMs, signal);
-        }
-      }
+      const positions = await retry(() => connection.node.logPositions(queries, signal), {
+        clock,
+        signal,
+        backoff: retryBackoffMs,
+        shouldRetry: (error) => failureOf(error).code === "NETWORK_EXCEPTION" && clock.monotonicMs() < lastRetryMs,
+      });
+      return positions.filter((position) => position.incarnation === incarnation);
     } catch (error) {
       signal.throwIfAborted();
       this.#failed.add(nodeId);

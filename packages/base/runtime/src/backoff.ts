@@ -30,12 +30,17 @@ export class Backoff {
 
   /** @param failures consecutive failures, at least 1. */
   delayMs(failures: number): number {
-    return withJitter(
-      this.#entropy,
-      Math.min(this.#maxMs, this.#firstMs * 2 ** Math.min(failures - 1, doublingsMax)),
-      this.#jitter,
-    );
+    return withJitter(this.#entropy, doubledMs(this.#firstMs, this.#maxMs, failures), this.#jitter);
   }
+}
+
+/** As `Backoff`, without jitter. */
+export function exactBackoff(firstMs: number, maxMs: number): Pick<Backoff, "delayMs"> {
+  return { delayMs: (failures) => doubledMs(firstMs, maxMs, failures) };
+}
+
+function doubledMs(firstMs: number, maxMs: number, failures: number): number {
+  return Math.min(maxMs, firstMs * 2 ** Math.min(failures - 1, doublingsMax));
 }
 
 export function withJitter(entropy: Entropy, delayMs: number, { min, spread }: Jitter = centeredJitter): number {

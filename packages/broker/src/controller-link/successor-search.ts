@@ -2,7 +2,7 @@
 // controller that hangs holds requests up only until the next election.
 
 import { ClusterError } from "@varve/model";
-import { type Clock, sleep } from "@varve/runtime";
+import { type Clock, retryUntilAborted } from "@varve/runtime";
 import type { AttemptWatcher } from "../attempt.ts";
 import type { KnownController } from "../cluster.ts";
 
@@ -72,13 +72,7 @@ export class SuccessorSearch {
 
   /** Resolves when a majority confirms the controller as active, or `signal` aborts. */
   async #untilActive({ api }: KnownController, signal: AbortSignal): Promise<void> {
-    while (!signal.aborted) {
-      try {
-        await api.committedIndex(signal);
-        return;
-      } catch {
-        await sleep(this.#clock, pollIntervalMs, signal).catch(() => {});
-      }
-    }
+    const policy = { clock: this.#clock, signal, backoff: pollIntervalMs, shouldRetry: () => true };
+    await retryUntilAborted(() => api.committedIndex(signal), policy);
   }
 }

@@ -4,7 +4,7 @@ import type { QueuePeerApi, QueueReader } from "@varve/api";
 import { partitionForId } from "@varve/coordinators";
 import { stateTopicOf, type TopicImage } from "@varve/metadata";
 import { ClusterError, type Failure, failureOf, type NodeId, type PartitionId, queueTopicName } from "@varve/model";
-import { sleep } from "@varve/runtime";
+import { exactBackoff, retry } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import { callLeader } from "../coordinators/call-leader.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
@@ -89,17 +89,13 @@ export class QueueRouter {
   ): Promise<T> {
     const { clock } = this.#context;
     const deadlineMs = clock.monotonicMs() + queueLoadWaitMsMax;
-    for (let backoffMs = firstBackoffMs; ; backoffMs = Math.min(2 * backoffMs, backoffMsMax)) {
-      try {
-        return await work();
-      } catch (error) {
-        signal.throwIfAborted();
-        const failure = failureOf(error);
-        if (!isTransient(failure) || clock.monotonicMs() >= deadlineMs)
-          throw isUnreachable(failure) ? unavailable(failure) : error;
-      }
-      await sleep(clock, backoffMs, signal);
-    }
+    const shouldRetry = (error: unknown) => {
+      signal.throwIfAborted();
+      const failure = failureOf(error);
+      if (isTransient(failure) && clock.monotonicMs() < deadlineMs) return true;
+      throw isUnreachable(failure) ? unavailable(failure) : error;
+    };
+    return retry(work, { clock, signal, backoff: exactBackoff(firstBackoffMs, backoffMsMax), shouldRetry });
   }
 }
 

@@ -2,7 +2,7 @@
 // for the next one. `return` cannot tell `break` from an exception, so it finishes nothing.
 
 import { ClusterError, type Offset } from "@varve/model";
-import { type Clock, sleep } from "@varve/runtime";
+import { type Clock, retry } from "@varve/runtime";
 import type { ConsumedBatch } from "../consumer/consumed-batch.ts";
 import type { ConsumerRecord } from "../consumer/consumer-record.ts";
 import { ProcessingTimeoutError } from "../errors/errors.ts";
@@ -192,13 +192,8 @@ export class GroupLoop<Item extends ConsumerRecord | ConsumedBatch> implements A
   async #commitAhead({ batch, partition }: AssignedBatch): Promise<void> {
     const { committer, session } = this.#member.ownership!;
     partition.store({ offset: batch.nextOffset, leaderEpoch: batch.leaderEpoch, metadata: "" });
-    for (let failures = 1; partition.state === "active"; failures += 1) {
-      try {
-        return await committer.commit([partition]);
-      } catch {
-        // The committer keeps a rejected offset queued, and ends the session on any other error.
-        await sleep(this.#clock, session.backoff.delayMs(failures));
-      }
-    }
+    const commit = async () => (partition.state === "active" ? committer.commit([partition]) : undefined);
+    // The committer keeps a rejected offset queued, and ends the session on any other error.
+    await retry(commit, { clock: this.#clock, backoff: session.backoff, shouldRetry: () => true });
   }
 }

@@ -2,7 +2,7 @@
 // at the `from` option where there is none.
 
 import { ClusterError, type Offset, partitionKey } from "@varve/model";
-import { sleep } from "@varve/runtime";
+import { retry } from "@varve/runtime";
 import type { ClientContext } from "../client-context.ts";
 import { byLeader } from "../consumer/assignments.ts";
 import { locate, type Place } from "../consumer/locator.ts";
@@ -44,17 +44,14 @@ export async function findStartPositions(start: StartContext, partitions: readon
 
 async function locateWithRetry(start: StartContext, partitions: readonly OwnedPartition[]): Promise<void> {
   const { context, session } = start;
-  for (let failures = 1; ; failures += 1) {
-    try {
-      return await locateOnce(
-        start,
-        partitions.filter(({ state }) => state !== "released"),
-      );
-    } catch (error) {
-      if (!isTransient(error)) throw error;
-    }
-    await sleep(context.ports.clock, session.backoff.delayMs(failures), session.signal);
-  }
+  const { backoff, signal } = session;
+  const owned = () => partitions.filter(({ state }) => state !== "released");
+  await retry(() => locateOnce(start, owned()), {
+    clock: context.ports.clock,
+    signal,
+    backoff,
+    shouldRetry: isTransient,
+  });
 }
 
 async function locateOnce(start: StartContext, partitions: readonly OwnedPartition[]): Promise<void> {

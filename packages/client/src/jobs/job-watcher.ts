@@ -3,7 +3,7 @@
 
 import type { AwaitedJob, AwaitJobsResponse, JobDescription } from "@varve/api";
 import { awaitedJobsMax, awaitJobsMsMax, ClusterError, type NodeId } from "@varve/model";
-import { Backoff, sleep } from "@varve/runtime";
+import { Backoff, retry } from "@varve/runtime";
 import type { ClientContext } from "../client-context.ts";
 import { withDeadline } from "../retries/deadline.ts";
 import type { Wait } from "../retries/wait-warnings.ts";
@@ -129,27 +129,28 @@ export class JobWatcher {
     const jobs = watches.map(({ job }) => job);
     const request = { groupId: this.#groupId, jobs, maxWaitMs: awaitJobsMsMax };
     const what = `waiting for jobs of queue ${this.#groupId}`;
-    for (;;) {
-      try {
-        const [nodeId, address] = await this.#findCoordinator(what, signal);
-        const response = await withDeadline(ports.clock, awaitJobsMsMax + overdueMs, what, signal, (within) =>
-          brokers.poll(address, awaitJobsMsMax, (connection) => connection.jobs.awaitJobs(request, within)),
-        );
-        if (response.coordinatorId !== nodeId)
-          throw new ClusterError("NOT_COORDINATOR", `broker ${nodeId} no longer coordinates the queue`);
-        this.#failures = 0;
-        if (response.isUnstarted && response.updates.length === 0) this.#wait.retrying(unstarted);
-        else this.#wait.end();
-        return response;
-      } catch (error) {
-        signal.throwIfAborted();
-        if (!isTransient(error) || isTopicGone(error)) throw error;
-        this.#coordinatorId = undefined;
-        this.#wait.retrying(error);
-      }
+    const attempt = async () => {
+      const [nodeId, address] = await this.#findCoordinator(what, signal);
+      const response = await withDeadline(ports.clock, awaitJobsMsMax + overdueMs, what, signal, (within) =>
+        brokers.poll(address, awaitJobsMsMax, (connection) => connection.jobs.awaitJobs(request, within)),
+      );
+      if (response.coordinatorId !== nodeId)
+        throw new ClusterError("NOT_COORDINATOR", `broker ${nodeId} no longer coordinates the queue`);
+      this.#failures = 0;
+      if (response.isUnstarted && response.updates.length === 0) this.#wait.retrying(unstarted);
+      else this.#wait.end();
+      return response;
+    };
+    const shouldRetry = (error: unknown) => {
+      signal.throwIfAborted();
+      if (!isTransient(error) || isTopicGone(error)) return false;
+      this.#coordinatorId = undefined;
+      this.#wait.retrying(error);
       this.#failures += 1;
-      await sleep(ports.clock, this.#backoff.delayMs(this.#failures), signal);
-    }
+      return true;
+    };
+    const backoff = { delayMs: () => this.#backoff.delayMs(this.#failures) };
+    return retry(attempt, { clock: ports.clock, signal, backoff, shouldRetry });
   }
 
   async #findCoordinator(what: string, signal: AbortSignal): Promise<[NodeId, address: string]> {

@@ -3,7 +3,7 @@
 
 import type { ProducerIdentity } from "@varve/api";
 import { ClusterError, type Failure } from "@varve/model";
-import { type Backoff, type Clock, sleep } from "@varve/runtime";
+import { type Backoff, type Clock, retryUntilAborted } from "@varve/runtime";
 import { isAccessError } from "@varve/transport-grpc";
 import type { BrokerCall, Brokers } from "../routing/brokers.ts";
 
@@ -55,27 +55,27 @@ export class ProducerId {
       this.#brokers.updateCluster(cluster, address);
       return { clusterId: cluster.clusterId, identity };
     };
-    for (let failures = 1; !this.#signal.aborted; failures += 1) {
-      try {
-        this.#assigned = await this.#brokers.lookUp("requesting a producer id", lookUp, this.#signal);
-        this.#isRequesting = false;
-        this.#owner.known();
-        return;
-      } catch (error) {
-        if (this.#signal.aborted || this.#brokers.signal.aborted) return;
-        if (!(error instanceof ClusterError)) throw error;
-        const denial = denialOf(error);
-        if (denial !== undefined) {
-          this.#isRequesting = false;
-          this.#owner.denied(denial);
-          return;
-        }
-        if (!error.retriable && error.code !== "BROKER_NOT_AVAILABLE") {
-          this.#owner.rejected(error);
-          return;
-        }
-        await sleep(this.#clock, this.#backoff.delayMs(failures), this.#signal).catch(() => {});
-      }
+    const signal = this.#signal;
+    const request = async () => {
+      this.#assigned = await this.#brokers.lookUp("requesting a producer id", lookUp, signal);
+      this.#isRequesting = false;
+      this.#owner.known();
+    };
+    const isClosed = () => signal.aborted || this.#brokers.signal.aborted;
+    const shouldRetry = (error: unknown) =>
+      !isClosed() &&
+      error instanceof ClusterError &&
+      denialOf(error) === undefined &&
+      (error.retriable || error.code === "BROKER_NOT_AVAILABLE");
+    try {
+      await retryUntilAborted(request, { clock: this.#clock, signal, backoff: this.#backoff, shouldRetry });
+    } catch (error) {
+      if (isClosed()) return;
+      if (!(error instanceof ClusterError)) throw error;
+      const denial = denialOf(error);
+      if (denial === undefined) return this.#owner.rejected(error);
+      this.#isRequesting = false;
+      this.#owner.denied(denial);
     }
   }
 }

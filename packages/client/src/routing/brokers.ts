@@ -3,7 +3,7 @@
 
 import type { ClusterDescription } from "@varve/api";
 import { ClusterError, type ErrorCode, type NodeId } from "@varve/model";
-import { Backoff, type Clock, type Entropy, sleep } from "@varve/runtime";
+import { Backoff, type Clock, type Entropy, retry } from "@varve/runtime";
 import { type DataCallEvents, type FetchCall, isAccessError, type ProduceCall } from "@varve/transport-grpc";
 import { ChangeError } from "../errors/errors.ts";
 import { HeartbeatConnections } from "../group/heartbeat-connections.ts";
@@ -234,20 +234,20 @@ export class Brokers {
     const requestTimeoutMs = this.#options.requestTimeoutMs + uploadMs;
     let waiting = wait;
     let last: ClusterError | undefined;
-    const attempts = async (within: AbortSignal): Promise<T> => {
-      for (let failures = 1; ; failures += 1) {
-        try {
-          return await withDeadline(clock, this.attemptMsMax + uploadMs, what, within, attempt);
-        } catch (error) {
+    const attempts = (within: AbortSignal): Promise<T> =>
+      retry(() => withDeadline(clock, this.attemptMsMax + uploadMs, what, within, attempt), {
+        clock,
+        signal: within,
+        backoff: this.#backoff,
+        shouldRetry: (error) => {
           if (error instanceof FinalError) throw error.cause;
-          if (within.aborted || !isTransient(error)) throw error;
+          if (within.aborted || !isTransient(error)) return false;
           last = error;
           waiting ??= this.#options.waits.track(`the client is still ${what}`);
           waiting.retrying(error);
-        }
-        await sleep(clock, this.#backoff.delayMs(failures), within);
-      }
-    };
+          return true;
+        },
+      });
     try {
       return await withDeadline(clock, requestTimeoutMs, what, this.#orClosed(signal), attempts);
     } catch (error) {

@@ -5,9 +5,9 @@
 // The caller stores the ticket before the first write, and every repeat uses it.
 
 import type { TopicId } from "@varve/client";
-import { bytesOfSubject, type ErrorCode, type Failure, failureOf } from "@varve/model";
+import { bytesOfSubject, ClusterError, type ErrorCode, type Failure } from "@varve/model";
 import { BatchBuilder, partitionForKey, RecordRules, sequencePlus } from "@varve/record";
-import { sleep } from "@varve/runtime";
+import { exactBackoff, retry, sleep } from "@varve/runtime";
 import type { BusCaller } from "../bus/contract.ts";
 import type { Routes } from "../bus/routes.ts";
 import type { ClusterView } from "../cluster-view.ts";
@@ -145,18 +145,20 @@ export class OnceWriter {
     const headers = draft.headers.map(([key, value]) => ({ key, value }));
     builder.append(timestamp, draft.key, draft.value, headers);
     const batch = builder.finish({ producer: { id: producerId, epoch: 0, baseSequence: sequence } });
-    for (let failures = 0; ; failures += 1) {
-      try {
-        const request = { id: { topicId, partition }, batch, isRetry: isRetry || failures > 0 };
-        const outcome = await cluster.appender.append(request, signal);
-        return outcome.kind === "ok" ? undefined : outcome.failure;
-      } catch (error) {
-        signal.throwIfAborted();
-        // Also after a timeout: only the partition can tell that it lacks the record.
-        failureOf(error);
-      }
-      await sleep(clock, Math.min(backoffMsMax, firstBackoffMs * 2 ** failures), signal);
-    }
+    const append = (failures: number) =>
+      cluster.appender.append({ id: { topicId, partition }, batch, isRetry: isRetry || failures > 0 }, signal);
+    // Also after a timeout: only the partition can tell that it lacks the record.
+    const shouldRetry = (error: unknown) => {
+      signal.throwIfAborted();
+      return error instanceof ClusterError;
+    };
+    const outcome = await retry(append, {
+      clock,
+      signal,
+      backoff: exactBackoff(firstBackoffMs, backoffMsMax),
+      shouldRetry,
+    });
+    return outcome.kind === "ok" ? undefined : outcome.failure;
   }
 }
 

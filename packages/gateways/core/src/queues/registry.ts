@@ -2,7 +2,7 @@
 
 import { type Catalog, type CatalogChange, temporaryQueuesTable } from "@varve/api";
 import { ClusterError, uuidToText } from "@varve/model";
-import { sleep } from "@varve/runtime";
+import { retryUntilAborted } from "@varve/runtime";
 import type { BusCaller } from "../bus/contract.ts";
 import type { GatewayPorts } from "../options.ts";
 import type { QueueKeeper, QueueSpec } from "./contract.ts";
@@ -131,14 +131,12 @@ export class QueueRegistry {
         ? { kind: "put", key, value: encodeKeepMs(keepMs), expiresAtMs, ifVersion }
         : { kind: "delete", key, ifVersion };
     // At shutdown, the node's fencing ends the claim.
-    while (!this.#closing.aborted) {
-      try {
-        return void (await this.#catalog.write(temporaryQueuesTable, [change], this.#closing));
-      } catch (error) {
-        if (!(error instanceof ClusterError)) throw error;
-        await sleep(clock, retryMs, this.#closing).catch(() => {});
-      }
-    }
+    await retryUntilAborted(() => this.#catalog.write(temporaryQueuesTable, [change], this.#closing), {
+      clock,
+      signal: this.#closing,
+      backoff: retryMs,
+      shouldRetry: (error) => error instanceof ClusterError,
+    });
   }
 
   #randomId(): string {

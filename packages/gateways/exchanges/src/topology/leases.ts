@@ -6,7 +6,7 @@
 import { exchangesTable } from "@varve/api";
 import type { ProtocolContext } from "@varve/gateway";
 import { bytesOfSubject, ClusterError, featureLevels, type NodeId, subjectOfBytes } from "@varve/model";
-import { type Clock, sleep, type Timer, untilAborted } from "@varve/runtime";
+import { type Clock, retryUntilAborted, sleep, type Timer, untilAborted } from "@varve/runtime";
 import { ExchangeError } from "../errors.ts";
 import { leaseIdleMs, leaseMs, leaseRenewalMs } from "../limits.ts";
 import { type Entry, encodeValue, keys } from "./entries.ts";
@@ -148,15 +148,12 @@ export class Leases {
     const { signal } = ended;
     const timer = this.#clock.setTimer(leftMs, () => ended.abort(new ClusterError("REQUEST_TIMED_OUT", "no lease")));
     const request = bytesOfSubject(String(version));
-    while (!signal.aborted && !this.#tasks.closing.aborted && this.#othersEndMs.has(nodeId)) {
-      try {
-        await untilAborted(this.#context.gateway.links.call(nodeId, applyService, request, signal), signal);
-        break;
-      } catch (error) {
-        if (!(error instanceof ClusterError)) throw error;
-        await sleep(this.#clock, callRetryMs, signal).catch(() => {});
-      }
-    }
+    const call = async () => {
+      if (this.#tasks.closing.aborted || !this.#othersEndMs.has(nodeId)) return;
+      await untilAborted(this.#context.gateway.links.call(nodeId, applyService, request, signal), signal);
+    };
+    const shouldRetry = (error: unknown) => error instanceof ClusterError;
+    await retryUntilAborted(call, { clock: this.#clock, signal, backoff: callRetryMs, shouldRetry });
     timer.cancel();
   }
 }

@@ -2,7 +2,7 @@
 
 import type { GatewayPorts } from "@varve/gateway";
 import { ClusterError, type ErrorCode } from "@varve/model";
-import { sleep, ThrottledLogger, type Timer, untilAborted } from "@varve/runtime";
+import { retryUntilAborted, ThrottledLogger, type Timer, untilAborted } from "@varve/runtime";
 import { ExchangeError } from "../errors.ts";
 import { operationMsMax, retryMs } from "../limits.ts";
 
@@ -100,15 +100,17 @@ export class Tasks {
 
   /** Repeats `work` until it succeeds or the node shuts down. */
   async insist(goal: string, work: (signal: AbortSignal) => Promise<unknown>): Promise<void> {
-    while (!this.closing.aborted) {
-      try {
-        return void (await this.run(goal, work));
-      } catch (error) {
-        if (this.closing.aborted) return;
-        this.warn(goal, error);
-        await sleep(this.#ports.clock, retryMs);
-      }
-    }
+    const { closing: signal } = this;
+    const shouldRetry = (error: unknown) => {
+      if (!signal.aborted) this.warn(goal, error);
+      return true;
+    };
+    await retryUntilAborted(() => this.run(goal, work), {
+      clock: this.#ports.clock,
+      signal,
+      backoff: retryMs,
+      shouldRetry,
+    });
   }
 
   /** Logs a failure that will be retried, unless another was logged lately. */

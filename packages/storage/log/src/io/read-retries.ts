@@ -1,21 +1,15 @@
 // Retries a log's failed reads during startup, before treating the log as corrupt.
 
 import { CorruptionError } from "@varve/model";
-import { type Clock, DiskError, sleep } from "@varve/runtime";
+import { type Clock, DiskError, retry } from "@varve/runtime";
 
 const triesMax = 3;
 const backoffMs = 1_000;
 
 /** @throws the last error from `read`. */
 export async function readWithRetries<Value>(clock: Clock, read: () => Promise<Value>): Promise<Value> {
-  for (let tries = 1; ; tries += 1) {
-    try {
-      return await read();
-    } catch (error) {
-      if (!isUnreadable(error) || tries === triesMax) throw error;
-      await sleep(clock, backoffMs);
-    }
-  }
+  const shouldRetry = (error: unknown, failures: number) => isUnreadable(error) && failures < triesMax;
+  return retry(read, { clock, backoff: backoffMs, shouldRetry });
 }
 
 /** Whether the error means that the log must be replicated again. */

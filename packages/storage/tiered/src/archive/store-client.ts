@@ -13,7 +13,7 @@ import {
   type ObjectStore,
   ObjectStoreError,
   type Ports,
-  sleep,
+  retry,
   type Timer,
 } from "@varve/runtime";
 import { RemoteObjectError } from "../contract.ts";
@@ -158,15 +158,10 @@ export class StoreClient {
     signal: AbortSignal,
     call: (deadline: AbortSignal) => Promise<Value>,
   ): Promise<Value> {
-    for (let attempt = 1; ; attempt++) {
-      try {
-        return await this.#attempt(operation, key, firstDeadlineMs * 2 ** (attempt - 1), signal, call);
-      } catch (error) {
-        const isTransient = error instanceof ObjectStoreError && error.kind === "unavailable";
-        if (!isTransient || attempt === attemptsMax) translate(error);
-      }
-      await sleep(this.#clock, this.#backoff.delayMs(attempt), signal);
-    }
+    const attempt = (failures: number) => this.#attempt(operation, key, firstDeadlineMs * 2 ** failures, signal, call);
+    const shouldRetry = (error: unknown, failures: number) =>
+      (error instanceof ObjectStoreError && error.kind === "unavailable" && failures < attemptsMax) || translate(error);
+    return retry(attempt, { clock: this.#clock, signal, backoff: this.#backoff, shouldRetry });
   }
 
   async #attempt<Value>(

@@ -1,7 +1,7 @@
 // Turns the cluster's errors into the model's, and retries those of a failover.
 
 import { ClusterError, type ErrorCode, type Failure } from "@varve/model";
-import { type Clock, sleep } from "@varve/runtime";
+import { type Clock, retry } from "@varve/runtime";
 import { ExchangeError, type ExchangeErrorKind } from "../../errors.ts";
 
 const retryMs = 200;
@@ -34,15 +34,13 @@ export async function retrying<Result>(
   signal: AbortSignal,
   work: () => Promise<Result>,
 ): Promise<Result> {
-  for (;;) {
-    try {
-      return await work();
-    } catch (error) {
-      const isTransient = (error instanceof ClusterError && error.retriable) || hasCode(error, "BROKER_NOT_AVAILABLE");
-      if (!isTransient || signal.aborted) throw translated(error);
-      await sleep(clock, retryMs, signal).catch(() => Promise.reject(translated(error)));
-    }
-  }
+  let last: unknown;
+  const shouldRetry = (error: unknown) => {
+    last = error;
+    return (error instanceof ClusterError && error.retriable) || hasCode(error, "BROKER_NOT_AVAILABLE");
+  };
+  // After an abort, the last error says more than the signal's reason.
+  return retry(work, { clock, signal, backoff: retryMs, shouldRetry }).catch(() => Promise.reject(translated(last)));
 }
 
 export function deletedError({ name }: { readonly name: string }): ExchangeError {
