@@ -11,6 +11,8 @@ export { Routes } from "./bus/routes.ts";
 export type { SubjectBus } from "./bus/subject-bus.ts";
 export * from "./bus/subject-filter.ts";
 export { SubjectTrie } from "./bus/subject-trie.ts";
+export { type BatchOutcome, BatchWriter } from "./catalog/batch-writer.ts";
+export { type TableCopy, TableFollower } from "./catalog/table-follower.ts";
 export type { ClientLease } from "./client-pool.ts";
 export type { ClusterView } from "./cluster-view.ts";
 export * from "./commands/index.ts";

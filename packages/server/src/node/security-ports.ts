@@ -2,7 +2,7 @@
 
 import { openSync } from "node:fs";
 import type { ServerConfig } from "@varve/model";
-import type { Logger, Metrics, ServerTls } from "@varve/runtime";
+import { type Logger, type Metrics, type ServerTls, ThrottledLogger } from "@varve/runtime";
 import { nodeHashing, nodeLogger } from "@varve/runtime/node";
 import { jwtVerifier } from "@varve/security/node";
 import { ConfigError } from "../config/config-error.ts";
@@ -98,12 +98,11 @@ async function loadTls(
     help: "Connections rejected for plaintext, a failed handshake or their certificate.",
   });
   const reporter = (listener: string): ServerTls["rejected"] => {
-    let loggedMs = Number.NEGATIVE_INFINITY;
+    const clock = { monotonicMs: () => performance.now() };
+    const log = new ThrottledLogger({ clock, logger }, { intervalMs: rejectionLogIntervalMs });
     return (client, cause) => {
       rejections.add(1);
-      if (performance.now() - loggedMs < rejectionLogIntervalMs) return;
-      loggedMs = performance.now();
-      logger.warn("rejected a connection", { listener, client, cause });
+      log.warn("rejected a connection", { listener, client, cause });
     };
   };
   const allowPlaintext = !config["tls.required"];

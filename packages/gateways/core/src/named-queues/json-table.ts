@@ -1,8 +1,8 @@
 // A catalog table of JSON values, with a copy on this node that follows its watch.
 
 import type { CatalogApi, CatalogChange, CatalogEntry, CatalogQuery, CatalogTable } from "@varve/api";
-import { ClusterError } from "@varve/model";
-import { type Clock, forEachInSlices, sleep } from "@varve/runtime";
+import type { Clock } from "@varve/runtime";
+import { type TableCopy, TableFollower } from "../catalog/table-follower.ts";
 import type { JsonTable, Listing, Row } from "./contract.ts";
 
 export interface JsonTableOptions {
@@ -26,12 +26,12 @@ export class CatalogJsonTable<Value> implements JsonTable<Value> {
   /** Rows of the copy that this node has since seen replaced or deleted. */
   readonly #outdated = new WeakSet<Row<Value>>();
   readonly #listeners = new Set<Listener<Value>>();
-  #isFollowing = false;
-  /** False during a snapshot, and while the watch fails. */
-  #isSynced = false;
+  readonly #follower: TableFollower;
+  readonly #target: TableCopy = { reset: () => this.#copy.keys(), apply: ({ key, entry }) => this.#apply(key, entry) };
 
   constructor(options: JsonTableOptions) {
     this.#options = options;
+    this.#follower = new TableFollower({ ...options, signal: options.closing });
   }
 
   async get(key: string, signal: AbortSignal): Promise<Row<Value> | undefined> {
@@ -50,7 +50,7 @@ export class CatalogJsonTable<Value> implements JsonTable<Value> {
   /** Undefined if the copy lacks the row, or may be far behind. */
   copied(key: string): Row<Value> | undefined {
     this.#follow();
-    const row = this.#isSynced ? this.#copy.get(key) : undefined;
+    const row = this.#follower.isCurrent ? this.#copy.get(key) : undefined;
     return row === undefined || this.#outdated.has(row) ? undefined : row;
   }
 
@@ -100,44 +100,9 @@ export class CatalogJsonTable<Value> implements JsonTable<Value> {
     return result.version;
   }
 
+  /** A failure needs no log line: callers learn the cause from their own reads. */
   #follow(): void {
-    if (!this.#isFollowing) void this.#keepWatching();
-    this.#isFollowing = true;
-  }
-
-  async #keepWatching(): Promise<void> {
-    const { clock, closing } = this.#options;
-    while (!closing.aborted) {
-      try {
-        await this.#watch();
-      } catch (error) {
-        // Callers learn the cause from their own reads.
-        if (!closing.aborted && !(error instanceof ClusterError)) throw error;
-      }
-      this.#isSynced = false;
-      await sleep(clock, watchRetryMs, closing).catch(() => {});
-    }
-  }
-
-  async #watch(): Promise<void> {
-    const { clock, catalog, table, prefix, closing } = this.#options;
-    /** The keys that the snapshot has not shown yet. */
-    let unseen = new Set<string>();
-    for await (const event of catalog.watch(table, prefix, closing)) {
-      if (event.kind === "reset") {
-        this.#isSynced = false;
-        unseen = new Set(this.#copy.keys());
-      } else if (event.kind === "synced") {
-        await forEachInSlices(clock, unseen, (key) => this.#apply(key, undefined));
-        unseen.clear();
-        this.#isSynced = true;
-      } else {
-        await forEachInSlices(clock, event.updates, ({ key, entry }) => {
-          unseen.delete(key);
-          this.#apply(key, entry);
-        });
-      }
-    }
+    void this.#follower.follow(this.#target, watchRetryMs);
   }
 
   #apply(key: string, entry: CatalogEntry | undefined): void {

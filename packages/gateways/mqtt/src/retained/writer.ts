@@ -1,9 +1,16 @@
-// Stores a node's retained messages by group commit: one write in flight, and the next one filling.
+// Stores a node's retained messages in the catalog, within their limits and in order.
 
 import { type Catalog, type CatalogOwner, catalogLimits } from "@varve/api";
-import { type Gateway, type KnownTopic, RecordRules } from "@varve/gateway";
+import {
+  type BatchOutcome,
+  BatchWriter,
+  type Gateway,
+  type KnownTopic,
+  RecordRules,
+  type TableCopy,
+  TableFollower,
+} from "@varve/gateway";
 import { bytesOfSubject, ClusterError, messageHeaders, type Subject, type TopicId, toFailure } from "@varve/model";
-import { forEachInSlices, turn } from "@varve/runtime";
 import { type Message, toOutgoing } from "../mapping/index.ts";
 import { RecordOrder, type RecordTurn } from "./record-order.ts";
 import { RetainedSweeper } from "./sweeper.ts";
@@ -53,8 +60,7 @@ export class RetainedWriter {
   readonly #signal: AbortSignal;
   readonly #order: RecordOrder;
   readonly #sweeper: RetainedSweeper;
-  readonly #waiting: Write[] = [];
-  #isWriting = false;
+  readonly #batches: BatchWriter<Write, ClusterError>;
   /** Follows the table from the first write on. */
   #usage: Promise<RetainedUsage> | undefined;
 
@@ -65,6 +71,14 @@ export class RetainedWriter {
     this.#signal = signal;
     this.#order = new RecordOrder(gateway, signal);
     this.#sweeper = new RetainedSweeper(gateway, catalog, signal);
+    this.#batches = new BatchWriter({
+      clock: gateway.ports.clock,
+      writesMax: batchMessagesMax,
+      bytesTarget: batchBytesTarget,
+      bytesOf: ({ bytes }) => bytes,
+      send: (batch) => this.#send(batch),
+      abandon: ({ stored }, outage) => stored(unavailableError(outage)),
+    });
   }
 
   /** Undefined while this node is starting or fenced. */
@@ -76,41 +90,18 @@ export class RetainedWriter {
   write(request: CopyRequest, stored: Write["stored"]): void {
     const bytes = measure(request.message);
     if (bytes instanceof ClusterError) return this.#gateway.ports.clock.defer(() => stored(bytes));
-    this.#waiting.push({ ...request, bytes: bytes + 3 * request.user.length, stored });
-    if (!this.#isWriting) void this.#run();
+    this.#batches.add({ ...request, bytes: bytes + 3 * request.user.length, stored });
   }
 
-  async #run(): Promise<void> {
-    this.#isWriting = true;
-    while (this.#waiting.length > 0) {
-      // Lets the other messages of this turn join the batch.
-      await turn(this.#gateway.ports.clock);
-      const writes = await this.#prepare(this.#takeBatch());
-      this.#usage ??= new Promise((resolve, reject) => this.#follow(resolve).catch(reject));
-      const usage = await this.#usage.catch(clusterErrorOf);
-      const { owner } = this.#catalog;
-      let error: ClusterError | undefined;
-      if (usage instanceof ClusterError || owner === undefined) {
-        error = usage instanceof ClusterError ? usage : fencedError();
-        this.#waiting.unshift(...writes);
-      } else {
-        error = await this.#commit(writes, usage, owner);
-      }
-      // The writes behind a failed one would overtake it, and each batch would wait out its own retries.
-      if (error !== undefined) for (const { stored } of this.#waiting.splice(0)) stored(unavailableError(error));
-    }
-    this.#isWriting = false;
-  }
-
-  #takeBatch(): Write[] {
-    let count = 0;
-    let bytes = 0;
-    for (const write of this.#waiting) {
-      bytes += write.bytes;
-      if (count === batchMessagesMax || (count > 0 && bytes > batchBytesTarget)) break;
-      count += 1;
-    }
-    return this.#waiting.splice(0, count);
+  async #send(batch: readonly Write[]): Promise<BatchOutcome<Write, ClusterError>> {
+    const writes = await this.#prepare(batch);
+    this.#usage ??= new Promise((resolve, reject) => this.#follow(resolve).catch(reject));
+    const usage = await this.#usage.catch(clusterErrorOf);
+    const { owner } = this.#catalog;
+    if (!(usage instanceof ClusterError) && owner !== undefined) return this.#commit(writes, usage, owner);
+    const outage = usage instanceof ClusterError ? usage : fencedError();
+    for (const { stored } of writes) stored(unavailableError(outage));
+    return { outage };
   }
 
   /** A message that its topic would reject must not be retained either. @returns the other writes. */
@@ -137,12 +128,11 @@ export class RetainedWriter {
     return passed;
   }
 
-  /** Settles the writes. @returns the error if the catalog is unavailable. */
   async #commit(
     writes: readonly PreparedWrite[],
     usage: RetainedUsage,
     owner: CatalogOwner,
-  ): Promise<ClusterError | undefined> {
+  ): Promise<BatchOutcome<Write, ClusterError>> {
     const changes = new Map<Subject, RetainedChange>();
     const reservations = writes.map(({ change, epoch = owner.epoch }) => {
       if (epoch !== owner.epoch) return unavailableError(fencedError());
@@ -162,39 +152,37 @@ export class RetainedWriter {
       if (error.code === "STALE_BROKER_EPOCH") error = unavailableError(fencedError());
       for (const undo of reservations.toReversed()) if (typeof undo === "function") undo();
     }
-    if (error?.code === "POLICY_VIOLATION" && writes.length > 1) {
-      // Other nodes have filled the table meanwhile. The writes that do not grow it must still pass.
-      const half = writes.length >> 1;
-      const firstError = await this.#commit(writes.slice(0, half), usage, owner);
-      if (firstError === undefined) return this.#commit(writes.slice(half), usage, owner);
-      for (const { stored } of writes.slice(half)) stored(unavailableError(firstError));
-      return firstError;
-    }
+    // Other nodes have filled the table meanwhile. The writes that do not grow it must still pass.
+    if (error?.code === "POLICY_VIOLATION" && writes.length > 1) return { unsettled: writes };
     for (const [at, { stored, message, topicId, usesPublisher }] of writes.entries()) {
       const reservation = reservations[at]!;
       if (typeof reservation !== "function") stored(reservation);
       else stored(error ?? { topicId, turn: order.turnOf(message.topic, usesPublisher) });
     }
-    return error?.retriable ? error : undefined;
+    return error?.retriable ? { outage: error } : { unsettled: [] };
   }
 
   async #follow(synced: (usage: RetainedUsage) => void): Promise<void> {
     const { clock } = this.#gateway.ports;
     let usage = new RetainedUsage(this.#limits);
+    const copy: TableCopy = {
+      reset: () => {
+        usage = new RetainedUsage(this.#limits);
+        return [];
+      },
+      apply: ({ key, entry }) => {
+        usage.update(key, entry?.value);
+        this.#sweeper.observe(key, entry?.value);
+      },
+      synced: () => {
+        synced(usage);
+        this.#usage = Promise.resolve(usage);
+      },
+    };
     try {
-      for await (const event of this.#catalog.watch(retainedTable, "", this.#signal)) {
-        if (event.kind === "reset") {
-          usage = new RetainedUsage(this.#limits);
-        } else if (event.kind === "updates") {
-          await forEachInSlices(clock, event.updates, ({ key, entry }) => {
-            usage.update(key, entry?.value);
-            this.#sweeper.observe(key, entry?.value);
-          });
-        } else {
-          synced(usage);
-          this.#usage = Promise.resolve(usage);
-        }
-      }
+      await new TableFollower({ clock, catalog: this.#catalog, table: retainedTable, signal: this.#signal }).watch(
+        copy,
+      );
     } finally {
       this.#usage = undefined;
     }

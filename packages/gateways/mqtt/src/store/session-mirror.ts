@@ -1,9 +1,8 @@
 // A node's copy of the session table. It may lag, so it only supplies guesses for a compare-and-set.
 
 import type { CatalogApi, CatalogEntry, CatalogUpdate } from "@varve/api";
-import type { GatewayPorts } from "@varve/gateway";
-import { ClusterError, failureOf } from "@varve/model";
-import { sleep, TimeSlicer } from "@varve/runtime";
+import { type GatewayPorts, type TableCopy, TableFollower } from "@varve/gateway";
+import { ClusterError } from "@varve/model";
 import { sessionBytesMax, sessionOverheadBytes, sessionReserveBytes } from "../limits.ts";
 import { sessionTable, userOfKey } from "./stored-session.ts";
 
@@ -70,44 +69,25 @@ export class SessionMirror {
    * Runs until `signal` aborts.
    * @param changed gets version 0 for a deletion whose version was missed.
    */
-  async follow(
+  follow(
     catalog: CatalogApi,
     { clock, logger }: GatewayPorts,
     changed: (update: CatalogUpdate) => void,
     signal: AbortSignal,
   ): Promise<void> {
-    const slicer = new TimeSlicer(clock);
-    const apply = (update: CatalogUpdate) => {
-      this.#apply(update);
-      changed(update);
+    const copy: TableCopy = {
+      reset: () => this.#entries.keys(),
+      apply: (update) => {
+        this.#apply(update);
+        changed(update);
+      },
+      synced: () => {
+        // The snapshot may have skipped their entries.
+        for (const key of this.#reserved.keys()) this.release(key);
+      },
+      interrupted: ({ message: cause }) => logger.warn("cannot follow MQTT sessions; retrying", { cause }),
     };
-    for (let isWorking = false; !signal.aborted; await sleep(clock, retryMs, signal).catch(failureOf)) {
-      /** During a snapshot, the keys that it has not yet shown. */
-      let unseen: Set<string> | undefined;
-      try {
-        for await (const event of catalog.watch(sessionTable, "", signal)) {
-          if (event.kind === "reset") {
-            unseen = new Set(this.#entries.keys());
-          } else if (event.kind === "synced") {
-            for (const key of unseen ?? []) apply({ key, version: 0, entry: undefined, cause: "write" });
-            unseen = undefined;
-            // The snapshot may have skipped their entries.
-            for (const key of this.#reserved.keys()) this.release(key);
-            isWorking = true;
-          } else {
-            for (const update of event.updates) {
-              unseen?.delete(update.key);
-              apply(update);
-              if (slicer.shouldYield) await slicer.yieldNow();
-            }
-          }
-        }
-      } catch (error) {
-        const cause = failureOf(error).message;
-        if (isWorking && !signal.aborted) logger.warn("cannot follow MQTT sessions; retrying", { cause });
-        isWorking = false;
-      }
-    }
+    return new TableFollower({ clock, catalog, table: sessionTable, signal }).follow(copy, retryMs);
   }
 
   #apply({ key, entry }: CatalogUpdate): void {

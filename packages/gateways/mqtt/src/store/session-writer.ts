@@ -1,8 +1,9 @@
 // Joins the changes of many sessions into one catalog write per bucket.
 
 import type { CatalogApi, CatalogChange, CatalogWriteResult } from "@varve/api";
+import { type BatchOutcome, BatchWriter } from "@varve/gateway";
 import { ClusterError } from "@varve/model";
-import { type Clock, sleep, turn } from "@varve/runtime";
+import { type Clock, sleep } from "@varve/runtime";
 import type { SessionMirror } from "./session-mirror.ts";
 import { sessionTable } from "./stored-session.ts";
 
@@ -27,8 +28,8 @@ export class SessionWriter {
   readonly #mirror: SessionMirror;
   readonly #clock: Clock;
   readonly #signal: AbortSignal;
-  /** By bucket, while it has a write in flight or about to start. */
-  readonly #queues = new Map<string, Waiting[]>();
+  /** By bucket. */
+  readonly #writers = new Map<string, BatchWriter<Waiting, unknown>>();
   /** When the latest overlapping connects began, oldest first. */
   readonly #overlapsMs: number[] = [];
 
@@ -54,11 +55,9 @@ export class SessionWriter {
 
   #enqueue(change: CatalogChange): Promise<CatalogWriteResult> {
     const bucket = change.key[0]!;
-    if (!this.#queues.has(bucket)) {
-      this.#queues.set(bucket, []);
-      void this.#drain(bucket);
-    }
-    return new Promise((resolve, reject) => this.#queues.get(bucket)!.push({ change, resolve, reject }));
+    const writer = this.#writers.get(bucket) ?? this.#newWriter();
+    this.#writers.set(bucket, writer);
+    return new Promise((resolve, reject) => writer.add({ change, resolve, reject }));
   }
 
   /**
@@ -75,22 +74,22 @@ export class SessionWriter {
     );
   }
 
-  async #drain(bucket: string): Promise<void> {
-    const queue = this.#queues.get(bucket)!;
-    do {
-      await turn(this.#clock);
-      if (this.#isStorm && queue.length < batchChangesMax) await sleep(this.#clock, gatherMs);
-      const outage = await this.#send(takeBatch(queue));
-      // The catalog has retried for long, and each further batch would wait as long again.
-      if (outage !== undefined) for (const { reject } of queue.splice(0)) reject(outage);
-    } while (queue.length > 0);
-    this.#queues.delete(bucket);
+  #newWriter(): BatchWriter<Waiting, unknown> {
+    return new BatchWriter<Waiting, unknown>({
+      clock: this.#clock,
+      writesMax: batchChangesMax,
+      bytesTarget: batchBytesTarget,
+      bytesOf: ({ change }) => change.key.length + (change.kind === "put" ? change.value.length : 0),
+      keyOf: ({ change }) => change.key,
+      gather: (waiting) => (this.#isStorm && waiting < batchChangesMax ? sleep(this.#clock, gatherMs) : undefined),
+      send: (batch) => this.#send(batch),
+      abandon: ({ reject }, outage) => reject(outage),
+    });
   }
 
-  /** A write is atomic, so the changes that were rejected with another are sent again, in halves. */
-  async #send(given: readonly Waiting[]): Promise<unknown> {
+  async #send(given: readonly Waiting[]): Promise<BatchOutcome<Waiting, unknown>> {
     const batch = given.filter((waiting) => !this.#settleIfOutdated(waiting));
-    if (batch.length === 0) return undefined;
+    if (batch.length === 0) return { unsettled: [] };
     let rest = batch;
     try {
       const changes = batch.map(({ change }) => change);
@@ -102,14 +101,12 @@ export class SessionWriter {
       const isOutage = !(error instanceof ClusterError) || error.retriable;
       if (isOutage || batch.length === 1 || this.#signal.aborted) {
         for (const { reject } of batch) reject(error);
-        return isOutage ? error : undefined;
+        return isOutage ? { outage: error } : { unsettled: [] };
       }
     }
     // Conflicts come in groups, and the mirror soon shows the others.
     if (rest.length > smallBatchChanges) await sleep(this.#clock, gatherMs);
-    const half = rest.length >> 1;
-    const outages = await Promise.all([this.#send(rest.slice(0, half)), this.#send(rest.slice(half))]);
-    return outages[0] ?? outages[1];
+    return { unsettled: rest };
   }
 
   /** Versions only grow, so a change whose version the mirror has seen replaced can never succeed. */
@@ -119,15 +116,4 @@ export class SessionWriter {
     resolve({ kind: "conflict", key, current });
     return true;
   }
-}
-
-function takeBatch(queue: Waiting[]): Waiting[] {
-  const keys = new Set<string>();
-  let bytes = 0;
-  for (const { change } of queue) {
-    bytes += change.key.length + (change.kind === "put" ? change.value.length : 0);
-    if (keys.size > 0 && (keys.has(change.key) || keys.size === batchChangesMax || bytes > batchBytesTarget)) break;
-    keys.add(change.key);
-  }
-  return queue.splice(0, keys.size);
 }

@@ -2,7 +2,7 @@
 // write commits only if the head is unchanged, so all operations on all nodes take effect in one order.
 
 import type { CatalogApi, CatalogChange } from "@varve/api";
-import { ClusterError } from "@varve/model";
+import { type TableCopy, TableFollower } from "@varve/gateway";
 import { Backoff, type Clock, type Entropy, sleep, untilAborted } from "@varve/runtime";
 import { cachedCharactersMax } from "../limits.ts";
 import { bodyKeyOf, decodeBody, headKey, indexPrefix, put, type SchemaBody, schemasTable } from "./entries.ts";
@@ -32,25 +32,31 @@ export class Store {
   readonly #bodies = new Map<number, SchemaBody>();
   #cachedCharacters = 0;
   #index = new RegistryIndex();
-  readonly #waiters = new Set<() => void>();
-  #isFollowing = false;
+  readonly #follower: TableFollower;
+  readonly #copy = this.#newCopy();
   #lastWrite: Promise<unknown> = Promise.resolve();
 
   constructor(options: StoreOptions) {
     this.#options = options;
-    this.#backoff = new Backoff(options.ports.entropy, 1, 16, { min: 0, spread: 1 });
+    const { catalog, ports, closing: signal } = options;
+    this.#follower = new TableFollower({
+      clock: ports.clock,
+      catalog,
+      table: schemasTable,
+      prefix: indexPrefix,
+      signal,
+    });
+    this.#backoff = new Backoff(ports.entropy, 1, 16, { min: 0, spread: 1 });
   }
 
   /** @returns an index with every write that had committed before the call. It changes at any `await`. */
   async read(signal: AbortSignal): Promise<RegistryIndex> {
     const head = await this.#options.catalog.get(schemasTable, headKey, signal);
     if (head === undefined) return new RegistryIndex();
-    if (!this.#isFollowing) void this.#follow();
-    while (this.#index.revision < head.version) {
-      const { promise, resolve } = Promise.withResolvers<void>();
-      this.#waiters.add(resolve);
-      await untilAborted(promise, signal).finally(() => this.#waiters.delete(resolve));
-    }
+    // A failure needs no log line: callers learn the cause from their own read of the head.
+    void this.#follower.follow(this.#copy, watchRetryMs);
+    const hasHead = () => this.#index.revision >= head.version;
+    while (!hasHead()) await this.#follower.until(hasHead, signal);
     return this.#index;
   }
 
@@ -93,33 +99,22 @@ export class Store {
     }
   }
 
-  async #follow(): Promise<void> {
-    const { closing, ports } = this.#options;
-    this.#isFollowing = true;
-    while (!closing.aborted) {
-      try {
-        await this.#watch();
-      } catch (error) {
-        // Callers learn the cause from their own read of the head.
-        if (!closing.aborted && !(error instanceof ClusterError)) throw error;
-        await sleep(ports.clock, watchRetryMs, closing).catch(() => {});
-      }
-    }
-  }
-
   /** Builds each snapshot apart, so that readers never see half of one. */
-  async #watch(): Promise<void> {
+  #newCopy(): TableCopy {
     let index = new RegistryIndex();
-    for await (const event of this.#options.catalog.watch(schemasTable, indexPrefix, this.#options.closing)) {
-      if (event.kind === "reset") index = new RegistryIndex();
-      else if (event.kind === "updates") for (const update of event.updates) index.apply(update);
-      else {
+    return {
+      isAtomic: true,
+      reset: () => {
+        index = new RegistryIndex();
+        return [];
+      },
+      apply: (update) => index.apply(update),
+      synced: () => {
         this.#index = index;
         // The catalog's topic may have been lost, and its ids with it.
         for (const id of this.#bodies.keys()) this.#evict(id);
-      }
-      if (index === this.#index) for (const wake of this.#waiters) wake();
-    }
+      },
+    };
   }
 
   #evict(id: number): void {

@@ -1,0 +1,81 @@
+// Joins small writes to a catalog shard by group commit: one batch in flight, and the next one filling.
+
+import { type Clock, turn } from "@varve/runtime";
+
+export type BatchOutcome<Write, Outage> =
+  /** A catalog write is atomic, so some may have been rejected only with another. They are sent again in halves. */
+  | { readonly unsettled: readonly Write[] }
+  /** The batch is settled, and the catalog is unavailable. */
+  | { readonly outage: Outage };
+
+export interface BatchPolicy<Write, Outage> {
+  readonly clock: Clock;
+  readonly writesMax: number;
+  /** Of a batch. A single write may exceed it. */
+  readonly bytesTarget: number;
+  bytesOf(write: Write): number;
+  /** If set, only writes with the same key keep their order: a batch has each key once, and its halves go together. */
+  keyOf?(write: Write): string;
+  /** A further wait before a batch is taken, besides the end of the event loop turn. */
+  gather?(waiting: number): Promise<void> | undefined;
+  send(batch: readonly Write[]): Promise<BatchOutcome<Write, Outage>>;
+  /** Settles a write that waited behind an outage. It would overtake the failed ones, and wait out its own retries. */
+  abandon(write: Write, outage: Outage): void;
+}
+
+export class BatchWriter<Write, Outage> {
+  readonly #policy: BatchPolicy<Write, Outage>;
+  readonly #waiting: Write[] = [];
+  #isWriting = false;
+
+  constructor(policy: BatchPolicy<Write, Outage>) {
+    this.#policy = policy;
+  }
+
+  add(write: Write): void {
+    this.#waiting.push(write);
+    if (!this.#isWriting) void this.#run();
+  }
+
+  async #run(): Promise<void> {
+    this.#isWriting = true;
+    while (this.#waiting.length > 0) {
+      await turn(this.#policy.clock);
+      await this.#policy.gather?.(this.#waiting.length);
+      const outage = await this.#send(this.#takeBatch());
+      if (outage !== undefined) for (const write of this.#waiting.splice(0)) this.#policy.abandon(write, outage);
+    }
+    this.#isWriting = false;
+  }
+
+  #takeBatch(): Write[] {
+    const { writesMax, bytesTarget, bytesOf, keyOf } = this.#policy;
+    const keys = new Set<string>();
+    let count = 0;
+    let bytes = 0;
+    for (const write of this.#waiting) {
+      const key = keyOf?.(write);
+      bytes += bytesOf(write);
+      if (count === writesMax || (count > 0 && bytes > bytesTarget) || (key !== undefined && keys.has(key))) break;
+      if (key !== undefined) keys.add(key);
+      count += 1;
+    }
+    return this.#waiting.splice(0, count);
+  }
+
+  async #send(batch: readonly Write[]): Promise<Outage | undefined> {
+    if (batch.length === 0) return undefined;
+    const outcome = await this.#policy.send(batch);
+    if ("outage" in outcome) return outcome.outage;
+    const half = outcome.unsettled.length >> 1;
+    const [first, second] = [outcome.unsettled.slice(0, half), outcome.unsettled.slice(half)];
+    if (this.#policy.keyOf !== undefined) {
+      const outages = await Promise.all([this.#send(first), this.#send(second)]);
+      return outages[0] ?? outages[1];
+    }
+    const outage = await this.#send(first);
+    if (outage === undefined) return this.#send(second);
+    for (const write of second) this.#policy.abandon(write, outage);
+    return outage;
+  }
+}

@@ -1,0 +1,133 @@
+// Follows a catalog table's watch into a copy on this node. The copy keeps its own index and limits.
+
+import type { CatalogApi, CatalogTable, CatalogUpdate } from "@varve/api";
+import { ClusterError } from "@varve/model";
+import { type Clock, forEachInSlices, sleep } from "@varve/runtime";
+
+export interface FollowedTable {
+  readonly clock: Clock;
+  readonly catalog: Pick<CatalogApi, "watch">;
+  readonly table: CatalogTable;
+  /** The copy has only the keys that start with it. */
+  readonly prefix?: string;
+  readonly signal: AbortSignal;
+}
+
+export interface TableCopy {
+  /** Applies a large write at once, for readers that must not see part of one. By default it is time-sliced. */
+  readonly isAtomic?: boolean;
+  /** A snapshot begins. @returns the keys that the copy still has. Those that the snapshot lacks get deleted. */
+  reset(): Iterable<string>;
+  /** A deletion that the watch missed has version 0. */
+  apply(update: CatalogUpdate): void;
+  /** The snapshot is complete. */
+  synced?(): void;
+  /** The first failure of the watch since the copy was last synced. */
+  interrupted?(error: ClusterError): void;
+}
+
+export class TableFollower {
+  readonly #source: FollowedTable;
+  readonly #waiters = new Set<() => void>();
+  #following: Promise<void> | undefined;
+  #version = 0;
+  #isSynced = false;
+  #isApplying = false;
+  #isLive = false;
+
+  constructor(source: FollowedTable) {
+    this.#source = source;
+  }
+
+  /** For a table in one shard: the copy has every write up to this one. */
+  get version(): number {
+    return this.#version;
+  }
+
+  /** False during a snapshot, when the copy mixes old and new entries. */
+  get isSynced(): boolean {
+    return this.#isSynced;
+  }
+
+  /** As `isSynced`, and also false between the time slices of a large write. */
+  get isWhole(): boolean {
+    return this.#isSynced && !this.#isApplying;
+  }
+
+  /** As `isSynced`, and also false while the watch fails, when the copy may be far behind. */
+  get isCurrent(): boolean {
+    return this.#isSynced && this.#isLive;
+  }
+
+  /** Resolves once the copy is whole and `holds`. @throws the signal's reason. */
+  until(holds: () => boolean, signal: AbortSignal): Promise<void> {
+    if (this.isWhole && holds()) return Promise.resolve();
+    return new Promise((resolve, reject) => {
+      signal.throwIfAborted();
+      const check = () => {
+        if (!signal.aborted && !holds()) return;
+        this.#waiters.delete(check);
+        signal.removeEventListener("abort", check);
+        if (signal.aborted) reject(signal.reason);
+        else resolve();
+      };
+      this.#waiters.add(check);
+      signal.addEventListener("abort", check);
+    });
+  }
+
+  /** Repeats `watch` until the signal aborts. Only the first call starts it. */
+  follow(copy: TableCopy, backoffMs: number): Promise<void> {
+    this.#following ??= this.#follow(copy, backoffMs);
+    return this.#following;
+  }
+
+  /** Runs one watch. @throws as `CatalogApi.watch`. */
+  async watch(copy: TableCopy): Promise<void> {
+    const { clock, catalog, table, prefix = "", signal } = this.#source;
+    /** The keys that the snapshot has not shown yet. */
+    let unseen = new Set<string>();
+    let version = 0;
+    const apply = (update: CatalogUpdate) => {
+      unseen.delete(update.key);
+      version = Math.max(version, update.version);
+      copy.apply(update);
+    };
+    for await (const event of catalog.watch(table, prefix, signal)) {
+      if (event.kind === "reset") {
+        this.#isSynced = false;
+        unseen = new Set(copy.reset());
+      } else if (event.kind === "synced") {
+        await forEachInSlices(clock, unseen, (key) => apply({ key, version: 0, entry: undefined, cause: "write" }));
+        this.#isSynced = true;
+        this.#isLive = true;
+        copy.synced?.();
+      } else if (copy.isAtomic === true) {
+        for (const update of event.updates) apply(update);
+      } else {
+        this.#isApplying = true;
+        await forEachInSlices(clock, event.updates, apply);
+        this.#isApplying = false;
+      }
+      if (!this.#isSynced) continue;
+      this.#version = Math.max(this.#version, version);
+      for (const check of this.#waiters) check();
+    }
+  }
+
+  async #follow(copy: TableCopy, backoffMs: number): Promise<void> {
+    const { clock, signal } = this.#source;
+    while (!signal.aborted) {
+      try {
+        await this.watch(copy);
+      } catch (error) {
+        if (signal.aborted) break;
+        if (!(error instanceof ClusterError)) throw error;
+        if (this.#isLive) copy.interrupted?.(error);
+      } finally {
+        this.#isLive = false;
+      }
+      await sleep(clock, backoffMs, signal).catch(() => {});
+    }
+  }
+}
