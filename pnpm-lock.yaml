@@ -478,6 +478,9 @@ importers:
       '@varve/api':
         specifier: workspace:*
         version: link:../api
+      '@varve/model':
+        specifier: workspace:*
+        version: link:../model
       '@varve/record':
         specifier: workspace:*
         version: link:../record

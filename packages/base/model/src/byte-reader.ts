@@ -4,26 +4,33 @@ import { readInt16, readInt32, readInt64, readUint32, readUint64 } from "./integ
 
 /** Every method throws the subclass's `error` on malformed input. */
 export abstract class ByteReader {
-  readonly #bytes: Uint8Array;
-  #at = 0;
+  declare protected readonly source: Uint8Array;
+  /** An index into the source, as is `limit`. */
+  declare position: number;
+  /** Where the input ends. A subclass may lower it while it reads a nested value. */
+  declare protected limit: number;
 
-  constructor(bytes: Uint8Array) {
-    this.#bytes = bytes;
+  constructor(bytes: Uint8Array, start: number = 0, end: number = bytes.length) {
+    // Assigned, not defined: with many subclasses, V8 defines a class field several times more slowly.
+    this.source = bytes;
+    this.position = start;
+    this.limit = end;
   }
 
   /** The format's own error for malformed input at `position`. */
   abstract error(problem: string): Error;
 
-  get position(): number {
-    return this.#at;
+  /** The error for a field that would pass the end. */
+  protected truncated(length: number): Error {
+    return this.error(`a field needs ${length} bytes, but ${this.remaining} are left`);
   }
 
   get remaining(): number {
-    return this.#bytes.length - this.#at;
+    return this.limit - this.position;
   }
 
   uint8(): number {
-    return this.#bytes[this.#advance(1)]!;
+    return this.source[this.advance(1)]!;
   }
 
   int8(): number {
@@ -31,25 +38,29 @@ export abstract class ByteReader {
   }
 
   int16(): number {
-    return readInt16(this.#bytes, this.#advance(2));
+    return readInt16(this.source, this.advance(2));
+  }
+
+  uint16(): number {
+    return this.int16() & 0xffff;
   }
 
   int32(): number {
-    return readInt32(this.#bytes, this.#advance(4));
+    return readInt32(this.source, this.advance(4));
   }
 
   uint32(): number {
-    return readUint32(this.#bytes, this.#advance(4));
+    return readUint32(this.source, this.advance(4));
   }
 
   /** Values outside ±(2^53 - 1) are rounded. */
   int64(): number {
-    return readInt64(this.#bytes, this.#advance(8));
+    return readInt64(this.source, this.advance(8));
   }
 
   /** @throws {ClusterError} INVALID_REQUEST above 2^53 - 1. */
   uint64(): number {
-    return readUint64(this.#bytes, this.#advance(8));
+    return readUint64(this.source, this.advance(8));
   }
 
   unsignedVarint(): number {
@@ -63,14 +74,14 @@ export abstract class ByteReader {
   }
 
   view(length: number): Uint8Array {
-    return this.#bytes.subarray(this.#advance(length), this.#at);
+    return this.source.subarray(this.advance(length), this.position);
   }
 
   /** @returns the position before the move. */
-  #advance(length: number): number {
-    if (length < 0 || length > this.remaining)
-      throw this.error(`a field needs ${length} bytes, but ${this.remaining} are left`);
-    this.#at += length;
-    return this.#at - length;
+  advance(length: number): number {
+    const start = this.position;
+    if (length < 0 || length > this.limit - start) throw this.truncated(length);
+    this.position = start + length;
+    return start;
   }
 }

@@ -1,7 +1,7 @@
 // Decodes Avro's binary encoding, by the specification's rules of schema resolution. Unions are unwrapped.
 
 import { type AvroPlan, defaultValue, type EnumPlan, nameOf, type RecordPlan } from "./avro-plan.ts";
-import { ByteReader } from "./bytes.ts";
+import { ValueReader } from "./bytes.ts";
 import { fromUtf8, shortFloat } from "./scalars.ts";
 import { type Budget, setField, type Value, ValueError, valueLength } from "./value.ts";
 
@@ -18,17 +18,17 @@ const logicalLength = 56;
 
 /** @param reader the shape of the result. @throws {ValueError} also if bytes are left over. */
 export function readAvro(bytes: Uint8Array, writer: AvroPlan, reader: AvroPlan, budget: Budget): Value {
-  const input = new ByteReader(bytes);
+  const input = new ValueReader(bytes);
   const value = new AvroReader(input, budget).read(writer, reader, 0);
   if (input.remaining > 0) throw new ValueError(`${input.remaining} bytes follow the value`);
   return value;
 }
 
 class AvroReader {
-  readonly #input: ByteReader;
+  readonly #input: ValueReader;
   readonly #budget: Budget;
 
-  constructor(input: ByteReader, budget: Budget) {
+  constructor(input: ValueReader, budget: Budget) {
     this.#input = input;
     this.#budget = budget;
   }
@@ -141,7 +141,7 @@ class AvroReader {
   }
 
   #boolean(): boolean {
-    const byte = this.#input.byte();
+    const byte = this.#input.uint8();
     if (byte > 1) throw new ValueError("a boolean is neither 0 nor 1");
     return byte === 1;
   }

@@ -1,5 +1,6 @@
 // Reads and writes the varints and little-endian numbers of Avro, Protobuf and the message indexes.
 
+import { ByteReader } from "@varve/model";
 import { narrowed } from "./scalars.ts";
 import { ValueError } from "./value.ts";
 
@@ -11,34 +12,24 @@ const scratch = new DataView(new ArrayBuffer(8));
 const scratchBytes = new Uint8Array(scratch.buffer);
 
 /** Every method throws a `ValueError` rather than read past the end. */
-export class ByteReader {
-  readonly #bytes: Uint8Array;
-  #at = 0;
-
-  constructor(bytes: Uint8Array) {
-    this.#bytes = bytes;
+export class ValueReader extends ByteReader {
+  error(problem: string): ValueError {
+    return new ValueError(problem);
   }
 
-  get remaining(): number {
-    return this.#bytes.length - this.#at;
+  protected override truncated(): ValueError {
+    return this.error("the bytes end inside a value");
   }
 
-  byte(): number {
-    if (this.#at >= this.#bytes.length) throw endsEarly();
-    return this.#bytes[this.#at++]!;
-  }
-
-  /** @returns a view. */
+  /** As `view`, for a length that a varint gave. */
   take(length: number | bigint): Uint8Array {
-    if (length < 0 || length > this.remaining) throw endsEarly();
-    const start = this.#at;
-    this.#at += Number(length);
-    return this.#bytes.subarray(start, this.#at);
+    return this.view(Number(length));
   }
 
   /** Valid until the next read or write. */
   fixed(length: 4 | 8): DataView {
-    scratchBytes.set(this.take(length));
+    const start = this.advance(length);
+    for (let index = 0; index < length; index += 1) scratchBytes[index] = this.source[start + index]!;
     return scratch;
   }
 
@@ -46,13 +37,13 @@ export class ByteReader {
   varint(): number | bigint {
     let low = 0;
     for (let count = 0, scale = 1; count < shortVarintBytes; count += 1, scale *= 128) {
-      const byte = this.byte();
+      const byte = this.uint8();
       low += (byte & 127) * scale;
       if (byte < 128) return low;
     }
     let whole = BigInt(low);
     for (let count = shortVarintBytes; count < varintBytesMax; count += 1) {
-      const byte = this.byte();
+      const byte = this.uint8();
       whole |= BigInt(byte & 127) << BigInt(7 * count);
       if (byte < 128) return narrowed(BigInt.asUintN(64, whole));
     }
@@ -64,10 +55,6 @@ export class ByteReader {
     if (typeof coded === "bigint") return narrowed((coded >> 1n) ^ -(coded & 1n));
     return coded % 2 === 0 ? coded / 2 : -(coded + 1) / 2;
   }
-}
-
-function endsEarly(): ValueError {
-  return new ValueError("the bytes end inside a value");
 }
 
 export class ByteWriter {

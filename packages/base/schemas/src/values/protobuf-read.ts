@@ -1,6 +1,6 @@
 // Decodes a Protobuf message. Fields have their names in the .proto file, and one without presence is never missing.
 
-import { ByteReader } from "./bytes.ts";
+import { ValueReader } from "./bytes.ts";
 import { type FieldPlan, type MessagePlan, type ProtobufPlan, wireTypes } from "./protobuf-plan.ts";
 import { fromUtf8, narrowed, shortFloat } from "./scalars.ts";
 import { instantText } from "./times.ts";
@@ -47,7 +47,7 @@ class ProtobufReader {
     const found = new Map<FieldPlan, Value[]>();
     let chosen: Map<string, FieldPlan> | undefined;
     for (const part of parts) {
-      for (const input = new ByteReader(part); input.remaining > 0; ) {
+      for (const input = new ValueReader(part); input.remaining > 0; ) {
         const [number, wireType] = readTag(input);
         const field = plan.byNumber.get(number);
         if (field === undefined) {
@@ -69,7 +69,7 @@ class ProtobufReader {
           values.push(part.subarray(start, start + this.#skipGroup(input, number, depth)));
         } else if (wireType === field.wireType) values.push(this.#scalar(field, input));
         else if (wireType === wireTypes.sized && field.isPackable && field.label === "repeated") {
-          const packed = new ByteReader(input.take(input.varint()));
+          const packed = new ValueReader(input.take(input.varint()));
           while (packed.remaining > 0) values.push(this.#scalar(field, packed));
         } else throw ValueError.within(field.name, new ValueError(`a ${field.type} cannot have wire type ${wireType}`));
       }
@@ -81,7 +81,7 @@ class ProtobufReader {
     if (field.label === "required" && found.length === 0) throw new ValueError("the required field is missing");
     if (!isMessage(field)) {
       if (field.label === "repeated") return found;
-      return found.at(-1) ?? (field.isImplicit ? this.#scalar(field, new ByteReader(zeros)) : undefined);
+      return found.at(-1) ?? (field.isImplicit ? this.#scalar(field, new ValueReader(zeros)) : undefined);
     }
     const plan = this.#plan.message(field.typeName);
     const parts = found as Uint8Array[];
@@ -93,7 +93,7 @@ class ProtobufReader {
     return entries;
   }
 
-  #scalar({ type, typeName }: FieldPlan, input: ByteReader): Value {
+  #scalar({ type, typeName }: FieldPlan, input: ValueReader): Value {
     this.#budget.spend(valueLength);
     switch (type) {
       case "double":
@@ -138,7 +138,7 @@ class ProtobufReader {
     }
   }
 
-  #skip(input: ByteReader, number: number, wireType: number, depth: number): void {
+  #skip(input: ValueReader, number: number, wireType: number, depth: number): void {
     this.#budget.spend(1, depth);
     if (wireType === wireTypes.varint) input.varint();
     else if (wireType === wireTypes.sized) input.take(input.varint());
@@ -149,7 +149,7 @@ class ProtobufReader {
   }
 
   /** @returns the length of its content. */
-  #skipGroup(input: ByteReader, group: number, depth: number): number {
+  #skipGroup(input: ValueReader, group: number, depth: number): number {
     for (const before = input.remaining; ; ) {
       const length = before - input.remaining;
       const [number, wireType] = readTag(input);
@@ -163,7 +163,7 @@ function isMessage({ type }: FieldPlan): boolean {
   return type === "message" || type === "group";
 }
 
-function readTag(input: ByteReader): readonly [number: number, wireType: number] {
+function readTag(input: ValueReader): readonly [number: number, wireType: number] {
   const tag = Number(input.varint());
   if (tag < 8 || tag >= 2 ** 32) throw new ValueError("a field number is out of range");
   return [tag >>> 3, tag & 7];

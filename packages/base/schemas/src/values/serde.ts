@@ -6,7 +6,7 @@ import { type ParsedSchema, parseSchema, type SchemaSource } from "../schema.ts"
 import { type AvroPlan, planAvro } from "./avro-plan.ts";
 import { readAvro } from "./avro-read.ts";
 import { writeAvro } from "./avro-write.ts";
-import { ByteReader, ByteWriter } from "./bytes.ts";
+import { ByteWriter, ValueReader } from "./bytes.ts";
 import { valueFromJson, valueToJson } from "./json.ts";
 import { type PatternTest, validateJson } from "./json-validate.ts";
 import { ProtobufPlan } from "./protobuf-plan.ts";
@@ -98,7 +98,7 @@ export class Serde {
   }
 
   #readProtobuf(payload: Uint8Array, reader: Serde, budget: Budget): Value {
-    const input = new ByteReader(payload);
+    const input = new ValueReader(payload);
     const count = Number(input.zigzag());
     if (count < 0 || count > valueDepthMax) throw new ValueError("the message indexes are invalid");
     const indexes = count === 0 ? [0] : Array.from({ length: count }, () => Number(input.zigzag()));

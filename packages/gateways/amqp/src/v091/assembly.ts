@@ -30,10 +30,10 @@ export class Assembly {
 
   /** @param reader is at the method's fields. */
   start(reader: Reader): void {
-    reader.skip(2);
+    reader.advance(2);
     this.#exchange = reader.shortString(this.#exchange);
     this.#routingKey = reader.shortString(this.#routingKey);
-    const bits = reader.octet();
+    const bits = reader.uint8();
     if (bits & 2) throw new AmqpError("NOT_IMPLEMENTED", "immediate=true");
     this.#isMandatory = (bits & 1) === 1;
     this.expects = "header";
@@ -41,13 +41,13 @@ export class Assembly {
 
   /** @param nextBodyBytes the size of the next frame, if it is a body frame of this channel that has arrived. */
   header(reader: Reader, nextBodyBytes: number): Publication | undefined {
-    if (this.expects !== "header" || reader.short() !== basicClassId) throw this.unexpected("content header");
-    reader.skip(2);
+    if (this.expects !== "header" || reader.uint16() !== basicClassId) throw this.unexpected("content header");
+    reader.advance(2);
     const bodyBytes = reader.longLong();
     this.#bodyBytes = bodyBytes;
     this.expects = "body";
     if (bodyBytes > this.#bodyBytesMax) return undefined;
-    this.#properties = reader.view(reader.end - reader.at);
+    this.#properties = reader.view(reader.remaining);
     if (bodyBytes === 0) return this.#finish(empty);
     if (nextBodyBytes === bodyBytes) return undefined;
     const pooledBytes = bodyBytes + this.#properties.length + commandOverheadBytes;

@@ -59,10 +59,10 @@ export class Channel {
   receive(type: number, reader: Reader, nextBodyBytes: number): void {
     let id = publishId;
     try {
-      if (type === frameTypes.method) id = reader.long();
+      if (type === frameTypes.method) id = reader.uint32();
       if (this.#ending !== undefined) return this.#receiveWhileClosing(id);
       const assembly = this.#assembly;
-      const frameBytes = reader.end - reader.at;
+      const frameBytes = reader.remaining;
       let command: Command | undefined;
       if (type === frameTypes.header) command = assembly.header(reader, nextBodyBytes);
       else if (type === frameTypes.body) command = assembly.body(reader.view(frameBytes));

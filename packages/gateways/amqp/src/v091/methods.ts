@@ -135,15 +135,17 @@ export function readMethod(id: number, reader: Reader): Method {
   let bitCount = 0;
   for (const [field, type] of codec.fields) {
     if (type === "bit") {
-      if (bitCount === 0) bits = reader.octet();
+      if (bitCount === 0) bits = reader.uint8();
       method[field] = ((bits >> bitCount++) & 1) === 1;
       continue;
     }
     bitCount = 0;
     if (type === "text") method[field] = reader.shortString();
-    else if (type === "bytes") method[field] = reader.view(reader.long());
+    else if (type === "bytes") method[field] = reader.view(reader.uint32());
     else if (type === "table") method[field] = readEntries(reader.nested());
-    else method[field] = reader[type]();
+    else if (type === "octet") method[field] = reader.uint8();
+    else if (type === "short") method[field] = reader.uint16();
+    else method[field] = type === "long" ? reader.uint32() : reader.longLong();
   }
   return method as Method;
 }

@@ -35,13 +35,13 @@ export interface ContentProperties {
 /** The result holds no view of the input. @throws {AmqpError} */
 export function readProperties(bytes: Uint8Array): ContentProperties {
   const reader = new Reader(bytes);
-  const flags = reader.short();
+  const flags = reader.uint16();
   if ((flags & 3) !== 0) throw new AmqpError("FRAME_ERROR", "a content header has unknown property flags");
   const contentType = flags & flag.contentType ? reader.shortString("application/json") : undefined;
   const contentEncoding = flags & flag.contentEncoding ? reader.shortString() : undefined;
   const headers = flags & flag.headers ? readEntries(reader.nested()) : noHeaders;
-  const isPersistent = flags & flag.deliveryMode ? reader.octet() === persistentMode : undefined;
-  const priority = flags & flag.priority ? reader.octet() : undefined;
+  const isPersistent = flags & flag.deliveryMode ? reader.uint8() === persistentMode : undefined;
+  const priority = flags & flag.priority ? reader.uint8() : undefined;
   const correlationId = flags & flag.correlationId ? reader.shortString() : undefined;
   const replyTo = flags & flag.replyTo ? reader.shortString() : undefined;
   const expiration = flags & flag.expiration ? reader.shortString() : undefined;
@@ -51,7 +51,7 @@ export function readProperties(bytes: Uint8Array): ContentProperties {
   const userId = flags & flag.userId ? reader.shortString() : undefined;
   const appId = flags & flag.appId ? reader.shortString() : undefined;
   if (flags & flag.clusterId) reader.shortString();
-  if (reader.hasMore) throw new AmqpError("FRAME_ERROR", "a content header has bytes after its properties");
+  if (reader.remaining > 0) throw new AmqpError("FRAME_ERROR", "a content header has bytes after its properties");
   const properties: MessageProperties = {
     contentType,
     contentEncoding,
@@ -112,35 +112,35 @@ export interface PropertyChanges {
 export function changeProperties(bytes: Uint8Array, changes: PropertyChanges): Uint8Array {
   const { replyTo, removedHeaders = [], addedHeaders = [] } = changes;
   const reader = new Reader(bytes);
-  const present = reader.short();
+  const present = reader.uint16();
   let flags = present | (addedHeaders.length > 0 ? flag.headers : 0) | (replyTo === undefined ? 0 : flag.replyTo);
   if (changes.dropsExpiration) flags &= ~flag.expiration;
   writer.short(0);
   for (const bit of Object.values(flag)) {
-    const start = reader.at;
+    const start = reader.position;
     if (present & bit) skipProperty(reader, bit);
     if ((flags & bit) === 0) continue;
     if (bit === flag.headers) {
       const mark = writer.startSized();
-      for (const table = new Reader(bytes, start + 4, reader.at); table.hasMore; ) {
-        const entryStart = table.at;
+      for (const table = new Reader(bytes, start + 4, reader.position); table.remaining > 0; ) {
+        const entryStart = table.position;
         const name = table.shortString();
         readValue(table, 1);
         if (!removedHeaders.includes(name) && !addedHeaders.some(([added]) => added === name))
-          writer.raw(bytes.subarray(entryStart, table.at));
+          writer.raw(bytes.subarray(entryStart, table.position));
       }
       writeEntries(writer, addedHeaders);
       writer.endSized(mark);
     } else if (bit === flag.replyTo && replyTo !== undefined) writer.shortString(replyTo);
-    else writer.raw(bytes.subarray(start, reader.at));
+    else writer.raw(bytes.subarray(start, reader.position));
   }
   return takeWithFlags(flags);
 }
 
 function skipProperty(reader: Reader, bit: number): void {
-  if (bit === flag.headers) reader.skip(reader.long());
-  else if (bit === flag.timestamp) reader.skip(8);
-  else reader.skip(bit === flag.deliveryMode || bit === flag.priority ? 1 : reader.octet());
+  if (bit === flag.headers) reader.advance(reader.uint32());
+  else if (bit === flag.timestamp) reader.advance(8);
+  else reader.advance(bit === flag.deliveryMode || bit === flag.priority ? 1 : reader.uint8());
 }
 
 function takeWithFlags(flags: number): Uint8Array {

@@ -126,7 +126,7 @@ export class Amqp091Session implements ConnectionHandler {
         if (number !== 0) throw new AmqpError("UNEXPECTED_FRAME", `a heartbeat arrived on channel ${number}`);
         return;
       }
-      if (type === frameTypes.method) id = reader.long();
+      if (type === frameTypes.method) id = reader.uint32();
       if (this.#state === "ending") return;
       if (number !== 0) return this.#openChannel(number, id);
       if (type !== frameTypes.method) throw new AmqpError("UNEXPECTED_FRAME", "content arrived on channel 0");

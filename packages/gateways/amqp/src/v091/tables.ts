@@ -13,37 +13,37 @@ const floatView = new DataView(floatBytes.buffer);
 /** Reads entries up to the reader's end. The result holds no view of the input. */
 export function readEntries(reader: Reader, depth: number = 1): HeaderTable {
   const entries: [string, HeaderValue][] = [];
-  while (reader.hasMore) entries.push([reader.shortString(), readValue(reader, depth)]);
+  while (reader.remaining > 0) entries.push([reader.shortString(), readValue(reader, depth)]);
   return entries;
 }
 
 export function readValue(reader: Reader, depth: number): HeaderValue {
-  const type = String.fromCharCode(reader.octet());
+  const type = String.fromCharCode(reader.uint8());
   if ((type === "F" || type === "A") && depth >= tableDepthMax)
     throw new AmqpError("SYNTAX_ERROR", `tables and arrays are nested more than ${tableDepthMax} deep`);
   switch (type) {
     case "S":
       return readTextOrBytes(reader);
     case "x":
-      return new Uint8Array(reader.view(reader.long()));
+      return new Uint8Array(reader.view(reader.uint32()));
     case "t":
-      return reader.octet() !== 0;
+      return reader.uint8() !== 0;
     case "b":
-      return BigInt((reader.octet() << 24) >> 24);
+      return BigInt(reader.int8());
     case "B":
-      return BigInt(reader.octet());
+      return BigInt(reader.uint8());
     case "s":
     case "U":
-      return BigInt((reader.short() << 16) >> 16);
+      return BigInt(reader.int16());
     case "u":
-      return BigInt(reader.short());
+      return BigInt(reader.uint16());
     case "I":
-      return BigInt(reader.long() | 0);
+      return BigInt(reader.int32());
     case "i":
-      return BigInt(reader.long());
+      return BigInt(reader.uint32());
     case "l":
     case "L":
-      return (BigInt(reader.long() | 0) << 32n) | BigInt(reader.long());
+      return (BigInt(reader.int32()) << 32n) | BigInt(reader.uint32());
     case "f":
       floatBytes.set(reader.view(4));
       return floatView.getFloat32(0);
@@ -51,8 +51,8 @@ export function readValue(reader: Reader, depth: number): HeaderValue {
       floatBytes.set(reader.view(8));
       return floatView.getFloat64(0);
     case "D": {
-      const scale = reader.octet();
-      return (reader.long() | 0) / 10 ** scale;
+      const scale = reader.uint8();
+      return reader.int32() / 10 ** scale;
     }
     case "T":
       return { kind: "timestamp", ms: Math.min(reader.longLong() * 1_000, Number.MAX_SAFE_INTEGER) };
@@ -62,7 +62,7 @@ export function readValue(reader: Reader, depth: number): HeaderValue {
       return { kind: "table", entries: readEntries(reader.nested(), depth + 1) };
     case "A": {
       const items: HeaderValue[] = [];
-      for (const list = reader.nested(); list.hasMore; ) items.push(readValue(list, depth + 1));
+      for (const list = reader.nested(); list.remaining > 0; ) items.push(readValue(list, depth + 1));
       return { kind: "list", items };
     }
     default:
@@ -72,10 +72,11 @@ export function readValue(reader: Reader, depth: number): HeaderValue {
 
 /** A long string may hold any bytes. */
 function readTextOrBytes(reader: Reader): string | Uint8Array {
-  const length = reader.long();
+  const length = reader.uint32();
   const text = reader.text(length);
   if (!text.includes("\ufffd")) return text;
-  const bytes = reader.bytes.subarray(reader.at - length, reader.at);
+  reader.position -= length;
+  const bytes = reader.view(length);
   const encoded = encoder.encode(text);
   return encoded.length === length && encoded.every((byte, at) => byte === bytes[at]) ? text : new Uint8Array(bytes);
 }

@@ -1,5 +1,6 @@
 // Reads and writes the integers, strings and frames of AMQP 0-9-1.
 
+import { ByteReader } from "@varve/model";
 import { AmqpError } from "./errors.ts";
 
 export const frameTypes = { method: 1, header: 2, body: 3, heartbeat: 8 } as const;
@@ -24,52 +25,23 @@ export function uint32At(bytes: Uint8Array, at: number): number {
 }
 
 /** Every read throws an `AmqpError` if it would pass the end. */
-export class Reader {
-  readonly bytes: Uint8Array;
-  at: number;
-  readonly end: number;
-
-  constructor(bytes: Uint8Array, start: number = 0, end: number = bytes.length) {
-    this.bytes = bytes;
-    this.at = start;
-    this.end = end;
+export class Reader extends ByteReader {
+  error(problem: string): AmqpError {
+    return new AmqpError("FRAME_ERROR", problem);
   }
 
-  get hasMore(): boolean {
-    return this.at < this.end;
-  }
-
-  /** @returns where the skipped bytes start. */
-  skip(count: number): number {
-    if (count > this.end - this.at) throw new AmqpError("FRAME_ERROR", "a field is longer than its frame or table");
-    this.at += count;
-    return this.at - count;
-  }
-
-  octet(): number {
-    return this.bytes[this.skip(1)]!;
-  }
-
-  short(): number {
-    return uint16At(this.bytes, this.skip(2));
-  }
-
-  long(): number {
-    return uint32At(this.bytes, this.skip(4));
+  protected override truncated(): AmqpError {
+    return this.error("a field is longer than its frame or table");
   }
 
   /** Rounded above 2^53. */
   longLong(): number {
-    return this.long() * 0x1_0000_0000 + this.long();
-  }
-
-  view(count: number): Uint8Array {
-    return this.bytes.subarray(this.skip(count), this.at);
+    return this.uint32() * 0x1_0000_0000 + this.uint32();
   }
 
   /** The contents of a table or an array. */
   nested(): Reader {
-    return new Reader(this.bytes, this.skip(this.long()), this.at);
+    return new Reader(this.source, this.advance(this.uint32()), this.position);
   }
 
   /**
@@ -77,13 +49,13 @@ export class Reader {
    * @param likely is returned if it is that text, which saves building and hashing a new string.
    */
   shortString(likely: string = ""): string {
-    return this.text(this.octet(), likely);
+    return this.text(this.uint8(), likely);
   }
 
   /** As `shortString`, with the length already read. */
   text(length: number, likely: string = ""): string {
-    const { bytes } = this;
-    const start = this.skip(length);
+    const bytes = this.source;
+    const start = this.advance(length);
     if (length === likely.length) {
       let same = 0;
       while (same < length && bytes[start + same]! < 0x80 && bytes[start + same] === likely.charCodeAt(same)) same += 1;
@@ -91,10 +63,10 @@ export class Reader {
     }
     if (length <= loopLengthMax) {
       let text = "";
-      for (let at = start; at < this.at && bytes[at]! < 0x80; at += 1) text += String.fromCharCode(bytes[at]!);
+      for (let at = start; at < start + length && bytes[at]! < 0x80; at += 1) text += String.fromCharCode(bytes[at]!);
       if (text.length === length) return text;
     }
-    return decoder.decode(bytes.subarray(start, this.at));
+    return decoder.decode(bytes.subarray(start, start + length));
   }
 }
 

@@ -55,9 +55,9 @@ async function connect(poolBytes = 10_000_000, product = "any", frameMax = 0) {
     },
     send(bytes: Uint8Array) {
       const reader = new Reader(bytes);
-      if (bytes.length > 8 && reader.octet() === frameTypes.method) {
-        const [channel] = [reader.short(), reader.long()];
-        sent.push({ channel, ...readMethod(reader.long(), reader) });
+      if (bytes.length > 8 && reader.uint8() === frameTypes.method) {
+        const [channel] = [reader.uint16(), reader.uint32()];
+        sent.push({ channel, ...readMethod(reader.uint32(), reader) });
       }
       return !connection.isBehind;
     },

@@ -1,36 +1,13 @@
 // Reads the fields of one packet (MQTT 5, section 1.5), checking each length against the packet's end.
 
-import { type Subject, subjectOfBytes } from "@varve/model";
+import { ByteReader, type Subject, subjectOfBytes } from "@varve/model";
 import { malformed, type PacketError } from "../errors.ts";
 import { isMqttString, textOfBytes } from "./strings.ts";
 
 /** Every method throws a `PacketError` on malformed input. */
-export class PacketReader {
-  readonly #bytes: Uint8Array;
-  readonly #end: number;
-  #at: number;
-
-  constructor(bytes: Uint8Array, at = 0, end: number = bytes.length) {
-    this.#bytes = bytes;
-    this.#at = at;
-    this.#end = end;
-  }
-
-  get remaining(): number {
-    return this.#end - this.#at;
-  }
-
-  uint8(): number {
-    return this.#bytes[this.#advance(1)]!;
-  }
-
-  uint16(): number {
-    const at = this.#advance(2);
-    return (this.#bytes[at]! << 8) | this.#bytes[at + 1]!;
-  }
-
-  uint32(): number {
-    return this.uint16() * 0x1_0000 + this.uint16();
+export class PacketReader extends ByteReader {
+  error(problem: string): PacketError {
+    return malformed(problem);
   }
 
   varint(): number {
@@ -44,13 +21,9 @@ export class PacketReader {
     throw malformed("a variable byte integer is longer than 4 bytes");
   }
 
-  view(length: number): Uint8Array {
-    return this.#bytes.subarray(this.#advance(length), this.#at);
-  }
-
   /** A reader of the next bytes, which this one skips. */
   section(length: number): PacketReader {
-    return new PacketReader(this.#bytes, this.#advance(length), this.#at);
+    return new PacketReader(this.source, this.advance(length), this.position);
   }
 
   binary(): Uint8Array {
@@ -67,13 +40,6 @@ export class PacketReader {
     const subject = subjectOfBytes(this.binary());
     if (!isMqttString(subject)) throw invalidString(what);
     return subject;
-  }
-
-  /** @returns the position before the move. */
-  #advance(length: number): number {
-    if (length > this.remaining) throw malformed(`a field needs ${length} bytes, but ${this.remaining} are left`);
-    this.#at += length;
-    return this.#at - length;
   }
 }
 

@@ -1,5 +1,6 @@
 // Reads values of the AMQP 1.0 type system (part 1 of the specification), bounded in depth and number.
 
+import { ByteReader } from "@varve/model";
 import { decodeError } from "../errors.ts";
 import { valueDepthMax, valuesMax } from "../limits.ts";
 import { codeOfSymbol } from "./descriptors.ts";
@@ -56,20 +57,19 @@ export function textOf(bytes: Uint8Array): string | undefined {
 }
 
 /** Every method throws an `AmqpError` with `amqp:decode-error` for bad input. */
-export class Decoder {
-  at: number;
-  readonly #bytes: Uint8Array;
-  #end: number;
+export class Decoder extends ByteReader {
   #valuesLeft = valuesMax;
 
-  constructor(bytes: Uint8Array, start = 0, end: number = bytes.length) {
-    this.#bytes = bytes;
-    this.at = start;
-    this.#end = end;
+  error(problem: string): Error {
+    return decodeError(problem);
+  }
+
+  protected override truncated(): Error {
+    return decodeError("a value is truncated");
   }
 
   value(depth = 0): Value {
-    const format = this.#unsigned(1);
+    const format = this.uint8();
     if (format !== 0) return this.#valueOf(format, depth);
     const code = this.#code(deeper(depth));
     return { kind: "described", code, value: this.value(depth + 1) };
@@ -77,38 +77,38 @@ export class Decoder {
 
   /** Reads the start of a described value. @returns its code. */
   descriptor(): number {
-    if (this.#unsigned(1) !== 0) throw decodeError("expected a described type");
+    if (this.uint8() !== 0) throw decodeError("expected a described type");
     return this.#code(1);
   }
 
   /** Passes over one value by its size alone. @returns where its content starts, after any size field. */
   skip(depth = 0): number {
     this.#countValue();
-    const format = this.#unsigned(1);
+    const format = this.uint8();
     if (format === 0) {
       this.#code(deeper(depth));
       return this.skip(depth + 1);
     }
     if (format < 0x40) throw unknownFormat(format);
-    return this.#advance(format < 0xa0 ? fixedWidths[(format >> 4) - 4]! : this.#unsigned(sizeWidth(format)));
+    return this.advance(format < 0xa0 ? fixedWidths[(format >> 4) - 4]! : this.#size(format));
   }
 
   /** The encoded items of a valid list or map, or none for another value. */
   encodedItems(): Uint8Array[] {
-    const format = this.#unsigned(1);
+    const format = this.uint8();
     if (format < 0xc0 || format >= 0xe0) return [];
-    this.#advance(sizeWidth(format));
+    this.#size(format);
     const items = [];
-    for (let left = this.#unsigned(sizeWidth(format)); left > 0; left--) {
-      const start = this.at;
+    for (let left = this.#size(format); left > 0; left--) {
+      const start = this.position;
       this.skip();
-      items.push(this.#bytes.subarray(start, this.at));
+      items.push(this.source.subarray(start, this.position));
     }
     return items;
   }
 
   #code(depth: number): number {
-    if (this.#bytes[this.at] === 0x53) return this.#unsigned(2) & 0xff;
+    if (this.source[this.position] === 0x53) return this.uint16() & 0xff;
     const descriptor = this.value(depth);
     if (typeof descriptor === "string") return codeOfSymbol(descriptor);
     return typeof descriptor === "bigint" ? Number(descriptor) : -1;
@@ -131,53 +131,53 @@ export class Decoder {
         return [];
       case 0x50:
       case 0x52:
-        return this.#unsigned(1);
+        return this.uint8();
       case 0x51:
       case 0x54:
-        return (this.#unsigned(1) << 24) >> 24;
+        return this.int8();
       case 0x53:
-        return BigInt(this.#unsigned(1));
+        return BigInt(this.uint8());
       case 0x55:
-        return BigInt((this.#unsigned(1) << 24) >> 24);
+        return BigInt(this.int8());
       case 0x56:
-        return this.#unsigned(1) !== 0;
+        return this.uint8() !== 0;
       case 0x60:
-        return this.#unsigned(2);
+        return this.uint16();
       case 0x61:
-        return (this.#unsigned(2) << 16) >> 16;
+        return this.int16();
       case 0x70:
-        return this.#unsigned(4);
+        return this.uint32();
       case 0x71:
-        return this.#unsigned(4) | 0;
+        return this.int32();
       case 0x72:
-        return { kind: "float", value: this.#view(4).getFloat32(0) };
+        return { kind: "float", value: this.#scratch(4).getFloat32(0) };
       case 0x73: {
-        const codePoint = this.#unsigned(4);
+        const codePoint = this.uint32();
         if (codePoint > 0x10ffff) throw decodeError("a char is not a Unicode code point");
         return String.fromCodePoint(codePoint);
       }
       case 0x80:
-        return this.#view(8).getBigUint64(0);
+        return this.#scratch(8).getBigUint64(0);
       case 0x81:
-        return this.#view(8).getBigInt64(0);
+        return this.#scratch(8).getBigInt64(0);
       case 0x82:
-        return { kind: "float", value: this.#view(8).getFloat64(0) };
+        return { kind: "float", value: this.#scratch(8).getFloat64(0) };
       case 0x83:
-        return { kind: "timestamp", ms: (this.#unsigned(4) | 0) * 2 ** 32 + this.#unsigned(4) };
+        return { kind: "timestamp", ms: this.int64() };
       case 0x74:
       case 0x84:
       case 0x94:
-        return this.#take(fixedWidths[(format >> 4) - 4]!);
+        return this.view(fixedWidths[(format >> 4) - 4]!);
       case 0x98:
-        return { kind: "uuid", bytes: this.#take(16) };
+        return { kind: "uuid", bytes: this.view(16) };
       case 0xa0:
       case 0xb0:
-        return this.#take(this.#unsigned(sizeWidth(format)));
+        return this.view(this.#size(format));
       case 0xa1:
       case 0xa3:
       case 0xb1:
       case 0xb3: {
-        const text = textOf(this.#take(this.#unsigned(sizeWidth(format))));
+        const text = textOf(this.view(this.#size(format)));
         if (text === undefined) throw decodeError("a string is not UTF-8");
         return text;
       }
@@ -195,24 +195,24 @@ export class Decoder {
   }
 
   #items(format: number, depth: number): Value[] {
-    const outerEnd = this.#end;
-    const start = this.#advance(this.#unsigned(sizeWidth(format)));
-    this.#end = this.at;
-    this.at = start;
-    const count = this.#unsigned(sizeWidth(format));
+    const outerEnd = this.limit;
+    const start = this.advance(this.#size(format));
+    this.limit = this.position;
+    this.position = start;
+    const count = this.#size(format);
     const items: Value[] = [];
     if (format < 0xe0) while (items.length < count) items.push(this.value(depth));
     else if (count > 0) {
-      const first = this.#unsigned(1);
+      const first = this.uint8();
       const code = first === 0 ? this.#code(depth) : undefined;
-      const itemFormat = first === 0 ? this.#unsigned(1) : first;
+      const itemFormat = first === 0 ? this.uint8() : first;
       while (items.length < count) {
         const value = this.#valueOf(itemFormat, depth);
         items.push(code === undefined ? value : { kind: "described", code, value });
       }
     }
-    this.at = this.#end;
-    this.#end = outerEnd;
+    this.position = this.limit;
+    this.limit = outerEnd;
     return items;
   }
 
@@ -221,33 +221,15 @@ export class Decoder {
     if (this.#valuesLeft < 0) throw decodeError(`a frame or message has more than ${valuesMax} values`);
   }
 
-  /** @returns the position before. */
-  #advance(length: number): number {
-    const start = this.at;
-    if (length > this.#end - start) throw decodeError("a value is truncated");
-    this.at += length;
-    return start;
+  #size(format: number): number {
+    return (format & 0x10) === 0 ? this.uint8() : this.uint32();
   }
 
-  #unsigned(width: number): number {
-    let value = 0;
-    for (let at = this.#advance(width); at < this.at; at++) value = value * 256 + this.#bytes[at]!;
-    return value;
-  }
-
-  #take(length: number): Uint8Array {
-    return this.#bytes.subarray(this.#advance(length), this.at);
-  }
-
-  #view(width: number): DataView {
-    const start = this.#advance(width);
-    for (let index = 0; index < width; index++) scratchBytes[index] = this.#bytes[start + index]!;
+  #scratch(width: number): DataView {
+    const start = this.advance(width);
+    for (let index = 0; index < width; index++) scratchBytes[index] = this.source[start + index]!;
     return scratch;
   }
-}
-
-function sizeWidth(format: number): number {
-  return (format & 0x10) === 0 ? 1 : 4;
 }
 
 function deeper(depth: number): number {

@@ -43,7 +43,7 @@ export function readFrame(bytes: Uint8Array, at: number, size: number): Frame | 
   const decoder = new Decoder(bytes, at + bodyOffset, at + size);
   const performative = new Fields(decoder.descriptor(), decoder.value());
   const channel = (bytes[at + 6]! << 8) | bytes[at + 7]!;
-  return { type: bytes[at + 5]!, channel, size, performative, payload: bytes.subarray(decoder.at, at + size) };
+  return { type: bytes[at + 5]!, channel, size, performative, payload: bytes.subarray(decoder.position, at + size) };
 }
 
 /** A frame without its payload, which must follow. */

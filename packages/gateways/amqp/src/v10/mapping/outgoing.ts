@@ -86,12 +86,12 @@ function bodyTextOf({ body, original, properties: { contentType, contentEncoding
 function withDeaths(payload: Uint8Array, deaths: readonly Death[]): Uint8Array {
   const decoder = new Decoder(payload);
   const takeSection = (code: number): Uint8Array[] | undefined => {
-    const start = decoder.at;
+    const start = decoder.position;
     if (start === payload.length || decoder.descriptor() !== code) {
-      decoder.at = start;
+      decoder.position = start;
       return undefined;
     }
-    const items = new Decoder(payload, decoder.at).encodedItems();
+    const items = new Decoder(payload, decoder.position).encodedItems();
     decoder.skip();
     return items;
   };
@@ -105,7 +105,7 @@ function withDeaths(payload: Uint8Array, deaths: readonly Death[]): Uint8Array {
     at === propertyFields.absoluteExpiryTime ? null : encoded(item),
   );
   if (properties !== undefined) sections.push(composite(codes.properties, properties));
-  return concat([encode(sections), payload.subarray(decoder.at)]);
+  return concat([encode(sections), payload.subarray(decoder.position)]);
 }
 
 /** With the keys of RabbitMQ 4. */

@@ -50,8 +50,8 @@ export function readSections(bytes: Uint8Array): Sections {
   };
   const decoder = new Decoder(bytes);
   let firstBodyStart: number | undefined;
-  for (let previous = 0; decoder.at < bytes.length; ) {
-    const start = decoder.at;
+  for (let previous = 0; decoder.position < bytes.length; ) {
+    const start = decoder.position;
     const code = decoder.descriptor();
     if (code < codes.header || code > codes.footer) throw decodeError("a message has an unknown section");
     const isRepeatable = code === codes.data || code === codes.amqpSequence;
@@ -61,15 +61,15 @@ export function readSections(bytes: Uint8Array): Sections {
     previous = code === codes.footer && firstBodyStart === undefined ? codes.applicationProperties : code;
     if (code < codes.data || code === codes.footer) {
       readSection(sections, code, decoder.value());
-      if (code <= codes.deliveryAnnotations) sections.keptStart = decoder.at;
+      if (code <= codes.deliveryAnnotations) sections.keptStart = decoder.position;
       continue;
     }
-    const format = bytes[decoder.at]!;
+    const format = bytes[decoder.position]!;
     const contentStart = decoder.skip();
     sections.bodyKind = firstBodyStart === undefined ? bodyKindOf(format) : "encoded";
     firstBodyStart ??= start;
     sections.bodyStart = sections.bodyKind === "encoded" ? firstBodyStart : contentStart;
-    sections.bodyEnd = decoder.at;
+    sections.bodyEnd = decoder.position;
   }
   return sections;
 }
