@@ -2,8 +2,8 @@ import { readFileSync } from "node:fs";
 import { handlers } from "@varve/transport-kafka";
 import { expect, test } from "vitest";
 
-test("docs/kafka.md lists exactly the served APIs and versions", () => {
-  const page = readFileSync(new URL("../../../docs/kafka.md", import.meta.url), "utf8");
+test("docs/reference/kafka.md lists exactly the served APIs and versions", () => {
+  const page = readFileSync(new URL("../../../docs/reference/kafka.md", import.meta.url), "utf8");
   const rows = [...handlers.values()].map(({ schema, versions = schema.versions }) => {
     const range = new Set([Math.max(versions.min, schema.versions.min), versions.max]);
     return `${schema.name} ${[...range].join("–")}`;

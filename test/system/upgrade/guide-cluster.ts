@@ -1,6 +1,6 @@
-// Runs the shell commands of docs/production.md against three local nodes. Only addresses, paths
-// and `systemctl` differ from a real deployment: node N is 127.0.0.N, and `ssh` runs its command
-// locally with the node's paths below a temporary directory.
+// Runs the shell commands of docs/production.md and docs/backup.md against three local nodes. Only
+// addresses, paths and `systemctl` differ from a real deployment: node N is 127.0.0.N, and `ssh` runs
+// its command locally with the node's paths below a temporary directory.
 
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -12,6 +12,7 @@ import { bareEnvironment, varve as currentCli } from "../../support/processes/se
 import { freeAddresses, VersionedNode } from "../../support/processes/versioned-node.ts";
 
 const root = join(import.meta.dirname, "../../..");
+const guides = ["docs/production.md", "docs/backup.md"];
 const guidePorts = [7070, 7071, 9092, 9644] as const;
 const nodePaths = /\/(?:etc|var\/lib)\/varve\b/g;
 const finished = "guide section finished";
@@ -20,10 +21,10 @@ export const nodeIds = [1, 2, 3];
 
 /** The `sh` blocks between a heading and the next one. @throws if there are none. */
 function commandsUnder(heading: string): string {
-  const guide = readFileSync(join(root, "docs/production.md"), "utf8");
-  const section = guide.split(/^##+ /m).find((text) => text.startsWith(`${heading}\n`)) ?? "";
+  const sections = guides.flatMap((page) => readFileSync(join(root, page), "utf8").split(/^##+ /m));
+  const section = sections.find((text) => text.startsWith(`${heading}\n`)) ?? "";
   const blocks = [...section.matchAll(/^```sh\n(.*?)^```$/gms)].map(([, block]) => block);
-  if (blocks.length === 0) throw new Error(`docs/production.md has no commands under "${heading}"`);
+  if (blocks.length === 0) throw new Error(`${guides.join(" and ")} have no commands under "${heading}"`);
   return blocks.join("");
 }
 

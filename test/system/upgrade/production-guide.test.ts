@@ -1,4 +1,4 @@
-// Follows docs/production.md, by running its own commands.
+// Follows docs/production.md and docs/backup.md, by running their own commands.
 
 import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import type { IncomingMessage } from "node:http";

@@ -25,7 +25,7 @@ export async function run({ args, flags, output, say, signal }: Invocation<typeo
     return exitCodes.ok.code;
   }
   say(
-    `varve: ${problems.length} ${problems.length === 1 ? "problem" : "problems"} in ${path}; docs/operations.md says what to do`,
+    `varve: ${problems.length} ${problems.length === 1 ? "problem" : "problems"} in ${path}; docs/runbooks.md says what to do`,
   );
   return exitCodes.failed.code;
 }

@@ -1,4 +1,4 @@
-// The bounds and times of the declarations. docs/formats/amqp-topology.md explains them.
+// The bounds and times of the declarations. docs/reference/limits.md lists the bounds.
 
 /** Of a virtual host, an exchange, a queue or a routing key, as UTF-8. AMQP 0-9-1 can carry no more. */
 export const nameBytesMax = 255;

@@ -1,4 +1,4 @@
-// The bounds of the MQTT gateway. docs/mqtt.md lists those that a client can reach.
+// The bounds of the MQTT gateway. docs/reference/mqtt.md lists those that a client can reach.
 
 export const clientIdBytesMax = 1_024;
 /** The Receive Maximum in CONNACK. */

@@ -1,4 +1,4 @@
-// Maps a message's headers to a record's, and a record to MSG or HMSG. Format: docs/nats.md.
+// Maps a message's headers to a record's, and a record to MSG or HMSG. Format: docs/formats/messages.md.
 
 import { allocateFrame, type BusMessage, readText, recordHeadersMax, writeText } from "@varve/gateway";
 import { FrameError } from "@varve/listener";

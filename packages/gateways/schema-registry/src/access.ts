@@ -1,4 +1,4 @@
-// Applies topic ACLs to subjects. The rules: docs/schema-registry.md.
+// Applies topic ACLs to subjects. The rules: docs/reference/schema-registry.md.
 
 import {
   type AclOperation,

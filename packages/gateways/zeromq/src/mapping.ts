@@ -1,4 +1,4 @@
-// Messages as records, and back. This is a stored format: docs/zeromq.md.
+// Messages as records, and back. This is a stored format: docs/formats/messages.md.
 
 import type { BusMessage, OutgoingMessage } from "@varve/gateway";
 import { bytesOfSubject, protocolHeaderPrefix, protocols, separatorOfTopic, subjectOfBytes } from "@varve/model";

@@ -1,4 +1,4 @@
-// Applies topic ACLs to exchanges and queues. The rules: docs/formats/amqp-topology.md.
+// Applies topic ACLs to exchanges and queues. The rules: docs/reference/amqp.md.
 
 import type { BusCaller, Routes } from "@varve/gateway";
 import { type AclOperation, type Failure, separatorOfTopic, subjectOfText, translateSubject } from "@varve/model";

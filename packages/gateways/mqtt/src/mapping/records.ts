@@ -1,4 +1,4 @@
-// Maps messages to records and back. This is a stored format: docs/formats/messages.md and docs/mqtt.md.
+// Maps messages to records and back. This is a stored format: docs/formats/messages.md.
 
 import type { RecordField } from "@varve/client";
 import type { BusMessage, OutgoingMessage } from "@varve/gateway";

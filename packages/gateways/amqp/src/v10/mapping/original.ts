@@ -1,4 +1,4 @@
-// A message's own encoding, stored beside its body. Layout: docs/amqp-1.0.md, "Records".
+// A message's own encoding, stored beside its body. Layout: docs/formats/amqp-messages.md.
 
 import type { Message } from "@varve/gateway-exchanges";
 import { concat, readUint32, writeUint32 } from "../codec/encoder.ts";
