@@ -346,7 +346,7 @@ export class Varve implements AsyncDisposable {
   }
 
   /**
-   * Sends a request to the servers of `topic`, and returns the first reply. See docs/queues.md.
+   * Sends a request to the servers of `topic`, and returns the first reply. See docs/jobs.md.
    * @throws {RemoteError} if the handler threw; {ClusterError} REQUEST_TIMED_OUT, after which the
    * handler may have run; the errors of `send`; the signal's reason.
    */

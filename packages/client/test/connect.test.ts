@@ -163,8 +163,8 @@ test("unknown option values are rejected", () =>
       );
   }));
 
-test("docs/sdk-tuning.md matches the option tables", () => {
-  const page = readFileSync(fileURLToPath(new URL("../../../docs/sdk-tuning.md", import.meta.url)), "utf8");
+test("docs/reference/sdk-tuning.md matches the option tables", () => {
+  const page = readFileSync(fileURLToPath(new URL("../../../docs/reference/sdk-tuning.md", import.meta.url)), "utf8");
   for (const [, name, row] of rows) {
     const line = `| \`${name}\` | ${row.default} | ${row.min} – ${row.max} | ${row.about.replaceAll("|", "\\|")} |`;
     expect(page).toContain(line);

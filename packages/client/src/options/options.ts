@@ -1,4 +1,4 @@
-// Defaults and bounds of the numeric options. A test checks docs/sdk.md against these tables.
+// Defaults and bounds of the numeric options. A test checks docs/reference/sdk-tuning.md against them.
 
 import { ClusterError, sessionTimeoutMsMax, sessionTimeoutMsMin } from "@varve/model";
 import { messageBytesMax } from "@varve/transport-grpc";

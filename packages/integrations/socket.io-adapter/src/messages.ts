@@ -1,4 +1,4 @@
-// What servers write to the topic, and its encoding. This is a stored format: docs/socket-io.md.
+// What servers write to the topic, and its encoding. This is a stored format: docs/reference/socket-io.md.
 
 import type { BroadcastFlags, Room } from "socket.io-adapter";
 

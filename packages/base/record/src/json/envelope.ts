@@ -1,5 +1,5 @@
 // The rules of an envelope: a JSON object with a record's fields. `varve produce` and the HTTP API
-// each find the members in their own way, and read them here. See docs/input.md.
+// each find the members in their own way, and read them here. See docs/reference/input.md.
 
 import { ClusterError, parseLogPlace } from "@varve/model";
 import { toField, toHeaders, toKey } from "./fields.ts";

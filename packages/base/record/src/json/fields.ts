@@ -1,4 +1,4 @@
-// Converts the JSON source of a key, a value or headers to what is stored. See docs/input.md.
+// Converts the JSON source of a key, a value or headers to what is stored. See docs/reference/input.md.
 // All functions take valid JSON, and throw a `ClusterError` with the code INVALID_RECORD.
 
 import { ClusterError } from "@varve/model";
