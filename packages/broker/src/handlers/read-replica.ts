@@ -3,7 +3,15 @@
 
 import type { FetchEntry, FetchResult, Isolation } from "@varve/api";
 import { brokerAddress, effectiveSetting } from "@varve/metadata";
-import { type Failure, featureLevels, type ListenerId, type NodeId, type Offset, type PartitionId } from "@varve/model";
+import {
+  type Failure,
+  featureLevels,
+  invariant,
+  type ListenerId,
+  type NodeId,
+  type Offset,
+  type PartitionId,
+} from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
 import type { BrokerContext } from "../context.ts";
 import { readDenial } from "../coordinators/internal-topic.ts";
@@ -40,14 +48,17 @@ export function readSource(
     followership !== undefined &&
     (leaderEpoch === undefined || leaderEpoch === followership.leaderEpoch) &&
     followersFor(context, client, id).includes(context.nodeId)
-  )
+  ) {
+    const { readableEnd } = followership;
+    invariant(readableEnd !== undefined, "a follower serves reads without a high watermark from its epoch");
     return {
       kind: "readable",
       partition,
       leadership: undefined,
       leaderEpoch: followership.leaderEpoch,
-      highWatermark: followership.readableEnd!,
+      highWatermark: readableEnd,
     };
+  }
   const led = partition.led(leaderEpoch);
   if (led.kind === "failed") return led;
   const { leadership } = led;

@@ -149,6 +149,7 @@ export class Leadership {
 
   /** Applies a replica set and ISR within this leader epoch, unless they are stale. */
   update(state: LeaderState): void {
+    invariant(state.leaderEpoch === this.leaderEpoch, "a leadership got the ISR of another leader epoch");
     if (!this.#isr.update(state.partitionEpoch, state.inSyncReplicas)) return;
     this.#state = state;
     this.#recompute();
@@ -282,6 +283,10 @@ export class Leadership {
       lagThreshold: this.#lagThreshold,
     });
     const request = this.#isr.propose(withoutSilent(members, silent, this.#minInSync));
+    invariant(
+      request?.members.every((node) => this.#isr.maximal.includes(node)) ?? true,
+      "a proposed member is missing from the maximal ISR",
+    );
     if (request !== undefined) this.#refreshIsrReports();
     return request;
   }
@@ -374,6 +379,7 @@ export class Leadership {
 
   #advanceHighWatermark(): void {
     if ((this.#resigned ?? this.#tooFewInSync) !== undefined) return;
+    invariant(this.#isrReports.length >= this.#isr.maximal.length - 1, "a commit ignores a member of the maximal ISR");
     const secured = leastSecuredEnd(this.#log, this.#isrReports, this.#config.durability);
     // During a change to `replicated`, a process crash still loses what the log has not fsynced.
     const next =

@@ -2,7 +2,7 @@
 // compare-and-set on it, so no earlier leader can commit afterwards.
 
 import type { CatalogApi, CatalogChange } from "@varve/api";
-import { ClusterError, type Offset, type PartitionId, partitionKey } from "@varve/model";
+import { ClusterError, invariant, type Offset, type PartitionId, partitionKey } from "@varve/model";
 import { emptyManifest, type Manifest } from "./manifest.ts";
 import { decodeHead, headChange, headKey, manifestTable, pageChanges, readSegments } from "./manifest-records.ts";
 
@@ -60,10 +60,12 @@ export class ClaimedManifest {
   async #change(next: (manifest: Manifest) => Manifest): Promise<void> {
     if (this.#isInDoubt) this.#stored = await claim(this.#options, undefined);
     this.#isInDoubt = false;
-    const { id } = this.#options;
+    const { id, leaderEpoch } = this.#options;
     const { manifest: before, version } = this.#stored;
     const manifest = next(before);
     if (manifest === before) return;
+    invariant(manifest.endOffset >= before.endOffset, () => `${partitionKey(id)}: the manifest's end moved back`);
+    invariant(manifest.leaderEpoch === leaderEpoch, () => `${partitionKey(id)}: the manifest changed without a claim`);
     this.#isInDoubt = true;
     const changes = [headChange(id, manifest, version), ...pageChanges(id, before, manifest)];
     this.#stored = { manifest, version: await write(this.#options, changes) };

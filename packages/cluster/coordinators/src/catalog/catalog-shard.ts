@@ -13,7 +13,7 @@ import type {
   HostedTable,
 } from "@varve/api";
 import type { MetadataImage } from "@varve/metadata";
-import { ClusterError, failureOf } from "@varve/model";
+import { ClusterError, failureOf, invariant } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import { type CoordinatorLog, type CoordinatorPorts, ReplicatedState } from "../shard/index.ts";
 import {
@@ -171,6 +171,7 @@ export class CatalogShard {
   /** @throws as `ReplicatedState.accept` */
   #accept(write: TableWrite, receipts: readonly CatalogRecord[]): void {
     const { table, updates } = write;
+    invariant(write.version > this.#replicated.state.revision, "a catalog write reuses a version");
     this.#replicated.accept([...recordsOf(write), ...receipts]);
     this.#histories.get(table)?.add(write);
     for (const { entry } of updates) if (entry?.expiresAtMs !== undefined) this.#sweeper.runBy(entry.expiresAtMs);

@@ -4,7 +4,7 @@
 // until everything it could have observed is committed. There is no rollback: if a write fails,
 // the state is closed and its owner loads it again from the log.
 
-import { ClusterError, type Failure } from "@varve/model";
+import { ClusterError, type Failure, invariant } from "@varve/model";
 import { BatchBuilder, batchHeaderBytes, batchSize, RecordReader, recordBytesBound } from "@varve/record";
 import { type Ports, type Timer, TimeSlicer } from "@varve/runtime";
 import type { CoordinatorLog, Decision, StateMachine, StoredRecord } from "./state-machine.ts";
@@ -167,6 +167,7 @@ export class ReplicatedState<State, Record> {
       if (failure !== undefined) return this.close(failure.message);
       this.#uncommittedBytes -= batch.length;
       const committed = this.#pending.shift();
+      invariant(committed !== undefined || this.signal.aborted, "a batch committed that no response waits for");
       committed?.timeout.cancel();
       committed?.outcome.resolve(undefined);
     });

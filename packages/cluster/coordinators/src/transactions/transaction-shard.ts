@@ -13,7 +13,7 @@ import type {
   TransactionSummary,
   VerifyRequest,
 } from "@varve/api";
-import { ClusterError, failureOf, type PartitionId, type TopicId } from "@varve/model";
+import { ClusterError, failureOf, invariant, type PartitionId, type TopicId } from "@varve/model";
 import { sleep, TimeSlicer } from "@varve/runtime";
 import { type CoordinatorLog, type CoordinatorPorts, ReplicatedState } from "../shard/index.ts";
 import { decode, encode } from "./codec.ts";
@@ -26,6 +26,7 @@ import { describe, existing, pageOf, summaryOf, willEnd } from "./queries.ts";
 import {
   activeOf,
   initial,
+  isCompleting,
   replay,
   type TransactionEntry,
   type TransactionRecord,
@@ -220,6 +221,11 @@ export class TransactionShard {
   }
 
   #write(transactionalId: string, value: TransactionEntry | undefined): Promise<void> {
+    const phase = this.#store.state.entries.get(transactionalId)?.phase;
+    invariant(
+      phase === undefined || !isCompleting(phase) || value?.phase.state === phase.state,
+      "a request changed the outcome of a transaction whose markers are being written",
+    );
     this.#store.accept([{ transactionalId, value }]);
     this.#driver.update(transactionalId);
     return this.#store.committed();

@@ -13,7 +13,15 @@ import type {
   ReplicationSubject,
 } from "@varve/api";
 import type { ReadResult } from "@varve/log";
-import { ClusterError, type Failure, failureOf, type NodeId, type PartitionId, partitionKey } from "@varve/model";
+import {
+  ClusterError,
+  type Failure,
+  failureOf,
+  invariant,
+  type NodeId,
+  type PartitionId,
+  partitionKey,
+} from "@varve/model";
 import { type Clock, DiskError, releaseAll, type Timer } from "@varve/runtime";
 import { comparePosition } from "../divergence.ts";
 import type { FollowerEnds } from "../follower-report.ts";
@@ -294,6 +302,7 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, SenderSt
     // Set first, since `admit` may resume the sender before it returns.
     sender.isHeld = true;
     const admittedBytes = this.#options.throttle.admit(sender);
+    invariant(admittedBytes > 0 || !sender.isAwaited, "the throttle holds a follower that a write may wait for");
     // A held sender passes on the read slot that it may have been woken for.
     if (admittedBytes === 0) return this.#reads < coldReadsMax ? this.#nextCold() : undefined;
     sender.isHeld = false;

@@ -1,6 +1,7 @@
 // What a channel publishes: confirms, returns, and the messages of its transaction.
 
 import { type Message, type PublishResult, QueueFullError, type Sender } from "@varve/gateway-exchanges";
+import { invariant } from "@varve/model";
 import { transactionBytesMax } from "../limits.ts";
 import { bufferedBytesOf, detached } from "./assembly.ts";
 import type { ConnectionContext, FailChannel } from "./context.ts";
@@ -117,15 +118,20 @@ export class Publishing {
     this.#isConfirmDue = false;
     if (this.#mode !== "confirm" || this.#hasFailed || this.#confirmed === this.#finished) return;
     const multiple = this.#finished > this.#confirmed + 1;
-    this.#confirmed = this.#finished;
+    this.#markConfirmed();
     this.#context.output.method(this.#channel, "basic.ack", { deliveryTag: this.#finished, multiple });
   };
+
+  #markConfirmed(): void {
+    invariant(!this.#hasFailed, "a channel confirms a message after one has failed");
+    this.#confirmed = this.#finished;
+  }
 
   #reject(error: Exclude<PublishResult, string>): void {
     // Without confirms, a full queue drops the message in silence, as on RabbitMQ.
     if (this.#hasFailed || (this.#mode !== "confirm" && error instanceof QueueFullError)) return;
     if (this.#mode === "confirm" && (error.kind === "limit" || error.kind === "unavailable")) {
-      this.#confirmed = this.#finished;
+      this.#markConfirmed();
       const fields = { deliveryTag: this.#finished, multiple: false, requeue: false };
       this.#context.output.method(this.#channel, "basic.nack", fields);
     } else {

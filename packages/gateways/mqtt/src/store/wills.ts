@@ -2,7 +2,7 @@
 
 import type { CatalogEntry } from "@varve/api";
 import type { BusCaller, Gateway, WriteTicket } from "@varve/gateway";
-import { ClusterError, type ErrorCode, type Failure, failureOf, textOfSubject } from "@varve/model";
+import { ClusterError, type ErrorCode, type Failure, failureOf, invariant, textOfSubject } from "@varve/model";
 import type { Counter, Timer } from "@varve/runtime";
 import type { Principal } from "@varve/security";
 import { withDeadline } from "../deadline.ts";
@@ -91,6 +91,7 @@ export class Wills {
    * @returns the failure, if a later attempt may succeed.
    */
   async publish(claim: Claim, session: StoredSession): Promise<ClusterError | undefined> {
+    invariant(claim.owner !== undefined, "a will is published for a session that this node has not taken");
     const { clock, logger } = this.#gateway.ports;
     const clientId = clientIdOfKey(claim.key);
     const message = messageOf(decodePublication(session.will!.publication), clientId, clock.wallMs());

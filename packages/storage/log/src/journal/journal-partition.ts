@@ -171,6 +171,7 @@ export class JournalPartition {
   }
 
   #advanceToSynced(): void {
+    invariant(!this.hasLiveFrames, "a direct commit acks data that recovery would truncate");
     if (!isNewer(this.synced, this.durable)) return;
     this.durable = this.synced;
     // A checkpoint can overtake the commit of the partition's last frames.

@@ -1,7 +1,7 @@
 // Runs the changes to one log under its locks, and tracks the disk errors that block its appends or
 // take it offline.
 
-import { ClusterError, type Failure, type PartitionId, partitionKey } from "@varve/model";
+import { ClusterError, type Failure, invariant, type PartitionId, partitionKey } from "@varve/model";
 import { DiskError } from "@varve/runtime";
 import { isTransient } from "../io/disk-errors.ts";
 import type { WriteClass } from "../log.ts";
@@ -75,6 +75,7 @@ export class LogChanges {
 
   /** Like `exclusive`, for a caller that has taken the locks. */
   async withBothLocksHeld<Value>(change: () => Promise<Value>): Promise<Value> {
+    invariant(!this.locks.end.isFree && !this.locks.start.isFree, "a whole-log change runs without both locks");
     this.checkOnline();
     return this.handleDiskErrors(async () => {
       await this.#truncator.finish();

@@ -2,7 +2,7 @@
 // must lose; it gains a partition only when no other member holds it.
 
 import type { GroupHeartbeatRequest } from "@varve/api";
-import { type PartitionId, partitionKey } from "@varve/model";
+import { invariant, type PartitionId, partitionKey } from "@varve/model";
 import { flatten, without } from "../assignment.ts";
 import type { CurrentAssignment, GroupRecord } from "../records/record.ts";
 import { type Group, isClassic } from "../state.ts";
@@ -26,6 +26,10 @@ export function reconcile(group: Group, request: Progress): GroupRecord[] {
   // A classic member learns its epoch only when it joins.
   const epoch = isClassic(group.members.get(memberId)) ? current.epoch : epochOf(group);
   const gained = availableTo(group, memberId).map((id) => ({ ...id, sinceEpoch: epoch }));
+  invariant(
+    gained.every((id) => (group.owners.get(partitionKey(id))?.memberId ?? memberId) === memberId),
+    "a member gains a partition that another still holds",
+  );
   // An unaffected member keeps its epoch, so a rebalance costs it no write and no response.
   if (gained.length === 0 && current.revoking.length === 0) return [];
   return update({ epoch, assigned: [...current.assigned, ...gained], revoking: [] });

@@ -1,7 +1,7 @@
 // Keeps every unfinished job in the one index that its state calls for, so that finding the next
 // job to deliver, expire or dead-letter never scans the backlog.
 
-import { deadLetterCauseLengthMax, deadLetterStackLengthMax } from "@varve/model";
+import { deadLetterCauseLengthMax, deadLetterStackLengthMax, invariant } from "@varve/model";
 import {
   blockedJobsMax,
   deadCauseCharactersMax,
@@ -151,6 +151,7 @@ export class JobIndex {
 
   /** @param job what `next` has just returned. */
   lock(job: Job, lock: Lock, { view, runs }: Selection): void {
+    invariant(job.state === "ready", "a job was delivered that is locked, delayed, blocked or dead");
     (view?.candidates ?? this.#ready).pop();
     job.state = "locked";
     job.isInRun ||= runs !== undefined && this.#order !== undefined && job.keyHash !== 0;
@@ -162,6 +163,7 @@ export class JobIndex {
 
   /** @param job a locked job, with its new state. */
   unlock(job: Job, failure?: JobFailure): void {
+    invariant(this.locks.get(job.offset) !== undefined, "a job was unlocked that has no lock");
     this.locks.delete(job.offset);
     this.#place(job, failure);
     this.#watchExpiry(job);
@@ -195,7 +197,8 @@ export class JobIndex {
   }
 
   remove(offset: number): void {
-    const job = this.table.get(offset)!;
+    const job = this.table.get(offset);
+    invariant(job !== undefined, "a job ended twice");
     this.table.delete(offset);
     if (job.state === "delayed") this.#delayedCount -= 1;
     if (job.state === "blocked") this.#blockedCount -= 1;

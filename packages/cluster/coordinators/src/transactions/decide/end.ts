@@ -1,8 +1,8 @@
 // Decides a transaction's outcome, for its producer or for the coordinator, and completes it.
 
 import type { EndTransactionRequest, ProducerIdentity } from "@varve/api";
-import { ClusterError } from "@varve/model";
-import { isSameProducer, type Phase, type TransactionEntry } from "../state.ts";
+import { ClusterError, invariant } from "@varve/model";
+import { isCompleting, isSameProducer, type Phase, type TransactionEntry } from "../state.ts";
 import {
   bumped,
   type DecisionContext,
@@ -89,6 +89,7 @@ export function abortByCoordinator(entry: TransactionEntry, nowMs: number): Tran
 
 /** Call once all markers are committed. */
 export function complete(entry: TransactionEntry, nowMs: number): TransactionEntry {
+  invariant(isCompleting(entry.phase), "a transaction completed without a decided outcome");
   const state = entry.phase.state === "PrepareCommit" ? "CompleteCommit" : "CompleteAbort";
   return { ...entry, phase: { state }, updateTimeMs: nowMs };
 }
