@@ -1,45 +1,7 @@
 // Wires a broker's components together and manages their start and shutdown.
 
-import type {
-  BrokerApi,
-  BrokerQueueApi,
-  BrokerRegistration,
-  BrokerTransactionApi,
-  Catalog,
-  CatalogPeerApi,
-  CoordinatorApi,
-  FollowerMessage,
-  HealthFinding,
-  LeaderMessage,
-  LogBounds,
-  LogPosition,
-  LogPositionQuery,
-  LogSizes,
-  OnceAppender,
-  PeerIdentity,
-  PeerStream,
-  PeerStreamEvents,
-  ProducerStateQuery,
-  QueuePeerApi,
-  ReplicaStart,
-  ScheduleStore,
-  SecurityStore,
-  TransactionPeerApi,
-} from "@varve/api";
-import type { HighWatermarkCheckpoint, LogStore } from "@varve/log";
-import type { MetadataImage } from "@varve/metadata";
-import {
-  ClusterError,
-  type Failure,
-  InvariantError,
-  type ListenerId,
-  type NodeId,
-  type PartitionId,
-  type ServerConfig,
-  supportedFeatureLevels,
-  type TopicId,
-} from "@varve/model";
-import type { Partition } from "@varve/partition";
+import type { LogStore } from "@varve/log";
+import { ClusterError, InvariantError, type PartitionId, supportedFeatureLevels, type TopicId } from "@varve/model";
 import type { ObjectStore, Ports } from "@varve/runtime";
 import { BucketArchive } from "@varve/tiered";
 import { stateOf } from "./appliers/affected-partitions.ts";
@@ -51,6 +13,7 @@ import { createCatalog } from "./catalog/catalog.ts";
 import { clientApi } from "./client-api.ts";
 import type { BrokerCluster, MetadataListener } from "./cluster.ts";
 import { type BrokerContext, brokerMetrics } from "./context.ts";
+import type { Broker, BrokerOptions } from "./contract.ts";
 import { controllerLink } from "./controller-link/controller-link.ts";
 import { Controllers } from "./controller-link/controllers.ts";
 import { PeerLinks } from "./coordinators/peer-links.ts";
@@ -59,7 +22,7 @@ import { BoundsCache } from "./group-lag/bounds-cache.ts";
 import { exportGroupLag } from "./group-lag/group-lag.ts";
 import { logBounds } from "./group-lag/log-bounds.ts";
 import { groupApi } from "./groups/group-api.ts";
-import { type GroupOptions, groupCoordinator } from "./groups/group-coordinator.ts";
+import { groupCoordinator } from "./groups/group-coordinator.ts";
 import { logPositions } from "./handlers/log-positions.ts";
 import { logSizes } from "./handlers/log-sizes.ts";
 import { producerState } from "./handlers/producer-state.ts";
@@ -81,87 +44,12 @@ import { ProducerIds } from "./producer-ids.ts";
 import { createQueues } from "./queues/queues.ts";
 import { Replication } from "./replication/replication.ts";
 import { RequestDeadlines } from "./request-deadlines.ts";
-import type { ScheduleOptions } from "./schedules/context.ts";
 import { createSchedules } from "./schedules/schedules.ts";
 import { securityStore } from "./security-store.ts";
 import { FilePublisher } from "./settings/file-publisher.ts";
 import { restoreApi } from "./tiering/restore-api.ts";
 import { Tiering } from "./tiering/tiering.ts";
 import { createTransactions } from "./transactions/transactions.ts";
-
-export interface BrokerOptions {
-  readonly nodeId: NodeId;
-  /** Identifies this start of the broker. */
-  readonly incarnation: string;
-  /** Failure domains. */
-  readonly rack: string;
-  readonly host: string;
-  readonly heartbeatIntervalMs: number;
-  /** `replica.lag.time.max.ms` */
-  readonly lagTimeMaxMs: number;
-  readonly groups: GroupOptions;
-  readonly schedules: ScheduleOptions;
-  readonly settings: ServerConfig;
-  /** Absent on a single node, where the whole log is committed. */
-  readonly checkpoint?: Pick<HighWatermarkCheckpoint, "restore"> | undefined;
-  /** Called with each committed image, in order, before it is applied. */
-  readonly onImage?: (image: MetadataImage) => void;
-}
-
-export type AdvertisedAddresses = Pick<BrokerRegistration, "addresses" | "listeners" | "clusterAddress">;
-
-export interface Broker {
-  /** The API for one client listener. Responses hold each broker's address on that listener. */
-  api(listener: ListenerId): BrokerApi;
-  groupApi(listener: ListenerId): CoordinatorApi;
-  transactionApi(listener: ListenerId): BrokerTransactionApi;
-  readonly queueApi: BrokerQueueApi;
-  readonly schedules: ScheduleStore;
-  /** For code inside the node. It checks no permissions. */
-  readonly catalog: Catalog;
-  readonly appender: OnceAppender;
-  /** What other brokers call. */
-  readonly catalogPeerApi: CatalogPeerApi;
-  readonly transactionPeerApi: TransactionPeerApi;
-  readonly queuePeerApi: QueuePeerApi;
-  /** Users, ACLs and quotas. It checks no permissions. */
-  readonly security: SecurityStore;
-  /**
-   * Registers and follows the metadata. Resolves once the registration is applied locally.
-   * @throws the signal's reason; {ClusterError} if registration fails permanently.
-   */
-  start(advertised: AdvertisedAddresses, signal: AbortSignal): Promise<void>;
-  /** `PeerApi.acceptReplication`. */
-  acceptReplication(from: PeerIdentity, stream: PeerStream<LeaderMessage>): PeerStreamEvents<FollowerMessage>;
-  /** `NodeApi.healthFindings`. */
-  healthFindings(signal: AbortSignal): Promise<readonly HealthFinding[]>;
-  /** `NodeApi.logBounds`. */
-  logBounds(ids: readonly PartitionId[]): readonly LogBounds[];
-  /** `NodeApi.logSizes`. */
-  logSizes(ids: readonly PartitionId[]): Promise<LogSizes>;
-  /** `NodeApi.producerState`. */
-  producerState(query: ProducerStateQuery): Promise<ReplicaStart>;
-  /** `NodeApi.logPositions`. */
-  logPositions(queries: readonly LogPositionQuery[]): Promise<readonly LogPosition[]>;
-  /** Hands leaderships to other brokers, if there are any, waiting at most `graceMs`. */
-  drain(graceMs: number): Promise<void>;
-  /**
-   * After draining and announcing shutdown, waits briefly to be fenced, so that no write waits for
-   * this broker.
-   */
-  waitForRelease(): Promise<void>;
-  /** Ends pending requests. The caller closes the logs. */
-  close(): void;
-  /** See `ControllerLink.orphaned`. */
-  readonly orphaned: Failure | undefined;
-  readonly partitionCount: number;
-  /** All local partitions, for inspection. */
-  partitions(): Iterable<Partition>;
-  partition(id: PartitionId): Partition | undefined;
-  /** The applied metadata, and the index of its last entry. */
-  readonly image: MetadataImage;
-  readonly imageIndex: number;
-}
 
 /** How long startup waits for missing logs to be created. */
 export const firstLogsMsMax = 10_000;

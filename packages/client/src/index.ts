@@ -50,14 +50,18 @@ export {
 } from "@varve/model";
 export type { RecordField, RecordHeader } from "@varve/record";
 export { ConnectionQuotaError, TlsError } from "@varve/transport-grpc";
-export {
-  Admin,
-  type CreateTopicOptions,
-  type PartitionMove,
-  type RecordsBefore,
-  type ReplicaOffsets,
-} from "./admin/admin.ts";
-export type { BalanceOptions, ChangeOptions, ConfigChanges, TopicSpec, TopicToCreate } from "./admin/admin-options.ts";
+export { Admin } from "./admin/admin.ts";
+export type {
+  BalanceOptions,
+  ChangeOptions,
+  ConfigChanges,
+  CreateTopicOptions,
+  PartitionMove,
+  RecordsBefore,
+  ReplicaOffsets,
+  TopicSpec,
+  TopicToCreate,
+} from "./admin/admin-options.ts";
 export type * from "./admin/amqp-admin.ts";
 export type * from "./admin/archive-admin.ts";
 export type { BalancingAdmin } from "./admin/balancing-admin.ts";
@@ -123,7 +127,8 @@ export type { HeadersInput, ProducerRecord } from "./producer/producer-record.ts
 export type { RawBatch, RawClient } from "./producer/raw-client.ts";
 export * from "./queue/index.ts";
 export type { JobLocation } from "./queue/raw-acks.ts";
-export type { FailedAcquires, RawJobs, TakenJob, TakeOptions } from "./queue/raw-jobs.ts";
+export type { RawJobs } from "./queue/raw-jobs.ts";
+export type { FailedAcquires, TakenJob, TakeOptions } from "./queue/raw-take.ts";
 export type { TopicPin } from "./queue/topic-pin.ts";
 export type * from "./queue-admin/index.ts";
 export type { TopicPartition } from "./routing/leader-calls.ts";
@@ -134,5 +139,6 @@ export * from "./schemas/index.ts";
 export type * from "./security-admin/index.ts";
 export type { ClientLogger, LogFields } from "./telemetry/client-log.ts";
 export * from "./transaction/index.ts";
+export type { VarveSendOptions } from "./typed/client-producers.ts";
 export * from "./typed/index.ts";
-export { Varve, type VarveSendOptions } from "./varve.ts";
+export { Varve } from "./varve.ts";

@@ -1,28 +1,21 @@
 // The client returned by `connect`. It creates producers and consumers, and closes them with
 // itself.
 
-import type { Acks } from "@varve/api";
-import { ClusterError, type Codec } from "@varve/model";
 import { Admin } from "./admin/admin.ts";
 import type { ClientContext } from "./client-context.ts";
-import { Consumer } from "./consumer/consumer.ts";
+import type { Consumer } from "./consumer/consumer.ts";
 import type { Assignment, ConsumerOptions } from "./consumer/consumer-options.ts";
 import type { ConsumerRecord } from "./consumer/consumer-record.ts";
-import { GroupConsumer } from "./group/group-consumer.ts";
+import type { GroupConsumer } from "./group/group-consumer.ts";
 import type { GroupConsumerOptions, Subscription } from "./group/group-options.ts";
 import type { Member } from "./group/member.ts";
+import { startConsumer } from "./group/start-consumer.ts";
 import type { JobRef } from "./jobs/index.ts";
 import { JobHandle } from "./jobs/job-handle.ts";
 import { JobLookups } from "./jobs/job-lookups.ts";
 import type { CallOptions } from "./options/call-options.ts";
 import type { Receipt } from "./producer/pending-batch.ts";
-import type { Producer as UntypedProducer } from "./producer/producer.ts";
-import {
-  type ProducerOptions,
-  type SendOptions,
-  sendOptionsOf,
-  type WaitOptions,
-} from "./producer/producer-options.ts";
+import type { ProducerOptions, WaitOptions } from "./producer/producer-options.ts";
 import type { ProducerRecord } from "./producer/producer-record.ts";
 import { RawClient } from "./producer/raw-client.ts";
 import type {
@@ -43,6 +36,7 @@ import { startRun } from "./run/dispatcher.ts";
 import type { GroupRun, HandlerContext, RecordHandler, RunOptions } from "./run/run-options.ts";
 import type { Pipeline, PipelineOptions, TransactionOptions } from "./transaction/options.ts";
 import { Transactions } from "./transaction/transactions.ts";
+import { ClientProducers, type VarveSendOptions } from "./typed/client-producers.ts";
 import { decodeConsumer } from "./typed/consumers.ts";
 import { decodingHandler, decodingServer, JobDecoder, untypedPipeline } from "./typed/handlers.ts";
 import type {
@@ -63,17 +57,11 @@ import type {
   WorkReturn,
 } from "./typed/inference.ts";
 import { TypedJobHandle } from "./typed/job-handle.ts";
-import { Producer } from "./typed/producer.ts";
+import type { Producer } from "./typed/producer.ts";
 import { SendOrder } from "./typed/send-order.ts";
 import { isTopic, type Topic, type TopicRef, type WithTopicRef, withTopicName } from "./typed/topic.ts";
 import { TopicReader, topicNames, untypedOptions } from "./typed/topic-reader.ts";
 import { type TypedPipelineTransaction, type TypedTransaction, typedBody } from "./typed/transactions.ts";
-
-export interface VarveSendOptions extends SendOptions {
-  /** See `ProducerOptions.acks`. Default "all". */
-  readonly acks?: Acks | undefined;
-  readonly compression?: Codec | undefined;
-}
 
 // The overloads for typed topics. Declared before the class, they are tried after its own, so a
 // compile error points at the wrong field of a value, while `Parameters` and `ReturnType` of a method
@@ -151,22 +139,20 @@ export class Varve implements AsyncDisposable {
   /** For tools that write encoded batches. Applications use `send` or `producer`. */
   readonly raw: RawClient;
   readonly #context: ClientContext;
-  /** The shared producers behind `send`, keyed by acks and compression. */
-  readonly #senders = new Map<string, Producer>();
-  readonly #producers = new Set<UntypedProducer>();
+  readonly #producers: ClientProducers;
   readonly #consumers = new Set<Consumer>();
   readonly #members = new Set<Member>();
   readonly #transactions: Transactions;
   readonly #queues: Queues;
   readonly #order: SendOrder;
   #jobs: JobLookups | undefined;
-  #areProducersClosed = false;
   #closing: Promise<void> | undefined;
 
   /** Made by `connect`. */
   constructor(context: ClientContext) {
     this.#context = context;
     this.admin = new Admin(context);
+    this.#producers = new ClientProducers(context);
     this.#order = new SendOrder(context);
     this.raw = new RawClient(context);
     this.#transactions = new Transactions(context, this.#members);
@@ -188,25 +174,11 @@ export class Varve implements AsyncDisposable {
     options?: VarveSendOptions,
   ): Promise<Receipt | readonly Receipt[]>;
   send(topic: TopicRef, records: unknown, options: VarveSendOptions = {}): Promise<Receipt | readonly Receipt[]> {
-    if (this.#order.isDirect(topic)) return this.#send(topic, records as ProducerRecord, options);
+    if (this.#order.isDirect(topic)) return this.#producers.send(topic, records as ProducerRecord, options);
     return this.#order.send(topic, records, {
-      pass: (name, encoded) => this.#send(name, encoded, options),
+      pass: (name, encoded) => this.#producers.send(name, encoded, options),
       signal: options?.signal,
     });
-  }
-
-  async #send(
-    topic: string,
-    records: ProducerRecord | readonly ProducerRecord[],
-    options: VarveSendOptions,
-  ): Promise<Receipt | readonly Receipt[]> {
-    this.#context.unknownOptions.check("send", options);
-    const { acks = "all", compression = "none" } = options;
-    const key = `${acks} ${compression}`;
-    const producer = this.#senders.get(key) ?? this.producer({ acks, compression });
-    this.#senders.set(key, producer);
-    const own = sendOptionsOf(options);
-    return isSeveral(records) ? producer.sendAll(topic, records, own) : producer.send(topic, records, own);
   }
 
   /**
@@ -228,10 +200,7 @@ export class Varve implements AsyncDisposable {
 
   /** Creates a producer with its own settings, buffer and producer id. Closing the client closes it. */
   producer(options: ProducerOptions = {}): Producer {
-    if (this.#areProducersClosed) throw closedError();
-    const producer = new Producer(this.#context, options, (closed) => this.#forget(closed));
-    this.#producers.add(producer);
-    return producer;
+    return this.#producers.create(options);
   }
 
   /**
@@ -252,29 +221,12 @@ export class Varve implements AsyncDisposable {
   consume(what: string | readonly string[] | readonly Assignment[], options?: ConsumerOptions): Consumer;
   consume(what: unknown, options: ConsumerOptions | GroupConsumerOptions = {}): unknown {
     const reader = TopicReader.of(what, options);
-    const consumer = this.#consume(topicNames(what), untypedOptions(options, reader));
-    if (reader !== undefined) decodeConsumer(consumer, reader);
-    return consumer;
-  }
-
-  #consume(
-    what: Subscription | readonly Assignment[],
-    options: ConsumerOptions | GroupConsumerOptions,
-  ): Consumer | GroupConsumer {
+    const names = topicNames<Subscription | readonly Assignment[]>(what);
+    const untyped = untypedOptions<typeof options>(options, reader);
     if (this.#closing !== undefined) throw closedError();
-    if (typeof options !== "object" || options === null)
-      throw new ClusterError(
-        "INVALID_CONFIG",
-        'consume takes topics and an options object, as in consume("orders", { group: "billing" })',
-      );
-    const hasGroup = "group" in options && options.group !== undefined;
-    this.#context.unknownOptions.check(hasGroup ? "group consume" : "consume", options);
-    if (hasGroup) return new GroupConsumer(this.#context, what as Subscription, options, this.#members);
-    if (what instanceof RegExp) throw new ClusterError("INVALID_CONFIG", "a topic pattern needs the group option");
-    for (const item of what) if (typeof item !== "string") this.#context.unknownOptions.check("assignment", item);
-    if (readsNothing(what, options)) this.#context.unknownOptions.warnOnce(emptyRangeWarning);
-    const consumer = new Consumer(this.#context, what, options, (closed) => this.#consumers.delete(closed));
-    this.#consumers.add(consumer);
+    const open = { consumers: this.#consumers, members: this.#members };
+    const consumer = startConsumer(this.#context, open, names, untyped);
+    if (reader !== undefined) decodeConsumer(consumer, reader);
     return consumer;
   }
 
@@ -447,8 +399,7 @@ export class Varve implements AsyncDisposable {
       await this.#order.passed(options.signal).catch(() => this.#order.abandon(closedError()));
     this.#queues.requester.close();
     await this.#transactions.close(options);
-    this.#areProducersClosed = true;
-    const ended = await Promise.allSettled([...this.#producers].map((producer) => producer.close(options)));
+    const ended = await this.#producers.close(options);
     await this.#context.brokers.close();
     for (const outcome of ended) if (outcome.status === "rejected") throw outcome.reason;
   }
@@ -463,23 +414,6 @@ export class Varve implements AsyncDisposable {
       for (const member of members) member.abandon(reason);
     }
   }
-
-  #forget(producer: UntypedProducer): void {
-    this.#producers.delete(producer);
-    for (const [key, sender] of this.#senders) if (sender === producer) this.#senders.delete(key);
-  }
 }
 
 type AnyHandler = (record: never, context: never) => unknown;
-
-const emptyRangeWarning =
-  'consume: until is the end of the log, where reading also starts by default, so nothing is read; add from: "earliest"';
-
-function readsNothing(what: string | readonly (string | Assignment)[], { from, until }: ConsumerOptions): boolean {
-  if (from !== undefined || (until !== "end" && until !== "latest" && until !== "now")) return false;
-  return [what].flat().every((item) => typeof item === "string" || item.from === undefined);
-}
-
-function isSeveral(records: ProducerRecord | readonly ProducerRecord[]): records is readonly ProducerRecord[] {
-  return Array.isArray(records);
-}

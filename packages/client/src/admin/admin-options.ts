@@ -1,6 +1,8 @@
 // The arguments of the admin client's changes.
 
+import type { NodeId, Offset } from "@varve/model";
 import type { CallOptions } from "../options/call-options.ts";
+import type { TopicPartition } from "../routing/leader-calls.ts";
 import { isTopic, type Topic } from "../typed/topic.ts";
 
 export interface ChangeOptions extends CallOptions {
@@ -42,4 +44,31 @@ export interface ConfigChanges {
 
 export function configMap(config: TopicSpec["config"]): ReadonlyMap<string, string> {
   return new Map(Object.entries(config ?? {}).map(([key, value]) => [key, String(value)]));
+}
+
+export interface CreateTopicOptions extends ChangeOptions {
+  /** The default of each topic's `ifNotExists`. */
+  readonly ifNotExists?: boolean | undefined;
+}
+
+export interface RecordsBefore {
+  readonly partition: number;
+  /** The new log start offset. Defaults to the high watermark, which deletes every committed record. */
+  readonly before?: Offset | undefined;
+}
+
+export interface PartitionMove extends TopicPartition {
+  /** The new replicas, preferred leader first. An empty list cancels an ongoing reassignment. */
+  readonly replicas: readonly NodeId[];
+  /**
+   * Limits what each broker sends, and what each receives, for all moves with this rate. It ends
+   * with the move; submitting the move again changes it. Absent or 0 for no limit.
+   */
+  readonly throttleBytesPerSecond?: number | undefined;
+}
+
+export interface ReplicaOffsets extends TopicPartition {
+  readonly from: Offset;
+  /** Exclusive. A batch that extends past this offset is left out. */
+  readonly below: Offset;
 }

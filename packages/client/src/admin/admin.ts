@@ -7,10 +7,8 @@ import type {
   ClusterHealth,
   ConfigEntry,
   DeletedTopic,
-  DeleteRecordsEntry,
   ElectionKind,
   Isolation,
-  NewTopic,
   Outcome,
   RangeChecksum,
   TopicDescription,
@@ -32,57 +30,26 @@ import type { CallOptions } from "../options/call-options.ts";
 import { QueueAdmin } from "../queue-admin/queue-admin.ts";
 import { withDeadline } from "../retries/deadline.ts";
 import type { Connection } from "../routing/connections.ts";
-import { callLeaders, type LeaderCall, type TopicPartition } from "../routing/leader-calls.ts";
+import type { TopicPartition } from "../routing/leader-calls.ts";
 import { listPositions, type PartitionOffset } from "../routing/list-positions.ts";
 import { ScheduleAdmin } from "../schedules/schedule-admin.ts";
 import { SchemaAdmin } from "../schemas/schema-admin.ts";
 import { SecurityAdmin } from "../security-admin/security-admin.ts";
 import { type TopicRef, topicName } from "../typed/topic.ts";
-import {
-  type ChangeOptions,
-  type ConfigChanges,
-  configMap,
-  specOf,
-  type TopicSpec,
-  type TopicToCreate,
-} from "./admin-options.ts";
+import type { CreateTopicOptions, PartitionMove, RecordsBefore, ReplicaOffsets } from "./admin-options.ts";
+import { type ChangeOptions, type ConfigChanges, configMap, type TopicToCreate } from "./admin-options.ts";
 import { AmqpAdmin } from "./amqp-admin.ts";
 import { ArchiveAdmin } from "./archive-admin.ts";
 import { BalancingAdmin } from "./balancing-admin.ts";
+import { deleteRecords } from "./delete-records.ts";
 import { type ConnectionListOptions, type ConnectionPage, listConnections } from "./list-connections.ts";
 import { SettingsAdmin } from "./settings-admin.ts";
+import { createTopics } from "./topic-creation.ts";
 import { type SizedTopic, withSizes } from "./topic-sizes.ts";
 import { TransactionAdmin } from "./transaction-admin.ts";
 
 const topicsPerPage = 1_000;
 const sizesMs = 2_000;
-
-export interface CreateTopicOptions extends ChangeOptions {
-  /** The default of each topic's `ifNotExists`. */
-  readonly ifNotExists?: boolean | undefined;
-}
-
-export interface RecordsBefore {
-  readonly partition: number;
-  /** The new log start offset. Defaults to the high watermark, which deletes every committed record. */
-  readonly before?: Offset | undefined;
-}
-
-export interface PartitionMove extends TopicPartition {
-  /** The new replicas, preferred leader first. An empty list cancels an ongoing reassignment. */
-  readonly replicas: readonly NodeId[];
-  /**
-   * Limits what each broker sends, and what each receives, for all moves with this rate. It ends
-   * with the move; submitting the move again changes it. Absent or 0 for no limit.
-   */
-  readonly throttleBytesPerSecond?: number | undefined;
-}
-
-export interface ReplicaOffsets extends TopicPartition {
-  readonly from: Offset;
-  /** Exclusive. A batch that extends past this offset is left out. */
-  readonly below: Offset;
-}
 
 /** Manages topics, groups, queues, transactions, security and the cluster. Available as `varve.admin`. */
 export class Admin {
@@ -183,54 +150,7 @@ export class Admin {
     specs: readonly TopicToCreate[],
     options: CreateTopicOptions = {},
   ): Promise<readonly Outcome<TopicSummary>[]> {
-    const topics = specs.map(specOf);
-    for (const topic of topics) {
-      if (typeof topic === "string")
-        throw new ClusterError("INVALID_CONFIG", `a topic to create is an object, as in { name: "${topic}" }`);
-      this.#context.unknownOptions.check("createTopic", topic);
-    }
-    const newTopics: readonly NewTopic[] = topics.map(({ name, partitions, replicationFactor, config }) => ({
-      name,
-      partitionCount: partitions,
-      replicationFactor,
-      config: configMap(config),
-    }));
-    const { ifNotExists, ...changeOptions } = options;
-    this.#context.unknownOptions.check("admin", changeOptions);
-    const { validateOnly = false, signal } = options;
-    const outcomes = await this.#context.brokers.change(
-      "creating topics",
-      ({ admin }, within) => admin.createTopics(newTopics, validateOnly, within),
-      signal,
-    );
-    for (const { name } of topics) this.#context.metadata.invalidate(name);
-    const existing = topics.filter((topic, at) => {
-      const outcome = outcomes[at]!;
-      return (
-        (topic.ifNotExists ?? ifNotExists) &&
-        outcome.kind === "failed" &&
-        outcome.failure.code === "TOPIC_ALREADY_EXISTS"
-      );
-    });
-    if (existing.length === 0) return outcomes;
-    const summaries = await this.#summarize(existing, signal);
-    return outcomes.map((outcome, at) => summaries.get(topics[at]!) ?? outcome);
-  }
-
-  async #summarize(
-    topics: readonly TopicSpec[],
-    signal: AbortSignal | undefined,
-  ): Promise<Map<TopicSpec, Outcome<TopicSummary>>> {
-    const names = topics.map(({ name }) => name);
-    // A topic that another client has just created may not have reached this client's broker yet.
-    await Promise.allSettled(names.map((name) => this.#context.metadata.resolve(name, signal)));
-    const described = await this.describeTopics(names, { signal });
-    return new Map(
-      described.map((outcome, at) => [
-        topics[at]!,
-        outcome.kind === "ok" ? { kind: "ok", value: summaryOf(outcome.value) } : outcome,
-      ]),
-    );
+    return createTopics(this.#context, this, specs, options);
   }
 
   /** @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION. */
@@ -303,34 +223,7 @@ export class Admin {
     options: CallOptions = {},
   ): Promise<readonly Offset[]> {
     const topic = topicName(nameOrTopic);
-    for (const entry of records) this.#context.unknownOptions.check("deleteRecords", entry);
-    // Resolved before the first attempt, so that a delayed attempt cannot delete newer records.
-    const unbounded = records
-      .filter(({ before }) => before === undefined)
-      .map(({ partition }) => ({ topic, partition, position: "latest" }) as const);
-    const ends = (await listPositions(this.#context, unbounded, options.signal)).values();
-    const operation: LeaderCall<TopicPartition & RecordsBefore, DeleteRecordsEntry, Offset> = {
-      what: `deleting records of ${topic}`,
-      entryOf: ({ before }, id) => ({ id, before }),
-      call: ({ admin }, entries, signal) => admin.deleteRecords(entries, signal),
-    };
-    const items = records.map(({ partition, before }) => ({
-      topic,
-      partition,
-      before: before ?? ends.next().value?.offset,
-    }));
-    records.forEach((entry, at) => {
-      // Ignoring a misnamed `before` would delete records that the caller means to keep.
-      const misnamed = Object.entries(entry).find(
-        ([key, value]) => /offset|before/i.test(key) && Number(value) >= 0 && Number(value) < items[at]!.before!,
-      );
-      if (entry.before !== undefined || misnamed === undefined) return;
-      throw new ClusterError(
-        "INVALID_CONFIG",
-        `deleteRecords: unknown option "${misnamed[0]}"; use before. Nothing was deleted`,
-      );
-    });
-    return callLeaders(this.#context, operation, items, options.signal);
+    return deleteRecords(this.#context, topic, records, options);
   }
 
   /**
@@ -503,8 +396,4 @@ export class Admin {
 function unwrap<T>(outcome: Outcome<T>): T {
   if (outcome.kind === "ok") return outcome.value;
   throw new ClusterError(outcome.failure.code, outcome.failure.message);
-}
-
-function summaryOf({ name, topicId, partitions }: TopicDescription): TopicSummary {
-  return { name, topicId, partitionCount: partitions.length, replicationFactor: partitions[0]!.replicas.length };
 }

@@ -1,8 +1,7 @@
 // Warns of options that the SDK ignores: typos, and the names that other Kafka clients use.
 // The tables are typed by the option interfaces, so a new option does not compile until it is listed.
 
-import type { RecordsBefore } from "../admin/admin.ts";
-import type { BalanceOptions, ChangeOptions, ConfigChanges, TopicSpec } from "../admin/admin-options.ts";
+import type { BalanceOptions, ChangeOptions, ConfigChanges, RecordsBefore, TopicSpec } from "../admin/admin-options.ts";
 import type { OptionChecker, OptionPlace } from "../client-context.ts";
 import type { Assignment, ConsumerOptions } from "../consumer/consumer-options.ts";
 import { describeValue } from "../errors/describe-value.ts";
@@ -27,7 +26,7 @@ import {
   type TransactionOptions,
   transactionOptionNames,
 } from "../transaction/options.ts";
-import type { VarveSendOptions } from "../varve.ts";
+import type { VarveSendOptions } from "../typed/client-producers.ts";
 import type { CallOptions } from "./call-options.ts";
 import type { AuthOptions, ConnectOptions, TlsOptions } from "./connect-options.ts";
 import { connectBounds, consumerBounds, groupBounds, producerBounds, retryBounds, runBounds } from "./options.ts";

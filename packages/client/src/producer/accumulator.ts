@@ -10,11 +10,13 @@ import type { MetadataCache } from "../metadata/metadata-cache.ts";
 import type { TopicMetadata } from "../metadata/topic-metadata.ts";
 import { type Brokers, isTransient } from "../routing/brokers.ts";
 import { BatchQueue } from "./batch-queue.ts";
-import { namesPartition, recordsOf, ticketOf } from "./batch-records.ts";
+import { ticketOf } from "./batch-records.ts";
 import { FlushTracker } from "./flush-tracker.ts";
-import { partitionOfKey, StickyPartition } from "./partitioner.ts";
+import { type HeldRecord, heldRecordsOf } from "./held-record.ts";
+import { StickyPartition } from "./partitioner.ts";
 import type { PendingBatch, Settled } from "./pending-batch.ts";
 import { checkFields, checkNumbers, copyOf, headerFields, type ProducerRecord } from "./producer-record.ts";
+import { ProducerTopic } from "./producer-topic.ts";
 import type { QueueOptions, QueueOwner } from "./queue-owner.ts";
 import { type PartitionName, skippedError, unplacedError } from "./settlement.ts";
 
@@ -51,40 +53,6 @@ export interface AccumulatorOwner {
   failed(failure: Failure): void;
 }
 
-/** A record that is waiting for metadata. */
-interface HeldRecord {
-  /** A copy, since the caller may reuse its buffers. */
-  readonly record: ProducerRecord;
-  readonly timestamp: number;
-  readonly settled: Settled | undefined;
-  readonly generation: number;
-  readonly ticket: number;
-  readonly bytes: number;
-  readonly sinceMs: number;
-  readonly deadlineMs: number;
-  /** Inherited from the record's previous batch; see `PendingBatch`. */
-  readonly inDoubtTopicIds?: readonly TopicId[] | undefined;
-}
-
-interface Topic {
-  readonly name: string;
-  readonly queues: BatchQueue[];
-  readonly sticky: StickyPartition;
-  /** Whether the partition appears writable. */
-  readonly isAvailable: (partition: number) => boolean;
-  metadata: TopicMetadata | undefined;
-  /** The metadata used to partition the queued records. Unlike `metadata`, it outlives the topic. */
-  placedBy: TopicMetadata | undefined;
-  /** See `pin`. */
-  pinnedId?: TopicId;
-  /** With `stopOnError`: a record failed before it had a partition, so no further one is taken. */
-  stoppedBy?: Failure;
-  /** In order. While the topic is known: those whose partition is not, and with `stopOnError` all later ones. */
-  held: HeldRecord[];
-  /** Records accepted so far. */
-  recordCount: number;
-}
-
 export interface Destination {
   readonly topicId: TopicId;
   readonly leader: string;
@@ -95,7 +63,7 @@ export class Accumulator implements QueueOwner {
   readonly flushes: FlushTracker = new FlushTracker();
   readonly #options: AccumulatorOptions;
   readonly #owner: AccumulatorOwner;
-  readonly #topics = new Map<string, Topic>();
+  readonly #topics = new Map<string, ProducerTopic>();
   readonly #stopListening: readonly (() => void)[];
   #usedBytes = 0;
 
@@ -144,7 +112,7 @@ export class Accumulator implements QueueOwner {
     if (topic.stoppedBy !== undefined) throw skippedError(topicName, undefined, topic.stoppedBy);
     const ticket = ticketOf(topic.recordCount++, record.partition !== undefined);
     const mustWait = this.#options.queue.stopOnError && topic.held.length > 0;
-    const partition = mustWait ? undefined : this.#partitionOf(topic, record.partition, key, value);
+    const partition = mustWait ? undefined : topic.partitionOf(record.partition, key, value);
     if (partition === undefined)
       this.#hold(topic, copyOf(record), headers, timestamp, settled, generation, deadlineMs, ticket);
     else this.#append(topic, partition, timestamp, key, value, headers, settled, generation, deadlineMs, ticket);
@@ -260,7 +228,7 @@ export class Accumulator implements QueueOwner {
     for (const { queues } of this.#topics.values()) for (const queue of queues) if (queue !== undefined) yield queue;
   }
 
-  #newTopic(name: string): Topic {
+  #newTopic(name: string): ProducerTopic {
     validateTopicName(name);
     const { entropy, batchBytes, metadata } = this.#options;
     if (this.#topics.size >= producerTopicsMax) {
@@ -270,37 +238,24 @@ export class Accumulator implements QueueOwner {
       );
     }
     const known = metadata.get(name);
-    const topic: Topic = {
+    const topic: ProducerTopic = new ProducerTopic(
       name,
-      queues: [],
-      sticky: new StickyPartition(entropy, batchBytes),
-      isAvailable: (partition) => this.#isAvailable(topic, partition),
-      metadata: known?.kind === "known" ? known : undefined,
-      placedBy: known?.kind === "known" ? known : undefined,
-      held: [],
-      recordCount: 0,
-    };
+      known?.kind === "known" ? known : undefined,
+      new StickyPartition(entropy, batchBytes),
+      (partition) => this.#isAvailable(topic, partition),
+    );
     this.#topics.set(name, topic);
     return topic;
   }
 
-  #isAvailable({ metadata, queues }: Topic, partition: number): boolean {
+  #isAvailable({ metadata, queues }: ProducerTopic, partition: number): boolean {
     const leader = metadata?.partitions[partition]?.leader;
     const address = leader === undefined ? undefined : this.#options.brokers.addressOf(leader);
     return address !== undefined && queues[partition]?.isLeaderSuspect !== true && !this.#owner.isDisconnected(address);
   }
 
-  /** @returns undefined if the topic or the requested partition is unknown. */
-  #partitionOf(topic: Topic, requested: number | undefined, key: RecordField, value: RecordField): number | undefined {
-    if (topic.metadata === undefined) return undefined;
-    const { partitions } = topic.metadata;
-    if (requested !== undefined) return requested < partitions.length ? requested : undefined;
-    if (key !== null) return partitionOfKey(key, partitions.length);
-    return topic.sticky.choose(value === null ? 0 : value.length, partitions.length, topic.isAvailable);
-  }
-
   #append(
-    topic: Topic,
+    topic: ProducerTopic,
     partition: number,
     timestamp: number,
     key: RecordField,
@@ -327,7 +282,7 @@ export class Accumulator implements QueueOwner {
   }
 
   #hold(
-    topic: Topic,
+    topic: ProducerTopic,
     record: ProducerRecord,
     headers: readonly HeaderField[] | undefined,
     timestamp: number,
@@ -383,26 +338,17 @@ export class Accumulator implements QueueOwner {
   }
 
   /** Takes the records of a recreated topic out of their batches, since keys now map to other partitions. */
-  #repartition(topic: Topic, found: TopicMetadata): void {
+  #repartition(topic: ProducerTopic, found: TopicMetadata): void {
     const { clock, queue: options } = this.#options;
     // Records that callbacks send in the meantime are held behind these.
     topic.metadata = undefined;
     const held: HeldRecord[] = [];
     for (const queue of topic.queues) {
       for (const batch of queue?.evict(clock.monotonicMs(), found.topicId) ?? []) {
-        const { generation, createdMs: sinceMs, deadlineMs, inDoubtTopicIds } = batch;
-        for (const { timestamp, key, value, headers, settled, ticket } of recordsOf(batch, options.compression)) {
-          const pairs = headers.map((header) => [header.key, header.value] as const);
-          const record = {
-            key,
-            value,
-            headers: pairs,
-            partition: namesPartition(ticket) ? queue.partition : undefined,
-          };
-          const bytes = recordBytesBound(key, value, headers);
-          held.push({ record, timestamp, settled, generation, bytes, sinceMs, deadlineMs, inDoubtTopicIds, ticket });
-          this.flushes.enter(generation);
-          this.#usedBytes += bytes;
+        for (const record of heldRecordsOf(batch, queue.partition, options.compression)) {
+          held.push(record);
+          this.flushes.enter(record.generation);
+          this.#usedBytes += record.bytes;
         }
         batch.release();
         this.split(batch, []);
@@ -424,7 +370,7 @@ export class Accumulator implements QueueOwner {
     }
   }
 
-  #placeHeld(topic: Topic, { partitions }: TopicMetadata): void {
+  #placeHeld(topic: ProducerTopic, { partitions }: TopicMetadata): void {
     const { clock, metadata, unknownTopicMs } = this.#options;
     const waitingSinceMs = clock.monotonicMs() - unknownTopicMs;
     // The partition may have just been added, and a failed lookup does not prove that it is
@@ -442,7 +388,7 @@ export class Accumulator implements QueueOwner {
       this.#usedBytes -= bytes;
       try {
         if (skipped !== undefined) throw skipped;
-        const partition = this.#partitionOf(topic, record.partition, key, value);
+        const partition = topic.partitionOf(record.partition, key, value);
         if (partition === undefined) throw noPartition(topic.name, record.partition);
         this.#append(topic, partition, timestamp, key, value, headers, settled, generation, deadlineMs, ticket);
         const batch = topic.queues[partition]!.lastBatch!;
@@ -461,13 +407,13 @@ export class Accumulator implements QueueOwner {
   }
 
   /** The topic was recreated with fewer partitions. */
-  #failRemovedPartitions(topic: Topic, found: TopicMetadata): void {
+  #failRemovedPartitions(topic: ProducerTopic, found: TopicMetadata): void {
     for (const queue of topic.queues.slice(found.partitions.length)) {
       queue?.failAll(noPartition(topic.name, queue.partition));
     }
   }
 
-  #failHeld(topic: Topic, held: readonly HeldRecord[], failure: Failure): void {
+  #failHeld(topic: ProducerTopic, held: readonly HeldRecord[], failure: Failure): void {
     for (const { settled, generation, bytes } of held) {
       this.#usedBytes -= bytes;
       this.#notifyFailed(topic.name, settled, failure);

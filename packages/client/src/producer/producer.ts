@@ -1,23 +1,21 @@
 // The producer's public API. Records flow through accumulator.ts, batch-queue.ts and sender.ts.
 
-import type { Acks } from "@varve/api";
-import { ClusterError, type Codec, codecs, type Failure, type TopicId, toFailure } from "@varve/model";
+import { ClusterError, type Failure, type TopicId, toFailure } from "@varve/model";
 import { Backoff } from "@varve/runtime";
 import type { ClientContext } from "../client-context.ts";
 import type { DeliveryError } from "../errors/errors.ts";
-import { producerBounds, type Values, withDefaults } from "../options/options.ts";
-import { JobChecks } from "../queue/job-checks.ts";
 import { hasJobOptions, hasOwnJobOptions } from "../queue/job-options.ts";
-import { type PreparedJob, prepareJobs } from "../queue/prepare-jobs.ts";
 import { abandonable } from "../retries/deadline.ts";
 import { Accumulator } from "./accumulator.ts";
 import type { BatchQueue } from "./batch-queue.ts";
 import { BufferWaiters, type WaitingSend } from "./buffer-waiters.ts";
 import { BuilderPool } from "./builder-pool.ts";
+import { JobSends } from "./job-sends.ts";
 import type { Receipt, Settled } from "./pending-batch.ts";
 import { ProducerId } from "./producer-id.ts";
 import type { ProducerOptions, SendOptions, WaitOptions } from "./producer-options.ts";
 import { checkIsRecord, copyOf, type ProducerRecord } from "./producer-record.ts";
+import { type ProducerSettings, producerSettingsOf } from "./producer-settings.ts";
 import { Sender } from "./sender.ts";
 import { unplacedError } from "./settlement.ts";
 import type { TransactionLink } from "./transaction-link.ts";
@@ -32,7 +30,7 @@ type State =
 /** Batches records and sends them to partition leaders, with retries. */
 export class Producer implements AsyncDisposable {
   readonly #context: ClientContext;
-  readonly #settings: Values<typeof producerBounds>;
+  readonly #settings: ProducerSettings;
   readonly #accumulator: Accumulator;
   readonly #sender: Sender;
   readonly #waiters: BufferWaiters;
@@ -40,9 +38,7 @@ export class Producer implements AsyncDisposable {
   readonly #onClosed: (producer: Producer) => void;
   readonly #onUnreported: (error: DeliveryError) => void;
   #state: State = { kind: "open" };
-  #jobChecks: JobChecks | undefined;
-  /** By topic, the check of the last call that waits for one. */
-  readonly #checks = new Map<string, Promise<void>>();
+  #jobSends: JobSends | undefined;
   /** The first failure of a record posted without a callback, for the next `flush` to throw. */
   #unreported: DeliveryError | undefined;
   /** See `QueueOptions`. */
@@ -61,23 +57,9 @@ export class Producer implements AsyncDisposable {
     transaction?: TransactionLink,
     recordBytesMax?: number,
   ) {
-    const { acks = "all", compression: codec = "none", idempotent, stopOnError = false } = options;
-    const { extendOnProgress = options.deliveryTimeoutMs === undefined } = options;
     context.unknownOptions.check("producer", options);
-    checkChoices(acks, codec, idempotent);
-    if (stopOnError && acks === "none")
-      throw new ClusterError("INVALID_CONFIG", "stopOnError needs acks leader or all");
-    const settings = withDefaults(producerBounds, options);
-    if (settings.batchBytes > settings.batchBytesMax) {
-      throw new ClusterError(
-        "INVALID_CONFIG",
-        `batchBytes is ${settings.batchBytes}, above batchBytesMax, which is ${settings.batchBytesMax}`,
-      );
-    }
-    if (settings.lingerMs >= settings.deliveryTimeoutMs) {
-      const message = `lingerMs is ${settings.lingerMs}; it must be below deliveryTimeoutMs, which is ${settings.deliveryTimeoutMs}`;
-      throw new ClusterError("INVALID_CONFIG", message);
-    }
+    const settings = producerSettingsOf(options);
+    const { acks, codec, idempotent, stopOnError, extendOnProgress } = settings;
     const { brokers, metadata, retryBackoffMs, retryBackoffMsMax, unknownTopicMs } = context;
     const { clock, compression, entropy } = context.ports;
     // A codec that cannot be loaded throws here, rather than later in a timer.
@@ -203,43 +185,12 @@ export class Producer implements AsyncDisposable {
     return this.#sendJobs(topic, records, options);
   }
 
-  /** A flush or close that starts during the check waits for the records. */
   async #sendJobs(topic: string, records: readonly ProducerRecord[], options: SendOptions): Promise<Receipt[]> {
     this.#assertOpen();
-    const { flushes } = this.#accumulator;
-    const { generation } = flushes;
-    const { signal } = options;
-    const send = ({ record, jobId }: PreparedJob) => {
-      const sent = this.#send(topic, record, signal, generation);
-      return jobId === undefined ? sent : sent.then((receipt) => ({ ...receipt, jobId }));
-    };
-    this.#jobChecks ??= new JobChecks(this.#context);
-    const checks = this.#jobChecks;
-    this.#accumulator.register(topic);
-    flushes.enter(generation);
-    let check: Promise<void> | undefined;
-    try {
-      const jobs = prepareJobs(this.#context, records, options);
-      const earlier = this.#checks.get(topic);
-      if (earlier !== undefined || !checks.passes(jobs)) {
-        // Jobs keep their call order, although their checks take different times.
-        check = Promise.allSettled([earlier, checks.check(topic, jobs, signal)]).then(([, own]) => {
-          if (own.status === "rejected") throw own.reason;
-        });
-        this.#checks.set(topic, check);
-        await abandonable(check, signal);
-      }
-      if (this.#ending.signal.aborted) throw this.#ending.signal.reason;
-      return Promise.all(jobs.map(send));
-    } catch (error) {
-      this.#accumulator.stop(topic, toFailure(error));
-      throw error;
-    } finally {
-      // After an abort, the check still stands for the earlier calls that it waits for.
-      const forget = () => this.#checks.get(topic) === check && this.#checks.delete(topic);
-      void check?.then(forget, forget);
-      flushes.leave(generation);
-    }
+    this.#jobSends ??= new JobSends(this.#context, this.#accumulator, this.#ending.signal);
+    return this.#jobSends.send(topic, records, options, (record, generation) =>
+      this.#send(topic, record, options.signal, generation),
+    );
   }
 
   /** @param acceptedIn the flush generation of a record that was accepted earlier, while the producer was open. */
@@ -472,18 +423,5 @@ export class Producer implements AsyncDisposable {
     if (this.#state.kind === "failed")
       throw new ClusterError(this.#state.error.code, this.#state.error.message, { cause: this.#state.error });
     throw new ClusterError("INVALID_REQUEST", "the producer is closed");
-  }
-}
-
-function checkChoices(acks: Acks, codec: Codec, idempotent: boolean | undefined): void {
-  if (!["none", "leader", "all"].includes(acks))
-    throw new ClusterError("INVALID_CONFIG", `acks is ${acks}; expected none, leader or all`);
-  if (!codecs.includes(codec))
-    throw new ClusterError("INVALID_CONFIG", `compression is ${codec}; expected one of ${codecs.join(", ")}`);
-  if (acks === "none" && idempotent === true) {
-    throw new ClusterError(
-      "INVALID_CONFIG",
-      "an idempotent producer needs acks; set acks to leader or all, or idempotent to false",
-    );
   }
 }

@@ -4,7 +4,7 @@ import { defaults, toOffset, topicConfigTable, toTopicId } from "@varve/model";
 import { diskOnly } from "@varve/sim";
 import { expect, test } from "vitest";
 import { openLogStore } from "../src/index.ts";
-import { sealedFilesMax } from "../src/partition-log/journaled-log.ts";
+import { sealedFilesMax } from "../src/partition-log/segment-roller.ts";
 import { clientBatch, scriptCompression } from "./history/batches.ts";
 
 const config = { ...defaults(topicConfigTable), "segment.bytes": 4_096 };

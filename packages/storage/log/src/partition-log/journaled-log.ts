@@ -30,7 +30,6 @@ import type {
   WriteClass,
 } from "../log.ts";
 import type { LogTiering } from "../log-tiering.ts";
-import type { LogPosition, SyncScope } from "../segments/position.ts";
 import type { ScrubStep, SegmentedLog } from "../segments/segmented-log.ts";
 import { FlushSchedule } from "./flush-schedule.ts";
 import { checkStamped, trimLeadingGap } from "./follower-batches.ts";
@@ -40,10 +39,8 @@ import { ignoreClusterError, LogChanges } from "./log-changes.ts";
 import { LogRetention } from "./log-retention.ts";
 import type { JournaledLogOptions, OpenedLog } from "./options.ts";
 import { PendingReads } from "./pending-reads.ts";
+import { SegmentRoller } from "./segment-roller.ts";
 import { Truncator } from "./truncator.ts";
-
-/** Rolled segments that may stay open awaiting their sync. A further roll syncs them first. */
-export const sealedFilesMax = 4;
 
 export class JournaledLog implements PartitionLog {
   readonly id: PartitionId;
@@ -56,6 +53,7 @@ export class JournaledLog implements PartitionLog {
   readonly #changes: LogChanges;
   readonly #retention: LogRetention;
   readonly #truncator: Truncator;
+  readonly #roller: SegmentRoller;
   readonly #pins = new Pins();
   readonly #reads: PendingReads;
   readonly #flushes: FlushSchedule;
@@ -67,10 +65,10 @@ export class JournaledLog implements PartitionLog {
     this.#options = options;
     this.#config = config;
     this.#reads = new PendingReads(options.clock);
-    this.#flushes = new FlushSchedule(options.clock, () => ignoreClusterError(this.#flush()));
+    this.#flushes = new FlushSchedule(options.clock, () => ignoreClusterError(this.#roller.flush()));
     const journalView = new JournalView(
       segments,
-      (scope) => this.#pins.hold(() => this.#sync(scope)),
+      (scope) => this.#pins.hold(() => this.#truncator.whenSettled(() => segments.sync(scope))),
       () => this.#listener?.(),
     );
     this.partition = new JournalPartition(id, journalView, config.durability === "fsync", recoveryPoint, start);
@@ -79,13 +77,14 @@ export class JournaledLog implements PartitionLog {
       this.#highWatermark = Math.min(this.#highWatermark, segments.logEnd) as Offset;
     });
     this.#changes = new LogChanges(id, options, this.#truncator);
+    this.#roller = new SegmentRoller(segments, options.journal, this.partition, this.#changes);
     this.#retention = new LogRetention({
       segments,
       journal: options.journal,
       partition: this.partition,
       changes: this.#changes,
       highWatermark: () => this.#highWatermark,
-      roll: () => this.#rollIdle(),
+      roll: () => this.#roller.rollIdle(),
     });
   }
 
@@ -134,7 +133,7 @@ export class JournaledLog implements PartitionLog {
     if (this.#changes.offline !== undefined || this.#changes.blockedBy !== undefined) return true;
     if (!this.#changes.locks.end.isFree) return this.#changes.locks.end.released();
     if (this.segments.mustRoll(batchBytes, this.#options.clock.wallMs()))
-      return ignoreClusterError(this.#changes.atEnd(() => this.#roll()));
+      return ignoreClusterError(this.#changes.atEnd(() => this.#roller.roll()));
     const ready = this.#options.journal.checkCapacity(this.partition, batchBytes);
     if (ready !== true || this.segments.isWritable) return ready;
     return ignoreClusterError(this.#changes.handleDiskErrors(() => this.segments.makeWritable()));
@@ -267,7 +266,7 @@ export class JournaledLog implements PartitionLog {
       changes: this.#changes,
       clock: this.#options.clock,
       pins: this.#pins,
-      roll: () => this.#rollIdle(),
+      roll: () => this.#roller.rollIdle(),
     });
     return this.#tiering;
   }
@@ -320,7 +319,7 @@ export class JournaledLog implements PartitionLog {
       isOnline: () => this.#changes.offline === undefined,
       pinned: (work) => this.#pins.hold(work),
       exclusive: (work) => this.#changes.atStart(work).then(() => this.#listener?.()),
-      roll: () => this.#rollIdle(),
+      roll: () => this.#roller.rollIdle(),
       advanceRecoveryPoint: () => this.#options.journal.saveRecoveryPoint(this.partition),
     });
   }
@@ -433,31 +432,5 @@ export class JournaledLog implements PartitionLog {
     if (this.partition.isDirect && this.partition.hasLiveFrames) await journal.saveRecoveryPoint(this.partition);
     await journal.control(this.partition, { kind: "reset", start });
     await this.#truncator.apply(() => this.segments.reset(start));
-  }
-
-  /** Rolls without an append, so it also syncs: nothing else would close the old segment's file. */
-  async #rollIdle(): Promise<void> {
-    const { segments } = this;
-    // A failed append may have left bytes past the end, which must not stay in a closed segment.
-    if (segments.hasResidue) await this.#changes.exclusive(() => segments.truncate(segments.logEnd));
-    await this.#changes.atEnd(async () => {
-      if (!segments.hasResidue) await this.#roll();
-    });
-    await this.#flush();
-  }
-
-  #flush(): Promise<void> {
-    return this.#changes.atStart(() => this.#options.journal.syncSegments(this.partition));
-  }
-
-  async #roll(): Promise<void> {
-    // A log that rolls faster than the flusher syncs would otherwise run out of file descriptors.
-    if (this.segments.sealedFiles >= sealedFilesMax) await this.#options.journal.syncSegments(this.partition);
-    await this.segments.roll();
-  }
-
-  async #sync(scope: SyncScope): Promise<LogPosition> {
-    await this.#truncator.settled();
-    return this.segments.sync(scope);
   }
 }

@@ -60,11 +60,12 @@ export class Truncator {
   }
 
   /**
-   * Waits for a running truncation. A sync started during one could report removed bytes as
-   * durable.
+   * Starts `sync` once no truncation is running. A sync started during one could report removed
+   * bytes as durable.
    */
-  async settled(): Promise<void> {
+  async whenSettled<Value>(sync: () => Promise<Value>): Promise<Value> {
     while (this.#applying !== undefined) await this.#applying.catch(() => {});
+    return sync();
   }
 
   async #saveRecoveryPoint(): Promise<void> {

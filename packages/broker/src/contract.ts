@@ -1,0 +1,108 @@
+// What a node gives its broker, and what it gets.
+
+import type {
+  BrokerApi,
+  BrokerQueueApi,
+  BrokerRegistration,
+  BrokerTransactionApi,
+  Catalog,
+  CatalogPeerApi,
+  CoordinatorApi,
+  FollowerMessage,
+  HealthFinding,
+  LeaderMessage,
+  LogBounds,
+  LogPosition,
+  LogPositionQuery,
+  LogSizes,
+  OnceAppender,
+  PeerIdentity,
+  PeerStream,
+  PeerStreamEvents,
+  ProducerStateQuery,
+  QueuePeerApi,
+  ReplicaStart,
+  ScheduleStore,
+  SecurityStore,
+  TransactionPeerApi,
+} from "@varve/api";
+import type { HighWatermarkCheckpoint } from "@varve/log";
+import type { MetadataImage } from "@varve/metadata";
+import type { Failure, ListenerId, NodeId, PartitionId, ServerConfig } from "@varve/model";
+import type { Partition } from "@varve/partition";
+import type { GroupOptions } from "./groups/group-coordinator.ts";
+import type { ScheduleOptions } from "./schedules/context.ts";
+
+export interface BrokerOptions {
+  readonly nodeId: NodeId;
+  /** Identifies this start of the broker. */
+  readonly incarnation: string;
+  /** Failure domains. */
+  readonly rack: string;
+  readonly host: string;
+  readonly heartbeatIntervalMs: number;
+  /** `replica.lag.time.max.ms` */
+  readonly lagTimeMaxMs: number;
+  readonly groups: GroupOptions;
+  readonly schedules: ScheduleOptions;
+  readonly settings: ServerConfig;
+  /** Absent on a single node, where the whole log is committed. */
+  readonly checkpoint?: Pick<HighWatermarkCheckpoint, "restore"> | undefined;
+  /** Called with each committed image, in order, before it is applied. */
+  readonly onImage?: (image: MetadataImage) => void;
+}
+
+export type AdvertisedAddresses = Pick<BrokerRegistration, "addresses" | "listeners" | "clusterAddress">;
+
+export interface Broker {
+  /** The API for one client listener. Responses hold each broker's address on that listener. */
+  api(listener: ListenerId): BrokerApi;
+  groupApi(listener: ListenerId): CoordinatorApi;
+  transactionApi(listener: ListenerId): BrokerTransactionApi;
+  readonly queueApi: BrokerQueueApi;
+  readonly schedules: ScheduleStore;
+  /** For code inside the node. It checks no permissions. */
+  readonly catalog: Catalog;
+  readonly appender: OnceAppender;
+  /** What other brokers call. */
+  readonly catalogPeerApi: CatalogPeerApi;
+  readonly transactionPeerApi: TransactionPeerApi;
+  readonly queuePeerApi: QueuePeerApi;
+  /** Users, ACLs and quotas. It checks no permissions. */
+  readonly security: SecurityStore;
+  /**
+   * Registers and follows the metadata. Resolves once the registration is applied locally.
+   * @throws the signal's reason; {ClusterError} if registration fails permanently.
+   */
+  start(advertised: AdvertisedAddresses, signal: AbortSignal): Promise<void>;
+  /** `PeerApi.acceptReplication`. */
+  acceptReplication(from: PeerIdentity, stream: PeerStream<LeaderMessage>): PeerStreamEvents<FollowerMessage>;
+  /** `NodeApi.healthFindings`. */
+  healthFindings(signal: AbortSignal): Promise<readonly HealthFinding[]>;
+  /** `NodeApi.logBounds`. */
+  logBounds(ids: readonly PartitionId[]): readonly LogBounds[];
+  /** `NodeApi.logSizes`. */
+  logSizes(ids: readonly PartitionId[]): Promise<LogSizes>;
+  /** `NodeApi.producerState`. */
+  producerState(query: ProducerStateQuery): Promise<ReplicaStart>;
+  /** `NodeApi.logPositions`. */
+  logPositions(queries: readonly LogPositionQuery[]): Promise<readonly LogPosition[]>;
+  /** Hands leaderships to other brokers, if there are any, waiting at most `graceMs`. */
+  drain(graceMs: number): Promise<void>;
+  /**
+   * After draining and announcing shutdown, waits briefly to be fenced, so that no write waits for
+   * this broker.
+   */
+  waitForRelease(): Promise<void>;
+  /** Ends pending requests. The caller closes the logs. */
+  close(): void;
+  /** See `ControllerLink.orphaned`. */
+  readonly orphaned: Failure | undefined;
+  readonly partitionCount: number;
+  /** All local partitions, for inspection. */
+  partitions(): Iterable<Partition>;
+  partition(id: PartitionId): Partition | undefined;
+  /** The applied metadata, and the index of its last entry. */
+  readonly image: MetadataImage;
+  readonly imageIndex: number;
+}
