@@ -2,8 +2,8 @@
 
 import { expect, test } from "vitest";
 import { JobReports } from "../src/jobs/job-reports.ts";
+import { JobLeases } from "../src/queue/job-leases.ts";
 import { Lease } from "../src/queue/lease.ts";
-import { Leases } from "../src/queue/leases.ts";
 
 test.each(["on its way", "confirmed"])(
   "a job is not run again, and keeps its result, if its lock expired before its accept, which is %s, arrived",
@@ -15,7 +15,7 @@ test.each(["on its way", "confirmed"])(
       return { cancel() {} };
     };
     const acks = [];
-    const leases = new Leases({
+    const leases = new JobLeases({
       reports: new JobReports(undefined, "g", () => {}),
       clock: { monotonicMs: () => nowMs, setTimer },
       acks: { add: (lease, action) => acks.push({ lease, action }) },

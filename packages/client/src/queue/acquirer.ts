@@ -15,8 +15,8 @@ import type { Wait, WaitCause } from "../retries/wait-warnings.ts";
 import { entriesPerCallMax } from "../routing/leader-calls.ts";
 import type { Acknowledger } from "./acknowledger.ts";
 import { forEachJob, storedCodecsOf } from "./acquired-jobs.ts";
+import type { JobLeases } from "./job-leases.ts";
 import { type Grant, Lease } from "./lease.ts";
-import type { Leases } from "./leases.ts";
 import type { PrefetchBuffer } from "./prefetch-buffer.ts";
 import type { QueuePartition, QueuePartitions } from "./queue-partitions.ts";
 import type { SuspectTurns, TurnTaker } from "./suspect-turns.ts";
@@ -43,7 +43,7 @@ export interface AcquirerOptions {
   readonly concurrency: number;
   readonly partitions: QueuePartitions;
   readonly buffer: PrefetchBuffer;
-  readonly leases: Leases;
+  readonly leases: JobLeases;
   readonly acks: Acknowledger;
   readonly turns: SuspectTurns;
   readonly onPositioned: () => void;

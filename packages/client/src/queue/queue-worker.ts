@@ -15,8 +15,8 @@ import { Acknowledger } from "./acknowledger.ts";
 import { Acquirer } from "./acquirer.ts";
 import { GroupSettings, type Settings } from "./group-settings.ts";
 import { sendHeartbeats } from "./heartbeats.ts";
+import { JobLeases } from "./job-leases.ts";
 import type { Lease } from "./lease.ts";
-import { Leases } from "./leases.ts";
 import { PrefetchBuffer } from "./prefetch-buffer.ts";
 import { QueuePartitions } from "./queue-partitions.ts";
 import type { SuspectTurns } from "./suspect-turns.ts";
@@ -50,7 +50,7 @@ export class QueueWorker {
   readonly context: ClientContext;
   readonly options: WorkOptions;
   readonly limits: Values<typeof workBounds>;
-  readonly leases: Leases;
+  readonly leases: JobLeases;
   readonly warnings: WorkerWarnings;
   readonly buffer: PrefetchBuffer;
   /** Keeps synchronous handlers from starving acks and renewals. */
@@ -107,7 +107,7 @@ export class QueueWorker {
     const warnings = new WorkerWarnings(context, groupId);
     const onBlocked = (lease: Lease, blockedMs: number) => warnings.blocked(lease, blockedMs);
     const reports = new JobReports(context, groupId, (kind, message) => warnings.report(kind, message));
-    const leases = new Leases({
+    const leases = new JobLeases({
       clock,
       acks,
       reports,

@@ -5,7 +5,7 @@ import { ClusterError } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import { expect, test } from "vitest";
 import { parseTopicFilter } from "../src/codec/index.ts";
-import { ReadTurns, readsMax } from "../src/retained/read-turns.ts";
+import { ReadLimiter, readsMax } from "../src/retained/read-limiter.ts";
 import { PageBudget, RetainedScan } from "../src/retained/scan.ts";
 import { skipAfter } from "../src/retained/seek.ts";
 import { signal, withRig } from "./retained-rig.ts";
@@ -230,7 +230,7 @@ test(
 test(
   "a read that is abandoned while it waits ends at once, and takes no turn",
   withRig(async (rig) => {
-    const reads = new ReadTurns(rig.catalog).of("ada");
+    const reads = new ReadLimiter(rig.catalog).of("ada");
     const fill = (within) => Array.from({ length: readsMax }, () => reads.get(undefined, "a", within));
     const closed = new AbortController();
     const [running, abandoned] = [fill(signal), fill(closed.signal)];

@@ -48,7 +48,7 @@ export class NatsSession implements ConnectionHandler, SequenceOwner<Publication
   /** The header that names this connection in its messages, if it has `echo: false`. */
   #origin: readonly [string, string] | undefined;
   #subscriber: Subscriber | undefined;
-  /** It has not started. */
+  /** The pipelined commands that are collected to run together, until they start. */
   #run: Run | undefined;
   /** This node has ended the connection, so the messages of a waiting run must not be stored. */
   #hasFailed = false;

@@ -49,7 +49,7 @@ export class RedisSession implements ConnectionHandler, SequenceOwner<Publicatio
   #transaction: Transaction | undefined;
   /** The replies of a running EXEC. They leave together, so that no message comes between them. */
   #execReplies: Uint8Array[] | undefined;
-  /** It has not started. */
+  /** The pipelined commands that are collected to run together, until they start. */
   #run: Run | undefined;
   #lastName = "";
   #lastSpec: CommandSpec | undefined;

@@ -6,13 +6,13 @@ import type { TcpEvents } from "@varve/runtime";
 import type { Session } from "@varve/security";
 import { ConnectionInput } from "./connection-input.ts";
 import { ConnectionLogin } from "./connection-login.ts";
+import type { ScheduledConnection } from "./connection-scheduler.ts";
 import type { CloseLabel, CloseReason, Connection, ConnectionHandler, Credentials } from "./contract.ts";
 import { FrameError } from "./frame-error.ts";
 import type { FrameOwner } from "./frame-memory.ts";
 import { endedInputMsMax, holdMsMax, lingerMs, turnBytes } from "./limits.ts";
 import { OutputQueue } from "./output-queue.ts";
 import type { ConnectionFigures, ConnectionServices, HostSocket } from "./services.ts";
-import type { TurnTaker } from "./turns.ts";
 
 export interface ConnectionOptions {
   readonly id: number;
@@ -24,7 +24,7 @@ export interface ConnectionOptions {
 const internalError: CloseReason = { kind: "internal", message: "internal error; see the node's log" };
 const slowReader: CloseReason = { kind: "slow-reader", message: "the client does not read its messages fast enough" };
 
-export class HostedConnection implements Connection, TcpEvents, TurnTaker, FrameOwner {
+export class HostedConnection implements Connection, TcpEvents, ScheduledConnection, FrameOwner {
   readonly id: number;
   readonly tlsOffer: Connection["tlsOffer"];
   readonly isExternal: boolean;
@@ -141,7 +141,7 @@ export class HostedConnection implements Connection, TcpEvents, TurnTaker, Frame
 
   send(bytes: Uint8Array): boolean {
     if (this.#state === "closed" || this.#isSocketClosed) return true;
-    if (!this.#output.hasFrames) this.#services.turns.flushSoon(this);
+    if (!this.#output.hasFrames) this.#services.scheduler.flushSoon(this);
     if (this.#socket.prefixOf !== undefined) this.#output.add(this.#socket.prefixOf(bytes));
     if (this.#output.add(bytes)) return true;
     if (this.#output.isOverLimit) this.wake();
@@ -244,7 +244,7 @@ export class HostedConnection implements Connection, TcpEvents, TurnTaker, Frame
   wake(): void {
     if (this.#isWoken) return;
     this.#isWoken = true;
-    this.#services.turns.advanceSoon(this);
+    this.#services.scheduler.advanceSoon(this);
   }
 
   advance(): void {

@@ -15,6 +15,7 @@ import {
 import { type Gatekeeper, waitingGatewayLoginsMax } from "@varve/security";
 import { Capacity } from "./capacity.ts";
 import { type ConnectionOptions, HostedConnection } from "./connection.ts";
+import { ConnectionScheduler } from "./connection-scheduler.ts";
 import type { CloseReason, ProtocolServer } from "./contract.ts";
 import { FrameMemory } from "./frame-memory.ts";
 import { InputMemory } from "./input-memory.ts";
@@ -23,7 +24,6 @@ import { deadlineCheckMs, nodeInputBytesMax, nodeOutputBytesMax, pendingHandshak
 import { hostMetrics } from "./metrics.ts";
 import { OutputMemory } from "./output-memory.ts";
 import type { ConnectionServices, HostSocket } from "./services.ts";
-import { Turns } from "./turns.ts";
 import { type WebSocketClient, WebSocketStream } from "./web-socket.ts";
 
 export interface ConnectionHostOptions extends Pick<Ports, "clock" | "logger" | "metrics"> {
@@ -56,7 +56,7 @@ export class ConnectionHost {
   readonly #inputMemory = new InputMemory(nodeInputBytesMax);
   readonly #outputMemory = new OutputMemory();
   readonly #frameMemory: FrameMemory;
-  readonly #turns: Turns;
+  readonly #scheduler: ConnectionScheduler;
   readonly #log: LimitedLog;
   readonly #countClose: (protocol: ProtocolName, reason: string) => void;
   #nextId = 1;
@@ -71,7 +71,7 @@ export class ConnectionHost {
     this.#capacity = new Capacity(options.connectionsMax);
     this.#connections = this.#capacity.connections;
     this.#frameMemory = new FrameMemory(clock, pool);
-    this.#turns = new Turns(clock, () => this.#afterTurn());
+    this.#scheduler = new ConnectionScheduler(clock, () => this.#afterTurn());
     this.#log = new LimitedLog(logger, clock, "closing connection");
     this.#countClose = hostMetrics(metrics, this.#protocols, this.#outputMemory);
   }
@@ -181,7 +181,7 @@ export class ConnectionHost {
       clock,
       gatekeeper,
       unavailable,
-      turns: this.#turns,
+      scheduler: this.#scheduler,
       frameMemory: this.#frameMemory,
       inputMemory: this.#inputMemory,
       outputMemory: this.#outputMemory,

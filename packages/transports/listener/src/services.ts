@@ -3,12 +3,12 @@
 import type { ProtocolName } from "@varve/model";
 import type { Clock, TcpSocket } from "@varve/runtime";
 import type { Gatekeeper } from "@varve/security";
+import type { ConnectionScheduler } from "./connection-scheduler.ts";
 import type { CloseReason, ProtocolServer } from "./contract.ts";
 import type { FrameMemory } from "./frame-memory.ts";
 import type { InputMemory } from "./input-memory.ts";
 import type { LimitedLog } from "./limited-log.ts";
 import type { OutputMemory } from "./output-memory.ts";
-import type { Turns } from "./turns.ts";
 
 /** A TCP socket, or a byte stream that behaves like one. */
 export interface HostSocket extends Omit<TcpSocket, "localAddress"> {
@@ -32,7 +32,7 @@ export interface ConnectionServices<Member> {
   readonly totals: ProtocolTotals;
   readonly clock: Clock;
   readonly gatekeeper: Gatekeeper<unknown>;
-  readonly turns: Turns;
+  readonly scheduler: ConnectionScheduler;
   readonly frameMemory: FrameMemory;
   readonly inputMemory: InputMemory;
   readonly outputMemory: OutputMemory;

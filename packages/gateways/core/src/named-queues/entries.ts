@@ -7,11 +7,11 @@ import { hashedName, isFreeTopicName } from "../topic-names.ts";
 import { hasAccess, requireAccess, requireCopy, requireCreation } from "./access.ts";
 import { audited } from "./audit.ts";
 import type { Listing, Named, NamedChange, NamedSpec, NewGroup, NewTopic } from "./contract.ts";
-import { Finisher } from "./finisher.ts";
 import { foreignGroupError, GroupStorage } from "./group-storage.ts";
 import type { NamedHost } from "./host.ts";
 import { CatalogJsonTable } from "./json-table.ts";
 import { namedLengthMax, unfinishedChangeMs } from "./limits.ts";
+import { Reconciler } from "./reconciler.ts";
 import {
   claimKeysOf,
   deadLetterTopicOf,
@@ -39,7 +39,7 @@ export class Entries<Attributes> {
   readonly groups: GroupStorage;
   readonly #host: NamedHost;
   readonly #table: CatalogJsonTable<StoredEntry<Attributes>>;
-  readonly #finisher: Finisher<Attributes>;
+  readonly #reconciler: Reconciler<Attributes>;
   readonly #strays: StrayGroups;
   readonly #isClaimed: (key: string, signal: AbortSignal) => Promise<boolean>;
   #isObserving = false;
@@ -50,7 +50,7 @@ export class Entries<Attributes> {
     this.topics = new TopicStorage(host);
     this.groups = new GroupStorage(host);
     this.#table = new CatalogJsonTable({ ...ports, catalog, table, prefix: entryPrefix, closing: node.signal });
-    this.#finisher = new Finisher({ host, table: this.#table, topics: this.topics, groups: this.groups });
+    this.#reconciler = new Reconciler({ host, table: this.#table, topics: this.topics, groups: this.groups });
     this.#isClaimed = async (key, signal) => (await catalog.get(table, key, signal)) !== undefined;
     const entryOf = async (name: string, signal: AbortSignal) => liveEntryOf(await this.#read(name, signal))?.stored;
     this.#strays = new StrayGroups({ host, catalog, table, groups: this.groups, entryOf });
@@ -110,7 +110,7 @@ export class Entries<Attributes> {
         ownId = row?.value.id;
       } else if (row.value.state !== "deleting") requireAccess(caller, "describe", row.value);
       if (row !== undefined && !isVisible(row.value)) {
-        const finished = this.#finisher.finish(row, signal);
+        const finished = this.#reconciler.finish(row, signal);
         const change = { verb: "create", name, entry: row.value } as const;
         row = await (row.value.id === ownId ? audited(this.#host, caller, change, finished) : finished);
       }
@@ -120,7 +120,7 @@ export class Entries<Attributes> {
       if (isNew || entry.stored.origin === "borrowed" || (await this.topics.find(entry, signal)))
         return { entry, isNew };
       requireCreation(caller, { ...entry.stored, origin: "created" });
-      await this.#finisher.remove(row!, signal);
+      await this.#reconciler.remove(row!, signal);
     }
   }
 
@@ -138,7 +138,7 @@ export class Entries<Attributes> {
       const changed = await this.#changed(caller, current.stored, change(current), signal);
       const stored = await this.#table.put(row!.key, changed, row!.version, signal);
       if (stored === undefined) continue;
-      const finished = this.#finisher.finish(stored, signal);
+      const finished = this.#reconciler.finish(stored, signal);
       return liveEntryOf(
         (await audited(this.#host, caller, { verb: "alter", name, entry: changed }, finished)) ?? stored,
       );
@@ -152,13 +152,13 @@ export class Entries<Attributes> {
       // A creation's topic could appear after the deletion, and its successor would adopt that and never delete it.
       if (row === undefined || row.value.state === "creating") return false;
       requireAccess(caller, "delete", row.value);
-      const marked = await this.#finisher.markDeleted(row, signal);
+      const marked = await this.#reconciler.markDeleted(row, signal);
       if (marked === undefined) continue;
       await audited(
         this.#host,
         caller,
         { verb: "delete", name, entry: row.value },
-        this.#finisher.finish(marked, signal),
+        this.#reconciler.finish(marked, signal),
       );
       return true;
     }
@@ -169,13 +169,13 @@ export class Entries<Attributes> {
     const entry = liveEntryOf(row);
     if (entry === undefined) return false;
     if (await this.topics.find(entry, signal)) return this.restoreGroup(name, entry.stored, signal);
-    await this.#finisher.remove(row!, signal);
+    await this.#reconciler.remove(row!, signal);
     return false;
   }
 
-  /** See `Finisher.restoreGroup`. */
+  /** See `Reconciler.restoreGroup`. */
   restoreGroup(name: string, entry: StoredEntry, signal: AbortSignal): Promise<boolean> {
-    return this.#finisher.restoreGroup(entryPrefix + name, entry, signal);
+    return this.#reconciler.restoreGroup(entryPrefix + name, entry, signal);
   }
 
   async #read(name: string, signal: AbortSignal): Promise<EntryRow<Attributes> | undefined> {
@@ -186,7 +186,7 @@ export class Entries<Attributes> {
   #observe(): void {
     if (this.#isObserving) return;
     this.#isObserving = true;
-    this.#table.watch((key, row) => this.#finisher.observe(key, row));
+    this.#table.watch((key, row) => this.#reconciler.observe(key, row));
     this.#strays.start();
   }
 

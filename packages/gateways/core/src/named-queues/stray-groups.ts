@@ -10,7 +10,7 @@ import type { GroupStorage } from "./group-storage.ts";
 import type { NamedHost } from "./host.ts";
 import { CatalogJsonTable } from "./json-table.ts";
 import { strayGroupMs } from "./limits.ts";
-import { Reminders } from "./reminders.ts";
+import { RowTimers } from "./row-timers.ts";
 import { type EntryRow, nameOf, type StoredEntry } from "./stored-entry.ts";
 
 /** A stored format: docs/formats/named-queues.md. */
@@ -54,7 +54,7 @@ export class StrayGroups {
   /** Call it once. */
   start(): void {
     const { host } = this.#options;
-    const reminders = new Reminders<Tombstone>({
+    const timers = new RowTimers<Tombstone>({
       host,
       table: this.#table,
       delayMs: strayGroupMs,
@@ -65,7 +65,7 @@ export class StrayGroups {
           cause,
         }),
     });
-    this.#table.watch((key, row) => reminders.set(key, row));
+    this.#table.watch((key, row) => timers.set(key, row));
   }
 
   /** Whether an entry that read the topic through this group was deleted just now. */

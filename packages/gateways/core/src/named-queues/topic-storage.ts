@@ -10,7 +10,7 @@ import type { NewTopic, TopicRef } from "./contract.ts";
 import { type NamedHost, pinOf } from "./host.ts";
 import type { StoredEntry } from "./stored-entry.ts";
 
-/** Resolves if the entry is still as its finisher has read it, and so has no successor. */
+/** Resolves if the entry is still as its reconciler has read it, and so has no successor. */
 export type Confirm = () => Promise<void>;
 
 export class TopicStorage {

@@ -40,7 +40,7 @@ export interface ChannelHost {
   readonly clock: Clock;
   readonly memory: FairPool;
   isClosed: boolean;
-  /** Of the last message. */
+  /** The sequence number of the last message that any channel has accepted. */
   sequence: number;
   route(protocol: BusCaller["protocol"], subject: Subject): { readonly topic: string; readonly key: Subject };
   readonly topicOf: GatewayOptions["topicOf"];
@@ -73,7 +73,7 @@ export class Channel implements PublishChannel, MessageOwner {
   #throttled: PendingMessage[] | undefined;
   /** The earliest failure that a later message must not overtake, until all have been reported. */
   #blocker: { readonly sequence: number; readonly failure: PublishFailure } | undefined;
-  /** Of the last message, to save building the holder's name. */
+  /** The last message's topic and its holder in the memory pool, cached to save building the name. */
   #topic = "";
   #holder = "";
 

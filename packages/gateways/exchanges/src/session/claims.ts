@@ -100,7 +100,7 @@ export class Claims {
       else this.#queues.setIdle(queue, true);
     } else if (wasMember) {
       const sources = queue.isAutoDelete ? sourcesOf(model, queue.id) : [];
-      await model.tasks.insist("cancel a consumer", async (signal) => {
+      await model.tasks.runWithRetries("cancel a consumer", async (signal) => {
         await model.writer.change((draft) => collect(draft, queue.key), signal);
         await collectExchanges(model, sources, signal);
       });
@@ -123,7 +123,7 @@ export class Claims {
     const start = (): Promise<void> => {
       local.next = undefined;
       local.running = this.#model.tasks
-        .insist("store a queue's consumers", (signal) => this.#store(id, local, signal))
+        .runWithRetries("store a queue's consumers", (signal) => this.#store(id, local, signal))
         .then(() => {
           if (local.next !== undefined) return;
           local.running = undefined;
@@ -241,7 +241,8 @@ export class Claims {
     // A snapshot may show a younger claim before an older one.
     const elect = () => this.#elect(claim.queueId);
     if (mirror.isSynced) elect();
-    else if (local !== undefined) void tasks.insist("read claims", (signal) => mirror.reach(0, signal).then(elect));
+    else if (local !== undefined)
+      void tasks.runWithRetries("read claims", (signal) => mirror.reach(0, signal).then(elect));
   }
 }
 

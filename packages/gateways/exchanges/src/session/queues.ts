@@ -217,7 +217,7 @@ export class Queues {
       const queue = model.state.entries.get(key);
       if (queue?.kind === "queue" && queue.id === id && queue.owner !== undefined) dropQueue(draft, queue);
     };
-    return model.tasks.insist("delete a queue", async (signal) => {
+    return model.tasks.runWithRetries("delete a queue", async (signal) => {
       await model.writer.change(decide, signal);
       await collectExchanges(model, sources, signal);
     });
@@ -329,7 +329,7 @@ export class Queues {
   }
 
   #removeFromMemory(queue: Queue): void {
-    void this.#model.tasks.insist("remove a queue", (signal) => this.#exclusiveStore.remove(queue, signal));
+    void this.#model.tasks.runWithRetries("remove a queue", (signal) => this.#exclusiveStore.remove(queue, signal));
   }
 
   #changed(before: Entry | undefined, after: Entry | undefined): void {

@@ -189,7 +189,7 @@ export class Session implements HostSession, Declarer, ConsumerHost {
       const address = newReplyAddress(model.context.gateway.ports.entropy);
       const queue = replyQueueOf(this.virtualHost, address)!;
       const store = queues.storeOf(queue);
-      const leave = () => model.tasks.insist("remove a queue", (removing) => store.remove(queue, removing));
+      const leave = () => model.tasks.runWithRetries("remove a queue", (removing) => store.remove(queue, removing));
       const consumer = new SessionConsumer(this, subscriber, {}, leave);
       consumer.setActive(true);
       await consumer.start(async () => {

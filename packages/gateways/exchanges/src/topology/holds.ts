@@ -8,8 +8,8 @@ import type { CatalogOwner } from "@varve/api";
 import { ExchangeError } from "../errors.ts";
 import type { Queue } from "./contract.ts";
 import { type Entry, keys } from "./entries.ts";
-import type { Leases } from "./leases.ts";
 import type { Mirror } from "./mirror.ts";
+import type { RoutingLeases } from "./routing-leases.ts";
 import { addTo, removeFrom } from "./set-map.ts";
 import type { Tasks } from "./tasks.ts";
 import type { Draft, Writer } from "./writer.ts";
@@ -18,7 +18,7 @@ import type { Draft, Writer } from "./writer.ts";
 export interface HoldHost {
   readonly tasks: Tasks;
   readonly mirror: Mirror;
-  readonly leases: Leases;
+  readonly leases: RoutingLeases;
   readonly writer: Writer;
   owner(): CatalogOwner;
   isOwner(owner: CatalogOwner | undefined): boolean;
@@ -96,7 +96,9 @@ export class Holds {
 
   #release(key: string): void {
     const { tasks, writer } = this.#model;
-    void tasks.insist("resume a queue's confirms", (signal) => writer.store((draft) => draft.delete(key), signal));
+    void tasks.runWithRetries("resume a queue's confirms", (signal) =>
+      writer.store((draft) => draft.delete(key), signal),
+    );
   }
 
   #doubt(queueId: string): void {

@@ -89,7 +89,7 @@ class Reaper {
       };
       await forEachInSlices(context.gateway.ports.clock, dirty, review, () => this.#isStopped);
       const drop = (key: string) =>
-        tasks.insist("delete what has ended", async (signal) => {
+        tasks.runWithRetries("delete what has ended", async (signal) => {
           if (!this.#isStopped) await writer.store((draft) => collect(draft, key), signal);
         });
       while (due.length > 0 && !this.#isStopped) await Promise.all(due.splice(-changesInFlightMax).map(drop));
@@ -122,7 +122,7 @@ class Reaper {
       const queue = state.queueById(id);
       if (queue !== undefined && holds()) dropQueue(draft, queue);
     };
-    return tasks.insist("delete a queue", (signal) => writer.store(decide, signal));
+    return tasks.runWithRetries("delete a queue", (signal) => writer.store(decide, signal));
   }
 
   /** Deleting a queue's topic deletes the queue, so that its consumers are cancelled and it can be declared again. */
@@ -130,7 +130,7 @@ class Reaper {
     const { state, tasks, context } = this.#model;
     const suspects = [...state.storedQueues].filter((queue) => !hasTopic(this.#model, queue));
     if (suspects.length > 0)
-      await tasks.insist("check the topics of queues", async () => {
+      await tasks.runWithRetries("check the topics of queues", async () => {
         if (this.#isStopped) return;
         // It also brings this node's metadata up to date, which may have lacked a new topic.
         await this.#table.confirm();

@@ -99,7 +99,7 @@ export class Tasks {
   }
 
   /** Repeats `work` until it succeeds or the node shuts down. */
-  async insist(goal: string, work: (signal: AbortSignal) => Promise<unknown>): Promise<void> {
+  async runWithRetries(goal: string, work: (signal: AbortSignal) => Promise<unknown>): Promise<void> {
     const { closing: signal } = this;
     const shouldRetry = (error: unknown) => {
       if (!signal.aborted) this.warn(goal, error);

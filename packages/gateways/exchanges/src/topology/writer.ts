@@ -4,8 +4,8 @@ import { type CatalogApi, type CatalogChange, type CatalogOwnership, exchangesTa
 import { untilAborted } from "@varve/runtime";
 import type { Declarations } from "./declarations.ts";
 import { encodeValue, keys, type Value } from "./entries.ts";
-import type { Leases } from "./leases.ts";
 import type { Mirror } from "./mirror.ts";
+import type { RoutingLeases } from "./routing-leases.ts";
 import type { Tasks } from "./tasks.ts";
 import { type Declaration, UsageTable } from "./usage.ts";
 
@@ -64,12 +64,12 @@ interface Pending {
 export class Writer {
   readonly #catalog: CatalogApi;
   readonly #mirror: Mirror;
-  readonly #leases: Leases;
+  readonly #leases: RoutingLeases;
   readonly #tasks: Tasks;
   readonly #pending: Pending[] = [];
   #isWriting = false;
 
-  constructor(catalog: CatalogApi, mirror: Mirror, leases: Leases, tasks: Tasks) {
+  constructor(catalog: CatalogApi, mirror: Mirror, leases: RoutingLeases, tasks: Tasks) {
     this.#catalog = catalog;
     this.#mirror = mirror;
     this.#leases = leases;

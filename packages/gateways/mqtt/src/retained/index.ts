@@ -8,7 +8,7 @@ import { reasonCodeOf, reasonCodes } from "../errors.ts";
 import { Deliverable, type Message, toOutgoing } from "../mapping/index.ts";
 import { type ChannelHost, RetainingChannel } from "./channel.ts";
 import type { MessageChannel, Retained, RetainedMatch, RetainedQuery } from "./contract.ts";
-import { ReadTurns } from "./read-turns.ts";
+import { ReadLimiter } from "./read-limiter.ts";
 import { PageBudget, RetainedScan } from "./scan.ts";
 import { StartingSubscriptions } from "./starting-subscriptions.ts";
 import { type HomeTopic, homeOf, messageOfEntry, retainedTable, versionMarker } from "./table.ts";
@@ -27,7 +27,7 @@ const throttledBytesMax = 134_217_728;
 export class RetainedStore implements Retained {
   readonly #context: RetainedContext;
   readonly #channelHost: ChannelHost;
-  readonly #reads: ReadTurns;
+  readonly #reads: ReadLimiter;
   readonly #budget = new PageBudget(pageBytesMax);
   /** The page of one that is never taken stays within the budget, until it is dropped for another. */
   readonly #prepared = new WeakMap<RetainedQuery, RetainedScan>();
@@ -36,7 +36,7 @@ export class RetainedStore implements Retained {
   constructor(context: RetainedContext, limits: RetainedLimits = retainedLimits) {
     const { clock } = context.gateway.ports;
     this.#context = context;
-    this.#reads = new ReadTurns(context.catalog);
+    this.#reads = new ReadLimiter(context.catalog);
     const writer = new RetainedWriter(context, limits, this.#closed.signal);
     this.#channelHost = {
       clock,

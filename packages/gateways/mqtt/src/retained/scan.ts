@@ -2,7 +2,7 @@
 
 import { type CatalogEntry, type CatalogPage, catalogLimits } from "@varve/api";
 import { matchesFilter, type SubjectFilter } from "@varve/gateway";
-import type { CatalogReads } from "./read-turns.ts";
+import type { CatalogReads } from "./read-limiter.ts";
 import { prefixOf, skipAfter } from "./seek.ts";
 import { keysStart, retainedTable, retainedTopicBytesMax } from "./table.ts";
 

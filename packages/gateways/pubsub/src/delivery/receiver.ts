@@ -35,7 +35,7 @@ const orphanWaitMs = 60_000;
 export class Receiver {
   readonly #registries: Registries;
   readonly #caller: BusCaller;
-  /** Of the last messages. It keeps large ones from being taken by the thousand and returned. */
+  /** The mean size of the last messages. It keeps large ones from being taken by the thousand and returned. */
   #meanBytes = 1;
 
   constructor(registries: Registries, caller: BusCaller) {

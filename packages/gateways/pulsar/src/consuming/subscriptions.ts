@@ -5,10 +5,10 @@ import type { CatalogTable } from "@varve/api";
 import type { BusCaller, GroupSettings, Named, NamedRegistry } from "@varve/gateway";
 import type { Offset } from "@varve/model";
 import { notAllowed, PulsarError } from "../errors.ts";
+import { KeyedMutex } from "../keyed-mutex.ts";
 import type { LedPartition } from "../led-partition.ts";
 import { pulsarNameLengthMax, pulsarSubscriptionsMax, pulsarUnackedMax } from "../limits.ts";
 import type { Place } from "../topics.ts";
-import { Turns } from "../turns.ts";
 import { Consumer, type ConsumerRequest } from "./consumer.ts";
 import { Dispatcher } from "./dispatcher.ts";
 import { QueuePartition } from "./queue-partition.ts";
@@ -40,7 +40,7 @@ const settings: GroupSettings = { "share.partition.max.record.locks": String(pul
 export class Subscriptions {
   readonly #registry: NamedRegistry<SubscriptionAttributes>;
   readonly #running = new Map<string, Running>();
-  readonly #turns = new Turns();
+  readonly #mutex = new KeyedMutex();
 
   constructor(registry: NamedRegistry<SubscriptionAttributes>) {
     this.#registry = registry;
@@ -69,7 +69,7 @@ export class Subscriptions {
   subscribe(request: ConsumerRequest, signal: AbortSignal): Promise<Consumer> {
     const { client, partition, command, type } = request;
     const key = partition.keyOf(command.subscription);
-    return this.#turns.run(key, async () => {
+    return this.#mutex.run(key, async () => {
       signal.throwIfAborted();
       let running = this.#running.get(key);
       if (running?.dispatcher.partition.isCurrent === false)
@@ -79,9 +79,9 @@ export class Subscriptions {
       const authorize = () => this.#registry.require(client.caller, "read", subscription);
       const consumer: Consumer = new Consumer(request, dispatcher, {
         authorize,
-        seek: (offset, within) => this.#turns.run(key, () => this.#seek(key, consumer, running, offset, within)),
+        seek: (offset, within) => this.#mutex.run(key, () => this.#seek(key, consumer, running, offset, within)),
         unsubscribe: (isForced, within) =>
-          this.#turns.run(key, () => this.#unsubscribe(key, consumer, running, isForced, within)),
+          this.#mutex.run(key, () => this.#unsubscribe(key, consumer, running, isForced, within)),
       });
       if (dispatcher.assignment.consumers.length > 0) authorize();
       dispatcher.add(consumer, type);

@@ -3,9 +3,9 @@
 import { FairPool } from "@varve/gateway";
 import type { Client, Disconnect } from "../client.ts";
 import { PulsarError } from "../errors.ts";
+import { KeyedMutex } from "../keyed-mutex.ts";
 import type { LedPartition } from "../led-partition.ts";
 import { pulsarNodeSendBytesMax } from "../limits.ts";
-import { Turns } from "../turns.ts";
 import { Producer } from "./producer.ts";
 import { ProducerLog } from "./producer-log.ts";
 
@@ -23,13 +23,13 @@ export class Producers {
   readonly #memory = new FairPool("bytes of unacknowledged Pulsar messages", pulsarNodeSendBytesMax);
   /** A closed producer stays until its last write has ended. */
   readonly #byName = new Map<string, Producer>();
-  readonly #turns = new Turns();
+  readonly #mutex = new KeyedMutex();
 
   /** @throws {PulsarError} ProducerBusy */
   open(request: ProducerRequest, signal: AbortSignal): Promise<Producer> {
     const { partition, epoch } = request;
     const key = partition.keyOf(request.name);
-    return this.#turns.run(key, async () => {
+    return this.#mutex.run(key, async () => {
       const previous = this.#byName.get(key);
       // The same producer has given up on a connection that this node still takes for alive.
       if (previous !== undefined && !request.isNamedByUser && epoch > previous.epoch)

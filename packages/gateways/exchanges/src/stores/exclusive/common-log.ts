@@ -11,7 +11,7 @@ import { exclusiveTopic, targetsOf } from "./targets.ts";
 type Feed = ReturnType<Gateway["subscriptions"]["feeds"]["use"]>["feed"];
 
 /** Positions without a record, up to but excluding `next`. */
-export class Hole {
+export class LogGap {
   readonly next: number;
   /** Undefined if there never was a message, as at a transaction's marker. */
   readonly cause: string | undefined;
@@ -90,14 +90,14 @@ export class CommonLog {
   }
 
   /** Undefined if the position is not in the cache. Call `load` then. */
-  at(position: number): SharedRecord | Hole | undefined {
-    if (position < this.#floor) return new Hole(this.#floor, "deletion of the topic");
+  at(position: number): SharedRecord | LogGap | undefined {
+    if (position < this.#floor) return new LogGap(this.#floor, "deletion of the topic");
     const offset = position - this.#base;
     const chunk = this.#feed?.partitions[0]?.chunkAt(offset);
     if (chunk === undefined) return undefined;
     const shared = chunk.records[chunk.indexOf(offset)];
     if (shared?.record.offset === offset) return shared;
-    return new Hole(this.#base + (shared?.record.offset ?? chunk.next), chunk.gap);
+    return new LogGap(this.#base + (shared?.record.offset ?? chunk.next), chunk.gap);
   }
 
   /** Makes one attempt to read the position into the cache, and backs off if that fails. Never rejects. */
@@ -190,7 +190,7 @@ export class CommonLog {
         if (offset < partition.head) await this.load(this.#next);
         else await this.#waitFor(feed, offset);
         slicer = new TimeSlicer(clock);
-      } else if (found instanceof Hole) {
+      } else if (found instanceof LogGap) {
         this.#next = found.next;
         if (found.cause !== undefined) this.#listener.skipped(found.cause);
       } else {

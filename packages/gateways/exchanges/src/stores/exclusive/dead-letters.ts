@@ -4,7 +4,7 @@ import { sleep } from "@varve/runtime";
 import { ExchangeError } from "../../errors.ts";
 import type { Death } from "../../message/message.ts";
 import type { Queue } from "../../topology/contract.ts";
-import { Hole } from "./common-log.ts";
+import { LogGap } from "./common-log.ts";
 import type { QueueHost } from "./host.ts";
 
 interface Letter {
@@ -50,7 +50,7 @@ export class DeadLetters {
           const { position } = letters[at]!;
           while (host.log.at(position) === undefined && !host.signal.aborted) await host.log.load(position);
           const found = host.log.at(position);
-          if (found !== undefined && !(found instanceof Hole)) bytes += found.bytes;
+          if (found !== undefined && !(found instanceof LogGap)) bytes += found.bytes;
           writes.push(this.#write(letters[at]!, found));
         }
         await Promise.all(writes);
@@ -67,7 +67,7 @@ export class DeadLetters {
     for (let report = stored; ; report = undefined) {
       let failure: ExchangeError | undefined;
       let mayRetry = false;
-      if (found === undefined || found instanceof Hole)
+      if (found === undefined || found instanceof LogGap)
         failure = new ExchangeError("unavailable", `the message can no longer be read: ${found?.cause ?? "shutdown"}`);
       else {
         try {

@@ -9,7 +9,7 @@ import { ExchangeError } from "../../errors.ts";
 import type { Death, Message } from "../../message/message.ts";
 import type { Queue } from "../../topology/contract.ts";
 import { Backlog, type Entry } from "./backlog.ts";
-import { Hole } from "./common-log.ts";
+import { LogGap } from "./common-log.ts";
 import { DeadLetters } from "./dead-letters.ts";
 import type { QueueHost } from "./host.ts";
 import {
@@ -246,9 +246,9 @@ export class ExclusiveQueue {
     const found = overflow !== undefined && this.#hasCapacity() ? this.#read(overflow.from) : undefined;
     if (overflow === undefined || found === undefined) return false;
     const position = overflow.from;
-    overflow.from = found instanceof Hole ? found.next : position + 1;
+    overflow.from = found instanceof LogGap ? found.next : position + 1;
     if (overflow.from >= overflow.end) this.#overflow = undefined;
-    if (found instanceof Hole) this.#loss ??= found.cause;
+    if (found instanceof LogGap) this.#loss ??= found.cause;
     else if (targetsOf(found.record).includes(this.#queue.id)) {
       overflow.count -= 1;
       overflow.bytes -= found.record.value?.length ?? 0;
@@ -259,7 +259,7 @@ export class ExclusiveQueue {
   }
 
   /** Undefined if the position has to be loaded first. The queue is woken then. */
-  #read(position: number): SharedRecord | Hole | undefined {
+  #read(position: number): SharedRecord | LogGap | undefined {
     const found = this.host.log.at(position);
     if (found !== undefined || this.#isLoading) return found;
     this.#isLoading = true;
@@ -287,7 +287,7 @@ export class ExclusiveQueue {
       if (entry === undefined || !this.#mayTake(reader) || !reader.hasCredit() || reader.isOverQuota()) continue;
       const found = this.#read(entry.position);
       if (found === undefined) continue;
-      if (found instanceof Hole) {
+      if (found instanceof LogGap) {
         this.#delete(entry);
         this.host.dropped("lost", 1);
         this.lost(found.cause ?? "compaction");

@@ -7,12 +7,12 @@ import { type GroupStorage, hasCode } from "./group-storage.ts";
 import type { NamedHost } from "./host.ts";
 import type { CatalogJsonTable } from "./json-table.ts";
 import { unfinishedChangeMs } from "./limits.ts";
-import { Reminders } from "./reminders.ts";
+import { RowTimers } from "./row-timers.ts";
 import { claimKeysOf, type EntryRow, nameOf, type StoredEntry } from "./stored-entry.ts";
 import { tombstonesOf } from "./stray-groups.ts";
 import type { TopicStorage } from "./topic-storage.ts";
 
-export interface FinisherOptions<Attributes> {
+export interface ReconcilerOptions<Attributes> {
   readonly host: NamedHost;
   readonly table: CatalogJsonTable<StoredEntry<Attributes>>;
   readonly topics: TopicStorage;
@@ -22,15 +22,15 @@ export interface FinisherOptions<Attributes> {
 /** The entry has changed since it was read. */
 class Superseded extends Error {}
 
-export class Finisher<Attributes> {
-  readonly #options: FinisherOptions<Attributes>;
+export class Reconciler<Attributes> {
+  readonly #options: ReconcilerOptions<Attributes>;
   /** For the entries that are not ready. */
-  readonly #reminders: Reminders<StoredEntry<Attributes>>;
+  readonly #stalled: RowTimers<StoredEntry<Attributes>>;
 
-  constructor(options: FinisherOptions<Attributes>) {
+  constructor(options: ReconcilerOptions<Attributes>) {
     const { host, table } = options;
     this.#options = options;
-    this.#reminders = new Reminders({
+    this.#stalled = new RowTimers({
       host,
       table,
       delayMs: unfinishedChangeMs,
@@ -93,7 +93,7 @@ export class Finisher<Attributes> {
 
   /** Call it for each change of this node's copy. */
   observe(key: string, row: EntryRow<Attributes> | undefined): void {
-    this.#reminders.set(key, row?.value.state === "ready" ? undefined : row);
+    this.#stalled.set(key, row?.value.state === "ready" ? undefined : row);
   }
 
   async #create(row: EntryRow<Attributes>, signal: AbortSignal): Promise<EntryRow<Attributes> | undefined> {

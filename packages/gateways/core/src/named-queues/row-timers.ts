@@ -5,7 +5,7 @@ import { type Timer, withJitter } from "@varve/runtime";
 import type { JsonTable, Row } from "./contract.ts";
 import type { NamedHost } from "./host.ts";
 
-export interface ReminderOptions<Value> {
+export interface RowTimersOptions<Value> {
   readonly host: NamedHost;
   readonly table: JsonTable<Value>;
   /** Before the jitter, which lets one node act before the others. */
@@ -15,19 +15,19 @@ export interface ReminderOptions<Value> {
   warn(row: Row<Value>, cause: string): void;
 }
 
-export class Reminders<Value> {
-  readonly #options: ReminderOptions<Value>;
+export class RowTimers<Value> {
+  readonly #options: RowTimersOptions<Value>;
   /** By key. */
   readonly #timers = new Map<string, Timer>();
 
-  constructor(options: ReminderOptions<Value>) {
+  constructor(options: RowTimersOptions<Value>) {
     this.#options = options;
     options.host.gateway.node.signal.addEventListener("abort", () => {
       for (const timer of this.#timers.values()) timer.cancel();
     });
   }
 
-  /** Replaces the key's reminder. @param row undefined to cancel it. */
+  /** Replaces the key's timer. @param row undefined to cancel it. */
   set(key: string, row: Row<Value> | undefined): void {
     const { host, delayMs } = this.#options;
     const { ports, node } = host.gateway;

@@ -2,17 +2,17 @@
 
 import { type Clock, stepBudgetMs } from "@varve/runtime";
 
-export interface TurnTaker {
+export interface ScheduledConnection {
   /** Handles waiting input and makes deferred calls to the handler. */
   advance(): void;
   flush(): void;
 }
 
-export class Turns {
+export class ConnectionScheduler {
   readonly #clock: Clock;
   readonly #afterTurn: () => void;
-  #advancing: TurnTaker[] = [];
-  #flushing: TurnTaker[] = [];
+  #advancing: ScheduledConnection[] = [];
+  #flushing: ScheduledConnection[] = [];
   #isScheduled = false;
 
   constructor(clock: Clock, afterTurn: () => void) {
@@ -20,13 +20,13 @@ export class Turns {
     this.#afterTurn = afterTurn;
   }
 
-  advanceSoon(taker: TurnTaker): void {
-    this.#advancing.push(taker);
+  advanceSoon(connection: ScheduledConnection): void {
+    this.#advancing.push(connection);
     this.#schedule();
   }
 
-  flushSoon(taker: TurnTaker): void {
-    this.#flushing.push(taker);
+  flushSoon(connection: ScheduledConnection): void {
+    this.#flushing.push(connection);
     this.#schedule();
   }
 
@@ -45,16 +45,16 @@ export class Turns {
   };
 
   /** @returns those that did not get their turn, and those that were added meanwhile. */
-  #step(queue: TurnTaker[], visit: (taker: TurnTaker) => void): TurnTaker[] {
+  #step(queue: ScheduledConnection[], visit: (connection: ScheduledConnection) => void): ScheduledConnection[] {
     const count = queue.length;
     if (count === 0) return queue;
     const endMs = this.#clock.monotonicMs() + stepBudgetMs;
     let at = 0;
-    do visit(queue[at++] as TurnTaker);
+    do visit(queue[at++] as ScheduledConnection);
     while (at < count && this.#clock.monotonicMs() < endMs);
     return queue.slice(at);
   }
 }
 
-const advance = (taker: TurnTaker): void => taker.advance();
-const flush = (taker: TurnTaker): void => taker.flush();
+const advance = (connection: ScheduledConnection): void => connection.advance();
+const flush = (connection: ScheduledConnection): void => connection.flush();

@@ -26,7 +26,7 @@ interface LateAccept {
 /** Outlasts the acquire requests that were in flight beside a late accept. */
 const lateAcceptKeptMs = 60_000;
 
-export interface LeasesOptions {
+export interface JobLeasesOptions {
   readonly clock: Clock;
   readonly acks: Acknowledger;
   readonly reports: JobReports;
@@ -40,8 +40,8 @@ export interface LeasesOptions {
   readonly onFailure: (job: Job, cause: unknown) => void;
 }
 
-export class Leases implements LeaseOwner {
-  readonly #options: LeasesOptions;
+export class JobLeases implements LeaseOwner {
+  readonly #options: JobLeasesOptions;
   readonly #held = new LeaseSet();
   /** Accepted jobs whose acks are on their way, and whose locks are still trusted. */
   readonly #accepting = new LeaseSet();
@@ -53,7 +53,7 @@ export class Leases implements LeaseOwner {
   #isLeaving = false;
   #isDisposed = false;
 
-  constructor(options: LeasesOptions) {
+  constructor(options: JobLeasesOptions) {
     this.#options = options;
     this.#alarm = new Alarm(options.clock, () => this.#sweep());
   }

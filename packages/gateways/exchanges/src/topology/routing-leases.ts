@@ -22,7 +22,7 @@ const callRetryMs = 100;
 /** A new cluster raises its feature level once all nodes are up. */
 const featureLevelMs = 20_000;
 
-export class Leases {
+export class RoutingLeases {
   readonly #context: ProtocolContext;
   readonly #clock: Clock;
   readonly #mirror: Mirror;

@@ -15,7 +15,7 @@ interface Waiter extends PromiseWithResolvers<void> {
   hasTurn: boolean;
 }
 
-export class ReadTurns {
+export class ReadLimiter {
   readonly #catalog: CatalogReads;
   readonly #waiting = new FairQueue<Waiter>();
   /** Advanced only while something waits, so it never ends. */
