@@ -5,7 +5,12 @@ import { subjectOfBytes } from "@varve/model";
 import { chunkLineBytesMax, httpHeadBytesMax } from "./limits.ts";
 import { checkField, cr, lf, RequestError, type RequestHead } from "./request-head.ts";
 
-const sizeLine = /^([\da-f]{1,12})(?:;[\t -~]*)?$/i;
+const token = /[\w!#$%&'*+.^`|~-]+/.source;
+const quoted = /"(?:[\t !#-[\]-~]|\\[\t -~])*"/.source;
+/** Extensions are ignored but must be well formed: a proxy may read an unclosed quote past the line's end. */
+const sizeLine = new RegExp(`^([\\da-f]{1,12})(?:;${token}(?:=(?:${token}|${quoted}))?)*$`, "i");
+/** Some parsers apply a trailer as they do a header. */
+const framingField = /^(?:content-length|transfer-encoding|connection):/i;
 const empty = new Uint8Array(0);
 
 export class RequestBody {
@@ -83,6 +88,7 @@ export class RequestBody {
     else if (this.#next === "data-end") throw malformed();
     else {
       checkField(line);
+      if (framingField.test(line)) throw new RequestError(400, "a trailer field may not affect the request's framing");
       this.#trailerBytes += end + 1;
     }
     return end + 1;

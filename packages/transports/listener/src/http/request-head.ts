@@ -55,6 +55,8 @@ export function parseHead(bytes: Uint8Array): RequestHead {
   const [, method, target, version] = requestLine.exec(line) ?? [];
   if (method === undefined || target === undefined) throw new RequestError(400, "the request line is malformed");
   if (version !== "1.1" && version !== "1.0") throw new RequestError(505, "this listener serves HTTP/1.1");
+  // A proxy reads what follows a CONNECT as a tunnel's bytes.
+  if (method === "CONNECT") throw new RequestError(501, "this listener is not a proxy");
   const isModern = version === "1.1";
   const headers = parseFields(fields);
   const host = headers.get("host");
@@ -87,6 +89,9 @@ function parseFields(lines: readonly string[]): Map<string, string> {
     const colon = line.indexOf(":");
     const name = line.slice(0, colon).toLowerCase();
     const value = trim(line.slice(colon + 1));
+    // RFC 9110 allows it, but Node's parser then does not recognize the coding.
+    if (name === "transfer-encoding" && /\t *$/.test(line))
+      throw new RequestError(400, "a tab follows the transfer coding");
     const earlier = headers.get(name);
     if (earlier !== undefined && singleFields.has(name)) throw new RequestError(400, `the ${name} header is repeated`);
     headers.set(name, earlier === undefined ? value : `${earlier},${value}`);
