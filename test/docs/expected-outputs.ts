@@ -1,5 +1,7 @@
 // What the programs of the manual print, by page and file. A program that is not listed only has to exit with 0.
 
+import { expect } from "vitest";
+
 interface Output {
   readonly lines: unknown;
   /** `lines` is sorted, since the program prints them in any order. */
@@ -8,12 +10,82 @@ interface Output {
   readonly mayWarn?: true;
 }
 
+const storedLine = expect.stringMatching(/^on disk: partition [0-2], offset 0$/);
+
 export const expectedOutputs: Readonly<Record<string, Readonly<Record<string, Output>>>> = {
+  "README.md": { "page.ts": { lines: [storedLine, "c42 9", "mailing welcome"] } },
+  "packages/client/README.md": { "page.ts": { lines: [storedLine, "c42 9"] } },
+  "packages/replay/README.md": { "page.ts": { lines: ["true"] } },
+  "docs/compaction.md": { "page.ts": { lines: ["Map(1) { 'ada' => 'Paris' }"] } },
+  "docs/delivery.md": { "page.ts": { lines: [expect.stringMatching(/^charge 9 orders-\d+-0$/)] } },
+  "docs/getting-started.md": {
+    "service.test.ts": {
+      lines: expect.arrayContaining([expect.stringMatching(/^(✔|ok 1 -) a mail that fails is sent again/)]),
+      mayWarn: true,
+    },
+  },
+  "docs/groups.md": {
+    "page.ts": {
+      lines: [
+        "billing 9",
+        "billing oops",
+        "billing 12",
+        "mailed 9",
+        "mailed 12",
+        "dead letter oops from offset 1",
+        "loaded 3",
+        "audit 9",
+        "lag 2",
+      ],
+      mayWarn: true,
+    },
+  },
+  "docs/jobs.md": { "page.ts": { lines: ["{ pages: 12 }", "/reports/march.pdf", "deduplicated", "delayed", "HELLO"] } },
+  "docs/observability.md": { "page.ts": { lines: ["send mail", "process mail", "welcome"] } },
+  "docs/queues.md": {
+    "page.ts": {
+      lines: [
+        "mailing welcome",
+        "Error: the endpoint is down",
+        "Error: the endpoint is down",
+        "delivered order shipped",
+      ],
+    },
+  },
+  "docs/reference/queues.md": { "page.ts": { lines: ["auditing login code"] } },
+  "docs/schedules.md": {
+    "page.ts": { lines: ["building sales for daily-sales", expect.stringMatching(/^0 0 \d{4}-.*T0[45]:00:00.000Z$/)] },
+  },
+  "docs/schemas.md": { "page.ts": { lines: ["o-2 CHF"] } },
+  "docs/sdk.md": { "page.ts": { lines: ["c42 { total: 9 } a"] } },
+  "docs/sdk-tuning.md": { "page.ts": { lines: ["88890"] } },
+  "docs/transactions.md": { "page.ts": { lines: ["committed", "alert grace"] } },
+  "docs/typed-topics.md": { "page.ts": { lines: ["9 EUR", "InvalidRecordError", "300", "26", "plain text"] } },
   "docs/from-bullmq.md": {
+    "page.ts": { lines: ["mailed ada", "texted ada", "[ 'small a', 'small b' ]", "[ 'small c' ]", "called sync"] },
     "table.ts": {
       lines: ["50", "later", "once", "ping", "report", "sent", "urgent", '{"to":"ada"}'],
       isUnordered: true,
     },
   },
   "docs/from-kafkajs.md": { "table.ts": { lines: ["12", "12", "9", "9"], isUnordered: true } },
+  "docs/amqp.md": { "page.ts": { lines: ["hello", "order 7"] } },
+  "docs/amqp-1.0.md": { "page.ts": { lines: ["hello"] } },
+  "docs/kafka.md": { "page.ts": { lines: ["c42 tea"], mayWarn: true } },
+  "docs/mqtt.md": {
+    "page.ts": {
+      lines: [
+        "service got plant/7/heat 21.5",
+        "device got plant/7/valve close",
+        "after reconnecting plant/8/valve open",
+      ],
+    },
+  },
+  "docs/nats.md": { "page.ts": { lines: ["9.50"] } },
+  "docs/pubsub.md": { "page.ts": { lines: ['{"total":42}'] } },
+  "docs/redis.md": { "page.ts": { lines: ["orders:eu tea"] } },
+  "docs/schema-registry.md": { "page.ts": { lines: ["120"] } },
+  "docs/sqs.md": { "page.ts": { lines: ["tea"] } },
+  "docs/stomp.md": { "page.ts": { lines: ["tea"] } },
+  "docs/zeromq.md": { "page.ts": { lines: ["resize 1.png"] } },
 };

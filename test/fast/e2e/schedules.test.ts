@@ -1,9 +1,8 @@
-// Runs the examples of docs/schedules.md, and the `varve schedule` commands, against a real broker.
+// Runs the `varve schedule` commands against a real broker.
 
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { afterAll, expect, test } from "vitest";
-import { exampleAddress, examplesOf } from "../../support/examples.ts";
 import { startServer, varve } from "../../support/processes/server-process.ts";
 
 const server = await startServer();
@@ -14,10 +13,8 @@ async function node(...args: string[]): Promise<string> {
   return (await promisify(execFile)(process.execPath, args, options)).stdout.trim();
 }
 
-test("the guide's program runs, and the commands manage a schedule", async () => {
-  const guide = examplesOf("docs/schedules.md").join("\n").replace(exampleAddress, server.address);
-  expect(await node("--input-type=module-typescript", "--eval", guide)).toMatch(/^0 0 \d{4}-.*T0[45]:00:00.000Z$/);
-
+test("the commands manage a schedule", async () => {
+  await node(varve, "topic", "create", "reports");
   const schedule = (line: string) => node(varve, "schedule", ...line.split(" "));
   const times = "--every 1h --start 2100-01-01T00:30:00Z";
   expect(await schedule(`upsert s ${times} -t reports -k k -H a=b --priority -5 --missed all --limit 3`)).toMatch(
