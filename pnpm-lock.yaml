@@ -1116,7 +1116,7 @@ importers:
         version: 1.10.1(debug@4.4.3(supports-color@7.2.0))(supports-color@7.2.0)
       '@kafkajs/confluent-schema-registry':
         specifier: 'catalog:'
-        version: 4.1.0(diff@10.0.1)
+        version: 4.1.0
       '@varve/testing':
         specifier: workspace:*
         version: link:../../tools/testing
@@ -1517,9 +1517,6 @@ importers:
       '@grpc/proto-loader':
         specifier: 'catalog:'
         version: 0.8.1
-      '@kafkajs/confluent-schema-registry':
-        specifier: 'catalog:'
-        version: 4.1.0(diff@10.0.1)
       '@opentelemetry/api':
         specifier: 'catalog:'
         version: 1.10.0
@@ -1604,9 +1601,6 @@ importers:
       diff:
         specifier: 'catalog:'
         version: 10.0.1
-      ioredis:
-        specifier: 'catalog:'
-        version: 6.2.0(supports-color@7.2.0)
       jose:
         specifier: 'catalog:'
         version: 6.3.1
@@ -1640,12 +1634,6 @@ importers:
       socket.io:
         specifier: 'catalog:'
         version: 4.8.4(supports-color@7.2.0)
-      socket.io-client:
-        specifier: 'catalog:'
-        version: 4.8.4(supports-color@7.2.0)
-      sqs-consumer:
-        specifier: 'catalog:'
-        version: 15.0.3(@aws-sdk/client-sqs@3.1193.0)(supports-color@7.2.0)
       testcontainers:
         specifier: 'catalog:'
         version: 12.2.2(bare-buffer@3.7.4)(supports-color@7.2.0)
@@ -5678,11 +5666,11 @@ snapshots:
     dependencies:
       lodash: 4.18.1
 
-  '@kafkajs/confluent-schema-registry@4.1.0(diff@10.0.1)':
+  '@kafkajs/confluent-schema-registry@4.1.0':
     dependencies:
       ajv: 8.20.0
       avsc: 5.7.9
-      mappersmith: 2.47.1(diff@10.0.1)
+      mappersmith: 2.47.1
       protobufjs: 7.6.5
     transitivePeerDependencies:
       - diff
@@ -7513,9 +7501,7 @@ snapshots:
     dependencies:
       '@jridgewell/sourcemap-codec': 1.6.0
 
-  mappersmith@2.47.1(diff@10.0.1):
-    optionalDependencies:
-      diff: 10.0.1
+  mappersmith@2.47.1: {}
 
   markdown-it-anchor@8.6.7(@types/markdown-it@14.2.0)(markdown-it@14.3.4):
     dependencies:

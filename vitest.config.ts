@@ -1,28 +1,16 @@
-// Vitest settings. VARVE_TEST_TIER=fast|system selects a tier; without it, any test file can be run.
+// Vitest settings. VARVE_TEST_TIER=fast|slow|system selects a tier; without it, any test file can be run.
 
-import { globSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { configDefaults, defineConfig } from "vitest/config";
+import { defineConfig } from "vitest/config";
+import { testFiles, tierOf } from "./test/runner/tiers.ts";
 
 /** Only ends a test that hangs; generous because the machine may be busy. */
 const TEST_MS_MAX = 120_000;
 
 const root = import.meta.dirname;
-const allTests = ["packages/**/test/**/*.test.ts", "test/**/*.test.ts"];
-
-/** Tests that take long, or need many processes, third-party clients or tools other than Node. */
-const systemTests = ["packages/**/test/system/**/*.test.ts", "test/system/**/*.test.ts"];
-
 const tier = process.env.VARVE_TEST_TIER;
-const include = tier === "system" ? systemTests : allTests;
-const exclude = [
-  ...configDefaults.exclude,
-  ...(tier === "fast" ? systemTests : []),
-  // These install frameworks and start the original brokers, so soak runs them.
-  ...(process.env.VARVE_TEST_PEERS === "1" ? [] : ["**/test/frameworks/**"]),
-];
-
-const tests = globSync(include, { cwd: root, exclude });
+const tests = testFiles().filter((file) => tier === undefined || tierOf(file) === tier);
 
 /** Node loads the source itself, in about half the time. Vite transforms a test that mocks a module or imports JSX. */
 const transformedTests = testsMatching(/\bvi\.(?:mock|doMock)\(|\.tsx";/);
@@ -33,9 +21,9 @@ const processWide =
 
 /** All other tests reuse a worker's process, since loading and compiling the source takes a third of their time. */
 const isolatedTests = [
-  ...globSync([...systemTests, "packages/{base/runtime,tools/*}/test/**/*.test.ts"], { cwd: root, exclude }),
+  ...tests.filter((file) => tierOf(file) === "system" || /^packages\/(base\/runtime|tools)\//.test(file)),
   ...testsMatching(processWide),
-].filter((file) => !transformedTests.includes(file) && tests.includes(file));
+].filter((file) => !transformedTests.includes(file));
 
 function testsMatching(pattern: RegExp): string[] {
   return tests.filter((file) => pattern.test(readFileSync(join(root, file), "utf8")));
@@ -56,8 +44,8 @@ export default defineConfig({
   root,
   test: {
     globalSetup: "test/runner/bundle.ts",
-    // Many fast tests wait for real timeouts. In the system tier, servers and seeds already fill CI's two cores.
-    maxWorkers: tier === "fast" ? 3 : 2,
+    // Many slow tests wait for real timeouts. In the other tiers, further programs already fill CI's two cores.
+    maxWorkers: tier === "slow" ? 3 : 2,
     teardownTimeout: TEST_MS_MAX,
     projects: [
       { test: { ...native, name: "isolated", include: [...new Set(isolatedTests)] } },
@@ -66,8 +54,7 @@ export default defineConfig({
           ...native,
           name: "shared",
           isolate: false,
-          include,
-          exclude: [...exclude, ...transformedTests, ...isolatedTests],
+          include: tests.filter((file) => !transformedTests.includes(file) && !isolatedTests.includes(file)),
         },
       },
       { test: { ...common, name: "vite", include: transformedTests } },

@@ -6,8 +6,8 @@ import process from "node:process";
 /** These tests compare a page with what the source says, and `--update` makes them write it. */
 const pageTests = [
   "packages/cli/test/reference.test.ts",
-  "test/fast/limits-page.test.ts",
-  "test/fast/chart-files.test.ts",
+  "test/integration/limits-page.test.ts",
+  "test/integration/chart-files.test.ts",
 ];
 
 for (const args of [

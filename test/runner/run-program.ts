@@ -7,6 +7,8 @@ import { formatTally, type Tally, tallyOfExit, tallyOfSkip, tallyOfVitest, witho
 
 export interface Program {
   readonly name: string;
+  /** A name that selects this program and its like. */
+  readonly group?: string;
   /** Arguments to Node, relative to the repository root. */
   readonly args: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
@@ -33,7 +35,7 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) {
 /** @param filters Parts of test file paths; all files if empty. */
 export function vitestProgram(name: string, env: Record<string, string>, filters: readonly string[] = []): Program {
   const report = `node_modules/.cache/varve-test/${name}.json`;
-  const reporters = ["--reporter=default", "--reporter=json", `--outputFile.json=${report}`];
+  const reporters = ["--reporter=./test/runner/reporter.ts", "--reporter=json", `--outputFile.json=${report}`];
   const args = ["node_modules/vitest/vitest.mjs", "run", ...reporters, ...filters];
   return { name, args, env, report, isShown: true };
 }

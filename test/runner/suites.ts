@@ -1,13 +1,14 @@
-// The programs of the fast and system test tiers, in the order that main.ts runs them.
+// The programs of the test tiers, in the order that main.ts runs them.
 
 import { whyNoEngine } from "../system/compose/compose-engine.ts";
 import { type Program, vitestProgram } from "./run-program.ts";
+import type { Tier } from "./tiers.ts";
 import { typeChecks } from "./type-checks.ts";
 
 export interface Suite {
   readonly name: string;
-  /** `npm test` runs "fast"; CI runs "system" after it. */
-  readonly tier: "fast" | "system";
+  /** `npm test` runs "fast"; CI runs the others after it. */
+  readonly tier: Tier;
   readonly concurrency: number;
   readonly programs: readonly Program[];
 }
@@ -15,9 +16,18 @@ export interface Suite {
 const biome = ["node_modules/@biomejs/biome/bin/biome", "check", "."];
 
 export const suites: readonly Suite[] = [
-  { name: "types", tier: "fast", concurrency: 2, programs: typeChecks() },
-  { name: "style", tier: "fast", concurrency: 1, programs: [{ name: "style", args: biome }] },
-  { name: "unit", tier: "fast", concurrency: 1, programs: [vitestProgram("unit", { VARVE_TEST_TIER: "fast" })] },
+  {
+    name: "checks",
+    tier: "fast",
+    concurrency: 3,
+    programs: [
+      vitestProgram("unit", { VARVE_TEST_TIER: "fast" }),
+      ...typeChecks(),
+      { name: "style", args: biome },
+      { ...seeds("sim broker", 2, "--first-seed", "21"), isBackground: false },
+    ],
+  },
+  { name: "long", tier: "slow", concurrency: 1, programs: [vitestProgram("scenarios", { VARVE_TEST_TIER: "slow" })] },
   {
     name: "cluster",
     tier: "system",
@@ -46,6 +56,11 @@ export const suites: readonly Suite[] = [
     ],
   },
 ];
+
+/** The batches of seeds that exercise the protocol `name`. */
+export function seedsAbout(name: string): readonly Program[] {
+  return suites.flatMap((suite) => suite.programs).filter((program) => program.name === `sim ${name}`);
+}
 
 function seeds(name: string, count: number, ...flags: readonly string[]): Program {
   return { name, args: ["test/sim/main.ts", ...flags, "--seeds", String(count), "--jobs", "1"], isBackground: true };

@@ -34,6 +34,6 @@ export function typeChecks(): readonly Program[] {
     const file = `${configDirectory}/tsconfig-${at}.json`;
     writeFileSync(file, JSON.stringify({ extends: resolve("tsconfig.json"), compilerOptions, include }));
     const name = `types ${directory}${group.length > 1 ? ` and ${group.length - 1} more` : ""}`;
-    return { name, args: ["node_modules/typescript/bin/tsc", "-p", file] };
+    return { name, group: "types", args: ["node_modules/typescript/bin/tsc", "-p", file] };
   });
 }

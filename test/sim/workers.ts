@@ -5,8 +5,6 @@ import { fileURLToPath } from "node:url";
 import type { SeedKind, SeedOutcome } from "./run-seed.ts";
 import type { SeedRequest } from "./worker.ts";
 
-/** A seed normally takes seconds, so this limit only catches hangs. */
-const seedMsMax = 300_000;
 /**
  * Workers are recycled because each seed leaks about 30 MB: Node retains the listeners of a
  * composite AbortSignal until it aborts, and those of a killed simulated process retain its world.
@@ -22,7 +20,7 @@ export interface WorkersOptions {
   readonly done: (outcome: SeedOutcome) => void;
 }
 
-/** Resolves when every seed has an outcome. A crashed or hung worker counts as a violation. */
+/** Resolves when every seed has an outcome. A worker that crashes, or that its watchdog kills, counts as a violation. */
 export async function runSeeds({ kind, seeds, jobs, done }: WorkersOptions): Promise<void> {
   const waiting = seeds.values();
   await Promise.all(Array.from({ length: Math.min(jobs, seeds.length) }, () => runNext(kind, waiting, done)));
@@ -57,14 +55,9 @@ async function runNext(kind: SeedKind, waiting: Iterable<number>, done: (outcome
 
 function runInWorker(child: ChildProcess, request: SeedRequest): Promise<SeedOutcome> {
   return new Promise((resolve) => {
-    const timer = setTimeout(
-      () => settle(failedOutcome(request.seed, `the seed did not end within ${seedMsMax} ms`)),
-      seedMsMax,
-    );
     const exited = (code: number | null, signal: string | null) =>
       settle(failedOutcome(request.seed, `its process ended with ${signal ?? `code ${code}`}`));
     const settle = (outcome: SeedOutcome): void => {
-      clearTimeout(timer);
       child.off("message", settle);
       child.off("exit", exited);
       resolve(outcome);

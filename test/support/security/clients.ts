@@ -7,7 +7,7 @@ import { connect } from "node:tls";
 import { type MessageNetwork, splitAddress, type TcpNetwork, type TlsMaterial } from "@varve/runtime";
 import { nodeClock } from "@varve/runtime/node";
 import { grpcCaller, loadHttp2Network } from "@varve/transport-grpc";
-import type { GrpcClient } from "../../fast/security/matrix/rule.ts";
+import type { GrpcClient } from "../../integration/security/matrix/rule.ts";
 import { connectWire, type WireClient } from "../clients/wire-client.ts";
 
 const http2 = await loadHttp2Network();

@@ -82,11 +82,18 @@ export function platformaticDriver(cluster: Cluster): Driver {
       const values: (string | null)[] = [];
       const assigned = () => consumer.assignments?.[0]?.partitions ?? [];
       // This client delivers the result of a fetch that was in flight when the partition was revoked.
-      stream.on("data", ({ partition, value }) => assigned().includes(partition) && values.push(toText(value)));
+      // After a join it can also fetch one offset twice. A repeat across joins still counts.
+      const seenSinceJoin = new Set<string>();
+      stream.on("data", ({ partition, offset, value }) => {
+        if (!assigned().includes(partition) || seenSinceJoin.has(`${partition}@${offset}`)) return;
+        seenSinceJoin.add(`${partition}@${offset}`);
+        values.push(toText(value));
+      });
       // It may also commit that result, so an assignment counts only once such fetches have ended.
       let joinedMs = performance.now();
       consumer.on("consumer:group:join", () => {
         joinedMs = performance.now();
+        seenSinceJoin.clear();
       });
       return {
         state: async () => ({ partitions: performance.now() - joinedMs < fetchesEndMs ? [] : assigned(), values }),

@@ -28,6 +28,9 @@ const [proxyPush, proxyPull] = await startProxy(new zmq.Pull({ linger: 0 }), new
 
 type Receiver = zmq.Socket & zmq.Readable;
 
+/** zeromq.js names a socket's monitor after its memory address, which a collected socket would pass on. */
+const neverCollected: unknown[] = [];
+
 function open<Socket extends zmq.Socket>(socket: Socket, address: string): Socket {
   onTestFinished(() => {
     if (socket.closed) return;
@@ -35,7 +38,7 @@ function open<Socket extends zmq.Socket>(socket: Socket, address: string): Socke
     socket.close();
   });
   // Events are recorded from the first use of this getter on.
-  void socket.events;
+  neverCollected.push(socket, socket.events);
   socket.connect(address);
   return socket;
 }

@@ -1,4 +1,4 @@
-// The authorization matrix of the Schemas service. Access by id is tested in test/fast/e2e/schemas.test.ts.
+// The authorization matrix of the Schemas service. Access by id is tested in test/integration/e2e/schemas.test.ts.
 
 import type { GrpcClient, Rules, Target } from "./rule.ts";
 

@@ -1,0 +1,51 @@
+// Assigns each test file to a tier, and finds the files about a package or protocol.
+
+import { globSync, readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+
+export const tiers = ["fast", "slow", "system"] as const;
+export type Tier = (typeof tiers)[number];
+
+const root = join(import.meta.dirname, "../..");
+
+/** Cross-package tests of the fast tier. The manual's examples are its end-to-end pass per feature. */
+const endToEnd = ["test/docs/run.test.ts", "test/integration/cli/server.test.ts"];
+
+export const slowTests: readonly string[] = readFileSync(join(import.meta.dirname, "slow-tests.txt"), "utf8")
+  .split("\n")
+  .filter((line) => line !== "" && !line.startsWith("#"));
+
+/** @param path from the repository root. */
+export function tierOf(path: string): Tier {
+  if (/(^|\/)test\/(system|frameworks)\//.test(path)) return "system";
+  if (endToEnd.includes(path)) return "fast";
+  return /^test\/integration\/|\/scenarios\//.test(path) || slowTests.includes(path) ? "slow" : "fast";
+}
+
+/** Tests below `frameworks/` install frameworks and start the original brokers, so only soak asks for them. */
+export function testFiles(): readonly string[] {
+  const exclude = ["**/node_modules/**", ...(process.env.VARVE_TEST_PEERS === "1" ? [] : ["**/test/frameworks/**"])];
+  return globSync(["packages/**/test/**/*.test.ts", "test/**/*.test.ts"], { cwd: root, exclude }).sort();
+}
+
+/**
+ * The files of any tier that are in the package `name`, or that import its test code. If no package
+ * has that name, or for a protocol, also those with `name` as a word of their path.
+ */
+export function filesAbout(name: string): readonly string[] {
+  const files = testFiles();
+  const packages = new Set(files.flatMap((path) => /^(packages\/.+?)\/test\//.exec(path)?.[1] ?? []));
+  const directory = [...packages].find((path) => path.endsWith(`/${name}`));
+  const isProtocol = directory === undefined || /^packages\/(gateways|transports)\//.test(directory);
+  const word = new RegExp(`(^|[/-])${RegExp.escape(name)}([/.-]|$)`);
+  const isInPackage = (path: string) => directory !== undefined && path.startsWith(`${directory}/test/`);
+  return files.filter(
+    (path) => isInPackage(path) || (isProtocol && word.test(path)) || importsOf(path).some(isInPackage),
+  );
+}
+
+/** The files that `path` imports by a relative path, from the repository root. */
+function importsOf(path: string): readonly string[] {
+  const imports = readFileSync(join(root, path), "utf8").matchAll(/ from "(\.[^"]+)";$/gm);
+  return [...imports].map((match) => join(dirname(path), match[1]!));
+}
