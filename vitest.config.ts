@@ -32,6 +32,8 @@ function testsMatching(pattern: RegExp): string[] {
 const common = {
   setupFiles: ["test/runner/compile-cache.ts", "test/runner/poison-slabs.ts"],
   pool: "forks",
+  // Clients warn of the faults that tests inject, which would bury the short report.
+  execArgv: tier === "fast" ? ["--disable-warning=VarveWarning"] : [],
   testTimeout: TEST_MS_MAX,
   hookTimeout: TEST_MS_MAX,
   // A forgotten `.only` must not skip the other tests.

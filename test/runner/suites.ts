@@ -1,5 +1,6 @@
 // The programs of the test tiers, in the order that main.ts runs them.
 
+import { packageDirectories } from "../../scripts/workspace.mjs";
 import { whyNoEngine } from "../system/compose/compose-engine.ts";
 import { type Program, vitestProgram } from "./run-program.ts";
 import type { Tier } from "./tiers.ts";
@@ -22,12 +23,17 @@ export const suites: readonly Suite[] = [
     concurrency: 3,
     programs: [
       vitestProgram("unit", { VARVE_TEST_TIER: "fast" }),
-      ...typeChecks(),
+      ...typeChecks(packageDirectories(".")),
       { name: "style", args: biome },
       { ...seeds("sim broker", 2, "--first-seed", "21"), isBackground: false },
     ],
   },
-  { name: "long", tier: "slow", concurrency: 1, programs: [vitestProgram("scenarios", { VARVE_TEST_TIER: "slow" })] },
+  {
+    name: "long",
+    tier: "slow",
+    concurrency: 2,
+    programs: [vitestProgram("scenarios", { VARVE_TEST_TIER: "slow" }), ...typeChecks(["scripts", "bench"])],
+  },
   {
     name: "cluster",
     tier: "system",

@@ -2,8 +2,7 @@
 // are checked together, since each would otherwise check all of its dependencies again.
 
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import { resolve } from "node:path";
-import { packageDirectories } from "../../scripts/workspace.mjs";
+import { basename, resolve } from "node:path";
 import type { Program } from "./run-program.ts";
 
 interface Project {
@@ -22,16 +21,14 @@ function readProject(directory: string): Project {
   return { directory, compilerOptions, include };
 }
 
-export function typeChecks(): readonly Program[] {
-  const projects = [...packageDirectories("."), "scripts", "bench"]
-    .filter((directory) => existsSync(`${directory}/tsconfig.json`))
-    .map(readProject);
+export function typeChecks(directories: readonly string[]): readonly Program[] {
+  const projects = directories.filter((directory) => existsSync(`${directory}/tsconfig.json`)).map(readProject);
   mkdirSync(configDirectory, { recursive: true });
   const groups = Map.groupBy(projects, ({ compilerOptions = {} }) => JSON.stringify(compilerOptions));
-  return [...groups.values()].map((group, at) => {
+  return [...groups.values()].map((group) => {
     const { directory, compilerOptions } = group[0]!;
     const include = group.flatMap((project) => project.include.map((path) => resolve(project.directory, path)));
-    const file = `${configDirectory}/tsconfig-${at}.json`;
+    const file = `${configDirectory}/tsconfig-${basename(directory)}.json`;
     writeFileSync(file, JSON.stringify({ extends: resolve("tsconfig.json"), compilerOptions, include }));
     const name = `types ${directory}${group.length > 1 ? ` and ${group.length - 1} more` : ""}`;
     return { name, group: "types", args: ["node_modules/typescript/bin/tsc", "-p", file] };
