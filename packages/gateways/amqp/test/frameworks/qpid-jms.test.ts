@@ -1,5 +1,5 @@
 // The scenarios of JmsScenarios.java against three Varve nodes and against Artemis. Needs VARVE_TEST_PEERS=1, a JDK
-// and Maven. docs/amqp-1.0.md lists the differences.
+// and Maven. docs/reference/amqp-1.0.md lists the differences.
 
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";

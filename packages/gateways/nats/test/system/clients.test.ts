@@ -1,4 +1,4 @@
-// The same scenarios against three Varve nodes and against nats-server. docs/nats.md lists the differences.
+// The same scenarios against three Varve nodes and against nats-server. docs/reference/nats.md lists the differences.
 
 import { readFileSync } from "node:fs";
 import {

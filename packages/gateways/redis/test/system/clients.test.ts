@@ -1,4 +1,4 @@
-// The same scenarios against three Varve nodes and against Redis. docs/redis.md lists the differences.
+// The same scenarios against three Varve nodes and against Redis. docs/reference/redis.md lists the differences.
 
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";

@@ -1,5 +1,6 @@
 // @stomp/stompjs against three nodes: publishers on TCP, subscribers on another node's WebSocket.
-// With VARVE_TEST_PEERS=1 the same scenarios run against RabbitMQ and Artemis; docs/stomp.md lists the differences.
+// With VARVE_TEST_PEERS=1 the same scenarios run against RabbitMQ and Artemis.
+// docs/reference/stomp.md lists the differences.
 
 import { type StompConfig, Versions } from "@stomp/stompjs";
 import { beforeAll, describe, expect, test } from "vitest";

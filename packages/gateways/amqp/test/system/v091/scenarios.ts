@@ -1,4 +1,4 @@
-// AMQP 0-9-1 with amqplib and pika. docs/amqp.md lists the differences from RabbitMQ.
+// AMQP 0-9-1 with amqplib and pika. docs/reference/amqp.md lists the differences from RabbitMQ.
 
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";

@@ -1,5 +1,5 @@
 // The same rhea scenarios against three Varve nodes and, with VARVE_TEST_PEERS=1, against Artemis.
-// docs/amqp-1.0.md lists the differences.
+// docs/reference/amqp-1.0.md lists the differences.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import rhea, { type Message, type Source } from "rhea";
